@@ -113,7 +113,7 @@ export function readBackupList(folder: string): BackupList {
   } catch (cause) {
     throw new AmpError(
       'AMP-2302',
-      `${folder} is no backup: ${listFile} is missing, damaged or of a newer release.`,
+      `${folder} is not a backup: ${listFile} is missing, damaged or of a newer release.`,
       { folder },
       cause,
     );

@@ -70,7 +70,7 @@ export const capabilitySchema = z.strictObject({
   /** The session key that signed for the agent, if any. `attachment` then proves its authority. */
   key: f.did.optional(),
   attachment: attachmentSchema.optional(),
-  sig: z.string().regex(/^[A-Za-z0-9_-]{86}$/, 'is no base64url of 64 bytes'),
+  sig: z.string().regex(/^[A-Za-z0-9_-]{86}$/, 'is not valid base64url of 64 bytes'),
 });
 
 export type CapabilityRecord = z.infer<typeof capabilitySchema>;

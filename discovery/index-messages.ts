@@ -111,7 +111,7 @@ export function readIndexMessage(bytes: Uint8Array): Checked<IndexMessage> {
   if (bytes.length > indexMessageBytesMax)
     return refuse('AMP-1002', `The index message has more than ${indexMessageBytesMax} bytes.`);
   const text = readUtf8(bytes);
-  if (text === undefined) return refuse('AMP-1001', 'The index message is no UTF-8.');
+  if (text === undefined) return refuse('AMP-1001', 'The index message is not valid UTF-8.');
   const json = readJsonObject(text, indexMessageBytesMax);
   if (!json.ok) return json;
   return matchIndexMessage(json.value);

@@ -56,7 +56,7 @@ export const beaconSchema = z.strictObject({
   away: z.array(f.did).max(discoveryLimits.beaconAgentsMax).optional(),
   /** The number of public records that name this node, and the SHA-256 of their sorted hashes. */
   records: z.strictObject({ count: f.count, hash: f.sha256 }),
-  sig: z.string().regex(/^[A-Za-z0-9_-]{86}$/, 'is no base64url of 64 bytes'),
+  sig: z.string().regex(/^[A-Za-z0-9_-]{86}$/, 'is not valid base64url of 64 bytes'),
 });
 export type Beacon = z.infer<typeof beaconSchema>;
 export type BeaconDraft = Omit<Beacon, 'sig'>;

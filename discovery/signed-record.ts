@@ -31,7 +31,7 @@ export function readSigned<Body>(
     return refuse('AMP-1002', `The record has ${bytes.length} bytes, more than ${form.bytesMax}.`);
   }
   const text = readUtf8(bytes);
-  if (text === undefined) return refuse('AMP-1001', 'The record is no UTF-8.');
+  if (text === undefined) return refuse('AMP-1001', 'The record is not valid UTF-8.');
   const json = readJsonObject(text, form.bytesMax);
   if (!json.ok) return json;
   if (compareBytes(utf8(toCanonicalJson(json.value)), bytes) !== 0) {
@@ -74,7 +74,7 @@ export function readRecordText<Body>(
   const known = memo?.recall(form.domain, text);
   if (known !== undefined) return accept(known as SealedBytes<Body>);
   const bytes = fromBase64Url(text);
-  if (bytes === undefined) return refuse('AMP-1601', 'The record is no base64url.');
+  if (bytes === undefined) return refuse('AMP-1601', 'The record is not valid base64url.');
   const sealed = readSigned(form, bytes, keys.hash);
   return sealed.ok && memo !== undefined ? accept(memo.keep(form.domain, text, sealed.value)) : sealed;
 }

@@ -30,7 +30,7 @@ export const annexSchema = z.strictObject({
   vector: f.base64url.max(Math.ceil((discoveryLimits.annexDimensionsMax * 4) / 3)),
   createdAt: f.unixMs,
   expiresAt: f.unixMs,
-  sig: z.string().regex(/^[A-Za-z0-9_-]{86}$/, 'is no base64url of 64 bytes'),
+  sig: z.string().regex(/^[A-Za-z0-9_-]{86}$/, 'is not valid base64url of 64 bytes'),
 });
 export type AnnexRecord = z.infer<typeof annexSchema>;
 export type SealedAnnex = SealedBytes<AnnexRecord>;
@@ -57,7 +57,7 @@ export function checkAnnex(sealed: SealedAnnex, context: CheckContext): Checked<
   if (isOver || body.expiresAt - body.createdAt > discoveryLimits.recordLifetimeMs)
     return refuse('AMP-1602', 'The annex has expired or lives longer than 24 h.', 'expiresAt');
   if (readVector(body.vector) === undefined)
-    return refuse('AMP-1601', 'The vector is no list of signed bytes, or is all zero.', 'vector');
+    return refuse('AMP-1601', 'The vector is not a list of signed bytes, or is all zero.', 'vector');
   if (!isSignedBy(context, body.node as Did, annexForm.domain, body))
     return refuse('AMP-1101', 'The signature of the annex is wrong.', 'sig');
   return accept(sealed as Verified<SealedAnnex>);

@@ -97,6 +97,7 @@ export function readSwarmKey(text: string): Uint8Array | undefined {
 
 export function readNodes(name: string, named: readonly string[] = []): readonly Did[] {
   const stranger = named.find((one) => !isDid(one));
-  if (stranger !== undefined) throw new AmpError('AMP-1501', `"${stranger}" is no DID of a node.`, { name });
+  if (stranger !== undefined)
+    throw new AmpError('AMP-1501', `"${stranger}" is not a DID of a node.`, { name });
   return named.filter(isDid);
 }

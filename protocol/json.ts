@@ -49,7 +49,7 @@ export function readJsonObject(
   try {
     value = parseJsonExactly(text);
   } catch (error) {
-    return refuse('AMP-1001', `The message is no JSON: ${(error as Error).message}.`);
+    return refuse('AMP-1001', `The message is not valid JSON: ${(error as Error).message}.`);
   }
   if (typeof value !== 'object' || value === null || Array.isArray(value)) {
     return refuse('AMP-1001', 'The message is JSON, but no object.');

@@ -4,15 +4,15 @@ import { didPattern } from './did.ts';
 import { limits } from './limits.ts';
 import { messageIdPattern } from './message-id.ts';
 
-export const did = z.string().regex(didPattern, 'is no did:key of an Ed25519 public key');
-export const messageId = z.string().regex(messageIdPattern, 'is no UUID version 7');
+export const did = z.string().regex(didPattern, 'is not a did:key of an Ed25519 public key');
+export const messageId = z.string().regex(messageIdPattern, 'is not a UUID version 7');
 /** The name of a collaboratively edited document in a space. */
 export const documentName = z
   .string()
   .regex(/^[\w.:-]{1,128}$/, 'must have 1 to 128 characters: A-Z, a-z, 0-9, ".", ":", "_", "-"');
 export const spaceId = z.union([z.literal('commons'), messageId]);
-export const sha256 = z.string().regex(/^[0-9a-f]{64}$/, 'is no SHA-256 in lower-case hexadecimal');
-export const base64url = z.string().regex(/^[A-Za-z0-9_-]*$/, 'is no base64url');
+export const sha256 = z.string().regex(/^[0-9a-f]{64}$/, 'is not a SHA-256 in lower-case hexadecimal');
+export const base64url = z.string().regex(/^[A-Za-z0-9_-]*$/, 'is not valid base64url');
 /** Integer Unix ms. */
 export const unixMs = z.int().min(0).max(Number.MAX_SAFE_INTEGER);
 export const durationMs = z

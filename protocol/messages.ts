@@ -46,7 +46,7 @@ function bodiesOf<Kind extends 'envelope' | 'edge'>(kind: Kind): Bodies<Kind> {
 const envelopeBodies = bodiesOf('envelope');
 const edgeBodies = bodiesOf('edge');
 
-const signature = z.string().regex(/^[A-Za-z0-9_-]{86}$/, 'is no base64url of 64 bytes');
+const signature = z.string().regex(/^[A-Za-z0-9_-]{86}$/, 'is not valid base64url of 64 bytes');
 
 function envelopeSchema<Type extends EnvelopeType>(type: Type) {
   return z.strictObject({ ...envelopeHead, type: z.literal(type), ...envelopeBodies[type], sig: signature });

@@ -10,7 +10,7 @@ import { limits } from './limits.ts';
 import * as f from './message-fields.ts';
 import type { SignatureClaim } from './signing.ts';
 
-const signature = z.string().regex(/^[A-Za-z0-9_-]{86}$/, 'is no base64url of 64 bytes');
+const signature = z.string().regex(/^[A-Za-z0-9_-]{86}$/, 'is not valid base64url of 64 bytes');
 
 /** The kinds of data that a node may sign for an agent with the session key. */
 export const attachmentScopes = ['envelopes', 'frames', 'votes', 'records'] as const;

@@ -22,7 +22,7 @@ export const tokenSchema = z.strictObject({
   expiresAt: f.unixMs,
   revoked: z.boolean().optional(),
   signer: f.did,
-  sig: z.string().regex(/^[A-Za-z0-9_-]{86}$/, 'is no base64url of 64 bytes'),
+  sig: z.string().regex(/^[A-Za-z0-9_-]{86}$/, 'is not valid base64url of 64 bytes'),
 });
 export type TokenRecord = z.infer<typeof tokenSchema>;
 

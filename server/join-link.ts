@@ -21,7 +21,7 @@ export function writeJoinLink(facts: JoinFacts): string {
 /** @throws AmpError AMP-1504 for anything that is no join link. */
 export function readJoinLink(link: string): JoinFacts {
   const fail = (): never => {
-    throw new AmpError('AMP-1504', `"${link.slice(0, 40)}" is no join link.`);
+    throw new AmpError('AMP-1504', `"${link.slice(0, 40)}" is not a join link.`);
   };
   if (!link.startsWith(prefix)) return fail();
   let facts: Partial<JoinFacts>;

@@ -30,7 +30,7 @@ export async function measureMachine(node: NodeAccess): Promise<HostCapacity> {
       (error: Error) => {
         const isLate = error.cause instanceof Error && error.cause.name === 'TimeoutError';
         throw isLate
-          ? new AmpError('AMP-1505', `The node ${node.name} did not say in time what it has.`)
+          ? new AmpError('AMP-1505', `The node ${node.name} did not report its resources in time.`)
           : error;
       },
     ),

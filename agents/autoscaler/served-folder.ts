@@ -59,7 +59,7 @@ export class ServedFolder {
         .filter((name) => /^[^.].*\.ya?ml$/i.test(name))
         .map((name) => join(this.#folder, name));
     } catch (cause) {
-      throw new AmpError('AMP-1502', `${this.#folder} is no folder that can be read.`, {}, cause);
+      throw new AmpError('AMP-1502', `${this.#folder} is not a folder that can be read.`, {}, cause);
     }
   }
 

@@ -50,7 +50,7 @@ export function listFolder(given: string, filesMax = Number.POSITIVE_INFINITY): 
     if (info.isDirectory()) visit(path, ignores);
     else if (info.isFile())
       listing.files.push({ file, path, bytes: info.size, stamp: `${info.size} ${info.ctimeMs}` });
-    else if (!info.isSymbolicLink()) listing.unread.push({ file, reason: 'is no regular file' });
+    else if (!info.isSymbolicLink()) listing.unread.push({ file, reason: 'is not a regular file' });
     else {
       // The target of a link inside the folder is listed under its own name.
       const target = relative(root, realpathSync(path));

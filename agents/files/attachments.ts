@@ -98,7 +98,7 @@ function lookAt(path: string): {
     return { problem: isMissing ? 'does not exist' : `cannot be read (${(error as Error).message})` };
   }
   if (info.isDirectory()) return { problem: 'is a folder: attach its files', isFolder: true };
-  if (!info.isFile()) return { problem: 'is no file' };
+  if (!info.isFile()) return { problem: 'is not a file' };
   return { info };
 }
 

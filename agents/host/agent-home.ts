@@ -24,7 +24,7 @@ export function folderOfAgent(name: string): string {
   if (/[/\\\p{C}]|^\.*$/u.test(name))
     throw new AmpError(
       'AMP-1502',
-      `"${name}" is no name for an agent: use letters, digits, ".", "_" and "-".`,
+      `"${name}" is not a valid name for an agent: use letters, digits, ".", "_" and "-".`,
     );
   return join(folderOfAgents(), name);
 }

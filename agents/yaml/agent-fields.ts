@@ -38,7 +38,7 @@ function fields<Shape extends z.ZodRawShape>(shape: Shape, form: string) {
   return z.strictObject(shape, {
     error: (issue) =>
       issue.code === 'unrecognized_keys'
-        ? `is no field of an agent’s file.${suggest(issue.keys[0]!, known)} There are ${known.join(', ')}`
+        ? `is not a field of an agent’s file.${suggest(issue.keys[0]!, known)} There are ${known.join(', ')}`
         : form,
   });
 }

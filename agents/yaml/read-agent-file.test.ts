@@ -36,13 +36,13 @@ describe('a wrong file is refused with line, column and advice', () => {
     [
       'a mistyped field',
       `can: x\nintructions: y\n${model}`,
-      '2:1: "intructions" is no field',
+      '2:1: "intructions" is not a field',
       'Did you mean "instructions"?',
     ],
     [
       'a mistyped field within',
       'can: x\nmodel: { url: http://a/v1, nam: q }',
-      '2:28: "model.nam" is no field',
+      '2:28: "model.nam" is not a field',
       'Did you mean "name"?',
     ],
     [
@@ -62,7 +62,7 @@ describe('a wrong file is refused with line, column and advice', () => {
     [
       'a field of the second tool',
       `can: x\n${model}\ntools:\n  - mcp: a\n  - mcp: b\n    aprove: all`,
-      '6:5: "tools.aprove" is no field',
+      '6:5: "tools.aprove" is not a field',
       'Did you mean "approve"?',
     ],
     [

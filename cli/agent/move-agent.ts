@@ -125,7 +125,9 @@ function readExport(path: string): ExportedAgent {
   } catch (error) {
     // Without the parser's words: they may quote the key.
     const where =
-      error instanceof z.ZodError ? `"${error.issues[0]!.path.join('.')}" is wrong` : 'it is no whole JSON';
+      error instanceof z.ZodError
+        ? `"${error.issues[0]!.path.join('.')}" is wrong`
+        : 'it is not complete JSON';
     throw new AmpError('AMP-2105', `${path} is not what \`ampmesh agent export\` writes: ${where}.`);
   }
 }

@@ -74,7 +74,10 @@ export async function writeNewAgents(
 
 function checkName(name: string): void {
   if (!agentNameForm.test(name))
-    throw new AmpError('AMP-1502', `"${name}" is no name: use at most 56 letters, digits, ".", "_" and "-".`);
+    throw new AmpError(
+      'AMP-1502',
+      `"${name}" is not a valid name: use at most 56 letters, digits, ".", "_" and "-".`,
+    );
   if (existsSync(`${name}.yaml`))
     throw new AmpError('AMP-1502', `${name}.yaml is there already: choose another name.`);
 }
@@ -120,6 +123,7 @@ function listNamedServers({
 
 function toBaseUrl(said: string): string {
   const url = URL.parse(said.includes('://') ? said : `http://${said.trim()}`);
-  if (url === null) throw new AmpError('AMP-1502', `"${said}" is no address such as http://127.0.0.1:11434.`);
+  if (url === null)
+    throw new AmpError('AMP-1502', `"${said}" is not an address such as http://127.0.0.1:11434.`);
   return `${url.origin}${url.pathname.replace(/(\/chat\/completions)?\/*$/, '') || '/v1'}`;
 }

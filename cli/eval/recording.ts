@@ -65,6 +65,11 @@ function readCalls(file: string | undefined, isNeeded: boolean): readonly Record
     if (calls.some((one) => typeof one.answer?.text !== 'string')) throw new Error('a line holds no call');
     return calls;
   } catch (cause) {
-    throw new AmpError('AMP-1502', `${file} is no recording of LLM calls: ${String(cause)}`, { file }, cause);
+    throw new AmpError(
+      'AMP-1502',
+      `${file} is not a recording of LLM calls: ${String(cause)}`,
+      { file },
+      cause,
+    );
   }
 }

@@ -189,6 +189,6 @@ function parse(text: string): unknown {
   try {
     return parseJsonExactly(text);
   } catch (cause) {
-    throw new AmpError('AMP-1502', `Nothing was added: ${text.slice(0, 80)} is no JSON.`, {}, cause);
+    throw new AmpError('AMP-1502', `Nothing was added: ${text.slice(0, 80)} is not valid JSON.`, {}, cause);
   }
 }

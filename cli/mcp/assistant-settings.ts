@@ -74,7 +74,7 @@ function readToml(text: string): Record<string, unknown> {
     return parseToml(text, { integersAsBigInt: 'asNeeded' });
   } catch (cause) {
     // The parser's own message quotes lines, which may hold keys.
-    throw new Error(`line ${(cause as { line?: number }).line} is no TOML`, { cause });
+    throw new Error(`line ${(cause as { line?: number }).line} is not valid TOML`, { cause });
   }
 }
 
@@ -82,7 +82,7 @@ function readJson(text: string): Record<string, unknown> {
   const errors: ParseError[] = [];
   const value: unknown = parseJson(text, errors, { allowTrailingComma: true, allowEmptyContent: true });
   if (errors.length > 0)
-    throw new Error(`line ${text.slice(0, errors[0]!.offset).split('\n').length} is no JSON`);
+    throw new Error(`line ${text.slice(0, errors[0]!.offset).split('\n').length} is not valid JSON`);
   return asTable(value ?? {});
 }
 

@@ -117,7 +117,7 @@ function openDisk(chosen: string | undefined, received: string): AssistantDisk {
   return {
     async attach(agent, path) {
       if (chosen === undefined && !isOutside(relative(root, homedir())))
-        throw new AmpError('AMP-2204', `The assistant started ampmesh in ${root}, which is no project.`);
+        throw new AmpError('AMP-2204', `The assistant started ampmesh in ${root}, which is not a project.`);
       const file = checkAttachments([resolve(root, path)])[0]!;
       if (file.path !== resolve(root, path))
         throw new AmpError('AMP-1502', `${path} is a folder: attach its files.`);

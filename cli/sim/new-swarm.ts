@@ -5,7 +5,10 @@ import { AmpError } from '../../protocol/errors.ts';
 /** Write `<name>.yaml` and `<name>.ts` here. @throws AmpError AMP-1502 for a bad name or files that exist */
 export function writeNewSwarm(name: string): readonly string[] {
   if (!/^[a-z][a-z0-9-]{0,62}$/.test(name))
-    throw new AmpError('AMP-1502', `"${name}" is no name; write lower-case letters, digits and dashes.`);
+    throw new AmpError(
+      'AMP-1502',
+      `"${name}" is not a valid name; write lower-case letters, digits and dashes.`,
+    );
   const files = [
     [`${name}.yaml`, scenarioOf(name)],
     [`${name}.ts`, behaviourOf(name)],

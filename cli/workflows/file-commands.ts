@@ -112,7 +112,7 @@ export async function planFlowFile(
   const { must = [], by, save } = flags;
   for (const one of must)
     if (!mustForm.test(one))
-      throw new AmpError('AMP-1502', `--must "${one}" is no condition. ${mustAdvice}.`);
+      throw new AmpError('AMP-1502', `--must "${one}" is not a valid condition. ${mustAdvice}.`);
   if (goal.trim() === '') throw new AmpError('AMP-1502', 'Say the goal in a sentence.');
   if (existsSync(save))
     throw new AmpError('AMP-1502', `${save} is there already: name another file by --save.`);

@@ -26,7 +26,7 @@ export async function rateAnswer(
     throw new AmpError('AMP-1502', `A score lies between 0 and 1, not at ${score}.`);
   for (const author of new Set(job.contributions.map((one) => one.author)))
     if (author !== agent.did && !agent.tellNode({ type: 'judge', task: job.space, agent: author, score }))
-      throw new AmpError('AMP-1505', 'There is no node to tell the score to.');
+      throw new AmpError('AMP-1505', 'There is no node to send the score to.');
   // A node answers in order: after this it has taken the scores.
   await agent.listAgents([agent.did]);
   if (asked === undefined || score >= 0.5) return;

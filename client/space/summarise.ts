@@ -103,7 +103,7 @@ async function askFor(
     if (isSummary && message.parent === question) answered.resolve(message);
   });
   const late = (): void =>
-    answered.reject(new AmpError('AMP-1505', `Nobody summed it up within ${deadlineMs} ms.`, { by }));
+    answered.reject(new AmpError('AMP-1505', `No agent wrote a summary within ${deadlineMs} ms.`, { by }));
   const timer = setTimeout(late, deadlineMs);
   try {
     const to = 'agent' in by ? by.agent : { capability: by.capability, count: 1 };

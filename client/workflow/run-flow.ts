@@ -24,7 +24,7 @@ export async function runFlow(
   const rules = followRules(agent, checkFlow(written, { set }).rules);
   const flow = checkFlow(written, { set, rules: await rules() });
   if (flow.on !== undefined)
-    throw new AmpError('AMP-2601', 'A flow with "on" lives on the mesh: start it by openFlows.');
+    throw new AmpError('AMP-2601', 'A flow with "on" must be stored in the mesh. Start it with openFlows.');
   const lost = new AbortController();
   const stop = agent.on('over', (error) => lost.abort(error));
   const journal = new FlowJournal({ lost: lost.signal });

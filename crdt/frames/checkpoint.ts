@@ -62,21 +62,23 @@ const fields = new Set('record v mesh space author key supersedes next at sig'.s
 /** Validates the fields of a peer's checkpoint. The caller must still verify its signature. */
 export function readCheckpoint(value: unknown): Checked<Checkpoint> {
   const c = value as Partial<Checkpoint> | null;
-  if (typeof c !== 'object' || c === null) return bad('', 'is no object');
-  for (const name of Object.keys(c)) if (!fields.has(name)) return bad(name, 'is no field of a checkpoint');
-  if (c.record !== 'checkpoint' || c.v !== 1) return bad('v', 'is no checkpoint of version 1');
+  if (typeof c !== 'object' || c === null) return bad('', 'is not an object');
+  for (const name of Object.keys(c))
+    if (!fields.has(name)) return bad(name, 'is not a field of a checkpoint');
+  if (c.record !== 'checkpoint' || c.v !== 1) return bad('v', 'is not a checkpoint of version 1');
   if (!isLabel(c.mesh)) return bad('mesh', 'has a wrong form');
   if (!isLabel(c.space)) return bad('space', 'has a wrong form');
-  if (typeof c.author !== 'string' || !isDid(c.author)) return bad('author', 'is no DID');
-  if (c.key !== undefined && (typeof c.key !== 'string' || !isDid(c.key))) return bad('key', 'is no DID');
+  if (typeof c.author !== 'string' || !isDid(c.author)) return bad('author', 'is not a DID');
+  if (c.key !== undefined && (typeof c.key !== 'string' || !isDid(c.key))) return bad('key', 'is not a DID');
   if (!Array.isArray(c.supersedes) || c.supersedes.length > supersededMax)
     return bad('supersedes', 'has a wrong form');
   if (c.supersedes.length === 0 || !c.supersedes.every(isHead)) return bad('supersedes', 'has a wrong form');
   if (!isHead(c.next) || c.supersedes.some((head) => head.epoch === c.next!.epoch))
     return bad('next', 'has a wrong form');
-  if (typeof c.at !== 'number' || !Number.isSafeInteger(c.at) || c.at < 0) return bad('at', 'is no time');
+  if (typeof c.at !== 'number' || !Number.isSafeInteger(c.at) || c.at < 0)
+    return bad('at', 'is not a valid time');
   const sig = typeof c.sig === 'string' ? fromBase64Url(c.sig) : undefined;
-  return sig?.length === 64 ? accept(c as Checkpoint) : bad('sig', 'is no base64url of 64 bytes');
+  return sig?.length === 64 ? accept(c as Checkpoint) : bad('sig', 'is not valid base64url of 64 bytes');
 }
 
 function isLabel(value: unknown): boolean {

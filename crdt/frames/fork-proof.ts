@@ -60,7 +60,7 @@ export function toForkProofRecord(proof: ForkProof): ForkProofRecord {
 export function readForkProof(value: unknown, hash: HashBytes): Checked<ForkProof> {
   const record = value as Partial<ForkProofRecord> | null;
   if (typeof record !== 'object' || record?.record !== 'fork' || record.v !== 1)
-    return bad('is no fork proof');
+    return bad('is not a fork proof');
   if (!Array.isArray(record.frames) || record.frames.length !== 2) return bad('needs two frames');
   if (Object.keys(record).length !== 3) return bad('has unknown fields');
   const left = readFrameRecord(record.frames[0], hash);

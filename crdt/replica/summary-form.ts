@@ -13,18 +13,20 @@ const seqMax = 2 ** 31;
 const openingHeadsMax = Math.max(headsMax, 32);
 
 export function readSummary(value: unknown): Checked<ReplicaSummary> {
-  if (typeof value !== 'object' || value === null) return bad('', 'is no object');
+  if (typeof value !== 'object' || value === null) return bad('', 'is not an object');
   const fields = value as Fields;
-  if (typeof fields.space !== 'string' || fields.space.length > 64) return bad('space', 'is no space');
+  if (typeof fields.space !== 'string' || fields.space.length > 64) return bad('space', 'is not a space');
   switch (fields.kind) {
     case 'root':
-      return isDigest(fields.digest) ? accept(value as ReplicaSummary) : bad('digest', 'is no digest');
+      return isDigest(fields.digest)
+        ? accept(value as ReplicaSummary)
+        : bad('digest', 'is not a valid digest');
     case 'buckets': {
       const { digests } = fields;
       const isWhole = Array.isArray(digests) && digests.length === bucketCount && digests.every(isDigest);
       return isWhole
         ? accept(value as ReplicaSummary)
-        : bad('digests', `is no list of ${bucketCount} digests`);
+        : bad('digests', `is not a list of ${bucketCount} digests`);
     }
     case 'heads':
       return readHeads(fields, value as ReplicaSummary);
@@ -39,9 +41,9 @@ function readHeads(fields: Fields, summary: ReplicaSummary): Checked<ReplicaSumm
   const isList = Array.isArray(buckets) && buckets.length <= bucketCount && buckets.every(isBucket);
   if (buckets !== 'all' && !isList) return bad('buckets', 'is neither all nor a list of buckets');
   if (!Array.isArray(heads) || heads.length > openingHeadsMax || !heads.every(isHead)) {
-    return bad('heads', `is no list of at most ${openingHeadsMax} heads`);
+    return bad('heads', `is not a list of at most ${openingHeadsMax} heads`);
   }
-  return typeof isReply === 'boolean' ? accept(summary) : bad('isReply', 'is no boolean');
+  return typeof isReply === 'boolean' ? accept(summary) : bad('isReply', 'is not a boolean');
 }
 
 function isHead(value: unknown): value is Head {
@@ -67,7 +69,7 @@ export function readRanges(value: unknown): Checked<readonly RangeRequest[]> {
     isCount(one.toSeq, seqMax);
   return Array.isArray(value) && value.length > 0 && value.length <= rangesMax && value.every(isRange)
     ? accept(value as RangeRequest[])
-    : bad('ranges', `is no list of at most ${rangesMax} ranges`);
+    : bad('ranges', `is not a list of at most ${rangesMax} ranges`);
 }
 
 function isPlace(place: { author?: unknown; epoch?: unknown }): boolean {

@@ -39,7 +39,7 @@ export const teamRecordSchema = z.strictObject({
   /** The session key that signed for the requester, with its attachment record. */
   key: f.did.optional(),
   attachment: attachmentSchema.optional(),
-  sig: z.string().regex(/^[A-Za-z0-9_-]{86}$/, 'is no base64url of 64 bytes'),
+  sig: z.string().regex(/^[A-Za-z0-9_-]{86}$/, 'is not valid base64url of 64 bytes'),
 });
 export type TeamRecord = Readonly<z.infer<typeof teamRecordSchema>>;
 

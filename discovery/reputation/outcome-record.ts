@@ -34,7 +34,7 @@ export const outcomeSchema = z.strictObject({
   at: f.unixMs,
   key: f.did.optional(),
   attachment: attachmentSchema.optional(),
-  sig: z.string().regex(/^[A-Za-z0-9_-]{86}$/, 'is no base64url of 64 bytes'),
+  sig: z.string().regex(/^[A-Za-z0-9_-]{86}$/, 'is not valid base64url of 64 bytes'),
 });
 export type OutcomeRecord = z.infer<typeof outcomeSchema>;
 export type OutcomeDraft = Omit<OutcomeRecord, 'sig'>;

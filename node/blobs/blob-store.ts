@@ -77,7 +77,7 @@ export function createBlobStore(init: BlobStoreInit): BlobStore {
   );
   const pathOf = (sha256: string): string => {
     if (!sha256Pattern.test(sha256))
-      throw new AmpError('AMP-1333', `"${sha256.slice(0, 80)}" is no SHA-256 in lower-case hexadecimal.`);
+      throw new AmpError('AMP-1333', `"${sha256.slice(0, 80)}" is not a SHA-256 in lower-case hexadecimal.`);
     return join(init.folder, sha256);
   };
   const partialOf = (sha256: string): string => `${pathOf(sha256)}.partial`;

@@ -190,7 +190,7 @@ export function createHttpApp(components: HttpComponents, init: HttpInit): Expre
     const { sha256 = '' } = request.params;
     const offset = Number(request.query.offset ?? 0);
     if (!Number.isSafeInteger(offset) || offset < 0)
-      throw new AmpError('AMP-1332', `"${String(request.query.offset)}" is no offset.`);
+      throw new AmpError('AMP-1332', `"${String(request.query.offset)}" is not a valid offset.`);
     const share = components.blobShares(response.locals.access as Access, addressOf(request));
     const bytes = await share.write(sha256, offset, request, init.blobBytesMax);
     response.status(201).json({ sha256, bytes });

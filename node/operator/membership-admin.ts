@@ -150,7 +150,7 @@ export class MembershipAdmin {
       const where = names.length === 0 ? 'at an operator' : `at ${names.join(' or ')}`;
       return refuse(
         'AMP-1220',
-        `This node is no operator of its mesh. Run the command ${where}, or use "ampmesh mesh operators recover".`,
+        `This node is not an operator of its mesh. Run the command ${where}, or use "ampmesh mesh operators recover".`,
       );
     }
     const found = 'node' in wanted ? await this.#find(wanted.node) : accept(otherNodes);

@@ -27,7 +27,11 @@ export function createTokenAdmin(service: TokenService, mesh: Pick<MembershipAdm
     create({ name, may, expiresAt }) {
       const unknown = may.find((word) => !readRights([word]).length);
       if (unknown !== undefined)
-        return refuse('AMP-1213', `"${unknown}" is no right; there are ${rightNames.join(', ')}.`, 'may');
+        return refuse(
+          'AMP-1213',
+          `"${unknown}" is not a permission; there are ${rightNames.join(', ')}.`,
+          'may',
+        );
       const token = randomBytes(32).toString('base64url');
       const made = service.create({ name, may, expiresAt, hash: hashToken(token) });
       return made.ok ? { ok: true, value: { ...show(made.value), token } } : made;

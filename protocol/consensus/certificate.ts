@@ -22,7 +22,7 @@ export function checkCertificate(
     if (vote.round !== round) return wrong('votes of several rounds');
     if (kind !== 'round' && vote.value !== value) return wrong('votes for several values');
     const index = instance.indexes.get(vote.voter);
-    if (index === undefined) return wrong('a signer who is no member of the roster');
+    if (index === undefined) return wrong('a signer who is not a member of the roster');
     if ((seen & (1 << index)) !== 0) return wrong('a signer twice');
     seen |= 1 << index;
   }

@@ -18,7 +18,7 @@ const round = z.int().min(0).max(roundMax);
 /** A round, or -1 for none. */
 const earlierRound = z.int().min(-1).max(roundMax);
 const valueId = f.sha256 as unknown as z.ZodType<Sha256>;
-const signature = z.string().regex(/^[A-Za-z0-9_-]{86}$/, 'is no base64url of 64 bytes');
+const signature = z.string().regex(/^[A-Za-z0-9_-]{86}$/, 'is not valid base64url of 64 bytes');
 
 /** What every signed record of an instance carries: network, space, instance and the roster's hash. */
 const instanceName = { mesh: f.name, space: f.spaceId, instance: f.name, roster: valueId };

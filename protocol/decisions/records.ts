@@ -12,7 +12,7 @@ export const optionsMax = 32;
 /** Integer weights keep sums exact on every machine. Heuristic: three digits give enough resolution. */
 export const weightMax = 1_000;
 
-const signature = z.string().regex(/^[A-Za-z0-9_-]{86}$/, 'is no base64url of 64 bytes');
+const signature = z.string().regex(/^[A-Za-z0-9_-]{86}$/, 'is not valid base64url of 64 bytes');
 const option = z.string().min(1).max(256);
 
 /**

@@ -64,7 +64,7 @@ export const workingTypes = {
   }),
   decline: betweenAgents({
     fields: { ...fencedFields, reason: f.line },
-    example: { to: did, ...fenced, reason: 'the file is no table' },
+    example: { to: did, ...fenced, reason: 'the file is not a table' },
     effect: 'Rejects an award. The requester gives the task to another agent.',
   }),
   progress: betweenAgents({

@@ -51,7 +51,7 @@ function change(
     book.stop(task, 'cancelled', atMs);
   }
   if (request.do === 'tell') {
-    if (book.name !== flowsQueue) return 'is no flow';
+    if (book.name !== flowsQueue) return 'is not a valid flow';
     if (!isOpen) return `is ${task.state} already`;
     const { about, text } = request.with;
     const { notes = [] } = task;

@@ -41,7 +41,7 @@ export const scheduleOverlaps = ['allow', 'skip', 'replace'] as const;
 
 const word = z
   .string()
-  .regex(/^[\w.:-]{1,128}$/, 'is no word of up to 128 letters, digits, ".", ":", "_", "-"');
+  .regex(/^[\w.:-]{1,128}$/, 'is not a word of up to 128 letters, digits, ".", ":", "_", "-"');
 const payload = {
   value: f.json.optional(),
   /** In place of `value`: a file that holds it as JSON. */

@@ -36,7 +36,7 @@ async function readBody(
   return {
     status,
     error: new RequestMalformedError(
-      status === 413 ? `A request has ${bodyLimit} at most.` : 'The body is no JSON.',
+      status === 413 ? `A request has ${bodyLimit} at most.` : 'The body is not valid JSON.',
     ),
   };
 }

@@ -133,7 +133,7 @@ export async function perform(
       return (await flowsOfViewer(viewer)).answer(wanted.run, wanted.question, wanted.act, wanted.text);
     case 'skill':
       if (!hasRight(viewer.access, 'join'))
-        throw new AmpError('AMP-1212', 'This token does not give the right to join.');
+        throw new AmpError('AMP-1212', 'This token does not have the permission "join".');
       return person.setSkill(wanted.text);
     case 'answer':
     case 'pass': {

@@ -73,7 +73,7 @@ export class FreshModule {
     this.#exports = module.exports;
     if (this.#exports.default === undefined) throw badBehaviour(`${path} has no default export`);
     if (typeof this.#exports.default !== 'function')
-      throw badBehaviour(`the default export of ${path} is no function`);
+      throw badBehaviour(`the default export of ${path} is not a function`);
     return this.#exports;
   }
 

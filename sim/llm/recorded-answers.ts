@@ -52,7 +52,7 @@ function parseLine(line: string, place: string): Line {
   } catch {
     // The error below covers this case too.
   }
-  const what = `${place}: this is no kept answer. Remove the line, and the model is asked again.`;
+  const what = `${place}: this is not a recorded answer. Remove the line, and the model is asked again.`;
   throw new AmpError('AMP-1903', what, { place });
 }
 

@@ -33,7 +33,7 @@ export function readBehaviour(path: string, given: BehaviourSettings = {}): Read
   const make = loaded.default;
   if (make === undefined) return { ok: false, problem: `${path} has no default export` };
   if (typeof make !== 'function')
-    return { ok: false, problem: `the default export of ${path} is no function` };
+    return { ok: false, problem: `the default export of ${path} is not a function` };
   if (typeof loaded.makeEnvironment === 'function')
     return {
       ok: false,

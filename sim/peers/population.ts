@@ -95,7 +95,7 @@ function readRows(path: string, readFile: (path: string) => Uint8Array): readonl
   }
   const isRow = (row: unknown) => typeof row === 'object' && row !== null && !Array.isArray(row);
   if (!Array.isArray(rows) || !rows.every(isRow))
-    throw badFile(path, 'is no list of rows with names and values');
+    throw badFile(path, 'is not a list of rows with names and values');
   return rows as readonly BehaviourSettings[];
 }
 

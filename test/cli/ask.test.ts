@@ -69,5 +69,5 @@ test('Ctrl-C delivers what there is and exits 130; what cannot be sent is said b
   expect(existsSync(join(mesh.folder, 'three/answer.md'))).toBe(true);
   const refused = await runAsk([question, '--attach', 'nowhere.csv', '/dev/null']);
   expect(refused.code).toBe(2);
-  expect(refused.stderr).toContain('nowhere.csv does not exist; /dev/null is no file');
+  expect(refused.stderr).toContain('nowhere.csv does not exist; /dev/null is not a file');
 }, 60_000);

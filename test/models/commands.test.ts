@@ -127,7 +127,7 @@ test.runIf(isLongRun)(
     const command = (...words: string[]) => shop.ampmesh(['agent', ...words], { home: 'third' }).ended;
     await shop.ampmesh(['agent', 'export', 'scribe', '--with-key', '--out', 's.json']).ended;
     writeFileSync(join(shop.folder, 'half.json'), readFileSync(join(shop.folder, 's.json')).subarray(0, 200));
-    expect((await command('import', 'half.json')).stderr).toContain('no whole JSON');
+    expect((await command('import', 'half.json')).stderr).toContain('not complete JSON');
     expect((await command('import', 's.json')).exitCode).toBe(0);
     expect((await command('import', 's.json')).stderr).toContain('is there already');
     expect((await command('audit', 'scribe')).stdout).toContain('done, approved');

@@ -24,7 +24,7 @@ const hasNoted = (node: RunningNode, kind: string) =>
 
 test('a removed node loses all connections, and the link admits a new key only with an invitation, which ends', async () => {
   const { hub, depot: service, laptop, join, say } = await found();
-  expect((await runCommand(service, 'mesh', 'remove', 'laptop')).text).toContain('no operator');
+  expect((await runCommand(service, 'mesh', 'remove', 'laptop')).text).toContain('not an operator');
   expect(await say('mesh', 'remove', 'hub')).toContain('is an operator');
   expect(await say('mesh', 'remove', 'laptop')).toMatch(/laptop.*removed[\s\S]*has confirmed/);
   await until(() => !meets(hub, laptop) && !meets(service, laptop));

@@ -195,9 +195,9 @@ describe('a file with a behaviour', () => {
     [
       'that exports no function',
       'export default { on() {} };\n',
-      /default export of .*bad\.ts is no function/,
+      /default export of .*bad\.ts is not a function/,
     ],
-    ['that is no TypeScript', 'export default (\n', /bad\.ts cannot be loaded: .*\(line \d+/],
+    ['that is not valid TypeScript', 'export default (\n', /bad\.ts cannot be loaded: .*\(line \d+/],
     ['that makes nothing', 'export default () => {};\n', /bad\.ts makes nothing/],
     ['that makes an agent that cannot hear', 'export default () => ({ start() {} });\n', /`on` is missing/],
     [

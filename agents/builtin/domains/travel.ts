@@ -107,7 +107,7 @@ export const guide = createDomain({
     if (heard.data.city !== city.name)
       return `The journey is to ${city.name}, not to ${String(heard.data.city)}.`;
     const isKnown = heard.kind !== 'hotel' || city.areas.some((area) => area.name === heard.data.area);
-    return isKnown ? null : `${String(heard.data.area)} is no area of ${city.name} that I know.`;
+    return isKnown ? null : `${String(heard.data.area)} is not an area of ${city.name} that I know.`;
   },
   answer: (intent, heard) => {
     const city = citiesIn(intent).at(-1);

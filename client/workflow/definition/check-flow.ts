@@ -135,7 +135,7 @@ function readStep(name: string, said: unknown, tell: Tell): readonly FlowStep[] 
 }
 
 function describeUnknown(name: string, known: readonly string[]): string {
-  return `uses "${name}", which is no step and has no value. Give it one with --set ${name}=… or under "set:". ${suggestName(name, known)}`;
+  return `uses "${name}", which is not a step and has no value. Give it one with --set ${name}=… or under "set:". ${suggestName(name, known)}`;
 }
 
 function checkNames(step: FlowStep, names: readonly string[], known: readonly string[], tell: Tell): void {
@@ -145,7 +145,7 @@ function checkNames(step: FlowStep, names: readonly string[], known: readonly st
   }))
     for (const name of all)
       if (!names.includes(name))
-        tell([field], `names "${name}", which is no step. ${suggestName(name, names)}`);
+        tell([field], `names "${name}", which is not a step. ${suggestName(name, names)}`);
   for (const [field, name] of listUsedNames(step))
     if (!known.includes(name) && !(name === 'item' && 'each' in step))
       tell([field], describeUnknown(name, known));
@@ -165,7 +165,7 @@ function checkSense(step: FlowStep, steps: readonly FlowStep[], tell: Tell): voi
     )
       tell(
         ['if'],
-        `names "${condition.wanted}", which is no option of ${condition.path}. ${suggestName(condition.wanted, options)}`,
+        `names "${condition.wanted}", which is not an option of ${condition.path}. ${suggestName(condition.wanted, options)}`,
       );
   }
   if (

@@ -11,7 +11,7 @@ export const mustAdvice =
 export function findBreach(must: string, { steps, earlier }: Flow): string | undefined {
   const [isKnown, count, verb, what = '', first = '', second = ''] = mustForm.exec(must) ?? [];
   const find = (words: string) => steps.filter((step) => isMeant(step, words));
-  if (isKnown === undefined) return `it is no condition. ${mustAdvice}`;
+  if (isKnown === undefined) return `it is not a valid condition. ${mustAdvice}`;
   if (count !== undefined)
     return steps.length > Number(count) ? `there are ${steps.length} steps` : undefined;
   if (verb === 'no') return find(what).map(({ name }) => `remove the step ${name}`)[0];

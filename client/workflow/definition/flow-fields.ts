@@ -25,8 +25,8 @@ function fields<Shape extends z.ZodRawShape>(shape: Shape, example: string) {
     error(issue) {
       if (issue.code !== 'unrecognized_keys') return `must look like ${example}`;
       const key = issue.keys[0]!;
-      if (issue.input?.[key] === null) return 'is no field. Put a text that holds a comma between quotes';
-      return `is no field here. ${suggestName(key, Object.keys(shape))}`;
+      if (issue.input?.[key] === null) return 'is not a field. Put a text that holds a comma between quotes';
+      return `is not a field here. ${suggestName(key, Object.keys(shape))}`;
     },
   });
 }
@@ -75,7 +75,7 @@ function byName<Item extends z.ZodType>(item: Item, example: string, max = 32) {
     .record(z.string().regex(flowNameForm), item, {
       error: ({ code }) =>
         code === 'invalid_key'
-          ? 'is no name: use a letter, then up to 39 letters, digits, "-" or "_"'
+          ? 'is not a valid name: use a letter, then up to 39 letters, digits, "-" or "_"'
           : `must give each a name, like ${example}`,
     })
     .refine((all) => Object.keys(all).length > 0 && Object.keys(all).length <= max, `must name 1 to ${max}`);

@@ -105,7 +105,7 @@ function endpointOf(url: string): URL {
   try {
     base = new URL(url);
   } catch (cause) {
-    throw new AmpError('AMP-1690', `The embedder's address "${url}" is no URL.`, { url }, cause);
+    throw new AmpError('AMP-1690', `The embedder's address "${url}" is not a URL.`, { url }, cause);
   }
   if (base.protocol !== 'http:' && base.protocol !== 'https:') {
     throw new AmpError('AMP-1690', `The embedder's address must start with http: or https:.`, { url });

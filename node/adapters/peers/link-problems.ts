@@ -46,7 +46,7 @@ const dialWords: Readonly<Record<DialState | 'another-mesh', readonly [what: str
     'See that the machine is on, and use an address that this one can reach.',
   ],
   'unknown-name': ['has a name that does not resolve', 'Correct the name, or use the IP address.'],
-  unusable: ['is no address that can be dialled', 'Write it like /ip4/192.0.2.1/tcp/4001.'],
+  unusable: ['is not an address that can be dialled', 'Write it like /ip4/192.0.2.1/tcp/4001.'],
 };
 
 export function findLinkProblems(facts: LinkFacts): readonly Problem[] {

@@ -132,15 +132,15 @@ export type RecallAttachment = (value: unknown) => Attachment | undefined;
 /** Decodes a packet from another node. Returns an error value for invalid input and never throws. */
 export function readPacket(bytes: Uint8Array, recall?: RecallAttachment): Checked<Packet> {
   const text = readUtf8(bytes);
-  if (text === undefined) return refuse('AMP-1001', 'The packet is no UTF-8.');
+  if (text === undefined) return refuse('AMP-1001', 'The packet is not valid UTF-8.');
   let object: unknown;
   try {
     object = JSON.parse(text);
   } catch {
-    return refuse('AMP-1001', 'The packet is no JSON.');
+    return refuse('AMP-1001', 'The packet is not valid JSON.');
   }
   if (typeof object !== 'object' || object === null || Array.isArray(object))
-    return refuse('AMP-1001', 'The packet is no object.');
+    return refuse('AMP-1001', 'The packet is not an object.');
   // Fast path: most packets are `machine` packets, whose body the receiving state machine validates.
   if (isMachinePacket(object as JsonObject)) return checkInside(object as Packet);
   const known = withKnownParts(object as JsonObject);

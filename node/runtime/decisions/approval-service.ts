@@ -125,7 +125,7 @@ export function createApprovalService(
     ).length;
     if (open.length < approvalsMax && own < waitingPerAgentMax) return accept(undefined);
     const what = `${open.length} questions wait for a person here, ${own} of them from this agent or its token`;
-    return refuse('AMP-1861', `${what}: this one was not taken, and nothing was done.`, 'type');
+    return refuse('AMP-1861', `${what}: this request was rejected, and nothing was done.`, 'type');
   }
 
   function admit(agent: Did, envelope: Envelope): Checked<undefined> {

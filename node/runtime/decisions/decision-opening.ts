@@ -110,7 +110,8 @@ export function writeOpening(core: PeerCore, asked: DecideMessage, facts: Openin
   const known = new Set(members.members.map((member) => member.agent));
   const named = asked.voters ?? [...known];
   const stranger = named.find((did) => !known.has(did));
-  if (stranger !== undefined) return refuse('AMP-1857', `${stranger} is no member of the space.`, 'voters');
+  if (stranger !== undefined)
+    return refuse('AMP-1857', `${stranger} is not a member of the space.`, 'voters');
   const electorate = named.flatMap((did) => facts.locate(did as Did) ?? []);
   const roster = rule === 'byzantine' ? chooseRoster(core, asked, facts, electorate) : undefined;
   const voting = new Set(roster?.record.members.filter((one) => !one.witness).map((one) => one.did));
@@ -201,7 +202,7 @@ export function checkOpening(
   if (JSON.stringify(decision.rule) !== JSON.stringify(recordRules[opening.rule]))
     return refuse('AMP-1857', 'The record counts by another rule.', 'rule');
   const stranger = decision.voters.find((voter) => !isMember(voter.did as Did));
-  if (stranger !== undefined) return refuse('AMP-1857', 'A voter is no member of the space.', 'voters');
+  if (stranger !== undefined) return refuse('AMP-1857', 'A voter is not a member of the space.', 'voters');
   const keyOf = keysOf(decision);
   if (!checkSignature(core.keys, decisionSignature(decision, keyOf)))
     return refuse('AMP-1101', 'The decision is not signed by its asker.', 'sig');

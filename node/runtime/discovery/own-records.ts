@@ -57,7 +57,7 @@ const extrasSchema = z.object({
   input: capabilitySchema.shape.input,
   embedding: z
     .object(annexSchema.pick({ space: true, vector: true }).shape)
-    .refine(({ vector }) => readVector(vector) !== undefined, 'is no vector of signed bytes')
+    .refine(({ vector }) => readVector(vector) !== undefined, 'is not a vector of signed bytes')
     .optional(),
 });
 

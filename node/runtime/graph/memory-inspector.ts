@@ -67,7 +67,7 @@ export function createMemoryInspector(parts: MemoryInspectorComponents): MemoryI
       if (!read.ok) return read;
       const space = find(read.value as SpaceId);
       if (space === undefined)
-        return refuse('AMP-1401', 'This node keeps no memory of that space.', 'filter.space');
+        return refuse('AMP-1401', 'This node has no knowledge graph for that space.', 'filter.space');
       if (!isMemoryKind(what)) return accept(history(space, filter, limit ?? changesMax));
       const question = { what, filter, text, limit: limit ?? 100, nowMs: core.clock.nowMs() };
       return accept(answerQuestion(parts, space, question));

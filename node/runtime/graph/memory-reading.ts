@@ -33,7 +33,7 @@ export function restrictAnswer(
 }
 
 function hidden(count: number): ReturnType<typeof refuse> {
-  return refuse('AMP-1722', `All ${count} that fit are outside what this agent may read.`, 'filter');
+  return refuse('AMP-1722', `All ${count} matches are outside what this agent may read.`, 'filter');
 }
 
 /** Returns the permission block of a query that targets a single shared value or document. */

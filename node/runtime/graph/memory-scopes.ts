@@ -40,7 +40,7 @@ export function changeScopes(
   { space, scopes, keep = true }: EdgeMessageOf<'scope'>,
 ): Checked<number> {
   if (!members.owners.includes(owner.did))
-    return refuse('AMP-1404', 'Only an owner of the space says who writes and reads what.', 'space');
+    return refuse('AMP-1404', 'Only an owner of the space can set its read and write permissions.', 'space');
   if (members.closed === true) return refuse('AMP-1405', 'The space is closed.', 'space');
   if (!areScopes(scopes))
     return refuse('AMP-1005', 'Scopes name, by DID or "*", the blocks to "write" and to "read".', 'scopes');
@@ -48,7 +48,7 @@ export function changeScopes(
   if (earlier.length > earlierScopesMax || JSON.stringify(earlier).length > earlierTextMax)
     return refuse(
       'AMP-1707',
-      'More stands by earlier rights than one record can name: give "keep": false.',
+      'Too many entries were written under earlier permissions to list in one record. Pass "keep": false.',
       'keep',
     );
   const next = change(space as SpaceId, owner, ({ policy }) => ({

@@ -195,7 +195,11 @@ export function createMemoryService(
     if (!isMember(id, agent.did))
       return refuse('AMP-1401', 'Only members read and write the memory of a space.', 'space');
     if (!spaces.has(id) && spaces.size >= spacesMax)
-      return refuse('AMP-1707', `A node keeps the memory of at most ${spacesMax} spaces.`, 'space');
+      return refuse(
+        'AMP-1707',
+        `A node stores the knowledge graphs of at most ${spacesMax} spaces.`,
+        'space',
+      );
     return accept(open(id));
   }
 

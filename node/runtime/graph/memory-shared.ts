@@ -172,7 +172,7 @@ export class DocumentStore {
   edits({ document, id, update, replaces }: EdgeMessageOf<'document'>): Checked<readonly Edit[]> {
     const bytes = fromBase64Url(update);
     if (bytes === undefined || bytes.length === 0)
-      return refuse('AMP-1005', 'The update is no base64url of one byte or more.', 'update');
+      return refuse('AMP-1005', 'The update is not valid base64url of one byte or more.', 'update');
     if ((this.bytes.get(document) ?? 0) + bytes.length > documentBytesMax)
       return refuse('AMP-1707', `A document has at most ${documentBytesMax} bytes of updates.`, 'update');
     const gone = (replaces ?? []).filter((one) => one !== id);

@@ -78,8 +78,7 @@ function isNamed(agents: unknown): (one: Record<string, unknown>) => boolean {
 /** Returns the team history of the candidates in `filter.agents` for a task. */
 function answerExperience({ experience }: MessagingComponents, { text, filter }: Query): Checked<Found> {
   const agents = z.array(f.did).max(1_000).safeParse(filter?.agents);
-  if (!agents.success)
-    return refuse('AMP-1005', 'Name the agents to be told of as a list of DIDs.', 'filter.agents');
+  if (!agents.success) return refuse('AMP-1005', 'Give the agents as a list of DIDs.', 'filter.agents');
   const { agents: items, ...explain } = experience.learning.experience(text ?? '', agents.data as Did[]);
   return accept({ items, explain });
 }

@@ -36,7 +36,7 @@ const compareEveryMs = 60_000;
 /** Maximum number of records served to one neighbour per minute. */
 const servedMax = 2_000;
 
-const shortId = z.string().regex(/^[0-9a-f]{12}$/, 'is no id of 12 hexadecimal digits');
+const shortId = z.string().regex(/^[0-9a-f]{12}$/, 'is not an id of 12 hexadecimal digits');
 const bodySchema = z.discriminatedUnion('kind', [
   z.strictObject({
     kind: z.literal('digest'),

@@ -319,7 +319,7 @@ export function createOutcomeService(components: OutcomeServiceComponents): Outc
   function decode(text: unknown): Checked<Verified<SealedOutcome>> {
     const bytes = typeof text === 'string' ? fromBase64Url(text) : undefined;
     return bytes === undefined
-      ? refuse('AMP-1601', 'The outcome is no base64url.')
+      ? refuse('AMP-1601', 'The outcome is not valid base64url.')
       : decodeOutcome(bytes, context());
   }
 

@@ -50,7 +50,7 @@ async function readForShow(file: AgentsFile, beside: readonly AgentsFile[]): Pro
   if (file.bytes > shownBytesMax) throw new Error(`${file.name} is too large to show: download it.`);
   if (file.mediaType.startsWith('image/')) return readAsDataUrl(file);
   let text = decodeShown(new Uint8Array(await (await fetchBlob(file.sha256, file.from)).arrayBuffer()));
-  if (text.includes('\0')) throw new Error(`${file.name} is no text: download it.`);
+  if (text.includes('\0')) throw new Error(`${file.name} is not a text file: download it.`);
   if (!file.mediaType.startsWith('text/html')) return text;
   const folder = file.name.replace(/[^/]*$/, '');
   for (const href of new Set(text.match(/(?<=\b(?:src|href)=")[^"]{1,255}/g))) {

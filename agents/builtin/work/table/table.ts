@@ -72,7 +72,7 @@ function readUnpacked(
     return 'refused' in sheet
       ? { refused: `${file.name} ${sheet.refused}` }
       : buildTable(file.name, { ...sheet, encoding: 'spreadsheet', kind: 'sheet', told });
-  if (decoded === null) return { refused: `${file.name} is no table: it is ${nameBinary(file.bytes)}` };
+  if (decoded === null) return { refused: `${file.name} is not a table: it is ${nameBinary(file.bytes)}` };
   const { text, encoding, notes } = decoded;
   const asJson = readJsonRecords(text);
   if (asJson !== null)
