@@ -71,7 +71,7 @@ export function decodeTeamRecord(
   if (body.at + teamRecordAgeMaxMs <= context.nowMs)
     return refuse('AMP-1602', 'The play is older than 30 days.', 'at');
   if (body.members.some((member) => member.agent === body.asker))
-    return refuse('AMP-1603', 'Nobody judges its own work.', 'members');
+    return refuse('AMP-1603', 'An agent cannot rate its own work.', 'members');
   const signer = context.checkAuthority(body);
   if (signer === undefined) return refuse('AMP-1603', 'The key in `key` may not sign for this asker.', 'key');
   if (!isSignedBy(context, signer, teamRecordForm.domain, body))

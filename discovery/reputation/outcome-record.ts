@@ -61,7 +61,7 @@ export function decodeOutcome(bytes: Uint8Array, context: OutcomeContext): Check
     return refuse('AMP-1012', 'The outcome is from the future.', 'at');
   if (body.at + outcomeAgeMaxMs <= context.nowMs)
     return refuse('AMP-1602', 'The outcome is older than 30 days.', 'at');
-  if (body.rater === body.agent) return refuse('AMP-1603', 'Nobody judges its own work.', 'rater');
+  if (body.rater === body.agent) return refuse('AMP-1603', 'An agent cannot rate its own work.', 'rater');
   if (body.isSchemaBreach === true && body.score !== 0)
     return refuse('AMP-1601', 'A result that broke its schema has the score 0.', 'score');
   const signer = context.checkAuthority(body);

@@ -182,7 +182,7 @@ export function createOutcomeService(components: OutcomeServiceComponents): Outc
     agent: LocalAgent,
     { task, agent: judged, score, capability }: TaskJudgement,
   ): Checked<string> {
-    if (judged === agent.did) return refuse('AMP-1603', 'Nobody judges its own work.', 'agent');
+    if (judged === agent.did) return refuse('AMP-1603', 'An agent cannot rate its own work.', 'agent');
     const { text = '', confidence } = tasks.take(agent.did, judged, task) ?? {};
     sign(agent.did, judged as Did, { task, score, text, capability, confidence });
     return accept(task);
