@@ -104,7 +104,7 @@ describe.runIf(hasChromium)('the web UI', { timeout: 180_000 }, () => {
       .poll(() => region('Held up by').locator('.big').allInnerTexts(), { timeout: 60_000 })
       .toEqual(['forecaster']);
     expect(await region('Who was chosen, and why').textContent()).toMatch(
-      /trend-guesser[\s\S]*below 20\s%[\s\S]*piano-tuner[\s\S]*not woken/,
+      /trend-guesser[\s\S]*below 20\s%[\s\S]*piano-tuner[\s\S]*not notified/,
     );
     faults.push(...(await inspectView(page, 'job')));
     await page.getByLabel('Reason').fill('Within budget');
