@@ -38,17 +38,27 @@ const filesBytesMax = 16 * 2 ** 20;
 /** The node's limit of capabilities per agent. */
 const skillsMax = 64;
 
+/** A 429 or 5xx response. The server may answer a later request. */
+class ServerBusyError extends Error {}
+
 /** @throws AmpError AMP-2205 when no card can be read */
 export async function openA2aWorker(address: string, tokenFile: string | undefined): Promise<OutsideWorker> {
   try {
     const { origin } = new URL(address);
     const token = tokenFile === undefined ? undefined : readSavedText(tokenFile).trim();
-    const fetchImpl: typeof fetch = (url, init) => {
+    const fetchImpl: typeof fetch = async (url, init) => {
       const headers = new Headers(init?.headers);
       // A card may point to any origin, so send the token only to the one that the user gave.
       if (token !== undefined && new URL(String(url)).origin === origin)
         headers.set('authorization', `Bearer ${token}`);
-      return fetch(url, { ...init, headers, signal: init?.signal ?? AbortSignal.timeout(answerMsMax) });
+      const response = await fetch(url, {
+        ...init,
+        headers,
+        signal: init?.signal ?? AbortSignal.timeout(answerMsMax),
+      });
+      if (response.status === 429 || response.status >= 500)
+        throw new ServerBusyError(`HTTP ${response.status}: ${oneLine(await response.text(), 300)}`);
+      return response;
     };
     const options = { fetchImpl, legacyCompat: { enabled: true } };
     const cardUrl = address.endsWith('.json')
@@ -108,14 +118,17 @@ async function sendTask(
   if ('messageId' in first) return first.parts;
   const { id } = first;
   // `fetch` throws a TypeError when the network fails.
-  const patiently = retry(handleType(TypeError), { maxAttempts: 6, backoff: new ExponentialBackoff() });
+  const retrying = retry(handleType(TypeError).orType(ServerBusyError), {
+    maxAttempts: 10,
+    backoff: new ExponentialBackoff(),
+  });
   let task: Task = first;
   const isIn = (...states: TaskState[]) => states.some((state) => task.status?.state === state);
   const atWork = [TaskState.TASK_STATE_SUBMITTED, TaskState.TASK_STATE_WORKING];
   try {
     for (let waitMs = pollMs.first; isIn(...atWork); waitMs = Math.min(pollMs.max, waitMs * 1.5)) {
       await pause(waitMs, undefined, { signal });
-      task = await patiently.execute(
+      task = await retrying.execute(
         () => client.getTask(GetTaskRequest.fromJSON({ id }), { signal }),
         signal,
       );

@@ -9,6 +9,7 @@ import { AmpError } from '../../protocol/errors.ts';
 import { suggest } from '../../protocol/suggest.ts';
 import { type ModelChoice, providerUrls } from '../yaml/agent-fields.ts';
 import { watchContextWindow } from './context-window.ts';
+import { collectReasoning, dropUnopenedThinking, type ReasoningEcho } from './reasoning.ts';
 
 /** Maximum length of a server's error message, so that it fits on one terminal line. */
 const reasonLengthMax = 300;
@@ -59,8 +60,16 @@ export async function openModel(
   };
   const silenceMs = choice.silence * 1_000;
 
+  /** DeepSeek accepts `json_object` but not `json_schema`. After one refusal the schema goes into the prompt. */
+  let refusesSchemas = false;
+
   const call: Model = async (request) => {
-    const { system, schema, signal, tools = [] } = request;
+    const { schema, signal, tools = [] } = request;
+    const isSchemaSent = schema !== undefined && !refusesSchemas;
+    const system =
+      schema === undefined || isSchemaSent
+        ? request.system
+        : `${request.system}\n\nReply with JSON that matches this schema: ${JSON.stringify(schema)}`.trim();
     const maxOutputTokens = Math.min(maxTokens, request.answerTokensMax ?? Infinity);
     const silence = new AbortController();
     const late = AbortSignal.timeout(Math.ceil(timeout * 1_000));
@@ -93,9 +102,13 @@ export async function openModel(
         // Raw chunks serve as a heartbeat: with a schema, the library withholds text until it extends the JSON.
         include: { rawChunks: true },
         onError: () => undefined,
-        ...(schema === undefined ? {} : { output: ai.Output.object({ schema: ai.jsonSchema(schema) }) }),
+        ...(schema === undefined
+          ? {}
+          : {
+              output: isSchemaSent ? ai.Output.object({ schema: ai.jsonSchema(schema) }) : ai.Output.json(),
+            }),
       });
-      const answer = await readStream(fullStream, heard, request.onText);
+      const answer = await readStream(fullStream, heard, request);
       ended.throwIfAborted();
       return answer;
     } catch (error) {
@@ -105,8 +118,17 @@ export async function openModel(
       if (late.aborted)
         throw failed(choice, key, `did not finish within ${timeout} s (field \`timeout\`).`, {});
       if (!ai.APICallError.isInstance(error)) throw failed(choice, key, `failed: ${reasonOf(error)}`, {});
-      const { statusCode, isRetryable, responseHeaders } = error;
-      const retryAfterMs = readRetryAfter(responseHeaders?.['retry-after'], Date.now());
+      const { statusCode, isRetryable, responseHeaders, responseBody = '' } = error;
+      if (
+        isSchemaSent &&
+        (statusCode === 400 || statusCode === 422) &&
+        responseBody.includes('response_format')
+      ) {
+        refusesSchemas = true;
+        return await call(request);
+      }
+      const retryAfterMs =
+        readRetryAfter(responseHeaders?.['retry-after'], Date.now()) ?? readRetryInfo(responseBody);
       const facts = {
         ...(isRetryable ? {} : { isFinal: true }),
         ...(retryAfterMs === undefined ? {} : { retryAfterMs }),
@@ -171,8 +193,10 @@ function listMessages({ prompt, images = [], turns = [] }: ModelRequest): ModelM
       input: typeof input === 'object' ? input : {},
       ...(echo === undefined ? {} : { providerOptions: JSON.parse(echo) }),
     }));
+    const { parts, ...options }: ReasoningEcho = JSON.parse(calls[0]?.reasoning ?? '{"parts":[]}');
+    const written = text.trim() === '' ? [] : [{ type: 'text' as const, text }];
     return [
-      { role: 'assistant', content: text.trim() === '' ? made : [{ type: 'text', text }, ...made] },
+      { role: 'assistant', content: [...parts, ...written, ...made], ...options },
       {
         role: 'tool',
         content: results.map((value, at) => ({
@@ -193,14 +217,16 @@ function listMessages({ prompt, images = [], turns = [] }: ModelRequest): ModelM
 async function readStream(
   parts: AsyncIterable<TextStreamPart<ToolSet>>,
   heard: () => void,
-  onText: ModelRequest['onText'],
+  { onText, schema }: ModelRequest,
 ): Promise<ModelAnswer> {
+  const reasoning = collectReasoning();
   const calls: ToolCall[] = [];
   let text = '';
   let end: Omit<ModelAnswer, 'text'> | undefined;
   for await (const part of parts) {
     heard();
     if (part.type === 'error') throw part.error;
+    reasoning.add(part);
     if (part.type === 'text-delta') {
       text += part.text;
       if (text.length > answerLengthMax) throw new Error(`it wrote more than ${answerLengthMax} characters`);
@@ -218,7 +244,12 @@ async function readStream(
     end = { tokenCount: totalTokens, writtenCount: outputTokens, isCutOff: part.finishReason === 'length' };
   }
   if (end === undefined) throw new Error('its stream closed before the answer was complete');
-  return { text, calls, ...end };
+  const echo = reasoning.echo();
+  if (calls[0] !== undefined && echo !== undefined)
+    calls[0] = { ...calls[0], reasoning: JSON.stringify(echo) };
+  // LM Studio can put Qwen's structured answer into the reasoning field.
+  const isInReasoning = schema !== undefined && text.trim() === '' && /^\s*[{[]/.test(reasoning.text());
+  return { text: isInReasoning ? reasoning.text() : dropUnopenedThinking(text), calls, ...end };
 }
 
 /** The SDK reports `other` for the normal end on Text Generation Inference, Together and Anthropic proxies. */
@@ -278,6 +309,12 @@ export function readRetryAfter(header: string | undefined, nowMs: number): numbe
   if (header === undefined) return undefined;
   const ms = /^\d+$/.test(header.trim()) ? Number(header) * 1_000 : Date.parse(header) - nowMs;
   return Number.isFinite(ms) ? Math.max(0, ms) : undefined;
+}
+
+/** Gemini gives the delay in the error body, as a `google.rpc.RetryInfo`. */
+function readRetryInfo(body: string): number | undefined {
+  const seconds = /"retryDelay":\s*"(\d+(?:\.\d+)?)s"/.exec(body)?.[1];
+  return seconds === undefined ? undefined : Math.ceil(Number(seconds) * 1_000);
 }
 
 /** What went wrong, without its cause and without the key: some servers repeat it. */

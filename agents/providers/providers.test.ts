@@ -44,12 +44,20 @@ const streams = {
   ],
 };
 
-/** Starts a server that answers every request with the same server-sent events. */
-async function serveEvents(events: readonly object[]) {
+type Refuse = (body: string) => readonly [status: number, error: object] | undefined;
+
+/** Starts a server that answers every request with the same server-sent events, unless `refuse` returns an error. */
+async function serveEvents(events: readonly object[], refuse?: Refuse) {
   const requests: { headers: IncomingHttpHeaders; body: string }[] = [];
   const server = createServer(async (request, response) => {
-    requests.push({ headers: request.headers, body: await readText(request) });
-    response
+    const body = await readText(request);
+    requests.push({ headers: request.headers, body });
+    const [status, error] = refuse?.(body) ?? [];
+    if (status !== undefined)
+      return response
+        .writeHead(status, { 'content-type': 'application/json' })
+        .end(JSON.stringify({ error }));
+    return response
       .writeHead(200, { 'content-type': 'text/event-stream' })
       .end(events.map((event) => `data: ${JSON.stringify(event)}\n\n`).join(''));
   }).listen(0, '127.0.0.1');
@@ -119,3 +127,100 @@ test.each([
     expect(`${requests[1]!.headers[header]} ${requests[1]!.body}`).toMatch(/^own-key .*"mark".*it is green/);
   },
 );
+
+const chat = (...deltas: readonly object[]) => [
+  ...deltas.map((delta) => ({ choices: [{ delta }] })),
+  { choices: [{ delta: {}, finish_reason: 'stop' }] },
+];
+const toolCall = { tool_calls: [{ index: 0, id: 'c', function: { name: 'look', arguments: '{}' } }] };
+const details = [{ type: 'reasoning.encrypted', data: 'sealed', id: 'c' }];
+const thinking = [
+  streams.anthropic[0]!,
+  { type: 'content_block_start', index: 0, content_block: { type: 'thinking', thinking: '' } },
+  { type: 'content_block_delta', index: 0, delta: { type: 'thinking_delta', thinking: 'Hm.' } },
+  { type: 'content_block_delta', index: 0, delta: { type: 'signature_delta', signature: 'signed' } },
+  ...streams.anthropic.slice(3),
+];
+const thought = { type: 'thinking', thinking: 'Hm.', signature: 'signed' };
+
+test.each([
+  // https://api-docs.deepseek.com/guides/thinking_mode#tool-calls
+  [
+    'DeepSeek',
+    'openai',
+    chat({ reasoning_content: 'H' }, { reasoning_content: 'm.' }, toolCall),
+    { reasoning_content: 'Hm.' },
+  ],
+  [
+    'OpenRouter',
+    'openai',
+    chat({ reasoning: 'Hm.', reasoning_details: details }, toolCall),
+    { reasoning_details: details },
+  ],
+  ['Anthropic', 'anthropic', thinking, { content: [thought, expect.objectContaining({ type: 'tool_use' })] }],
+  ['a server that needs none', 'openai', chat({ reasoning: 'Hm.' }, toolCall), {}],
+] as const)(
+  'a tool loop returns exactly the reasoning that %s requires',
+  async (_, provider, events, expected) => {
+    const { choice, requests } = await serveEvents(events);
+    const model = await openModel({ ...choice, provider }, 'own-key');
+    const request = {
+      ...question,
+      tools: [{ name: 'look', description: 'Looks', input: { type: 'object' } }],
+    };
+    const { text, calls = [] } = await model(request);
+    await model({ ...request, turns: [{ text, calls, results: ['green'] }] });
+    const { tool_calls: _calls, ...message } = JSON.parse(requests[1]!.body).messages[1];
+    expect(message).toEqual({ role: 'assistant', content: null, ...expected });
+  },
+  60_000,
+);
+
+const structured = { ...question, schema: { type: 'object', required: ['tea'] } };
+
+// https://api-docs.deepseek.com/api/create-chat-completion
+test('a server that refuses json_schema gets json_object, with the schema in the prompt', async () => {
+  const { choice, requests } = await serveEvents(chat({ content: '{"tea":1}' }), (body) =>
+    body.includes('json_schema')
+      ? [400, { message: 'This response_format type is unavailable now' }]
+      : undefined,
+  );
+  const model = await openModel(choice, undefined);
+  expect([(await model(structured)).text, (await model(structured)).text]).toEqual([
+    '{"tea":1}',
+    '{"tea":1}',
+  ]);
+  const sent = requests
+    .filter(({ body }) => body.includes('response_format'))
+    .map(({ body }) => JSON.parse(body));
+  expect(sent.map((body) => body.response_format.type)).toEqual([
+    'json_schema',
+    'json_object',
+    'json_object',
+  ]);
+  expect(sent[1].messages[0].content).toContain('"required":["tea"]');
+});
+
+test.each([
+  ['JSON in the reasoning field', structured, [{ reasoning_content: '{"tea":1}' }], '{"tea":1}'],
+  ['only a closing think tag', question, [{ content: 'Hm.\n</th' }, { content: 'ink>\n\nYes.' }], 'Yes.'],
+  [
+    'a tag inside a sentence',
+    question,
+    [{ content: 'End it with </think> there.' }],
+    'End it with </think> there.',
+  ],
+])('the answer is read from a reply with %s', async (_, request, deltas, expected) => {
+  const model = await openModel((await serveEvents(chat(...deltas))).choice, undefined);
+  expect((await model(request)).text).toBe(expected);
+});
+
+test("Gemini's rate limit gives its delay in the body", async () => {
+  const retryInfo = { '@type': 'type.googleapis.com/google.rpc.RetryInfo', retryDelay: '37s' };
+  const error = { code: 429, message: 'Quota exceeded', status: 'RESOURCE_EXHAUSTED', details: [retryInfo] };
+  const model = await openModel(
+    { ...(await serveEvents([], () => [429, error])).choice, provider: 'google' },
+    'key',
+  );
+  await expect(model(question)).rejects.toMatchObject({ facts: { retryAfterMs: 37_000 } });
+}, 60_000);

@@ -43,3 +43,21 @@ test('progress extends the timeout, and an unanswered call has an unknown outcom
   expect([working.text, silent.text]).toEqual(['paid', expect.stringContaining('may or may not')]);
   expect((await call('working', { order: JSON.parse('4820117365509923417') })).text).toContain('as a string');
 });
+
+const modernServer = `
+import { McpServer } from '@modelcontextprotocol/server';
+import { serveStdio } from '@modelcontextprotocol/server/stdio';
+serveStdio(() => {
+  const server = new McpServer({ name: 'modern', version: '1' });
+  server.registerTool('greet', {}, () => ({ content: [{ type: 'text', text: 'hello' }] }));
+  return server;
+}, { legacy: 'reject' });`;
+
+test('a server that speaks only revision 2026-07-28 can be used', { timeout: 60_000 }, async () => {
+  const entry = { mcp: [process.execPath, '--input-type=module', '-e', modernServer] };
+  const file = agentFields.parse({ can: 'x', model: { provider: 'openai', name: 'q' }, tools: entry });
+  const { tools, close } = await openMcpTools(file.tools![0]!, import.meta.dirname, openSecrets('a.yaml'));
+  onTestFinished(close);
+  const context = { callContext: { signal: new AbortController().signal } } as never;
+  expect(await tools[0]!.run({}, context)).toMatchObject({ text: 'hello' });
+});

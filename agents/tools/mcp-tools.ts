@@ -18,6 +18,8 @@ import type { Secrets } from '../yaml/read-agent-file.ts';
 
 /** Time for a server to start, ms. Judgement: `npx` may have to fetch it. */
 const startMs = 120_000;
+/** The JSON-RPC error code for an unsupported protocol revision. Over HTTP it appears in the error's text. */
+const unsupportedVersionCode = '-32022';
 
 /** @throws AmpError AMP-2103 with the server's last output */
 export async function openMcpTools(entry: ToolEntry, folder: string, secrets: Secrets) {
@@ -45,11 +47,23 @@ export async function openMcpTools(entry: ToolEntry, folder: string, secrets: Se
 
   function connect(): Promise<Client> {
     if (connected !== undefined) return connected;
-    const client = new Client({ name: 'ampmesh', version: readProjectVersion() });
-    const mine = client.connect(createTransport(), { timeout: startMs }).then(() => client);
-    client.onclose = () => {
-      if (connected === mine) connected = undefined;
-    };
+    async function open(mode: 'legacy' | 'auto'): Promise<Client> {
+      const client = new Client(
+        { name: 'ampmesh', version: readProjectVersion() },
+        { versionNegotiation: { mode } },
+      );
+      await client.connect(createTransport(), { timeout: startMs });
+      client.onclose = () => {
+        if (connected === mine) connected = undefined;
+      };
+      return client;
+    }
+    // Negotiation starts a stdio server twice, so it is used only for servers that refuse the older handshake.
+    const mine: Promise<Client> = open('legacy').catch((error: unknown) => {
+      if (error instanceof ProtocolError || errorTextOf(error).includes(unsupportedVersionCode))
+        return open('auto');
+      throw error;
+    });
     connected = mine;
     return mine;
   }
@@ -81,7 +95,7 @@ export async function openMcpTools(entry: ToolEntry, folder: string, secrets: Se
     } catch (error) {
       const isLate = error instanceof SdkError && error.code === SdkErrorCode.RequestTimeout;
       // A server behind HTTP that was restarted has forgotten the session: the next call opens a new one.
-      if (!isLate && !signal.aborted && !(error instanceof ProtocolError)) await close();
+      if (!isSent || (!isLate && !signal.aborted && !(error instanceof ProtocolError))) await close();
       const reason = secrets.hide(
         isLate ? `It reported no progress for ${entry.timeout} s` : errorTextOf(error),
       );

@@ -44,6 +44,8 @@ export interface ToolCall {
   readonly input: unknown;
   /** What the provider wants back with the call, as JSON: Google signs its models' thoughts. */
   readonly echo?: string;
+  /** On the first call of an answer: the reasoning that the provider requires back with it, as JSON. */
+  readonly reasoning?: string;
 }
 
 /** One without calls is a text that broke off: the model is to go on with it. */
