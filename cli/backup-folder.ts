@@ -157,7 +157,7 @@ async function fillFolder(folder: string, fill: (draft: string) => Promise<void>
       `${folder} is not empty: choose another folder, or move this one aside while no node runs on it.`,
       { folder },
     );
-  // Inside it, since it may be a disk of its own.
+  // Create the draft inside the folder, which may be on a separate file system.
   const draft = mkdtempSync(join(folder, 'unfinished-'));
   try {
     await fill(draft);

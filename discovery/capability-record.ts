@@ -85,8 +85,8 @@ export const capabilityForm: RecordForm<CapabilityRecord> = {
 
 export interface CapabilityContext extends CheckContext {
   /**
-   * Whose key must have signed: the agent's own, or a session key that the agent attached with the scope
-   * `records`. `undefined` means that nobody may sign this. {@link ownKeyOnly} is the strictest answer.
+   * Returns the key that must have signed: the agent's key, or a session key attached with the scope `records`.
+   * `undefined` means that no key may sign this record. {@link ownKeyOnly} is the strictest implementation.
    */
   checkAuthority(record: CapabilityRecord): Did | undefined;
 }

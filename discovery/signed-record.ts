@@ -19,8 +19,8 @@ export interface RecordForm<Body> {
 }
 
 /**
- * Read the form of a record from untrusted bytes. The bytes must be exactly the canonical JSON of what they
- * say, so that a record has one hash. Signature, mesh and time are checked by the caller. Never throws.
+ * Parses a record from untrusted bytes. The bytes must be canonical JSON, so that a record has exactly one hash. The
+ * caller checks the signature, mesh and time. Never throws.
  */
 export function readSigned<Body>(
   form: RecordForm<Body>,

@@ -9,7 +9,7 @@ import type { Envelope } from '../protocol/messages.ts';
 export interface JobTimelineInit {
   readonly space: Space;
   readonly say: (who: string, what: string) => void;
-  /** How long nothing is said before the job's state is. @default 10,000 */
+  /** Idle time after which the job's state is reported. @default 10,000 */
   readonly quietMs?: number;
 }
 
@@ -28,7 +28,7 @@ export function followJob({ space, say, quietMs = 10_000 }: JobTimelineInit): ()
       names.set(entry.from, entry.name ?? entry.from.slice(-8));
       const what = describeEntry(entry, space);
       if (what === undefined || entry.from === space.view().asker) continue;
-      // Who revises again and again is heard once.
+      // Report repeated revisions by one agent only once.
       const line = `${entry.from} ${what}`;
       if (told.has(line)) continue;
       told.add(line);
@@ -55,7 +55,7 @@ export function followJob({ space, say, quietMs = 10_000 }: JobTimelineInit): ()
   };
 }
 
-/** One line of what an agent said; nothing for its notes to the others, and for plain agreement. */
+/** Describes an entry in one line. Returns `undefined` for status notes and plain approvals. */
 function describeEntry(entry: Envelope, space: Space): string | undefined {
   switch (entry.type) {
     case 'proposal':

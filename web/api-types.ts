@@ -102,7 +102,7 @@ export interface JobStory {
   readonly who: Readonly<
     Record<string, { readonly name: string; readonly node: string; readonly isAway: boolean }>
   >;
-  /** Agents near the question of whom nothing was heard here. */
+  /** Agents that match the question but from which this node received no reply. */
   readonly near: readonly { readonly agent: string; readonly similarity: number }[];
   /** What the node found of the certificate in each `decided` entry. */
   readonly certificates: Readonly<Record<string, { readonly isValid: boolean; readonly text: string }>>;

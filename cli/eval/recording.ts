@@ -5,7 +5,7 @@ import type { Model, ModelAnswer } from '../../client/llm/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 
 export interface Recording {
-  /** `caller` tells apart independent samples of the same prompt. */
+  /** `caller` distinguishes independent samples of the same prompt. */
   modelOf(caller: string): Model;
   /** Calls and tokens so far, and the time that the replayed calls took when they were recorded. */
   readonly used: { calls: number; tokens: number; replayedMs: number; unrecorded: number };

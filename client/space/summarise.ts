@@ -45,8 +45,8 @@ const entriesMax = 100;
 const evidenceMax = 32;
 
 /**
- * Have a thread summed up, and link the summary into the memory.
- * @throws AmpError AMP-1505 when nobody answers in time, AMP-1403 when there is nothing to sum up.
+ * Requests a summary of a thread and links it into the knowledge graph.
+ * @throws AmpError AMP-1505 when no agent answers in time, AMP-1403 when there is nothing to summarise.
  */
 export async function summariseThread(agent: Agent, init: SummariseInit): Promise<ThreadSummary> {
   const { space, thread, by = { capability: 'summarises long threads' }, deadlineMs = 30_000 } = init;

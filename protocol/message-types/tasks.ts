@@ -129,7 +129,7 @@ export const workingTypes = {
   queue: withNode({
     fields: {
       request: f.name,
-      /** A verb of `protocol/queue/requests.ts`, which also says what goes `with` it. */
+      /** An operation from `protocol/queue/requests.ts`, which also defines its `with` arguments. */
       do: f.name,
       queue: f.name.optional(),
       with: f.jsonObject.optional(),

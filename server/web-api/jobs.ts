@@ -69,7 +69,7 @@ export function openJobViews(observability: Observability) {
     return stands.set(head, { atMs, progressAt: view.lastEntryAt, waitsFor }).get(head)!;
   }
 
-  /** Other nodes do not tell whom they woke: this node's index says who is near. */
+  /** Other nodes do not report which agents a broadcast reached, so the nearest agents come from this node's index. */
   function findNear(head: JobHead): JobStory['near'] {
     if (!nearest.has(head)) {
       nearest.set(head, []);

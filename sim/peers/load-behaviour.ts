@@ -61,7 +61,7 @@ function checkMade(path: string, make: BehaviourFactory, settings: BehaviourSett
   };
 }
 
-/** The first line of what was thrown, and where in the file, as far as its stack tells. */
+/** The error's first line, with its location in the file if the stack has one. */
 function describeFault(error: unknown, path: string): string {
   if (!(error instanceof Error)) return String(error);
   const at = error.stack?.split(`${path}:`)[1]?.match(/^\d+(?::\d+)?/)?.[0];

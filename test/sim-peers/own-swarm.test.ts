@@ -72,7 +72,7 @@ function spawnAgents(
 
 const timelineOf = (text: string) => text.split('\n').filter((line) => / (says|hears) /.test(line));
 
-/** What each said and heard, to and from whomever: whom an agent tells is a matter of chance. */
+/** The kinds of message sent and received, ignoring the counterpart, which is random. */
 function kindsOf(lines: readonly string[]): readonly string[] {
   return [
     ...new Set(lines.map((line) => line.replace(/ from \S+:/, ':').replace(/ street \d/, ' some street'))),

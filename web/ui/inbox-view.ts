@@ -132,7 +132,7 @@ export function InboxView({
   ];
 }
 
-/** Whoever decides sees all of what would be done. */
+/** The approver sees the complete action. */
 export function ApprovalCard({
   approval,
   nameOf,
@@ -171,7 +171,7 @@ export function ApprovalCard({
   );
 }
 
-/** Each value stands in a box of its own, so that no text can pass for another field. */
+/** Draws each value in a separate box, so that no text can imitate another field. */
 function drawFields(value: unknown, nameOf: NameOf): ComponentChildren {
   if (typeof value === 'string' && /^did:key:\w+$/.test(value))
     return div({ title: value }, `${nameOf(value)} `, small(`(…${value.slice(-8)})`));

@@ -171,7 +171,7 @@ export class OwnRecords {
     return accept(capability);
   }
 
-  /** Only a summary of documents brings its own vector, since the node never sees the text that it stands for. */
+  /** Only a document summary may supply its vector, because the node never sees the text that it represents. */
   #acceptsEmbedding(record: CapabilityRecord, space: string): boolean {
     return (
       isDocumentSummary(record) && [sentenceSpace, multilingualSpace, this.#host.dense?.space].includes(space)

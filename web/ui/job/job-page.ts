@@ -242,7 +242,7 @@ function drawAnswer(
   );
 }
 
-/** A player that stays at the present until somebody moves it, and again once it arrives there. */
+/** A timeline player that follows the present until the user seeks, and follows again once it catches up. */
 function useJobTime(lengthMs: number) {
   const own = usePlayer(lengthMs, false, false);
   const [isLive, setLive] = useState(true);

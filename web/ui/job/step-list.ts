@@ -91,7 +91,7 @@ function StepRow({
   );
 }
 
-/** Apart from the list, which moves on while somebody writes. */
+/** A dialog outside the step list, because the list keeps updating while the user types. */
 function ReviewDialog({
   moment: { story, view, files },
   step: { id, agent, text },

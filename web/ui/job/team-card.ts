@@ -7,7 +7,7 @@ import { useFirst } from '../parts/widgets.ts';
 import type { JobMoment } from './job-snapshot.ts';
 import { nameIn } from './steps.ts';
 
-/** Below this an asker takes no offer, unless it says otherwise. */
+/** A requester's default minimum confidence for accepting an offer. */
 const usualConfidenceMin = 0.2;
 const nearText = (similarity: number) =>
   `Match of its skills with the question: ${inPercent(Math.max(0, similarity))}.`;

@@ -156,7 +156,7 @@ export function buildTable(name: string, read: Records): TableReading {
   return { table: { name, format, columns, rowCount: kept.length, rowNumbers, notes } };
 }
 
-/** What is said of several columns is said once. */
+/** Merges equal notes about several columns into one. */
 function gatherNotes(columns: readonly Column[]): string[] {
   const said = new Map<string, { note: string; others: string[] }>();
   const kindOf = (note: string): string => note.replace(/“[^”]*”/g, '');
@@ -197,7 +197,7 @@ function typeColumns(
   return { columns, decimalMark: evidence.decimalMark };
 }
 
-/** Questions of a survey are whole sentences, and tell at their end what makes them different (judgement). */
+/** Maximum length of a column name. Survey questions often differ only at the end, so the middle is cut. */
 const nameCharsMax = 120;
 
 function shorten(text: string): string {
