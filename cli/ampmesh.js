@@ -14,6 +14,7 @@ if (major < 22 || (major === 22 && minor < 18)) {
 if (process.env.AMPMESH_HANDED_OVER_BY === String(process.ppid)) {
   // `kill -9` of the process that the user started ends this one in the same way.
   process.on('disconnect', () => process.kill(process.pid, 'SIGKILL'));
+  receiveInterrupts();
   process.channel?.unref();
   delete process.env.AMPMESH_HANDED_OVER_BY;
 }
@@ -25,7 +26,25 @@ const places = ['./main.ts', './main.js', '../dist/cli/main.js'].map(
 const { main } = await import(places.find((place) => existsSync(place)).href);
 await main(process.argv.slice(2));
 
-/** A clone has a newer Node of its own: run the command there, and end as it ends. */
+/**
+ * Ctrl-C signals both processes, whereas `kill -INT` signals only the launcher. The launcher reports each SIGINT, and this
+ * process raises it unless it has received the same one. Counting it twice would cancel a worker's running tasks.
+ */
+function receiveInterrupts() {
+  const sameSignalMs = 200;
+  let unreported = 0;
+  const { emit } = process;
+  // A listener would disable the default action of SIGINT.
+  process.emit = (name, ...args) => {
+    if (name === 'SIGINT') unreported++;
+    return emit.call(process, name, ...args);
+  };
+  process.on('message', () =>
+    setTimeout(() => unreported-- > 0 || process.kill(process.pid, 'SIGINT'), sameSignalMs).unref(),
+  );
+}
+
+/** Runs the command with the clone's own, newer Node, and exits with its exit code. */
 async function handOver() {
   const own = fileURLToPath(new URL('../node_modules/node/bin/node', import.meta.url));
   if (!existsSync(own) || realpathSync(own) === realpathSync(process.execPath)) {
@@ -43,7 +62,6 @@ async function handOver() {
   });
   process.title = 'ampmesh';
   process.on('SIGTERM', () => child.kill('SIGTERM'));
-  // A terminal sends Ctrl-C to both processes itself.
-  process.on('SIGINT', () => process.stdin.isTTY || child.kill('SIGINT'));
+  process.on('SIGINT', () => child.connected && child.send('SIGINT', () => undefined));
   process.exit(await new Promise((resolve) => child.on('exit', (code) => resolve(code ?? 1))));
 }

@@ -232,7 +232,7 @@ async function answer({ flows, shown, word, flags }: AboutRun, verdict: 'approve
   if (needsOperator && (await flows.show(shown.id)).questions.some(({ id }) => id === asked.id))
     throw new AmpError(
       'AMP-1212',
-      "The mesh's rules leave this to an operator: say it with --operator, on the machine of a node.",
+      "The workflow policy requires an operator's approval. Repeat the command with --operator on a machine that runs a node.",
     );
   print(
     flags.json === true

@@ -156,7 +156,7 @@ function printBanner(node: RunningNode, values: NodeSettings, readyMs: number): 
   note(...lines);
 }
 
-/** What starts another node of the same mesh on this machine. */
+/** Returns the command-line arguments that start another node of the same mesh on this machine. */
 export function secondNode(
   addresses: readonly string[],
   { mesh, swarmKey, operators }: Pick<NodeSettings, 'mesh' | 'swarmKey' | 'operators'>,

@@ -23,7 +23,7 @@ import { block, command, json, note, print, table } from '../screen.ts';
 import { deliverFlow, followFlow } from './follow-flow.ts';
 import { listPastRuns } from './past-runs.ts';
 import { listPlans, listStaff, planFlow } from './plan-flow.ts';
-import { readFlowFile, readSetFlags } from './read-flow-file.ts';
+import { readFlowFile, readSetFlags, refuseMisspeltValues } from './read-flow-file.ts';
 import { describeFlowCost } from './show-flow.ts';
 import { suggestPattern } from './suggest-pattern.ts';
 
@@ -39,6 +39,7 @@ export async function runFlowFile(path: string, flags: FlowFlags): Promise<void>
   const file = readFlowFile(path);
   const set = readSetFlags(flags.set);
   const flow = file.located((written) => checkFlow(written, { set }));
+  refuseMisspeltValues(set, file.written);
   for (const warning of [...file.warnings, ...listApprovalWarnings(flow)]) note(`Warning: ${warning}`);
   const attached = checkAttachments(flags.attach ?? []);
   await asPerson(flags, async (agent, init) => {
@@ -66,6 +67,7 @@ export async function checkFlowFile(path: string, flags: FlowFlags): Promise<voi
   const file = readFlowFile(path);
   const set = readSetFlags(flags.set);
   const flow = file.located((written) => checkFlow(written, { set }));
+  refuseMisspeltValues(set, file.written);
   let staff: Awaited<ReturnType<typeof listStaff>> = [];
   try {
     await asPerson(flags, async (agent) => {

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { checkFlow } from '../../client/workflow/index.ts';
-import { parseFlowText, readFlowFile } from './read-flow-file.ts';
+import { parseFlowText, readFlowFile, refuseMisspeltValues } from './read-flow-file.ts';
 
 const check = (text: string) => parseFlowText(text, 'f.yaml').located(checkFlow);
 
@@ -56,4 +56,11 @@ test('each example is a flow of under 40 lines, also as Windows saves it', () =>
     expect(read(join(folder, 'f.yaml'))).toEqual(read(path));
     expect(lines.length).toBeLessThan(40);
   }
+});
+
+test('a misspelt --set name is refused, and an extra value is not', () => {
+  const written = { set: { id: '1', amount: '5' }, steps: { pay: { ask: 'Pay {{id}} {{amount}}' } } };
+  expect(() => refuseMisspeltValues({ ID: '2' }, written)).toThrow('--set id');
+  expect(() => refuseMisspeltValues({ amont: '2' }, written)).toThrow('--set amount');
+  expect(() => refuseMisspeltValues({ id: '2', note: 'urgent' }, written)).not.toThrow();
 });

@@ -1,5 +1,6 @@
 /** Reads a workflow or its rules from YAML. Each error is reported with file, line and column. */
 import { statSync } from 'node:fs';
+import { distance } from 'fastest-levenshtein';
 import { readSaved } from '../../agents/yaml/read-agent-file.ts';
 import { FlowMistakes, flowNameForm, type WrittenFlow } from '../../client/workflow/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
@@ -55,4 +56,24 @@ export function readSetFlags(all: readonly string[] = []): Record<string, string
       return [name, value.join('=')];
     }),
   );
+}
+
+/**
+ * Refuses a `--set` name that the file never mentions and that differs from a default only in case or by one character.
+ * The workflow would silently run with the default.
+ * @throws AmpError AMP-1502
+ */
+export function refuseMisspeltValues(set: Readonly<Record<string, string>>, written: WrittenFlow): void {
+  const words = new Set(JSON.stringify(written).split(/[^\p{L}\p{N}_-]+/u));
+  const unset = Object.keys(written.set ?? {}).filter((name) => !Object.hasOwn(set, name));
+  for (const name of Object.keys(set).filter((one) => !words.has(one))) {
+    const meant = unset.find(
+      (other) => distance(name.toLowerCase(), other.toLowerCase()) <= (other.length > 3 ? 1 : 0),
+    );
+    if (meant !== undefined)
+      throw new AmpError(
+        'AMP-1502',
+        `The workflow does not use "${name}". Did you mean --set ${meant}? Otherwise declare "${name}" under "set:".`,
+      );
+  }
 }

@@ -273,7 +273,7 @@ export async function createLibp2pTransport(
 
   function checkTopic(topic: string): void {
     if (!topics.has(topic))
-      throw new AmpError('AMP-1313', `The topic ${topic} is not in the set.`, { topic });
+      throw new AmpError('AMP-1313', `This transport was not created with the topic ${topic}.`, { topic });
   }
 
   function stop(): Promise<void> {

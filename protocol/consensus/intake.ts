@@ -93,7 +93,7 @@ export class Intake {
     return this.#accuse(evidence) ? undefined : 'duplicate';
   }
 
-  /** L10: stores, reports and forwards one piece of evidence per faulty member. */
+  /** Stores, reports and forwards one piece of evidence per faulty member (rule L10 in the README). */
   #accuse(evidence: Evidence): boolean {
     const culprit = culpritOf(evidence);
     if (this.#accused.has(culprit)) return false;

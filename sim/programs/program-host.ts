@@ -59,7 +59,7 @@ export class ProgramHost {
     this.#main = exports.default as (context: ProgramContext) => unknown;
   }
 
-  /** Call the program for the node of this number. */
+  /** Starts the user's program as the agent with this index. */
   start(index: number, settings: BehaviourSettings | undefined): void {
     const [world, loop] = [this.#world, this.#loop];
     const agentCount = world.places.length;

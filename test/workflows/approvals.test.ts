@@ -60,6 +60,15 @@ test('the check names each path around an approval', () => {
   expect(listApprovalWarnings(checkFlow({ steps }))).toEqual([]);
 });
 
+test("the check names steps that ignore a person's answer", () => {
+  const warningsOf = (approve: WrittenStep, pay: Partial<WrittenStep<'ask'>>) =>
+    listApprovalWarnings(checkFlow({ steps: { approve, pay: ask('pay', { does: 'pay', ...pay }) } }));
+  const choice = { person: 'Pay?', options: ['yes', 'no'] };
+  expect(warningsOf({ person: 'Pay?' }, {})).toEqual([expect.stringContaining('"after: approve"')]);
+  expect(warningsOf(choice, { after: 'approve' })).toEqual([expect.stringContaining('"if: approve is yes"')]);
+  expect(warningsOf(choice, { if: 'approve is yes' })).toEqual([]);
+});
+
 /** Builds a random workflow, answers its questions at random, and kills the node meanwhile. */
 async function playRandomWorkflow({ world, hire, flows, kill, boot }: FlowWorld) {
   const random = world.random.split('workflow');

@@ -54,7 +54,7 @@ function handlesRefusal(condition: string, approval: string, step: FlowStep): bo
 }
 
 /** Describes every path on which a step is reached although an approval before it got no yes. */
-export function listApprovalWarnings(flow: Pick<Flow, 'steps'>): readonly string[] {
+export function listApprovalWarnings(flow: Pick<Flow, 'steps' | 'earlier'>): readonly string[] {
   const { steps } = flow;
   const gates = findApprovalGates(flow);
   const casesWithoutYes = (approval: string) =>
@@ -62,7 +62,7 @@ export function listApprovalWarnings(flow: Pick<Flow, 'steps'>): readonly string
       ...(isAlwaysRun(approval, steps) ? [] : ['when nobody was asked']),
       ...(steps.find(({ name }) => name === approval)!.optional ? ['after a denial or a timeout'] : []),
     ].join(', or ');
-  return steps.flatMap(({ name, after }) => {
+  const paths = steps.flatMap(({ name, after }) => {
     const { required, bypassed } = gates.get(name)!;
     const runs = [...bypassed]
       .filter(([approval]) => casesWithoutYes(approval) !== '')
@@ -78,4 +78,33 @@ export function listApprovalWarnings(flow: Pick<Flow, 'steps'>): readonly string
     });
     return [...runs, ...skips];
   });
+  return [
+    ...paths,
+    ...steps.flatMap((step) => (step.kind === 'person' ? listIgnoredAnswers(step, flow) : [])),
+  ];
+}
+
+/** Warns about steps that run whatever the person answers: nothing waits for the answer, or nothing reads the option. */
+function listIgnoredAnswers(
+  { name: approval, options }: FlowStep<'person'>,
+  { steps, earlier }: Pick<Flow, 'steps' | 'earlier'>,
+): readonly string[] {
+  const isAfter = (later: string, other: string) => earlier.get(later)?.has(other) === true;
+  const followers = steps.filter(({ name }) => isAfter(name, approval));
+  if (followers.length === 0)
+    return steps
+      .filter((step) => hasEffect(step) && !isAfter(approval, step.name))
+      .map(
+        ({ name }) =>
+          `${name} does not wait for ${approval}. Add "after: ${approval}" if it needs that approval.`,
+      );
+  if (options === undefined) return [];
+  const readers = steps.filter((step) => listUsedNames(step).some(([, name]) => name === approval));
+  return followers
+    .filter((step) => hasEffect(step) || readers.length === 0)
+    .filter(({ name }) => !readers.some((reader) => reader.name === name || isAfter(name, reader.name)))
+    .map(
+      ({ name }) =>
+        `${name} runs for every option of ${approval} (${options.join(', ')}). Add a condition such as "if: ${approval} is ${options[0]}".`,
+    );
 }
