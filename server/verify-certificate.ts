@@ -117,7 +117,7 @@ function describeAgreement(agreement: VerifiedAgreement): string {
   const strength =
     label === 'byzantine'
       ? `right unless more than ${faultMax} of ${memberCount} members lied`
-      : `NOT Byzantine: one lie among ${memberCount} members can change it`;
+      : `not Byzantine fault tolerant: one malicious member of ${memberCount} can change it`;
   lines.push(strength, `roster ${agreement.roster}`, `signed by ${signers.length}:`, ...signers);
   return inLines(lines);
 }
@@ -133,7 +133,7 @@ function describeBallots({ decision, ballots, equivocations, outcome }: BallotCe
     `question: ${decision.question}`,
     `${result} (by ${decision.rule.method})`,
     `${ballots.length} of ${decision.voters.length} voters counted, ${equivocations.length} voted twice`,
-    'NOT Byzantine: whoever counted may have left ballots out; a voter can show its own',
+    'not Byzantine fault tolerant: one node counted the ballots and could have omitted some',
   ]);
 }
 

@@ -87,7 +87,7 @@ export function findAsked(job = 'last'): AskedJob | undefined {
 
 /** Describes a cached answer's source, age and verifiers, or why the cache was not used. */
 export function describeRemembered({ id, remembered, notRemembered }: RecalledResult): readonly string[] {
-  if (remembered === undefined) return notRemembered === undefined ? [] : [`Memory: ${notRemembered}.`];
+  if (remembered === undefined) return notRemembered === undefined ? [] : [`Cache: ${notRemembered}.`];
   const lines = describeSource('Remembered from', { job: id, ...remembered });
   return [...lines.slice(0, -1), `${lines.at(-1)} --fresh skips the cache.`];
 }

@@ -195,7 +195,7 @@ function printCheckup(
     `disk     ${showSize(disk.storeBytes)} of records, ${showSize(disk.blobBytes)} of files, ${showSize(disk.freeBytes)} free`,
     `memory   ${showSize(residentBytes)}`,
     ...Object.entries(toleratedLosses ?? {}).map(
-      ([name, count]) => `survives ${describeTolerance(name, count)}`,
+      ([name, count]) => `failover ${describeTolerance(name, count)}`,
     ),
     ...(embedder === undefined
       ? []
@@ -211,7 +211,9 @@ function printCheckup(
 
 function describeTolerance(name: string, count: number | null): string {
   if (count === null) return `${name}: not in use, or no leader is known`;
-  return count < 0 ? `${name}: stopped` : `${name}: the loss of ${count} more node${count === 1 ? '' : 's'}`;
+  return count < 0
+    ? `${name}: stopped`
+    : `${name}: ${count} more node${count === 1 ? '' : 's'} can fail without stopping this`;
 }
 
 function nameOf({ name, node }: { readonly name?: string; readonly node: string }): string {

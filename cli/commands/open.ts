@@ -27,6 +27,14 @@ export function addOpenCommand(program: Command): void {
       print(url);
       note(
         `The web UI of ${name}. The link works once, within 15 minutes; the browser then stays signed in for 30 days.`,
+        ...(flags.token === undefined &&
+        flags.tokenFile === undefined &&
+        !process.env.AMPMESH_TOKEN &&
+        !process.env.AMPMESH_TOKEN_FILE
+          ? [
+              'It signs in as the operator, who sees every job on this node. For a colleague, use --token (see ampmesh token create).',
+            ]
+          : []),
       );
     });
 }

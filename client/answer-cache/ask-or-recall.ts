@@ -151,7 +151,7 @@ export async function keepAnswer(
   if (flaw !== undefined) {
     if (init.isShared === true)
       init.onProblem?.(new AmpError('AMP-2402', `The answer is not shared: ${flaw}.`));
-    return `this answer is not kept: ${flaw}`;
+    return `this answer is not cached, because ${flaw}`;
   }
   const judges = new Set(result.contributions.flatMap((one) => one.judgedBy));
   const verifiedBy = [...judges].map((did) => result.names.get(did) ?? did);
@@ -196,7 +196,7 @@ function describeFlaw({
   if (troubles.length > 0) return 'an agent failed';
   return isCacheable === true
     ? undefined
-    : 'an agent used a tool or private context, or is not declared pure';
+    : 'it may depend on documents, tools, private context or a command without --pure';
 }
 
 async function save(agent: Agent, init: RecallInit, kept: KeptAnswer): Promise<void> {

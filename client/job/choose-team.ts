@@ -56,7 +56,7 @@ const frugalBelow = { calls: 2, tokens: 2_000 } as const;
 /** @throws AmpError AMP-1502 for options that no team can follow */
 export function checkTeamOptions({ vote, each }: Pick<AskInit, 'vote' | 'each'>, fileCount: number): void {
   if (vote !== undefined && !(Number.isInteger(vote) && vote >= 2 && vote <= teamSizeMax))
-    throw new AmpError('AMP-1502', `A vote needs 2 to ${teamSizeMax} voters, not ${vote}.`);
+    throw new AmpError('AMP-1502', `The number of voters must be a whole number from 2 to ${teamSizeMax}.`);
   if (each === undefined) return;
   if (!itemKinds.includes(each))
     throw new AmpError('AMP-1502', `Items are one of ${itemKinds.join(', ')}, not "${each}".`);
@@ -202,8 +202,15 @@ function topicOf(hits: readonly FoundAgent[]): string | undefined {
 
 async function writeBrief(agent: Agent, init: AskInit, bids: readonly TeamBid[]): Promise<TeamBrief> {
   const { conversation, vote, isByzantine, each, budget = {} } = init;
-  const { passages, notes } =
-    each === undefined ? await findPassages(agent, init) : { passages: [], notes: [] };
+  // A follow-up may change the topic, and the earlier requests would then outweigh it in one combined search.
+  const texts =
+    each === undefined ? [searchText({ ...init, conversation: undefined }), searchText(init)] : [];
+  const found = await Promise.all([...new Set(texts)].map((text) => findPassages(agent, init, text)));
+  const all = found.flatMap((one) => one.passages);
+  const passages = all.filter(
+    (one, at) => at === all.findIndex(({ by, text }) => by === one.by && text === one.text),
+  );
+  const notes = (found.find((one) => one.passages.length > 0) ?? found[0])?.notes ?? [];
   const isFrugal =
     (budget.calls ?? Infinity) < frugalBelow.calls || (budget.tokens ?? Infinity) < frugalBelow.tokens;
   return {
@@ -222,13 +229,12 @@ async function writeBrief(agent: Agent, init: AskInit, bids: readonly TeamBid[])
 async function findPassages(
   agent: Agent,
   init: AskInit,
+  text: string,
 ): Promise<{ passages: Evidence[]; notes: readonly string[] }> {
-  const result = await searchDocuments(agent, searchText(init), { signal: init.signal }).catch(
-    (problem: unknown) => {
-      init.onProblem?.(problem);
-      return undefined;
-    },
-  );
+  const result = await searchDocuments(agent, text, { signal: init.signal }).catch((problem: unknown) => {
+    init.onProblem?.(problem);
+    return undefined;
+  });
   if (result === undefined) return { passages: [], notes: ['The search of the shared documents failed.'] };
   const allowed = result.passages.filter((passage) => init.only?.includes(passage.agent) ?? true);
   // Owners that share answers only are asked as members. A request with files is about those files.

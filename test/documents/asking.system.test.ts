@@ -101,6 +101,18 @@ test('without an LLM the cited passage is the answer; with one, a false quotatio
   expect((await answerTo('Who painted the Mona Lisa?')).text).toContain(notFound);
 });
 
+test('a follow-up on another topic gets the passage for that topic', async () => {
+  const mileage = 'Driving your own car is reimbursed at 42 cents per kilometre.';
+  await share(await connect('travel'), { ...contract, 'mileage.md': mileage });
+  const requests = think(await connect('helper', 'Helps'), () => '42 cents.');
+  const conversation = [
+    { role: 'user', text: `${question} How many days of written notice does Acme have to give?` },
+    { role: 'assistant', text: 'Ninety days.' },
+  ] as const;
+  await ask(asker, { query: 'And driving my own car?', conversation });
+  expect(requests.at(-1)!.prompt).toContain(mileage);
+});
+
 test('an owner says without an LLM call that nothing was found, and uses its documents in a direct task', async () => {
   const owner = await connect('legal', 'Explains our agreements');
   const requests = think(owner, () => 'Ninety days.', { documents: await share(owner, contract) });

@@ -49,6 +49,18 @@ test('without such a majority the voters read all answers, and a killed voter is
     },
   ));
 
+test('a tied vote makes the job incomplete', () =>
+  inTeamWorld(
+    {
+      roles: copiesOf(3),
+      reply: ({ kind, by }) => (kind === 'ballot' ? { choice: [by], why: '' } : by),
+    },
+    async ({ ask }) => {
+      const { end, text } = await ask('Who is right?', { vote: 3 });
+      expect([end, text]).toEqual(['incomplete', expect.stringContaining('Dissent: “member-1” (1 vote')]);
+    },
+  ));
+
 test('with 2 of 7 voters equivocating, all honest nodes hold the same certificate', () => {
   const voteFault: VoteFault = ({ toIndex, message, sign }) => {
     if (message.type !== 'vote') return undefined;

@@ -281,11 +281,17 @@ async function answerByVote(member: Member, plan: TeamPlan, signal: AbortSignal)
   // The order of the bids changes from job to job, and must not influence the voters.
   answers.sort((a, b) => compareText(a.evidence.by, b.evidence.by));
   if (answers.length === 0) throw new Error([...failures.values()][0] ?? 'nobody answered');
-  const { outcome } =
+  const { outcome, ballots } =
     teamOf(member).verdict ?? (await holdVote(member, pollAnswers(member, answers), signal));
   const { options } = teamOf(member).poll!;
   const winner = options.find(({ label }) => label === outcome);
+  const votesFor = (label: string) => ballots.filter(({ choice }) => choice === label).length;
+  // A tie-break picks a winner, but it is no agreement.
+  const isTied =
+    winner !== undefined &&
+    options.some((one) => one !== winner && votesFor(one.label) >= votesFor(winner.label));
   const gaps = [
+    ...(isTied ? [gap('A decision', 'the vote was tied; this is one of the tied answers')] : []),
     ...[...failures].map(([task, reason]) => gap(`The answer of ${nameOf(member, task.agent)}`, reason)),
     ...(winner === undefined
       ? [gap('A decision', 'the vote was undecided; this is the most frequent answer')]
