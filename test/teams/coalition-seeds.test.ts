@@ -182,7 +182,7 @@ const plantedBugs: readonly [name: string, path: string, find: string, replace: 
     'a team that fails has no end',
     askerPath,
     'const settled = seats.taken().map(settleSeat);',
-    "if (reason !== 'done') return [persist()];\n    const settled = seats.taken().map(settleSeat);",
+    "if (reason !== 'done') return [persistState(init, state)];\n    const settled = seats.taken().map(settleSeat);",
     /never ended/,
   ],
   [
