@@ -5,8 +5,10 @@
  * another's work, or revise its own part.
  */
 import type { Action, Expert, Intent, Offer, Situation, Verdict } from '../../client/index.ts';
+import type { OpenWork } from '../../protocol/attention/index.ts';
 import { listGivenUp } from '../../protocol/job/coordination.ts';
 import type { Contribution as JobContribution } from '../../protocol/job/job-view.ts';
+import { listOutdated } from '../../protocol/job/outdated.ts';
 import { runningIntentions } from '../../protocol/job/roles.ts';
 import { createKeeper, type FileKeeper, readAttachments } from './file-replicator.ts';
 import { awaitNews, think } from './interruptible-wait.ts';
@@ -40,6 +42,8 @@ interface JobMemory {
   readonly doubts: Map<string, Promise<Concern | null>>;
   readonly raised: Set<string>;
   readonly concerns: Concern[];
+  /** The gaps that this module filled, by id. */
+  readonly gaps: Map<string, OpenWork>;
   /** True after waiting for inputs has timed out, so that work proceeds without them. */
   isImpatient: boolean;
 }
@@ -70,6 +74,7 @@ export function expertOf(module: WorkModule, init: ModuleExpertInit): Expert {
       doubts: new Map(),
       raised: new Set(),
       concerns: [],
+      gaps: new Map(),
       isImpatient: false,
     };
     jobs.set(id, known);
@@ -84,7 +89,29 @@ export function expertOf(module: WorkModule, init: ModuleExpertInit): Expert {
     await readAttachments(situation);
     const doubts = await doubtOthers(situation, memory);
     // Raise concerns immediately. The agent's own part waits for the next evaluation.
-    return doubts.length > 0 ? doubts : ownPart(situation, memory);
+    if (doubts.length > 0) return doubts;
+    const revisions = await reviseGaps(situation, memory);
+    return revisions.length > 0 ? revisions : ownPart(situation, memory);
+  }
+
+  async function take(open: OpenWork, situation: Situation): Promise<readonly Action[]> {
+    const memory = memoryOf(situation);
+    if (open.kind === 'gap') memory.gaps.set(open.id, open);
+    await think(workMs * revisionShare, situation.signal);
+    const input = await inputOf(situation, memory, groundOf(situation));
+    return takeOpenWork(module, { open, situation, input, keep: keeper ?? situation });
+  }
+
+  /** Fills a gap again when the inputs of the earlier answer have been revised. Otherwise the job stays incomplete. */
+  async function reviseGaps(situation: Situation, { gaps }: JobMemory): Promise<readonly Action[]> {
+    if (gaps.size === 0) return [];
+    const outdated = new Set(listOutdated(situation.view).map(({ contribution }) => contribution));
+    const stale = situation.mine.find((one) => outdated.has(one.id) && gaps.has(kindOf(one)));
+    if (stale === undefined) return [];
+    const made = await take(gaps.get(kindOf(stale))!, situation);
+    return made.flatMap((one) =>
+      one.type === 'proposal' ? [{ ...one, type: 'revise', supersedes: stale.id } as const] : [],
+    );
   }
 
   /** Own part: once there is enough to begin, and again when what it rests on has changed. */
@@ -288,11 +315,7 @@ export function expertOf(module: WorkModule, init: ModuleExpertInit): Expert {
       ];
     },
     volunteers: (open, situation) => fitnessOf(module, open, situation, init.similarity),
-    async take(open, situation) {
-      await think(workMs * revisionShare, situation.signal);
-      const input = await inputOf(situation, memoryOf(situation), groundOf(situation));
-      return takeOpenWork(module, { open, situation, input, keep: keeper ?? situation });
-    },
+    take,
     integrate: (parts, situation) => [bringTogether(parts, situation.view)],
     ...(module.review === undefined
       ? {}

@@ -7,6 +7,8 @@ import type { Agent, AgentStore, CapabilityAnnouncement } from '../../client/con
 import type { NodeAccess } from '../../node/local/local-nodes.ts';
 
 export interface AgentKind {
+  /** Codes of errors from the node after which the agent is useless, so that the command fails. */
+  readonly fatalCodes?: readonly string[];
   /** Agents are named `<name>-<number>`, unless `--name` overrides it. */
   readonly name: string;
   readonly capabilities: readonly CapabilityAnnouncement[];

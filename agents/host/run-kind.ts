@@ -75,6 +75,10 @@ export async function runKind(init: RunKindInit): Promise<readonly RanAgent[]> {
       const warn = (line: string) => init.warn(name, line);
       const progress: AgentSeat['progress'] = (task, ...counts) =>
         init.progress?.(`${name} ${task}`, ...counts);
+      if (kind.fatalCodes !== undefined)
+        agent.on('error', (error) =>
+          kind.fatalCodes?.includes(error.code) ? ended.reject(error) : warn(error.message),
+        );
       note(`joined as ${agent.did}`);
       const names = nodes.map((node) => node.name).join(', ');
       agent.on('down', () => warn(`lost its node, and tries for an hour: ${names}`));

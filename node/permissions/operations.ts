@@ -216,7 +216,6 @@ export const commands = {
   flow: 'say queue',
   rate: 'say judge',
   trial: 'say broadcast',
-  eval: 'say broadcast',
   agents: 'GET /agents',
   events: 'GET /events',
   discover: 'query discover',
@@ -251,6 +250,8 @@ export const commands = {
   init: undefined,
   config: undefined,
   demo: undefined,
+  /** Starts a node of its own. */
+  eval: undefined,
   sim: undefined,
   certificate: undefined,
   log: undefined,

@@ -113,7 +113,7 @@ async function runPlanted(at: number): Promise<Planted> {
   return {
     gapTookMs: Math.min(...filled.map((one) => one.at)) - plantedAt,
     concernTookMs: Math.min(...answers.map((one) => one.at)) - raisedAt,
-    gapTakers: Math.max(filled.length, takes(gap)),
+    gapTakers: Math.max(filled.filter((one) => one.supersededBy === undefined).length, takes(gap)),
     concernTakers: Math.max(answers.length, takes(concern)),
   };
 }

@@ -42,7 +42,8 @@ test('SIGTERM lets a running task finish once, and leaves a later task to the ne
 test.each(['SIGHUP', 'SIGKILL'] as const)(
   'after %s of a queue worker, its processes and folders are gone',
   async (signal) => {
-    const script = `trap '' TERM; sleep 120 & echo $! $TASK_OUT > ${signal}; wait`;
+    // The worker writes the task to stdin only after it has registered the process with its watchdog.
+    const script = `read -r task; trap '' TERM; sleep 120 & echo $! $TASK_OUT > ${signal}; wait`;
     const worker = launch([...ampmesh, 'queue', 'serve', signal, '--', 'sh', '-c', script]);
     await asker.queue(signal).add('x');
     await until(() => readOwn(signal) !== '');

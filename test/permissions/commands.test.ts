@@ -1,5 +1,5 @@
 /** Each command of the table of rights, run against a node with each kind of token. */
-import { writeFileSync } from 'node:fs';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { exitCodes } from '../../cli/exit.ts';
@@ -15,6 +15,8 @@ const needs: Readonly<Record<string, readonly string[]>> = {
   ask: ['Anybody?', '--timeout', '1', '--out', join(mesh.folder, 'out')],
   queue: ['add', 'pictures', 'a.png'],
   discover: ['paints'],
+  search: ['paints'],
+  share: [join(mesh.folder, 'shared')],
   'decisions ask': ['Now?', '--option', 'yes', 'no', '--who', 'paints'],
   'agent run': [behaviour, '--for', '0.3'],
   rate: ['good'],
@@ -31,6 +33,8 @@ beforeAll(async () => {
   vi.stubEnv('AMPMESH_HOME', join(mesh.folder, 'home'));
   writeFileSync(behaviour, "export default () => ({ capability: 'Waits', on() {} });");
   writeFileSync(join(mesh.folder, 'cases.yaml'), '- { ask: Why, expect: because }');
+  mkdirSync(join(mesh.folder, 'shared'));
+  writeFileSync(join(mesh.folder, 'shared', 'notes.md'), 'Tea is served at four.');
   const node = await mesh.start();
   const made = await runCommand(node, ...'token create --name guests --may ask --until 1h --json'.split(' '));
   tokens
@@ -50,6 +54,8 @@ test.each(talking)(
   'ampmesh $name works for those whom the table names, and tells the others so',
   async ({ name, operation }) => {
     for (const [role, token] of tokens) {
+      // A permitted `share` runs until it is stopped; `test/documents/` covers that.
+      if (name === 'share' && mayRole(role, operation)) continue;
       const { code, text } = await runCommand(
         { ...mesh.nodes[0]!, token },
         ...name.split(' '),
