@@ -65,7 +65,10 @@ test('after a tool call, a request is never answered from the cache or shared', 
     expect((await ask(query)).remembered).toBeUndefined();
   }
   expect(counts.tool).toBe(2 * requests.length);
-  expect((await ask(requests[2]!, { answers: createMemoryStore() }, colleague)).remembered).toBeUndefined();
+  for (const query of requests)
+    expect(
+      (await ask(query, { answers: createMemoryStore(), only: undefined }, colleague)).remembered,
+    ).toBeUndefined();
 });
 
 test('without a tool call, the same request is always answered from the cache, on the same day', async () => {
