@@ -66,9 +66,7 @@ test('after a tool call, a request is never answered from the cache or shared', 
   }
   expect(counts.tool).toBe(2 * requests.length);
   for (const query of requests)
-    expect(
-      (await ask(query, { answers: createMemoryStore(), only: undefined }, colleague)).remembered,
-    ).toBeUndefined();
+    expect(await recallAnswer(colleague, { query })).not.toHaveProperty('earlier');
 });
 
 test('without a tool call, the same request is always answered from the cache, on the same day', async () => {

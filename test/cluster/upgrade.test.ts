@@ -5,7 +5,7 @@
 import { execFileSync, spawnSync } from 'node:child_process';
 import { existsSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { connectAgent, createAgentKey, type MessageId, type Receipt } from '../../client/index.ts';
 import { release } from '../../node/maintenance/node-card.ts';
 import { additions } from '../../protocol/delivery/additions.ts';
@@ -13,6 +13,9 @@ import { buildCommand } from '../../scripts/build-command.ts';
 import { nodesAsProcesses, until } from '../harness/nodes.ts';
 import { isLong, reportMissing } from '../tiers.ts';
 import { startMixedLoad } from './mixed-load.ts';
+
+// The first release refuses variables that it does not know.
+vi.stubEnv('AMPMESH_MODEL_URLS', undefined);
 
 const released = '0c10ee5';
 const hasHistory = spawnSync('git', ['cat-file', '-e', released]).status === 0;

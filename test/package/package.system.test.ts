@@ -57,6 +57,7 @@ test('the README and all pages that it leads to are packed', () => {
   const pages = new Set(['README.md']);
   for (const page of pages) {
     const text = readFileSync(join(modules, 'ampmesh', page), 'utf8');
+    if (!page.endsWith('.md')) continue;
     for (const [, target] of text.matchAll(/\]\(([^)#:\s]+)(?:#[^)]*)?\)/g))
       pages.add(join(dirname(page), target!));
   }

@@ -3,7 +3,7 @@ import { execFile, execFileSync } from 'node:child_process';
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { promisify } from 'node:util';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import {
   connectAgent,
   fromStore,
@@ -16,6 +16,9 @@ import {
 } from '../../client/index.ts';
 import { openSqliteStore } from '../../node/adapters/index.ts';
 import { nodesAsProcesses } from '../harness/nodes.ts';
+
+// The first release refuses variables that it does not know.
+vi.stubEnv('AMPMESH_MODEL_URLS', undefined);
 
 test.each([
   ['0c10ee5', false],
