@@ -56,7 +56,7 @@ const others: Readonly<Record<string, Expected>> = {
   'npx ampmesh queue serve': { says: /shout/, staysUp: true },
   'npx ampmesh queue result': { says: /HELLO[\s\S]*WORLD/ },
   'npx ampmesh sim new': { says: /my-swarm/ },
-  'npx ampmesh sim run': { says: /my-swarm/ },
+  'npx ampmesh sim run': { says: /On real nodes, \d+ seeds:[\s\S]*simulated/ },
   'npx ampmesh agent run': { says: /my-swarm-3 joined/, staysUp: true },
 };
 
@@ -159,10 +159,13 @@ describe('the first five minutes', () => {
 describe.runIf(isLong)('the other commands', () => {
   // What stays up stays, as at a reader's: the agents of a swarm join the nodes that run.
   const running: Running[] = [];
+  // Both pages create the same experiment, which can be done only once.
+  const done = new Set<string>();
   afterAll(() => Promise.all(running.map(interrupt)), 60_000);
 
   test.each(blocks.filter((block) => !isFirst(block)))('%s', { timeout: 900_000 }, async (...block) => {
-    for (const line of block) {
+    for (const line of block.filter((one) => !done.has(one))) {
+      done.add(line);
       const link = /ampmesh:join#[\w-]+/.exec(running.map(({ said }) => said).join('\n'))?.[0] ?? '';
       // What a reader puts in place of the example's own.
       const typed = line.replace('10.0.0.5', '127.0.0.1').replace('ampmesh:join#…', link);

@@ -76,7 +76,7 @@ test.runIf(hasHistory && isLong)(
     const install = `mkdir -p "$0"; git archive ${released} | tar x -C "$0"; cd "$0"; npm ci --ignore-scripts --no-audit; touch installed`;
     if (!existsSync(join(folder, 'installed'))) execFileSync('sh', ['-ec', install, folder]);
     // Both run as they are published.
-    const { buildCommand: buildBefore } = await import(join(folder, 'scripts/build-command.ts'));
+    const { buildCommand: buildBefore } = await import(join(folder, 'cli/build-command.ts'));
     const before: string = await buildBefore(join(mesh.folder, 'before'));
     const now = await buildCommand(join(mesh.folder, 'now'));
     for (let count = 0; count < 3; count++) await mesh.start({ command: before });
