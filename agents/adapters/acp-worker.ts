@@ -8,7 +8,7 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type * as acp from '@agentclientprotocol/sdk';
-import { type Agent, reasonOf, sendOrReport, type TeamContent } from '../../client/connection/index.ts';
+import { reasonOf, type TeamContent } from '../../client/connection/index.ts';
 import type { Work } from '../../client/work/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { fenceText, oneLine } from '../../protocol/fence.ts';
@@ -24,6 +24,7 @@ import {
 } from '../git/index.ts';
 import type { AgentSeat } from '../host/agent-kind.ts';
 import { type AcpUsage, checkAcpCommand, runAcpSession } from './acp-session.ts';
+import { notifyRequester } from './interrupted-tasks.ts';
 import type { OutsideTask, OutsideWorker } from './worker-types.ts';
 
 interface Coder {
@@ -130,12 +131,6 @@ async function changeCode(coder: Coder, task: OutsideTask, seat: AgentSeat): Pro
   const end = `For \`git apply\` on ${base.slice(0, 12)}${appliedCount > 0 ? ', including the earlier changes' : ''}: [${patchFileName}](${patchFileName})`;
   const inline = patch.length <= inlineBytesMax && isUtf8(patch) ? { patch: patch.toString() } : {};
   return { markdown: `${said}\n\n${end}`.trim(), base, ...inline };
-}
-
-function notifyRequester(agent: Agent, { from: to, id: task, fencing, skills }: Work, notice: string): void {
-  // Contracts and coalitions have their own progress protocol.
-  if (skills.length === 0)
-    void sendOrReport(agent, { type: 'progress', to, task, fencing, content: { notice } });
 }
 
 /** Charges usage to the task. Usage is known only afterwards, so the LLM call that exceeds the budget is the last. */

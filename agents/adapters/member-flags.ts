@@ -15,7 +15,7 @@ interface MemberFlags {
   readonly a2aTokenFile?: string;
   readonly threshold?: string;
   readonly pure?: boolean;
-  readonly tasksOnly?: boolean;
+  readonly sideEffects?: boolean;
   readonly vote?: boolean;
   readonly mesh?: boolean;
 }
@@ -41,8 +41,8 @@ export const memberWay: AgentWay = {
         `with --can: bid for requests with at least this similarity, 0 to 1 (default: ${fitMin})`,
       )
       .option(
-        '--tasks-only',
-        'never offer for `ask`; use this for a program with side effects, such as a payment',
+        '--side-effects',
+        'for payments and the like: `ask` never runs the program, and an interrupted task is not repeated',
       )
       .option(
         '--pure',
@@ -75,6 +75,8 @@ Existing programs as agents (docs/members.md):
       throw new AmpError('AMP-1502', 'Give one of: -- COMMAND, --acp "COMMAND", --a2a URL.');
     if (flags.pure === true && flags.acp !== undefined)
       throw new AmpError('AMP-1502', 'A coding agent is not --pure: its patch depends on the repository.');
+    if (flags.sideEffects === true && (flags.pure === true || flags.vote === true))
+      throw new AmpError('AMP-1502', '--side-effects cannot be combined with --pure or --vote.');
     if (flags.vote === true && flags.acp !== undefined)
       throw new AmpError('AMP-1502', 'A coding agent cannot --vote: it answers with a patch.');
     if (flags.mesh === true && command.length === 0)
@@ -88,7 +90,7 @@ Existing programs as agents (docs/members.md):
     const kind = kindOfMember(worker, flags.can ?? worker.can ?? [], {
       threshold,
       isPure: flags.pure,
-      isTasksOnly: flags.tasksOnly,
+      hasSideEffects: flags.sideEffects,
       isVoter: flags.vote,
     });
     return command.length === 0 ? kind : followScript(kind, command);

@@ -16,6 +16,7 @@ import {
 import { oneLine } from '../../protocol/fence.ts';
 import { limits } from '../../protocol/limits.ts';
 import type { AgentKind, AgentSeat } from '../host/agent-kind.ts';
+import { notifyRequester, startAtMostOnce } from './interrupted-tasks.ts';
 import { serveVotes } from './member-votes.ts';
 import { withTaskFolder } from './task-folder.ts';
 import type { OutsideTask, OutsideWorker } from './worker-types.ts';
@@ -27,8 +28,8 @@ export interface MemberInit {
   readonly threshold: number;
   /** The same task always has the same result and no side effect, so askers may cache it. */
   readonly isPure?: boolean | undefined;
-  /** Never offers for `ask`, so the program runs only for tasks, such as the steps of a workflow. */
-  readonly isTasksOnly?: boolean | undefined;
+  /** The program never offers for `ask`, and does not repeat a task that a restart interrupted. */
+  readonly hasSideEffects?: boolean | undefined;
   /** Ballots run the program too. */
   readonly isVoter?: boolean | undefined;
 }
@@ -36,7 +37,7 @@ export interface MemberInit {
 export function kindOfMember(
   worker: OutsideWorker,
   can: readonly string[],
-  { threshold, isPure = false, isVoter = false, isTasksOnly = false }: MemberInit,
+  { threshold, isPure = false, isVoter = false, hasSideEffects = false }: MemberInit,
 ): AgentKind {
   const { findObstacle } = worker;
   return {
@@ -52,10 +53,15 @@ export function kindOfMember(
           if (skills.length === 0 && called.length > 0) return { refuse: 'nothing that I announced' };
           return { skills, confidence: plainConfidence, quality: plainConfidence };
         },
-        work: (work) => doTask(worker, work, seat),
+        work(work) {
+          if (hasSideEffects) startAtMostOnce(seat, work);
+          else if (work.isResumed)
+            notifyRequester(agent, work, 'restarted, and runs the task from the beginning');
+          return doTask(worker, work, seat);
+        },
       };
       const service = serveWork(agent, handler, { store, concurrencyMax: worker.concurrencyMax });
-      const stopOffering = isTasksOnly
+      const stopOffering = hasSideEffects
         ? () => undefined
         : findObstacle === undefined
           ? offerForAsks(agent, threshold, isPure)

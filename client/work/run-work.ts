@@ -71,6 +71,9 @@ export interface RunWorkInit {
 export const overBudget = 'over-budget';
 /** The failure reason of work that ran out of time. */
 export const deadlineReason = 'deadline';
+/** The failure reason of work with side effects that a restart interrupted. */
+export const unknownOutcomeReason =
+  'was interrupted by a restart. The outcome is unknown, so the task was not run again.';
 /** The longest delay of the platform's timers, ms. */
 const delayMsMax = 2 ** 31 - 1;
 

@@ -1,6 +1,6 @@
 /** Coding agents and remote A2A agents as real processes: they drain on SIGTERM, and their answers are never cached. */
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { beforeAll, expect, test, vi } from 'vitest';
@@ -10,6 +10,7 @@ import {
   composeAnswer,
   createMemoryStore,
   requestTask,
+  runFlow,
 } from '../../client/index.ts';
 import { until } from '../harness/nodes.ts';
 import { ampmesh, fromRoot, untilAble, useIntegrationMesh } from './integration-mesh.ts';
@@ -110,8 +111,8 @@ test('`queue add` adds a value once with --unique, and refuses a known id with a
   expect(codes).toEqual([0, 0, 1]);
 });
 
-test('a command with --tasks-only runs for a task, but not for a request to the mesh', async () => {
-  const payer = await startWorker('payer', '--can', 'Pays refunds', '--tasks-only', '--', 'echo', 'paid');
+test('a command with --side-effects runs for a task, but not for a request to the mesh', async () => {
+  const payer = await startWorker('payer', '--can', 'Pays refunds', '--side-effects', '--', 'echo', 'paid');
   const asked = askOrRecall(asker, {
     query: 'Pays refunds',
     answers: createMemoryStore(),
@@ -119,6 +120,23 @@ test('a command with --tasks-only runs for a task, but not for a request to the 
   });
   await expect(asked).rejects.toThrow('AMP-1406');
   expect((await requestTask(asker, payer.did, 'Pay')).content).toBe('paid');
+});
+
+test('a payment that a kill interrupts is not repeated with --side-effects, and the workflow undoes it', async () => {
+  const log = join(mesh.folder, 'payments.txt');
+  const script = `if grep -q Revoke; then echo revoked >> ${log}; else echo paid >> ${log}; sleep 600; fi; echo done`;
+  const flags = ['--can', 'Transfers salaries', '--side-effects', '--', 'sh', '-c', script];
+  const killed = await startWorker('bank', ...flags);
+  const running = runFlow(asker, {
+    steps: { pay: { ask: 'Transfer', who: killed.did, undo: 'Revoke', with: [] } },
+  });
+  const failed = expect(running).rejects.toThrow('The outcome is unknown');
+  await until(() => existsSync(log));
+  killed.child.kill('SIGKILL');
+  await killed.ended;
+  await startWorker('bank', ...flags);
+  await failed;
+  expect(readFileSync(log, 'utf8')).toBe('paid\nrevoked\n');
 });
 
 test('a command receives the earlier turns of a follow-up', async () => {

@@ -9,7 +9,7 @@ import { limits } from '../../../protocol/limits.ts';
 import { asSigned } from '../../../protocol/long-content/index.ts';
 import { readWork } from '../../../protocol/work/index.ts';
 import { type DeliveredOf, makeId, reasonOf, sleep, type TeamContent } from '../../connection/index.ts';
-import { requestTask, unreadMark, watchPresence } from '../../work/index.ts';
+import { requestTask, unknownOutcomeReason, unreadMark, watchPresence } from '../../work/index.ts';
 import { flowLimits } from '../definition/flow-fields.ts';
 import { fillIn, outputText } from '../definition/placeholders.ts';
 import { passRules } from './await-approval.ts';
@@ -171,6 +171,8 @@ async function award(
     const { code, facts, what } = error;
     if (code !== 'AMP-1407')
       return journal.add('failed', key, { how: 'silent', reason: what.replace(`${to} `, '') });
+    if (facts.reason === unknownOutcomeReason)
+      return journal.add('failed', key, { how: 'silent', reason: unknownOutcomeReason });
     const how = facts.type === 'decline' ? 'declined' : 'failed';
     return journal.add('failed', key, { how, reason: `${how}: ${facts.reason}` });
   } finally {
