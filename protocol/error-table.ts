@@ -52,12 +52,12 @@ export const errorTable = {
   'AMP-1103': { name: 'bad-did', todo: 'Use a did:key of an Ed25519 public key (did:key:z6Mk…).' },
   'AMP-1104': {
     name: 'bad-attachment',
-    todo: 'Sign a new attachment for this node, with a higher `seq` and a lifetime of at most 24 h.',
+    todo: 'Sign a new attachment record (the record that binds an agent to its node). Give it a higher `seq` and a lifetime of at most 24 h.',
   },
   'AMP-1105': { name: 'wrong-mesh', todo: 'Join the mesh that the node serves; `welcome.mesh` names it.' },
   'AMP-1106': {
     name: 'out-of-scope',
-    todo: 'Reconnect the agent with an attachment whose scope covers this action.',
+    todo: 'The node is not authorized to sign this action for the agent. Reconnect the agent with a wider scope.',
   },
   'AMP-1201': { name: 'join-first', todo: 'Send a `join` message before anything else.' },
   'AMP-1202': {
@@ -71,7 +71,7 @@ export const errorTable = {
   'AMP-1204': { name: 'join-timeout', todo: 'Send `join` within the stated time after connecting.' },
   'AMP-1205': {
     name: 'name-taken',
-    todo: 'Choose another name, or join with the `resume` secret from the first `welcome`. `ampmesh/client` stores that secret in `$AMPMESH_HOME/agents`, for one running program at a time.',
+    todo: 'Choose another name, or join with the `resume` secret from the first `welcome`. `ampmesh/client` stores that secret in `$AMPMESH_HOME/agents`. Only one running program can use it at a time.',
   },
   'AMP-1206': { name: 'already-joined', todo: 'Open another connection for another agent.' },
   'AMP-1207': {
@@ -258,7 +258,7 @@ export const errorTable = {
   'AMP-1701': { name: 'bad-frame', todo: 'Send the record in the form that crdt/README.md shows.' },
   'AMP-1702': {
     name: 'bad-edit',
-    todo: 'Write JSON values (no NaN, bigint, undefined or forbidden key) of at most 32 KiB to a key of at most 256 bytes.',
+    todo: 'Use a plain JSON value of at most 32 KiB, and a key of at most 256 bytes. NaN, bigint, undefined and keys such as __proto__ are not allowed.',
   },
   'AMP-1703': {
     name: 'no-fork',
@@ -294,11 +294,11 @@ export const errorTable = {
   'AMP-1802': { name: 'over-budget-bid', todo: 'Bid no more than the budget in the call for proposals.' },
   'AMP-1803': {
     name: 'unfit-bid',
-    todo: 'Bid only with skills that you announced and that the call requests. Your confidence must reach the call’s minimum.',
+    todo: 'Bid only with skills that you have announced and that the call for proposals asks for. Your confidence must reach the call’s minimum.',
   },
   'AMP-1804': {
     name: 'bad-opening',
-    todo: 'Reveal a sealed bid with the same offer and nonce that sealed it.',
+    todo: 'To reveal a sealed bid, send the same offer and nonce that you used to seal it.',
   },
   'AMP-1810': {
     name: 'bad-budget',
@@ -310,7 +310,7 @@ export const errorTable = {
   },
   'AMP-1851': {
     name: 'bad-roster',
-    todo: 'Build a valid roster: sorted, with one voter per node and at most f voters per owner.',
+    todo: 'Sort the list of voters and include only one voter per node. Each owner must have fewer than one third of the voters.',
   },
   'AMP-1852': {
     name: 'bad-certificate',
@@ -318,7 +318,7 @@ export const errorTable = {
   },
   'AMP-1853': {
     name: 'foreign-vote',
-    todo: 'Send a vote only to the consensus instance and roster that the vote names.',
+    todo: 'This vote belongs to another decision or another list of voters. Send it there.',
   },
   'AMP-1854': {
     name: 'bad-evidence',
@@ -336,7 +336,10 @@ export const errorTable = {
     name: 'bad-decision',
     todo: 'Name voters who are members of the space, a known voting rule and a deadline in the future.',
   },
-  'AMP-1858': { name: 'unknown-decision', todo: 'Vote on a decision that reached this node and is open.' },
+  'AMP-1858': {
+    name: 'unknown-decision',
+    todo: 'Check the id. This node does not know the decision, or the decision has ended.',
+  },
   'AMP-1859': {
     name: 'unknown-approval',
     todo: 'Name a pending request; `ampmesh approvals list` shows them.',
@@ -364,7 +367,7 @@ export const errorTable = {
   },
   'AMP-1905': {
     name: 'not-deterministic',
-    todo: 'Check the code before the named event for a real clock, an unseeded random generator or an unordered iteration.',
+    todo: 'Two runs differ at this event. Look for code that uses a real clock, an unseeded random generator or an unordered iteration.',
   },
   'AMP-1906': {
     name: 'live-worker-failed',

@@ -90,7 +90,7 @@ export const settings: Readonly<Record<SettingName, Setting>> = {
   announce: {
     kind: 'list',
     fallback: [],
-    about: 'multiaddrs to advertise instead, for a node behind a port forward',
+    about: 'multiaddrs to advertise instead of the listen addresses, for a node behind a port forward',
     must: beMultiaddr,
   },
   bootstrap: {
@@ -201,7 +201,8 @@ export const settings: Readonly<Record<SettingName, Setting>> = {
   wakeThreshold: {
     kind: 'share',
     fallback: 0.2,
-    about: 'similarity that a broadcast needs to reach an agent without a threshold of its own',
+    about:
+      'minimum similarity for delivering a broadcast to an agent, unless the agent sets its own threshold',
   },
   gates: {
     kind: 'list',
@@ -229,14 +230,14 @@ export const settings: Readonly<Record<SettingName, Setting>> = {
     fallback: 'auto',
     choices: ['auto', 'gossip', 'dht', 'both'],
     about:
-      'how capabilities are published: to every node (gossip), in the Kademlia DHT (dht), or both; auto uses both, and only the DHT from 64 nodes on',
+      'where capabilities are published: by gossip, in the Kademlia DHT, or both; auto drops gossip in a large mesh',
   },
   independence: {
     kind: 'choice',
     fallback: 'owner',
     choices: ['owner', 'model', 'evidence'],
     about:
-      'default for how the supporters of a claim must differ before it counts as a fact; owner means different nodes and models',
+      'when two supporters of a claim count as independent; owner requires different nodes and different models',
   },
   embedder: {
     kind: 'choice',
@@ -265,7 +266,7 @@ export const settings: Readonly<Record<SettingName, Setting>> = {
   keepEvents: {
     kind: 'count',
     fallback: 20_000,
-    about: 'number of events, and of messages for ampmesh why, to retain',
+    about: 'how many events to keep, and how many messages to keep for ampmesh why',
     must: beSome,
   },
   keepDeadLetters: {

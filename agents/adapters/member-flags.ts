@@ -42,11 +42,11 @@ export const memberWay: AgentWay = {
       )
       .option(
         '--side-effects',
-        'for payments and the like: `ask` never runs the program, and an interrupted task is not repeated',
+        'the program has side effects, such as payments: never run it for `ask`, and never repeat an interrupted task',
       )
       .option(
         '--pure',
-        'the same task always has the same result and no side effect, so answers may be cached',
+        'allow caching: the program has no side effects and always gives the same result for the same task',
       )
       .option(
         '--vote',

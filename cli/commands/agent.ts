@@ -55,7 +55,7 @@ export function addAgentCommand(program: Command): void {
     .command('run')
     .argument(
       '[file...]',
-      'agents with a model (YAML, a CrewAI agents.yaml or a Claude Code subagent file; see docs/agents.md), or a behaviour as `ampmesh sim new` writes it',
+      'an agent file (see docs/agents.md), a CrewAI agents.yaml, a Claude Code subagent file, or a behaviour from `ampmesh sim new`',
     )
     .summary('run an agent from an agent file, a command, a coding agent or a simulator behaviour')
     .addHelpText(

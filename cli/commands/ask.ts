@@ -84,7 +84,7 @@ Exit codes: 0 complete; 1 something is missing or could not be read, or an agent
     .option(...needsFlag)
     .option('--review', 'require another agent with the same skill to review each part')
     .option('--continue', 'reply to, or follow up on, the last answer in the --out folder')
-    .option('--vote <count>', 'this many LLM agents answer independently and vote')
+    .option('--vote <count>', 'let this many LLM agents answer independently and then vote')
     .option('--byzantine', 'count votes by BFT consensus, with one voter for each node')
     .addOption(
       new Option('--each <item>', 'run the request once for each item in the attached files').choices(
@@ -99,9 +99,9 @@ Exit codes: 0 complete; 1 something is missing or could not be read, or an agent
     )
     .option(
       '--same-as <question>',
-      'treat the request as equal to this earlier question and reuse its answer, now and in future',
+      'reuse the answer to this earlier question, and remember that both questions mean the same',
     )
-    .option('--as-me', 'ask under your own DID, for owners of documents that share with it')
+    .option('--as-me', 'ask under your own DID, to use documents that were shared with you only')
     .option('--share', 'publish the question and the answer in the mesh-wide knowledge graph (the commons)')
     .option('--json', 'print the result as JSON instead of a timeline')
     .action(runCommand);

@@ -37,16 +37,19 @@ export function addBenchCommand(program: Command): void {
     .addOption(
       new Option(
         '--size <size>',
-        'tiny only checks that the benchmark runs; large adds the slow cases of sim',
+        '"tiny" only checks that the benchmark runs; "large" adds the slow simulator cases',
       )
         .choices(benchSizes)
         .default('normal'),
     )
     .option(
       '--examples [file]',
-      'give agents the requests in examples.jsonl of that folder, or in this file (discovery)',
+      'for discovery: give agents example requests from this file (default: examples.jsonl in the data folder)',
     )
-    .option('--agent <file>', 'with --data: measure ask, with this agent for every owner (documents)')
+    .option(
+      '--agent <file>',
+      'for documents: measure the answers of `ask`, using this agent file for every owner',
+    )
     .option('--json', 'print the result as JSON on the last line')
     .action(runBench);
 }

@@ -50,9 +50,15 @@ export function addDecideAskCommand(decisions: Command): void {
     .requiredOption('--option <text...>', 'an option to vote on; give two or more')
     .requiredOption('--who <text>', 'capability of the voters, matched by semantic search')
     .option('--count <number>', 'number of voters', '5')
-    .option('--quorum <number>', 'how many of those asked must join (default: more than half)')
+    .option(
+      '--quorum <number>',
+      'minimum number of invited voters that must take part (default: more than half)',
+    )
     .option('--tier <tier>', 'operational, tactical or strategic', 'operational')
-    .option('--byzantine', 'count by BFT consensus, with one voter for each node; the most votes win')
+    .option(
+      '--byzantine',
+      'count by BFT consensus, with one voter for each node; the option with the most votes wins',
+    )
     .option('--ballot-seconds <seconds>', 'time for each ballot', '10')
     .option('--phase-seconds <seconds>', 'time for each phase of a debate', '30')
     .option('--certificate <file>', 'write the certificate of the last ballot to a file')

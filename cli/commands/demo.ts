@@ -56,7 +56,7 @@ const jobs: Readonly<Record<string, DemoJob>> = {
 export function addDemoCommand(program: Command): void {
   program
     .command('demo [jobs...]')
-    .summary('five nodes, some thirty agents, three jobs, all on this machine')
+    .summary('run three example jobs on five local nodes with about thirty agents')
     .addHelpText(
       'before',
       `Examples:

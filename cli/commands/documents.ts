@@ -42,7 +42,10 @@ export function addDocumentCommands(program: Command): void {
       'before',
       'Examples:\n  ampmesh share ./contracts       serves passages until Ctrl-C; see docs/documents.md\n',
     )
-    .option('--name <name>', 'the owner is called <name>-<number> (default: the name of the folder)')
+    .option(
+      '--name <name>',
+      'name under which the folder is shared; a number is appended (default: the name of the folder)',
+    )
     .option(
       '--with <dids>',
       'only these agents or people may search, separated by commas (see ampmesh whoami)',
@@ -50,7 +53,7 @@ export function addDocumentCommands(program: Command): void {
     .addOption(
       new Option(
         '--summary <kind>',
-        'what is announced of the topics: typical words and vectors, vectors, or nothing',
+        'what to publish about the topics: keywords and embeddings, embeddings only, or nothing',
       )
         .choices(['words', 'vectors', 'none'])
         .default('words'),
@@ -60,14 +63,14 @@ export function addDocumentCommands(program: Command): void {
     .argument('<text...>', 'a question or keywords')
     .summary('find passages in the documents of the whole mesh, without an LLM')
     .addHelpText('before', 'Examples:\n  ampmesh search "When can Acme cancel the contract?"\n')
-    .option('--limit <count>', 'how many passages, at most 50', '10')
+    .option('--limit <count>', 'number of passages to print, at most 50', '10')
     .option('--all', 'ask every owner, not only the most promising ones')
     .option('--timeout <time>', 'how long to wait for an owner', '5s')
-    .option('--as-me', 'search under your own DID, for owners that share with it')
+    .option('--as-me', 'search under your own DID, to find documents that were shared with you only')
     .action(search);
   program
     .command('whoami')
-    .summary('print your DID, which owners of documents can share with')
+    .summary('print your DID, so that others can share documents with you')
     .addHelpText('before', 'Examples:\n  ampmesh whoami\n')
     .action(async () => print((await openPersonKey()).did));
 }

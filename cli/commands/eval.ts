@@ -48,10 +48,13 @@ Each is compared with the first.
     .option('--model <name>', 'the model at that server')
     .option('--agent <file>', 'use the model of this agent file instead')
     .option('--temperature <number>', 'sampling temperature (default: that of the file or the server)')
-    .option('--strategy <names>', 'separated by commas (default: facts,one,team, or one,team without facts)')
-    .option('--limit <count>', 'only the first questions')
+    .option(
+      '--strategy <names>',
+      'strategies to compare, separated by commas (default: facts,one,team, or one,team without facts)',
+    )
+    .option('--limit <count>', 'use only this many questions from the start of the file')
     .option('--append <text>', 'add this to every question, such as "Answer in one short sentence."')
-    .option('--record <file>', 'save LLM calls there, and reuse those that it holds')
+    .option('--record <file>', 'save LLM calls to this file, and reuse the calls that are already in it')
     .option('--replay <file>', 'take all LLM calls from a recording')
     .option('--out <folder>', 'where answers.jsonl and eval.svg go', 'ampmesh-eval')
     .option('--json', 'print JSON')

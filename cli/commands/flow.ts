@@ -101,15 +101,19 @@ export function addFlowCommand(program: Command): void {
   aboutRun('deny <run> [question]', 'deny a step that waits for a person; the step fails', (about) =>
     answer(about, 'deny'),
   ).option('--reason <text>', 'reason to record');
-  aboutRun('cancel <run>', 'cancel a run and run its undo steps', async ({ flows, shown: { id }, flags }) => {
-    await flows.cancel(id);
-    print(
-      flags.json === true
-        ? json({ id })
-        : `${id} is stopping. Finished steps that have an undo will be undone.`,
-    );
-    note(command('ampmesh', 'flow', 'follow', id));
-  });
+  aboutRun(
+    'cancel <run>',
+    'cancel a run and undo its finished steps',
+    async ({ flows, shown: { id }, flags }) => {
+      await flows.cancel(id);
+      print(
+        flags.json === true
+          ? json({ id })
+          : `${id} is stopping. Finished steps that have an undo will be undone.`,
+      );
+      note(command('ampmesh', 'flow', 'follow', id));
+    },
+  );
   aboutRun('retry <run>', 'retry a failed run and reuse its completed steps', async (about) => {
     const id = await about.flows.retry(about.shown.id, readSetFlags(about.flags.set), {
       repeatsEffects: about.flags.repeatEffects === true,
@@ -120,7 +124,7 @@ export function addFlowCommand(program: Command): void {
   })
     .option('--detach', "print the new run's id and exit")
     .option('--set <name=value>', 'change a value; steps that received it run again', several)
-    .option('--repeat-effects', 'also run steps again whose side effect may already have happened')
+    .option('--repeat-effects', 'repeat steps even if their side effects may already have happened')
     .option(...out);
   aboutRun(
     'wake <run> [event]',
@@ -141,7 +145,7 @@ export function addFlowCommand(program: Command): void {
     .summary('suggest a workflow pattern for a goal and estimate its cost')
     .option('--json', 'print JSON')
     .action(printSuggestion);
-  withValues('plan <goal>', 'write a workflow for a goal, from an earlier successful plan or with an LLM')
+  withValues('plan <goal>', 'write a workflow for a goal, by reusing a successful plan or by asking an LLM')
     .option('--must <condition>', 'a constraint, such as "person before publish"; may be repeated', several)
     .option('--by <who>', 'capability of the agent that plans', 'Plans work in steps')
     .option('--save <file>', 'file to write the workflow to', 'plan.yaml')

@@ -51,10 +51,7 @@ export function addMaintenanceCommands(program: Command): void {
       '  ampmesh compact\n  ampmesh compact --history',
     ),
   )
-    .option(
-      '--history',
-      'also delete replaced history of the knowledge graph, and archived logs of abandoned Raft groups',
-    )
+    .option('--history', 'also delete old versions of the knowledge graph and archived Raft logs')
     .action(compact);
   withOperatorFlags(
     add(

@@ -31,7 +31,7 @@ export function addOperatorCommands(mesh: Command): void {
   add('add <node>', 'make a node an operator').action((node: string, flags: OperatorFlags) =>
     change(flags, { change: 'add-operator', node }),
   );
-  add('remove <node>', 'end the role of an operator or a recovery key, and revoke the tokens that it issued')
+  add('remove <node>', 'remove an operator or a recovery key, and revoke the tokens that it issued')
     .option('--keep-tokens', 'keep those tokens valid; use this if the machine is lost but not stolen')
     .action((node: string, flags: OperatorFlags & { readonly keepTokens?: boolean }) =>
       change(flags, { change: 'remove-operator', node, keepTokens: flags.keepTokens }),

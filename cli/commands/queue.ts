@@ -106,7 +106,7 @@ export function addQueueCommand(program: Command): void {
     .option('--checkpoint <time>', 'how often the file $TASK_STATE is saved (default: 60s)')
     .option(
       '--acp <command>',
-      'serve a task board with this coding agent; the queue "board" is that of this repository',
+      'serve a task board with this coding agent; the queue name "board" selects the board of this repository',
     )
     .option('--setup <command>', "for a task board: shell command that prepares each task's copy")
     .option('--timeout <time>', 'for a task board: time limit for the setup, and for the work (default: 1h)')

@@ -76,7 +76,7 @@ More: docs/task-board.md
   const addForHolder = (usage: string, summary: string, action: Action) =>
     add(usage, summary, action, true).option(
       '--fencing <number>',
-      'fail unless the task is held under this number',
+      'fail unless you hold the task with this fencing number',
     );
   const keepCommits = ['--commit <revision>', 'store these unfinished commits with the task'] as const;
 
@@ -87,7 +87,7 @@ More: docs/task-board.md
   );
   add(
     'add [text...]',
-    "add one task for each text; the first shares the repository's history with the mesh",
+    "add one task for each text; the first use uploads the repository's history to the mesh",
     addTasks,
   )
     .option('--id <id>', 'a name for the task; adding it again changes nothing')
@@ -119,7 +119,7 @@ More: docs/task-board.md
   );
   addForHolder(
     'ask <id> <question>',
-    'give a task back until somebody answers',
+    'ask a question about a task, and block the task until somebody answers',
     async (session, [id, question], flags) => {
       await session.giveBack(id!, { ...readUpdate(flags), question });
       report(flags, { id }, [`Task ${id} is blocked until somebody adds a note.`]);

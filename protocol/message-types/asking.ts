@@ -18,7 +18,7 @@ export const askingTypes = {
     },
     example: { query: 'Who can check my statistics?' },
     effect:
-      'Wakes every agent that has a capability whose similarity to `query` reaches the agent’s `threshold`. Agents answer with `capability_match`. `job: true` asks for a team.',
+      'Sends a request to all matching agents. An agent matches if the similarity between `query` and one of its capabilities reaches its `threshold`. Agents answer with `capability_match`. `job: true` asks for a team.',
   }),
   capability_match: betweenAgents({
     fields: {

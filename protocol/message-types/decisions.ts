@@ -53,7 +53,7 @@ export const decisionTypes = {
       deadlineAt: at,
     },
     effect:
-      'Sent by the node of the agent that sent `decide`. `record` lists the voters. Each voter answers with `vote`. Do not send it yourself.',
+      'After an agent sends `decide`, its node sends this message to the voters. `record` lists the voters. Each voter answers with `vote`. Do not send it yourself.',
   }),
   /** This agent's answer; the node signs it as a ballot with the session key. */
   vote: withNode({

@@ -45,6 +45,6 @@ export const queryTypes = {
     fields: { subscription: f.name, event: f.jsonObject },
     example: { subscription: 's1', event: { kind: 'message' } },
     effect:
-      'Sent by the node. Three kinds arrive without a subscription: `space:<id>` when the members of one of your spaces change, `unheard:<id>` when a message had no recipient, and `decision:<id>` when a vote was accepted or a decision ended.',
+      'Sent by the node. Three kinds arrive without a subscription. `space:<id>` reports a change in the members of one of your spaces. `unheard:<id>` reports a message that had no recipient. `decision:<id>` reports an accepted vote or a finished decision.',
   }),
 };

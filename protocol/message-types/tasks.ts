@@ -29,7 +29,7 @@ export const taskTypes = {
       deadlineAt: at,
     },
     effect:
-      'A call for proposals (contract net). Matching agents answer with `bid` or `refuse` until `deadlineAt`, which the caller must enforce itself. The caller generates `task`, a UUID version 7. If no agent matches, the receipt is `dead` with the reason `no-match`. Without `to`, no agent is woken.',
+      'A call for proposals (contract net). Matching agents answer with `bid` or `refuse` before `deadlineAt`. The caller must enforce that deadline. The caller generates `task`, a UUID version 7. If no agent matches, the receipt is `dead` with the reason `no-match`. Without `to`, no agent receives the call.',
   }),
   bid: betweenAgents({
     fields: {
@@ -43,7 +43,7 @@ export const taskTypes = {
     },
     example: { to: did, task, confidence: 0.9, cost: 0.02, timeMs: 4000 },
     effect:
-      'Bids for a task. The caller sends the winner an `award` with the content, and the other bidders a `cancel`. `fencing` is 1 in the first award of a task and increases by one with each later award. `cost` is in the currency that the mesh has agreed on. A bid covers all `skills` of the call. If the call has `ext.anySkills`, the bid may list some of them in `ext.skills`.',
+      'Bids for a task. The caller sends the winner an `award` with the content, and the other bidders a `cancel`. `fencing` is 1 in the first award of a task and increases by one with each later award. `cost` is in the currency that the mesh has agreed on. A bid normally promises all the `skills` in the call for proposals. If the call has `ext.anySkills`, the bid may promise only some, listed in `ext.skills`.',
   }),
   refuse: betweenAgents({
     fields: { task: f.messageId, reason: f.line },

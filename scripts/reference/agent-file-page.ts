@@ -16,7 +16,7 @@ const descriptions: Descriptions = {
   'knowledge.summary': 'What the agent publishes about the topics of the folder.',
   provides: 'The part of an answer that the agent contributes. The default is `can`.',
   requires: 'The parts that must exist before the agent can work.',
-  watch: 'Spaces in whose knowledge graph the agent answers open questions without being asked.',
+  watch: 'Spaces to watch. The agent answers their open questions without being asked.',
   model:
     'The [LLM](../agent-models.md), or `auto` for the first model of a local server. Give `model` or `models`.',
   'model.url': 'Base URL of an OpenAI-compatible server. Required unless `provider` is set.',

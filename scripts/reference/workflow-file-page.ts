@@ -19,7 +19,7 @@ const file: Descriptions = {
   'on.cron': 'A cron pattern.',
   'on.timezone': 'Time zone of the pattern.',
   'on.every': 'An interval, such as `1h`.',
-  'on.memory': 'Run when similar claims in the mesh-wide knowledge graph change.',
+  'on.memory': 'Run when a claim similar to this text changes in the commons.',
   'on.queue': 'Run when a task is added to this queue or becomes a dead letter.',
   'on.files': 'Run when these files change, while `flow run` or `flow follow` runs in their folder.',
   loop: 'A control loop that finds problems and fixes them.',
@@ -49,7 +49,7 @@ const steps: Readonly<Record<StepKind, Descriptions>> = {
     each: 'Run the task for each item of a list, a value or an output. The item is `{{item}}`.',
     merge: 'How to combine several answers.',
     by: 'The agent that writes the synthesis.',
-    quorum: 'Number of answers that are enough.',
+    quorum: 'Finish the step once this many agents have answered.',
     undo: 'The compensating task: a text, or `{ ask, who }`.',
   },
   review: {

@@ -40,7 +40,7 @@ export function addSimWatch(sim: Command): void {
     )
     .option('--seed <seed>', 'one seed', '1')
     .option('--set <key=value>', 'a parameter (repeat)', collect, [])
-    .option('--port <port>', 'on 127.0.0.1; 0 takes a free one', '0')
+    .option('--port <port>', 'port on 127.0.0.1; 0 picks a free port', '0')
     .option('--out <file.html>', 'write the run as one HTML file and exit')
     .action(watch);
 }
