@@ -47,7 +47,7 @@ export function readJoinArgument(given: string): JoinFacts {
   if (isFile && text.trim() === '')
     throw new AmpError(
       'AMP-1504',
-      `${given === '-' ? 'Standard input' : `The file ${given}`} is empty: "ampmesh link" prints a link while its node runs.`,
+      `${given === '-' ? 'Standard input' : `The file ${given}`} is empty. Run "ampmesh link" while the node is running to get a link.`,
     );
   return readJoinLink(/ampmesh:join#[\w-]*/.exec(text)?.[0] ?? given);
 }
@@ -119,7 +119,7 @@ function readJoined(file: string): Joined | undefined {
   try {
     return joinedSchema.parse(JSON.parse(text));
   } catch (cause) {
-    const what = `${file} is damaged or of a newer release: remove it, and start once with --join.`;
+    const what = `${file} is damaged or was written by a newer release. Remove it, and start the node once with --join.`;
     throw new AmpError('AMP-1501', what, { file }, cause);
   }
 }

@@ -99,7 +99,7 @@ async function sendTask(
 ): Promise<readonly Part[]> {
   const { signal } = work;
   if (files.reduce((sum, { path }) => sum + statSync(path).size, 0) > filesBytesMax)
-    throw new Error('an A2A agent takes 16 MiB of files at most');
+    throw new Error('an A2A agent accepts at most 16 MiB of files');
   const attached = files.map(({ name, mediaType, path }) => ({
     filename: name,
     mediaType,

@@ -51,7 +51,7 @@ export class ServedFolder {
       const file = readScalingFile(path, text);
       const twin = this.pools.find((pool) => pool.file.name === file.name && pool.file.path !== path);
       if (twin !== undefined)
-        throw new AmpError('AMP-1501', `${path} and ${twin.file.path} have the same name.`);
+        throw new AmpError('AMP-1501', `${path} and ${twin.file.path} define agents with the same name.`);
       const pool = this.#pools.get(path) ?? this.#open(file);
       if (pool.refused === file.version)
         this.#init.note(`${path} was rolled back: the previous version runs until the file changes`);

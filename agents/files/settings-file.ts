@@ -41,13 +41,11 @@ export function readSettingsFile(file: string, names: readonly string[]): Readon
         .trim();
       // YAML joins such lines with a space: two gates would become one that guards neither.
       if (node.type !== 'BLOCK_LITERAL' && /[^,\s]\s*\n/.test(written))
-        return fail(
-          `${name} runs over several lines: write it in one, or begin each item of a list with "- ".`,
-        );
+        return fail(`${name} spans several lines. Write it on one line, or begin each list item with "- ".`);
       // The first release took the number, and a mesh of another name is another mesh.
       if (name === 'mesh' && typeof node.value === 'number' && String(node.value) !== node.source)
         return fail(
-          `mesh ${node.source} reads as the number ${node.value}: write "${node.source}" in quotes, or "${node.value}" if nodes have already run with this line.`,
+          `YAML reads the mesh name ${node.source} as the number ${node.value}. Write "${node.source}" in quotes. If nodes have already run with this file, write "${node.value}" instead.`,
         );
       if (name === 'mesh' && written !== written.normalize())
         return fail(

@@ -114,7 +114,7 @@ function* openHomes({ kind, name = kind.name, first, warn }: RunKindInit): Gener
       yield openAgentHome(`${name}-${number}`);
     } catch (error) {
       if (first !== undefined || !isRunningElsewhere(error)) throw error;
-      if (!isTold) warn(name, `${error.what} This one takes the next free number.`);
+      if (!isTold) warn(name, `${error.what} This instance takes the next free number.`);
       isTold = true;
     }
   }

@@ -137,7 +137,7 @@ const toolEntry = fields(
   })
   .refine((one) => one.agent === undefined || one.share === false, {
     path: ['share'],
-    error: 'is for an agent’s own tools',
+    error: 'applies only to the agent’s own tools, not to shared ones',
   });
 
 const sharedBlock = fields(

@@ -55,7 +55,9 @@ export async function exportAgent(
       flags.withKey === true
         ? 'It includes the key: anyone with this file can act as the agent.'
         : 'It does not include the key. Add --with-key for that.';
-    print(`Wrote ${out}: the file of ${name} and ${Object.keys(whole.memory).length} memories. ${key}`);
+    print(
+      `Wrote ${out}, with the agent file of ${name} and ${Object.keys(whole.memory).length} memories. ${key}`,
+    );
   } finally {
     home.store.close();
   }

@@ -97,7 +97,7 @@ function describeSimilar(similar: SimilarAnswer): readonly string[] {
   const lines = answer.slice(0, shown.charsMax).toWellFormed().split('\n', shown.linesMax);
   return [
     ...describeSource('A similar question was answered in', similar),
-    `It may not answer yours, which differs in ${similar.difference}.`,
+    `It may not answer your question, which differs in ${similar.difference}.`,
     ...[...lines, ...(lines.join('\n') === answer ? [] : ['…'])].map((line) => `  > ${line}`),
     '',
   ];

@@ -23,6 +23,6 @@ export function chooseWording(
     return undefined;
   }
   store.save(bucket, key, JSON.stringify(other));
-  note(`Asked as "${other}", by your --same-as. --fresh undoes that.`);
+  note(`Using the earlier question "${other}" because of --same-as. Add --fresh to remove this alias.`);
   return other;
 }

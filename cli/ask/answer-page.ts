@@ -35,7 +35,13 @@ export function writeAnswerPage(
     ...(open.length === 0 ? [] : ['---\n\n# What stayed open', open.map((one) => `- ${one}`).join('\n')]),
     ...(madeAt === undefined ? [] : [`---\n\n# Worked out earlier: ${madeAt}`, source.join('\n')]),
     ...(who.length === 0 ? [] : ['---\n\n# Who contributed', who.join('\n')]),
-    ...(rest.length === 0 ? [] : ['---\n\n# What else was said']),
+    ...(rest.length === 0
+      ? []
+      : [
+          `---
+
+# Other contributions`,
+        ]),
     ...rest.map((part) => `## ${part.title}\n\n${part.text}`),
   ];
   return `${printable(sections.join('\n\n'))}\n`;

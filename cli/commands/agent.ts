@@ -155,7 +155,10 @@ async function openKinds(paths: readonly string[], flags: RunFlags): Promise<rea
     for (const { path, text } of sources) {
       kinds.push(await openModelKind(path, note, text));
       if (new Set(kinds.map(({ name }) => name)).size < kinds.length)
-        throw new AmpError('AMP-1502', `${path} has the name of an earlier file: give it another \`name\`.`);
+        throw new AmpError(
+          'AMP-1502',
+          `${path} has the same agent name as an earlier file. Give it another \`name\`.`,
+        );
     }
     return kinds;
   } catch (error) {

@@ -51,7 +51,7 @@ export function addDoctorCommand(program: Command): void {
       if (status.release === undefined)
         throw new AmpError(
           'AMP-1502',
-          `The node ${status.name} still runs the first release, which has no doctor: restart it.`,
+          `The node ${status.name} runs release 0.1.0, which does not support doctor. Upgrade and restart it.`,
         );
       const checkup = await checkUp(node, peerCount);
       const count = checkup.neighbours.length;

@@ -130,7 +130,8 @@ export function addFlowCommand(program: Command): void {
     'wake <run> [event]',
     'trigger a recurring workflow now',
     async ({ flows, shown: { id, order }, word, flags }) => {
-      if (order.flow.on === undefined) throw new AmpError('AMP-1502', `${id} has no "on": it runs once.`);
+      if (order.flow.on === undefined)
+        throw new AmpError('AMP-1502', `${id} is not a recurring workflow, because it has no "on" field.`);
       await flows.wake(id, word);
       print(flags.json === true ? json({ id }) : `${id} runs a round.`);
     },

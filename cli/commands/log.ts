@@ -117,7 +117,11 @@ function findMesh(store: SqliteStore, file: string): string {
     return (JSON.parse(agent.value as string) as { attachment: Attachment }).attachment.mesh;
   const [voucher] = store.scan(voucherBucket, '', '', 1);
   if (voucher !== undefined) return (JSON.parse(voucher.value as string) as Attachment).mesh;
-  throw new AmpError('AMP-1303', `${file} holds frames, but nothing that names their mesh.`, { file });
+  throw new AmpError(
+    'AMP-1303',
+    `${file} contains knowledge graph data, but no record of the mesh that it belongs to.`,
+    { file },
+  );
 }
 
 function membersOf(store: SqliteStore, space: string): Members | undefined {

@@ -76,7 +76,7 @@ function findOwnNode(flags: OperatorFlags): LocalNode & { readonly link: string 
   if (node?.link === undefined)
     throw new AmpError(
       'AMP-1502',
-      `Run this on the machine of ${httpUrl}, as the user who runs that node, after restarting it with this release.`,
+      `Run this command on the machine of ${httpUrl}, as the user who runs that node. The node must run this release.`,
     );
   return { ...node, link: node.link };
 }

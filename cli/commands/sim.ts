@@ -122,7 +122,10 @@ async function runScenario(scenario: string, flags: RunFlags, isSweep: boolean):
   const own = resolveKeys(parseGrid(flags.set), opened.parameters);
   const tooMany = isSweep ? undefined : Object.keys(own).find((key) => own[key]!.length > 1);
   if (tooMany !== undefined)
-    throw new AmpError('AMP-1502', `\`sim run\` takes one value of ${tooMany}; \`sim sweep\` takes many.`);
+    throw new AmpError(
+      'AMP-1502',
+      `\`sim run\` takes only one value for ${tooMany}. Use \`sim sweep\` for several values.`,
+    );
   if (flags.live === true) {
     refuseWithLive(flags);
     return runLive(scenario, {

@@ -96,6 +96,6 @@ export function readEnd(text: string, nowMs: number): number {
   if (end > nowMs) return end;
   throw new AmpError(
     'AMP-1502',
-    `--until must be a date in the future, or a time as 12h or 30d, not "${text}".`,
+    `--until must be a future date or a duration such as 12h or 30d, not "${text}".`,
   );
 }

@@ -151,7 +151,7 @@ export function withEntry(settings: AssistantSettings, text: string, entry: obje
       (entry === undefined ? '' : `\n${writeToml({ [servers]: { [name]: entry } })}`.replaceAll('\n', eol))
     : editJson(text, [servers, name], entry);
   if (!isDeepStrictEqual(splitSettings(settings, changed), { ...splitSettings(settings, text), entry }))
-    throw new Error('it is written in a way that cannot be changed safely');
+    throw new Error('its format cannot be edited safely');
   return changed;
 }
 

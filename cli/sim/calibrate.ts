@@ -37,7 +37,7 @@ Run it on an idle machine: other load distorts the result.
     .option('--messages <count>', "number of messages (default: the scenario's)")
     .option(
       '--decisions <count>',
-      'decisions in each situation among 4 and among 7 members, 0 for none',
+      'number of votes for each test case, with 4 and with 7 members; 0 skips them',
       '10',
     )
     .option('--seed <seed>', 'seed for the topology, links and publishers', '1')

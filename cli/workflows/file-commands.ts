@@ -62,7 +62,7 @@ export async function runFlowFile(path: string, flags: FlowFlags): Promise<void>
       },
     );
     if (flow.on?.files !== undefined)
-      note('Files are watched only while `flow run` or `flow follow` runs in this folder.');
+      note('Files are watched only while `flow run` or `flow follow` is running in this folder.');
     const earlier = flags.id === undefined ? undefined : await flows.show(id);
     if (earlier?.end !== undefined) {
       note(`Nothing was started: the run ${id} has already ended (${earlier.end}).`);
@@ -169,7 +169,7 @@ export function printSuggestion(goal: string, flags: FlowFlags): void {
   if (flags.json === true) return print(json(found));
   const priced =
     price &&
-    `about ${describeFlowCost(price)} (the median of your earlier flows of this pattern, whatever their size; ${price.complete} of ${price.runs} were complete)`;
+    `about ${describeFlowCost(price)} (the median of your earlier workflows with this pattern, regardless of size; ${price.complete} of ${price.runs} completed)`;
   const lines = [
     `Pattern: ${pattern}${otherwise ? `; else ${otherwise}` : ''}`,
     `Why: ${reason}`,

@@ -160,7 +160,7 @@ export async function planFlow(
     if (mistakes === '') return { text, source: steps[0]!.by.join(', ') };
     if (count === plansMax)
       throw new AmpError('AMP-2604', `None of the ${plansMax} plans was valid. The last error: ${mistakes}`);
-    note(`Plan ${count} goes back to the planner: ${oneLine(mistakes, 300)}`);
+    note(`Plan ${count} was rejected, and the planner tries again: ${oneLine(mistakes, 300)}`);
     last = { 'last-plan': said, mistakes };
   }
 }

@@ -13,7 +13,7 @@ interface Pattern {
 const patterns: Readonly<Record<string, Pattern>> = {
   sequence: {
     title: 'sequence',
-    fits: 'the stages are known, and each needs the result of the one before',
+    fits: 'the stages are known, and each needs the result of the previous one',
     signs: /\b(then|first|after\w*|before|finally|followed by|pipeline|stages?|step by step|in order)\b/gi,
     steps: {
       first: { ask: 'Do the first stage', who: 'Does the first stage' },
@@ -31,7 +31,7 @@ const patterns: Readonly<Record<string, Pattern>> = {
   },
   supervise: {
     title: 'supervisor',
-    fits: 'one lead has to divide a project among workers, check their work and answer for the whole',
+    fits: 'a supervisor must divide a project among workers, check their work and deliver the result',
     signs:
       /\b(supervis\w*|manager|lead(er|s)?|boss|chief|delegat\w*|assigns?|oversee\w*|coordinat\w*|subtasks?|in charge)\b/gi,
     steps: {
@@ -44,7 +44,7 @@ const patterns: Readonly<Record<string, Pattern>> = {
   },
   chat: {
     title: 'group chat',
-    fits: 'several views have to answer each other in a discussion until an idea or an agreement emerges',
+    fits: 'several participants must discuss until they have an idea or reach an agreement',
     signs:
       /\b(discuss\w*|debat\w*|brainstorm\w*|argue\w*|agree\w*|consensus|negotiat\w*|talk\w*|panel|each other|back and forth)\b/gi,
     steps: {
@@ -66,7 +66,7 @@ const patterns: Readonly<Record<string, Pattern>> = {
   },
   team: {
     title: 'open team',
-    fits: 'nobody knows beforehand which steps and skills an open question or problem needs',
+    fits: 'the steps and skills that the problem needs are not known in advance',
     signs:
       /\b(why|unknown|no idea|not sure|whoever|anyone|anybody|investigat\w*|figure out|find out|incident|outage)\b/gi,
     steps: { all: { team: '{{goal}}' } },

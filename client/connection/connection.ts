@@ -209,7 +209,7 @@ export function openConnection(init: ConnectionInit): Connection {
           })
         : undefined;
     if (bytes === undefined || record === undefined || record.agent !== init.key?.did)
-      return opened.close(4001, 'asked to sign something else');
+      return opened.close(4001, 'the node asked for a signature over unexpected data');
     const signature = await init.key!.sign(bytes);
     if (isUp && typeof record.seq === 'number') seq = Math.max(seq, record.seq);
     if (opened.readyState === WebSocket.OPEN) {

@@ -110,7 +110,7 @@ function keyOf(init: AskInit): string {
 
 async function runAlone(agent: Agent, init: AskInit): Promise<JobResult> {
   const result = await runJob(agent, init);
-  if (result === undefined) throw new Error('a job without an equal one gives way to none');
+  if (result === undefined) throw new Error('a job cannot yield to an identical job that does not exist');
   return result;
 }
 

@@ -68,7 +68,7 @@ const minuteBytesMin = 256 * 1024;
 type Missed = 'absent' | 'busy' | 'unreached';
 const reasons: Readonly<Record<Missed, string>> = {
   absent: 'none has it',
-  busy: 'those that have it are busy',
+  busy: 'the nodes that have it are busy',
   unreached: 'some nodes could not be asked, and the others do not have it',
 };
 
@@ -191,7 +191,7 @@ export function createBlobExchange(components: BlobExchangeComponents, init: Blo
 
   function waitForTurn(): Promise<void> {
     if (turns.length >= fetchesWaitingMax)
-      throw new AmpError('AMP-1335', `${turns.length} files wait to be fetched already.`);
+      throw new AmpError('AMP-1335', `${turns.length} files are already waiting to be fetched.`);
     return new Promise((resolve) => turns.push(resolve));
   }
 

@@ -37,7 +37,8 @@ const strongLength = 32;
 /** Wrong tokens per minute from one address, including loopback, before it is blocked. A heuristic value. */
 const failuresMax = 10;
 const failureWindowMs = 60_000;
-export const tooManyWrong = 'Too many wrong tokens from this address: wait a minute, or send a right one.';
+export const tooManyWrong =
+  'Too many invalid tokens came from this address. Wait a minute, or send a valid token.';
 const addressesMax = 4_096;
 /** Interval for rechecking the validity of tokens in use. */
 const checkMs = 500;

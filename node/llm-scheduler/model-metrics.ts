@@ -16,7 +16,7 @@ const figures: readonly (readonly [name: string, help: string, read: (call: Coun
   ['errors', 'Those that failed.', (call) => Number(call.isFailed)],
   ['tokens', 'Tokens read and written, as agents report them.', (call) => call.tokens],
   ['cost', 'The cost of LLM calls, as agents report it.', (call) => call.cost],
-  ['call_seconds', 'Time in which a slot was held.', (call) => call.tookMs / 1_000],
+  ['call_seconds', 'Time spent holding a slot.', (call) => call.tookMs / 1_000],
   ['wait_seconds', 'Time waited for a slot.', (call) => call.waitedMs / 1_000],
 ];
 

@@ -228,7 +228,7 @@ export function createMaintenance(
     if (freeDiskBytes(init.data) < 1.1 * bytes)
       throw new AmpError(
         'AMP-2304',
-        `This needs ${Math.ceil((1.1 * bytes) / 1e6)} MB free beside the store.`,
+        `This needs ${Math.ceil((1.1 * bytes) / 1e6)} MB of free disk space in addition to the store.`,
       );
   }
 

@@ -48,7 +48,7 @@ export function openSpanWriter(init: SpanWriterInit, onProblem: (what: string) =
         droppedCount = 0;
         if (lostCount > 0)
           onProblem(
-            `otlpUrl: ${lostCount} spans are lost: ${result.error?.message ?? 'the collector is too slow'}`,
+            `otlpUrl: ${lostCount} spans were lost: ${result.error?.message ?? 'the collector is too slow'}`,
           );
         done(result);
       });

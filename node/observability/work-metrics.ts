@@ -38,9 +38,9 @@ export function createWorkMetrics(registry: Registry, peer: MeshPeer) {
     return counter;
   }
 
-  const jobs = byEnd('jobs', 'Jobs asked here, by how they ended.', jobEnds);
+  const jobs = byEnd('jobs', 'Jobs requested at this node, by outcome.', jobEnds);
   const jobSeconds = seconds('job', 'Time from the request to the end of a job.');
-  const tasks = byEnd('tasks', 'Tasks awarded here, by their answer.', taskEnds);
+  const tasks = byEnd('tasks', 'Tasks awarded at this node, by outcome.', taskEnds);
   const taskSeconds = seconds('task', 'Time from an award to its result.');
   const retries = total('task_retries', 'Tasks that were awarded again.');
   const handoffs = total('handoffs', 'Tasks that agents of this node handed off.');

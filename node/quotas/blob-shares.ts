@@ -58,7 +58,7 @@ export function createBlobShares({
         Object.assign(share, { kept: countKept(holder), countedAtMs: Date.now() });
       blobs.removeIdle();
       if (fits()) return;
-      const what = `The files of the token "${access.name}" have used its share of the disk and of \`blobStoreBytesMax\`.`;
+      const what = `The token "${access.name}" has used up its quota for files, which depends on the free disk space and on \`blobStoreBytesMax\`.`;
       throw new AmpError('AMP-1331', what, { heldBytes: share.kept });
     }
     async function* counted(): AsyncGenerator<Uint8Array> {

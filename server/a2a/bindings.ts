@@ -36,7 +36,7 @@ async function readBody(
   return {
     status,
     error: new RequestMalformedError(
-      status === 413 ? `A request has ${bodyLimit} at most.` : 'The body is not valid JSON.',
+      status === 413 ? `A request can be at most ${bodyLimit}.` : 'The body is not valid JSON.',
     ),
   };
 }
@@ -104,5 +104,7 @@ export async function answerRest(
   response.json = (body) => response.type(request.accepts(mediaTypes) || 'json').send(JSON.stringify(body));
   keepStreamAlive(response);
   const route = restHandler({ requestHandler: methods, userBuilder: UserBuilder.noAuthentication });
-  route(request, response, () => response.status(404).json({ error: 'A2A has nothing at this address.' }));
+  route(request, response, () =>
+    response.status(404).json({ error: 'There is no A2A endpoint at this address.' }),
+  );
 }

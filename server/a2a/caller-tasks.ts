@@ -114,7 +114,9 @@ export function openCallerTasks(caller: IntegrationCaller, webhookHosts: readonl
     if (contextId !== '' && contextId !== task.contextId)
       throw new RequestMalformedError('The task has another contextId.');
     if (hasEnded(task) || (task.worker === undefined && !isWaitingForCaller(task)))
-      throw new UnsupportedOperationError('This task takes no further message: send one without taskId.');
+      throw new UnsupportedOperationError(
+        'This task accepts no more messages. Send a new one without taskId.',
+      );
     return task;
   }
 

@@ -70,7 +70,7 @@ export function createA2aMethods({
   function setWebhook(taskId: string, id: string, ...webhook: Webhook[]): void {
     const webhooks = [...book.find(taskId).webhooks.filter((one) => one.id !== id), ...webhook];
     if (webhooks.length > webhooksMax)
-      throw new RequestMalformedError(`A task has ${webhooksMax} webhooks at most.`);
+      throw new RequestMalformedError(`A task can have at most ${webhooksMax} webhooks.`);
     book.change(taskId, { webhooks });
   }
 
@@ -105,7 +105,7 @@ export function createA2aMethods({
     if (!message?.messageId || message.parts.length === 0 || message.parts.some((part) => !part.content))
       throw new RequestMalformedError('A message needs a messageId, and parts with text, data, raw or url.');
     if (message.parts.length > partsMax)
-      throw new RequestMalformedError(`A message has ${partsMax} parts at most.`);
+      throw new RequestMalformedError(`A message can have at most ${partsMax} parts.`);
     const { taskPushNotificationConfig: push, historyLength } = configuration ?? {};
     const webhook = push && readWebhook(push);
     const { id, pass } = await tasks.receive(message, place);
@@ -119,7 +119,9 @@ export function createA2aMethods({
     getAgentCard: async () => card,
     async getAuthenticatedExtendedAgentCard() {
       allow('GetExtendedAgentCard');
-      throw new UnsupportedOperationError('The card itself needs the token, and holds everything.');
+      throw new UnsupportedOperationError(
+        'There is no extended card. The ordinary card already needs a token and is complete.',
+      );
     },
     async sendMessage(request) {
       allow('SendMessage');

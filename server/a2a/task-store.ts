@@ -54,7 +54,7 @@ export function openTaskBook(caller: IntegrationCaller, webhookHosts: readonly s
 
   function find(id: string): BookedTask {
     const task = rows.get(id);
-    if (task === undefined) throw new TaskNotFoundError('There is no task of this id for this token.');
+    if (task === undefined) throw new TaskNotFoundError('This token has no task with this id.');
     return task;
   }
 

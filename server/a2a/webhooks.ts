@@ -54,7 +54,7 @@ export function createWebhookSender(hosts: readonly string[], onProblem: (proble
           .catch(
             (error) =>
               stopped.signal.aborted ||
-              onProblem(`A webhook of task ${task} was given up: ${reasonOf(error)}`),
+              onProblem(`A webhook of task ${task} failed and will not be retried: ${reasonOf(error)}`),
           )
           .finally(() => last.get(key) === sent && last.delete(key));
         last.set(key, sent);

@@ -112,7 +112,7 @@ async function awaitKept(delegate: Delegate, { id, signal, onStep }: CallerJob):
       });
       return await jobs.result(id);
     } catch (error) {
-      if (hasCode(error, 'AMP-2002')) throw new Error('The mesh does not hold this job any more. Ask again.');
+      if (hasCode(error, 'AMP-2002')) throw new Error('The mesh no longer stores this job. Ask again.');
       if (!hasCode(error, ...outOfReach)) throw error;
     }
   }

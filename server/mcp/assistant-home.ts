@@ -24,7 +24,7 @@ export async function openAssistantHome(
 ): Promise<AgentHome> {
   const first = chosen ?? nameOf(project);
   if (first.length > nameLengthMax)
-    throw new AmpError('AMP-1502', `A name has ${nameLengthMax} characters at most.`);
+    throw new AmpError('AMP-1502', `A name can have at most ${nameLengthMax} characters.`);
   const patientUntil = Date.now() + timeoutMs;
   for (let number = 1; ; number += 1) {
     const name = number === 1 ? first : `${first}-${number}`;
@@ -34,7 +34,7 @@ export async function openAssistantHome(
     if (home === undefined) continue;
     if (chosen === undefined) writeFileSync(mark, project);
     if (number > 1)
-      tell(`Another assistant on this machine is ${first} and gets its messages; you are ${name}.`);
+      tell(`Another assistant on this machine already uses the name ${first}, so you are ${name}.`);
     return home;
   }
 }

@@ -71,7 +71,7 @@ const receiptWords: Readonly<Record<SentMessage['level'], string>> = {
   accepted: "accepted (your node keeps it until the receiver's node has it)",
   stored: "stored (it waits at the receiver's node until the receiver connects)",
   delivered: "delivered (the receiver's program has it; not known to be read)",
-  gone: 'most likely delivered (it no longer waits and has not failed; receipts do not reach you while you are closed)',
+  gone: 'probably delivered (it is no longer waiting and has not failed; you were offline for the receipt)',
   processed: 'read',
   dead: 'not delivered',
 };
@@ -114,7 +114,7 @@ export async function describeJob(job: AssistantJob, offset: number, locate: Loc
   return [
     answer.cachedAt === undefined ? head : `${head} Cached since ${new Date(answer.cachedAt).toISOString()}.`,
     text === ''
-      ? 'No answer came of it.'
+      ? 'The job produced no answer.'
       : fencePage(
           { text, origin: `answer of job ${id}`, sender },
           offset,

@@ -54,7 +54,7 @@ const wait = (fallback: number, what: string) =>
   z.number().min(0).max(600).default(fallback).describe(`Seconds to wait for ${what}`);
 /** A call that sends no progress must end well within that minute, including the time to join the mesh. */
 export const waitSecondsMax = 45;
-const offset = z.int().min(0).default(0).describe('Where to go on in a long text');
+const offset = z.int().min(0).default(0).describe('Position at which to continue a long text');
 const files = z
   .array(z.strictObject({ path: words(4_096), text: z.string().optional() }))
   .max(64)
@@ -75,7 +75,7 @@ export const mcpTools: Readonly<Record<McpToolName, McpTool>> = {
   }),
   ask: tool({
     description:
-      'Ask the mesh: the agents that can help team up and answer. A long job goes on after this call. For one certain agent: send_message with as_task.',
+      'Ask the mesh. Matching agents form a team and answer. A long job continues after this call. For one specific agent, use send_message with as_task.',
     input: z.strictObject({
       question: words(60_000),
       files,
@@ -122,7 +122,10 @@ export const mcpTools: Readonly<Record<McpToolName, McpTool>> = {
       reply_to: words(64)
         .optional()
         .describe('Id of a message, task or ballot in your inbox, instead of `to`'),
-      as_task: z.boolean().optional().describe('Give it as work; scripts and most agents take nothing else'),
+      as_task: z
+        .boolean()
+        .optional()
+        .describe('Send it as a task; scripts and most agents accept only tasks'),
       status: z
         .enum(replyStatuses)
         .optional()

@@ -129,12 +129,12 @@ export function openJobViews(observability: Observability) {
       if (near.some((one) => one.agent === agent)) introduce(agent, name);
     const gaps = [
       head.detached !== undefined &&
-        `This is what this node saw of a detached job. “ampmesh jobs show ${head.detached}” has its state and costs.`,
+        `This node saw only a part of this detached job. “ampmesh jobs show ${head.detached}” prints its state and total cost.`,
       !seesAll && 'Only the requester sees all offers and costs. You see your own.',
       seesAll &&
         !head.isAskedHere &&
         `Asked at ${who[head.asker]?.node ?? 'another node'}, whose web UI has all offers and costs. This view shows only those of this node’s agents.`,
-      journal.isFull(head) && `Only the first ${head.noteCount} offers and reports of costs are counted.`,
+      journal.isFull(head) && `Only the first ${head.noteCount} offers and cost reports are counted.`,
     ].filter((gap) => gap !== false);
     return {
       head: { ...head, spent: {} },

@@ -279,8 +279,8 @@ test('a node that reaches nobody says why', async () => {
   const cases: [Partial<Libp2pTransportInit>, RegExp][] = [
     [{ swarmKey: rng.bytes(32) }, /during the handshake/],
     [{}, /during the handshake/],
-    [{ swarmKey, meshId: 'other' }, /mesh of another name/],
-    [{ swarmKey, bootstrap: [gone.at(a.port)] }, /another node than expected/],
+    [{ swarmKey, meshId: 'other' }, /mesh with a different name/],
+    [{ swarmKey, bootstrap: [gone.at(a.port)] }, /not the expected node/],
     [{ bootstrap: [gone.at(gone.port)] }, /no node is listening there/],
   ];
   await Promise.all(

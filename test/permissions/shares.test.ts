@@ -49,7 +49,7 @@ test('a token’s files leave capacity for others, also after a restart', async 
   greedy.close();
   await mesh.nodes[0]!.stop();
   await mesh.restart(0);
-  await expect(put(await attachGreedy('uploader'))).rejects.toThrow('used its share');
+  await expect(put(await attachGreedy('uploader'))).rejects.toThrow('used up its quota');
   await put(await mesh.attach(0, 'honest'));
   expect(await report()).toMatch(/files.*batch.*127\.0\.0\.1/);
 });

@@ -51,7 +51,8 @@ export function AskForm() {
   async function onSend(_pressed: string, fields: FormData): Promise<void> {
     const query = textIn(fields, 'query');
     if (query === undefined) throw new Error('Write your question first.');
-    if (files.length > filesMax) throw new Error(`More than ${filesMax} files: pack them into one.`);
+    if (files.length > filesMax)
+      throw new Error(`You can attach at most ${filesMax} files. Put them into a zip archive.`);
     const sent: Awaited<ReturnType<typeof sendFile>>[] = [];
     for (const file of files) {
       const isTaken = sent.some(({ name }) => name === file.name);

@@ -46,7 +46,7 @@ export function FolderCard() {
     );
   return card(
     title,
-    para('quiet', `In ${value.folder}. Starting one runs the commands that it names, as the node’s user.`),
+    para('quiet', `In ${value.folder}. Starting an agent runs the commands in its file as the node’s user.`),
     ul('list', value.files.map(drawFile)),
     para(
       '',

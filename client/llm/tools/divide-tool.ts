@@ -85,7 +85,7 @@ export function shareBudget(callContext: CallContext, shareCount: number): Budge
   const { tokens = Infinity, cost = Infinity, calls = Infinity } = callContext.left?.() ?? {};
   if (Number.isFinite(calls))
     throw new Error(
-      'The asker limits the number of calls, and tasks cannot be held to that. Do the work yourself.',
+      'The requester limits the number of calls, and subtasks cannot enforce that limit. Do the work yourself.',
     );
   const shareOf = (left: number) => Math.max(0, left / shareCount);
   return {

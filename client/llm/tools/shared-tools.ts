@@ -98,7 +98,7 @@ async function findLender(agent: Agent, name: string): Promise<Did> {
   throw new Error(
     named.length === 0
       ? 'no such agent is online'
-      : `${named.length} agents have that name: write the DID of the one that is meant`,
+      : `${named.length} agents have that name; use a DID instead`,
   );
 }
 

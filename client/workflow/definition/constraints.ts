@@ -28,7 +28,7 @@ export function findBreach(must: string, { steps, earlier }: Flow): string | und
   const guards = find(first);
   return meant
     .filter((step) => !guards.some((guard) => isSure(guard, step)))
-    .map(({ name }) => `put the step ${name} after a step "${first}" that cannot be left out`)[0];
+    .map(({ name }) => `put the step ${name} after a step "${first}" that always runs`)[0];
 }
 
 /** False if a condition, on this step or on all paths to it, can skip it. */

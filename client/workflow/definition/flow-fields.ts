@@ -76,7 +76,7 @@ function byName<Item extends z.ZodType>(item: Item, example: string, max = 32) {
       error: ({ code }) =>
         code === 'invalid_key'
           ? 'is not a valid name: use a letter, then up to 39 letters, digits, "-" or "_"'
-          : `must give each a name, like ${example}`,
+          : `must give each entry a name, like ${example}`,
     })
     .refine((all) => Object.keys(all).length > 0 && Object.keys(all).length <= max, `must name 1 to ${max}`);
 }

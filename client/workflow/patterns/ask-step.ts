@@ -146,7 +146,7 @@ function listItems({ scope }: StepRun, each: NonNullable<Step['each']>): readonl
         .filter(Boolean);
   if (items.length > flowLimits.itemsMax)
     throw stepFailure(
-      `${each} has ${items.length} items, and a step takes ${flowLimits.itemsMax}: use a queue for more.`,
+      `${each} has ${items.length} items, but a step accepts at most ${flowLimits.itemsMax}. Use a queue for more.`,
     );
   return items;
 }

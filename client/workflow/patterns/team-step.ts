@@ -73,7 +73,7 @@ async function awaitJob(run: StepRun, { key, task: id, grant, text }: FlowEntry<
       return journal.add('failed', key, {
         ...used,
         how: 'failed',
-        reason: `made too many files: a run keeps ${flowLimits.filesMax}.`,
+        reason: `made too many files: a run can store at most ${flowLimits.filesMax}.`,
       });
     const unread = result.unread?.map(({ sha256 }) => sha256);
     return journal.add('answered', key, { ...used, output, files, unread });

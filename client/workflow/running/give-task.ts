@@ -213,7 +213,7 @@ async function accept(
   if (
     journal.list('answered').reduce((sum, one) => sum + one.files.length, files.length) > flowLimits.filesMax
   )
-    throw stepFailure(`made too many files: a run keeps ${flowLimits.filesMax}.`);
+    throw stepFailure(`made too many files: a run can store at most ${flowLimits.filesMax}.`);
   const { content, ...rest } = asSigned(result);
   const certificate = content === output ? rest : { ...rest, content: content! };
   const reported = result.ext?.[unreadMark];

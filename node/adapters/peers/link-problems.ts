@@ -40,14 +40,14 @@ export interface LinkFacts {
 
 const dialWords: Readonly<Record<DialState | 'another-mesh', readonly [what: string, todo: string]>> = {
   'another-mesh': [
-    'belongs to a mesh of another name',
+    'belongs to a mesh with a different name',
     'Join with the link of that mesh ("ampmesh link" there).',
   ],
   'no-handshake': [
     'answers, but ends the connection during the handshake',
     'Either this node is not invited: run "ampmesh mesh members" and "ampmesh mesh invite" at an operator. Or the swarm keys differ: join with a fresh link ("ampmesh link" there). An overloaded node can cause this too.',
   ],
-  'another-node': ['is another node than expected', 'Join with a fresh link ("ampmesh link" there).'],
+  'another-node': ['is not the expected node', 'Join with a fresh link ("ampmesh link" there).'],
   refused: [
     'refuses the connection: no node is listening there',
     'Start the node there, or correct the address.',
@@ -140,7 +140,7 @@ function findHidden({ neighbours, addresses, nameOf }: LinkFacts): readonly Prob
         ]
       : [
           `it sees this node at ${seenAs}, where this node does not listen (check the NAT and the setting "listen")`,
-          `For direct connections forward TCP port ${port} to this machine and name the outer address under "announce".`,
+          `For direct connections, forward TCP port ${port} to this machine and put the external address in "announce".`,
         ];
   const hasRelay = neighbours.some(({ features }) => features?.includes('relay'));
   const way = hasRelay

@@ -124,7 +124,7 @@ export function createApprovalService(
       (one) => one.from === agent || (token !== undefined && one.tokenName === token),
     ).length;
     if (open.length < approvalsMax && own < waitingPerAgentMax) return accept(undefined);
-    const what = `${open.length} questions wait for a person here, ${own} of them from this agent or its token`;
+    const what = `${open.length} approval requests are pending at this node, ${own} of them from this agent or its token`;
     return refuse('AMP-1861', `${what}: this request was rejected, and nothing was done.`, 'type');
   }
 

@@ -56,7 +56,7 @@ export function createBallotBox(components: BallotBoxComponents): BallotBox {
   function cast(known: KnownDecision, agent: LocalAgent, vote: EdgeMessageOf<'vote'>): Checked<string> {
     const { decision, hash } = known.opened;
     const voter = decision.voters.find((one) => one.did === agent.did);
-    if (voter === undefined) return refuse('AMP-1855', 'This agent is not in the electorate.', 'decision');
+    if (voter === undefined) return refuse('AMP-1855', 'This agent is not one of the voters.', 'decision');
     const own = known.ballots.get(agent.did)?.[0];
     if (own !== undefined) {
       const isSame = JSON.stringify(own.choice) === JSON.stringify(vote.choice);
@@ -65,7 +65,7 @@ export function createBallotBox(components: BallotBoxComponents): BallotBox {
     if (known.outcome !== undefined || decision.closesAt <= core.clock.nowMs())
       return refuse('AMP-1858', 'This decision is over.', 'decision');
     if (!core.keys.has(voter.key as Did))
-      return refuse('AMP-1102', 'The key that votes for this agent is at another node.', 'decision');
+      return refuse('AMP-1102', "This agent's voting key is held by another node.", 'decision');
     const ballot = signObject(core.keys, voter.key as Did, decisionDomains.ballot, {
       record: 'ballot' as const,
       mesh: decision.mesh,

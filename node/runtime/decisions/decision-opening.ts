@@ -198,9 +198,9 @@ export function checkOpening(
   const opening = read.value;
   const { decision } = opening;
   if (decision.mesh !== core.mesh) return refuse('AMP-1105', 'The decision belongs to another mesh.', 'mesh');
-  if (decision.asker !== from) return refuse('AMP-1857', 'The decision is not the sender’s.', 'asker');
+  if (decision.asker !== from) return refuse('AMP-1857', 'The sender did not start this decision.', 'asker');
   if (JSON.stringify(decision.rule) !== JSON.stringify(recordRules[opening.rule]))
-    return refuse('AMP-1857', 'The record counts by another rule.', 'rule');
+    return refuse('AMP-1857', 'The decision record uses a different voting rule.', 'rule');
   const stranger = decision.voters.find((voter) => !isMember(voter.did as Did));
   if (stranger !== undefined) return refuse('AMP-1857', 'A voter is not a member of the space.', 'voters');
   const keyOf = keysOf(decision);
@@ -239,7 +239,7 @@ function checkRosterOf(core: PeerCore, { roster, decision }: Opening): Checked<R
   const listed = decision.voters.map((voter) => `${voter.did} ${voter.key}`);
   return voting.length === listed.length && voting.every((one) => listed.includes(one))
     ? checked
-    : refuse('AMP-1851', 'Voters and roster differ.', 'roster');
+    : refuse('AMP-1851', 'The voters do not match the BFT roster.', 'roster');
 }
 
 /** Checks that each key is the agent's own, or a session key whose attachment record has the `votes` scope. */
@@ -254,7 +254,7 @@ function checkKeys(
       (one) => one.agent === did && one.sessionKey === key && one.scopes.includes('votes'),
     );
     if (attachment === undefined || !checkSignature(core.keys, attachmentSignature(attachment)))
-      return refuse('AMP-1104', `No attachment shows that ${key} votes for ${did}.`, 'attachments');
+      return refuse('AMP-1104', `No signed record authorizes ${key} to vote for ${did}.`, 'attachments');
   }
   return undefined;
 }

@@ -98,12 +98,16 @@ export function createMemoryExchange(components: MemoryExchangeComponents): Memo
 
   function applyBody(space: MemorySpace, from: NodeId | Did, body: MemoryBody): Checked<void> {
     if ('attachments' in body && !vouchers.admitAttachments(body.attachments))
-      return refuse('AMP-1104', 'An attachment that vouches for shared memory is not signed.', 'attachments');
+      return refuse(
+        'AMP-1104',
+        'The record that authorizes this knowledge graph update is not signed.',
+        'attachments',
+      );
     const heard = readBody(body, placeOf(space.id));
     if (!heard.ok) return heard;
     const { inputs, claims, signers } = heard.value;
     const isSigned = claims.every((claim) => checkSignature(core.keys, claim)) && signers.every(isVouched);
-    if (!isSigned) return refuse('AMP-1101', 'A signature over shared memory does not match.');
+    if (!isSigned) return refuse('AMP-1101', 'The signature of a knowledge graph update is invalid.');
     for (const input of inputs) space.give({ ...input, from: from as NodeId } as GivenInput);
     return accept(undefined);
   }

@@ -43,7 +43,11 @@ export function changeScopes(
     return refuse('AMP-1404', 'Only an owner of the space can set its read and write permissions.', 'space');
   if (members.closed === true) return refuse('AMP-1405', 'The space is closed.', 'space');
   if (!areScopes(scopes))
-    return refuse('AMP-1005', 'Scopes name, by DID or "*", the blocks to "write" and to "read".', 'scopes');
+    return refuse(
+      'AMP-1005',
+      'Scopes must map a DID or "*" to the blocks that it may "write" and "read".',
+      'scopes',
+    );
   const earlier = keep ? findEarlierRights(replica, members.policy, scopes as Stated | undefined) : [];
   if (earlier.length > earlierScopesMax || JSON.stringify(earlier).length > earlierTextMax)
     return refuse(

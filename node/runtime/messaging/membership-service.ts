@@ -38,7 +38,8 @@ export class MembershipService {
         'An invitation needs `space`. To create a space, use a new UUID version 7.',
         'space',
       );
-    if (typeof draft.to !== 'string') return refuse('AMP-1005', 'An invitation goes to one agent.', 'to');
+    if (typeof draft.to !== 'string')
+      return refuse('AMP-1005', 'An invitation must be addressed to exactly one agent.', 'to');
     const members = this.#parts.spaces.ensure(
       draft.space as SpaceId,
       agent,

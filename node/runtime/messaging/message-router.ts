@@ -185,7 +185,7 @@ export class MessageRouter {
     if (why !== undefined) {
       const refusal = {
         code: 'AMP-1421',
-        message: `No member is given this entry: it ${why}.`,
+        message: `This entry was quarantined because it ${why}.`,
         path: '',
       } as const;
       return this.#core.turn.afterCommit(() => sendError(agent, refusal, id));

@@ -59,7 +59,7 @@ export function createCallReader(core: PeerCore, isTrusted: (node: NodeId) => bo
       caller?.attachment.node !== node ||
       caller.attachment.expiresAt + limits.clockSkewMs < core.clock.nowMs()
     )
-      return refuse('AMP-1101', 'The agent is not attached to the node that speaks for it.');
+      return refuse('AMP-1101', 'The agent is not connected to the node that sent this request for it.');
     const json = readJsonObject(text);
     if (!json.ok) return json;
     const message = compileIfHot(messageSchema).safeParse(json.value).data;
@@ -69,7 +69,7 @@ export function createCallReader(core: PeerCore, isTrusted: (node: NodeId) => bo
     const { agent, name = agent.slice(-8) } = caller.attachment;
     const { owner, ticket = id } = message;
     if (owner !== undefined && !isPermitted(agent, owner))
-      return refuse('AMP-1101', "The owner's permit is not for this agent.", 'owner');
+      return refuse('AMP-1101', "The owner's authorization is for a different agent.", 'owner');
     const role = caller.role === 'operator' && !isTrusted(node) ? 'agent' : caller.role;
     return accept({
       node,
