@@ -5,6 +5,7 @@
 import { execFile } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
+import { meanOf } from '../analysis/statistics.ts';
 import {
   atLeast,
   atMost,
@@ -20,6 +21,8 @@ const run = promisify(execFile);
 const locate = (path: string) => fileURLToPath(new URL(path, import.meta.url));
 /** In the full mode, every deposit reaches every node. The bridge is therefore cut to its first deposits. */
 const studies = { 'naming-game': {}, 'double-bridge': { runMs: 2_000 } };
+
+const roundCount = 5;
 
 export interface SwarmBenchOptions {
   /** `large` adds the full mode, which takes minutes. */
@@ -44,23 +47,30 @@ export async function runSwarmBench({ size, progress }: SwarmBenchOptions): Prom
     };
 
     const seeds = isTiny ? 1 : 10;
-    const before = await measure({ mode: 'light', peers, seeds });
-    const mesa = {
-      events: await runMesa(study, 'events', peers, seeds),
-      steps: await runMesa(study, 'steps', peers, seeds),
+    // The speed of a shared machine changes within seconds, so the contestants take turns.
+    const rounds: { light: SwarmRun; events: MesaRun | undefined; steps: MesaRun | undefined }[] = [];
+    for (let at = 0; at < (isTiny ? 1 : roundCount); at++)
+      rounds.push({
+        steps: await runMesa(study, 'steps', peers, seeds),
+        light: await measure({ mode: 'light', peers, seeds }),
+        // This form takes so long that one measurement is enough.
+        events: at === 0 ? await runMesa(study, 'events', peers, seeds) : undefined,
+      });
+    const summarize = (name: string, runs: readonly MesaRun[]): number => {
+      record(`${name}Result`, runs[0]!.result);
+      const seconds = meanOf(runs.map((one) => one.seconds)) / seeds;
+      record(`${name}MsPerRun`, 1_000 * seconds);
+      return seconds;
     };
-    const after = await measure({ mode: 'light', peers, seeds });
-    const lightSeconds = record('lightSecondsPerRun', (before.seconds + after.seconds) / 2 / seeds);
-    record('lightResult', before.result);
-    for (const [form, found] of Object.entries(mesa)) {
+    const lightSeconds = summarize(
+      'light',
+      rounds.map(({ light }) => light),
+    );
+    for (const form of ['events', 'steps'] as const) {
       const name = `${study}, ${peers} agents: times as fast as Mesa with ${form}`;
-      if (found === undefined) goals.push(skippedGoal(name, '>= 1', 'Mesa is not installed'));
-      else {
-        record(`mesa.${form}.result`, found.result);
-        goals.push(
-          atLeast(name, round(record(`mesa.${form}.secondsPerRun`, found.seconds / seeds) / lightSeconds), 1),
-        );
-      }
+      const found = rounds.flatMap((one) => one[form] ?? []);
+      if (found.length === 0) goals.push(skippedGoal(name, '>= 1', 'Mesa is not installed'));
+      else goals.push(atLeast(name, round(summarize(`mesa.${form}`, found) / lightSeconds), 1));
     }
     if (!isTiny) {
       // Both sizes handle about the same number of events.

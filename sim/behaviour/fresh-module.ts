@@ -1,42 +1,16 @@
-/**
- * Loads a user's module in a fresh `vm` context, so that no variable outlives a run. The context has no clock and no
- * random generator, and errors are mapped to locations in the user's files.
- * @see https://nodejs.org/api/vm.html (`vm.constants.DONT_CONTEXTIFY` makes an ordinary global object)
- */
-import { constants, createContext, Script } from 'node:vm';
+/** Loads a user's module so that no variable outlives a run, and maps errors to locations in the user's files. */
 import { type BehaviourSettings, fitSettings } from '../../protocol/behaviour.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { setTripwires } from '../check/tripwire.ts';
+import { type Exports, ModuleContext } from './module-context.ts';
 import { createNodeModules } from './node-modules.ts';
 import type { OutsideReader } from './outside.ts';
-import { PlaceFinder, textName } from './places.ts';
+import { PlaceFinder } from './places.ts';
 import type { BehaviourProgram } from './program.ts';
 import { enterAgent, leaveAgent, noAgent } from './pulse.ts';
 
-/** Globals shared with the host realm, so that `instanceof` works on values that Node.js creates. */
-const lent = {
-  ArrayBuffer,
-  Uint8Array,
-  Buffer,
-  TextEncoder,
-  TextDecoder,
-  URL,
-  URLSearchParams,
-  atob,
-  btoa,
-  console,
-  structuredClone,
-};
-
-/** Globals that are removed because they expose the nondeterministic timing of garbage collection. */
-const collected = ['WeakRef', 'FinalizationRegistry'];
-
-type Exports = Readonly<Record<string, unknown>>;
-type Load = (module: { exports: Exports }, require: (id: string) => unknown) => void;
-
 export class FreshModule {
-  /** The context has its own microtask queue, which runs only after a script is evaluated in it. */
-  readonly global = createContext(constants.DONT_CONTEXTIFY, { microtaskMode: 'afterEvaluate' });
+  readonly global: ModuleContext['global'];
+  readonly #context: ModuleContext;
   readonly #program: BehaviourProgram;
   readonly #places: PlaceFinder;
   readonly #outside: OutsideReader;
@@ -44,18 +18,22 @@ export class FreshModule {
   /** The first forbidden call. It fails the run even if the module catches the error. */
   #refused: AmpError | undefined;
 
-  /** @param outside records the files and environment variables that the module reads */
-  constructor(program: BehaviourProgram, outside: OutsideReader) {
+  /**
+   * @param outside records the files and environment variables that the module reads
+   * @param isReusable whether the caller will call {@link release}
+   */
+  constructor(program: BehaviourProgram, outside: OutsideReader, isReusable = false) {
     this.#program = program;
     this.#outside = outside;
     this.#places = new PlaceFinder(program);
-    const { global } = this;
-    Object.assign(global, lent, { performance: {}, crypto: {}, process: {} });
-    Object.assign(global, { ampmeshModule: this.#places.ownAddress });
-    // The default of 10 frames often ends inside the client library.
-    global.Error.stackTraceLimit = 100;
-    for (const name of collected) Reflect.deleteProperty(global, name);
-    setTripwires(global, (call) => this.refuse(call));
+    this.#context = ModuleContext.open(program.code, (call) => this.refuse(call), isReusable);
+    this.global = this.#context.global;
+    this.global.ampmeshModule = this.#places.ownAddress;
+  }
+
+  /** Call after the run, to let the next one reuse the compiled code. */
+  release(): void {
+    this.#context.release();
   }
 
   /** The path given in the scenario. */
@@ -69,13 +47,12 @@ export class FreshModule {
    * @throws AmpError AMP-1506 if the module exports no function; AMP-1905 or AMP-1907 if it cannot run
    */
   load(replaced: Readonly<Record<string, object>> = {}): Exports {
-    const { path, code } = this.#program;
+    const { path } = this.#program;
     const { global } = this;
     const nodeModules = createNodeModules(this.#outside, (call) => this.refuse(call), replaced);
     global.process = nodeModules('process');
-    const module: Parameters<Load>[0] = { exports: {} };
-    const text = `(function (module, require) { var exports = module.exports; ${code}\n})`;
-    const load: Load = new Script(text, { filename: textName }).runInContext(global);
+    const module = { exports: {} };
+    const load = this.#context.compile();
     this.perform(noAgent, () => load(module, nodeModules));
     this.#exports = module.exports;
     if (this.#exports.default === undefined) throw badBehaviour(`${path} has no default export`);
@@ -94,14 +71,28 @@ export class FreshModule {
   /** Call the user's code for an agent, or for {@link noAgent}. @throws AmpError AMP-1905, AMP-1907 */
   perform<T>(agent: number, call: () => T): T {
     enterAgent(agent);
+    let answer: T;
     try {
-      return call();
+      answer = call();
     } catch (error) {
+      this.fail(agent, error);
+    }
+    this.leave();
+    return answer;
+  }
+
+  /** Ends a call of the user's code that returned. @throws AmpError AMP-1905 */
+  leave(): void {
+    leaveAgent();
+    if (this.#refused !== undefined) throw this.#refused;
+  }
+
+  /** Ends a call of the user's code that threw. @throws AmpError AMP-1905, AMP-1907 */
+  fail(agent: number, error: unknown): never {
+    try {
       throw this.#refused ?? this.#describe(agent === noAgent ? this.#program.path : `a${agent}`, error);
     } finally {
       leaveAgent();
-      // biome-ignore lint/correctness/noUnsafeFinally: see #refused
-      if (this.#refused !== undefined) throw this.#refused;
     }
   }
 

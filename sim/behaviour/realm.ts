@@ -12,7 +12,7 @@ import type { EnvironmentContext, ObserverContext } from '../../protocol/study.t
 import { badBehaviour, FreshModule } from './fresh-module.ts';
 import { OutsideReader } from './outside.ts';
 import type { BehaviourProgram } from './program.ts';
-import { noAgent } from './pulse.ts';
+import { enterAgent, noAgent } from './pulse.ts';
 
 type MakeAgent = (
   index: number,
@@ -29,11 +29,12 @@ export class Realm {
 
   /**
    * @param outside records the files and environment variables that the behaviour reads
+   * @param isReusable whether the caller will release the module after the run
    * @throws AmpError AMP-1506 if the module exports no factory; AMP-1905 or AMP-1907 if it cannot run
    */
-  constructor(program: BehaviourProgram, outside = new OutsideReader()) {
+  constructor(program: BehaviourProgram, outside = new OutsideReader(), isReusable = false) {
     this.#path = program.path;
-    this.module = new FreshModule(program, outside);
+    this.module = new FreshModule(program, outside, isReusable);
     this.#exports = this.module.load();
   }
 
@@ -99,14 +100,26 @@ class GuardedBehaviour implements Behaviour {
     performNow(this.#module, this.#index, 'start', () => this.#made.start?.(context));
   }
 
+  /** Does the work of {@link performNow} without a closure, because it is called for every event. */
   on(message: Heard, context: BehaviourContext): void {
-    performNow(this.#module, this.#index, 'on', () => this.#made.on(message, context));
+    enterAgent(this.#index);
+    let answer: unknown;
+    try {
+      answer = this.#made.on(message, context);
+    } catch (error) {
+      this.#module.fail(this.#index, error);
+    }
+    this.#module.leave();
+    if (answer !== undefined) rejectPromise(this.#module, this.#index, 'on', answer);
   }
 }
 
-/** Calls a handler and rejects a returned promise, because code after an `await` would never run. */
 function performNow(module: FreshModule, index: number, name: string, call: () => unknown): unknown {
-  const answer = module.perform(index, call);
+  return rejectPromise(module, index, name, module.perform(index, call));
+}
+
+/** Returns a handler's answer unless it is a promise, because code after an `await` would never run. */
+function rejectPromise(module: FreshModule, index: number, name: string, answer: unknown): unknown {
   if (typeof answer !== 'object' || answer === null || !('then' in answer)) return answer;
   const advice = 'a behaviour never waits; what it asks for comes back as a message';
   const whose = index === noAgent ? '' : ` of a${index}`;

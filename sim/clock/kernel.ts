@@ -155,7 +155,7 @@ export class SimKernel {
     } finally {
       this.#isHandling = false;
     }
-    for (const watch of this.#watchers) watch();
+    if (this.#watchers.length > 0) for (const watch of this.#watchers) watch();
     if (this.#isStepping) this.scheduler.stop();
   };
 
@@ -182,7 +182,7 @@ export class SimKernel {
 
   #runHandler(a: number, b: number): boolean {
     this.digest.add(this.scheduler.nowTick, a, b);
-    for (const handler of this.#handlers) if (handler(a, b)) return true;
+    for (let at = 0; at < this.#handlers.length; at++) if (this.#handlers[at]!(a, b)) return true;
     return false;
   }
 }

@@ -4,13 +4,12 @@
  */
 import { Xoroshiro128Plus } from './xoroshiro.ts';
 
-export class RandomStream {
+export class RandomStream extends Xoroshiro128Plus {
   readonly #path: readonly [number, number, number, number];
-  readonly #generator: Xoroshiro128Plus;
 
   private constructor(path: readonly [number, number, number, number]) {
+    super(path[0], path[1], path[2], path[3]);
     this.#path = path;
-    this.#generator = new Xoroshiro128Plus(...path);
   }
 
   /** The root stream of a run. `seed` is any safe integer. */
@@ -38,17 +37,17 @@ export class RandomStream {
 
   /** A uniform integer in [0, 2^32). */
   uint32(): number {
-    return this.#generator.next() >>> 0;
+    return this.next() >>> 0;
   }
 
   /** A uniform number in [0, 1) with 32 bits. */
   unit(): number {
-    return (this.#generator.next() >>> 0) * 2 ** -32;
+    return (this.next() >>> 0) * 2 ** -32;
   }
 
   /** A uniform integer in [0, bound), bound at most 2^31. Bias below bound / 2^32. */
   below(bound: number): number {
-    return Math.floor((this.#generator.next() >>> 0) * 2 ** -32 * bound);
+    return Math.floor((this.next() >>> 0) * 2 ** -32 * bound);
   }
 
   /** A uniform integer in [from, to]. */
@@ -82,7 +81,7 @@ export class RandomStream {
 
   bytes(count: number): Uint8Array {
     const bytes = new Uint8Array(count);
-    for (let i = 0; i < count; i++) bytes[i] = this.#generator.next() >>> 24;
+    for (let i = 0; i < count; i++) bytes[i] = this.next() >>> 24;
     return bytes;
   }
 
@@ -124,12 +123,14 @@ function mix(
   path: readonly [number, number, number, number],
   words: readonly number[],
 ): [number, number, number, number] {
-  const lanes: [number, number, number, number] = [...path];
-  for (const word of [...words, words.length, 0, 0, 0]) {
-    for (let lane = 0; lane < 4; lane++) {
-      const before = lanes[(lane + 3) & 3]!;
-      lanes[lane] = hashPair(lanes[lane]! + lane, word | 0, before) | 0;
-    }
+  let [a, b, c, d] = path;
+  for (let at = 0; at < words.length + 4; at++) {
+    // The words are followed by their count and three zeros.
+    const word = at < words.length ? words[at]! | 0 : at === words.length ? at : 0;
+    a = hashPair(a, word, d) | 0;
+    b = hashPair(b + 1, word, a) | 0;
+    c = hashPair(c + 2, word, b) | 0;
+    d = hashPair(d + 3, word, c) | 0;
   }
-  return lanes.every((lane) => lane === 0) ? [1, 2, 3, 4] : lanes;
+  return (a | b | c | d) === 0 ? [1, 2, 3, 4] : [a, b, c, d];
 }

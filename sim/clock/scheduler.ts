@@ -17,9 +17,9 @@ export interface EventSchedulerInit {
   readonly wheelTicks?: number;
 }
 
-/** 31 events of two words and one link: 256 bytes, four cache lines read in a row. */
-const chunkWords = 64;
-const linkOffset = 62;
+/** Seven events of two words and one link: 64 bytes, one cache line. */
+const chunkWords = 16;
+const linkOffset = 14;
 /** The initial size is small because tests create thousands of tiny simulations. It grows as needed. */
 const firstChunkCount = 64;
 /** Positions are 32-bit word indices. */
@@ -27,7 +27,7 @@ const chunkCountMax = 2 ** 31 / chunkWords;
 
 export class EventScheduler {
   /** The tick being run, a safe integer. */
-  nowTick: number;
+  nowTick = 0;
   /** The number of events processed so far. */
   eventCount = 0;
   /** The number of pending events, including those in the heap. */
@@ -35,9 +35,10 @@ export class EventScheduler {
 
   readonly #wheelTicks: number;
   readonly #mask: number;
-  /** Word index of each bucket's first unread event, and of its next free place; -1 for an empty bucket. */
-  readonly #heads: Int32Array;
-  readonly #tails: Int32Array;
+  /** Word index of each occupied bucket's first unread event, followed by that of its next free place. */
+  readonly #ends: Int32Array;
+  /** One bit per bucket. It is small enough for the CPU cache, and lets the clock skip 32 empty ticks at once. */
+  readonly #occupied: Int32Array;
   #words = new Int32Array(firstChunkCount * chunkWords);
   #freeChunk = -1;
   #chunkCount = 0;
@@ -53,8 +54,8 @@ export class EventScheduler {
     if (this.#wheelTicks < 2 || (this.#wheelTicks & (this.#wheelTicks - 1)) !== 0)
       throw new RangeError(`wheelTicks must be a power of two, not ${this.#wheelTicks}`);
     this.#mask = this.#wheelTicks - 1;
-    this.#heads = new Int32Array(this.#wheelTicks).fill(-1);
-    this.#tails = new Int32Array(this.#wheelTicks).fill(-1);
+    this.#ends = new Int32Array(2 * this.#wheelTicks);
+    this.#occupied = new Int32Array(Math.ceil(this.#wheelTicks / 32));
   }
 
   /**
@@ -99,13 +100,13 @@ export class EventScheduler {
 
   /** Approximate bytes held by the queue. */
   get bytes(): number {
-    return this.#words.byteLength + this.#heads.byteLength * 2 + this.#farCount * 16;
+    return this.#words.byteLength + this.#ends.byteLength + this.#farCount * 16;
   }
 
   #drain(bucket: number, handle: EventHandler): void {
-    let position = this.#heads[bucket]!;
-    if (position === -1) return;
-    while (position !== this.#tails[bucket]!) {
+    if (!this.#isOccupied(bucket)) return;
+    let position = this.#ends[2 * bucket]!;
+    while (position !== this.#ends[2 * bucket + 1]!) {
       if ((position & (chunkWords - 1)) === linkOffset) {
         const next = this.#words[position]!;
         this.#release(position - linkOffset);
@@ -118,23 +119,35 @@ export class EventScheduler {
       this.pendingCount--;
       handle(a, b);
       if (this.#stopped) {
-        this.#heads[bucket] = position;
+        this.#ends[2 * bucket] = position;
         return;
       }
     }
     this.#release((position - 1) & ~(chunkWords - 1));
-    this.#heads[bucket] = -1;
-    this.#tails[bucket] = -1;
+    this.#occupied[bucket >> 5]! &= ~(1 << bucket);
+  }
+
+  #isOccupied(bucket: number): boolean {
+    return (this.#occupied[bucket >> 5]! & (1 << bucket)) !== 0;
+  }
+
+  /** The first tick after the current one whose bucket is occupied, or `untilTick` if that is earlier. */
+  #findNext(untilTick: number): number {
+    for (let tick = this.nowTick + 1; tick < untilTick; ) {
+      const bucket = tick & this.#mask;
+      const bits = this.#occupied[bucket >> 5]! >> bucket;
+      if (bits !== 0) return Math.min(untilTick, tick + 31 - Math.clz32(bits & ~((bits - 1) | 0)));
+      tick += Math.min(32, this.#wheelTicks) - (bucket & 31);
+    }
+    return Math.max(untilTick, this.nowTick + 1);
   }
 
   /** Advances to the next tick with events, and moves heap events that are now in range into the wheel. */
   #advance(untilTick: number): void {
     const inWheel = this.pendingCount - this.#farCount;
-    if (inWheel > 0) {
-      let tick = this.nowTick + 1;
-      while (tick < untilTick && this.#heads[tick & this.#mask] === -1) tick++;
-      this.nowTick = tick;
-    } else this.nowTick = Math.min(untilTick, Math.max(this.nowTick + 1, this.#farTicks.leastRank));
+    if (inWheel > 0) this.nowTick = this.#findNext(untilTick);
+    else this.nowTick = Math.min(untilTick, Math.max(this.nowTick + 1, this.#farTicks.leastRank));
+    if (this.#farCount === 0) return;
     const horizon = this.nowTick + this.#wheelTicks;
     while (this.#farTicks.leastRank < horizon) {
       const tick = this.#farTicks.pop()!;
@@ -146,19 +159,23 @@ export class EventScheduler {
   }
 
   #append(bucket: number, a: number, b: number): void {
-    let position = this.#tails[bucket]!;
-    if (position === -1) {
+    let position: number;
+    if (this.#isOccupied(bucket)) {
+      position = this.#ends[2 * bucket + 1]!;
+      if ((position & (chunkWords - 1)) === linkOffset) {
+        const next = this.#allocate();
+        this.#words[position] = next;
+        position = next;
+      }
+    } else {
       position = this.#allocate();
-      this.#heads[bucket] = position;
-    } else if ((position & (chunkWords - 1)) === linkOffset) {
-      const next = this.#allocate();
-      this.#words[position] = next;
-      position = next;
+      this.#ends[2 * bucket] = position;
+      this.#occupied[bucket >> 5]! |= 1 << bucket;
     }
     const words = this.#words;
     words[position] = a;
     words[position + 1] = b;
-    this.#tails[bucket] = position + 2;
+    this.#ends[2 * bucket + 1] = position + 2;
   }
 
   #allocate(): number {

@@ -11,11 +11,26 @@ const digits = Int8Array.from({ length: 128 }, (_, code) => alphabet.indexOf(Str
 const copiedMax = 128;
 
 export function createAddresses(count: number): readonly Did[] {
-  const digit = (index: number, place: number) => alphabet[Math.floor(index / 58 ** place) % 58];
-  return Array.from(
-    { length: count },
-    (_, i) => [stem, digit(i, 3), digit(i, 2), digit(i, 1), digit(i, 0)].join('') as Did,
-  );
+  const bytes = Buffer.from(stem.padEnd(stem.length + digitCount), 'latin1');
+  return Array.from({ length: count }, (_, index) => {
+    for (let at = bytes.length - 1, rest = index; at >= stem.length; at--, rest = Math.floor(rest / 58))
+      bytes[at] = alphabet.charCodeAt(rest % 58);
+    return bytes.toString('latin1') as Did;
+  });
+}
+
+const idEndings = Array.from({ length: 1_000 }, (_, at) => String(at).padStart(3, '0'));
+
+/** Creates UUIDs whose last group is a decimal counter. It formats a number only once per thousand ids. */
+export class MessageIds {
+  #count = 0;
+  #stem = '';
+
+  next(): string {
+    const at = this.#count++ % 1_000;
+    if (at === 0) this.#stem = `019b76da-a800-7000-8000-${100_100_000 + Math.floor(this.#count / 1_000)}`;
+    return this.#stem + idEndings[at];
+  }
 }
 
 /** Returns the agent's index, or -1 for any other address. */

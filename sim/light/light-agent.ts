@@ -1,17 +1,19 @@
 /** One agent of the light mode. It is also the context of its behaviour, which keeps an agent at a few hundred bytes. */
-import type { Behaviour, Said, ThinkingContext } from '../../protocol/behaviour.ts';
+import type { Said, ThinkingContext } from '../../protocol/behaviour.ts';
 import type { Did } from '../../protocol/brand.ts';
 import type { RandomStream } from '../clock/random.ts';
 
 /** The operations behind an agent's context. */
 export interface LightHost {
   readonly agentCount: number;
+  readonly figures: {
+    count(agent: number, metric: string, amount: number): void;
+    measure(agent: number, metric: string, value: number): void;
+  };
   nowMs(): number;
   send(agent: LightAgent, message: Said): string;
   after(agent: number, delayMs: number, word: string): void;
   ask(agent: number, model: string, prompt: string, system?: string): string;
-  count(agent: number, metric: string, amount: number): void;
-  measure(agent: number, metric: string, value: number): void;
   neighboursOf(agent: number): readonly Did[];
 }
 
@@ -19,14 +21,12 @@ export interface LightHost {
 export class LightAgent implements ThinkingContext {
   readonly index: number;
   readonly self: Did;
-  readonly behaviour: Behaviour;
   readonly #host: LightHost;
   readonly #random: RandomStream;
 
-  constructor(host: LightHost, index: number, self: Did, behaviour: Behaviour, random: RandomStream) {
+  constructor(host: LightHost, index: number, self: Did, random: RandomStream) {
     this.index = index;
     this.self = self;
-    this.behaviour = behaviour;
     this.#host = host;
     this.#random = random;
   }
@@ -60,11 +60,11 @@ export class LightAgent implements ThinkingContext {
   }
 
   get count(): ThinkingContext['count'] {
-    return (metric, amount = 1) => this.#host.count(this.index, metric, amount);
+    return (metric, amount = 1) => this.#host.figures.count(this.index, metric, amount);
   }
 
   get measure(): ThinkingContext['measure'] {
-    return (metric, value) => this.#host.measure(this.index, metric, value);
+    return (metric, value) => this.#host.figures.measure(this.index, metric, value);
   }
 
   get neighbours(): ThinkingContext['neighbours'] {

@@ -15,7 +15,7 @@ import { ticksPerMs } from '../clock/ticks.ts';
 import type { Thinker } from '../llm/index.ts';
 import type { FaultRule } from '../network/faults.ts';
 import type { LinkModel } from '../network/link-model.ts';
-import { createAddresses, findAddress, listOthers } from './addresses.ts';
+import { createAddresses, findAddress, listOthers, MessageIds } from './addresses.ts';
 import { LightAgent, type LightHost, needsFullMode } from './light-agent.ts';
 import { LightCapabilities } from './light-capabilities.ts';
 import { LightTraces, type TraceVersion } from './light-traces.ts';
@@ -23,7 +23,7 @@ import { LightVotes } from './light-votes.ts';
 import { envelopeBytes, LightWorld } from './light-world.ts';
 import { drawnNodesMax, eventsMax } from './run-log.ts';
 
-export interface LightMeshInit extends Pick<LightHost, 'agentCount' | 'count' | 'measure'> {
+export interface LightMeshInit extends Pick<LightHost, 'agentCount' | 'figures'> {
   readonly seed: number;
   readonly link: LinkModel;
   readonly faults: readonly FaultRule[];
@@ -49,21 +49,19 @@ const validatedMax = 8;
  * The other nodes fetch the deposit when they next exchange summaries.
  */
 const [dialCount, summaryIntervalMs] = [10, 1_000];
-/** Message ids are UUIDs whose last group is a decimal counter. */
-const [idStem, firstId] = ['019b76da-a800-7000-8000-100', 100_000_000];
-
 export class LightMesh implements LightHost {
   readonly world: LightWorld;
   readonly agentCount: number;
   readonly agents: LightAgent[] = [];
-  readonly count: LightHost['count'];
-  readonly measure: LightHost['measure'];
+  readonly figures: LightHost['figures'];
   /** Counts of messages between agents. */
   readonly totals = { sent: 0, delivered: 0, dead: 0 };
   /** Observes each message between agents when it arrives. */
   onDelivery: ((to: LightAgent, message: Heard) => void) | undefined;
 
   readonly #init: LightMeshInit;
+  /** Reading a behaviour through its agent would add one cache miss to every event. */
+  readonly #behaviours: Behaviour[] = [];
   readonly #payloads: unknown[] = [];
   readonly #freeSlots: number[] = [];
   readonly #validated = new Map<string, number>();
@@ -76,11 +74,11 @@ export class LightMesh implements LightHost {
   /** The probability that two full nodes would be connected. */
   readonly #connectedShare: number;
   #traces: LightTraces | undefined;
-  #idCount = 0;
+  readonly #ids = new MessageIds();
 
   constructor(init: LightMeshInit) {
     this.#init = init;
-    ({ agentCount: this.agentCount, count: this.count, measure: this.measure } = init);
+    ({ agentCount: this.agentCount, figures: this.figures } = init);
     this.world = new LightWorld({ ...init, dids: createAddresses(init.agentCount) });
     this.#connectedShare = 1 - Math.max(0, 1 - dialCount / (init.agentCount - 1)) ** 2;
     this.#capabilities = new LightCapabilities(init.openVectors);
@@ -91,8 +89,9 @@ export class LightMesh implements LightHost {
   /** Adds the next agent and starts it. */
   join(behaviour: Behaviour, random: RandomStream): void {
     const index = this.agents.length;
-    const agent = new LightAgent(this, index, this.world.dids[index]!, behaviour, random);
+    const agent = new LightAgent(this, index, this.world.dids[index]!, random);
     this.agents.push(agent);
+    this.#behaviours.push(behaviour);
     if (behaviour.capability !== undefined) this.#capabilities.add(index, behaviour.capability);
     behaviour.start?.(agent);
   }
@@ -100,8 +99,7 @@ export class LightMesh implements LightHost {
   restart(index: number): void {
     if (this.world.isUp(index)) return;
     this.world.restart(index);
-    const agent = this.agents[index]!;
-    agent.behaviour.start?.(agent);
+    this.#behaviours[index]!.start?.(this.agents[index]!);
   }
 
   nowMs(): number {
@@ -133,8 +131,7 @@ export class LightMesh implements LightHost {
   }
 
   send(agent: LightAgent, message: Said): string {
-    const id =
-      (message.id as string | undefined) ?? idStem + String(firstId + (this.#idCount++ % (9 * firstId)));
+    const id = (message.id as string | undefined) ?? this.#ids.next();
     if (!this.#init.isLossless && !this.world.isUp(agent.index)) return id;
     const refusal = this.#validate(message) ?? this.#route(agent, message, id);
     if (refusal === undefined) return id;
@@ -341,8 +338,7 @@ export class LightMesh implements LightHost {
   }
 
   #wake(index: number, message: Heard): void {
-    const agent = this.agents[index]!;
-    agent.behaviour.on(message, agent);
+    this.#behaviours[index]!.on(message, this.agents[index]!);
   }
 }
 

@@ -106,6 +106,38 @@ test('an invalid message is refused, and an unsupported one fails the run at the
   );
 });
 
+test.each([
+  ['a module variable', 'own'],
+  ['a global', 'globalThis'],
+  ['a built-in prototype', 'Array.prototype'],
+  ['an iterator prototype', 'Object.getPrototypeOf([].values())'],
+  ['a replaced global', 'performance'],
+])('%s does not outlive a light run', (_, owner) => {
+  const behaviour = join(folder, `${fileCount++}.ts`);
+  const start = `start(c) { const o = ${owner}; o.starts = (o.starts ?? 0) + 1; c.count('starts', o.starts); }`;
+  writeFileSync(behaviour, `const own = {};\nexport default () => ({ ${start}, on() {} });`);
+  const count = () => peersModel.run({ ...base, mode: 'light', behaviour }, 1).metrics.starts;
+  expect([count(), count()]).toEqual([21, 21]);
+});
+
+test('a run in a reused context still reports a real clock, even if the behaviour catches the error', () => {
+  const behaviour = join(folder, `${fileCount++}.ts`);
+  writeFileSync(
+    behaviour,
+    'export default (i) => ({ start() { try { if (i === 6) Date.now(); } catch {} }, on() {} });',
+  );
+  const runWith = (peers: number) => peersModel.run({ ...base, mode: 'light', behaviour, peers }, 1);
+  expect(runWith(6).digest).toBe(runWith(6).digest);
+  expect(() => runWith(7)).toThrow(/AMP-1905 Date\.now.*\d\.ts:1:/);
+});
+
+test('an agent senses all its own deposits at once, before they have spread', () => {
+  const on = `if (m.word && i === 0) { for (const location of ['a/b', 'a/c', 'a/b']) c.send({ type: 'deposit', location, kind: 'k', amount: 1, halfLifeMs: 50000 });
+    c.send({ type: 'sense', request: 'r', location: 'a/', prefix: true }); }
+    if (m.type === 'sensed') for (const { location, amount } of m.traces) c.measure(location.at(-1), Math.round(amount));`;
+  expectSame(on, { b: 2, c: 1 });
+});
+
 test('the lazy list of all other agents behaves like an array', () => {
   const dids = createAddresses(4_000);
   const expected = dids.toSpliced(7, 1);

@@ -24,6 +24,7 @@ export interface TraceVersion extends Readonly<Decaying> {
 
 interface AuthorTrace {
   readonly cell: Cell;
+  readonly author: number;
   latest: TraceVersion | undefined;
   /** The version that each replica has. */
   readonly applied: (TraceVersion | undefined)[];
@@ -33,6 +34,7 @@ interface AuthorTrace {
 interface Cell {
   readonly location: string;
   readonly kind: string;
+  readonly dids: readonly Did[];
   readonly byAuthor: Map<number, AuthorTrace>;
   /** For each replica, one sum per half-life. */
   readonly sums: (Decaying & { count: number })[][];
@@ -52,6 +54,9 @@ export class LightTraces {
   /** The agents of each replica. */
   readonly replicas: readonly (readonly number[])[];
   readonly #replicaOf: Int32Array;
+  /** For each author, the traces whose latest version its own replica lacks: their number, and one of them if known. */
+  readonly #pendingCounts: Int32Array;
+  readonly #pending: (AuthorTrace | undefined)[];
   readonly #dids: readonly Did[];
   readonly #commons: Space = { byLocation: new Map(), byPrefix: new Map() };
   readonly #spaces = new Map<string, Space>();
@@ -60,6 +65,8 @@ export class LightTraces {
     this.#dids = dids;
     this.replicas = groupAgents(dids.length, faults);
     this.#replicaOf = new Int32Array(dids.length);
+    this.#pendingCounts = new Int32Array(dids.length);
+    this.#pending = dids.map(() => undefined);
     this.replicas.forEach((agents, replica) => {
       for (const agent of agents) this.#replicaOf[agent] = replica;
     });
@@ -75,15 +82,17 @@ export class LightTraces {
       if (!checked.ok) return checked.refusal;
     }
     if (cell === undefined) {
-      cell = { location, kind, byAuthor: new Map(), sums: this.replicas.map(() => []) };
+      cell = { location, kind, dids: this.#dids, byAuthor: new Map(), sums: this.replicas.map(() => []) };
       space.byLocation.set(location, [...(space.byLocation.get(location) ?? []), cell]);
       space.byPrefix.clear();
     }
     let trace = cell.byAuthor.get(author);
     if (trace === undefined) {
-      trace = { cell, latest: undefined, applied: [undefined] };
+      trace = { cell, author, latest: undefined, applied: [undefined] };
       cell.byAuthor.set(author, trace);
     }
+    if (trace.latest === trace.applied[this.#replicaOf[author]!]) this.#pendingCounts[author]!++;
+    this.#pending[author] = trace;
     const amount = Math.max(
       -traceAmountMax,
       Math.min(traceAmountMax, strength(trace.latest, nowMs) + deposit.amount),
@@ -99,12 +108,22 @@ export class LightTraces {
 
   apply(replica: number, version: TraceVersion, nowMs: number): void {
     if (this.has(replica, version)) return;
-    const { cell, applied } = version.trace;
+    const { cell, author, applied, latest } = version.trace;
     const sums = cell.sums[replica]!;
     const previous = applied[replica];
     addTo(sums, version, 1, nowMs);
     if (previous !== undefined) addTo(sums, previous, -1, nowMs);
     applied[replica] = version;
+    if (version !== latest || replica !== this.#replicaOf[author]) return;
+    this.#pendingCounts[author]!--;
+    if (this.#pending[author] === version.trace) this.#pending[author] = undefined;
+  }
+
+  /** The agent's trace in the cell, if it may differ from the replica's. Avoids the map, which is rarely in the cache. */
+  #findPending(agent: number, cell: Cell): AuthorTrace | undefined {
+    const known = this.#pending[agent];
+    if (known?.cell === cell) return known;
+    return this.#pendingCounts[agent]! > (known === undefined ? 0 : 1) ? cell.byAuthor.get(agent) : undefined;
   }
 
   /** Strongest first, as on a node. */
@@ -115,29 +134,23 @@ export class LightTraces {
   ): readonly Sensed[] {
     const space = this.#spaceOf(id);
     const replica = this.#replicaOf[agent]!;
-    const found: Sensed[] = [];
-    for (const cell of prefix === true
-      ? findByPrefix(space, location)
-      : (space.byLocation.get(location) ?? [])) {
+    const cells = prefix === true ? findByPrefix(space, location) : (space.byLocation.get(location) ?? []);
+    // `push` would reserve 17 places.
+    const found = new Array<Sensed>(cells.length);
+    let count = 0;
+    for (const cell of cells) {
       let amount = 0;
       for (const sum of cell.sums[replica]!) amount += strength(sum, nowMs);
-      const own = cell.byAuthor.get(agent);
+      const own = this.#findPending(agent, cell);
       if (own !== undefined && own.latest !== own.applied[replica])
         amount += strength(own.latest, nowMs) - strength(own.applied[replica], nowMs);
       if (Math.abs(amount) < vanishedBelow) continue;
-      const listAuthors = () =>
-        [...cell.byAuthor]
-          .filter(
-            ([author, { latest, applied }]) =>
-              Math.abs(strength(author === agent ? latest : applied[replica], nowMs)) >= vanishedBelow,
-          )
-          .map(([author]) => this.#dids[author]!)
-          .sort(compareText);
-      found.push(new Sensed(cell, amount, listAuthors));
+      found[count++] = new Sensed(cell, amount, agent, replica, nowMs);
     }
+    if (count < found.length) found.length = count;
     // Most results have one or two entries, for which `sort` would cost more than the rest of the request.
     if (found.length > 2) found.sort(strongestFirst);
-    else if (found.length === 2 && strongestFirst(found[0]!, found[1]!) > 0) found.push(found.shift()!);
+    else if (found.length === 2 && strongestFirst(found[0]!, found[1]!) > 0) return [found[1]!, found[0]!];
     return found.length > sensedMax ? found.slice(0, sensedMax) : found;
   }
 
@@ -152,18 +165,30 @@ class Sensed {
   readonly location: string;
   readonly kind: string;
   readonly amount: number;
-  readonly #listAuthors: () => readonly Did[];
+  readonly #cell: Cell;
+  readonly #agent: number;
+  readonly #replica: number;
+  readonly #atMs: number;
 
-  constructor({ location, kind }: Cell, amount: number, listAuthors: () => readonly Did[]) {
-    this.location = location;
-    this.kind = kind;
+  constructor(cell: Cell, amount: number, agent: number, replica: number, atMs: number) {
+    this.location = cell.location;
+    this.kind = cell.kind;
     this.amount = amount;
-    this.#listAuthors = listAuthors;
+    this.#cell = cell;
+    this.#agent = agent;
+    this.#replica = replica;
+    this.#atMs = atMs;
   }
 
   /** Computed on demand, because it costs time in proportion to the number of agents. */
   get authors(): readonly Did[] {
-    return this.#listAuthors();
+    const isSensed = (author: number, { latest, applied }: AuthorTrace) =>
+      Math.abs(strength(author === this.#agent ? latest : applied[this.#replica], this.#atMs)) >=
+      vanishedBelow;
+    return [...this.#cell.byAuthor]
+      .filter(([author, trace]) => isSensed(author, trace))
+      .map(([author]) => this.#cell.dids[author]!)
+      .sort(compareText);
   }
 }
 

@@ -46,7 +46,8 @@ export class OwnCode {
     this.#random = RandomStream.fromSeed(seed);
     this.figures = new AgentFigures(scenario.peers);
     this.#thinker = new Thinker({ models: scenario.languageModels ?? {}, path: answersOf(scenario), seed });
-    this.#realm = scenario.behaviour !== undefined ? new Realm(program, this.#outside) : undefined;
+    if (scenario.behaviour !== undefined)
+      this.#realm = new Realm(program, this.#outside, scenario.mode === 'light');
     this.#module = this.#realm?.module ?? new FreshModule(program, this.#outside);
     this.#settings = settingsOfAgents(scenario, seed, this.#outside);
     const readFile = (path: string) => Buffer.from(this.#outside.files.readFileSync(path));
@@ -128,6 +129,11 @@ export class OwnCode {
       metrics: { ...result.metrics, ...own.metrics, ...team?.metrics },
       outside: this.#outside.noted(),
     };
+  }
+
+  /** Call after a light run, to let the next one reuse the compiled code. */
+  release(): void {
+    this.#module.release();
   }
 
   #listNotes(metrics: RunResult['metrics']): readonly string[] {

@@ -26,7 +26,12 @@ export function runLight(
   program: BehaviourProgram,
   init: LightRunInit = {},
 ): RunResult {
-  return forbidAmbient(() => runInside(scenario, seed, new OwnCode(scenario, seed, program), init));
+  return forbidAmbient(() => {
+    const own = new OwnCode(scenario, seed, program);
+    const result = runInside(scenario, seed, own, init);
+    own.release();
+    return result;
+  });
 }
 
 function runInside(scenario: PeersScenario, seed: number, own: OwnCode, init: LightRunInit): RunResult {
@@ -45,8 +50,7 @@ function runInside(scenario: PeersScenario, seed: number, own: OwnCode, init: Li
     neighbours,
     thinker,
     openVectors: createSharedVectors,
-    count: (agent, metric, amount) => figures.count(agent, metric, amount),
-    measure: (agent, metric, value) => figures.measure(agent, metric, value),
+    figures,
     onRefused: (agent, error) => figures.refuse(agent.name, error),
   });
   const { world, totals } = mesh;
