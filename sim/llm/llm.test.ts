@@ -2,10 +2,12 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, expect, test } from 'vitest';
+import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { idOf } from '../../analysis/recording.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { readProgram } from '../behaviour/index.ts';
 import { runPeers } from '../peers/index.ts';
+import { looksMax, RunThread } from '../scenario/run-thread.ts';
 import { type CallModel, SimModelService, type SimModelSettings } from './index.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-thinking-'));
@@ -79,4 +81,34 @@ test('a failed call names the agent’s model, and an unknown model lists the av
   };
   expect(run('small')).toThrow(/asks\.answers\.jsonl has no answer of the model small/);
   expect(run('large')).toThrow(/asked the language model "large"; .* names small.*asks\.ts:1/);
+});
+
+test('the watchdog does not take an agent that waits for a slow model for a hang', async () => {
+  const path = join(folder, 'waits.ts');
+  const body = "count('letters', (await model('small')({ prompt: 'Why?' })).text.length);";
+  writeFileSync(path, `export default async ({ model, count }) => { ${body} };\n`);
+  const program = readProgram(path);
+  if (!program.ok) throw new Error(program.problem);
+  const settings = {
+    peers: 1,
+    network: { latency: { kind: 'constant', ms: 10 } },
+    phases: { bootMs: 100, runMs: 3_000, settleMs: 0 },
+    program: path,
+    languageModels: { small },
+  };
+  // The model answers only after more checks than the watchdog allows a hung agent.
+  let onCheck = (): void => undefined;
+  const call: CallModel = () =>
+    new Promise((resolve) => {
+      let checkCount = 0;
+      onCheck = () => {
+        if (++checkCount === 1.5 * looksMax) resolve({ text: 'late', tokenCount: 1 });
+      };
+    });
+  const thread = new RunThread(new SimModelService(call), 50);
+  onTestFinished(() => thread.stop());
+  const task = { index: 0, model: 'peers', point: {}, seed: 1, settings, key: '', program: program.value };
+  expect(await thread.run(task, undefined, () => onCheck())).toMatchObject({
+    result: { metrics: { letters: 4 } },
+  });
 });

@@ -7,7 +7,7 @@ import type { RunTask } from './run-task.ts';
 import type { WorkerAnswer, WorkerOrder } from './run-worker.ts';
 
 /** Watchdog checks after which a single agent call counts as hung. Calls normally take microseconds. */
-const looksMax = 20;
+export const looksMax = 20;
 
 export class RunThread {
   #pulse = createPulse();
