@@ -1,6 +1,7 @@
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { defineConfig } from 'vitest/config';
+import { BaseSequencer, type TestSpecification } from 'vitest/node';
 import { type Tier, tier } from './test/tiers.ts';
 
 const filesOf: Record<Tier, { include: string[]; exclude: string[] }> = {
@@ -12,25 +13,57 @@ const filesOf: Record<Tier, { include: string[]; exclude: string[] }> = {
 const hasTier = process.env.AMPMESH_TEST_TIER !== undefined;
 const { include, exclude } = filesOf[hasTier ? tier : 'long'];
 
+/**
+ * These unit tests open no sockets and change no globals. In the quick tier they share a process and its loaded modules,
+ * which saves about 0.4 s of CPU time for each file.
+ */
+const pureFolders = '{protocol,crdt,discovery,analysis}';
+const hasPure = hasTier && tier === 'quick';
+
+/** Vitest starts large files first. The benchmarks' file is small but runs longest, and would end alone. */
+class BenchmarksFirst extends BaseSequencer {
+  override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
+    const rank = ({ moduleId }: TestSpecification) =>
+      moduleId.endsWith('/benchmarks.system.test.ts') ? 0 : 1;
+    return (await super.sort(files)).sort((a, b) => rank(a) - rank(b));
+  }
+}
+const shared = {
+  exclude: ['**/node_modules/**', 'dist/**', '.scratch/**', ...exclude],
+  testTimeout: { quick: 30_000, system: 180_000, long: 3_600_000 }[hasTier ? tier : 'system'],
+  hookTimeout: 30_000,
+  // Node loads the files itself, as it does for users, and what it compiled serves all tests and their processes.
+  experimental: { viteModuleRunner: false, nodeLoader: false },
+  env: {
+    NODE_COMPILE_CACHE: join(tmpdir(), 'node-compile-cache'),
+    // Nothing of a test stays in the user's own folder.
+    AMPMESH_HOME: join(tmpdir(), 'ampmesh-tests'),
+    // Tests of the embedding model choose it themselves.
+    AMPMESH_EMBEDDER: 'builtin',
+    // `model: auto` looks only at servers that a test started.
+    AMPMESH_MODEL_URLS: '',
+  },
+};
+
 export default defineConfig({
   test: {
+    ...shared,
     include,
-    exclude: ['**/node_modules/**', 'dist/**', '.scratch/**', ...exclude],
     globalSetup: hasTier ? ['test/harness/build-once.ts'] : [],
     // While one file waits for sockets and processes, two others keep two cores busy.
-    maxWorkers: { quick: 3, system: 2, long: 1 }[tier],
-    testTimeout: { quick: 30_000, system: 180_000, long: 3_600_000 }[hasTier ? tier : 'system'],
-    hookTimeout: 30_000,
-    // Node loads the files itself, as it does for users, and what it compiled serves all tests and their processes.
-    experimental: { viteModuleRunner: false, nodeLoader: false },
-    env: {
-      NODE_COMPILE_CACHE: join(tmpdir(), 'node-compile-cache'),
-      // Nothing of a test stays in the user's own folder.
-      AMPMESH_HOME: join(tmpdir(), 'ampmesh-tests'),
-      // Tests of the sentence model choose it themselves.
-      AMPMESH_EMBEDDER: 'builtin',
-      // `model: auto` looks only at servers that a test started.
-      AMPMESH_MODEL_URLS: '',
-    },
+    maxWorkers: tier === 'long' ? 1 : 3,
+    sequence: { sequencer: BenchmarksFirst },
+    ...(hasPure && {
+      projects: [
+        {
+          extends: false,
+          test: { ...shared, name: 'isolated', include, exclude: [...shared.exclude, `${pureFolders}/**`] },
+        },
+        {
+          extends: false,
+          test: { ...shared, name: 'pure', include: [`${pureFolders}/**/*.test.ts`], isolate: false },
+        },
+      ],
+    }),
   },
 });

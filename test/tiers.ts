@@ -2,7 +2,7 @@
  * The three test tiers. `AMPMESH_TEST_TIER` selects one, and the npm scripts set it.
  *
  * - `quick` (`npm test`): every `*.test.ts`, except those of the other two tiers.
- * - `system` (`npm run test:system`): every `*.system.test.ts`. These kill processes, install packages or call a real LLM.
+ * - `system` (`npm run test:system`): every `*.system.test.ts`. These kill processes, move large files, install packages or call a real LLM.
  * - `long` (`npm run test:long -- FILTER`): all files, including `*.long.test.ts`, at their full sizes. This takes hours.
  */
 const tiers = ['quick', 'system', 'long'] as const;

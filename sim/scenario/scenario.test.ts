@@ -187,7 +187,8 @@ suite('the built-in scenarios', () => {
   });
 
   it('yield finite figures for every metric of their model', { timeout: 120_000 }, async () => {
-    for (const file of listScenarios()) {
+    // The system tier runs `peers-faults`, which takes longer than all the others together.
+    for (const file of listScenarios().filter(({ name }) => name !== 'peers-faults')) {
       const grid = Object.fromEntries(
         Object.entries(file.sweep).map(([key, values]) => [key, values.slice(0, 1)]),
       );

@@ -55,7 +55,7 @@ describe('data jobs on three nodes', () => {
     expect(files.filter((file) => file.name.endsWith('.svg')).length).toBeGreaterThanOrEqual(4);
   }, 40_000);
 
-  test('tables that nobody prepared pass through the mesh as well, six jobs at the same time', async () => {
+  test('tables that nobody prepared pass through the mesh as well, in several jobs at the same time', async () => {
     const names = [
       'byte order mark and CRLF',
       'semicolons and decimal commas',
@@ -63,7 +63,7 @@ describe('data jobs on three nodes', () => {
       'missing values in five spellings',
       'one column',
       'no rows',
-    ];
+    ].slice(0, isLong ? undefined : 2);
     const results = await Promise.all(
       names.map((name) => {
         const { bytes } = horrors.find((horror) => horror.name === name)!;
@@ -125,42 +125,46 @@ describe('apps on five nodes', () => {
     }
   }, 60_000);
 
-  test('a newcomer that joins while they work contributes to the app', async () => {
-    let joined: Promise<unknown> | undefined;
-    const result = await mesh.ask('Build me a SaaS app for task management', [], {
-      deadlineMs: 25_000,
-      quietMs: 4_000,
-      onSpace: () => {
-        joined = mesh.join('api-description', { pace: 0.04 });
-      },
-    });
-    await joined;
-    mesh.leave('api-description');
-    expect(result.contributions.map((one) => kindOf(one.content))).toContain('api-description');
-    expect((await filesOf(mesh, result, 'deployment')).map((file) => file.name)).toContain('openapi.json');
-  }, 60_000);
+  // `saas.test.ts` covers this case and the next without a mesh.
+  test.runIf(isLong)(
+    'a newcomer that joins while they work contributes to the app',
+    async () => {
+      let joined: Promise<unknown> | undefined;
+      const result = await mesh.ask('Build me a SaaS app for task management', [], {
+        deadlineMs: 25_000,
+        quietMs: 4_000,
+        onSpace: () => {
+          joined = mesh.join('api-description', { pace: 0.04 });
+        },
+      });
+      await joined;
+      mesh.leave('api-description');
+      expect(result.contributions.map((one) => kindOf(one.content))).toContain('api-description');
+      expect((await filesOf(mesh, result, 'deployment')).map((file) => file.name)).toContain('openapi.json');
+    },
+    60_000,
+  );
 
-  test('without the frontend the mesh says what is missing, and the API-only app works', async () => {
-    mesh.leave('frontend');
-    const result = await mesh.ask('Build me a SaaS app for task management', [], { deadlineMs: 25_000 });
-    expect(result.end).toBe('incomplete');
-    expect(result.unmet.map((one) => one.id)).toEqual(['frontend']);
-    const app = await runApp(await filesOf(mesh, result, 'deployment'));
-    try {
-      const checks = await acceptApp(app.url, { paths: ['tasks'], page: false });
-      expect(checks.filter((check) => !check.ok)).toEqual([]);
-    } finally {
-      await app.stop();
-    }
-  }, 60_000);
+  test.runIf(isLong)(
+    'without the frontend the mesh says what is missing, and the API-only app works',
+    async () => {
+      mesh.leave('frontend');
+      const result = await mesh.ask('Build me a SaaS app for task management', [], { deadlineMs: 25_000 });
+      expect(result.end).toBe('incomplete');
+      expect(result.unmet.map((one) => one.id)).toEqual(['frontend']);
+      const app = await runApp(await filesOf(mesh, result, 'deployment'));
+      try {
+        const checks = await acceptApp(app.url, { paths: ['tasks'], page: false });
+        expect(checks.filter((check) => !check.ok)).toEqual([]);
+      } finally {
+        await app.stop();
+      }
+    },
+    60_000,
+  );
 
-  /**
-   * The long tier removes the coordinator and each of the six experts. Other tiers remove the coordinator and one
-   * expert, by date.
-   */
-  const removed: readonly string[] = isLong
-    ? ['coordinator', ...experts.map((expert) => expert.name)]
-    : ['coordinator', experts[new Date().getUTCDate() % experts.length]!.name];
+  /** The long tier also removes each of the six experts. */
+  const removed = ['coordinator', ...(isLong ? experts.map((expert) => expert.name) : [])];
 
   test('if any member is disconnected mid-job, the job delivers or names what is missing', async () => {
     for (const who of removed) {

@@ -14,9 +14,8 @@ import { startMesh, type TestMesh } from './mesh.ts';
 
 const intent = 'Book travel to NYC';
 const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
-/** The goal for both; on cores shared with other tests the assertion is three times as long. */
+/** The goal for gaps and concerns. The long tier measures it here; `volunteers.system.test.ts` checks it in virtual time. */
 const takenMs = 2_000;
-const isStrict = isLong;
 
 let mesh: TestMesh;
 beforeAll(async () => {
@@ -136,23 +135,20 @@ function whatHappened(at: number, { unmet, view, names }: JobResult): string {
   });
 }
 
-test('a planted gap and a planted concern are each taken by one agent that nobody named, soon, in every job', async () => {
-  const jobs = isStrict ? 20 : 10;
-  const atOnce = isStrict ? 1 : 5;
-  const all: Planted[] = [];
-  for (let from = 0; from < jobs; from += atOnce) {
-    const batch = Array.from({ length: Math.min(atOnce, jobs - from) }, (_, at) => runPlanted(from + at));
-    all.push(...(await Promise.all(batch)));
-  }
-  const gapMs = all.map((one) => one.gapTookMs);
-  const concernMs = all.map((one) => one.concernTookMs);
-  console.log(
-    `planted in ${jobs} jobs, ${atOnce} at once: gap ${spread(gapMs)}; concern ${spread(concernMs)}`,
-  );
-  expect(all.map((one) => one.gapTakers)).toEqual(all.map(() => 1));
-  expect(all.map((one) => one.concernTakers)).toEqual(all.map(() => 1));
-  expect(Math.max(...gapMs, ...concernMs)).toBeLessThan(isStrict ? takenMs : takenMs * 3);
-}, 300_000);
+test.runIf(isLong)(
+  'a planted gap and a planted concern are each taken by one agent that nobody named, soon, in every job',
+  async () => {
+    const all: Planted[] = [];
+    for (let job = 0; job < 20; job += 1) all.push(await runPlanted(job));
+    const gapMs = all.map((one) => one.gapTookMs);
+    const concernMs = all.map((one) => one.concernTookMs);
+    console.log(`planted in ${all.length} jobs: gap ${spread(gapMs)}; concern ${spread(concernMs)}`);
+    expect(all.map((one) => one.gapTakers)).toEqual(all.map(() => 1));
+    expect(all.map((one) => one.concernTakers)).toEqual(all.map(() => 1));
+    expect(Math.max(...gapMs, ...concernMs)).toBeLessThan(takenMs);
+  },
+  300_000,
+);
 
 test('eight equally fit agents that all claim at the same moment: one takes each of ten gaps, never two', async () => {
   const everybody: Expert = {

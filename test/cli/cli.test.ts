@@ -3,15 +3,16 @@ import { execFile, execFileSync } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { Command } from 'commander';
 import { afterAll, describe, expect, test } from 'vitest';
 import { commandModules } from '../../cli/commands/index.ts';
 import { secondNode } from '../../cli/commands/node.ts';
 import { readJoinLink, writeJoinLink } from '../../server/join-link.ts';
 import { resolveSettings } from '../../server/settings.ts';
+import { bin } from '../harness/command.ts';
 
-const bin = fileURLToPath(new URL('../../cli/ampmesh.js', import.meta.url));
+/** Only the command in the clone finds the clone's own Node. */
+const cloneCommand = join(import.meta.dirname, '../../cli/ampmesh.js');
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-cli-'));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
@@ -35,7 +36,7 @@ function run(
   return new Promise((resolve) => {
     execFile(
       options.node ?? process.execPath,
-      [bin, ...args],
+      [options.node === undefined ? bin : cloneCommand, ...args],
       { env, cwd: folder },
       (error, stdout, stderr) => {
         resolve({

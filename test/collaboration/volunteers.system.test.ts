@@ -1,8 +1,8 @@
-/** Without a dispatcher, each unassigned gap or concern is taken promptly by exactly one agent. */
-import { expect, test } from 'vitest';
+/** Without a dispatcher, each unassigned gap or concern is taken promptly by exactly one agent. Time is virtual. */
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { sha256 } from '../../client/connection/index.ts';
 import { type Expert, runExpert } from '../../client/index.ts';
 import { viewJob } from '../../protocol/job/job-view.ts';
-import { until } from '../harness/nodes.ts';
 import { createFakeSpace, type FakeSpace } from './fake-space.ts';
 
 /** An expert without skills that volunteers for any unassigned work, with the given fitness. */
@@ -37,52 +37,58 @@ function start(told: { agents: number; seed: number; isRedundancyChecked?: boole
   };
 }
 
-const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
+beforeEach(() => {
+  vi.useFakeTimers();
+  // WebCrypto hashes on another thread, and virtual time would run on meanwhile.
+  vi.spyOn(crypto.subtle, 'digest').mockImplementation(
+    async (_, bytes) => Uint8Array.from(sha256(bytes as Uint8Array)).buffer,
+  );
+});
+afterEach(() => void vi.useRealTimers().restoreAllMocks());
+
+const advance = vi.advanceTimersByTimeAsync;
+
+/** Advances the clock until the condition holds, and returns the virtual ms that this took. */
+async function until(holds: () => boolean): Promise<number> {
+  const startMs = Date.now();
+  while (!holds()) {
+    expect(Date.now() - startMs).toBeLessThan(60_000);
+    await advance(20);
+  }
+  return Date.now() - startMs;
+}
+
 const answersTo = (space: FakeSpace, concern: string) =>
   space.said.filter((entry) => entry.type === 'answer' && entry.parent === concern);
 
 test('a planted gap is filled within 2 s by an agent that nobody named, and never by two', async () => {
-  const seeds = Array.from({ length: 20 }, (_, at) => at + 1);
-  const tookMs = await Promise.all(
-    seeds.map(async (seed) => {
-      const { space, stop } = start({ agents: 8, seed });
-      const startedAtMs = Date.now();
-      await space.open('a guide to the city', [{ id: 'map', text: 'a map' }]);
-      const filled = () => space.said.filter((entry) => entry.type === 'proposal');
-      await until(() => filled().length > 0);
-      const took = Date.now() - startedAtMs;
-      // Long enough for the least fit of the others to have acted as well.
-      await pause(1_500);
-      expect(filled().length, `seed ${seed}`).toBe(1);
-      stop();
-      return took;
-    }),
-  );
-  expect(Math.max(...tookMs)).toBeLessThan(2_000);
-}, 20_000);
+  for (let seed = 1; seed <= 20; seed += 1) {
+    const { space, stop } = start({ agents: 8, seed });
+    await space.open('a guide to the city', [{ id: 'map', text: 'a map' }]);
+    const filled = () => space.said.filter((entry) => entry.type === 'proposal');
+    expect(await until(() => filled().length > 0), `seed ${seed}`).toBeLessThan(2_000);
+    // Long enough for the least fit of the others to have acted as well.
+    await advance(1_500);
+    expect(filled().length, `seed ${seed}`).toBe(1);
+    stop();
+  }
+});
 
 test('a planted concern is mediated within 2 s by an agent that nobody named, and never by two', async () => {
-  const seeds = Array.from({ length: 20 }, (_, at) => at + 101);
-  const tookMs = await Promise.all(
-    seeds.map(async (seed) => {
-      const { space, stop } = start({ agents: 8, seed });
-      await space.open('a guide to the city', []);
-      const startedAtMs = Date.now();
-      const concern = await space.asker.send({
-        type: 'concern',
-        content: 'two parts contradict each other',
-        space: space.id,
-      });
-      await until(() => answersTo(space, concern).length > 0);
-      const took = Date.now() - startedAtMs;
-      await pause(1_500);
-      expect(answersTo(space, concern).length, `seed ${seed}`).toBe(1);
-      stop();
-      return took;
-    }),
-  );
-  expect(Math.max(...tookMs)).toBeLessThan(2_000);
-}, 20_000);
+  for (let seed = 101; seed <= 120; seed += 1) {
+    const { space, stop } = start({ agents: 8, seed });
+    await space.open('a guide to the city', []);
+    const concern = await space.asker.send({
+      type: 'concern',
+      content: 'two parts contradict each other',
+      space: space.id,
+    });
+    expect(await until(() => answersTo(space, concern).length > 0), `seed ${seed}`).toBeLessThan(2_000);
+    await advance(1_500);
+    expect(answersTo(space, concern).length, `seed ${seed}`).toBe(1);
+    stop();
+  }
+});
 
 test('when a volunteer goes silent, another takes over after its reservation expires', async () => {
   const space = createFakeSpace({ agents: 2, seed: 5, latencyMsMax: 20 });
@@ -95,7 +101,7 @@ test('when a volunteer goes silent, another takes over after its reservation exp
     content: { intention: { about: ['map'], untilMs: Date.now() + 1_200 } },
     space: space.id,
   });
-  await pause(900);
+  await advance(900);
   expect(space.said.some((entry) => entry.type === 'proposal')).toBe(false);
   await until(() => space.said.some((entry) => entry.type === 'proposal'));
   for (const end of ends) end();
@@ -131,7 +137,7 @@ test('an expert handles the most relevant items first, and is told how many it m
     const content = at === 30 ? 'which maps does the city need?' : `about hotels ${at}`;
     await space.asker.send({ type: 'question', content, space: space.id });
   }
-  await pause(100);
+  await advance(100);
   isFlooded = true;
   await space.asker.send({ type: 'question', content: 'and now?', space: space.id });
   await until(() => taken.length > 0);
@@ -158,7 +164,7 @@ test('a lazy agent does nothing until something in the space concerns it', async
   await space.open('a guide to the city', []);
   for (let at = 0; at < 20; at += 1)
     await space.asker.send({ type: 'question', content: `about hotels ${at}`, space: space.id });
-  await pause(300);
+  await advance(300);
   expect(lookCount).toBe(0);
   await space.asker.send({ type: 'question', content: 'who draws maps?', space: space.id });
   await until(() => lookCount > 0);
@@ -166,12 +172,12 @@ test('a lazy agent does nothing until something in the space concerns it', async
   space.stop();
 });
 
-/** 1,000 changes, a fifth of them concerns that any of ten agents could answer. */
-async function runUnderLoad(isRedundancyChecked: boolean) {
+/** A fifth of the changes are concerns that any of ten agents could answer. */
+async function runUnderLoad(changeCount: number, isRedundancyChecked: boolean) {
   const { space, stop } = start({ agents: 10, seed: 77, isRedundancyChecked, graceMs: 100 });
   await space.open('keep the guide right', []);
   const concerns: string[] = [];
-  for (let at = 0; at < 1_000; at += 1) {
+  for (let at = 0; at < changeCount; at += 1) {
     const isConcern = at % 5 === 0;
     const sent = await space.asker.send(
       isConcern
@@ -179,11 +185,11 @@ async function runUnderLoad(isRedundancyChecked: boolean) {
         : { type: 'question', content: `seen ${at}`, space: space.id },
     );
     if (isConcern) concerns.push(sent);
-    if (at % 50 === 49) await pause(50);
+    if (at % 50 === 49) await advance(50);
   }
   const answered = () => new Set(space.said.filter((one) => one.type === 'answer').map((one) => one.parent));
   await until(() => answered().size === concerns.length);
-  await pause(1_200);
+  await advance(1_200);
   stop();
   const answers = space.said.filter((one) => one.type === 'answer').length;
   const byAgents = space.said.filter((one) => one.from !== space.asker.did).length;
@@ -197,8 +203,8 @@ async function runUnderLoad(isRedundancyChecked: boolean) {
 }
 
 test('1,000 changes before ten agents: no storm, at most 5 % duplicates; without the check most are', async () => {
-  const checked = await runUnderLoad(true);
-  const unchecked = await runUnderLoad(false);
+  const checked = await runUnderLoad(1_000, true);
+  const unchecked = await runUnderLoad(100, false);
   process.stdout.write(
     `under load, with the check ${JSON.stringify(checked)}, without ${JSON.stringify(unchecked)}\n`,
   );

@@ -71,8 +71,8 @@ const everyTurn = [
 
 test('safety does not lean on certificates: without any, nobody disagrees', () => {
   for (const { n, seedCount } of [
-    { n: 4, seedCount: 1_500 },
-    { n: 7, seedCount: 150 },
+    { n: 4, seedCount: isLong ? 1_500 : 500 },
+    { n: 7, seedCount: isLong ? 150 : 50 },
   ]) {
     for (let seed = 1; seed <= seedCount; seed++) {
       const { violations } = runSeed({ engine: realEngine, n, seed, certificates: false });

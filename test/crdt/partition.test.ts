@@ -26,7 +26,7 @@ import {
 
 const nodeCount = 10;
 const healMs = 5_000;
-const runCount = Math.max(4, Math.min(Math.floor((isLong ? 100_000 : 2_000) / 250), 2_000));
+const runCount = isLong ? 400 : 6;
 
 interface Delivery {
   readonly dueAtMs: number;

@@ -1,17 +1,11 @@
-/** Must-show of finding: five real nodes, one of them a process of its own that is killed. */
+/** Discovery on five real nodes, one of which is killed. `gossip-index.test.ts` checks the lease in virtual time. */
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { NodeProcess } from '../../bench/spawn-node.ts';
 import { type Agent, connectAgent, createAgentKey } from '../../client/index.ts';
-import { beaconIntervalMinMs, leaseIntervals } from '../../discovery/presence.ts';
 import { spawnNode } from '../harness/command.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';
 import { discover } from './discover.ts';
-
-/** What the beacons of a small mesh state. */
-const leaseMs = beaconIntervalMinMs * leaseIntervals;
-/** A look takes its time on a busy machine. */
-const lookMs = 500;
 
 const mesh = nodesInProcess();
 /** One agent that only looks, on each of the five. */
@@ -45,41 +39,32 @@ async function isFoundBy(seeker: Agent, text: string, agent: string): Promise<bo
   return hits.some((hit) => hit.agent === agent);
 }
 
-/** The slowest of all seekers. */
-async function msUntilAll(holds: (seeker: Agent) => Promise<boolean>): Promise<number> {
-  return Math.max(...(await Promise.all(seekers.map((seeker) => until(() => holds(seeker))))));
+/** Waits until every seeker finds the agent, or until none does. */
+async function untilAll(state: 'found' | 'gone', text: string, { did }: Agent): Promise<void> {
+  const holds = async (seeker: Agent) => ((await isFoundBy(seeker, text, did)) ? 'found' : 'gone');
+  await Promise.all(
+    seekers.map((seeker) => expect.poll(() => holds(seeker), { timeout: 25_000 }).toBe(state)),
+  );
 }
 
-test('an agent announced on one node is found from every other within 2 s', async () => {
+test('an agent announced on one node is found from every other, until it disconnects', async () => {
   const agent = await mesh.attach(mesh.nodes[1]!, 'tuner', [{ text: 'tune pianos and other instruments' }]);
-  const ms = await msUntilAll((seeker) => isFoundBy(seeker, 'my piano is out of tune', agent.did));
-  process.stdout.write(`announced: found from all after ${Math.round(ms)} ms\n`);
-  expect(ms).toBeLessThan(2_000);
+  await untilAll('found', 'my piano is out of tune', agent);
   agent.close();
-  const goneMs = await msUntilAll(async (seeker) => !(await isFoundBy(seeker, 'tune a piano', agent.did)));
-  process.stdout.write(`its connection closed: gone after ${Math.round(goneMs)} ms\n`);
-  expect(goneMs).toBeLessThan(leaseMs + lookMs);
+  await untilAll('gone', 'my piano is out of tune', agent);
 });
 
-test('a withdrawn capability is gone from all answers within the lease', async () => {
+test('a withdrawn capability disappears from all answers', async () => {
   const agent = await mesh.attach(mesh.nodes[2]!, 'baker', [
     { text: 'bake sourdough bread', capability: 'bread' },
   ]);
-  await msUntilAll((seeker) => isFoundBy(seeker, 'bake a loaf of bread', agent.did));
+  await untilAll('found', 'bake a loaf of bread', agent);
   agent.withdraw('bread');
-  const ms = await msUntilAll(
-    async (seeker) => !(await isFoundBy(seeker, 'bake a loaf of bread', agent.did)),
-  );
-  process.stdout.write(`withdrawn: gone after ${Math.round(ms)} ms\n`);
-  expect(ms).toBeLessThan(leaseMs);
+  await untilAll('gone', 'bake a loaf of bread', agent);
 });
 
-test('after kill -9 of its node an agent is gone from all answers within the lease', async () => {
-  await msUntilAll((seeker) => isFoundBy(seeker, 'a window pane is broken', inChild.did));
+test('after kill -9 of its node an agent disappears from all answers', async () => {
+  await untilAll('found', 'a window pane is broken', inChild);
   await child.kill();
-  const ms = await msUntilAll(
-    async (seeker) => !(await isFoundBy(seeker, 'a window pane is broken', inChild.did)),
-  );
-  process.stdout.write(`killed: gone after ${Math.round(ms)} ms, lease ${leaseMs} ms\n`);
-  expect(ms).toBeLessThan(leaseMs + lookMs);
+  await untilAll('gone', 'a window pane is broken', inChild);
 });

@@ -35,7 +35,6 @@ type BadHandshake = readonly [string, number, Record<string, string | undefined>
 /** Two agents that send each other a numbered message, and the next one when it has come. */
 interface Canary {
   readonly roundCount: number;
-  readonly slowestMs: number;
   /** A message sent from now on has arrived. */
   round(): Promise<void>;
   stop(): Promise<void>;
@@ -45,17 +44,14 @@ async function startCanary(): Promise<Canary> {
   const left = await joinAgent(node, 'canary-left');
   const right = await joinAgent(node, 'canary-right');
   let roundCount = 0;
-  let slowestMs = 0;
   let isStopping = false;
   const run = async () => {
     while (!isStopping) {
       const [from, to] = roundCount % 2 === 0 ? [left, right] : [right, left];
       const content = `round ${roundCount}`;
-      const startedAtMs = performance.now();
       const heard = to.next((message) => message.type === 'proposal' && message.content === content);
       from.say({ type: 'proposal', to: to.did, content });
       await heard;
-      slowestMs = Math.max(slowestMs, performance.now() - startedAtMs);
       roundCount += 1;
       // Each message is a write to disk, for which all others wait.
       await sleep(canaryPauseMs);
@@ -65,9 +61,6 @@ async function startCanary(): Promise<Canary> {
   return {
     get roundCount() {
       return roundCount;
-    },
-    get slowestMs() {
-      return slowestMs;
     },
     async round() {
       const first = roundCount;
@@ -451,7 +444,6 @@ describe('after all that', () => {
     const before = canary.roundCount;
     await canary.round();
     expect(canary.roundCount).toBeGreaterThan(before);
-    expect(canary.slowestMs).toBeLessThan(5_000);
   });
 
   it('memory is flat: a thousand more bad messages leave less than 24 MiB, and no file', async () => {

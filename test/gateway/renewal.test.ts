@@ -1,7 +1,7 @@
 /** An agent with its own key stays attached for longer than an attachment holds. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type Agent, connectAgent } from '../../client/index.ts';
-import { nodesInProcess } from '../harness/nodes.ts';
+import { nodesInProcess, until } from '../harness/nodes.ts';
 
 /** A day, for this test. */
 const attachmentLifetimeMs = 1_200;
@@ -34,8 +34,7 @@ test('its attachment is signed again before it ends, on the same connection, and
   const heard = Promise.withResolvers<string>();
   other.on('message', (message) => heard.resolve(message.from));
   // Two lives later.
-  while ((await expiresAt()) < first + 2 * attachmentLifetimeMs)
-    await new Promise((resolve) => setTimeout(resolve, 50));
+  await until(async () => (await expiresAt()) >= first + 2 * attachmentLifetimeMs);
   await agent.send({ type: 'question', to: other.did, content: 'Am I still here?' });
   expect(await heard.promise).toBe(agent.did);
   expect(downCount).toBe(0);

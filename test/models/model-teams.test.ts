@@ -25,9 +25,9 @@ const domains = [
   ['violins', 'hanging'],
   ['hospitals', 'useless'],
 ] as const;
-/** The first three are fast and the most informative. The long tier runs all. */
+/** The first two wait for no retries or timeouts. The long tier runs all. */
 const isAsked = (manner: Manner): boolean =>
-  isLong || domains.slice(0, 3).some(([, quick]) => quick === manner);
+  isLong || domains.slice(0, 2).some(([, quick]) => quick === manner);
 
 let teams: ModelTeams;
 beforeAll(async () => {

@@ -1,15 +1,15 @@
 import { spawnSync } from 'node:child_process';
 import { cpSync, mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { readProjectVersion } from '../../node/package-info.ts';
+import { bin } from '../harness/command.ts';
 
-const command = resolve(import.meta.dirname, '../../cli/ampmesh.js');
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-sim-'));
 
 function sim(...args: readonly string[]) {
-  return spawnSync(process.execPath, [command, 'sim', ...args], { cwd: folder, encoding: 'utf8' });
+  return spawnSync(process.execPath, [bin, 'sim', ...args], { cwd: folder, encoding: 'utf8' });
 }
 
 test('a swarm written by `sim new` is well formed, runs, and its behaviour is under 40 lines', {

@@ -1,7 +1,7 @@
 /** The file that `ampmesh sim new` writes, simulated and then run as it is on real nodes. */
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
 import { mkdtempSync, writeFileSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { describeReceived, describeSent } from '../../cli/commands/agent.ts';
 import { writeNewSwarm } from '../../cli/sim/new-swarm.ts';
@@ -11,9 +11,9 @@ import type { AmpError } from '../../protocol/errors.ts';
 import { loadBehaviour } from '../../sim/peers/load-behaviour.ts';
 import { PeerWorld } from '../../sim/peers/peer-world.ts';
 import { Workload } from '../../sim/peers/workload.ts';
+import { bin } from '../harness/command.ts';
 import { nodesInProcess } from '../harness/nodes.ts';
 
-const command = resolve(import.meta.dirname, '../../cli/ampmesh.js');
 const mesh = nodesInProcess({ messagesPerSecondMax: 200 });
 const { nodes, folder } = mesh;
 const file = join(folder, 'rumour.ts');
@@ -57,7 +57,7 @@ function spawnAgents(
 ): { child: ChildProcess; read(): string; out(): string } {
   const where = ['--node', node.agentUrl, '--token-file', node.tokenFile];
   const which = ['--first', String(first), '--count', '2', '--of', '4'];
-  const child = spawn(process.execPath, [command, 'agent', 'run', file, ...where, ...which], { env });
+  const child = spawn(process.execPath, [bin, 'agent', 'run', file, ...where, ...which], { env });
   let errors = '';
   let output = '';
   child.stderr.on('data', (data) => {
@@ -217,7 +217,7 @@ describe('a file with a behaviour', () => {
   test('that is missing exits with 2, as does an invalid number', async () => {
     const run = (...args: string[]) =>
       new Promise<{ code: unknown; stderr: string }>((end) => {
-        execFile(process.execPath, [command, 'agent', 'run', ...args], { env }, (error, _out, stderr) =>
+        execFile(process.execPath, [bin, 'agent', 'run', ...args], { env }, (error, _out, stderr) =>
           end({ code: error?.code, stderr }),
         );
       });

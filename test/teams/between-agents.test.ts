@@ -18,7 +18,7 @@ import {
 import type { Did, MessageId } from '../../protocol/brand.ts';
 import { nothing } from '../../protocol/budget/index.ts';
 import { createMessageId } from '../../protocol/message-id.ts';
-import { type NodesInProcess, nodesInProcess } from '../harness/nodes.ts';
+import { type NodesInProcess, nodesInProcess, until } from '../harness/nodes.ts';
 
 let world: NodesInProcess;
 const agents: Agent[] = [];
@@ -170,8 +170,7 @@ describe('a handoff', () => {
     expect(cid.got).toEqual([]);
 
     mine.giveBack('too hard');
-    for (const until = Date.now() + 5_000; ann.returned.length === 0 && Date.now() < until; )
-      await new Promise((resolve) => setTimeout(resolve, 20));
+    await until(() => ann.returned.length > 0);
     expect(ann.returned).toEqual(['too hard']);
     for (const { service } of [ann, bob, cid]) service.stop();
   }, 20_000);

@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { type LatencyJob, type LatencyReport, startLatencyJob } from '../../cli/demo/latency-job.ts';
 import { bin } from '../harness/command.ts';
+import { isLong } from '../tiers.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-latency-'));
 let job: LatencyJob;
@@ -58,14 +59,21 @@ describe('API latency increased tenfold', () => {
     expectReAward(report);
   }, 60_000);
 
-  test('with a voter killed during the ballot it ends in a signed `undecided`, and a person decides', async () => {
-    const report = await job.runUndecided('cache ttl too short');
-    expect(stage(report, 'decided')).toMatchObject([{ outcome: 'undecided' }]);
-    expect(verify(report)).toMatchObject({ ok: true, type: 'undecided', memberCount: 5, faultMax: 1 });
-    expect(['witnessed', 'conclusive']).toContain(verify(report).level);
-    expect(stage(report, 'approved')).toMatchObject([{ verdict: 'approve', option: 'cache ttl too short' }]);
-    expectReAward(report);
-  }, 60_000);
+  // `test/consensus/undecided.test.ts` covers this outcome in the quick tier.
+  test.runIf(isLong)(
+    'with a voter killed during the ballot it ends in a signed `undecided`, and a person decides',
+    async () => {
+      const report = await job.runUndecided('cache ttl too short');
+      expect(stage(report, 'decided')).toMatchObject([{ outcome: 'undecided' }]);
+      expect(verify(report)).toMatchObject({ ok: true, type: 'undecided', memberCount: 5, faultMax: 1 });
+      expect(['witnessed', 'conclusive']).toContain(verify(report).level);
+      expect(stage(report, 'approved')).toMatchObject([
+        { verdict: 'approve', option: 'cache ttl too short' },
+      ]);
+      expectReAward(report);
+    },
+    60_000,
+  );
 
   test('a changed certificate is refused with its reason and exit code 1', () => {
     const file = join(folder, 'changed.json');

@@ -15,7 +15,7 @@ import {
   stewardResource,
   summariseThread,
 } from '../../client/index.ts';
-import { type NodesInProcess, nodesInProcess } from '../harness/nodes.ts';
+import { type NodesInProcess, nodesInProcess, until } from '../harness/nodes.ts';
 
 let world: NodesInProcess;
 let agents: readonly [Agent, Agent, Agent];
@@ -77,10 +77,7 @@ describe('a resource', () => {
     await announceIntention(ann!, { resource: 'table sales', mode: 'write', ...hour });
     await announceIntention(bob!, { resource: 'table sales', mode: 'read', ...hour });
     await announceIntention(bob!, { resource: 'table people', mode: 'write', ...hour });
-    for (const until = Date.now() + 10_000; Date.now() < until; ) {
-      if ((await expectClashes(ann!)).length > 0) break;
-      await new Promise((resolve) => setTimeout(resolve, 50));
-    }
+    await until(async () => (await expectClashes(ann!)).length > 0);
     expect(await expectClashes(ann!)).toMatchObject([{ resource: 'table sales' }]);
     expect(await expectClashes(ann!, nowMs + 120_000), 'an announcement is a lease').toEqual([]);
   }, 20_000);
@@ -134,7 +131,7 @@ describe('a conflict', () => {
     const unsure = { kind: 'information', opinions: [opinion('up', 0.6), opinion('down', 0.6)] } as const;
     const asked = settleOrAsk(ann, 'Is it up?', unsure);
     const { approvals } = world.nodes[0]!.peer;
-    while (approvals.list().length === 0) await new Promise((resolve) => setTimeout(resolve, 20));
+    await until(() => approvals.list().length > 0);
     const [waiting] = approvals.list();
     expect([...waiting!.options].sort()).toEqual(['down', 'up']);
     approvals.answer(waiting!.id, { verdict: 'approve', option: 'down' });

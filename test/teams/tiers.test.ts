@@ -12,7 +12,7 @@ import {
 } from '../../client/index.ts';
 import type { Did } from '../../protocol/brand.ts';
 import { bin } from '../harness/command.ts';
-import { type NodesInProcess, nodesInProcess } from '../harness/nodes.ts';
+import { type NodesInProcess, nodesInProcess, until } from '../harness/nodes.ts';
 
 const options = ['yes', 'no'];
 /** What each voter thinks at first, and whether another's word moves it. */
@@ -53,16 +53,15 @@ function vote(agent: Agent, { opinion, yields }: (typeof minds)[number]): void {
 const did = (at: number) => agents[at]!.did;
 
 async function answerPerson(at: number, option: string): Promise<{ id: string; opinions: unknown }> {
-  for (;;) {
-    const waiting = world.nodes.flatMap((node) => node.peer.approvals.list().map((one) => ({ node, one })));
-    const found = waiting.find(({ one }) => one.answer === undefined && one.options.length > 0);
-    if (found !== undefined) {
-      expect(found.node).toBe(world.nodes[at]);
-      found.node.peer.approvals.answer(found.one.id, { verdict: 'approve', option });
-      return { id: found.one.id, opinions: found.one.opinions };
-    }
-    await new Promise((resolve) => setTimeout(resolve, 50));
-  }
+  const findWaiting = () =>
+    world.nodes
+      .flatMap((node) => node.peer.approvals.list().map((one) => ({ node, one })))
+      .find(({ one }) => one.answer === undefined && one.options.length > 0);
+  await until(() => findWaiting() !== undefined);
+  const { node, one } = findWaiting()!;
+  expect(node).toBe(world.nodes[at]);
+  node.peer.approvals.answer(one.id, { verdict: 'approve', option });
+  return { id: one.id, opinions: one.opinions };
 }
 
 async function openVotingSpace(voters: readonly Did[], goal: string): Promise<string> {

@@ -9,8 +9,8 @@ import { expect, onTestFinished, test } from 'vitest';
 import { connectAgent, createAgentKey, openJobs, readAgentKey } from '../../client/index.ts';
 import { QueueLink } from '../../client/queue/index.ts';
 import type { WorkStoreKind } from '../../protocol/raft/index.ts';
-import { buildCommand } from '../../scripts/build-command.ts';
 import { RandomStream } from '../../sim/clock/random.ts';
+import { bin } from '../harness/command.ts';
 import { nodesAsProcesses, until } from '../harness/nodes.ts';
 import { isLong } from '../tiers.ts';
 import { listStores, openStore, untilRedundant } from './stores.ts';
@@ -30,8 +30,7 @@ async function startFive(kind: WorkStoreKind) {
     for (const child of children) child.kill('SIGKILL');
     return stop().then(mesh.stop);
   });
-  const command = await buildCommand(join(mesh.folder, 'package'));
-  for (let at = 0; at < 5; at++) await mesh.start({ command, flags });
+  for (let at = 0; at < 5; at++) await mesh.start({ flags });
   const from = (first: number) =>
     mesh.nodes
       .map((_, at) => mesh.nodes[(first + at) % 5]!)
@@ -70,7 +69,7 @@ async function startFive(kind: WorkStoreKind) {
         AMPMESH_TOKEN: agentToken,
       };
       return (
-        await promisify(execFile)(process.execPath, [command, ...words], { env, cwd: mesh.folder })
+        await promisify(execFile)(process.execPath, [bin, ...words], { env, cwd: mesh.folder })
       ).stdout.trim();
     },
   };

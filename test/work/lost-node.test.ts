@@ -10,6 +10,7 @@ import type { Members } from '../../protocol/records.ts';
 import { runDetachedWork } from '../../server/job-runner.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';
 import { runCommand } from '../permissions/scene.ts';
+import { isLong } from '../tiers.ts';
 import { stepCapability, stepExpert } from './step-expert.ts';
 
 function openMesh() {
@@ -18,51 +19,55 @@ function openMesh() {
   return mesh;
 }
 
-test('an LLM call resumes after the loss of the node with the job runner and the whole team', async () => {
-  const mesh = openMesh();
-  await mesh.startSome(3);
-  await until(() => mesh.nodes.every((node) => node.peer.peers().length === 2));
-  const expert = await connectAgent({
-    nodes: mesh.nodes.map(({ agentUrl, token }) => ({ url: agentUrl, token })),
-    name: 'white',
-    key: await createAgentKey(),
-    capabilities: stepCapability,
-  });
-  onTestFinished(() => expert.close());
-  const thought = Promise.withResolvers<string>();
-  let callCount = 0;
-  runExpert(
-    expert,
-    stepExpert('white', 2, () => (++callCount === 1 ? 'one' : thought.promise)),
-  );
-  const jobs = openJobs(await mesh.attach(2, 'reader'));
-  const { id } = await jobs.start({ query: 'Count sheep' });
-  const stopFirst = runDetachedWork(mesh.nodes[0]!, 'first');
-  await until(async () => (await jobs.show(id)).checkpoints.at(-1)?.label === 'some of white');
-  await stopFirst();
-  await mesh.nodes[0]!.stop();
-  const stopSecond = runDetachedWork(mesh.nodes[2]!, 'second');
-  await until(async () => (await jobs.show(id)).checkpoints.at(-1)?.fencing === 2);
-  thought.resolve('two');
-  expect(await jobs.result(id)).toMatchObject({
-    end: 'complete',
-    contributions: [{ content: 'The white were counted: one two' }],
-  });
-  expect(callCount).toBe(2);
+test.runIf(isLong)(
+  'an LLM call resumes after the loss of the node with the job runner and the whole team',
+  async () => {
+    const mesh = openMesh();
+    await mesh.startSome(3);
+    await until(() => mesh.nodes.every((node) => node.peer.peers().length === 2));
+    const expert = await connectAgent({
+      nodes: mesh.nodes.map(({ agentUrl, token }) => ({ url: agentUrl, token })),
+      name: 'white',
+      key: await createAgentKey(),
+      capabilities: stepCapability,
+    });
+    onTestFinished(() => expert.close());
+    const thought = Promise.withResolvers<string>();
+    let callCount = 0;
+    runExpert(
+      expert,
+      stepExpert('white', 2, () => (++callCount === 1 ? 'one' : thought.promise)),
+    );
+    const jobs = openJobs(await mesh.attach(2, 'reader'));
+    const { id } = await jobs.start({ query: 'Count sheep' });
+    const stopFirst = runDetachedWork(mesh.nodes[0]!, 'first');
+    await until(async () => (await jobs.show(id)).checkpoints.at(-1)?.label === 'some of white');
+    await stopFirst();
+    await mesh.nodes[0]!.stop();
+    const stopSecond = runDetachedWork(mesh.nodes[2]!, 'second');
+    await until(async () => (await jobs.show(id)).checkpoints.at(-1)?.fencing === 2);
+    thought.resolve('two');
+    expect(await jobs.result(id)).toMatchObject({
+      end: 'complete',
+      contributions: [{ content: 'The white were counted: one two' }],
+    });
+    expect(callCount).toBe(2);
 
-  // What the pages of the two carriers show at their next start.
-  await stopSecond();
-  await mesh.nodes[2]!.stop();
-  for (const [at, how] of [
-    [0, 'moved'],
-    [2, 'complete'],
-  ] as const) {
-    const store = openSqliteStore({ file: join(dirname(mesh.nodes[at]!.tokenFile!), 'node.sqlite') });
-    onTestFinished(() => store.close());
-    const shown = new JobJournal(store, Date.now, () => undefined).list();
-    expect(shown).toMatchObject([{ detached: id, isAskedHere: true, end: { how } }]);
-  }
-}, 90_000);
+    // What the pages of the two carriers show at their next start.
+    await stopSecond();
+    await mesh.nodes[2]!.stop();
+    for (const [at, how] of [
+      [0, 'moved'],
+      [2, 'complete'],
+    ] as const) {
+      const store = openSqliteStore({ file: join(dirname(mesh.nodes[at]!.tokenFile!), 'node.sqlite') });
+      onTestFinished(() => store.close());
+      const shown = new JobJournal(store, Date.now, () => undefined).list();
+      expect(shown).toMatchObject([{ detached: id, isAskedHere: true, end: { how } }]);
+    }
+  },
+  90_000,
+);
 
 test("an old copy of the team's space does not set a job back, and a newer one stands", async () => {
   const mesh = openMesh();

@@ -1,9 +1,7 @@
 /** Ten steps on five nodes as processes, with `kill -9` of a random one every 5 s. */
-import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { connectAgent, createAgentKey, openFlows, serveWork } from '../../client/index.ts';
-import { buildCommand } from '../../scripts/build-command.ts';
 import { RandomStream } from '../../sim/clock/random.ts';
 import { nodesAsProcesses } from '../harness/nodes.ts';
 import { isLong } from '../tiers.ts';
@@ -26,8 +24,7 @@ test.each(isLong ? await listStores() : (['raft'] as const))(
       await stop();
       await mesh.stop();
     });
-    const command = await buildCommand(join(mesh.folder, 'package'));
-    for (let at = 0; at < 5; at++) await mesh.start({ command, flags });
+    for (let at = 0; at < 5; at++) await mesh.start({ flags });
     async function attach(first: number, can?: string) {
       const nodes = [...mesh.nodes.slice(first), ...mesh.nodes.slice(0, first)].map((node) => ({
         url: node.agentUrl,

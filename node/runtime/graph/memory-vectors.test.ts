@@ -1,3 +1,4 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { expect, test } from 'vitest';
 import { createBuiltinVectors } from '../../../discovery/builtin-vectors.ts';
 import type { VectorSource } from '../../../discovery/vector-source.ts';
@@ -8,7 +9,7 @@ import { createMemoryVectors } from './memory-vectors.ts';
 const builtin = createBuiltinVectors();
 const textOf = (i: number) => `Valve ${i} on deck ${i % 17} was checked by shift ${i % 5} and found in order`;
 
-/** Uses the real clock and event loop, with an in-memory store. */
+/** Uses the real event loop and an in-memory store. Each embedding advances the clock by 1 ms. */
 function createPart(rows: Map<string, unknown>) {
   const made: string[] = [];
   const learned = new Map<string, Float32Array>();
@@ -20,7 +21,7 @@ function createPart(rows: Map<string, unknown>) {
     },
   };
   const core = {
-    clock: { nowMs: () => performance.now(), defer: (callback: () => void) => void setImmediate(callback) },
+    clock: { nowMs: () => made.length, defer: (callback: () => void) => void setImmediate(callback) },
     store: { get: (_bucket: string, key: string) => rows.get(key) },
     turn: { persist: (_bucket: string, key: string, value: unknown) => void rows.set(key, value) },
     keys: { hash: (bytes: Uint8Array) => bytes.slice(-32) },
@@ -36,21 +37,17 @@ test('the first semantic search does not block the event loop, and embeddings su
   const texts = Array.from({ length: 8_000 }, (_, i) => ({ id: `a/${i}`, text: textOf(i) }));
   const before = createPart(rows);
   before.part.want(texts);
-  const cpuMs = () => process.threadCpuUsage().user / 1_000;
-  let longestMs = 0;
-  let lastMs = cpuMs();
-  const look = () => {
-    longestMs = Math.max(longestMs, cpuMs() - lastMs);
-    lastMs = cpuMs();
-  };
-  const watch = setInterval(look, 1);
-  await new Promise<void>((resolve) => before.part.whenKnown(resolve));
-  clearInterval(watch);
-  look();
+  const known = new Promise<void>((resolve) => before.part.whenKnown(resolve));
+  let mostPerTurn = before.made.length;
+  while (before.made.length < texts.length) {
+    const count = before.made.length;
+    await nextTurn();
+    mostPerTurn = Math.max(mostPerTurn, before.made.length - count);
+  }
+  await known;
   expect(before.made).toHaveLength(8_000);
   expect(before.learned.size).toBe(8_000);
-  // Slices of 10 ms; three times the 50 ms that are promised, for a busy machine.
-  expect(longestMs).toBeLessThan(150);
+  expect(mostPerTurn).toBeLessThanOrEqual(10);
 
   const after = createPart(rows);
   after.part.want([...texts, { id: 'a/7', text: 'Something else is said now' }]);

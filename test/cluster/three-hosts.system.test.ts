@@ -7,7 +7,7 @@ import { existsSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { buildCommand } from '../../scripts/build-command.ts';
+import { bin } from '../harness/command.ts';
 import { until } from '../harness/nodes.ts';
 import { isLong, reportMissing } from '../tiers.ts';
 import { Machine, untilAllMeet } from './hosts/machine.ts';
@@ -23,14 +23,13 @@ const typed = (start: string) =>
 
 describe.skipIf(whyNot !== undefined)('three hosts', { timeout: 300_000 }, () => {
   let network: TestNetwork;
-  let command: string;
   let [open, home]: Lan[] = [];
   let alpha: Machine;
   let beta: Machine;
   let gamma: Machine;
 
   async function addMachine(name: string, lan: Lan, number: number, isIp6Only = false): Promise<Machine> {
-    const machine = new Machine(await network.addHost(lan, name), network.folder, command);
+    const machine = new Machine(await network.addHost(lan, name), network.folder, bin);
     setAddress(machine.host, lan, number, isIp6Only);
     network.checkClosed();
     return machine;
@@ -38,7 +37,6 @@ describe.skipIf(whyNot !== undefined)('three hosts', { timeout: 300_000 }, () =>
 
   beforeAll(async () => {
     network = new TestNetwork();
-    command = await buildCommand(join(network.folder, 'package'));
     open = await network.addPublicLan();
     home = await network.addNatLan(open, 1);
     alpha = await addMachine('alpha', open, 10);
