@@ -22,7 +22,7 @@ export type {
 } from './agent-types.ts';
 export type { BlobClient } from './blobs.ts';
 export type { NodeAddress } from './connection.ts';
-export { createMachineTimers, hashing, reasonOf, type TeamContent } from './machine-shell.ts';
+export { hashing, type OwnEffect, reasonOf, runMachine, type TeamContent } from './machine-shell.ts';
 export { makeId } from './make-id.ts';
 export { type OwnTopic, openTopic } from './own-topics.ts';
 export type { AttachedAgent, DiscoverInit, FoundAgent, FoundSkill, Queries } from './queries.ts';

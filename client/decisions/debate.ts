@@ -14,7 +14,7 @@ import {
 } from '../../protocol/decisions/index.ts';
 import type { Verified } from '../../protocol/signing.ts';
 import type { Agent, AgentStore, Delivered } from '../connection/index.ts';
-import { createMachineTimers, makeId } from '../connection/index.ts';
+import { makeId, type OwnEffect, runMachine } from '../connection/index.ts';
 
 export type DebatePhase = DebateContribution['phase'];
 
@@ -89,17 +89,17 @@ export function debate(agent: Agent, space: string, init: DebateInit): Promise<D
   const said: Argument[] = [];
   const convergence = convergenceDefault;
   const machine = new DebateMachine({ debate: id, participants, roundCount, phaseMs, convergence });
-  const timers = createMachineTimers((timer) => step({ type: 'timer-fired', timer, atMs: Date.now() }));
+  const { step, apply, cancelTimers } = runMachine({ step: stepAndSave }, perform);
 
   let inputCount = 0;
 
-  function step(input: DebateInput): void {
+  function stepAndSave(input: DebateInput): readonly DebateEffect[] {
     const effects = machine.step(input);
-    if (effects.some((effect) => effect.type === 'ignored')) return;
+    if (effects.some((effect) => effect.type === 'ignored')) return [];
     // Persist the input before any resulting message is sent.
     store?.save(debateBucket, `${id}/${String(inputCount).padStart(6, '0')}`, JSON.stringify(input));
     applyInput(input);
-    for (const effect of effects) perform(effect);
+    return effects;
   }
 
   function applyInput(input: DebateInput): void {
@@ -117,15 +117,14 @@ export function debate(agent: Agent, space: string, init: DebateInit): Promise<D
       if (effects.some(({ type }) => type !== 'cancel-timer')) last = effects;
     }
     const freshMs = Date.now() + phaseMs;
-    for (const effect of last)
-      perform(effect.type === 'set-timer' ? { ...effect, dueAtMs: freshMs } : effect);
+    apply(
+      last.map((effect) => (effect.type === 'set-timer' ? { ...effect, dueAtMs: freshMs } : effect)),
+      { type: 'start', atMs: Date.now() },
+    );
   }
 
-  function perform(effect: DebateEffect): void {
+  function perform(effect: OwnEffect<DebateEffect>): void {
     switch (effect.type) {
-      case 'set-timer':
-      case 'cancel-timer':
-        return timers.apply(effect);
       case 'ask-participants': {
         const { phase, round } = effect;
         const content = { debate: id, question, options, phase, round, arguments: said };
@@ -143,7 +142,7 @@ export function debate(agent: Agent, space: string, init: DebateInit): Promise<D
   }
 
   function finish(converged: string | undefined, supported: readonly string[]): void {
-    timers.cancelAll();
+    cancelTimers();
     for (const end of endings) end();
     ended.resolve({
       converged,

@@ -24,7 +24,7 @@ import {
 import type { Result } from '../../protocol/contract-net/index.ts';
 import type { IncomingWork } from '../../protocol/work/index.ts';
 import type { Agent } from '../connection/index.ts';
-import { type AgentStore, createMachineTimers, createMemoryStore } from '../connection/index.ts';
+import { type AgentStore, createMemoryStore, type OwnEffect, runMachine } from '../connection/index.ts';
 import { followSpace } from '../space/index.ts';
 import {
   gatherBids,
@@ -127,7 +127,7 @@ function runCoalition(
   const store = init.store ?? createMemoryStore();
   const note = init.onEvent ?? (() => undefined);
   const judge = init.judge ?? acceptAll;
-  const voice = createMessenger(agent, { space: coalition, policy: call.policy, onOwn: receiveOwn });
+  const voice = createMessenger(agent, { space: coalition, policy: call.policy, onOwn: receive });
   const space = followSpace(agent, coalition);
   /** For each item given to the requester's own seat: the plain agent that did it. */
   const doneBy = new Map<MessageId, Did>();
@@ -135,7 +135,6 @@ function runCoalition(
   const results = loadResults(store, call);
   const ended = Promise.withResolvers<CoalitionEnd>();
   let roster: Invite | undefined;
-  let isStopped = false;
 
   store.save(callBucket, coalition, JSON.stringify(call));
   const machine = createAsker({
@@ -154,20 +153,11 @@ function runCoalition(
     ...(saved === undefined ? {} : { saved }),
   });
   const ledger = openLedger(store, call);
-  const timers = createMachineTimers((timer) => step({ type: 'timer-fired', timer, atMs: Date.now() }));
+  const shell = runMachine({ step: stepAndNote }, perform, store);
+  const { step } = shell;
 
-  function step(input: AskerInput): void {
-    if (isStopped) return;
-    for (const effect of machine.step(input)) perform(effect, input);
-  }
-
-  function perform(effect: AskerEffect, cause: AskerInput): void {
+  function perform(effect: OwnEffect<AskerEffect>, cause: AskerInput): void {
     switch (effect.type) {
-      case 'persist':
-        return store.save(effect.bucket, effect.key, effect.value as string | null);
-      case 'set-timer':
-      case 'cancel-timer':
-        return timers.apply(effect);
       case 'open-grant': {
         note({ kind: 'invited', agent: effect.grant, grant: effect.amount });
         return account({ type: 'open-grant', atMs: Date.now(), grant: effect.grant, amount: effect.amount });
@@ -237,17 +227,12 @@ function runCoalition(
       handler: { work: giveToWorkers(agent, hired, { itemMs, leaseMs, onDone }) },
       budget: openSeatBudget(store, coalition, hired.grant),
       form: (inner) => formCoalition(agent, inner),
-      onOwn: receiveOwn,
+      onOwn: receive,
       onClose: () => undefined,
     });
     // Recover the seat after the requester's state machine, to which it sends messages.
     if (saved !== undefined) queueMicrotask(() => seat.step({ type: 'recovered', atMs: Date.now() }));
     return seat;
-  }
-
-  function receiveOwn(word: IncomingWork): void {
-    onWord(word);
-    ownSeat?.onWord(word);
   }
 
   async function judgeItem(from: Did, body: Result): Promise<void> {
@@ -277,7 +262,7 @@ function runCoalition(
     note({ kind: 'ended', outcome: effect.outcome });
     const outcome = await signOutcome(agent, effect.outcome);
     account({ type: 'close-ledger', atMs: Date.now() });
-    timers.cancelAll();
+    shell.cancelTimers();
     ending();
     const said = { ...effect.body, outcome: outcome as Record<string, unknown> };
     const inSpace = new Set(space.members());
@@ -340,20 +325,23 @@ function runCoalition(
 
   const ending = agent.on('message', (message) => {
     const word = voice.hear(message);
-    if (word === undefined) return;
-    onWord(word);
-    ownSeat?.onWord(word);
+    if (word !== undefined) receive(word);
   });
 
-  function onWord(word: IncomingWork): void {
+  function receive(word: IncomingWork): void {
     const input = toInput(word, requesterMessageTypes);
-    if (input === undefined || isStopped) return;
+    if (input !== undefined) step(input);
+    ownSeat?.onWord(word);
+  }
+
+  /** Steps the state machine, and reports an award that it accepted before its effects are performed. */
+  function stepAndNote(input: AskerInput): readonly AskerEffect[] {
     const effects = machine.step(input);
     if (input.type === 'award-received' && effects.every((effect) => effect.type !== 'ignored')) {
       const { task, winner, fencing } = input.body;
       note({ kind: 'awarded', task, skill: skillOf(task), agent: winner, fencing });
     }
-    for (const effect of effects) perform(effect, input);
+    return effects;
   }
 
   return {
@@ -367,8 +355,7 @@ function runCoalition(
       invite: (candidate) => step({ type: 'candidate-found', atMs: Date.now(), candidate, isWanted: true }),
       dissolve: () => step({ type: 'withdraw', atMs: Date.now() }),
       stop() {
-        isStopped = true;
-        timers.cancelAll();
+        shell.stop();
         ending();
         ownSeat?.stop();
         space.forget();

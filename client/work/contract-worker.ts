@@ -18,10 +18,11 @@ import {
 import type { Agent } from '../connection/index.ts';
 import {
   type AgentStore,
-  createMachineTimers,
   createMemoryStore,
   hashing,
+  type OwnEffect,
   reasonOf,
+  runMachine,
   type TeamContent,
 } from '../connection/index.ts';
 import { openGrant, type RunningWork, runWork, type WorkEnd, type WorkHand } from './run-work.ts';
@@ -136,23 +137,14 @@ function serveOne({ agent, voice, handler, store, asker, cfp, saved }: ServeInit
     { keys: hashing },
     { self: agent.did, initiator: asker, task: cfp.task, ...(saved === undefined ? {} : { saved }) },
   );
-  const timers = createMachineTimers((timer) => step({ type: 'timer-fired', timer, atMs: Date.now() }));
+  const { step, stop } = runMachine(machine, perform, store);
   let work: RunningWork | undefined;
   let partialCount = 0;
   let bid: Bid | undefined;
   let given = cfp.content;
-  let isStopped = false;
 
-  function step(input: ParticipantInput): void {
-    if (isStopped) return;
-    for (const effect of machine.step(input)) perform(effect);
-  }
-
-  function perform(effect: ParticipantEffect): void {
+  function perform(effect: OwnEffect<ParticipantEffect>): void {
     switch (effect.type) {
-      case 'set-timer':
-      case 'cancel-timer':
-        return timers.apply(effect);
       case 'consider-call':
         return void consider();
       case 'start-work':
@@ -172,8 +164,6 @@ function serveOne({ agent, voice, handler, store, asker, cfp, saved }: ServeInit
         return voice.perform(effect);
       case 'send-partial':
         return voice.say(asker, { type: 'partial', body: effect.body }, partialCount++);
-      case 'persist':
-        return store.save(effect.bucket, effect.key, effect.value as string | null);
       case 'ignored':
       case 'report-double-award':
         return;
@@ -226,8 +216,7 @@ function serveOne({ agent, voice, handler, store, asker, cfp, saved }: ServeInit
     },
     step,
     stop() {
-      isStopped = true;
-      timers.cancelAll();
+      stop();
       work?.stop('stopped');
     },
   };

@@ -21,10 +21,11 @@ import {
 import type { Agent } from '../connection/index.ts';
 import {
   type AgentStore,
-  createMachineTimers,
   createMemoryStore,
   hashing,
   makeId,
+  type OwnEffect,
+  runMachine,
   type TeamContent,
 } from '../connection/index.ts';
 import { createPlainWorkers } from './plain-workers.ts';
@@ -142,21 +143,10 @@ async function runCall(
     { keys: hashing },
     { self: agent.did, cfp, ...(saved === undefined ? {} : { saved }) },
   );
-  const timers = createMachineTimers((timer) =>
-    step({ type: 'timer-fired', timer, atMs: Date.now() }, agent.did),
-  );
+  const { step, apply, cancelTimers } = runMachine(machine, perform, store);
 
-  function step(input: InitiatorInput, from: Did): void {
-    for (const effect of machine.step(input)) perform(effect, input.type, from);
-  }
-
-  function perform(effect: InitiatorEffect, type: string, from: Did): void {
+  function perform(effect: OwnEffect<InitiatorEffect>, cause: InitiatorInput): void {
     switch (effect.type) {
-      case 'persist':
-        return store.save(effect.bucket, effect.key, effect.value as string | null);
-      case 'set-timer':
-      case 'cancel-timer':
-        return timers.apply(effect);
       case 'send-cfp':
         return voice.say(call.to, { type: 'cfp', body: effect.body });
       case 'send-award':
@@ -177,7 +167,12 @@ async function runCall(
       case 'end-contract':
         return ended.resolve(effect.outcome);
       case 'ignored':
-        return note({ kind: 'ignored', from, type, reason: effect.reason });
+        return note({
+          kind: 'ignored',
+          from: 'from' in cause ? cause.from : agent.did,
+          type: cause.type,
+          reason: effect.reason,
+        });
       case 'grant':
       case 'settle-grant':
       case 'send-error':
@@ -188,8 +183,8 @@ async function runCall(
   /** Renews the lease of a plain worker, which sends no heartbeats, while it is still connected. */
   function standIn(from: Did, fencing: number): void {
     const body = { task: cfp.task, fencing, share: 0 };
-    for (const effect of machine.step({ type: 'progress-received', from, body, atMs: Date.now() }))
-      if (effect.type === 'set-timer') timers.apply(effect);
+    const input = { type: 'progress-received', from, body, atMs: Date.now() } as const;
+    for (const effect of machine.step(input)) if (effect.type === 'set-timer') apply([effect], input);
   }
 
   const silent = new Set(call.to);
@@ -202,19 +197,19 @@ async function runCall(
       if (word?.isPlain === true)
         store.save(callBucket, cfp.task, JSON.stringify({ ...call, plain: plain.add(from) }));
       note({ kind: 'bid', from, offer: input.body.offer });
-      step({ ...input, reputation: call.reputations?.[from] ?? 0.5 }, from);
+      step({ ...input, reputation: call.reputations?.[from] ?? 0.5 });
     } else {
       if (input.type === 'refuse-received') note({ kind: 'refused', from, reason: input.body.reason });
-      step(input, from);
+      step(input);
     }
     if (init.isClosedEarly === true && silent.delete(from) && silent.size === 0)
-      step({ type: 'close-call', atMs: Date.now() }, agent.did);
+      step({ type: 'close-call', atMs: Date.now() });
   });
-  const withdraw = (): void => step({ type: 'withdraw-call', atMs: Date.now() }, agent.did);
+  const withdraw = (): void => step({ type: 'withdraw-call', atMs: Date.now() });
   try {
     init.signal?.throwIfAborted();
     init.signal?.addEventListener('abort', withdraw, { once: true });
-    step(first, agent.did);
+    step(first);
     const outcome = await ended.promise;
     for (const bucket of [callBucket, initiatorBucket]) store.save(bucket, cfp.task, null);
     return outcome;
@@ -222,7 +217,7 @@ async function runCall(
     init.signal?.removeEventListener('abort', withdraw);
     ending();
     plain.stop();
-    timers.cancelAll();
+    cancelTimers();
   }
 }
 

@@ -18,9 +18,10 @@ import {
 import type { Agent } from '../connection/index.ts';
 import {
   type AgentStore,
-  createMachineTimers,
   createMemoryStore,
   makeId,
+  type OwnEffect,
+  runMachine,
   type TeamContent,
 } from '../connection/index.ts';
 import { createMessenger, type WorkMessenger } from './work-messenger.ts';
@@ -189,24 +190,13 @@ interface RunInit {
 
 function runHandoff({ agent, voice, handler, store, handoff, saved, isPlain, onDone }: RunInit): Running {
   const machine = createHandoff({ self: agent.did, handoff, ...(saved === undefined ? {} : { saved }) });
-  const timers = createMachineTimers((timer) => step({ type: 'timer-fired', timer, atMs: Date.now() }));
+  const { step, stop } = runMachine(machine, perform, store);
   const ended = Promise.withResolvers<HandoffEnd>();
   let offered: Extract<HandoffEffect, { type: 'send-handoff' }> | undefined;
   let isEnded = false;
-  let isStopped = false;
 
-  function step(input: HandoffInput): void {
-    if (isStopped) return;
-    for (const effect of machine.step(input)) perform(effect, input);
-  }
-
-  function perform(effect: HandoffEffect, cause: HandoffInput): void {
+  function perform(effect: OwnEffect<HandoffEffect>, cause: HandoffInput): void {
     switch (effect.type) {
-      case 'persist':
-        return store.save(effect.bucket, effect.key, effect.value as string | null);
-      case 'set-timer':
-      case 'cancel-timer':
-        return timers.apply(effect);
       case 'send-handoff':
         offered = effect;
         return voice.say(effect.to, { type: 'handoff', body: effect.body });
@@ -282,9 +272,6 @@ function runHandoff({ agent, voice, handler, store, handoff, saved, isPlain, onD
     isWith: (peer, task) => offered?.to === peer && offered.body.task === task,
     step,
     ended: ended.promise,
-    stop() {
-      isStopped = true;
-      timers.cancelAll();
-    },
+    stop,
   };
 }

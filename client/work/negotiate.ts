@@ -15,12 +15,11 @@ import {
   type PlannedUse,
   predictClashes,
   type QueueEffect,
-  type QueueInput,
   type ResourceQueueInit,
   settleConflict,
 } from '../../protocol/negotiation/index.ts';
 import type { Agent, Delivered } from '../connection/index.ts';
-import { createMachineTimers, makeId } from '../connection/index.ts';
+import { makeId, type OwnEffect, runMachine } from '../connection/index.ts';
 import { askPerson } from '../decisions/index.ts';
 import type { Memory } from '../graph/index.ts';
 
@@ -44,18 +43,10 @@ function tell(agent: Agent, type: 'question' | 'answer' | 'proposal', to: Did, c
  */
 export function stewardResource(agent: Agent, init: ResourceQueueInit): () => void {
   const { resource } = init;
-  const queue = createResourceQueue(init);
-  const timers = createMachineTimers((timer) => step({ type: 'timer-fired', timer, atMs: Date.now() }));
+  const { step, cancelTimers } = runMachine(createResourceQueue(init), perform);
 
-  function step(input: QueueInput): void {
-    for (const effect of queue.step(input)) perform(effect);
-  }
-
-  function perform(effect: QueueEffect): void {
+  function perform(effect: OwnEffect<QueueEffect>): void {
     switch (effect.type) {
-      case 'set-timer':
-      case 'cancel-timer':
-        return timers.apply(effect);
       case 'grant-resource':
         return tell(agent, 'answer', effect.agent, {
           kind: 'resource-granted',
@@ -84,7 +75,7 @@ export function stewardResource(agent: Agent, init: ResourceQueueInit): () => vo
   });
   return () => {
     ending();
-    timers.cancelAll();
+    cancelTimers();
   };
 }
 

@@ -16,8 +16,9 @@ import type { IncomingWork } from '../../protocol/work/index.ts';
 import {
   type Agent,
   type AgentStore,
-  createMachineTimers,
   type Delivered,
+  type OwnEffect,
+  runMachine,
   type TeamContent,
 } from '../connection/index.ts';
 import { followSpace, type Space } from '../space/index.ts';
@@ -110,25 +111,15 @@ export function serveSeat(init: SeatInit): Seat {
     asker,
     ...(saved === undefined ? {} : { saved }),
   });
-  const timers = createMachineTimers((timer) => step({ type: 'timer-fired', timer, atMs: Date.now() }));
+  const { step, cancelTimers } = runMachine(machine, perform, { save });
   const running = new Map<MessageId, RunningWork>();
   let roster = saved === undefined ? undefined : (JSON.parse(saved) as { roster: Invite }).roster;
-  let standing: SeatStatus = { phase: 'new', coordinator: null, term: 0 };
-  if (saved !== undefined) readStatus(saved);
+  let standing: SeatStatus =
+    saved === undefined ? { phase: 'new', coordinator: null, term: 0 } : JSON.parse(saved);
   let outcome: Readonly<Record<string, unknown>> | undefined;
 
-  function step(input: MemberInput): void {
-    for (const effect of machine.step(input)) perform(effect);
-  }
-
-  function perform(effect: MemberEffect): void {
+  function perform(effect: OwnEffect<MemberEffect>): void {
     switch (effect.type) {
-      case 'persist':
-        readStatus(effect.value as string);
-        return store.save(effect.bucket, effect.key, effect.value as string | null);
-      case 'set-timer':
-      case 'cancel-timer':
-        return timers.apply(effect);
       case 'consider-invite':
         return void considerInvite(effect.body);
       case 'send-decline':
@@ -153,9 +144,10 @@ export function serveSeat(init: SeatInit): Seat {
     }
   }
 
-  /** Reads the current phase and coordinator from the state machine's persisted state. */
-  function readStatus(state: string): void {
-    standing = JSON.parse(state) as SeatStatus;
+  /** Stores the state machine's state, and reads the current phase and coordinator from it. */
+  function save(bucket: string, key: string, state: string | null): void {
+    standing = JSON.parse(state!) as SeatStatus;
+    store.save(bucket, key, state);
   }
 
   async function considerInvite(invite: Invite): Promise<void> {
@@ -252,7 +244,7 @@ export function serveSeat(init: SeatInit): Seat {
   }
 
   function stop(): void {
-    timers.cancelAll();
+    cancelTimers();
     for (const item of running.values()) item.stop('stopped');
     running.clear();
     space.forget();
