@@ -7,7 +7,7 @@
  * @see Shehory and Kraus, Methods for task allocation via agent coalition formation, 1998
  */
 import type { Did, MessageId } from '../../protocol/brand.ts';
-import type { LedgerInput } from '../../protocol/budget/index.ts';
+import { amountMax, mapAmount } from '../../protocol/budget/index.ts';
 import { toBase64Url } from '../../protocol/bytes.ts';
 import { signingBytes } from '../../protocol/canonical.ts';
 import {
@@ -36,15 +36,8 @@ import {
 } from './coalition-call.ts';
 import type { Coalition, CoalitionEnd, CoalitionInit, ItemResult, ItemVerdict } from './coalition-types.ts';
 import { giveToWorkers, type Hired, hirePlain } from './hired-seat.ts';
-import {
-  callBucket,
-  loadResults,
-  openLedger,
-  resultBucket,
-  type SavedCall,
-  toCall,
-} from './saved-coalition.ts';
-import { openSeatBudget } from './seat-budget.ts';
+import { callBucket, loadResults, resultBucket, type SavedCall, toCall } from './saved-coalition.ts';
+import { openLedger, openSeatBudget } from './seat-budget.ts';
 import { type Seat, serveSeat } from './team-seat.ts';
 import { createMessenger, toInput } from './work-messenger.ts';
 
@@ -152,7 +145,8 @@ function runCoalition(
     depth: call.depth,
     ...(saved === undefined ? {} : { saved }),
   });
-  const ledger = openLedger(store, call);
+  const granted = mapAmount((kind) => call.budget[kind] ?? amountMax);
+  const account = openLedger(store, coalition, granted).step;
   const shell = runMachine({ step: stepAndNote }, perform, store);
   const { step } = shell;
 
@@ -160,11 +154,16 @@ function runCoalition(
     switch (effect.type) {
       case 'open-grant': {
         note({ kind: 'invited', agent: effect.grant, grant: effect.amount });
-        return account({ type: 'open-grant', atMs: Date.now(), grant: effect.grant, amount: effect.amount });
+        return void account({
+          type: 'open-grant',
+          atMs: Date.now(),
+          grant: effect.grant,
+          amount: effect.amount,
+        });
       }
       case 'settle-grant': {
         const { grant, spent } = effect;
-        return account({ type: 'settle-grant', atMs: Date.now(), grant, spent });
+        return void account({ type: 'settle-grant', atMs: Date.now(), grant, spent });
       }
       case 'open-space':
         // A team that consists of the requester alone has no space.
@@ -185,11 +184,6 @@ function runCoalition(
         if ('from' in cause && cause.from !== agent.did)
           note({ kind: 'ignored', from: cause.from, type: cause.type, reason: effect.reason });
     }
-  }
-
-  function account(input: LedgerInput): void {
-    for (const effect of ledger.step(input))
-      if (effect.type === 'persist') store.save(effect.bucket, effect.key, effect.value as string | null);
   }
 
   function seeRoster(next: Invite): void {

@@ -1,7 +1,6 @@
 /** The state that a coalition's requester stores, so that it can resume after a restart. */
 import type { MessageId } from '../../protocol/brand.ts';
-import { type Amount, amountMax } from '../../protocol/budget/amount.ts';
-import { amountKinds, type Ceiling, createLedger } from '../../protocol/budget/index.ts';
+import type { Ceiling } from '../../protocol/budget/index.ts';
 import type { WorkItem } from '../../protocol/coalition/index.ts';
 import { type AgentStore, makeId } from '../connection/index.ts';
 import type { CoalitionInit, ItemResult } from './coalition-types.ts';
@@ -52,14 +51,4 @@ export function loadResults(store: AgentStore, { coalition }: SavedCall): Map<st
   const rows = store.keys(resultBucket).filter((key) => key.startsWith(`${coalition}/`));
   const results = rows.map((key) => JSON.parse(store.load(resultBucket, key)!) as ItemResult);
   return new Map(results.map((result) => [`${result.task}/${result.fencing}`, result]));
-}
-
-export function openLedger(store: AgentStore, { coalition, budget }: SavedCall) {
-  const saved = store.load('ledger', coalition);
-  const granted = Object.fromEntries(amountKinds.map((kind) => [kind, budget[kind] ?? amountMax]));
-  return createLedger({
-    key: coalition,
-    granted: granted as Amount,
-    ...(saved === undefined ? {} : { saved }),
-  });
 }

@@ -1,14 +1,6 @@
 /** The budget of one seat in a coalition, across all its items. It is persisted in the agent's store. */
 import type { MessageId } from '../../protocol/brand.ts';
-import {
-  type Amount,
-  addAmounts,
-  createLedger,
-  type LedgerEffect,
-  type LedgerInput,
-  ledgerBucket,
-  nothing,
-} from '../../protocol/budget/index.ts';
+import { type Amount, addAmounts, createLedger, ledgerBucket, nothing } from '../../protocol/budget/index.ts';
 import { type Invite, type NestingPlan, planNesting } from '../../protocol/coalition/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { AgentStore } from '../connection/index.ts';
@@ -28,17 +20,9 @@ const spentBucket = 'coalition-spent';
 
 export function openSeatBudget(store: AgentStore, coalition: MessageId, granted: Amount): SeatBudget {
   const key = `seat/${coalition}`;
-  const saved = store.load(ledgerBucket, key);
-  const ledger = createLedger({ key, granted, ...(saved === undefined ? {} : { saved }) });
+  const ledger = openLedger(store, key, granted);
   const spent = JSON.parse(store.load(spentBucket, coalition) ?? '{}') as Record<string, Amount>;
   let grantNumber = Object.keys(ledger.view().open).length;
-
-  function account(input: LedgerInput): readonly LedgerEffect[] {
-    const effects = ledger.step(input);
-    for (const effect of effects)
-      if (effect.type === 'persist') store.save(effect.bucket, effect.key, effect.value as string | null);
-    return effects;
-  }
 
   function book(task: MessageId, amount: Amount): void {
     spent[task] = addAmounts(spent[task] ?? nothing, amount);
@@ -48,7 +32,7 @@ export function openSeatBudget(store: AgentStore, coalition: MessageId, granted:
   return {
     left: () => ledger.view().available,
     spend(task, amount) {
-      const effects = account({ type: 'spend', amount, atMs: Date.now() });
+      const effects = ledger.step({ type: 'spend', amount, atMs: Date.now() });
       if (!effects.some((effect) => effect.type === 'persist') || ledger.view().phase !== 'open')
         return false;
       book(task, amount);
@@ -67,13 +51,13 @@ export function openSeatBudget(store: AgentStore, coalition: MessageId, granted:
           { reason: plan.reason, wanted, left: ledger.view().available },
         );
       const grant = `team/${task}/${++grantNumber}`;
-      account({ type: 'open-grant', grant, amount: wanted, atMs });
+      ledger.step({ type: 'open-grant', grant, amount: wanted, atMs });
       return {
         plan,
         // If the nested team reported no spending, its whole grant counts as spent.
         settle(used) {
           const reported = used === undefined ? {} : { spent: used };
-          for (const effect of account({ type: 'settle-grant', grant, atMs: Date.now(), ...reported }))
+          for (const effect of ledger.step({ type: 'settle-grant', grant, atMs: Date.now(), ...reported }))
             if (effect.type === 'note-settlement') book(task, effect.charged);
         },
       };
@@ -82,6 +66,21 @@ export function openSeatBudget(store: AgentStore, coalition: MessageId, granted:
     forget() {
       store.save(ledgerBucket, key, null);
       store.save(spentBucket, coalition, null);
+    },
+  };
+}
+
+/** Opens a stored ledger. Each change is durable before `step` returns. */
+export function openLedger(store: AgentStore, key: string, granted: Amount): ReturnType<typeof createLedger> {
+  const saved = store.load(ledgerBucket, key);
+  const ledger = createLedger({ key, granted, ...(saved === undefined ? {} : { saved }) });
+  return {
+    view: () => ledger.view(),
+    step(input) {
+      const effects = ledger.step(input);
+      for (const effect of effects)
+        if (effect.type === 'persist') store.save(effect.bucket, effect.key, effect.value as string | null);
+      return effects;
     },
   };
 }
