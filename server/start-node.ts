@@ -1,6 +1,7 @@
 /** Starts a complete node: the libp2p peer, the web UI, the MCP and A2A servers and the job runner. */
 import { existsSync, realpathSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
+import { within } from '../client/connection/index.ts';
 import { publishLocalNode } from '../node/local/local-nodes.ts';
 import type { MeshEvent } from '../node/runtime/core/index.ts';
 import { type RunningNode, startNode as startPeer } from '../node/start-node.ts';
@@ -115,11 +116,7 @@ const leaveTimeoutMs = 5_000;
 async function leaveRaftGroup({ peer }: RunningNode): Promise<void> {
   const service = peer.keeping.made;
   if (service === undefined || service.isStopped) return;
-  const { promise, resolve } = Promise.withResolvers<void>();
-  const timer = setTimeout(resolve, leaveTimeoutMs);
-  service.leave(resolve);
-  await promise;
-  clearTimeout(timer);
+  await within(new Promise<void>((resolve) => service.leave(resolve)), leaveTimeoutMs);
 }
 
 /** The link leads to this node and to its bootstrap nodes. */

@@ -1,5 +1,11 @@
 /** Voting for agents that read and write only text: commands, A2A agents and assistants. */
-import type { Agent, Delivered, DeliveredOf, TeamContent } from '../../client/connection/index.ts';
+import {
+  type Agent,
+  type Delivered,
+  type DeliveredOf,
+  type TeamContent,
+  waitFor,
+} from '../../client/connection/index.ts';
 import type { Question } from '../../client/decisions/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { oneLine } from '../../protocol/fence.ts';
@@ -68,18 +74,13 @@ export function readVote(reply: TeamContent, { options, rule }: TextBallot): Tex
 
 /** Resolves when the node has signed and stored the vote. @throws AmpError why the node refused it */
 export async function castVote(agent: Agent, decision: string, vote: TextVote): Promise<void> {
-  const { promise, resolve, reject } = Promise.withResolvers<void>();
-  const timer = setTimeout(
-    () => reject(new AmpError('AMP-1505', 'The node did not confirm the vote.')),
-    confirmMs,
-  );
-  const endings = [
+  const onTimeout = (): never => {
+    throw new AmpError('AMP-1505', 'The node did not confirm the vote. Try again.');
+  };
+  const confirmed = waitFor<void>({ timeoutMs: confirmMs, onTimeout }, (resolve, reject) => [
     agent.on('event', (_, event) => event.kind === 'voted' && event.decision === decision && resolve()),
     agent.on('error', (error) => error.facts.about === decision && reject(error)),
-    () => clearTimeout(timer),
-  ];
+  ]);
   agent.tellNode({ type: 'vote', decision, ...vote });
-  await promise.finally(() => {
-    for (const end of endings) end();
-  });
+  await confirmed;
 }

@@ -22,6 +22,7 @@ import { createOutbox } from './outbox.ts';
 import { createQueries } from './queries.ts';
 import { openResumeSecrets } from './resume-secrets.ts';
 import { createSealer } from './sealer.ts';
+import { within } from './wait.ts';
 
 /** The number of message ids remembered for deduplication. */
 const seenMax = 4_096;
@@ -288,10 +289,7 @@ export async function connectAgent(init: AgentInit): Promise<Agent> {
   }
 
   async function flush(): Promise<void> {
-    const late = Promise.withResolvers<void>();
-    const timer = setTimeout(late.resolve, flushMsMax);
-    await Promise.race([Promise.allSettled(sending), late.promise]);
-    clearTimeout(timer);
+    await within(Promise.allSettled(sending), flushMsMax);
   }
 
   await connection.ready;

@@ -28,4 +28,4 @@ export { type OwnTopic, openTopic } from './own-topics.ts';
 export type { AttachedAgent, DiscoverInit, FoundAgent, FoundSkill, Queries } from './queries.ts';
 export { type RunBehaviourInit, type RunningBehaviour, runBehaviour } from './run-behaviour.ts';
 export { sendOrReport } from './send-or-report.ts';
-export { sleep, waitUnlessAborted } from './wait.ts';
+export { sleep, waitFor, within } from './wait.ts';

@@ -1,35 +1,55 @@
 /** Abortable waits. They use the platform's timers, so they work in browsers and in virtual time. */
 
+export interface WaitInit<T> {
+  /** Ends the wait with the signal's reason. */
+  readonly signal?: AbortSignal | undefined;
+  /** @default no limit */
+  readonly timeoutMs?: number;
+  /** Returns the result, or throws the error, of a wait that timed out. @default the result is `undefined` */
+  readonly onTimeout?: () => T;
+}
+
 /**
- * Resolves with the value that `start` passes to `resolve`, or rejects when `signal` aborts. The cleanup function that
- * `start` returns is called in both cases.
+ * Waits for an event. `listen` subscribes, may then send a request, and returns the functions that unsubscribe. They are
+ * called however the wait ends.
  */
-export async function waitUnlessAborted<T>(
-  signal: AbortSignal | undefined,
-  start: (resolve: (value: T) => void) => () => void,
+export async function waitFor<T = void>(
+  { signal, timeoutMs = Infinity, onTimeout }: WaitInit<T>,
+  listen: (resolve: (value: T) => void, reject: (error: unknown) => void) => readonly (() => void)[],
 ): Promise<T> {
   signal?.throwIfAborted();
   const { promise, resolve, reject } = Promise.withResolvers<T>();
   const abort = (): void => reject(signal?.reason);
+  const expire = (): void => {
+    try {
+      resolve(onTimeout?.() as T);
+    } catch (error) {
+      reject(error);
+    }
+  };
+  const timer = Number.isFinite(timeoutMs) ? setTimeout(expire, Math.max(0, timeoutMs)) : undefined;
   signal?.addEventListener('abort', abort);
-  const stop = start(resolve);
+  let subscriptions: readonly (() => void)[] = [];
   try {
+    subscriptions = listen(resolve, reject);
     return await promise;
   } finally {
+    clearTimeout(timer);
     signal?.removeEventListener('abort', abort);
-    stop();
+    for (const unsubscribe of subscriptions) unsubscribe();
   }
 }
 
 /** Waits for `ms`, which may be infinite, or until `subscribe` wakes it. @throws the reason of `signal` */
 export async function sleep(ms: number, signal?: AbortSignal, subscribe?: (wake: () => void) => () => void) {
-  await waitUnlessAborted<void>(signal, (wake) => {
-    const timer = Number.isFinite(ms) ? setTimeout(wake, ms) : undefined;
-    const unsubscribe = subscribe?.(() => wake());
-    return () => {
-      clearTimeout(timer);
-      unsubscribe?.();
-    };
-  });
+  await waitFor({ signal, timeoutMs: ms }, (wake) => (subscribe ? [subscribe(() => wake())] : []));
   signal?.throwIfAborted();
+}
+
+/** Resolves with the promise's value, or with `undefined` after `timeoutMs`. */
+export function within<T>(promise: Promise<T>, timeoutMs: number): Promise<T | undefined> {
+  return waitFor<T | undefined>({ timeoutMs }, (resolve, reject) => {
+    promise.then(resolve, reject);
+    return [];
+  });
 }

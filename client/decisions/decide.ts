@@ -2,7 +2,7 @@
 import type { Did } from '../../protocol/brand.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { Agent, Delivered } from '../connection/index.ts';
-import { makeId } from '../connection/index.ts';
+import { makeId, waitFor } from '../connection/index.ts';
 
 /**
  * The counting rule. With `byzantine`, the members' nodes agree on the count by BFT consensus. With the others, the
@@ -86,40 +86,26 @@ export async function decide(agent: Agent, space: string, init: DecideInit): Pro
     ...(init.weights === undefined ? {} : { weights: { ...init.weights } }),
     ...(init.escalate === undefined ? {} : { escalate: init.escalate }),
   };
-  const outcome = Promise.withResolvers<DecideOutcome>();
-  let isOpen = false;
-  const endings = [
-    agent.on('event', (subscription, event) => {
-      if (subscription !== `decision:${decision}`) return;
-      if (event.kind === 'opened') isOpen = true;
-      if (event.kind === 'decided') outcome.resolve(event as unknown as DecideOutcome);
-    }),
-    agent.on('error', (error) => {
-      if (error.facts.about === decision) outcome.reject(error);
-    }),
-    agent.on('over', outcome.reject),
-    // Resend after a reconnect. The request is idempotent.
-    agent.on('up', () => {
-      if (!isOpen) agent.tellNode(asked);
-    }),
-  ];
-  const timer = setTimeout(
-    () =>
-      outcome.reject(
-        new AmpError('AMP-1505', `The vote on "${init.question}" did not end in time.`, { decision }),
-      ),
-    init.deadlineMs + graceMs,
-  );
-  const onAbort = (): void => outcome.reject(init.signal?.reason);
-  init.signal?.addEventListener('abort', onAbort, { once: true });
-  agent.tellNode(asked);
-  try {
-    return await outcome.promise;
-  } finally {
-    clearTimeout(timer);
-    init.signal?.removeEventListener('abort', onAbort);
-    for (const end of endings) end();
-  }
+  const onTimeout = (): never => {
+    throw new AmpError('AMP-1505', `The vote on "${init.question}" did not end in time.`, { decision });
+  };
+  const limits = { signal: init.signal, timeoutMs: init.deadlineMs + graceMs, onTimeout };
+  return waitFor<DecideOutcome>(limits, (resolve, reject) => {
+    let isOpen = false;
+    const subscriptions = [
+      agent.on('event', (subscription, event) => {
+        if (subscription !== `decision:${decision}`) return;
+        if (event.kind === 'opened') isOpen = true;
+        if (event.kind === 'decided') resolve(event as unknown as DecideOutcome);
+      }),
+      agent.on('error', (error) => error.facts.about === decision && reject(error)),
+      agent.on('over', reject),
+      // Resend after a reconnect. The request is idempotent.
+      agent.on('up', () => isOpen || agent.tellNode(asked)),
+    ];
+    agent.tellNode(asked);
+    return subscriptions;
+  });
 }
 
 /**

@@ -2,7 +2,7 @@
 import * as z from 'zod';
 import type { Did } from '../../protocol/brand.ts';
 import { expressMark } from '../../protocol/own-marks.ts';
-import { type Agent, makeId, reasonOf, sendOrReport } from '../connection/index.ts';
+import { type Agent, makeId, reasonOf, sendOrReport, waitFor } from '../connection/index.ts';
 import { type DocumentSource, excerptSchema, mayUseDocuments, passagesMax } from './passage.ts';
 
 const mark = 'amp/1/search';
@@ -73,26 +73,18 @@ export async function searchOwner(
   request: z.infer<typeof requestSchema>,
   { timeoutMs, signal }: { readonly timeoutMs: number; readonly signal?: AbortSignal | undefined },
 ): Promise<OwnerReply | string> {
-  signal?.throwIfAborted();
   const id = makeId();
-  const done = Promise.withResolvers<OwnerReply | string>();
-  const abort = () => done.reject(signal?.reason);
-  const timer = setTimeout(() => done.resolve(`no reply within ${timeoutMs / 1_000} s`), timeoutMs);
-  signal?.addEventListener('abort', abort);
-  const unlisten = agent.on('message', (message) => {
-    if (message.type !== 'answer' || message.parent !== id || message.from !== owner) return;
-    const reply = replySchema.safeParse(Object(message.content)[mark]);
-    done.resolve(reply.success ? (reply.data.problem ?? reply.data) : 'its reply is invalid');
+  const onTimeout = () => `no reply within ${timeoutMs / 1_000} s`;
+  return waitFor<OwnerReply | string>({ signal, timeoutMs, onTimeout }, (resolve) => {
+    const unlisten = agent.on('message', (message) => {
+      if (message.type !== 'answer' || message.parent !== id || message.from !== owner) return;
+      const reply = replySchema.safeParse(Object(message.content)[mark]);
+      resolve(reply.success ? (reply.data.problem ?? reply.data) : 'its reply is invalid');
+    });
+    const ext = { [expressMark]: true };
+    agent
+      .send({ type: 'question', id, to: owner, content: { [mark]: request }, ttlMs: timeoutMs, ext })
+      .catch((error: unknown) => resolve(reasonOf(error)));
+    return [unlisten];
   });
-  const ext = { [expressMark]: true };
-  agent
-    .send({ type: 'question', id, to: owner, content: { [mark]: request }, ttlMs: timeoutMs, ext })
-    .catch((error: unknown) => done.resolve(reasonOf(error)));
-  try {
-    return await done.promise;
-  } finally {
-    clearTimeout(timer);
-    unlisten();
-    signal?.removeEventListener('abort', abort);
-  }
 }

@@ -31,7 +31,7 @@ import { toHex, utf8 } from '../../protocol/bytes.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { JsonObject } from '../../protocol/json.ts';
 import type { Agent } from '../connection/index.ts';
-import { sha256 } from '../connection/index.ts';
+import { sha256, waitFor } from '../connection/index.ts';
 import { createChecker } from './checker.ts';
 import { answerFrom, type CopyAnswers } from './copy-answers.ts';
 import { type CopyOutbox, createCopyOutbox } from './copy-outbox.ts';
@@ -242,22 +242,13 @@ export async function followMemory(agent: Agent, space: string, init: FollowInit
         );
     const areHere = () => (items as Head[]).every(isHere);
     if (areHere()) return;
-    const done = Promise.withResolvers<void>();
-    const end = copy.onChange(() => {
-      if (areHere()) done.resolve();
-    });
-    const endLost = agent.on('down', () =>
-      done.reject(
-        new AmpError('AMP-1503', 'The connection to the node was lost before the copy was complete.'),
-      ),
-    );
+    const lost = 'The connection to the node was lost before the copy was complete.';
+    const complete = waitFor({}, (resolve, reject) => [
+      copy.onChange(() => areHere() && resolve()),
+      agent.on('down', () => reject(new AmpError('AMP-1503', lost))),
+    ]);
     give({ type: 'timer-fired', timer: summaryTimer });
-    try {
-      await done.promise;
-    } finally {
-      end();
-      endLost();
-    }
+    await complete;
   }
 
   const copy: MemoryCopy = {

@@ -1,6 +1,6 @@
 /** Sends writes to a space through the agent's node, and retries them after a lost connection. */
 import { AmpError } from '../../protocol/errors.ts';
-import type { Agent } from '../connection/index.ts';
+import { type Agent, waitFor } from '../connection/index.ts';
 
 /** The node's reply to a write: its position in the log and, for shared values, their current state. */
 export interface Written {
@@ -26,19 +26,7 @@ export async function writeSurely(agent: Agent, space: string, message: MemoryMe
       return await writeOnce(agent, space, message);
     } catch (error) {
       if (!(error instanceof AmpError) || error.code !== 'AMP-1505') throw error;
-      await untilUp(agent);
+      if (!agent.isUp) await waitFor({}, (up, fail) => [agent.on('up', () => up()), agent.on('over', fail)]);
     }
-  }
-}
-
-/** @throws AmpError when no node can be reached any more. */
-async function untilUp(agent: Agent): Promise<void> {
-  if (agent.isUp) return;
-  const up = Promise.withResolvers<void>();
-  const endings = [agent.on('up', () => up.resolve()), agent.on('over', (error) => up.reject(error))];
-  try {
-    await up.promise;
-  } finally {
-    for (const end of endings) end();
   }
 }

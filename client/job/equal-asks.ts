@@ -11,7 +11,7 @@ import { toHex } from '../../protocol/bytes.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { askBytes } from '../../protocol/job/equal-ask.ts';
 import { type JobEnd, jobEnds, judgeJob } from '../../protocol/job/job-over.ts';
-import { type Agent, type Delivered, type Saying, sha256 } from '../connection/index.ts';
+import { type Agent, type Delivered, type Saying, sha256, within } from '../connection/index.ts';
 import { followSpace, type Space } from '../space/index.ts';
 import { askDeadlineMs, runJob } from './ask.ts';
 import type { AskInit, JobResult } from './ask-types.ts';
@@ -387,17 +387,4 @@ async function readToEnd(
 
 function readEnd(reason: string | undefined): JobEnd {
   return jobEnds.find((end) => end === reason) ?? 'asker';
-}
-
-/** Resolves with the promise's value, or with `undefined` after `ms`. */
-async function within<T>(promise: Promise<T>, ms: number): Promise<T | undefined> {
-  let timer: ReturnType<typeof setTimeout> | undefined;
-  const timeout = new Promise<undefined>((resolve) => {
-    timer = setTimeout(() => resolve(undefined), Math.max(0, ms));
-  });
-  try {
-    return await Promise.race([promise, timeout]);
-  } finally {
-    clearTimeout(timer);
-  }
 }

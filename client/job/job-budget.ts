@@ -12,7 +12,7 @@ import {
   mapAmount,
   nothing,
 } from '../../protocol/budget/index.ts';
-import type { Agent, DeliveredOf } from '../connection/index.ts';
+import { type Agent, type DeliveredOf, within } from '../connection/index.ts';
 import type { Space } from '../space/index.ts';
 import { addSpending, findExcess, readSpending, type Spending } from './spending.ts';
 
@@ -136,7 +136,6 @@ export function createJobBudget(
     outside = new Map(before.map(({ agent: one, ...spent }) => [one, spent]));
     const awaited = new Set(space.members().filter((did) => did !== agent.did));
     const done = Promise.withResolvers<void>();
-    const timer = setTimeout(done.resolve, recountMs);
     const stop = agent.on('message', (message) => {
       const from = message.from as Did;
       const said = message.type === 'progress' && typeof message.content === 'object' ? message.content : {};
@@ -149,8 +148,7 @@ export function createJobBudget(
     });
     const head = { type: 'progress', space: space.id, task: space.id, fencing: 0 } as const;
     for (const to of awaited) agent.send({ ...head, to, content: { wantsTotal: true } }).catch(onProblem);
-    await done.promise;
-    clearTimeout(timer);
+    await within(done.promise, recountMs);
     stop();
   }
 

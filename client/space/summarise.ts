@@ -5,7 +5,7 @@
 import type { Did } from '../../protocol/brand.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { Envelope } from '../../protocol/messages.ts';
-import type { Agent, Delivered } from '../connection/index.ts';
+import { type Agent, type Delivered, makeId, waitFor } from '../connection/index.ts';
 import { openMemory } from '../graph/index.ts';
 
 export interface SummariseInit {
@@ -96,24 +96,25 @@ async function askFor(
   content: Record<string, unknown>,
   deadlineMs: number,
 ): Promise<Extract<Delivered, { type: 'answer' }>> {
-  const answered = Promise.withResolvers<Extract<Delivered, { type: 'answer' }>>();
-  let question = '';
-  const ending = agent.on('message', (message) => {
-    const isSummary =
-      message.type === 'answer' && typeof message.content === 'object' && message.content.kind === 'summary';
-    if (isSummary && message.parent === question) answered.resolve(message);
-  });
-  const late = (): void =>
-    answered.reject(new AmpError('AMP-1505', `No agent wrote a summary within ${deadlineMs} ms.`, { by }));
-  const timer = setTimeout(late, deadlineMs);
-  try {
-    const to = 'agent' in by ? by.agent : { capability: by.capability, count: 1 };
-    question = await agent.send({ type: 'question', to, content });
-    return await answered.promise;
-  } finally {
-    clearTimeout(timer);
-    ending();
-  }
+  const id = makeId();
+  const to = 'agent' in by ? by.agent : { capability: by.capability, count: 1 };
+  const onTimeout = (): never => {
+    throw new AmpError('AMP-1505', `No agent wrote a summary within ${deadlineMs} ms.`, { by });
+  };
+  return waitFor<Extract<Delivered, { type: 'answer' }>>(
+    { timeoutMs: deadlineMs, onTimeout },
+    (resolve, reject) => {
+      const unlisten = agent.on('message', (message) => {
+        const isSummary =
+          message.type === 'answer' &&
+          typeof message.content === 'object' &&
+          message.content.kind === 'summary';
+        if (isSummary && message.parent === id) resolve(message);
+      });
+      agent.send({ type: 'question', id, to, content }).catch(reject);
+      return [unlisten];
+    },
+  );
 }
 
 /** Serves summary requests. Returns a function that stops serving. */

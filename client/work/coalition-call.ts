@@ -3,7 +3,7 @@ import type { Did, MessageId } from '../../protocol/brand.ts';
 import type { Ceiling } from '../../protocol/budget/index.ts';
 import type { AskerCandidate } from '../../protocol/coalition/index.ts';
 import type { BidOffer, Cfp } from '../../protocol/contract-net/index.ts';
-import type { Agent, TeamContent } from '../connection/index.ts';
+import { type Agent, type TeamContent, within } from '../connection/index.ts';
 import { createMessenger } from './work-messenger.ts';
 
 export interface TeamCall {
@@ -93,11 +93,8 @@ export async function gatherBids(
     }
     if (open.size === 0) done.resolve();
   });
-  const timer = setTimeout(done.resolve, call.bidMs);
   voice.say(asked, { type: 'cfp', body: writeCall(call) });
-  if (asked.length === 0) done.resolve();
-  await done.promise;
-  clearTimeout(timer);
+  if (asked.length > 0) await within(done.promise, call.bidMs);
   ending();
   return bids;
 }

@@ -24,7 +24,13 @@ import {
 import type { Result } from '../../protocol/contract-net/index.ts';
 import type { IncomingWork } from '../../protocol/work/index.ts';
 import type { Agent } from '../connection/index.ts';
-import { type AgentStore, createMemoryStore, type OwnEffect, runMachine } from '../connection/index.ts';
+import {
+  type AgentStore,
+  createMemoryStore,
+  type OwnEffect,
+  runMachine,
+  sleep,
+} from '../connection/index.ts';
 import { followSpace } from '../space/index.ts';
 import {
   gatherBids,
@@ -275,13 +281,8 @@ function runCoalition(
 
   /** The member record that closes the space may come a moment after the node accepted the end. */
   async function untilClosed(): Promise<void> {
-    if (space.isClosed) return;
-    const closed = Promise.withResolvers<void>();
-    const timer = setTimeout(closed.resolve, closingMsMax);
-    const stop = space.onChange(() => space.isClosed && closed.resolve());
-    await closed.promise;
-    clearTimeout(timer);
-    stop();
+    if (!space.isClosed)
+      await sleep(closingMsMax, undefined, (wake) => space.onChange(() => space.isClosed && wake()));
   }
 
   function acceptedOf(outcome: UnsignedOutcome): ReadonlyMap<string, ItemResult> {

@@ -10,6 +10,7 @@ import {
   type Delivered,
   type NodeAddress,
   type Receipt,
+  waitFor,
 } from '../../client/connection/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 
@@ -105,10 +106,7 @@ export function openDelegate(caller: IntegrationCaller, init: DelegateInit): Del
       const one = await joining;
       if (one.isUp) return one;
       if (isClosed) continue;
-      const changed = Promise.withResolvers<unknown>();
-      const endings = [one.on('up', changed.resolve), one.on('over', changed.resolve)];
-      await changed.promise;
-      for (const end of endings) end();
+      await waitFor<unknown>({}, (wake) => [one.on('up', wake), one.on('over', wake)]);
     }
   }
 

@@ -16,6 +16,7 @@ import type { InboxItem } from '../../web/api-types.ts';
 import { flowsOfViewer } from './flows.ts';
 import { findVisibleJob } from './jobs.ts';
 import type { PageViewer, Person } from './person.ts';
+import { castVote } from '../../agents/adapters/ballots.ts';
 
 const text = z.string().trim().min(1).max(20_000);
 const askAct = z.object({
@@ -66,7 +67,6 @@ const receipts = {
   task: 'You delivered',
   ballot: 'You voted',
 };
-const voteMs = 10_000;
 /** People are not asked how sure they are. */
 const confidence = 0.9;
 
@@ -141,7 +141,7 @@ export async function perform(
       if (item === undefined)
         throw new AmpError('AMP-2503', 'This item is no longer open: it was answered, or it has expired.');
       const answer = wanted.act === 'answer' ? wanted : undefined;
-      if (item.kind === 'ballot') await vote(agent, item.about, answer?.choice ?? []);
+      if (item.kind === 'ballot') await castVote(agent, item.about, { choice: answer?.choice ?? [] });
       else if (answer !== undefined) await agent.send(writeAnswer(person, item, answer));
       else if (item.kind === 'ask') person.reportJudging(item, 0);
       else if (hasRight(viewer.access, 'join')) await agent.send(writePass(person, item));
@@ -234,25 +234,4 @@ function writePass(
   if (kind === 'call') return { type: 'refuse', to, task, reason };
   if (kind === 'task') return { type: 'decline', to, task, fencing, reason };
   return { type: 'progress', space, task, fencing, content: { gaveUp: { about: [partId], reason } } };
-}
-
-/** Resolves once the node has signed the ballot. */
-async function vote(agent: Agent, decision: string, choice: readonly string[]): Promise<void> {
-  const counted = Promise.withResolvers<void>();
-  const timer = setTimeout(
-    () => counted.reject(new AmpError('AMP-1505', 'The vote was not confirmed: try again.')),
-    voteMs,
-  );
-  const endings = [
-    () => clearTimeout(timer),
-    agent.on(
-      'event',
-      (_, event) => event.kind === 'voted' && event.decision === decision && counted.resolve(),
-    ),
-    agent.on('error', (error) => error.facts.about === decision && counted.reject(error)),
-  ];
-  agent.tellNode({ type: 'vote', decision, choice });
-  await counted.promise.finally(() => {
-    for (const end of endings) end();
-  });
 }

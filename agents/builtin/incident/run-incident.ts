@@ -3,6 +3,7 @@
  * and dissolve.
  */
 import { readFileSync } from 'node:fs';
+import { waitFor, within } from '../../../client/connection/index.ts';
 import { isOperatorOf } from '../../../client/decisions/index.ts';
 import {
   type Agent,
@@ -115,7 +116,7 @@ export async function runIncident(agent: Agent, { files, deadlineMs, print }: In
   } else print({ stage: 'not-repaired', ...contract });
   await found.space.dissolve('repaired');
   await capacity.space.dissolve('over');
-  await untilClosed([found.space, capacity.space]);
+  await untilSpaces([found.space, capacity.space], (one) => one.isClosed);
   print({ stage: 'dissolved' });
 }
 
@@ -138,10 +139,8 @@ async function askForHelp(
     helpers.push({ did: message.from as Did, role, confidence: message.confidence });
     if (helpers.length === helperCount) enough.resolve();
   });
-  const timer = setTimeout(enough.resolve, answersMs);
   await agent.broadcast(goal, { attachments });
-  await enough.promise;
-  clearTimeout(timer);
+  await within(enough.promise, answersMs);
   ending();
   return helpers.sort((a, b) => b.confidence - a.confidence);
 }
@@ -163,13 +162,7 @@ async function findCause(
       .flatMap((entry) =>
         entry.type === 'proposal' && typeof entry.content === 'object' ? [String(entry.content.cause)] : [],
       );
-  await new Promise<void>((resolve) => {
-    const check = (): void => {
-      if (said().length >= team.length) resolve();
-    };
-    space.onChange(check);
-    check();
-  });
+  await untilSpaces([space], () => said().length >= team.length);
   const counts = new Map<string, number>();
   for (const cause of said()) counts.set(cause, (counts.get(cause) ?? 0) + 1);
   return { space, cause: [...counts].sort((a, b) => b[1] - a[1])[0]?.[0] };
@@ -195,12 +188,7 @@ function awaitPersonAnswer(
   });
 }
 
-function untilClosed(spaces: readonly Space[]): Promise<void> {
-  return new Promise((resolve) => {
-    const check = (): void => {
-      if (spaces.every((space) => space.isClosed)) resolve();
-    };
-    for (const space of spaces) space.onChange(check);
-    check();
-  });
+/** Resolves once the condition holds for all these spaces. */
+async function untilSpaces(spaces: readonly Space[], holds: (space: Space) => boolean): Promise<void> {
+  while (!spaces.every(holds)) await waitFor({}, (wake) => spaces.map((space) => space.onChange(wake)));
 }

@@ -1,6 +1,6 @@
 /** The agent's side of the node's LLM scheduler: waits for a slot at a model server, and releases it. */
 import type { CallPriority, SlotUsage } from '../../../protocol/model-slots.ts';
-import { type Agent, makeId, waitUnlessAborted } from '../../connection/index.ts';
+import { type Agent, makeId, waitFor } from '../../connection/index.ts';
 
 /** Waits for a slot at a model server. Resolves with a function that releases it. */
 export type WaitForSlot = (
@@ -26,7 +26,7 @@ export function createSlots(agent: Agent, onProblem: (problem: string) => void):
       if (!without.has(agent.node)) agent.tellNode({ type: 'slot_end', request, usage });
     };
     try {
-      const refusal = await waitUnlessAborted<Error | undefined>(signal, (resolve) => {
+      const refusal = await waitFor<Error | undefined>({ signal }, (resolve) => {
         const endings = [
           agent.on('event', (subscription) => subscription === `slot:${request}` && resolve(undefined)),
           agent.on('over', resolve),
@@ -41,9 +41,7 @@ export function createSlots(agent: Agent, onProblem: (problem: string) => void):
           }),
         ];
         ask();
-        return () => {
-          for (const ending of endings) ending();
-        };
+        return endings;
       });
       if (refusal !== undefined) throw refusal;
       return end;

@@ -6,7 +6,7 @@ import { AmpError } from '../../../protocol/errors.ts';
 import type { Contribution } from '../../../protocol/job/job-view.ts';
 import { listCurrent } from '../../../protocol/job/roles.ts';
 import type { TeamNote, TeamView } from '../../../protocol/job/team.ts';
-import { waitUnlessAborted } from '../../connection/index.ts';
+import { waitFor } from '../../connection/index.ts';
 import { BudgetUsedUp, type Seat, type Situation, withRetries } from '../../job/index.ts';
 import type { AgentLoop, Thought } from '../agent-loop.ts';
 import type { ModelAgentInit } from '../assemble-agent-loop.ts';
@@ -105,7 +105,7 @@ export function contextOf(member: Member, situation: Situation): JobCallContext 
  * Resolves once `holds` is true. It is checked after each change of the space, and when an announcement expires.
  */
 export function untilSpace({ seat }: Member, signal: AbortSignal, holds: () => boolean): Promise<void> {
-  return waitUnlessAborted<void>(signal, (resolve) => {
+  return waitFor({ signal }, (resolve) => {
     let timer: ReturnType<typeof setTimeout> | undefined;
     function check(): void {
       clearTimeout(timer);
@@ -116,9 +116,6 @@ export function untilSpace({ seat }: Member, signal: AbortSignal, holds: () => b
     }
     const stop = seat.space.onChange(check);
     check();
-    return () => {
-      stop();
-      clearTimeout(timer);
-    };
+    return [stop, () => clearTimeout(timer)];
   });
 }
