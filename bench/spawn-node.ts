@@ -18,10 +18,13 @@ export interface SpawnNodeInit {
   readonly command?: string;
   /** Flags of Node itself, such as `--cpu-prof`. */
   readonly execArgv?: readonly string[];
+  /** Shares this user's home folder, so that their commands find the node. @default a home inside `data` */
+  readonly isShared?: boolean;
 }
 
 export interface NodeProcess {
   readonly name: string;
+  readonly process: ChildProcess;
   readonly pid: number;
   readonly did: string;
   readonly agentUrl: string;
@@ -42,7 +45,8 @@ export interface NodeProcess {
 }
 
 const cloneCommand = new URL('../cli/ampmesh.js', import.meta.url).pathname;
-const readyTimeoutMs = 120_000;
+/** Startup can take minutes on a busy machine. A process that takes longer than this is considered hung. */
+export const startTimeoutMs = 300_000;
 
 interface ReadyLine {
   readonly msg: string;
@@ -83,15 +87,18 @@ export async function spawnNode(init: SpawnNodeInit): Promise<NodeProcess> {
       env: {
         AMPMESH_EMBEDDER: 'builtin',
         ...process.env,
-        AMPMESH_HOME: join(init.data, 'home'),
-        NODE_OPTIONS: '',
+        ...(!init.isShared && { AMPMESH_HOME: join(init.data, 'home'), NODE_OPTIONS: '' }),
       },
     },
   );
   const exited = new Promise<number | null>((resolve) => child.once('exit', resolve));
-  const ready = await readyLine(child, init.name);
+  const ready = await readFirstLine(`The node ${init.name}`, child, child.stderr, (line) => {
+    const entry = line.startsWith('{') ? (JSON.parse(line) as ReadyLine) : undefined;
+    return entry?.msg === 'ready' ? entry : undefined;
+  });
   return {
     name: init.name,
+    process: child,
     pid: child.pid!,
     did: ready.did,
     agentUrl: ready.agentUrl,
@@ -115,25 +122,36 @@ export async function spawnNode(init: SpawnNodeInit): Promise<NodeProcess> {
   };
 }
 
-/** Resolves with the `ready` log line. Later output is read and discarded, so that the pipe never fills. */
-function readyLine(child: ChildProcess, name: string): Promise<ReadyLine> {
-  const { promise, resolve, reject } = Promise.withResolvers<ReadyLine>();
-  const said: string[] = [];
-  const timer = setTimeout(() => fail('was not ready in time'), readyTimeoutMs);
-  function fail(what: string): void {
+/**
+ * Resolves with the first line of a child's output that `read` accepts. Later output is discarded, so that the pipe
+ * never fills.
+ * @throws AmpError AMP-1503 with the last output, if the child ends first or hangs
+ */
+export function readFirstLine<T>(
+  name: string,
+  child: ChildProcess,
+  output: NodeJS.ReadableStream,
+  read: (line: string) => T | undefined,
+  timeoutMs = startTimeoutMs,
+): Promise<T> {
+  const { promise, resolve, reject } = Promise.withResolvers<T>();
+  let tail = '';
+  const fail = (what: string): void =>
+    reject(new AmpError('AMP-1503', `${name} ${what}: ${tail.trim()}.`, { name }));
+  const timer = setTimeout(() => {
     child.kill('SIGKILL');
-    const tail = said.slice(-5).join('\n');
-    reject(new AmpError('AMP-1503', `The node ${name} ${what}: ${tail.slice(0, 1_000)}.`, { name }));
-  }
+    fail(`was not ready within ${timeoutMs / 1_000} s`);
+  }, timeoutMs);
+  for (const stream of [child.stdout, child.stderr])
+    stream?.on('data', (chunk: Buffer) => {
+      tail = `${tail}${chunk}`.slice(-1_000);
+    });
   child.once('exit', (code) => fail(`ended with ${code}`));
-  createInterface({ input: child.stderr! }).on('line', (line) => {
-    if (said.length < 100) said.push(line);
-    const entry = line.startsWith('{') ? (JSON.parse(line) as ReadyLine) : undefined;
-    if (entry?.msg !== 'ready') return;
-    clearTimeout(timer);
-    resolve(entry);
+  createInterface({ input: output }).on('line', (line) => {
+    const value = read(line);
+    if (value !== undefined) resolve(value);
   });
-  return promise;
+  return promise.finally(() => clearTimeout(timer));
 }
 
 export function readResidentBytes(pid: number): number {

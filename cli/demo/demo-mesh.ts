@@ -1,18 +1,11 @@
 /** A mesh of real processes on this machine: nodes, and agents spread over them. */
 import { type ChildProcess, spawn } from 'node:child_process';
-import { mkdirSync, readFileSync } from 'node:fs';
+import { mkdirSync } from 'node:fs';
 import { extname, join } from 'node:path';
-import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
-import type { NodeAccess } from '../../node/local/local-nodes.ts';
+import { type NodeProcess, readFirstLine, spawnNode, startTimeoutMs } from '../../bench/spawn-node.ts';
 import { readView } from '../../node/local/node-client.ts';
 import { AmpError } from '../../protocol/errors.ts';
-
-export interface DemoNode extends NodeAccess {
-  readonly did: string;
-  readonly process: ChildProcess;
-  readonly bootstrap: readonly string[];
-}
 
 export interface DemoAgent {
   readonly name: string;
@@ -21,7 +14,7 @@ export interface DemoAgent {
 }
 
 export interface DemoMesh {
-  readonly nodes: readonly DemoNode[];
+  readonly nodes: readonly NodeProcess[];
   readonly agents: readonly DemoAgent[];
   /** Start these example agents in one process, in turn on each node; resolves when the mesh knows them. */
   startAgents(names: readonly string[]): Promise<void>;
@@ -50,18 +43,13 @@ interface LoadedAgents {
   readonly joined: Promise<true>;
 }
 
-const bin = fileURLToPath(new URL('../ampmesh.js', import.meta.url));
 const manyAgents = fileURLToPath(
   new URL(`../../agents/builtin/many${extname(import.meta.url)}`, import.meta.url),
 );
-/** The same V8 flags as in the first line of `ampmesh.js`. They take effect only at process start. */
-const nodeFlags = ['--max-semi-space-size=4', '--v8-pool-size=1'];
-/** Startup can take minutes on a busy machine. A process that takes longer than this is considered hung. */
-const startTimeoutMs = 300_000;
 
 export async function startDemoMesh(init: DemoMeshInit): Promise<DemoMesh> {
   mkdirSync(init.folder, { recursive: true });
-  const nodes: DemoNode[] = [];
+  const nodes: NodeProcess[] = [];
   const agents: DemoAgent[] = [];
   const groups: ChildProcess[] = [];
   let isStopping = false;
@@ -78,12 +66,12 @@ export async function startDemoMesh(init: DemoMeshInit): Promise<DemoMesh> {
       env: { ...process.env, AMPMESH_NODES: '-' },
     });
     groups.push(child);
-    const joined = firstLine(
-      'agents',
+    const joined = readFirstLine(
+      'The agents’ process',
       child,
       child.stdout!,
       (line) => line.startsWith('{"agent"') || undefined,
-    );
+    ).catch(failAsTimeout);
     // These errors surface where the result is awaited, so ignore them here.
     joined.catch(() => undefined);
     child.stdin!.on('error', () => undefined);
@@ -118,7 +106,7 @@ export async function startDemoMesh(init: DemoMeshInit): Promise<DemoMesh> {
     nodes.push(first);
     init.onNode?.(first.name);
     const rest = Array.from({ length: init.nodeCount - 1 }, (_, at) =>
-      startNodeProcess(init, at + 2, first.bootstrap).then((node) => {
+      startNodeProcess(init, at + 2, first.addresses).then((node) => {
         init.onNode?.(node.name);
         return node;
       }),
@@ -133,92 +121,24 @@ export async function startDemoMesh(init: DemoMeshInit): Promise<DemoMesh> {
   return { nodes, agents, startAgents: (names) => joinAgents(loadAgents(names)), stop };
 }
 
-async function startNodeProcess(
+function startNodeProcess(
   init: DemoMeshInit,
   number: number,
   bootstrap: readonly string[],
-): Promise<DemoNode> {
+): Promise<NodeProcess> {
   const name = `n${number}`;
-  const program = init.programOf?.(number);
-  const args = [
-    ...nodeFlags,
-    ...(program === undefined ? [bin, 'node'] : [program]),
-    '--name',
-    name,
-    '--data',
-    join(init.folder, name),
-    '--mesh',
-    init.mesh,
-    '--port',
-    '0',
-  ];
-  const listen = ['--listen', '/ip4/127.0.0.1/tcp/0'];
-  const child = spawn(
-    process.execPath,
-    [...args, ...listen, ...(bootstrap.length === 0 ? [] : ['--bootstrap', bootstrap.join(',')])],
-    { stdio: ['ignore', 'ignore', 'pipe'], env: { AMPMESH_EMBEDDER: 'builtin', ...process.env } },
-  );
-  const ready = await firstLine(name, child, child.stderr!, readReady);
-  child.stderr!.resume();
-  const httpUrl = ready.agentUrl.replace(/^ws/, 'http').replace(/\/amp\/mesh$/, '');
-  return {
-    name,
-    process: child,
-    did: ready.did,
-    agentUrl: ready.agentUrl,
-    httpUrl,
-    token: readFileSync(ready.tokenFile, 'utf8').trim(),
-    bootstrap: ready.addresses,
-  };
+  const command = init.programOf?.(number);
+  const place = { name, data: join(init.folder, name), mesh: init.mesh, bootstrap };
+  return spawnNode({ ...place, isShared: true, ...(command && { command }) }).catch(failAsTimeout);
 }
 
-interface Ready {
-  readonly did: string;
-  readonly agentUrl: string;
-  readonly tokenFile: string;
-  readonly addresses: readonly string[];
+/** A demo whose process does not start ends with the exit code of a timeout. */
+function failAsTimeout(error: unknown): never {
+  throw error instanceof AmpError ? new AmpError('AMP-1505', error.what, error.facts, error) : error;
 }
 
-function readReady(line: string): Ready | undefined {
-  if (!line.startsWith('{')) return undefined;
-  const entry = JSON.parse(line) as Ready & { readonly msg?: string };
-  return entry.msg === 'ready' ? entry : undefined;
-}
-
-/** Resolves with the first line that `read` accepts. If the process exits first, the error includes its output. */
-function firstLine<T>(
-  name: string,
-  child: ChildProcess,
-  stream: NodeJS.ReadableStream,
-  read: (line: string) => T | undefined,
-): Promise<T> {
-  return new Promise((resolve, reject) => {
-    const said: string[] = [];
-    const lines = createInterface({ input: stream });
-    const timer = setTimeout(
-      () => fail(`did not come up within ${startTimeoutMs / 1_000} s`),
-      startTimeoutMs,
-    );
-    const fail = (why: string): void => {
-      clearTimeout(timer);
-      reject(
-        new AmpError('AMP-1505', `${name} ${why}: ${said.slice(-5).join(' | ').slice(0, 800)}`, { name }),
-      );
-    };
-    lines.on('line', (line) => {
-      said.push(line);
-      const value = read(line);
-      if (value === undefined) return;
-      clearTimeout(timer);
-      resolve(value);
-    });
-    child.stderr?.on('data', (chunk: Buffer) => void said.push(chunk.toString().slice(0, 400)));
-    child.once('exit', (code) => fail(`ended with code ${code}`));
-  });
-}
-
-/** Wait until every node lists all of these agents as online. */
-async function knownEverywhere(nodes: readonly DemoNode[], names: readonly string[]): Promise<void> {
+/** Waits until every node lists these agents as online. It polls, because a node sends no event for a remote agent. */
+async function knownEverywhere(nodes: readonly NodeProcess[], names: readonly string[]): Promise<void> {
   const untilMs = Date.now() + startTimeoutMs;
   for (const node of nodes) {
     for (;;) {

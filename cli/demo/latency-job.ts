@@ -8,9 +8,10 @@ import { extname } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import type { IncidentRole } from '../../agents/builtin/incident/incident.ts';
+import type { NodeProcess } from '../../bench/spawn-node.ts';
 import { request } from '../../node/local/node-client.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { type DemoMesh, type DemoNode, startDemoMesh } from './demo-mesh.ts';
+import { type DemoMesh, startDemoMesh } from './demo-mesh.ts';
 
 /** One event that an agent printed. */
 export type Fact = Readonly<Record<string, unknown>> & { readonly stage: string };
@@ -159,7 +160,7 @@ export async function startLatencyJob({ folder, say }: LatencyJobInit): Promise<
 }
 
 /** Approves a request, as `ampmesh approvals approve <id> --option …` does. */
-async function approve(node: DemoNode, id: string, option: string): Promise<void> {
+async function approve(node: NodeProcess, id: string, option: string): Promise<void> {
   await request(node, `/approvals/${id}`, {
     method: 'POST',
     headers: { 'content-type': 'application/json' },
@@ -167,7 +168,7 @@ async function approve(node: DemoNode, id: string, option: string): Promise<void
   });
 }
 
-function spawnAgent(role: IncidentRole, node: DemoNode, args: readonly string[]): RunningAgent {
+function spawnAgent(role: IncidentRole, node: NodeProcess, args: readonly string[]): RunningAgent {
   const child = spawn(process.execPath, [program, '--role', role, ...args], {
     stdio: ['ignore', 'pipe', 'pipe'],
     env: { ...process.env, AMPMESH_NODES: JSON.stringify([{ url: node.agentUrl, token: node.token }]) },

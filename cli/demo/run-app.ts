@@ -1,5 +1,7 @@
 /** Starts an app that a team built and sends it requests, to check that it works. */
-import { type ChildProcess, spawn } from 'node:child_process';
+import { spawn } from 'node:child_process';
+import { readFirstLine } from '../../bench/spawn-node.ts';
+import type { AmpError } from '../../protocol/errors.ts';
 
 export interface AppCheck {
   readonly url: string;
@@ -8,6 +10,7 @@ export interface AppCheck {
 }
 
 const startTimeoutMs = 10_000;
+const readUrl = (line: string) => /"url":"([^"]+)"/.exec(line)?.[1];
 
 /** Starts `node start.js` in the folder and sends it test requests. */
 export async function startAndCall(folder: string): Promise<AppCheck> {
@@ -16,7 +19,11 @@ export async function startAndCall(folder: string): Promise<AppCheck> {
     env: { PATH: process.env.PATH, PORT: '0' },
     stdio: ['ignore', 'pipe', 'inherit'],
   });
-  const url = await readUrl(child);
+  const url = await readFirstLine('The app', child, child.stdout, readUrl, startTimeoutMs).catch(
+    (error: AmpError) => {
+      throw new Error(error.what);
+    },
+  );
   const lines: string[] = [];
   const call = async (method: string, path: string): Promise<void> => {
     const response = await fetch(`${url}${path}`, { method });
@@ -27,25 +34,4 @@ export async function startAndCall(folder: string): Promise<AppCheck> {
   await call('GET', '/');
   await call('GET', '/health');
   return { url, lines, stop: () => void child.kill('SIGTERM') };
-}
-
-function readUrl(child: ChildProcess): Promise<string> {
-  return new Promise((resolve, reject) => {
-    let out = '';
-    const timer = setTimeout(
-      () => reject(new Error(`the app did not start within ${startTimeoutMs / 1_000} s: ${out}`)),
-      startTimeoutMs,
-    );
-    child.stdout!.on('data', (chunk: Buffer) => {
-      out += chunk.toString();
-      const found = /"url":"([^"]+)"/.exec(out);
-      if (found === null) return;
-      clearTimeout(timer);
-      resolve(found[1]!);
-    });
-    child.once('exit', (code) => {
-      clearTimeout(timer);
-      reject(new Error(`the app ended with ${code}: ${out}`));
-    });
-  });
 }
