@@ -4,10 +4,8 @@
  */
 export {
   Board,
-  type BoardConnection,
   boardNamePattern,
   findBoard,
-  type NewTask,
   newTaskSchema,
 } from './board.ts';
 export { type BoardSession, openBoardSession } from './board-session.ts';

@@ -25,7 +25,7 @@ export type { NodeAddress } from './connection.ts';
 export { hashing, type OwnEffect, reasonOf, runMachine, type TeamContent } from './machine-shell.ts';
 export { makeId } from './make-id.ts';
 export { type OwnTopic, openTopic } from './own-topics.ts';
-export type { AttachedAgent, DiscoverInit, FoundAgent, FoundSkill, Queries } from './queries.ts';
+export type { AttachedAgent, DiscoverInit, FoundAgent, FoundSkill } from './queries.ts';
 export { type RunBehaviourInit, type RunningBehaviour, runBehaviour } from './run-behaviour.ts';
 export { sendOrReport } from './send-or-report.ts';
 export { sleep, waitFor, within } from './wait.ts';

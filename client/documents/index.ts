@@ -19,7 +19,7 @@ export {
   quotePassage,
   searchToolDescription,
 } from './describe-search.ts';
-export { findOwners, type Owner } from './find-owners.ts';
+export { findOwners } from './find-owners.ts';
 export { serveDocuments } from './owner-protocol.ts';
 export {
   citePassage,

@@ -22,7 +22,7 @@ export { isDeclined } from './hire.ts';
 export type { JobSpending } from './job-budget.ts';
 export { BudgetUsedUp } from './member-budget.ts';
 export { keepProven } from './proven-offers.ts';
-export { createTries, errorTextOf, withRetries } from './retry.ts';
+export { errorTextOf, withRetries } from './retry.ts';
 export { findSavedParts, listSavedParts, type SavedPart, withCheckpoints } from './saved-parts.ts';
 export { addSpending, type Spending } from './spending.ts';
 export { type JobHandle, startJob } from './start-job.ts';

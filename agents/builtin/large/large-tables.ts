@@ -13,6 +13,7 @@ import { fileURLToPath } from 'node:url';
 import { deserialize } from 'node:v8';
 import { sleep } from '../../../client/connection/index.ts';
 import { homeFolder } from '../../../node/local/home-folder.ts';
+import { isAlive } from '../../../node/local/local-nodes.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import type { FileReference } from '../../../protocol/messages.ts';
 import type { Corrections } from '../work/table/corrections.ts';
@@ -85,14 +86,6 @@ async function lock(path: string): Promise<boolean> {
   const holder = Number(await readFile(path, 'utf8').catch(ifMissing));
   if (holder > 0 && !isAlive(holder)) await rm(path, { force: true });
   return false;
-}
-
-function isAlive(pid: number): boolean {
-  try {
-    return process.kill(pid, 0);
-  } catch (error) {
-    return (error as NodeJS.ErrnoException).code === 'EPERM';
-  }
 }
 
 async function forgetOld(folder: string): Promise<void> {

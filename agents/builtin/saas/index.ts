@@ -21,6 +21,5 @@ import { securityExpert } from './security.ts';
 export const experts = [architecture, database, backend, frontend, securityExpert, deployment] as const;
 export { missingKinds } from './deployment.ts';
 export { derivePlan } from './derive-plan.ts';
-export { collectFiles, isAppPath, newestOf } from './expert.ts';
-export type { AppEntity, AppField, AppPlan, AppRequirement } from './plan.ts';
+export { collectFiles, isAppPath } from './expert.ts';
 export { apiDescription, architecture, backend, database, deployment, frontend, securityExpert };

@@ -26,16 +26,13 @@ import { summary } from './text/summary.ts';
 import { trends } from './trends.ts';
 import type { WorkModule } from './work.ts';
 
-export { readTable, type Table, type TableReading } from './table/table.ts';
+export { readTable, type Table } from './table/table.ts';
 export type {
   AttachmentFact,
   Concern,
-  Finding,
   GivenFile,
-  Judgement,
   OutputFile,
   ReceivedContribution,
-  Similarity,
   WorkedPart,
   WorkInput,
   WorkModule,
