@@ -42,7 +42,7 @@ function fail(error: Error): void {
 
 /**
  * Waits until the node lists the agent's capabilities. With an embedding model this takes a while, and no broadcast
- * reaches the agent before.
+ * reaches the agent before. It polls, because the node does not acknowledge an announcement.
  */
 async function untilAnnounced(agent: Agent): Promise<void> {
   for (; agent.capabilities.length > 0; await sleep(100)) {

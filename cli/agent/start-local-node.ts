@@ -66,6 +66,7 @@ async function startLocalNode(flags: readonly string[], init: LocalNodeInit) {
     child.kill('SIGTERM');
     await exited;
   }
+  // Poll the list of local nodes, because a node that another program started meanwhile also counts.
   for (const untilMs = Date.now() + startMs; Date.now() < untilMs && !signal?.aborted; await sleep(50)) {
     const [node] = listLocalNodes();
     if (node !== undefined) return { node, isOwn: node.pid === child.pid, stop };

@@ -75,6 +75,7 @@ export function addDoctorCommand(program: Command): void {
     });
 }
 
+/** Polls until the node has enough peers. Its health report is a snapshot, and has no event stream. */
 async function checkUp(node: NodeAccess, peerCount: number): Promise<Checkup> {
   for (const untilMs = Date.now() + peersMs; ; await sleep(1_000)) {
     const checkup = await readView<Checkup>(node, '/doctor', { signal: AbortSignal.timeout(answerMs) });

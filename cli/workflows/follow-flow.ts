@@ -22,6 +22,7 @@ import {
   flowMargin,
 } from './show-flow.ts';
 
+/** The run is polled, because a queue notifies clients only of a task's end, not of its checkpoints and questions. */
 const lookMs = { working: 250, resting: 1_000 } as const;
 
 /** Files are watched only for the run's `owner`: their names go to its agents. */

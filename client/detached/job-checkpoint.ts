@@ -7,7 +7,7 @@ import type { JsonObject } from '../../protocol/json.ts';
 import { asSigned, longReferenceOf } from '../../protocol/long-content/index.ts';
 import type { Envelope, Requirement } from '../../protocol/messages.ts';
 import type { Members } from '../../protocol/records.ts';
-import type { Agent } from '../connection/index.ts';
+import { type Agent, sleep } from '../connection/index.ts';
 import {
   findSavedParts,
   type JobOffer,
@@ -38,6 +38,7 @@ export interface JobCheckpoint {
 const rejoinMs = 10_000;
 /** After this time without a sync, the goal is resent, because it may have existed only on the lost node. */
 const restateMs = 3_000;
+/** The space is polled, because the node sends no event when it has synced a space's earlier entries. */
 const lookMs = 250;
 
 export function readWorkOf(
@@ -62,7 +63,7 @@ export async function rejoinSpace(asker: Agent, from: JobCheckpoint): Promise<Sp
   let restateAtMs = Date.now() + restateMs;
   try {
     for (const untilMs = Date.now() + rejoinMs; Date.now() < untilMs; ) {
-      await new Promise((resolve) => setTimeout(resolve, lookMs));
+      await sleep(lookMs);
       const { items, explain } = await asker.query('space', id);
       const entries = [...(items as Envelope[]), ...meanwhile.entries()];
       const members = explain?.members as Members | undefined;

@@ -40,6 +40,7 @@ export interface CarryJobsInit {
  * restarting.
  */
 const teamAwayMs = 20_000;
+/** Checkpoints are replicated, so the changes of this interval are saved together rather than one by one. */
 const saveMs = 1_000;
 /** Longer offer windows than in `ask`, because no user is waiting. */
 const offerTimes = { firstOfferMs: 10_000, offerWindowMs: 2_000 } as const;

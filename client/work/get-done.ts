@@ -9,7 +9,7 @@ import { AmpError } from '../../protocol/errors.ts';
 import { needing } from '../../protocol/own-marks.ts';
 import { Breakers, readWork, toAmount } from '../../protocol/work/index.ts';
 import type { Agent } from '../connection/index.ts';
-import { makeId } from '../connection/index.ts';
+import { makeId, sleep } from '../connection/index.ts';
 import type { FanOutTargets } from './fan-out.ts';
 import { type RequestTaskInit, requestTask, type TaskContent, type TaskResult } from './tasks.ts';
 import { onceGone } from './watch-departure.ts';
@@ -46,6 +46,7 @@ const othersFaults: readonly string[] = ['AMP-1406', 'AMP-1407', 'AMP-1408', 'AM
  * in total.
  */
 const supplyMs = { unheard: 10_000, heard: 30_000, max: 300_000 } as const;
+/** An agent that an autoscaler started sends an offer. Any other new agent causes no event, so discovery is also polled. */
 const lookMs = 250;
 
 /** @throws AmpError of the last try, with each try's error in `facts.errors`; AMP-2009 when all breakers are open. */
@@ -156,8 +157,9 @@ async function findOrCall(
     try {
       await agent.broadcast(capability, { id, ext: { ...needing(needs).ext, waitsForSupply: true } });
       for (; found.length === 0 && Date.now() < untilMs; found = await find()) {
-        signal?.throwIfAborted();
-        await new Promise((resolve) => setTimeout(resolve, lookMs));
+        await sleep(lookMs, signal, (wake) =>
+          agent.on('message', ({ type, parent }) => type === 'capability_match' && parent === id && wake()),
+        );
       }
     } finally {
       stop();

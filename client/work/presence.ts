@@ -1,4 +1,4 @@
-/** Presence checks for agents that send no heartbeats. */
+/** Presence checks for agents that send no heartbeats. They poll, because a node does not notify agents of departures. */
 import type { Did } from '../../protocol/brand.ts';
 import type { Agent } from '../connection/index.ts';
 

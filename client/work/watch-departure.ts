@@ -5,6 +5,7 @@ import { makeId } from '../connection/index.ts';
 
 /** Twice the time for which an agent tries to reach another node. */
 const goneMs = 60_000;
+/** Presence is polled, because a node does not notify agents of departures. */
 const lookCount = 6;
 
 /**

@@ -44,7 +44,7 @@ function nameOf(project: string): string {
   return `${folder.slice(0, 30)}@${hostname().split('.')[0]}`.slice(0, nameLengthMax);
 }
 
-/** Waits for another process to close the folder, until the Unix time `until`. */
+/** Waits for another process to close the folder, until the Unix time `until`. A released lock causes no event. */
 export async function openWhenFree(name: string, until: number): Promise<AgentHome | undefined> {
   for (; ; await pause(100)) {
     try {
