@@ -6,6 +6,6 @@ steps:
   route:
     handoff: "Help this customer: {{ticket}}"
     among:
-      desk:      { who: Sorts support tickets, sees: [] }
+      triage:    { who: Sorts support tickets, sees: [] }
       technical: { who: Solves technical problems, sees: [] }
       billing:   { who: Handles invoices and refunds, sees: account }

@@ -44,7 +44,7 @@ def test_a_vote_names_who_does_not_vote() -> None:
     play("vote-test", scene)
 
 
-@pytest.mark.parametrize(("skill", "pure", "runs"), [("Spells Greek letters", True, 1), ("Rolls dice", False, 2)])
+@pytest.mark.parametrize(("skill", "pure", "runs"), [("Spells Greek words", True, 1), ("Rolls dice", False, 2)])
 def test_only_a_pure_function_is_answered_from_the_cache(skill: str, pure: bool, runs: int) -> None:
     worker, calls = Agent(f"pure-{pure}"), []
 

@@ -4,9 +4,9 @@ import { describe, expect, test } from 'vitest';
 import { answer, entities, summary } from '../../agents/builtin/work/index.ts';
 
 const orders = `order_id,date,customer,country,product,qty,unit_price,amount,paid
-1001,2024-01-05,Anna Schmidt,Germany,Desk lamp,2,24.50,49.00,yes
+1001,2024-01-05,Anna Schmidt,Germany,Wall lamp,2,24.50,49.00,yes
 1002,2024-01-17,Ben Okafor,Nigeria,Chair,4,89.00,356.00,yes
-1003,2024-02-02,Carla Ruiz,Spain,Desk lamp,1,24.50,24.50,no
+1003,2024-02-02,Carla Ruiz,Spain,Wall lamp,1,24.50,24.50,no
 1004,2024-02-20,Anna Schmidt,Germany,Table,1,310.00,310.00,yes
 1005,2024-03-03,Carla Ruiz,Spain,Chair,2,89.00,178.00,yes
 1006,2024-03-09,Diego Ruiz,Spain,Table,1,310.00,310.00,no
@@ -84,7 +84,7 @@ const questions: Record<
     ['who spent the least?', 'Diego Ruiz', '310'],
     ['what is the total amount?', '2,642.5'],
     ['total earnings for each country', 'Spain', '1,132.5', 'Germany', '359'],
-    ['average unit price by product', 'Table', '310', 'Desk lamp', '24.5'],
+    ['average unit price by product', 'Table', '310', 'Wall lamp', '24.5'],
     ['How many orders from Spain in March?', '2'],
     ['how many orders were not paid', '3'],
     ['how many of each product?', 'Chair', '3', 'Rug', '2'],
@@ -196,8 +196,8 @@ test('two questions in one sentence each get an answer and an interpretation', (
 });
 
 test('of two questions the one that cannot be read is named, and the other answered', () => {
-  const text = ask('Which shop sold the most units and what colour is the shop door?', 'shop.csv', shop);
-  expect(text).toMatch(/^\*\*Braga\*\* .*\*\*17\*\*\. I left open “what colour is the shop door”/);
+  const text = ask('Which shop sold the most units and what colour is the shop sign?', 'shop.csv', shop);
+  expect(text).toMatch(/^\*\*Braga\*\* .*\*\*17\*\*\. I left open “what colour is the shop sign”/);
 });
 
 test('what was done the most is counted, also within a month', () => {

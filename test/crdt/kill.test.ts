@@ -1,6 +1,6 @@
 /**
  * Sudden ends. A real writer process over SQLite is killed again and again; a simulated disk loses and tears
- * what was not synced, since `kill -9` keeps the page cache. No acknowledged claim is lost, no seq is used twice.
+ * what was not synced, since `kill -9` keeps the kernel’s file cache. No acknowledged claim is lost, no seq is used twice.
  *
  * the long tier runs the long one.
  */

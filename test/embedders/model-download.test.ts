@@ -61,7 +61,7 @@ test('with a silent hub a node starts, finds agents by words and examples, and s
   const node = await mesh.start({ embedder: 'auto' });
   await until(() => isWaiting);
   const asker = await mesh.attach(0, 'asker');
-  const bank = await mesh.attach(0, 'bank', [{ text: 'Front desk', examples: ['freeze my credit card'] }]);
+  const bank = await mesh.attach(0, 'bank', [{ text: 'Reception', examples: ['freeze my credit card'] }]);
   const found = await asker.query('discover', 'please freeze the card');
   expect(found).toMatchObject({
     items: [{ hits: [{ agent: bank.did, isFit: true }] }],

@@ -63,7 +63,7 @@ test.skipIf(!isSentenceModelInstalled())(
     const isFit = async (text: string) =>
       (await asker.discover(text))[0]!.hits.find(({ record }) => record.text === 'routing')?.isFit;
     await expect.poll(() => isFit('which number identifies my bank for a wire transfer'), patient).toBe(true);
-    await expect.poll(() => isFit('what is the number of my hotel room'), patient).toBe(false);
+    await expect.poll(() => isFit('what is the number of my hotel suite'), patient).toBe(false);
 
     // The same words in another order, which only the embedding model can distinguish.
     const memory = openMemory(asker, 'commons');

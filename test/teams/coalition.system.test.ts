@@ -135,7 +135,7 @@ describe('a coalition on five nodes', () => {
   }, 60_000);
 
   test('members leave and join, form nested teams and stay within their grants, and a restarted requester accepts nothing twice', async () => {
-    const wanted = ['measure walls', 'summarise letters', 'count words'] as const;
+    const wanted = ['measure walls', 'summarise diaries', 'count words'] as const;
     const cheap = { ...nothing, tokens: 50 };
     const fay = await world.attach(4, 'fay', [wanted[0]]);
     const fayWorks = Promise.withResolvers<void>();
@@ -154,17 +154,17 @@ describe('a coalition on five nodes', () => {
       world.start(1, 'hal', {
         skills: wanted[1],
         context: '0.9',
-        inner: 'translate letters',
+        inner: 'translate diaries',
         'work-ms': '300',
       }),
-      world.start(4, 'ida', { skills: 'translate letters', tokens: '40', 'work-ms': '300' }),
+      world.start(4, 'ida', { skills: 'translate diaries', tokens: '40', 'work-ms': '300' }),
       world.start(5, 'gus', { skills: wanted[2], tokens: '30', hungry: '12', 'work-ms': '300' }),
     ]);
     await world.untilKnown(asker, ['fay', 'gil', 'hal', 'ida', 'gus']);
     const store = createMemoryStore();
     const log = createLog();
     const first = await formCoalition(asker, {
-      ...{ goal: 'Read the old letters', skills: wanted, sizeMax: 4, store, onEvent: log.onEvent },
+      ...{ goal: 'Read the old diaries', skills: wanted, sizeMax: 4, store, onEvent: log.onEvent },
       ...{ budget: { tokens: 250 }, bidMs: 3_000, leaseMs: 1_200, endMs: 60_000 },
     });
     await fayWorks.promise;

@@ -169,7 +169,7 @@ async function remember(bookkeeper: Agent, analyst: Agent, writer: Agent): Promi
     await memory.relate('supports', await memory.claim({ type: 'hypothesis', text }), id);
   for (const [agent, value, evidence] of [
     [bookkeeper, 'May', 'the lease'],
-    [analyst, 'July', 'the builder’s letter'],
+    [analyst, 'July', 'the builder’s report'],
   ] as const) {
     const text = `The new warehouse opens in ${value}`;
     await openMemory(agent, 'commons').claim({

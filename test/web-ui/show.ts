@@ -22,7 +22,7 @@ console.error(
 );
 const lost = await mesh.start({ name: 'warsaw' });
 const asker = await mesh.attach(node, 'grace');
-await untilKnown(asker, [await mesh.attach(lost, 'translator', [{ text: 'Translates Polish letters' }])]);
+await untilKnown(asker, [await mesh.attach(lost, 'translator', [{ text: 'Translates Polish contracts' }])]);
 await callRoute(ada, '/page/files/proofreader.yaml', {
   do: 'save',
   text: `can: Proofreads texts\n${modelLine}\n`,

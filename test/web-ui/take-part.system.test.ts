@@ -175,7 +175,7 @@ describe.runIf(hasChromium)('a person at the web UI', { timeout: 180_000 }, () =
 
   test('searches the knowledge graph, and sees conflicts and traces', async () => {
     await go('Memory');
-    await region('Open conflicts').getByText('the builder’s letter').waitFor();
+    await region('Open conflicts').getByText('the builder’s report').waitFor();
     await region('Traces').getByText('shop/checkout').waitFor();
     await inspect('memory');
     await page.getByLabel('Semantic search').fill('northern regional income');

@@ -16,7 +16,7 @@ import { isLong } from '../tiers.ts';
 const callMs = isLong ? 5_000 : 100;
 /** Each with the calls that must follow one another, and words of its result. */
 const examples = [
-  ['support-routing', 'desk technical billing', 'account'],
+  ['support-routing', 'triage technical billing', 'account'],
   ['research-pipeline', 'sources enough analyse report', 'analyse'],
   ['four-regions', 'markets synthesis vote', 'Begin in Europe'],
   ['software-team', 'assign assign code review review audit', 'results'],

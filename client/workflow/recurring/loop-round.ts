@@ -101,7 +101,7 @@ export async function runLoopRound(
       if (isGone) standing.gaps.splice(standing.gaps.indexOf(gap), 1);
       if (gap.unchecked === undefined) continue;
       learn(standing, gap, isGone);
-      noteNews(standing, isGone ? 'mended' : 'did not help', `${gap.what} (${gap.action})`);
+      noteNews(standing, isGone ? 'fixed' : 'did not help', `${gap.what} (${gap.action})`);
       if (!isGone) await acted.get(gap)?.();
       if (!isGone && gap.tries >= loop.tries) leave(gap, `${gap.action} did not help; tries: ${gap.tries}`);
     }
