@@ -2,6 +2,7 @@
  * The actions of a web UI user. They are sent by the user's own agent, so the node enforces their token's permissions.
  */
 import * as z from 'zod';
+import { castVote } from '../../agents/adapters/ballots.ts';
 import { mediaTypeOfName } from '../../agents/files/attachments.ts';
 import { askOrRecall } from '../../client/answer-cache/index.ts';
 import { type Agent, reasonOf, type Saying } from '../../client/connection/index.ts';
@@ -16,7 +17,6 @@ import type { InboxItem } from '../../web/api-types.ts';
 import { flowsOfViewer } from './flows.ts';
 import { findVisibleJob } from './jobs.ts';
 import type { PageViewer, Person } from './person.ts';
-import { castVote } from '../../agents/adapters/ballots.ts';
 
 const text = z.string().trim().min(1).max(20_000);
 const askAct = z.object({

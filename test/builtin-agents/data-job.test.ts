@@ -80,7 +80,7 @@ test('every fact planted in the sales table is found by somebody', () => {
   );
 });
 
-test("every fact planted in the temperature log is found by somebody", () => {
+test('every fact planted in the temperature log is found by somebody', () => {
   expect(findingsOf(outliers, 'cold-room.csv')).toMatch(/Temperatur °C: .* and 5 more values/);
   expect(outliers.work(ask([dataFile('cold-room.csv')])).data.findings[0]!.rows.toSorted()).toEqual([
     582, 584, 586, 588, 590, 592,

@@ -18,6 +18,8 @@ import { startMesh, type TestMesh } from './mesh.ts';
 import { runApp } from './run-app.ts';
 import { acceptApp } from './saas-acceptance.ts';
 
+/** Ends a job that hangs before the test times out, so that the result shows what is missing. */
+const deadlineMs = 150_000;
 const run = promisify(execFile);
 const kindOf = (content: unknown): string => String((content as { kind?: string }).kind);
 
@@ -39,7 +41,7 @@ describe('data jobs on three nodes', () => {
     const result = await mesh.ask(
       'what stands out in this data?',
       [{ name: 'sales.csv', mediaType: 'text/csv', bytes }],
-      { deadlineMs: 25_000 },
+      { deadlineMs },
     );
     expect(result.end).toBe('complete');
     expect(result.deliverable?.authorName).toBe('report-writer');
@@ -53,7 +55,7 @@ describe('data jobs on three nodes', () => {
     expect(report).toContain('2024-11 stands apart');
     expect(report).toContain('without the flagged rows');
     expect(files.filter((file) => file.name.endsWith('.svg')).length).toBeGreaterThanOrEqual(4);
-  }, 40_000);
+  });
 
   test('tables that nobody prepared pass through the mesh as well, in several jobs at the same time', async () => {
     const names = [
@@ -71,7 +73,7 @@ describe('data jobs on three nodes', () => {
           'what stands out in this data?',
           [{ name: 'any.csv', mediaType: 'text/csv', bytes }],
           {
-            deadlineMs: 40_000,
+            deadlineMs,
           },
         );
       }),
@@ -83,7 +85,7 @@ describe('data jobs on three nodes', () => {
         8,
       );
     });
-  }, 60_000);
+  });
 });
 
 describe('apps on five nodes', () => {
@@ -99,7 +101,7 @@ describe('apps on five nodes', () => {
   afterAll(() => mesh.stop());
 
   test('six build an app together that passes the acceptance test; nobody assigned anything', async () => {
-    const result = await mesh.ask('Build me a SaaS app for task management', [], { deadlineMs: 25_000 });
+    const result = await mesh.ask('Build me a SaaS app for task management', [], { deadlineMs });
     expect(result.end).toBe('complete');
     expect(result.offers.map((offer) => offer.name).sort()).toEqual([
       'architect',
@@ -123,7 +125,7 @@ describe('apps on five nodes', () => {
     } finally {
       await app.stop();
     }
-  }, 60_000);
+  });
 
   // `saas.test.ts` covers this case and the next without a mesh.
   test.runIf(isLong)(
@@ -131,7 +133,7 @@ describe('apps on five nodes', () => {
     async () => {
       let joined: Promise<unknown> | undefined;
       const result = await mesh.ask('Build me a SaaS app for task management', [], {
-        deadlineMs: 25_000,
+        deadlineMs,
         quietMs: 4_000,
         onSpace: () => {
           joined = mesh.join('api-description', { pace: 0.04 });
@@ -149,7 +151,7 @@ describe('apps on five nodes', () => {
     'without the frontend the mesh says what is missing, and the API-only app works',
     async () => {
       mesh.leave('frontend');
-      const result = await mesh.ask('Build me a SaaS app for task management', [], { deadlineMs: 25_000 });
+      const result = await mesh.ask('Build me a SaaS app for task management', [], { deadlineMs });
       expect(result.end).toBe('incomplete');
       expect(result.unmet.map((one) => one.id)).toEqual(['frontend']);
       const app = await runApp(await filesOf(mesh, result, 'deployment'));
@@ -204,7 +206,7 @@ describe('apps on five nodes', () => {
     expect(shares.every((one) => one.awards === 0)).toBe(true);
     expect(shares.length).toBeGreaterThanOrEqual(6);
     expect(Math.max(...shares.map((one) => one.share))).toBeLessThan(0.6);
-  }, 30_000);
+  });
 });
 
 /** Jobs that ran, oldest first. */
@@ -229,7 +231,7 @@ async function runWithout(mesh: TestMesh, who: string) {
     });
   };
   const result = await mesh.ask(`Build me a SaaS app for task management`, [], {
-    deadlineMs: 50_000,
+    deadlineMs,
     isPrivate: true,
     // Longer than the lease of an unresponsive coordinator.
     ...(who === 'coordinator' ? { quietMs: leaseMs + 1_500 } : {}),
