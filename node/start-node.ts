@@ -35,6 +35,7 @@ import { createSpaceAdmin, createTokenAdmin, MembershipAdmin } from './operator/
 import { accessByOwn, type OwnTokens, openOwnTokens } from './own-tokens.ts';
 import { createBlobShares, QuotaWatch } from './quotas/index.ts';
 import { meshIdOf, topicsOf } from './runtime/core/index.ts';
+import { isBeaconPublication } from './runtime/discovery/index.ts';
 import { createMeshPeer, type MeshPeer } from './runtime/mesh-peer.ts';
 import { createNodeViews } from './runtime/node-views.ts';
 import { createAttachmentValidator } from './runtime/presence/index.ts';
@@ -43,6 +44,14 @@ import { createAttachmentValidator } from './runtime/presence/index.ts';
 const trailMessagesMax = 20_000;
 /** Size of the vector cache, at 1.3 KB per text. Repeated queries usually recur soon. */
 const embeddedTextsMax = 1_000;
+
+/** The built-in embedders are deterministic and slow to build, so the nodes of a process share them. */
+let sharedEmbedders: ReturnType<typeof openEmbedders> | undefined;
+
+function openEmbedders() {
+  const builtin = createBuiltinEmbedder();
+  return { builtin, vectors: openWordVectors(builtin, embeddedTextsMax) };
+}
 
 export interface RunningNode extends OwnTokens {
   readonly did: NodeId;
@@ -158,6 +167,7 @@ async function startOn(
       meshId,
       topics: topicsOf(meshId).all,
       beaconTopic: topicsOf(meshId).presence,
+      isBeacon: isBeaconPublication,
       listen: init.listen,
       announce: init.announce,
       bootstrap: init.bootstrap,
@@ -173,7 +183,8 @@ async function startOn(
   );
   const validateRecord = createAttachmentValidator({ mesh: meshId, keys, nowMs: () => clock.nowMs() });
   const directory = createLibp2pDirectory({ transport, clock, validateRecord }, { meshId });
-  const builtin = createBuiltinEmbedder();
+  sharedEmbedders ??= openEmbedders();
+  const { builtin, vectors } = sharedEmbedders;
   const embedder = await openEmbedder(
     {
       builtin,
@@ -184,7 +195,6 @@ async function startOn(
     },
     embedderChoice(init),
   );
-  const vectors = openWordVectors(builtin, embeddedTextsMax);
   const isDense = embedder.hasModel;
   let fetchLong: ((sha256: string, from: Did) => void) | undefined;
   const peer = createMeshPeer(

@@ -160,8 +160,11 @@ export type RecordValidator = (key: Uint8Array, record: Uint8Array) => RecordFac
  */
 export interface Directory {
   start(listener: (event: DirectoryEvent) => void): void;
-  /** `key` is 32 bytes; nodes come closest first. */
-  closest(request: string, key: Uint8Array, count: number): void;
+  /**
+   * `key` is 32 bytes; nodes come closest first. With `askedCount`, a full result may include nodes that were not
+   * contacted, after that many of the closest.
+   */
+  closest(request: string, key: Uint8Array, count: number, askedCount?: number): void;
   putRecord(request: string, key: Uint8Array, record: Uint8Array): void;
   getRecords(request: string, key: Uint8Array): void;
 }

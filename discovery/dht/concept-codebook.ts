@@ -11,6 +11,7 @@ const termsPerConcept = 4;
 
 /** Cache by vector source. A codebook is deterministic, so peers in one process share it. */
 const made = new WeakMap<VectorSource, readonly Float32Array[]>();
+const domainsMade = new WeakMap<VectorSource, readonly Float32Array[]>();
 
 /** One unit vector per concept, in the lexicon's order; concepts without a vector are left out. */
 export function createConceptCodebook(vectors: VectorSource): readonly Float32Array[] {
@@ -29,7 +30,8 @@ export function createConceptKeys(vectors: VectorSource, copyCount: number): Buc
   if (vectors.common === undefined) return createCodebookKeys(createConceptCodebook(vectors), copyCount);
   const concepts = createCodebookKeys(createConceptCodebook(vectors), copyCount - 1);
   const common = createCodebookKeys(createConceptCodebook(vectors.common), copyCount);
-  const domains = createCodebookKeys(embedDomains(vectors), copyCount, domainMark);
+  if (!domainsMade.has(vectors)) domainsMade.set(vectors, embedDomains(vectors));
+  const domains = createCodebookKeys(domainsMade.get(vectors)!, copyCount, domainMark);
   const { dimensions } = vectors.common;
   return {
     bucketsOf: (vector) => [

@@ -24,7 +24,7 @@ export interface LookupComponents {
 }
 
 export interface Lookup {
-  /** Up to `count` peers that replied, including this node, closest first. */
+  /** Up to `count` peers, including this node, closest first. */
   readonly peers: readonly PeerId[];
   /** Each peer's XOR distance from the target, 32 bytes. */
   readonly distances: readonly Uint8Array[];
@@ -38,10 +38,19 @@ interface Candidate {
   state: 'new' | 'asked' | 'answered' | 'failed';
 }
 
-/** Finds the `count` nodes closest to `target` (32 bytes). This node is a candidate too. */
+export interface LookupInit {
+  /** 32 bytes. */
+  readonly target: Uint8Array;
+  readonly count: number;
+  /** If at least `count` nodes are known, only this many of the closest must reply. Default: all of them. */
+  readonly askedCount?: number | undefined;
+  readonly signal: AbortSignal;
+}
+
+/** Finds the `count` nodes closest to `target`. This node is a candidate too. */
 export async function findClosest(
   components: LookupComponents,
-  { target, count, signal }: { target: Uint8Array; count: number; signal: AbortSignal },
+  { target, count, askedCount: requiredCount = count, signal }: LookupInit,
 ): Promise<Lookup> {
   const { self, known, placeOf, ask } = components;
   const candidates = new Map<string, Candidate>();
@@ -60,12 +69,18 @@ export async function findClosest(
     }
   }
 
-  /** Returns the closest candidates that have not failed. The lookup ends when all of them have replied. */
-  function wanted(): readonly Candidate[] {
+  /** Returns the closest candidates that have not failed. */
+  function closest(): readonly Candidate[] {
     return [...candidates.values()]
       .filter(({ state }) => state !== 'failed')
       .sort((a, b) => compareBytes(a.distance, b.distance))
       .slice(0, count);
+  }
+
+  /** Returns the candidates that must reply before the lookup ends. */
+  function wanted(): readonly Candidate[] {
+    const all = closest();
+    return all.length < count ? all : all.slice(0, requiredCount);
   }
 
   async function askOne(candidate: Candidate): Promise<void> {
@@ -97,10 +112,11 @@ export async function findClosest(
   } finally {
     stop.abort(new Error('the lookup is over'));
   }
-  const answered = wanted().filter(({ state }) => state === 'answered');
+  const required = wanted();
+  const found = closest().filter((one) => one.state === 'answered' || !required.includes(one));
   return {
-    peers: answered.map(({ peer }) => peer),
-    distances: answered.map(({ distance }) => distance),
+    peers: found.map(({ peer }) => peer),
+    distances: found.map(({ distance }) => distance),
     messageCount: askedCount + answeredCount,
   };
 }

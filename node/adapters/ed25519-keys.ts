@@ -13,6 +13,7 @@ import type { Did } from '../../protocol/brand.ts';
 import { decodeDid, encodeDid } from '../../protocol/did.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { Keys, Rng, Store } from '../../protocol/ports.ts';
+import { BoundedCache } from './bounded-cache.ts';
 import { readPrivateKey } from './signing/private-key.ts';
 import { SigningThread } from './signing/signing-thread.ts';
 import { findSodium } from './sodium.ts';
@@ -116,23 +117,4 @@ function isSmallOrder(publicKey: Uint8Array): boolean {
   const y = Buffer.from(publicKey);
   y[31] = y[31]! & 0x7f;
   return smallOrderPoints.has(y.toString('hex'));
-}
-
-/** An LRU cache. A Map iterates in insertion order, so its first entry is the least recently used. */
-class BoundedCache<Key, Value> {
-  readonly #entries = new Map<Key, Value>();
-  readonly #max: number;
-
-  constructor(max: number) {
-    this.#max = max;
-  }
-
-  get(key: Key, make: () => Value): Value {
-    const isKnown = this.#entries.has(key);
-    const value = isKnown ? (this.#entries.get(key) as Value) : make();
-    if (isKnown) this.#entries.delete(key);
-    else if (this.#entries.size >= this.#max) this.#entries.delete(this.#entries.keys().next().value as Key);
-    this.#entries.set(key, value);
-    return value;
-  }
 }

@@ -4,20 +4,25 @@
  * records are unsigned and capped at twenty, so one malicious node could end a lookup.
  */
 import { createHash } from 'node:crypto';
-import type { PeerId, PeerInfo, Stream } from '@libp2p/interface';
+import type { PeerId, Stream } from '@libp2p/interface';
 import type { NodeId } from '../../protocol/brand.ts';
 import { compareBytes, toHex } from '../../protocol/bytes.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { Clock, Directory, DirectoryEvent, RecordValidator } from '../../protocol/ports.ts';
 import { findClosest as lookUp } from './closest-lookup.ts';
+import { askForCloser, listClosestPeers } from './kad-routing.ts';
 import type { Libp2pTransport } from './libp2p-transport-types.ts';
 import { toNodeId } from './node-id.ts';
 import { askHolder, recordKeyBytes, serveRecordRequest } from './record-protocol.ts';
 import { createRecordStore, recordBytesMax } from './record-store.ts';
 import { TokenBucket } from './token-bucket.ts';
 
-/** Kademlia's k. */
-const holderCountDefault = 20;
+/** Kademlia's k. A read asks this many nodes, because newer nodes may be closer to the key than a record's holders. */
+const bucketSize = 20;
+/** If half of the mesh fails at once, one record in 256 loses all eight copies until it is republished. */
+const holderCountDefault = 8;
+/** Time for the first neighbour to enter the routing table, and for its neighbours to be dialed. */
+const joinDelayMs = 1_000;
 /** Number of record holders queried concurrently. */
 const parallelMax = 8;
 /** Maximum number of concurrent requests. Up to `waitingMax` more are queued, and the rest fail. */
@@ -41,7 +46,7 @@ export interface Libp2pDirectoryComponents {
 
 export interface Libp2pDirectoryInit {
   readonly meshId: string;
-  /** Number of nodes that store each record. Default 20. */
+  /** Number of nodes that store each record. Default 8. */
   readonly holderCount?: number;
 }
 
@@ -66,6 +71,14 @@ export function createLibp2pDirectory(
   const waiting: (() => void)[] = [];
   let underWay = 0;
   let listener: ((event: DirectoryEvent) => void) | undefined;
+  let cancelJoin: (() => void) | undefined;
+  transport.libp2p.addEventListener('peer:identify', join);
+  transport.libp2p.addEventListener('peer:disconnect', () => {
+    if (transport.libp2p.getConnections().length > 0) return;
+    // An isolated node joins again with its next connection.
+    cancelJoin?.();
+    cancelJoin = undefined;
+  });
   const serving = transport.handleStream(protocol, answer);
   // This fails only if the transport already has a directory. Every request then reports the error.
   serving.catch(() => undefined);
@@ -138,14 +151,16 @@ export function createLibp2pDirectory(
     listener?.(event);
   }
 
-  async function findClosest(key: Uint8Array, count: number, signal: AbortSignal): Promise<Lookup> {
-    const { peerId, services } = transport.libp2p;
-    const dht = services.dht as unknown as KadInside;
+  async function findClosest(wanted: LookupRequest, signal: AbortSignal): Promise<Lookup> {
+    const { libp2p } = transport;
+    const { key, count, askedCount } = wanted;
     const target = sha256(key);
     const limited = AbortSignal.any([signal, AbortSignal.timeout(lookupTimeoutMs)]);
-    const known = dht.routingTable.closestPeers(target, { count: Math.max(count, holderCountDefault) });
-    const ask = (peer: PeerId, asked: AbortSignal) => askForCloser(dht, peer, key, asked);
-    const found = await lookUp({ self: peerId, placeOf, known, ask }, { target, count, signal: limited });
+    const known = listClosestPeers(libp2p, target, Math.max(count, bucketSize));
+    const ask = (peer: PeerId, asked: AbortSignal) =>
+      askForCloser(libp2p, peer, key, AbortSignal.any([asked, AbortSignal.timeout(stepTimeoutMs)]));
+    const components = { self: libp2p.peerId, placeOf, known, ask };
+    const found = await lookUp(components, { target, count, askedCount, signal: limited });
     const closest = found.peers.flatMap((peer, at) => {
       const node = toNodeId(peer);
       return node === undefined ? [] : [{ node, distance: toShare(found.distances[at]!) }];
@@ -153,28 +168,23 @@ export function createLibp2pDirectory(
     return { closest, messageCount: found.messageCount };
   }
 
-  async function findHolders(key: Uint8Array, signal: AbortSignal): Promise<readonly NodeId[]> {
-    const { closest } = await findClosest(key, holderCount, signal);
+  async function findHolders(
+    key: Uint8Array,
+    count: number,
+    signal: AbortSignal,
+  ): Promise<readonly NodeId[]> {
+    const { closest } = await findClosest({ key, count }, signal);
     return closest.map(({ node }) => node);
   }
 
-  /** Sends one FIND_NODE request, and stores the returned addresses so that those peers can be dialed. */
-  async function askForCloser(dht: KadInside, peer: PeerId, key: Uint8Array, signal: AbortSignal) {
-    const limited = AbortSignal.any([signal, AbortSignal.timeout(stepTimeoutMs)]);
-    const path = { index: 0, queued: 0, running: 0, total: 0 };
-    for await (const event of dht.network.sendRequest(
-      peer,
-      { type: 'FIND_NODE', key },
-      { signal: limited, path },
-    )) {
-      if (event.name === 'QUERY_ERROR') throw event.error;
-      if (event.name !== 'PEER_RESPONSE') continue;
-      for (const { id, multiaddrs } of event.closer)
-        if (!id.equals(transport.libp2p.peerId) && multiaddrs.length > 0)
-          await transport.libp2p.peerStore.merge(id, { multiaddrs });
-      return event.closer.map(({ id }) => id);
-    }
-    throw new Error('no answer');
+  /** Kademlia's join: connects to the nodes closest to this one, so that lookups of nearby keys lead here. */
+  function join(): void {
+    if (cancelJoin !== undefined || stopped.signal.aborted) return;
+    cancelJoin = clock.setTimer(clock.nowMs() + joinDelayMs, () => {
+      const key = transport.libp2p.peerId.toMultihash().bytes;
+      // If it fails, kad-dht's periodic lookup of the same key makes up for it.
+      findClosest({ key, count: holderCount }, stopped.signal).catch(() => undefined);
+    });
   }
 
   async function put(
@@ -205,7 +215,7 @@ export function createLibp2pDirectory(
   }
 
   async function collect(request: string, key: Uint8Array, signal: AbortSignal): Promise<DirectoryEvent> {
-    const nodes = await findHolders(key, signal);
+    const nodes = await findHolders(key, Math.max(holderCount, bucketSize), signal);
     const answers = await inParallel(nodes, (holder) => get(holder, key, signal));
     const records = new Map<string, Uint8Array>();
     for (const record of answers.flat())
@@ -223,9 +233,9 @@ export function createLibp2pDirectory(
     start(newListener) {
       listener ??= newListener;
     },
-    closest(request, key, count) {
+    closest(request, key, count, askedCount) {
       run(request, async (signal) => {
-        const { closest, messageCount } = await findClosest(key, count, signal);
+        const { closest, messageCount } = await findClosest({ key, count, askedCount }, signal);
         return {
           type: 'closest-found',
           request,
@@ -239,33 +249,24 @@ export function createLibp2pDirectory(
       checkRecord(key, record);
       run(request, async (signal) => {
         if (!isValid(key, record)) return { type: 'directory-failed', request, reason: 'invalid-record' };
-        const nodes = await findHolders(key, signal);
+        const nodes = await findHolders(key, holderCount, signal);
         const kept = await inParallel(nodes, (holder) => put(holder, key, record, signal));
         return { type: 'record-put', request, nodeCount: kept.filter(Boolean).length };
       });
     },
     getRecords: (request, key) => run(request, (signal) => collect(request, key, signal)),
     stop() {
+      cancelJoin?.();
       stopped.abort(new Error('stopped'));
     },
     counts: () => counts,
   };
 }
 
-/** Internals of the kad-dht class that its public interface omits: the routing table and single requests. */
-interface KadInside {
-  readonly routingTable: { closestPeers(place: Uint8Array, options: { count: number }): PeerId[] };
-  readonly network: {
-    sendRequest(
-      to: PeerId,
-      message: { readonly type: 'FIND_NODE'; readonly key: Uint8Array },
-      options: { readonly signal: AbortSignal; readonly path: object },
-    ): AsyncIterable<
-      | { readonly name: 'PEER_RESPONSE'; readonly closer: readonly PeerInfo[] }
-      | { readonly name: 'QUERY_ERROR'; readonly error: Error }
-      | { readonly name: 'DIAL_PEER' | 'SEND_QUERY' }
-    >;
-  };
+interface LookupRequest {
+  readonly key: Uint8Array;
+  readonly count: number;
+  readonly askedCount?: number | undefined;
 }
 
 interface Lookup {

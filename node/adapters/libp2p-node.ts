@@ -9,7 +9,6 @@ import { type GossipSub, gossipsub } from '@libp2p/gossipsub';
 import { type Identify, identify } from '@libp2p/identify';
 import type { ConnectionGater, Libp2p, PeerId } from '@libp2p/interface';
 import { type KadDHT, kadDHT } from '@libp2p/kad-dht';
-import { peerIdFromString } from '@libp2p/peer-id';
 import { type Ping, ping } from '@libp2p/ping';
 import { tcp } from '@libp2p/tcp';
 import { webSockets } from '@libp2p/websockets';
@@ -20,8 +19,8 @@ import type { NodeId } from '../../protocol/brand.ts';
 import { toHex, utf8 } from '../../protocol/bytes.ts';
 import { createBoundedDatastore } from './bounded-datastore.ts';
 import { gossipOptions } from './gossip-settings.ts';
-import { toNodeId } from './node-id.ts';
-import { leanNoise } from './small-packets.ts';
+import { parseNodeId, toNodeId } from './node-id.ts';
+import { leanNoise, verifyWithSodium } from './small-packets.ts';
 import { loadWebRtc } from './webrtc.ts';
 
 /** Maximum number of unread bytes that a peer can make this node buffer for one stream. */
@@ -34,6 +33,8 @@ const hostConnectionsPerSecond = 32;
 const answerTimeoutMs = 60_000;
 /** Maximum concurrent ping streams. A connection is pinged again even while earlier pings are pending. */
 const pingsMax = 8;
+/** How often kad-dht looks for the nodes closest to this one. This is its default. */
+const selfLookupEveryMs = 300_000;
 
 export interface Libp2pSettings {
   /** The 32-byte Ed25519 seed of the node's identity key. */
@@ -71,9 +72,11 @@ export type MeshLibp2p = Libp2p<NodeServices>;
 export async function createNode(settings: Libp2pSettings): Promise<MeshLibp2p> {
   const { listen, announce, connectionsMax, dialTimeoutMs } = settings;
   const optional = await loadOptionalModules(settings);
+  const privateKey = await generateKeyPairFromSeed('Ed25519', settings.seed);
+  verifyWithSodium(privateKey.publicKey);
   return createLibp2p<NodeServices>({
     start: false,
-    privateKey: await generateKeyPairFromSeed('Ed25519', settings.seed),
+    privateKey,
     nodeInfo: { name: 'ampmesh', version: '1', userAgent: 'ampmesh/1' },
     addresses: { listen: [...listen], announce: [...announce] },
     datastore: createBoundedDatastore(),
@@ -84,7 +87,10 @@ export async function createNode(settings: Libp2pSettings): Promise<MeshLibp2p> 
       ...optional.transports,
     ],
     connectionEncrypters: [leanNoise],
-    streamMuxers: [yamux({ streamOptions: { maxStreamWindowSize: streamWindowBytes } })],
+    // `peers/connection-watch.ts` sends the keep-alive pings.
+    streamMuxers: [
+      yamux({ enableKeepAlive: false, streamOptions: { maxStreamWindowSize: streamWindowBytes } }),
+    ],
     ...optional.settings,
     connectionGater: gateConnections(settings.mayConnect),
     connectionManager: {
@@ -119,6 +125,9 @@ export async function createNode(settings: Libp2pSettings): Promise<MeshLibp2p> 
         maxInboundStreams: 8,
         maxOutboundStreams: 16,
         alpha: 3,
+        // `libp2p-directory.ts` runs the first lookup of this node's own id, once there is a peer to ask.
+        initialQuerySelfInterval: selfLookupEveryMs,
+        querySelfInterval: selfLookupEveryMs,
         allowQueryWithZeroPeers: true,
       }),
       ...(settings.isRelay ? { relay: relayService(connectionsMax) } : {}),
@@ -190,17 +199,9 @@ function gateConnections(mayConnect: (node: NodeId) => boolean): ConnectionGater
 /** Adapts a score function on node ids to the peer id strings that gossipsub uses. */
 function scoreByText(scoreOf: (node: NodeId) => number): (peer: string) => number {
   return (peer) => {
-    const node = nodeOfText(peer);
+    const node = parseNodeId(peer);
     return node === undefined ? 0 : scoreOf(node);
   };
-}
-
-function nodeOfText(text: string): NodeId | undefined {
-  try {
-    return toNodeId(peerIdFromString(text));
-  } catch {
-    return undefined;
-  }
 }
 
 /** Encodes a swarm key in the standard libp2p PSK file format. */

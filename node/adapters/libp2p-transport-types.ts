@@ -23,6 +23,8 @@ export interface Libp2pTransportInit {
   readonly topics: readonly string[];
   /** The topic on which every node publishes a heartbeat every few seconds; see `lazy-gossip.ts`. */
   readonly beaconTopic?: string;
+  /** Whether a publication on that topic is only a heartbeat, which may take a second longer per hop. */
+  readonly isBeacon?: (bytes: Uint8Array) => boolean;
   /** Multiaddrs to listen on. Default: TCP and WebSocket on free ports of 127.0.0.1 only. */
   readonly listen?: readonly string[];
   /** Multiaddrs to advertise, for example behind port forwarding. Default: the listen addresses. */

@@ -17,6 +17,7 @@ import { limitGossipArrivals } from './gossip-arrivals.ts';
 import { createGossipGate } from './gossip-gate.ts';
 import { publishBytesMax, relayedScore } from './gossip-settings.ts';
 import { type GossipStreams, monitorGossipStreams } from './gossip-streams.ts';
+import { routeByConnections } from './kad-routing.ts';
 import { planLags } from './lags.ts';
 import { gossipLazily } from './lazy-gossip.ts';
 import { createNode } from './libp2p-node.ts';
@@ -28,7 +29,7 @@ import type {
   Libp2pTransportInit,
 } from './libp2p-transport-types.ts';
 import { toNodeId } from './node-id.ts';
-import { createLinkManager } from './peers/index.ts';
+import { cachePeerStore, createLinkManager } from './peers/index.ts';
 import { createPublishQueue } from './publish-queue.ts';
 
 const dialTimeoutMsDefault = 15_000;
@@ -83,6 +84,8 @@ export async function createLibp2pTransport(
     scoreOf: (node) => (init.scoreOf?.(node) ?? 0) + (relayed.has(node) ? relayedScore : 0),
     metrics: init.metrics,
   });
+  cachePeerStore(libp2p, clock);
+  routeByConnections(libp2p);
   const pubsub = libp2p.services.pubsub;
   limitGossipAnswers(pubsub);
   /** Internals of the gossipsub class that its public interface omits. */
@@ -171,6 +174,8 @@ export async function createLibp2pTransport(
   gossipLazily(pubsub, {
     isLazy: (topic) =>
       topic === init.beaconTopic && peers.size < connectionsWanted && links.nearCount() >= lazyPeersMin,
+    isLazyMessage: (topic, bytes) =>
+      topic === init.beaconTopic && peers.size >= connectionsWanted && init.isBeacon?.(bytes) === true,
     wellConnected: links.wellConnected,
     drawLot: () => rng.uint32(),
   });
@@ -322,6 +327,7 @@ export async function createLibp2pTransport(
     },
     send(to, bytes) {
       checkLength(bytes, directBytesMax);
+      links.noteUse(to);
       lanes.send(to, bytes);
     },
     peers: () => [...peers.keys()].sort(compareText),
@@ -346,6 +352,7 @@ export async function createLibp2pTransport(
     },
     async openStream(to, protocol, signal = AbortSignal.timeout(dialTimeoutMs)) {
       await starting;
+      links.noteUse(to);
       const opening = async () =>
         libp2p.dialProtocol(peerIdOf(to), protocol, { signal, runOnLimitedConnection: true });
       return dialing(to, opening());

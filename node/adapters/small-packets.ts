@@ -1,20 +1,53 @@
-/** Patches that reduce the per-packet CPU cost of libp2p's Noise encryption and Yamux multiplexing. */
+/** Patches that reduce the per-packet CPU cost of libp2p's signatures, Noise encryption and Yamux multiplexing. */
+import { randomBytes } from 'node:crypto';
 import { type ICryptoInterface, noise } from '@chainsafe/libp2p-noise';
 import { defaultCrypto } from '@chainsafe/libp2p-noise/crypto';
-import type { MessageStream, Stream } from '@libp2p/interface';
+import type { Ed25519PublicKey, MessageStream, Stream } from '@libp2p/interface';
 import { findSodium } from './sodium.ts';
 
 const tagBytes = 16;
+const keyBytes = 32;
+const signatureBytes = 64;
+const patchedClasses = new WeakSet<Ed25519PublicKey>();
+
+/**
+ * Makes all keys of this key's class verify with libsodium, if available. libp2p would import the key into OpenSSL
+ * again for every gossip message. libsodium may be stricter, so only its positive result is final.
+ */
+export function verifyWithSodium(key: Ed25519PublicKey): void {
+  const sodium = findSodium();
+  const prototype: Ed25519PublicKey = Object.getPrototypeOf(key);
+  if (sodium === undefined || patchedClasses.has(prototype)) return;
+  patchedClasses.add(prototype);
+  const { verify } = prototype;
+  prototype.verify = function (data, signature, options) {
+    options?.signal?.throwIfAborted();
+    const isValid =
+      signature.length === signatureBytes &&
+      sodium.crypto_sign_verify_detached(signature, data.subarray(), this.raw);
+    return isValid || verify.call(this, data, signature, options);
+  };
+}
 
 /**
  * Uses libsodium if available. Noise's default uses slow WebAssembly up to 1,200 bytes, and above that spends over 30
- * µs per packet setting up OpenSSL.
+ * µs per packet setting up OpenSSL. It also imports both keys into OpenSSL for each step of a handshake.
  */
 export function createNoiseCrypto(): ICryptoInterface {
   const sodium = findSodium();
   if (sodium === undefined) return defaultCrypto;
   return {
     ...defaultCrypto,
+    generateX25519KeyPair() {
+      const [privateKey, publicKey] = [new Uint8Array(randomBytes(keyBytes)), new Uint8Array(keyBytes)];
+      sodium.crypto_scalarmult_base(publicKey, privateKey);
+      return { privateKey, publicKey };
+    },
+    generateX25519SharedKey(privateKey, publicKey) {
+      const shared = new Uint8Array(keyBytes);
+      sodium.crypto_scalarmult(shared, privateKey.subarray(), publicKey.subarray());
+      return shared;
+    },
     chaCha20Poly1305Encrypt(text, nonce, associated, key) {
       const sealed = Buffer.allocUnsafe(text.byteLength + tagBytes);
       sodium.crypto_aead_chacha20poly1305_ietf_encrypt(sealed, text.subarray(), associated, null, nonce, key);

@@ -7,6 +7,9 @@ type Bytes = Uint8Array;
 type Cipher = [associated: Bytes, nonce: Bytes, key: Bytes];
 
 interface Sodium {
+  crypto_scalarmult_base(into: Bytes, privateKey: Bytes): void;
+  /** @throws Error for a key of the wrong length or of small order. */
+  crypto_scalarmult(into: Bytes, privateKey: Bytes, publicKey: Bytes): void;
   crypto_sign_verify_detached(signature: Bytes, signed: Bytes, publicKey: Bytes): boolean;
   crypto_aead_chacha20poly1305_ietf_encrypt(
     into: Bytes,

@@ -325,6 +325,7 @@ describe('KnownPeers', () => {
       known.remember(node, ['/ip4/10.0.0.1/tcp/1']);
       kernel.runFor(1);
     }
+    known.flush();
     store.commit([{ bucket: 'known-peers', key: encodeDid(rng.bytes(32)), value: 'not JSON' }]);
     const listed = known.list().map(({ node }) => node);
     expect(listed.slice(0, 2)).toEqual([nodes[1_002], nodes[1_001]]);

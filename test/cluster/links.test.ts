@@ -12,6 +12,7 @@ import {
   createSystemClock,
   type Libp2pTransportInit,
 } from '../../node/adapters/index.ts';
+import { askForCloser } from '../../node/adapters/kad-routing.ts';
 import type { NodeId } from '../../protocol/brand.ts';
 import { utf8 } from '../../protocol/bytes.ts';
 import type { Clock, TransportEvent } from '../../protocol/ports.ts';
@@ -82,6 +83,44 @@ test('beacons reach a node of a small mesh that is not connected to their publis
   );
   for (const spoke of spokes) await gossip(hub, spoke);
   await gossip(spokes[0]!, spokes[1]!);
+});
+
+test('a beacon that a large mesh does not forward is fetched by the nodes that missed it', async () => {
+  const lazy = { beaconTopic: topic, isBeacon: () => true, connectionsWanted: 2 };
+  const hub = await run(lazy);
+  const spoke = () => run({ ...lazy, bootstrap: hub.addresses(), listen: [] });
+  const [a, b] = [await spoke(), await spoke()];
+  // Gossipsub itself advertises nothing to the peers in its mesh.
+  const pubsub = hub.libp2p.services.pubsub as unknown as { getMeshPeers(topic: string): string[] };
+  await until(() => pubsub.getMeshPeers(topic).length === 2);
+  a.publish(topic, rng.bytes(8));
+  await until(() => b.count('published') === 1);
+});
+
+test('a DHT request connects to none of the nodes that it returns, and returns no node that has left', async () => {
+  const [hub, named, asker] = await Promise.all([1, 2, 3].map(() => run({ connectionsWanted: 0 })));
+  for (const node of [named!, asker!]) await node.dial(hub!.at(hub!.port));
+  const ask = async () =>
+    (await askForCloser(asker!.libp2p, hub!.libp2p.peerId, rng.bytes(32), AbortSignal.timeout(10_000))).map(
+      String,
+    );
+  for (let round = 0; round < 10; round++)
+    await expect.poll(ask, { timeout: 10_000 }).toEqual([String(named!.libp2p.peerId)]);
+  expect(asker!.peers()).toEqual([hub!.self]);
+  await named!.stop();
+  await expect.poll(ask, { timeout: 10_000 }).toEqual([]);
+});
+
+test('the DHT still returns a node that has been connected for hours', async () => {
+  const [hub, named, asker] = await Promise.all([1, 2, 3].map(() => run({ connectionsWanted: 0 }, 1)));
+  for (const node of [named!, asker!]) await node.dial(hub!.at(hub!.port));
+  const ask = () =>
+    askForCloser(asker!.libp2p, hub!.libp2p.peerId, rng.bytes(32), AbortSignal.timeout(10_000));
+  await expect.poll(ask, { timeout: 10_000 }).toHaveLength(1);
+  const now = Date.now;
+  const spy = vi.spyOn(Date, 'now').mockImplementation(() => now() + 2 * 3_600_000);
+  onTestFinished(() => spy.mockRestore());
+  expect(await ask()).toHaveLength(1);
 });
 
 test.each([0, 1])('gossip goes on when connection %d of two ends', async (which) => {

@@ -1,6 +1,6 @@
 /**
- * 100 libp2p nodes with default settings, 20 in each of five processes. One process is then killed. Two cores are not
- * enough for it: they are saturated at about 50 nodes.
+ * 100 libp2p nodes with default settings, each with its own TCP listener, keys and store. They run in three processes,
+ * which saves start-up and JIT time. The process that hosts a fifth of them is then killed with SIGKILL.
  */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -10,20 +10,21 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
-import { commandFlags } from '../../bench/spawn-node.ts';
 import { type Agent, connectAgent, createAgentKey } from '../../client/index.ts';
 import { openWordVectors } from '../../node/adapters/embedders/index.ts';
 import { createRandom } from '../../sim/clock/random.ts';
 import { makeCapabilityText, makeQuestion } from '../../sim/models/discovery/capability-texts.ts';
 import { discover } from './discover.ts';
 
-const [groupCount, groupSize, agentsPerNode, questionCount] = [5, 20, 2, 40];
+const [nodeCount, agentsPerNode, questionCount] = [100, 2, 40];
+/** The process of each node, in rotation. */
+const groupOrder = [0, 1, 2, 1, 2];
 
 type Node = Record<'agentUrl' | 'agentToken' | 'httpUrl' | 'token' | 'address', string>;
 
 function startGroup(folder: string, bootstrap: readonly string[]) {
   const program = [join(import.meta.dirname, 'node-group-program.ts'), folder, ...bootstrap];
-  const child = spawn(process.execPath, [...commandFlags(), ...program], {
+  const child = spawn(process.execPath, program, {
     stdio: ['pipe', 'pipe', 'inherit'],
     env: { ...process.env, AMPMESH_HOME: folder },
   });
@@ -31,12 +32,15 @@ function startGroup(folder: string, bootstrap: readonly string[]) {
   onTestFinished(kill);
   const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
   const nodes: Node[] = [];
+  async function ask<Answer>(line: string): Promise<Answer> {
+    child.stdin.write(`${line}\n`);
+    return JSON.parse((await lines.next()).value!);
+  }
   async function addNode(): Promise<Node> {
-    child.stdin.write(`n${nodes.length}\n`);
-    nodes.push(JSON.parse((await lines.next()).value!));
+    nodes.push(await ask(`n${nodes.length}`));
     return nodes.at(-1)!;
   }
-  return { nodes, kill, addNode };
+  return { nodes, kill, addNode, readUsage: () => ask<Record<'cpuMs' | 'connectionCount', number>>('') };
 }
 
 /** Returns `undefined` if the node is too busy to answer. */
@@ -53,27 +57,32 @@ test('the mesh switches to the DHT, and finds 0.9 of the best five agents after 
   const folder = mkdtempSync(join(tmpdir(), 'ampmesh-hundred-'));
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
   const [random, vectors, startedAtMs] = [createRandom(4), openWordVectors(), Date.now()];
-  const report = (text: string) =>
-    console.log(`${Math.round((Date.now() - startedAtMs) / 1_000)} s, load ${loadavg()[0]}: ${text}`);
   const groups = [startGroup(join(folder, '0'), [])];
-  const nodes = [await groups[0]!.addNode()];
-  while (groups.length < groupCount)
-    groups.push(startGroup(join(folder, `${groups.length}`), [nodes[0]!.address]));
-  // All nodes share this machine's cores. So they join one by one, and the last ones only after the gossip has ended.
-  for (const size of [64, groupCount * groupSize]) {
-    while (nodes.length < size) {
-      const node = await groups[nodes.length % groupCount]!.addNode();
-      const wanted = Math.min(4, nodes.push(node) - 1);
-      while (((await readStatus(node))?.peerCount ?? 0) < wanted) await sleep(250);
-      if (nodes.length % 10 === 0) report(`${nodes.length} nodes run`);
-    }
-    for (let count = 0; count < size; await sleep(5_000)) {
-      count = (await Promise.all(nodes.map(readStatus))).filter(
-        (status) => status?.index.mode === 'dht',
-      ).length;
-      report(`${count} of ${size} nodes use the DHT alone`);
-    }
+  const readUsage = () => Promise.all(groups.map((group) => group.readUsage()));
+  async function report(text: string): Promise<void> {
+    const usage = await readUsage();
+    const sum = (name: keyof (typeof usage)[number]) => usage.reduce((total, one) => total + one[name], 0);
+    const [seconds, cpu] = [Date.now() - startedAtMs, sum('cpuMs')].map((ms) => Math.round(ms / 1_000));
+    const connections = Math.round(sum('connectionCount') / 2);
+    console.log(`${seconds} s, load ${loadavg()[0]}, ${cpu} s of CPU, ${connections} connections: ${text}`);
   }
+  /** Waits for several event-loop turns of every process. All nodes share the cores, so arrivals must not pile up. */
+  async function letNodesCatchUp(): Promise<void> {
+    for (let turn = 0; turn < 5; turn++) await Promise.all([readUsage(), sleep(10)]);
+  }
+  const nodes = [await groups[0]!.addNode()];
+  while (groups.length <= Math.max(...groupOrder))
+    groups.push(startGroup(join(folder, `${groups.length}`), [nodes[0]!.address]));
+  while (nodes.length < nodeCount) {
+    const node = await groups[groupOrder[nodes.length % groupOrder.length]!]!.addNode();
+    const wanted = Math.min(12, nodes.push(node) - 1);
+    while (((await readStatus(node))?.peerCount ?? 0) < wanted) await sleep(100);
+    await letNodesCatchUp();
+    if (nodes.length % 10 === 0) await report(`${nodes.length} nodes run`);
+  }
+  const usesDht = async (node: Node) => (await readStatus(node))?.index.mode === 'dht';
+  for (const node of nodes) while (!(await usesDht(node))) await sleep(1_000);
+  await report('all nodes use the DHT alone');
 
   const texts = new Set<string>();
   while (texts.size < nodes.length * agentsPerNode) texts.add(makeCapabilityText(random));
@@ -88,10 +97,9 @@ test('the mesh switches to the DHT, and finds 0.9 of the best five agents after 
     });
     onTestFinished(agent.close);
     agents.push({ agent, node, vector: vectors.embed(text) });
-    // Agents arrive gradually, because all nodes share this machine's cores.
-    await sleep(300);
+    await letNodesCatchUp();
+    if (agents.length % 50 === 0) await report(`${agents.length} agents are attached`);
   }
-  report(`${agents.length} agents are attached`);
 
   /** Compares default searches with an exhaustive search over the live agents. */
   async function measureRecall(): Promise<number> {
@@ -120,7 +128,7 @@ test('the mesh switches to the DHT, and finds 0.9 of the best five agents after 
       totals.ms += performance.now() - askedAtMs;
     }
     const [messages, ms] = [totals.messages, totals.ms].map((sum) => Math.round(sum / questionCount));
-    report(
+    await report(
       `recall@5 ${(totals.found / totals.wanted).toFixed(3)} of ${totals.wanted}; ${messages} messages and ${ms} ms per search`,
     );
     return totals.found / totals.wanted;
@@ -128,9 +136,10 @@ test('the mesh switches to the DHT, and finds 0.9 of the best five agents after 
 
   await measureRecall();
   // This includes the node through which all others joined.
-  const killed = groups.slice(0, groupCount / 5);
-  await Promise.all(killed.map((group) => group.kill()));
-  agents = agents.filter(({ node }) => !killed.some((group) => group.nodes.includes(node)));
-  report(`${killed.length * groupSize} nodes are killed`);
+  const killed = groups.shift()!;
+  expect(killed.nodes).toHaveLength(nodeCount / 5);
+  await killed.kill();
+  agents = agents.filter(({ node }) => !killed.nodes.includes(node));
+  await report(`${killed.nodes.length} nodes are killed`);
   expect(await measureRecall()).toBeGreaterThanOrEqual(0.9);
-});
+}, 1_800_000);

@@ -25,6 +25,13 @@ const quietChecksMax = 5;
 const suspectChecksMax = 6;
 /** Grace period, in checks, for traffic on a relayed connection once a direct one exists. */
 const replacedChecksMax = 5;
+/**
+ * DHT lookups leave many unused connections. A node with more than this number checks the unused ones less often, so
+ * that its idle cost stays low in a large mesh. Heuristic: a little more than a node dials by itself.
+ */
+const fewConnectionsMax = 32;
+/** Unused connections get every tenth check. That is a ping a minute, which common NAT timeouts allow. */
+const unusedSlowdown = 10;
 
 export interface ConnectionWatchComponents {
   readonly libp2p: MeshLibp2p;
@@ -38,15 +45,28 @@ interface Watch {
   /** Number of checks since this node last wrote to the connection. */
   quietChecks: number;
   replacedChecks: number;
+  /** Number of checks that were skipped since the last one. */
+  skippedChecks: number;
+  /** True if nothing has arrived since this node last used the connection. */
+  isAwaited: boolean;
 }
 
-/** Starts tracking connections. Returns the check function, which must be called every second. */
+export interface ConnectionWatch {
+  /** Call it every second. */
+  check(): void;
+  /** Records that this node has sent something to `node`, which is then checked every second until it replies. */
+  noteUse(node: NodeId): void;
+}
+
+/** Starts tracking connections. */
 export function watchConnections(
   { libp2p, mayConnect, onSilent }: ConnectionWatchComponents,
   { connectionsMax }: { readonly connectionsMax: number },
-): () => void {
+): ConnectionWatch {
   /** The oldest first. */
   const watched = new Map<Connection, Watch>();
+  /** Nodes that this node has used since the last check. */
+  const used = new Set<NodeId>();
   const spared = new WeakSet<Stream>();
 
   libp2p.addEventListener('connection:open', ({ detail: connection }) => {
@@ -59,12 +79,16 @@ export function watchConnections(
     }
     if (watched.size >= connectionsMax) freeCapacity();
     const checksLeft = connection.direct ? silentChecksMax : suspectChecksMax;
-    const watch = { node, checksLeft, quietChecks: 0, replacedChecks: 0 };
+    const watch = { node, checksLeft, quietChecks: 0, replacedChecks: 0, skippedChecks: 0, isAwaited: false };
     watched.set(connection, watch);
     const { maConn } = insideOf(connection);
     maConn.addEventListener('message', () => {
       watch.checksLeft = silentChecksMax;
+      watch.isAwaited = false;
+      used.delete(node);
     });
+    // Yamux needs the round-trip time to size its windows.
+    if (insideOf(connection).muxer?.ping !== undefined) void ping(connection);
     // `idle` fires when all pending writes have been flushed.
     maConn.addEventListener('idle', () => {
       watch.quietChecks = 0;
@@ -88,10 +112,13 @@ export function watchConnections(
   }
 
   async function ping(connection: Connection): Promise<void> {
-    const options = { signal: AbortSignal.timeout(silentChecksMax * 1_000), runOnLimitedConnection: true };
+    const { muxer } = insideOf(connection);
     try {
+      // A Yamux ping is cheapest, but only one can be pending. The peer must hear from this node meanwhile too.
+      if (muxer?.ping !== undefined && muxer.activePing === undefined) return void (await muxer.ping());
+      const signal = AbortSignal.timeout(silentChecksMax * 1_000);
       // Protocol negotiation is already a full round trip.
-      const stream = await connection.newStream(PING_PROTOCOL, options);
+      const stream = await connection.newStream(PING_PROTOCOL, { signal, runOnLimitedConnection: true });
       // WebRTC has no socket on which the reply's bytes could be observed.
       const watch = watched.get(connection);
       if (watch !== undefined) watch.checksLeft = silentChecksMax;
@@ -102,10 +129,15 @@ export function watchConnections(
   }
 
   function maintain(connection: Connection, watch: Watch): void {
+    watch.skippedChecks = 0;
     if (++watch.quietChecks > quietChecksMax || watch.checksLeft === silentChecksMax - quietChecksMax - 1) {
       watch.quietChecks = 0;
       void ping(connection);
     }
+    spareStreams(connection);
+  }
+
+  function spareStreams(connection: Connection): void {
     for (const stream of connection.streams) {
       if (stream.protocol === '' || spared.has(stream)) continue;
       spared.add(stream);
@@ -113,18 +145,30 @@ export function watchConnections(
     }
   }
 
-  return () => {
+  function check(): void {
+    const partners = gossipPartnersOf(libp2p);
+    const slowdown = watched.size <= fewConnectionsMax ? 1 : unusedSlowdown;
     for (const [connection, watch] of watched) {
       const isReplaced =
         !connection.direct && libp2p.getConnections(connection.remotePeer).some(({ direct }) => direct);
       watch.replacedChecks = isReplaced ? watch.replacedChecks + 1 : 0;
+      watch.isAwaited ||= used.has(watch.node);
+      const isNeeded =
+        watch.isAwaited ||
+        !connection.direct ||
+        watch.checksLeft < silentChecksMax - quietChecksMax ||
+        partners.has(connection.remotePeer.toString());
       if (!mayConnect(watch.node)) end(connection, 'not let in');
       else if (watch.replacedChecks > suspectChecksMax + replacedChecksMax)
         end(connection, 'replaced by a direct connection');
+      else if (!isNeeded && ++watch.skippedChecks < slowdown) spareStreams(connection);
       else if (--watch.checksLeft < 0) {
         onSilent(watch.node);
         end(connection, 'silent');
       } else maintain(connection, watch);
     }
-  };
+    used.clear();
+  }
+
+  return { check, noteUse: (node) => void used.add(node) };
 }

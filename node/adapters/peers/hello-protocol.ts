@@ -25,6 +25,8 @@ const question = z.object({
   addresses,
   /** Asks the receiver to test whether the sender can be dialed. */
   wantsCall: z.boolean().optional(),
+  /** False if the sender does not need the list of neighbours, which is most of a reply. */
+  wantsNeighbours: z.boolean().optional(),
 });
 export type HelloQuestion = z.infer<typeof question>;
 

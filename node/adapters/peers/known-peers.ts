@@ -18,7 +18,10 @@ export interface KnownPeer {
 export interface KnownPeers {
   /** Lists the known peers, most recently seen first. */
   list(): readonly KnownPeer[];
+  /** Stores a peer. After the first, peers wait for {@link flush}, because each commit waits for the disk. */
   remember(node: NodeId, addresses: readonly string[]): void;
+  /** Stores the waiting peers. Call it every second. */
+  flush(): void;
 }
 
 export function createKnownPeers({
@@ -28,24 +31,36 @@ export function createKnownPeers({
   readonly store: Store;
   readonly clock: Clock;
 }): KnownPeers {
+  const waiting = new Map<NodeId, Omit<KnownPeer, 'node'>>();
+  let hasJustWritten = false;
+
   function list(): readonly KnownPeer[] {
     const rows = store.scan(knownPeersBucket, '', '', peersMax + 1);
     const peers = rows.flatMap(({ key, value }) => readPeer(key, value) ?? []);
     return peers.sort((a, b) => b.seenAtMs - a.seenAtMs);
   }
 
+  function flush(): void {
+    hasJustWritten = waiting.size > 0;
+    if (!hasJustWritten) return;
+    const rows = [...waiting].slice(-peersMax);
+    const forgotten = list()
+      .filter((peer) => !waiting.has(peer.node))
+      .slice(peersMax - rows.length);
+    waiting.clear();
+    store.commit([
+      ...rows.map(([key, row]) => ({ bucket: knownPeersBucket, key, value: JSON.stringify(row) })),
+      ...forgotten.map((peer) => ({ bucket: knownPeersBucket, key: peer.node, value: null })),
+    ]);
+  }
+
   return {
     list,
+    flush,
     remember(node, addresses) {
       if (addresses.length === 0) return;
-      const row = { addresses: addresses.slice(0, addressesMax), seenAtMs: clock.nowMs() };
-      const forgotten = list()
-        .filter((peer) => peer.node !== node)
-        .slice(peersMax - 1);
-      store.commit([
-        { bucket: knownPeersBucket, key: node, value: JSON.stringify(row) },
-        ...forgotten.map((peer) => ({ bucket: knownPeersBucket, key: peer.node, value: null })),
-      ]);
+      waiting.set(node, { addresses: addresses.slice(0, addressesMax), seenAtMs: clock.nowMs() });
+      if (!hasJustWritten) flush();
     },
   };
 }

@@ -24,6 +24,8 @@ interface Reservations {
 interface ConnectionInside {
   /** The raw connection below the encryption layer. It emits an event for every chunk received. */
   readonly maConn: EventTarget & { readonly socket?: Socket };
+  /** Yamux has `ping`, and WebRTC has not. `activePing` is set while a ping is pending. */
+  readonly muxer?: { ping?(): Promise<number>; readonly activePing?: object };
 }
 
 export function componentsOf(libp2p: MeshLibp2p): Components {

@@ -54,6 +54,8 @@ export interface LinkManager extends Links {
   nearCount(): number;
   onIdentified(node: NodeId, identity: IdentifyResult): void;
   onPeerDown(node: NodeId): void;
+  /** Records that this node relies on its connection to `node`, so that a failure is detected quickly. */
+  noteUse(node: NodeId): void;
   stop(): void;
 }
 
@@ -65,7 +67,7 @@ export function createLinkManager(components: LinksComponents, init: LinksInit):
     init,
   );
   const neighbours: Neighbours = new Neighbours({ ...components, dialer }, init);
-  const lookAtConnections = watchConnections({ ...components, onSilent: dialer.onSilent }, init);
+  const connections = watchConnections({ ...components, onSilent: dialer.onSilent }, init);
   const left = new Map<NodeId | undefined, { readonly name: string; readonly atLook: number }>();
   const identified = new WeakSet<Connection>();
   libp2p.addEventListener('peer:identify', ({ detail }) => identified.add(detail.connection));
@@ -77,9 +79,10 @@ export function createLinkManager(components: LinksComponents, init: LinksInit):
   function check(): void {
     cancelTimer = clock.setTimer(clock.nowMs() + checkEveryMs, check);
     checkCount++;
-    lookAtConnections();
+    connections.check();
     dialer.plan();
     neighbours.check();
+    knownPeers.flush();
     components.onCheck();
   }
 
@@ -101,17 +104,20 @@ export function createLinkManager(components: LinksComponents, init: LinksInit):
         .wanted()
         .filter((one) => !isOverdue(one) && !neighbours.list().some(({ node }) => node === one.node))
         .map(({ node }) => nameOf(node)),
-    problems: () =>
-      findLinkProblems({
+    problems() {
+      const open = libp2p.getConnections().filter((one) => identified.has(one));
+      const nodes = new Set(open.map(({ remotePeer }) => toNodeId(remotePeer)));
+      return findLinkProblems({
         neighbours: neighbours.list(),
         wanted: dialer.wanted().filter(isOverdue),
-        isIdentified: (node) =>
-          libp2p.getConnections().some((one) => identified.has(one) && toNodeId(one.remotePeer) === node),
+        isIdentified: (node) => nodes.has(node),
         hasEnough: neighbours.list().length >= Math.max(1, init.connectionsWanted),
         addresses: libp2p.getMultiaddrs().map(String),
         brokenWith,
         nameOf,
-      }),
+      });
+    },
+    noteUse: connections.noteUse,
     setBootstrap: dialer.setBootstrap,
     wellConnected: () => neighbours.wellConnected(),
     nearCount: () => neighbours.nearCount(),
@@ -133,6 +139,7 @@ export function createLinkManager(components: LinksComponents, init: LinksInit):
       isStopped = true;
       cancelTimer?.();
       dialer.stop();
+      knownPeers.flush();
     },
   };
 }

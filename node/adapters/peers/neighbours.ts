@@ -24,6 +24,7 @@ import type { PeerDialer } from './peer-dialer.ts';
 
 /** Interval for querying the next neighbour, and for retrying those with clock skew or no reply. */
 const turnMs = 5_000;
+const listEveryMs = 60_000;
 const answerMs = 15_000;
 /** Clock skew above this is reported. Heuristic: half of the skew at which nodes reject each other's messages. */
 export const clockOffMs = 30_000;
@@ -64,16 +65,25 @@ export interface NeighboursComponents {
   readonly onClockRecovered: (node: NodeId) => void;
 }
 
+export interface NeighboursInit {
+  readonly meshId: string;
+  readonly card: NodeCard;
+  readonly connectionsWanted: number;
+}
+
 export class Neighbours {
   readonly #parts: NeighboursComponents;
   readonly #protocol: string;
   readonly #card: NodeCard;
+  readonly #connectionsWanted: number;
   readonly #all = new Map<NodeId, Neighbour>();
   #turnAtMs = 0;
+  #listDueAtMs = 0;
   #lookedAtMs = 0;
   #toldAddresses = '';
 
-  constructor(parts: NeighboursComponents, init: { readonly meshId: string; readonly card: NodeCard }) {
+  constructor(parts: NeighboursComponents, init: NeighboursInit) {
+    this.#connectionsWanted = init.connectionsWanted;
     this.#parts = parts;
     this.#protocol = `/amp/${init.meshId}/hello/1`;
     this.#card = { ...init.card, name: init.card.name.slice(0, 128) };
@@ -189,9 +199,10 @@ export class Neighbours {
         const connection = await libp2p.dial(peer, options);
         const stream = await connection.newStream(this.#protocol, options);
         const nowMs = clock.nowMs();
+        const wantsNeighbours = this.#wantsNeighboursOf(neighbour);
         const answer = await askHello(
           stream,
-          { nowMs, addresses: this.#addresses(), circle: this.#circle(), wantsCall },
+          { nowMs, addresses: this.#addresses(), circle: this.#circle(), wantsCall, wantsNeighbours },
           options.signal,
         );
         this.#learn(neighbour, connection, answer, nowMs);
@@ -202,6 +213,15 @@ export class Neighbours {
     } finally {
       neighbour.isAsking = false;
     }
+  }
+
+  /** A node with enough connections needs lists of other nodes only from relays, and as an occasional refresh. */
+  #wantsNeighboursOf(neighbour: Neighbour): boolean {
+    if (this.#all.size <= this.#connectionsWanted || this.#isRelay(neighbour)) return true;
+    const nowMs = this.#parts.clock.nowMs();
+    if (nowMs < this.#listDueAtMs) return false;
+    this.#listDueAtMs = nowMs + listEveryMs;
+    return true;
   }
 
   #learn(neighbour: Neighbour, connection: Connection, answer: HelloAnswer, sentAtMs: number): void {
@@ -241,7 +261,7 @@ export class Neighbours {
         asker.askedAtMs = 0;
     }
     const call = asked.wantsCall === true ? await callBack(connection, asked) : undefined;
-    const neighbours = this.#shuffled()
+    const neighbours = (asked.wantsNeighbours === false ? [] : this.#shuffled())
       .filter((one) => one !== asker && this.#isDirect(one))
       .slice(0, neighboursListedMax)
       .map(({ facts: { node } }) => ({ node, addresses: limitAddresses(dialer.addressesOf(node)) }));

@@ -163,7 +163,9 @@ export function createPeerDialer(components: PeerDialerComponents, init: PeerDia
   function plan(): void {
     if (isStopped) return;
     const nowMs = clock.nowMs();
-    const hasFew = libp2p.getPeers().length < Math.max(connectionsFew, init.connectionsWanted);
+    const hasFew =
+      new Set(libp2p.getConnections().map(({ remotePeer }) => toNodeId(remotePeer))).size <
+      Math.max(connectionsFew, init.connectionsWanted);
     const all = [...candidates.values()].map((one) => {
       const connection = connectionOf(one);
       // A relayed node is tried directly from time to time.

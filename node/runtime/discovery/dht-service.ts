@@ -37,6 +37,8 @@ export interface DhtHost {
 
 /** Nodes that a lookup for the size wants: Kademlia's k, and more than a small mesh has. */
 const sizeLookupCount = 20;
+/** An estimate needs only the ids of those nodes, and the closest few know them. Asking all would connect to all. */
+const sizeAskedCount = 4;
 /**
  * The interval between estimates of the mesh's size. It starts at the minimum, doubles each time, and resets when the
  * size has doubled.
@@ -166,7 +168,7 @@ export class DhtService implements TimerOwner {
     if (!this.#isSizeWatched) return;
     // Look around eight different keys in turn: one place may be crowded by chance.
     const key = this.#core.keys.hash(utf8(`amp/1/size\n${this.#core.self}\n${this.#sizeLookups++ % 8}`));
-    this.#directory.closest(`size/${this.#sizeLookups}`, key, sizeLookupCount);
+    this.#directory.closest(`size/${this.#sizeLookups}`, key, sizeLookupCount, sizeAskedCount);
     this.#lookAroundIn(this.#sizeEveryMs);
     this.#sizeEveryMs = Math.min(sizeEveryMaxMs, 2 * this.#sizeEveryMs);
   }

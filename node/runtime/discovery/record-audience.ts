@@ -10,7 +10,7 @@ import { type IndexMessage, packEntry } from '../../../discovery/index-messages.
 import type { SealedBeacon } from '../../../discovery/presence.ts';
 import { isInAudience } from '../../../discovery/query.ts';
 import type { Did, NodeId, SpaceId } from '../../../protocol/brand.ts';
-import { toBase64Url } from '../../../protocol/bytes.ts';
+import { toBase64Url, utf8 } from '../../../protocol/bytes.ts';
 import { isDid } from '../../../protocol/did.ts';
 import { encodePacket, type PacketOf, type PeerCore } from '../core/index.ts';
 import type { PresenceModule } from '../presence/index.ts';
@@ -123,6 +123,13 @@ export class RecordAudience {
       .map((held) => packEntry(held.sealed, held.annex));
     if (records.length > 0) this.#sendRecords(node, records);
   }
+}
+
+const beaconPrefix = utf8('{"packet":"machine","machine":"beacon"');
+
+/** Whether a publication consists of one packet from {@link packBeacon}. */
+export function isBeaconPublication(bytes: Uint8Array): boolean {
+  return beaconPrefix.every((byte, at) => bytes[at] === byte);
 }
 
 /** `isAuto` tells other nodes that the sender does not depend on gossip. Earlier releases ignore it. */
