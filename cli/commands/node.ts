@@ -5,6 +5,7 @@ import type { RunningNode } from '../../node/start-node.ts';
 import { isLoopbackAddress, writeJoinLink } from '../../server/join-link.ts';
 import { readJoinArgument, settleNode } from '../../server/joined-mesh.ts';
 import { describeDefault, type NodeSettings, settingNames, settings, toFlag } from '../../server/settings.ts';
+import { limitHeapGrowth } from '../limit-heap-growth.ts';
 import { createNodeLog } from '../log.ts';
 import { command as commandLine, note } from '../screen.ts';
 import { tuneCompiler } from '../tune-compiler.ts';
@@ -78,6 +79,7 @@ async function runNode(flags: Record<string, unknown>): Promise<void> {
     },
   });
   tuneCompiler();
+  limitHeapGrowth();
   if (
     values.bootstrap.length === 0 &&
     !values.mdns &&

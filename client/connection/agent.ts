@@ -65,7 +65,10 @@ export async function connectAgent(init: AgentInit): Promise<Agent> {
   });
 
   const acknowledger = createAcknowledger(connection.send);
-  const blobs = createBlobClient(() => connection.node());
+  const blobs = createBlobClient(
+    () => connection.node(),
+    () => current?.limits?.blobBytesMax,
+  );
   const blobPort: BlobPort = {
     async keep(bytes) {
       for (;;) {

@@ -5,7 +5,10 @@ import type { FileReference } from '../../protocol/messages.ts';
 import type { NodeAddress } from './connection.ts';
 
 export interface BlobClient {
-  /** Uploads bytes to the node and returns a reference to attach to a message. */
+  /**
+   * Uploads bytes to the node and returns a reference to attach to a message.
+   * @throws AmpError AMP-1331 if the file is over the node's size limit or does not fit on its disk.
+   */
   put(name: string, mediaType: string, bytes: Uint8Array): Promise<FileReference>;
   /** Fetch a file, from whichever node has it; `from` is the agent that mentioned it. */
   get(file: Pick<FileReference, 'sha256'>, from?: string): Promise<Uint8Array>;
@@ -20,7 +23,11 @@ const ownBytesMax = 32 * 1024 * 1024;
 const triesMax = 4;
 const retryMs = 500;
 
-export function createBlobClient(node: () => NodeAddress): BlobClient {
+/** `findBytesMax` returns the node's size limit for one file. Nodes before 0.3.0 do not announce it. */
+export function createBlobClient(
+  node: () => NodeAddress,
+  findBytesMax: () => number | undefined,
+): BlobClient {
   /** This agent's uploads, retained in case their node fails. */
   const own = new Map<string, Uint8Array>();
   let ownBytes = 0;
@@ -47,20 +54,22 @@ export function createBlobClient(node: () => NodeAddress): BlobClient {
   /** Sends an HTTP request with retries, because the agent may be moving to another node after a failure. */
   async function request(sha256: string, query: string, init: RequestInit): Promise<Response> {
     let problem: unknown;
+    let status = 0;
     for (let attempt = 0; attempt < triesMax; attempt++) {
       const { url, authorization } = address(sha256);
       try {
         const response = await fetch(`${url}${query}`, { ...init, headers: { authorization } });
         if (response.ok) return response;
         problem = await response.text();
-        if (response.status !== 404 && response.status < 500) break;
+        status = response.status;
+        if (status !== 404 && status < 500) break;
       } catch (error) {
         problem = error;
       }
       await new Promise((resolve) => setTimeout(resolve, retryMs * (attempt + 1)));
     }
     throw new AmpError(
-      'AMP-1334',
+      status === 413 ? 'AMP-1331' : 'AMP-1334',
       `The blob ${sha256} could not be transferred: ${String(problem).slice(0, 300)}.`,
       { sha256 },
     );
@@ -69,6 +78,13 @@ export function createBlobClient(node: () => NodeAddress): BlobClient {
   return {
     address,
     async put(name, mediaType, bytes) {
+      const bytesMax = findBytesMax() ?? Number.POSITIVE_INFINITY;
+      if (bytes.length > bytesMax)
+        throw new AmpError(
+          'AMP-1331',
+          `${name} has ${bytes.length} bytes, and the node accepts at most ${bytesMax}.`,
+          { bytes: bytes.length, bytesMax },
+        );
       const sha256 = toHex(new Uint8Array(await crypto.subtle.digest('SHA-256', bytes as BufferSource)));
       keepOwn(sha256, bytes);
       await request(sha256, '', { method: 'PUT', body: bytes as BodyInit });

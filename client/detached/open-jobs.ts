@@ -44,6 +44,10 @@ export interface Jobs extends Pick<Queue, 'show' | 'cancel' | 'retry' | 'rollbac
   askerKey(id: string): Promise<AgentKey | undefined>;
 }
 
+/**
+ * `follow` polls, because the leader has no long poll for progress, and a leader of release 0.2.0 would refuse one. A
+ * runner reports progress at most this often, so an event would gain little.
+ */
 const followMs = 500;
 const labelLength = 200;
 

@@ -40,6 +40,7 @@ export class Attempt<Value, State> {
   #renewedAtMs = this.#startedAtMs;
   #isRenewing = false;
   #isOver = false;
+  #hasSlot = true;
   #isDegraded: true | undefined;
   #progress: unknown;
   #notes: ReportAnswer['notes'];
@@ -168,18 +169,28 @@ export class Attempt<Value, State> {
     this.#abort.signal.throwIfAborted();
   }
 
+  #freeSlot(): void {
+    if (this.#hasSlot) this.#parts.onWorked();
+    this.#hasSlot = false;
+  }
+
   async #reportEnd(): Promise<void> {
-    const { link, report, onWorked, onAccepted } = this.#parts;
+    const { link, report, onAccepted } = this.#parts;
     let answer: ReportAnswer;
     try {
       const result = await this.#outcome.promise.finally(() => {
         this.#isOver = true;
-        onWorked();
-        return this.#progress === undefined ? undefined : this.#renew();
+        if (this.#progress === undefined) return undefined;
+        this.#freeSlot();
+        return this.#renew();
       });
       const payload = await link.pack(result, this.#files);
-      answer = await report('finish', { ...this.#fenced, isDegraded: this.#isDegraded, ...payload });
+      const reporting = report('finish', { ...this.#fenced, isDegraded: this.#isDegraded, ...payload });
+      // Only now, so that the report can claim the next task for this slot.
+      this.#freeSlot();
+      answer = await reporting;
     } catch (error) {
+      this.#freeSlot();
       if (error instanceof GivenBack)
         return void (await report('release', { ...this.#fenced, delayMs: error.delayMs }));
       const text = (error instanceof Error ? error.message : String(error)).slice(

@@ -39,6 +39,8 @@ export interface QueueFound<Item> {
     readonly keeperCount: number;
     readonly next?: string;
     readonly leader?: string;
+    /** In the reply to a claim: the node and the leader accept a `finish` that also claims. */
+    readonly finishMayClaim?: boolean;
     readonly external?: KeeperCounts['external'];
   };
 }

@@ -1,5 +1,6 @@
 /**
  * A queue worker. It claims only as many tasks as it can run, so that urgent tasks never wait behind prefetched ones.
+ * While the queue has tasks, one request reports results and claims the next tasks.
  */
 import { AmpError } from '../../protocol/errors.ts';
 import { queueLimits } from '../../protocol/queue/requests.ts';
@@ -10,6 +11,7 @@ import { isPassing, newTicket, type QueueLink } from './queue-link.ts';
 import type { QueuedTask, QueueWorker, ServeQueueInit } from './queue-types.ts';
 
 const lookMs = 100;
+const forever = { timeoutMs: Number.POSITIVE_INFINITY };
 
 export function serveQueue<Value, State>(
   link: QueueLink,
@@ -23,6 +25,9 @@ export function serveQueue<Value, State>(
   const batches = new Map<ReportVerb, (said: TaskReport) => Promise<ReportAnswer>>();
   let workingCount = 0;
   let isStopping = false;
+  /** At most one request claims at a time. */
+  let isClaiming = false;
+  let finishMayClaim = false;
   /** The idempotency ticket. It is reused until a claim returns tasks, so that a lost reply is repeated. */
   let ticket = newTicket();
   let wake = (): void => undefined;
@@ -40,24 +45,54 @@ export function serveQueue<Value, State>(
   }
 
   async function report(verb: ReportVerb, said: TaskReport): Promise<ReportAnswer> {
-    const send = (tasks: TaskReport[]) =>
-      link.call<ReportAnswer>(verb, { tasks }, { timeoutMs: Number.POSITIVE_INFINITY });
+    const send = (tasks: TaskReport[]) => link.call<ReportAnswer>(verb, { tasks }, forever);
     // Send reports with files separately, so that a slow or missing file does not hold up or fail a batch.
     if ('files' in said || 'long' in said) return (await send([said])).items[0]!;
-    if (!batches.has(verb)) batches.set(verb, createBatches(send));
+    if (!batches.has(verb)) batches.set(verb, createBatches(verb === 'finish' ? finishAndClaim : send));
     return batches.get(verb)!(said);
+  }
+
+  async function finishAndClaim(tasks: TaskReport[]): Promise<{ readonly items: readonly ReportAnswer[] }> {
+    const claim = finishMayClaim ? countFreeSlots() : 0;
+    if (claim <= 0) return link.call('finish', { tasks }, forever);
+    isClaiming = true;
+    try {
+      const { items } = await link.call('finish', { tasks, claim }, { ...forever, ticket });
+      beginAll(items.slice(tasks.length) as TaskClaimed[]);
+      return { items: items.slice(0, tasks.length) as ReportAnswer[] };
+    } catch (error) {
+      // After a failover, the node or the leader may run release 0.2.0.
+      if (!(error instanceof AmpError && error.code === 'AMP-1005')) throw error;
+      finishMayClaim = false;
+    } finally {
+      isClaiming = false;
+      wake();
+    }
+    return finishAndClaim(tasks);
+  }
+
+  function countFreeSlots(): number {
+    if (isClaiming || isStopping) return 0;
+    return Math.min(concurrency - workingCount, 3 * concurrency - attempts.size, queueLimits.batchMax);
   }
 
   async function claim(count: number): Promise<readonly TaskClaimed[]> {
     try {
       const said = { count, waitMs: queueLimits.waitMsMax };
-      return (await link.call<TaskClaimed>('claim', said, { ticket, timeoutMs: 0 })).items;
+      const { items, explain } = await link.call<TaskClaimed>('claim', said, { ticket, timeoutMs: 0 });
+      finishMayClaim = explain.finishMayClaim === true;
+      return items;
     } catch (error) {
       if (!isPassing(error)) throw error;
       if (error.code === 'AMP-2001') init.onProblem?.(error);
       await new Promise((resolve) => setTimeout(resolve, lookMs));
       return [];
     }
+  }
+
+  function beginAll(tasks: readonly TaskClaimed[]): void {
+    if (tasks.length > 0) ticket = newTicket();
+    tasks.forEach(begin);
   }
 
   function begin(claimed: TaskClaimed): void {
@@ -77,20 +112,18 @@ export function serveQueue<Value, State>(
     }, lookMs);
     try {
       while (!isStopping) {
-        const capacity = Math.min(
-          concurrency - workingCount,
-          3 * concurrency - attempts.size,
-          queueLimits.batchMax,
-        );
-        if (capacity <= 0) await new Promise<void>((resolve) => (wake = resolve));
+        const count = countFreeSlots();
+        if (count <= 0) await new Promise<void>((resolve) => (wake = resolve));
         else {
-          const tasks = await claim(capacity);
-          if (tasks.length > 0) ticket = newTicket();
-          tasks.forEach(begin);
+          isClaiming = true;
+          beginAll(await claim(count));
+          isClaiming = false;
         }
       }
-      await Promise.all([...attempts].map(({ reported }) => reported));
+      // A `finish` that is still on its way may bring more tasks, which are given back.
+      while (attempts.size > 0) await Promise.all([...attempts].map(({ reported }) => reported));
     } catch (error) {
+      isStopping = true;
       for (const attempt of attempts) attempt.giveBack();
       if (!(error instanceof AmpError && error.code === 'AMP-1211')) throw error;
     } finally {

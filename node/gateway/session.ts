@@ -383,6 +383,7 @@ export function runSession(
           mailboxMs: limits.mailboxMs,
           messageBytesMax: limits.messageBytesMax,
           longBytesMax: Math.min(limits.longBytesMax, init.blobBytesMax),
+          blobBytesMax: init.blobBytesMax,
           contextBytesMax: limits.contextBytesMax,
           extBytesMax: limits.extBytesMax,
           attachmentsMax: limits.attachmentsMax,

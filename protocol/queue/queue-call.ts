@@ -26,6 +26,8 @@ export interface QueueAnswer {
   readonly items: readonly unknown[];
   /** There is more: ask again with this as `after`. */
   readonly next?: string | undefined;
+  /** Tells a worker that `finish` accepts `claim`. Nodes of release 0.2.0 refuse that field, and do not forward this one. */
+  readonly finishMayClaim?: true;
 }
 
 /** The minimum role for each verb. A task's owner may always act on its own task. */

@@ -189,8 +189,12 @@ export class QueueService implements ReplicatedService {
       case 'results':
         return void waiting.results(call, request.with, atMs);
       case 'renew':
-      case 'finish':
-        return all(request.with.tasks.map((task) => book[request.do](task, agent, atMs)));
+        return all(request.with.tasks.map((task) => book.renew(task, agent, atMs)));
+      case 'finish': {
+        const { tasks, claim: count } = request.with;
+        const reports = tasks.map((task) => book.finish(task, agent, atMs));
+        return count === undefined ? all(reports) : void waiting.claim(call, { count }, atMs, reports);
+      }
       case 'release':
         return all(request.with.tasks.map((task) => book.release(task, agent, atMs)));
       case 'checkpoint':
@@ -275,7 +279,9 @@ export class QueueService implements ReplicatedService {
     if (known !== undefined) return known;
     const { rows } = this.#parts;
     const book = new QueueStateMachine(name, new QueueRows(rows, name));
-    const waiting = new WaitingCalls(book, (call, items) => this.#answer(call, accept({ items })));
+    const waiting = new WaitingCalls(book, (call, items) =>
+      this.#answer(call, accept({ items, finishMayClaim: true })),
+    );
     const queue = { book, waiting, schedules: new Schedules(book, rows), samples: [] };
     this.#queues.set(name, queue);
     return queue;

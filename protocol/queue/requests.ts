@@ -108,7 +108,10 @@ export const queueRequests = {
   renew: batch({ ...fenced, progress: f.json.optional() }),
   /** `step` counts the checkpoints of one attempt, from 1. */
   checkpoint: batch({ ...fenced, step: f.count.min(1), label, ...payload }),
-  finish: batch({ ...fenced, isDegraded: z.boolean().optional(), ...payload }),
+  /** With `claim`, the reply also leases up to that many ready tasks. They follow the answers to the reports. */
+  finish: batch({ ...fenced, isDegraded: z.boolean().optional(), ...payload }).extend({
+    claim: z.int().min(1).max(queueLimits.batchMax).optional(),
+  }),
   /** With `stage`, the next attempt is in that stage, and the task's `keys` are released. */
   fail: batch({ ...fenced, error: f.text, isFinal: z.boolean().optional(), stage }),
   /** With `stage`, the task moves on and keeps its `keys`. With `question`, it waits for a `tell`. */

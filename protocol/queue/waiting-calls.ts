@@ -3,7 +3,7 @@
 import { AnswerPage, maySee, type QueueCall } from './queue-call.ts';
 import type { ClaimTerms, QueueStateMachine } from './queue-state.ts';
 import type { QueueWith } from './requests.ts';
-import type { TaskEnded } from './task-record.ts';
+import type { ReportAnswer, TaskEnded } from './task-record.ts';
 
 interface Waiting {
   readonly call: QueueCall;
@@ -14,6 +14,7 @@ interface WaitingClaim extends Waiting {
   readonly count: number;
   readonly terms: ClaimTerms;
   readonly page: AnswerPage;
+  readonly reports: readonly ReportAnswer[];
 }
 
 /** The maximum number of long-polling requests. Further ones are answered immediately. */
@@ -34,17 +35,25 @@ export class WaitingCalls {
     return [...this.#claims.values()].map(({ call }) => call.agent);
   }
 
-  /** A claim takes the place of an earlier one with its ticket; with a count of 0 it only ends that one. */
-  claim(call: QueueCall, { count = 1, waitMs = 0, ...terms }: QueueWith<'claim'>, atMs: number): void {
+  /**
+   * A claim takes the place of an earlier one with its ticket; with a count of 0 it only ends that one. The reply begins
+   * with `reports`, for a claim that is part of a `finish`.
+   */
+  claim(
+    call: QueueCall,
+    { count = 1, waitMs = 0, ...terms }: QueueWith<'claim'>,
+    atMs: number,
+    reports: readonly ReportAnswer[] = [],
+  ): void {
     const key = keyOf(call);
-    const earlier = this.#claims.get(key)?.call;
-    if (earlier !== undefined && earlier.id !== call.id) this.#answer(earlier, []);
+    const earlier = this.#claims.get(key);
+    if (earlier !== undefined && earlier.call.id !== call.id) this.#answer(earlier.call, earlier.reports);
     const claimed = this.#book.listClaimed(claimerOf(call), atMs);
-    const untilMs = this.#claims.size < waitingMax ? atMs + waitMs : atMs;
+    const untilMs = waitMs > 0 && this.#claims.size < waitingMax ? atMs + waitMs : 0;
     if (claimed.length === 0 && count > 0)
-      return void this.#claims.set(key, { call, count, terms, untilMs, page: new AnswerPage() });
+      return void this.#claims.set(key, { call, count, terms, untilMs, reports, page: new AnswerPage() });
     this.#claims.delete(key);
-    this.#answer(call, claimed);
+    this.#answer(call, [...reports, ...claimed]);
   }
 
   results(call: QueueCall, { ids, waitMs = 0 }: QueueWith<'results'>, atMs: number): void {
@@ -56,9 +65,9 @@ export class WaitingCalls {
   /** Answer those for whom there is something, or whose time is up. */
   serve(atMs: number): void {
     this.#deal(atMs);
-    for (const [key, { call, page, untilMs }] of this.#claims)
+    for (const [key, { call, page, reports, untilMs }] of this.#claims)
       if ((page.items.length > 0 || atMs >= untilMs) && this.#claims.delete(key))
-        this.#answer(call, page.items);
+        this.#answer(call, [...reports, ...page.items]);
     const justEnded = this.#book.justEnded.splice(0);
     for (const [key, { call, ids, untilMs }] of this.#results) {
       const ended = justEnded.filter((id) => ids.has(id));

@@ -4,6 +4,8 @@ import { basename, join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { runInFolder } from '../../agents/adapters/queue-command.ts';
 import { type Agent, composeAnswer, createAgentKey, openJobs, runExpert } from '../../client/index.ts';
+import { openQueue } from '../../client/queue/index.ts';
+import { AmpError } from '../../protocol/errors.ts';
 import type { WorkStoreKind } from '../../protocol/raft/index.ts';
 import { runDetachedWork } from '../../server/job-runner.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';
@@ -54,6 +56,48 @@ export function testQueueContract(kind: WorkStoreKind): void {
     await expect(asker.queue('a/b').add(1)).rejects.toThrow(/queue's name/);
     await expect(queue.schedule('x', { cron: 'daily' }, 1)).rejects.toMatchObject({ code: 'AMP-2006' });
     await expect(queue.result('nothing')).rejects.toMatchObject({ code: 'AMP-2002' });
+  });
+
+  test('a value or result over the file limit is refused with its size and the limit', async () => {
+    const [queue, large] = [asker.queue('large'), 'x'.repeat(2 ** 23)];
+    const facts = { bytes: large.length + 2, bytesMax: 2 ** 20 };
+    await expect(queue.add(large)).rejects.toMatchObject({ code: 'AMP-1331', facts });
+    const serving = worker.queue('large').serve(() => large);
+    await expect(queue.result(await queue.add(1, { tries: 1 }))).rejects.toThrow(`at most ${2 ** 20}`);
+    await serving.stop();
+  });
+
+  test.each([
+    { leader: 'this release', refusesClaim: false, claimCount: 2 },
+    { leader: 'release 0.2.0 after a failover', refusesClaim: true, claimCount: 21 },
+  ])('a busy worker claims with its results if it can, on $leader', async ({ refusesClaim, claimCount }) => {
+    const name = `chained-${claimCount}`;
+    const ids = await asker.queue(name).addAll(Array.from({ length: 20 }, (_, at) => at));
+    const verbs: unknown[] = [];
+    const askNode: Agent['askNode'] = async (message) => {
+      if (refusesClaim && 'claim' in (message.with as object)) throw new AmpError('AMP-1005', 'Unknown key.');
+      verbs.push(message.do);
+      return worker.askNode(message);
+    };
+    const serving = openQueue({ ...worker, askNode }, name).serve(({ value, attempt }) => [value, attempt]);
+    const results = await Promise.all(ids.map((id) => asker.queue(name).result(id)));
+    expect(results).toEqual(ids.map((_, at) => [at, 1]));
+    await until(() => verbs.length >= 20 + claimCount);
+    expect(verbs.filter((verb) => verb === 'claim')).toHaveLength(claimCount);
+    await serving.stop();
+  });
+
+  test('a worker that stops while a result claims the next task gives that task back', async () => {
+    const queue = asker.queue('stopping');
+    const [, second] = await queue.addAll([1, 2]);
+    const askNode: Agent['askNode'] = (message) => {
+      const answer = worker.askNode(message);
+      if (message.do !== 'finish') return answer;
+      return answer.finally(() => void serving.stop());
+    };
+    const serving = openQueue({ ...worker, askNode }, 'stopping').serve(() => 'done');
+    await serving.ended;
+    expect(await queue.show(second!)).toMatchObject({ state: 'waiting', attempts: [{ end: 'released' }] });
   });
 
   test('three failures make a dead letter with each error, which can be sent again', async () => {

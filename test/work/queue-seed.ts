@@ -66,12 +66,18 @@ export function runQueueSeed(seed: number, init: Pick<QueueWorldInit, 'createPee
     const fate = world.isQuiet ? 'well' : (['dies', 'dies', 'stalls', 'fails'][below(10)] ?? 'well');
     if (fate === 'fails') worker.ask('fail', { tasks: [{ id, fencing, error: 'no' }] });
     if (fate === 'dies' || fate === 'fails') return;
+    const claim = fencing % 2 === 0 ? undefined : 1;
     later(fate === 'stalls' ? leaseMs + below(1_000) : below(500), () =>
-      worker.ask<ReportAnswer>('finish', { tasks: [{ id, fencing, value: fencing }] }, ([answer]) => {
-        if (answer!.refused !== undefined) return void counts.lateResults++;
-        if (accepted.has(id)) broken.add('accepted twice');
-        accepted.set(id, fencing);
-      }),
+      worker.ask<ReportAnswer>(
+        'finish',
+        { tasks: [{ id, fencing, value: fencing }], claim },
+        ([answer, next]) => {
+          if (next !== undefined) attempt(worker, next as TaskClaimed);
+          if (answer!.refused !== undefined) return void counts.lateResults++;
+          if (accepted.has(id)) broken.add('accepted twice');
+          accepted.set(id, fencing);
+        },
+      ),
     );
   }
 

@@ -26,6 +26,7 @@ const answerSchema = z.object({
   id: z.string(),
   items: z.custom<unknown[]>(Array.isArray).optional(),
   next: z.string().optional(),
+  finishMayClaim: z.boolean().optional(),
   refusal: z.object({ code: z.string(), message: z.string(), path: z.string() }).optional(),
 });
 
@@ -112,7 +113,7 @@ export class CallRelay {
   receiveAnswer(line: string, { keepers, leader, external }: KeeperGroup): void {
     const answer = readLine(answerSchema, line);
     if (answer === undefined) return this.#core.countIgnored('keepers', 'bad-answer');
-    const { id, items = [], next, refusal } = answer;
+    const { id, items = [], next, finishMayClaim, refusal } = answer;
     if (refusal !== undefined) {
       const code = Object.hasOwn(errorTable, refusal.code) ? (refusal.code as ErrorCode) : 'AMP-1005';
       return this.#refuse(id, { ...refusal, code });
@@ -121,7 +122,7 @@ export class CallRelay {
     if (pending === undefined) return;
     this.#answeredCount += 1;
     const { request, do: what } = pending.message;
-    const explain = { keeperCount: keepers.length, next, leader, external };
+    const explain = { keeperCount: keepers.length, next, leader, external, finishMayClaim };
     pending.link?.send(
       JSON.stringify({ type: 'found', request, what, items, complete: next === undefined, explain }),
     );
