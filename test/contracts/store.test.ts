@@ -1,11 +1,12 @@
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
-import { mkdtempSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';
+import fs, { mkdtempSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { DatabaseSync } from 'node:sqlite';
 import fc from 'fast-check';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { openSqliteStore } from '../../node/adapters/index.ts';
 import type { Store } from '../../protocol/ports.ts';
 import { createSharedRows, createSimDisk, createSimRng, SimCrash } from '../../sim/shell/index.ts';
@@ -83,6 +84,28 @@ describe('SqliteStore', () => {
     expect(() => openSqliteStore({ file })).toThrow(expect.objectContaining({ code: 'AMP-1302' }));
     const script = `new (require('node:sqlite').DatabaseSync)(process.argv[1]).exec('SELECT * FROM kv')`;
     expect(String(spawnSync(process.execPath, ['-e', script, file]).stderr)).toContain('database is locked');
+    store.close();
+  });
+
+  it('opens on Windows, where a folder cannot be synced', () => {
+    const platform = vi.spyOn(process, 'platform', 'get').mockReturnValue('win32');
+    const fsync = vi.spyOn(fs, 'fsyncSync').mockImplementation(() => {
+      throw Object.assign(new Error('EPERM: operation not permitted, fsync'), { code: 'EPERM' });
+    });
+    syncBuiltinESMExports();
+    onTestFinished(() => {
+      for (const spy of [platform, fsync]) spy.mockRestore();
+      syncBuiltinESMExports();
+    });
+    expect(() => openSqliteStore({ file: join(folder, 'windows.sqlite') }).close()).not.toThrow();
+  });
+
+  it('asks macOS to flush the cache of the drive', () => {
+    const exec = vi.spyOn(DatabaseSync.prototype, 'exec');
+    onTestFinished(() => exec.mockRestore());
+    const store = openSqliteStore({ file: join(folder, 'mac.sqlite') });
+    const database = exec.mock.contexts[0] as DatabaseSync;
+    expect(database.prepare('PRAGMA fullfsync').get()?.fullfsync).toBe(1);
     store.close();
   });
 

@@ -1,7 +1,9 @@
 /** The NATS JetStream work store, with real servers: the queue contract, lost nodes, migration and recovery. */
-import { mkdtempSync, rmSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { getCACertificates, setDefaultCACertificates } from 'node:tls';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { spawnNats } from '../../bench/spawn-nats.ts';
 import { type Agent, createAgentKey } from '../../client/index.ts';
@@ -74,6 +76,34 @@ describe.runIf(hasNats)('the work store', () => {
     expect((await store.read(1)).entries).toEqual([entry(2, 'ä'), entry(3, 'c')]);
     expect(await store.peek()).toMatchObject({ lastIndex: 3, last: entry(3, 'c') });
   });
+
+  test.each([
+    { names: 'IP:127.0.0.1', outcome: /^connected$/ },
+    { names: 'DNS:localhost', outcome: /does not match certificate/ },
+  ])(
+    'a server at an IP address is checked against its certificate for $names',
+    async ({ names, outcome }) => {
+      const folder = mkdtempSync(join(tmpdir(), 'ampmesh-nats-tls-'));
+      const [cert, key] = [join(folder, 'cert.pem'), join(folder, 'key.pem')];
+      const request = ['req', '-x509', '-newkey', 'ed25519', '-nodes', '-out', cert, '-keyout', key];
+      const subject = ['-subj', '/CN=test', '-addext', `subjectAltName=${names}`];
+      execFileSync('openssl', [...request, ...subject], { stdio: 'ignore' });
+      const { nats } = await startServer(`tls { cert_file: "${cert}", key_file: "${key}" }`);
+      const trusted = getCACertificates();
+      setDefaultCACertificates([readFileSync(cert, 'utf8')]);
+      const blobs = createBlobStore({ folder: join(folder, 'blobs') });
+      const store = (await openWorkStore(
+        { blobs },
+        { workStore: nats.url.replace('nats:', 'tls:'), meshId: 'mesh' },
+      ))!;
+      onTestFinished(() => {
+        setDefaultCACertificates(trusted);
+        rmSync(folder, { recursive: true });
+        return store.close();
+      });
+      expect(await store.peek().then(() => 'connected', String)).toMatch(outcome);
+    },
+  );
 
   test('tasks and their files outlive every node and its disk, and a node without the setting can use them', async () => {
     const { nats, mesh } = await startServer();

@@ -53,7 +53,8 @@ function decode(text = ''): string {
 
 function readCreds(file: string): Uint8Array {
   try {
-    return readFileSync(file);
+    // The client library needs Unix line endings, and one after the last line.
+    return Buffer.from(`${readFileSync(file, 'utf8').replaceAll('\r\n', '\n')}\n`);
   } catch (error) {
     throw new AmpError('AMP-1501', `${file} cannot be read.`, { name: 'workStoreCreds' }, error);
   }

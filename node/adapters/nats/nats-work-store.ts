@@ -3,6 +3,7 @@
  * the entry. An entry's index is its sequence number, and `Nats-Expected-Last-Sequence` makes the append conditional.
  */
 import { Readable } from 'node:stream';
+import { type ConnectionOptions, checkServerIdentity } from 'node:tls';
 import {
   AckPolicy,
   type Consumer,
@@ -192,7 +193,7 @@ export class NatsWorkStore implements WorkStore {
       name: 'ampmesh',
       ...login,
       ...(creds && { authenticator: credsAuthenticator(creds) }),
-      ...(isTls && { tls: {} }),
+      ...(isTls && { tls: createTlsOptions(servers) }),
       timeout: requestTimeoutMs,
       maxReconnectAttempts: -1,
       reconnectTimeWait: 250,
@@ -253,6 +254,21 @@ export class NatsWorkStore implements WorkStore {
     );
     return this.#files;
   }
+}
+
+/**
+ * The client library gives Node.js no name for a server that it reaches by IP address, so the certificate would be
+ * checked against `localhost`. This checks it against the configured hosts instead.
+ */
+function createTlsOptions(servers: readonly string[]): object {
+  const hosts = servers.map((server) => server.replace(/:\d+$/, '').replace(/^\[(.*)\]$/, '$1'));
+  return {
+    checkServerIdentity(name, certificate) {
+      const names = hosts.includes(name) ? [name] : hosts;
+      const errors = names.map((one) => checkServerIdentity(one, certificate));
+      return errors.includes(undefined) ? undefined : errors[0];
+    },
+  } satisfies ConnectionOptions;
 }
 
 function statusOf(info: StreamInfo | undefined): StoreStatus {
