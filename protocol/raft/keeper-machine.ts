@@ -116,6 +116,11 @@ export class KeeperMachine<Service extends ReplicatedService> implements Machine
     return this.#admin?.service;
   }
 
+  /** @see LeaderTerm.sealAtMs */
+  get sealAtMs(): number | undefined {
+    return this.#admin?.sealAtMs;
+  }
+
   /** Whether the service is still loading and needs another turn immediately. */
   get isLoading(): boolean {
     return this.#admin?.isLoaded === false;
@@ -194,6 +199,7 @@ export class KeeperMachine<Service extends ReplicatedService> implements Machine
   #receive(from: NodeId, { word, lines }: KeeperPacket, atMs: number): void {
     if (word.kind === 'here') return this.#receiveAnnouncement(from, word, atMs);
     if (word.kind === 'migrate') return this.#migrate(from, word, atMs);
+    if (word.kind === 'calls') this.#admin?.countRequests(lines.length);
     if (!('group' in word)) return this.service?.hear(from, { word, lines }, atMs);
     if (!this.isTrusted(from)) return;
     if (word.kind === 'adopt') return this.#adopt(from, word, lines[0] ?? '', atMs);

@@ -76,10 +76,15 @@ export class LeaderRows {
     this.#openActions = [];
   }
 
-  /** Runs the callbacks of entries that are now committed. */
-  release(): void {
-    while (this.#waiting[0] !== undefined && this.#waiting[0].index <= this.#leadership.committed)
-      for (const action of this.#waiting.shift()!.actions) action();
+  /** Runs the callbacks of entries that are now committed, and returns their number. */
+  release(): number {
+    let count = 0;
+    while (this.#waiting[0] !== undefined && this.#waiting[0].index <= this.#leadership.committed) {
+      const { actions } = this.#waiting.shift()!;
+      for (const action of actions) action();
+      count += actions.length;
+    }
+    return count;
   }
 
   forgetFolded(): void {

@@ -35,12 +35,20 @@ export interface ReplicatedServiceParts {
 /** A group whose merge has stalled for 30 s serves again, because its target may be gone or may wait for this group. */
 const stalledMergeTicks = 150;
 
+/**
+ * After a commit, the next entry waits this long for the clients that were just answered to ask again. Otherwise they
+ * split into small groups, each with its own entry and fsyncs. Measured with `bench queue`: 8 ms gains little more.
+ */
+const gatherMs = 3;
+
 export class LeaderTerm<Service extends ReplicatedService> {
   readonly #parts: KeeperParts;
   readonly #service: Service;
   readonly leadership: LogLeader;
   readonly rows: LeaderRows;
   #tick = 0;
+  /** While the next entry waits: how many more requests it expects, and since when. */
+  #gather: { count: number; readonly sinceMs: number } | undefined;
   /** The index of the last entry appended at the end of a turn. */
   #sealed = 0;
   /** When the merge began or last made progress. */
@@ -76,6 +84,15 @@ export class LeaderTerm<Service extends ReplicatedService> {
     return this.isMigrating && this.#parts.disk.folded >= this.#stopIndex;
   }
 
+  /** When a turn must end at the latest, because the next entry is waiting for more requests. */
+  get sealAtMs(): number | undefined {
+    return this.#gather && this.#gather.sinceMs + gatherMs;
+  }
+
+  countRequests(count: number): void {
+    if (this.#gather !== undefined) this.#gather.count -= count;
+  }
+
   tick(atMs: number): void {
     this.#tick += 1;
     this.service?.tick(atMs);
@@ -88,8 +105,9 @@ export class LeaderTerm<Service extends ReplicatedService> {
     const { disk } = this.#parts;
     this.isLoaded ||= this.#service.load(atMs);
     leadership.countStored?.();
+    this.#updateGathering(rows.release(), atMs);
     // Changes made while an entry is replicating are batched into the next one, which needs one fsync per keeper.
-    if (leadership.committed >= this.#sealed || this.isMoving) {
+    if ((leadership.committed >= this.#sealed && this.#gather === undefined) || this.isMoving) {
       this.service?.beforeSeal(atMs);
       rows.seal();
       this.#sealed = disk.lastIndex;
@@ -148,6 +166,14 @@ export class LeaderTerm<Service extends ReplicatedService> {
     this.#movedAtTick = this.#tick;
     this.sendRows(own);
     return undefined;
+  }
+
+  #updateGathering(answeredCount: number, atMs: number): void {
+    if (answeredCount > 0) this.#gather = { count: answeredCount, sinceMs: atMs };
+    if (this.#gather === undefined) return;
+    // The clock may have been set back.
+    if (this.#gather.count <= 0 || Math.abs(atMs - this.#gather.sinceMs) >= gatherMs)
+      this.#gather = undefined;
   }
 
   #stop(atMs: number): void {

@@ -155,7 +155,7 @@ export class KeeperService implements TimerOwner {
   }
 
   onTimer(timer: string, atMs: number): void {
-    if (timer === 'gather') return this.#openTurn();
+    if (timer !== 'tick') return this.#openTurn();
     this.#isTicking = false;
     this.#files.tick(atMs);
     const isWanted = this.#relay.tick(this.machine.group, atMs);
@@ -229,6 +229,8 @@ export class KeeperService implements TimerOwner {
       this.#core.turn.afterCommit(this.#onReleased);
       this.#onReleased = undefined;
     }
+    const dueAtMs = this.machine.sealAtMs;
+    if (dueAtMs !== undefined) timers.apply('keepers', { type: 'set-timer', timer: 'seal', dueAtMs }, this);
     if (this.machine.isLoading) this.#openTurn();
     // A node that is not a Raft voter and has no pending requests needs no tick.
     if (this.#isTicking || (this.#relay.isIdle && !this.machine.isActive)) return;
