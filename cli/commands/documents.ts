@@ -5,7 +5,7 @@ import type { SummaryKind } from '../../agents/documents/announce-summary.ts';
 import {
   citePassage,
   describeGaps,
-  relevantScoreMin,
+  hasRelevantPassage,
   searchDocuments,
 } from '../../client/documents/index.ts';
 import { isDid } from '../../protocol/did.ts';
@@ -106,12 +106,11 @@ async function search(words: readonly string[], flags: SearchFlags): Promise<voi
   };
   await asAgent(flags, flags.asMe === true ? await openPersonKey() : undefined, async (agent) => {
     const result = await searchDocuments(agent, words.join(' '), init);
-    const relevant = result.passages.filter(({ score }) => score >= relevantScoreMin);
-    if (relevant.length === 0) process.exitCode = exitCodes.failure;
+    const isFound = hasRelevantPassage(result);
+    if (!isFound) process.exitCode = exitCodes.failure;
     if (flags.json === true) return print(json(result));
-    if (relevant.length === 0 && result.passages.length > 0)
-      note('The nearest passages are weak matches:', '');
-    for (const passage of result.passages.slice(0, relevant.length === 0 ? weakShownMax : undefined))
+    if (!isFound && result.passages.length > 0) note('The nearest passages are weak matches:', '');
+    for (const passage of result.passages.slice(0, isFound ? undefined : weakShownMax))
       print(`${passage.score.toFixed(2)}  ${citePassage(passage)}`, block(passage.text, '      '), '');
     note(`Asked ${result.asked} of ${result.owners} owners.`, ...describeGaps(result));
   });

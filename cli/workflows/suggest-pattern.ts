@@ -61,7 +61,10 @@ const patterns: Readonly<Record<string, Pattern>> = {
     signs:
       /\b(rout(e|es|ed|ing)|triag\w*|escalat\w*|transfer\w*|forward\w*|hand\w* (it )?(off|over|on)|the right|tickets?|help ?desk|department)\b/gi,
     steps: {
-      route: { handoff: '{{goal}}', among: { desk: 'Sorts requests', expert: 'Solves technical problems' } },
+      route: {
+        handoff: '{{goal}}',
+        among: { triage: 'Sorts requests', expert: 'Solves technical problems' },
+      },
     },
   },
   team: {

@@ -1,11 +1,20 @@
 /** A search result in words, for people and for LLMs. */
 import { fenceText, oneLine } from '../../protocol/fence.ts';
-import { citePassage, relevantScoreMin } from './passage.ts';
+import { citePassage, partialSearchScoreMin, relevantScoreMin } from './passage.ts';
 import type { SearchResult } from './search-documents.ts';
 
 export const notFound = 'Nothing relevant was found in the shared documents.';
 export const searchToolDescription =
   'Search the documents that members of the mesh share. Returns passages, each with owner, file and page to cite.';
+
+/** Whether a passage matches well enough to answer from. */
+export function hasRelevantPassage({
+  passages,
+  unanswered,
+}: Pick<SearchResult, 'passages' | 'unanswered'>): boolean {
+  const scoreMin = unanswered.length === 0 ? relevantScoreMin : partialSearchScoreMin;
+  return passages.some(({ score }) => score >= scoreMin);
+}
 
 /** Returns one sentence for each limitation of a search result, such as an owner that did not reply. */
 export function describeGaps({
@@ -18,7 +27,7 @@ export function describeGaps({
   if (owners === 0 && unanswered.length === 0)
     return ['No agent shares documents with you. Share a folder with `ampmesh share FOLDER`.'];
   const withheld = answersOnly.filter(({ score }) => score >= relevantScoreMin);
-  const isFound = withheld.length > 0 || passages.some(({ score }) => score >= relevantScoreMin);
+  const isFound = withheld.length > 0 || hasRelevantPassage({ passages, unanswered });
   return [
     ...(isFound ? [] : [notFound]),
     ...unanswered.map(

@@ -15,6 +15,7 @@ export {
 export {
   describeGaps,
   describeSearch,
+  hasRelevantPassage,
   notFound,
   quotePassage,
   searchToolDescription,
@@ -27,6 +28,7 @@ export {
   type Excerpt,
   mayUseDocuments,
   type Passage,
+  partialSearchScoreMin,
   passagesPart,
   relevantScoreMin,
   type ScoredExcerpt,

@@ -45,6 +45,11 @@ export interface DocumentSource {
 
 /** Passages below this score are unrelated to the query. Calibrated on questions whose owner was absent. */
 export const relevantScoreMin = 0.36;
+/**
+ * The threshold while an owner could not be searched. A weak match is then often a near miss for a passage of that
+ * owner, and an LLM would invent an answer from it. Calibrated on the same questions.
+ */
+export const partialSearchScoreMin = 0.42;
 /** Begins the id of a job's part that is only passages, offered by an owner without an LLM. */
 export const passagesPart = 'passages-';
 /** Passages in one reply of an owner. */

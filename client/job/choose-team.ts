@@ -19,6 +19,9 @@ import { type Agent, type FoundAgent, sha256 } from '../connection/index.ts';
 import {
   citePassage,
   describeGaps,
+  hasRelevantPassage,
+  notFound,
+  partialSearchScoreMin,
   passagesPart,
   relevantScoreMin,
   searchDocuments,
@@ -225,10 +228,12 @@ async function writeBrief(agent: Agent, init: AskInit, bids: readonly TeamBid[])
     (one, at) => at === all.findIndex(({ by, text }) => by === one.by && text === one.text),
   );
   const notes = (found.find((one) => one.passages.length > 0) ?? found[0])?.notes ?? [];
+  const isNearMiss = ({ isSearchable, knowledge }: TeamBid) =>
+    notes.includes(notFound) && isSearchable === true && knowledge < partialSearchScoreMin;
   const isFrugal =
     (budget.calls ?? Infinity) < frugalBelow.calls || (budget.tokens ?? Infinity) < frugalBelow.tokens;
   return {
-    bids: [...bids],
+    bids: bids.map((bid) => (isNearMiss(bid) ? { ...bid, knowledge: 0 } : bid)),
     ...(conversation && { conversation: conversation.slice(-200) }),
     ...(passages.length > 0 && { passages }),
     ...(notes.length > 0 && { searchNotes: [...notes] }),
@@ -256,10 +261,12 @@ async function findPassages(
   const isAboutDocuments = result.owners + result.unanswered.length > 0 && (init.files ?? []).length === 0;
   const isWithheld = result.answersOnly.some(({ score }) => score >= relevantScoreMin);
   const gaps = isAboutDocuments && !isWithheld ? describeGaps(result) : [];
-  const passages = selectEvidence(allowed, text).map(({ name, ...passage }) => ({
-    by: name,
-    place: citePassage(passage),
-    text: passage.text,
-  }));
+  const passages = selectEvidence(hasRelevantPassage(result) ? allowed : [], text).map(
+    ({ name, ...passage }) => ({
+      by: name,
+      place: citePassage(passage),
+      text: passage.text,
+    }),
+  );
   return { passages, notes: gaps.slice(0, 16) };
 }

@@ -1,7 +1,7 @@
 /** The material of a team's prompts. No prompt names an id, a DID or a step of the protocol. */
 import { oneLine, revealHidden } from '../../../protocol/fence.ts';
 import type { Evidence } from '../../../protocol/job/team.ts';
-import { citePassage, type ScoredExcerpt } from '../../documents/index.ts';
+import { citePassage, notFound, partialSearchScoreMin, type ScoredExcerpt } from '../../documents/index.ts';
 import { findOwnPassages } from '../documents/own-documents.ts';
 import type { Block } from '../prompt.ts';
 import { type Member, teamOf } from './member.ts';
@@ -55,8 +55,10 @@ export async function describeOwnDocuments(member: Member, query: string): Promi
 /** Own passages for `query`, unless the requester's search has already ranked them against those of all owners. */
 export async function findFurtherPassages(member: Member, query: string): Promise<readonly ScoredExcerpt[]> {
   const { goal, asker = '' } = member.seat.space.view();
-  const { passages = [] } = teamOf(member);
+  const { passages = [], searchNotes } = teamOf(member);
   if (query === goal && passages.some(({ by }) => by === member.seat.agent.name)) return [];
   const found = await findOwnPassages(member.init.documents, query, asker);
+  const isRejected = query === goal && searchNotes?.includes(notFound) === true;
+  if (isRejected && found.every(({ score }) => score < partialSearchScoreMin)) return [];
   return found.filter(({ text }) => !passages.some((known) => known.text === text));
 }

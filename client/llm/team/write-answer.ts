@@ -24,6 +24,8 @@ const conflictWord = 'CONFLICT';
 const conflictRule = `If sources contradict each other on a fact that the answer depends on, follow the best one, and end with one line that lists each side with its sources, your choice first; "you" is your own knowledge. Example: ${conflictWord}: 12 km [2][you] | 15 km [1]`;
 const missingWord = 'MISSING';
 const missingRule = `If you cannot answer the request or a part of it, say so, and end with one line: ${missingWord}: what is missing`;
+/** Instructions up to this length are cheap enough to repeat after the question. */
+const repeatedCharsMax = 300;
 const notRun = 'The code in this answer was not run or tested.';
 
 /** The passages of the requester's search, then every result of another part or subtask. */
@@ -72,10 +74,15 @@ export async function describeAnswerTask(
     ...(isPlanned && evidence.length > 0 && plan.action !== 'each' ? [conflictRule] : []),
     ...(isPlanned && gaps.length === 0 && plan.action !== 'each' ? [missingRule] : []),
   ];
+  const own = await describeOwnDocuments(member, member.seat.space.view().goal);
+  const { instructions = '' } = member.init;
+  // After a long passage, a small model no longer follows its system prompt.
+  const hasPassages = own.length > 0 || evidence.some(({ place }) => place !== undefined);
+  const isRepeated = hasPassages && instructions !== '' && instructions.length <= repeatedCharsMax;
   return [
     ...describeBackground(member),
     ...(await describeAttachments(member)),
-    ...(await describeOwnDocuments(member, member.seat.space.view().goal)),
+    ...own,
     ...describeEvidence(evidence),
     ...describeConstraints(member),
     ...(gaps.length === 0
@@ -83,6 +90,7 @@ export async function describeAnswerTask(
       : [{ label: 'not done; tell the user, and do not do it yourself', text: gaps.join('\n') }]),
     ...(isLookup ? [] : [rules.join('\n'), 'The user’s request:']),
     userWords(member),
+    ...(isRepeated ? [instructions] : []),
   ];
 }
 

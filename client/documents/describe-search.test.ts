@@ -1,0 +1,16 @@
+import { expect, test } from 'vitest';
+import type { Did } from '../../protocol/brand.ts';
+import { describeGaps, notFound } from './describe-search.ts';
+
+const agent = 'did:key:a' as Did;
+const offline = [{ agent, name: 'archive', reason: 'it is offline' }];
+
+test.each([
+  [0.38, [], false],
+  [0.38, offline, true],
+  [0.5, offline, false],
+])('a score of %f with the missing owners %j is "not found": %s', (score, unanswered, isNotFound) => {
+  const passages = [{ agent, name: 'legal', file: 'a.md', text: 'A fort.', score }];
+  const gaps = describeGaps({ passages, unanswered, asked: 1, owners: 1, unreadFiles: 0, answersOnly: [] });
+  expect(gaps.includes(notFound)).toBe(isNotFound);
+});
