@@ -8,7 +8,9 @@ import {
   offerAsCoder,
   offerForAsks,
   plainConfidence,
+  repeatedTaskNotice,
   serveWork,
+  unknownOutcomeReason,
   type Work,
   type WorkHandler,
   wakeShare,
@@ -16,7 +18,7 @@ import {
 import { oneLine } from '../../protocol/fence.ts';
 import { limits } from '../../protocol/limits.ts';
 import type { AgentKind, AgentSeat } from '../host/agent-kind.ts';
-import { notifyRequester, startAtMostOnce } from './interrupted-tasks.ts';
+import { notifyRequester, recordStart } from './interrupted-tasks.ts';
 import { serveVotes } from './member-votes.ts';
 import { withTaskFolder } from './task-folder.ts';
 import type { OutsideTask, OutsideWorker } from './worker-types.ts';
@@ -40,9 +42,11 @@ export function kindOfMember(
   { threshold, isPure = false, isVoter = false, hasSideEffects = false }: MemberInit,
 ): AgentKind {
   const { findObstacle } = worker;
+  // Removing --pure changes the version, so answers that were cached until then are not reused.
+  const version = { name: isPure ? 'pure' : 'impure', trafficShare: 1 };
   return {
     name: worker.name.replaceAll(/[^\p{L}\p{N}_]+/gu, '-').slice(0, 48) || 'member',
-    capabilities: can.map((text, at) => ({ capability: `can-${at}`, text })),
+    capabilities: can.map((text, at) => ({ capability: `can-${at}`, text, version })),
     // A follow-up such as "Use euros" resembles no capability, so a coding agent receives all requests.
     threshold: findObstacle === undefined ? threshold * wakeShare : 0,
     serve(seat) {
@@ -54,9 +58,10 @@ export function kindOfMember(
           return { skills, confidence: plainConfidence, quality: plainConfidence };
         },
         work(work) {
-          if (hasSideEffects) startAtMostOnce(seat, work);
-          else if (work.isResumed)
-            notifyRequester(agent, work, 'restarted, and runs the task from the beginning');
+          if (recordStart(seat, work)) {
+            if (hasSideEffects) throw new Error(unknownOutcomeReason);
+            notifyRequester(agent, work, repeatedTaskNotice);
+          }
           return doTask(worker, work, seat);
         },
       };

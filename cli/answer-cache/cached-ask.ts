@@ -121,6 +121,6 @@ function describeSource(opening: string, source: Remembered): readonly string[] 
         ]),
     ...restsOn.map((one) => `Its team was given this claim: "${one.text}"`),
     ...(source.claimedSince ?? []).map((one) => `It may be out of date. A newer claim says: "${one.text}"`),
-    `Verified by ${verifiedBy.join(', ') || 'nobody'}.`,
+    verifiedBy.length === 0 ? 'No other agent reviewed it.' : `Verified by ${verifiedBy.join(', ')}.`,
   ];
 }

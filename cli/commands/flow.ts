@@ -4,6 +4,7 @@ import type { Agent } from '../../client/connection/index.ts';
 import { type FlowShown, type Flows, openFlows } from '../../client/workflow/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { TaskRecord } from '../../protocol/queue/task-record.ts';
+import { exitCodes } from '../exit.ts';
 import { addPersonCommand, asPerson } from '../jobs/as-person.ts';
 import { showMoment } from '../jobs/show-task.ts';
 import { command, json, note, print, table } from '../screen.ts';
@@ -77,6 +78,7 @@ export function addFlowCommand(program: Command): void {
   withValues('run <file>', 'start a workflow and follow its progress')
     .option('--attach <file>', 'a file to attach to the steps; may be repeated', several)
     .option('--detach', "print the run's id and exit")
+    .option('--yes', 'on a terminal: start without asking, even if a step ignores an approval')
     .option('--id <id>', 'idempotency key: repeating the command does not start a second run')
     .option(...out)
     .action(runFlowFile);
@@ -118,7 +120,14 @@ export function addFlowCommand(program: Command): void {
     const id = await about.flows.retry(about.shown.id, readSetFlags(about.flags.set), {
       repeatsEffects: about.flags.repeatEffects === true,
     });
-    note(`It continues as run ${id}.`);
+    const { end = 'complete' } = await about.flows.show(id);
+    const hasFailed = end !== 'complete';
+    note(
+      hasFailed
+        ? `It was already retried as run ${id} (${end}). Retry that run instead.`
+        : `It continues as run ${id}.`,
+    );
+    if (hasFailed) process.exitCode = exitCodes.failure;
     if (about.flags.detach === true) print(about.flags.json === true ? json({ id }) : id);
     else await follow(about, id);
   })

@@ -251,7 +251,10 @@ async function listDone(asked: Asked): Promise<{ ids: string[]; lack?: string }>
   const cancelled = await list('cancelled');
   if (cancelled.length > 0) note(`Cancelled tasks have no result and are left out: ${cancelled.length}.`);
   if (done.length + missing.length === 0) await checkQueueExists(asked);
-  const lack = `Some results are missing: ${done.length} done, ${missing.join(', ')}. Add --wait to wait for open tasks. Retry dead letters with "queue retry ${queue.name} --dead", or dismiss them with "queue cancel ${queue.name} --dead".`;
+  const advice = missing.every((one) => one.endsWith('dead'))
+    ? `Retry them with "queue retry ${queue.name} --dead", or dismiss them with "queue cancel ${queue.name} --dead".`
+    : 'Add --wait to wait for open tasks.';
+  const lack = `Some results are missing: ${done.length} done, ${missing.join(', ')}. ${advice}`;
   const ids = done.sort((a, b) => a.order - b.order).map(({ id }) => id);
   return missing.length === 0 ? { ids } : { ids, lack };
 }

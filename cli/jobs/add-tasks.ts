@@ -1,6 +1,6 @@
 /** `ampmesh queue add`: tasks from the command line, from the lines of a file, or by a schedule. */
 import { hash } from 'node:crypto';
-import { createReadStream } from 'node:fs';
+import { createReadStream, existsSync } from 'node:fs';
 import { buffer } from 'node:stream/consumers';
 import { isDeepStrictEqual } from 'node:util';
 import { bulkhead } from 'cockatiel';
@@ -51,6 +51,22 @@ const fetchedAtOnce = 200;
 const uploadedAtOnce = 4;
 const progressMs = 3_000;
 
+/** Warns about values that are probably not what the user meant to add. */
+function warnAboutValues(said: readonly string[], texts: readonly string[]): void {
+  const [only = ''] = said;
+  if (texts.length === 1 && /\.(csv|tsv|txt|jsonl)$/i.test(only) && existsSync(only))
+    note(
+      `Warning: the task's value is the name "${only}". Use --from for its lines, or --files for the file.`,
+    );
+  const rounded = texts.find((text) => /^\d[.,]\d+E\+\d\d$/.test(text));
+  if (rounded !== undefined)
+    note(
+      `Warning: "${rounded}" looks like a long id that a spreadsheet rounded. Export that column as text.`,
+    );
+  const padded = texts.filter((text) => text !== text.trim()).length;
+  if (padded > 0) note(`Warning: spaces at the start or end are kept, in ${padded} of the values.`);
+}
+
 export async function addTasks(name: string, said: readonly string[], flags: AddFlags): Promise<void> {
   const texts = [...said, ...(flags.from === undefined ? [] : await readTaskLines(flags.from))];
   const { id, key, after, keys, cron, timezone, overlap } = flags;
@@ -72,6 +88,7 @@ export async function addTasks(name: string, said: readonly string[], flags: Add
     throw new AmpError('AMP-1502', '--cron cannot be combined with --after or --keys.');
   if (flags.files === true && (flags.parse ?? cron) !== undefined)
     throw new AmpError('AMP-1502', '--files cannot be combined with --parse or --cron.');
+  if (flags.files !== true) warnAboutValues(said, texts);
   const ownFiles = flags.files === true ? checkTaskFiles(texts) : [];
   const tasks = texts.map((text, at) => ({
     own: ownFiles[at],

@@ -10,6 +10,7 @@ import {
   checkRules,
   followRules,
   listApprovalWarnings,
+  listIgnoredApprovals,
   mustAdvice,
   mustForm,
   openFlows,
@@ -18,6 +19,7 @@ import {
   type WrittenRules,
 } from '../../client/workflow/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { confirm } from '../confirm.ts';
 import { exitCodes } from '../exit.ts';
 import { asPerson, type PersonFlags } from '../jobs/as-person.ts';
 import { showMoment } from '../jobs/show-task.ts';
@@ -37,6 +39,7 @@ export interface FlowFlags extends PersonFlags {
   readonly id?: string;
   readonly out?: string;
   readonly repeatEffects?: boolean;
+  readonly yes?: boolean;
 }
 
 export async function runFlowFile(path: string, flags: FlowFlags): Promise<void> {
@@ -45,6 +48,13 @@ export async function runFlowFile(path: string, flags: FlowFlags): Promise<void>
   const flow = file.located((written) => checkFlow(written, { set }));
   refuseMisspeltValues(set, file.written);
   for (const warning of [...file.warnings, ...listApprovalWarnings(flow)]) note(`Warning: ${warning}`);
+  const isInteractive = process.stdin.isTTY && process.stderr.isTTY && flags.yes !== true;
+  if (
+    listIgnoredApprovals(flow).length > 0 &&
+    isInteractive &&
+    !(await confirm('Start the workflow anyway?'))
+  )
+    throw new AmpError('AMP-2601', 'The workflow was not started.');
   const attached = checkAttachments(flags.attach ?? []);
   await asPerson(flags, async (agent, init) => {
     const flows = openFlows(agent, init);

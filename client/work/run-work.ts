@@ -74,6 +74,8 @@ export const deadlineReason = 'deadline';
 /** The failure reason of work with side effects that a restart interrupted. */
 export const unknownOutcomeReason =
   'was interrupted by a restart. The outcome is unknown, so the task was not run again.';
+/** The notice of a worker that repeats a task after a restart. */
+export const repeatedTaskNotice = 'was interrupted by a restart, and runs the task again';
 /** The longest delay of the platform's timers, ms. */
 const delayMsMax = 2 ** 31 - 1;
 

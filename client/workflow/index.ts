@@ -8,7 +8,7 @@
  *   const { output } = await flows.result(await flows.start({ steps: { notes: { ask: 'Write release notes' } } }));
  */
 
-export { listApprovalWarnings } from './definition/approval-gates.ts';
+export { listApprovalWarnings, listIgnoredApprovals } from './definition/approval-gates.ts';
 export { type CheckFlowInit, checkFlow, checkRules, FlowMistakes } from './definition/check-flow.ts';
 export { mustAdvice, mustForm } from './definition/constraints.ts';
 export {

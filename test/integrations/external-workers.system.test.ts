@@ -139,6 +139,39 @@ test('a payment that a kill interrupts is not repeated with --side-effects, and 
   expect(readFileSync(log, 'utf8')).toBe('paid\nrevoked\n');
 });
 
+test('without --side-effects, the workflow warns that an interrupted payment ran twice', async () => {
+  const mark = join(mesh.folder, 'paid-once');
+  const flags = [
+    '--can',
+    'Pays rent',
+    '--',
+    'sh',
+    '-c',
+    `[ -e ${mark} ] || { touch ${mark}; sleep 600; }; echo done`,
+  ];
+  const killed = await startWorker('landlord', ...flags);
+  const running = runFlow(asker, { steps: { pay: { ask: 'Pay', who: killed.did, does: 'pay' } } });
+  await until(() => existsSync(mark));
+  killed.child.kill('SIGKILL');
+  await killed.ended;
+  await startWorker('landlord', ...flags);
+  expect((await running).reason).toContain('pay may have happened twice');
+});
+
+test('removing --pure ends the reuse of cached answers', async () => {
+  const flags = ['--can', 'Tells the status', '--', 'sh', '-c', 'echo Process $$'];
+  const pure = await startWorker('status', '--pure', ...flags);
+  const cached = await pure.ask('What is the status?');
+  expect(await pure.ask('What is the status?')).toBe(cached);
+  const readVersions = async () => (await asker.listAgents([pure.did]))[0]!.versions?.join();
+  const before = await readVersions();
+  pure.child.kill('SIGKILL');
+  await pure.ended;
+  await startWorker('status', ...flags);
+  await until(async () => (await readVersions()) !== before);
+  expect(await pure.ask('What is the status?')).not.toBe(cached);
+});
+
 test('a command receives the earlier turns of a follow-up', async () => {
   const echo = await startWorker('echo', '--can', 'Repeats its input', '--', 'sh', '-c', 'echo Got; cat');
   const conversation = [{ role: 'user', text: 'Who won in 1966?' }] as const;

@@ -81,10 +81,12 @@ export function listApprovalWarnings(flow: Pick<Flow, 'steps' | 'earlier'>): rea
     });
     return [...runs, ...skips];
   });
-  return [
-    ...paths,
-    ...steps.flatMap((step) => (step.kind === 'person' ? listIgnoredAnswers(step, flow) : [])),
-  ];
+  return [...paths, ...listIgnoredApprovals(flow)];
+}
+
+/** The warnings that are almost always mistakes: the person's answer has no effect on a step. */
+export function listIgnoredApprovals(flow: Pick<Flow, 'steps' | 'earlier'>): readonly string[] {
+  return flow.steps.flatMap((step) => (step.kind === 'person' ? listIgnoredAnswers(step, flow) : []));
 }
 
 /** Warns about steps that run whatever the person answers: nothing waits for the answer, or nothing reads the option. */
