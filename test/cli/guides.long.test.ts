@@ -8,6 +8,7 @@ import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } f
 import { tmpdir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { findFreePorts } from '../../bench/spawn-nats.ts';
 import { writePdf } from '../documents/sample-files.ts';
 import { bin } from '../harness/command.ts';
 import { fromRoot } from '../integrations/integration-mesh.ts';
@@ -34,7 +35,86 @@ const dataAgents = `node ${fromRoot('agents/builtin/many.ts')} answer outliers`;
 const writer = { 'writer.yaml': llmAgent('Writes requirements', 'memory: true') };
 const contract = 'Acme can cancel the contract with ninety days of notice.';
 
+/** Starts a mesh with the operator `alpha` and a second node. */
+const twoNodes = (second: string) => [
+  'ampmesh init --mesh lab --name alpha --closed --address 127.0.0.1 --port $PORT',
+  'ampmesh node --config ampmesh.yaml',
+  `ampmesh link > first.link && ampmesh node --join first.link --name ${second} --data second --listen /ip4/127.0.0.1/tcp/0`,
+  'ampmesh doctor --peers 1 --node alpha',
+];
+const secondDid = (name: string) => `$(ampmesh status --node ${name} --json | jq -r .did)`;
+
 const guides: Readonly<Record<string, Guide>> = {
+  a2a: {
+    before: ['ampmesh agent run --can "Counts the words of a text" -- sh -c "jq -r .text | wc -w"'],
+    typed: { 'http://127.0.0.1:7700': '$NODE_URL', '~/.ampmesh': '$AMPMESH_HOME' },
+    shows: ['TASK_STATE_COMPLETED'],
+  },
+  assistants: {
+    skipped: /^claude/,
+    typed: { 'mcp install': 'mcp install cursor --yes' },
+    shows: ['mcp.json'],
+  },
+  'semantic-search': {
+    files: {
+      'my-set/agents.jsonl': '{"id":"cards","name":"cards","description":"Handles lost cards","tags":[]}\n',
+      'my-set/queries.jsonl': '{"id":"q","query":"I lost my card","relevant":{"cards":3},"kind":"lexical"}\n',
+      'my-set/examples.jsonl': '{"id":"cards","examples":["freeze my account"]}\n',
+    },
+    before: ['ampmesh agent run --can "Rodent control with traps and bait" -- cat'],
+    skipped: /--embedder-models-folder/,
+    // One agent is no contest, so the benchmark misses its goal of beating BM25.
+    typed: { '--examples': '--examples || [ $? = 99 ]' },
+    shows: ['Rodent control', 'ndcg'],
+  },
+  studies: {
+    skipped: /out\/before/,
+    typed: { 'sweep my-swarm.yaml': 'sweep my-swarm.yaml --set mode=light' },
+    shows: ['my-swarm.ts', 'report.html', 'http://127.0.0.1', 'reached', 'run.html'],
+  },
+  operating: {
+    skipped: /^useradd|^cp |^su |^systemctl|^npm install|--stun/,
+    typed: {
+      '198.51.100.10': '127.0.0.1 --port $PORT',
+      '--join lab.link': '--join lab.link --name beta --data beta --listen /ip4/127.0.0.1/tcp/0',
+      'ampmesh doctor': 'ampmesh doctor --peers 1',
+      '/backups/monday': 'monday',
+      'restore monday': 'restore monday --data restored',
+    },
+    shows: ['No fault; connected to 1 other node', 'Restored "alpha"'],
+  },
+  trust: {
+    before: twoNodes('laptop'),
+    typed: { '4fTq9xWz': secondDid('laptop') },
+    shows: ['laptop.*member', 'laptop.*removed', 'laptop.*member.*UTC'],
+  },
+  runbooks: {
+    before: [
+      ...twoNodes('beta'),
+      'ampmesh queue add refunds 58',
+      'openssl req -x509 -newkey rsa:2048 -nodes -keyout key.pem -out fullchain.pem -subj /CN=localhost -addext subjectAltName=DNS:localhost',
+    ],
+    // A mesh that still has its quorum refuses to recover. `test/cluster/administration.system.test.ts` loses one.
+    skipped: /--recover$/,
+    typed: {
+      'recover ampmesh-recovery.key': 'recover ampmesh-recovery.key --node beta',
+      '--keep-tokens': '--keep-tokens --node beta',
+      'mesh remove alpha': 'mesh remove alpha --node beta',
+      '--host 0.0.0.0 --hosts mesh.example.org': '--name tls --data tls --port $TLS_PORT',
+      'ampmesh agents --node https://mesh.example.org:7700 --token-file token':
+        'NODE_EXTRA_CA_CERTS=fullchain.pem ampmesh agents --node https://localhost:$TLS_PORT --token-file tls/token',
+    },
+    shows: ['operator', 'removed', '"ready"'],
+  },
+  'work-store': {
+    before: ['nats-server --addr 127.0.0.1 --port $PORT --jetstream --store_dir nats'],
+    typed: {
+      'nats://nats-1:4222,nats://nats-2:4222,nats://nats-3:4222': 'nats://127.0.0.1:$PORT',
+      'ampmesh queue migrate nats':
+        'ampmesh queue add q a && ampmesh queue migrate raft && ampmesh queue migrate nats',
+    },
+    shows: ['NATS'],
+  },
   asking: {
     files: { ...writer, 'notes.txt': 'Green tea only.' },
     before: ['ampmesh agent run writer.yaml'],
@@ -127,6 +207,8 @@ const guides: Readonly<Record<string, Guide>> = {
 const staysUp: readonly (readonly [command: RegExp, ready: RegExp])[] = [
   [/^timeout/, /(?!)/],
   [/ampmesh node/, /"ready"/],
+  [/^nats-server/, /Server is ready/],
+  [/sim watch(?!.*--out)/, /http:\/\//],
   [/ampmesh share|run (legal|examples)/, /shares \d+ passages/],
   [/agent serve/, /started \w/],
   [/agent run/, /joined/],
@@ -177,7 +259,8 @@ test.for(Object.entries(guides))('docs/%s.md', { timeout: 600_000 }, async ([nam
   const page = readFileSync(fromRoot(`docs/${name}.md`), 'utf8');
   const { folder, env, localise } = openFolder(guide, page);
   const endings: (() => Promise<unknown>)[] = [];
-  let [output, id] = ['', ''];
+  const [PORT, TLS_PORT] = (await findFreePorts(2)).map(String);
+  let [output, id, NODE_URL] = ['', '', ''];
   onTestFinished(async () => {
     for (const end of endings.reverse()) await end();
     rmSync(folder, { recursive: true, force: true });
@@ -185,7 +268,11 @@ test.for(Object.entries(guides))('docs/%s.md', { timeout: 600_000 }, async ([nam
 
   async function run(line: string): Promise<void> {
     const ready = staysUp.find(([command]) => command.test(line))?.[1];
-    const child = spawn('sh', ['-c', line], { cwd: folder, env: { ...env, id, ID: id }, detached: true });
+    const child = spawn('sh', ['-c', line], {
+      cwd: folder,
+      env: { ...env, id, ID: id, PORT, TLS_PORT, NODE_URL },
+      detached: true,
+    });
     const closed = once(child, 'close');
     endings.push(async () => child.stdout.readable && process.kill(-child.pid!, 'SIGKILL') && closed);
     const isReady = Promise.withResolvers<[number]>();
@@ -199,14 +286,18 @@ test.for(Object.entries(guides))('docs/%s.md', { timeout: 600_000 }, async ([nam
     expect((await Promise.race([closed, isReady.promise]))[0], `${line}\n${own}`).toBe(0);
   }
 
-  const lines = [...page.matchAll(/^```sh\n(?!#!)([\s\S]*?)^```$/gm)]
-    .flatMap(([, block]) => block!.trim().split('\n'))
+  const lines = [...page.matchAll(/^ *```sh\n(?!#!)([\s\S]*?)^ *```$/gm)]
+    .flatMap(([, block]) => block!.replaceAll('\\\n', '').trim().split(/\n */))
     .map((line) => line.replace(/\s+#\s.*$/, ''))
     .filter((line) => guide.skipped?.test(line) !== true)
     .map((line) => Object.entries(guide.typed ?? {}).reduce((text, pair) => text.replace(...pair), line))
     .map((line) => line.replace(/^id=\$\((.*)\)$/, '$1').replace(/ ID\b/, ' $ID'));
-  if (!lines.some((line) => line.includes('ampmesh node'))) await run('ampmesh node');
-  for (const line of guide.before ?? []) await run(line.replace('many.ts', `many.ts ${nodeFlags(output)}`));
+  if (![...(guide.before ?? []), ...lines].some((line) => line.includes('ampmesh node'))) {
+    await run('ampmesh node');
+    NODE_URL = /ws(:\/\/[^/]+)/.exec(output)![0].replace('ws', 'http');
+  }
+  for (const line of guide.before ?? [])
+    await run(line.replace('many.ts', () => `many.ts ${nodeFlags(output)}`));
   output = '';
   for (const line of lines) await run(localise(line));
   expect(output).toMatch(new RegExp(guide.shows.join('[\\s\\S]*'), 'm'));

@@ -79,7 +79,7 @@ test('a build that turned red is no longer reported as green', async () => {
 
 test.each([
   ['stock', "Write down one sold tea in the shop's stock list"],
-  ['rooms', 'Kannst du bitte die Räume für heute buchen und die Rechnungen senden?'],
+  ['bookings', 'Kannst du bitte die Räume für heute buchen und die Rechnungen senden?'],
 ])('a repeated order is carried out twice: %s', async (name, order) => {
   await startAgent(name, order.slice(0, 30), '--', 'sh', '-c', `echo x >> ${name}; echo Done`);
   await ask(order);
