@@ -6,6 +6,7 @@ import {
   citePassage,
   describeGaps,
   hasRelevantPassage,
+  relevantScoreMin,
   searchDocuments,
 } from '../../client/documents/index.ts';
 import { isDid } from '../../protocol/did.ts';
@@ -111,7 +112,11 @@ async function search(words: readonly string[], flags: SearchFlags): Promise<voi
     if (flags.json === true) return print(json(result));
     if (!isFound && result.passages.length > 0) note('The nearest passages are weak matches:', '');
     for (const passage of result.passages.slice(0, isFound ? undefined : weakShownMax))
-      print(`${passage.score.toFixed(2)}  ${citePassage(passage)}`, block(passage.text, '      '), '');
+      print(
+        `${passage.score.toFixed(2)}  ${citePassage(passage)}${passage.score < relevantScoreMin ? ' (weak match)' : ''}`,
+        block(passage.text, '      '),
+        '',
+      );
     note(`Asked ${result.asked} of ${result.owners} owners.`, ...describeGaps(result));
   });
 }

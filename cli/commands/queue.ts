@@ -187,7 +187,7 @@ function listQueues(flags: QueueFlags): Promise<void> {
       ].map(String),
     ]);
     print(
-      table(['queue', 'waiting', 'oldest', 'working', 'done', 'a second', 'errors', 'dead', 'workers'], rows),
+      table(['queue', 'waiting', 'oldest', 'working', 'done', 'tasks/s', 'errors', 'dead', 'workers'], rows),
     );
     for (const { queue, schedules } of all)
       for (const { name, cron, timezone, nextAt, skippedCount } of schedules)

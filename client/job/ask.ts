@@ -10,6 +10,7 @@ import type { Requirement } from '../../protocol/messages.ts';
 import { baseCommitMark, detachedMark, needing } from '../../protocol/own-marks.ts';
 import type { Agent, FoundAgent } from '../connection/index.ts';
 import { makeId } from '../connection/index.ts';
+import { findOwners, notFound } from '../documents/index.ts';
 import { connectSpace, inviteTo, type Space, teamContext } from '../space/index.ts';
 import type { AskInit, JobResult } from './ask-types.ts';
 import {
@@ -328,13 +329,15 @@ async function nobodyOffered(
     .catch(() => ({ items: [] }));
   const hits = found.items.flatMap((part) => (part as { hits?: { record: { text: string } }[] }).hits ?? []);
   const nearest = hits.map((hit) => hit.record.text.slice(0, 80));
+  const hasOwners = files.length === 0 && (await findOwners(agent, query).catch(() => [])).length > 0;
+  const searched = hasOwners ? [`${notFound} \`ampmesh search\` shows the nearest passages.`] : [];
   const unread =
     files.length === 0 || troubles.length > 0
       ? ''
       : `, or none can read ${files.map((file) => file.name).join(', ')}`;
   return new AmpError(
     'AMP-1406',
-    `No agent${having} offers to help with that${unread}. ${[...troubles, ...startable].map((one) => `${one} `).join('')}Nearest capabilities: ${nearest.join('; ') || 'none at all'}.${nearest.length > 0 && troubles.length === 0 ? ' If one of them has only just started, ask again.' : ''}${nearest.length > 0 ? ` ${multilingualAdvice}` : ''}`,
+    `No agent${having} offers to help with that${unread}. ${[...searched, ...troubles, ...startable].map((one) => `${one} `).join('')}Nearest capabilities: ${nearest.join('; ') || 'none at all'}.${nearest.length > 0 && troubles.length === 0 ? ' If one of them has only just started, ask again.' : ''}${nearest.length > 0 ? ` ${multilingualAdvice}` : ''}`,
     { nearest, troubles, startable },
   );
 }
