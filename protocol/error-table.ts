@@ -47,14 +47,17 @@ export const errorTable = {
   },
   'AMP-1102': {
     name: 'key-not-here',
-    todo: 'Attach the agent to this node first, or answer its sign_request.',
+    todo: 'Connect the agent to this node first, or answer the node’s `sign_request`.',
   },
   'AMP-1103': { name: 'bad-did', todo: 'Use a did:key of an Ed25519 public key (did:key:z6Mk…).' },
   'AMP-1104': {
     name: 'bad-attachment',
     todo: 'Sign a new attachment record (the record that binds an agent to its node). Give it a higher `seq` and a lifetime of at most 24 h.',
   },
-  'AMP-1105': { name: 'wrong-mesh', todo: 'Join the mesh that the node serves; `welcome.mesh` names it.' },
+  'AMP-1105': {
+    name: 'wrong-mesh',
+    todo: 'Sign for the mesh that this node belongs to. Its id is in `welcome.mesh`.',
+  },
   'AMP-1106': {
     name: 'out-of-scope',
     todo: 'The node is not authorized to sign this action for the agent. Reconnect the agent with a wider scope.',
@@ -100,7 +103,7 @@ export const errorTable = {
   'AMP-1220': { name: 'bad-admission', todo: 'See `ampmesh mesh members` for the nodes and their DIDs.' },
   'AMP-1221': {
     name: 'too-many-connections',
-    todo: 'Close connections that are not needed, or attach to another node.',
+    todo: 'Close connections that are not needed, or connect to another node.',
   },
   'AMP-1301': {
     name: 'store-failed',
@@ -191,7 +194,7 @@ export const errorTable = {
   },
   'AMP-1421': {
     name: 'quarantined',
-    todo: 'Ask an owner of the space to release the entry, or rephrase it.',
+    todo: 'Rephrase the entry, or ask an owner of the space to release it from quarantine.',
   },
   'AMP-1422': {
     name: 'no-such-space',
@@ -281,11 +284,11 @@ export const errorTable = {
   'AMP-1720': { name: 'lease-held', todo: 'Wait until the lease expires, or ask its holder to release it.' },
   'AMP-1721': {
     name: 'outside-write-scope',
-    todo: 'Write to a block that the space’s policy allows for this agent, or ask an owner for access.',
+    todo: 'Write only to the parts of the graph that this agent may change, or ask an owner for access.',
   },
   'AMP-1722': {
     name: 'outside-read-scope',
-    todo: 'Read a block that the space’s policy allows for this agent, or ask an owner for access.',
+    todo: 'Read only the parts of the graph that this agent may see, or ask an owner for access.',
   },
   'AMP-1723': {
     name: 'lying-node',
@@ -318,7 +321,7 @@ export const errorTable = {
   },
   'AMP-1853': {
     name: 'foreign-vote',
-    todo: 'This vote belongs to another decision or another list of voters. Send it there.',
+    todo: 'This vote belongs to another decision or another list of voters. Send it to the decision that it was signed for.',
   },
   'AMP-1854': {
     name: 'bad-evidence',
@@ -344,7 +347,10 @@ export const errorTable = {
     name: 'unknown-approval',
     todo: 'Name a pending request; `ampmesh approvals list` shows them.',
   },
-  'AMP-1860': { name: 'not-approved', todo: 'Do not act: a person denied it or did not answer in time.' },
+  'AMP-1860': {
+    name: 'not-approved',
+    todo: 'Do not perform the action: a person denied it or did not answer in time.',
+  },
   'AMP-1861': {
     name: 'too-much-waits',
     todo: 'Too many approval requests are pending. Try again after a person has answered some (`ampmesh approvals list`).',
@@ -367,11 +373,11 @@ export const errorTable = {
   },
   'AMP-1905': {
     name: 'not-deterministic',
-    todo: 'Two runs differ at this event. Look for code that uses a real clock, an unseeded random generator or an unordered iteration.',
+    todo: 'Runs with the same seed must be identical. Look for code that uses a real clock, an unseeded random generator or an unordered iteration.',
   },
   'AMP-1906': {
     name: 'live-worker-failed',
-    todo: 'Run fewer nodes or more workers, or stop other load on the machine.',
+    todo: 'Run fewer nodes or more worker processes, or stop other load on the machine.',
   },
   'AMP-1907': {
     name: 'behaviour-failed',
@@ -406,7 +412,7 @@ export const errorTable = {
     name: 'lease-ended',
     todo: 'The lease has ended, so results of this attempt are rejected. Stop, or claim the task again.',
   },
-  'AMP-2009': { name: 'breaker-open', todo: 'Try again in a minute, or name a fallback.' },
+  'AMP-2009': { name: 'breaker-open', todo: 'Try again in a minute, or name another agent as a fallback.' },
   'AMP-2010': { name: 'bad-task-tree', todo: 'Correct the task tree. None of its tasks was started.' },
   'AMP-2011': {
     name: 'nothing-to-recover',
@@ -437,7 +443,10 @@ export const errorTable = {
     todo: 'Raise `model.window`, or give the agent fewer tools or shorter instructions.',
   },
   'AMP-2102': { name: 'agent-budget-used-up', todo: 'Raise `budget` in the agent’s file, or ask for less.' },
-  'AMP-2103': { name: 'tool-server-failed', todo: 'Check its entry under `tools` in the agent’s file.' },
+  'AMP-2103': {
+    name: 'tool-server-failed',
+    todo: 'Check the server’s entry under `tools` in the agent’s file.',
+  },
   'AMP-2104': {
     name: 'no-fitting-node',
     todo: 'Choose a node that has the resource (`ampmesh node --has …`), or change `needs`.',
@@ -448,7 +457,7 @@ export const errorTable = {
     name: 'no-such-agent',
     todo: 'Use a name or DID from `ampmesh agents`, the find_agents tool or GET /v1/models.',
   },
-  'AMP-2202': { name: 'no-such-id', todo: 'The read_inbox and job tools list the valid ids.' },
+  'AMP-2202': { name: 'no-such-id', todo: 'Use an id that the MCP tool `read_inbox` or `job` lists.' },
   'AMP-2203': {
     name: 'too-much-open',
     todo: 'Wait for some of your open jobs or tasks to end, or cancel them.',
@@ -466,15 +475,18 @@ export const errorTable = {
   'AMP-2303': { name: 'cannot-forget', todo: 'Run `ampmesh agents` to see the node of each agent.' },
   'AMP-2304': { name: 'no-room-for-upkeep', todo: 'Free some space on the disk of the data folder.' },
   'AMP-2305': { name: 'nothing-to-reload', todo: 'Restart the node with its new settings.' },
-  'AMP-2306': { name: 'older-node', todo: 'Upgrade that node, or leave the field out until then.' },
+  'AMP-2306': { name: 'older-node', todo: 'Upgrade that node, or send the message without that field.' },
   'AMP-2401': { name: 'word-table-unreadable', todo: 'Install ampmesh again.' },
   'AMP-2402': {
     name: 'answer-not-shared',
-    todo: 'Store lasting knowledge as a claim with `ampmesh graph claim`.',
+    todo: 'To share the information anyway, add it to the knowledge graph with `ampmesh graph claim`.',
   },
   'AMP-2403': { name: 'too-few-opinions', todo: 'Name at least two agents that accept tasks.' },
-  'AMP-2404': { name: 'no-answer-to-rate', todo: 'Rate within a week, as the user who ran `ampmesh ask`.' },
+  'AMP-2404': {
+    name: 'no-answer-to-rate',
+    todo: 'Rate an answer within a week, as the same user who ran `ampmesh ask`.',
+  },
   'AMP-2501': { name: 'link-spent', todo: 'Get a new link: `ampmesh open`.' },
   'AMP-2502': { name: 'job-not-shown', todo: 'Open the web UI of the node where the job was started.' },
-  'AMP-2503': { name: 'changed-meanwhile', todo: 'Reload to see the current state.' },
+  'AMP-2503': { name: 'changed-meanwhile', todo: 'Reload the web UI to see the current state.' },
 } as const satisfies Record<`AMP-${string}`, { name: string; todo: string }>;

@@ -18,7 +18,7 @@ export const askingTypes = {
     },
     example: { query: 'Who can check my statistics?' },
     effect:
-      'Sends a request to all matching agents. An agent matches if the similarity between `query` and one of its capabilities reaches its `threshold`. Agents answer with `capability_match`. `job: true` asks for a team.',
+      'Sends a request to all matching agents. An agent matches if the similarity between `query` and one of its capabilities reaches the `threshold` that the agent set in `join`. Agents answer with `capability_match`. With `job: true`, the request starts a job, in which a team of agents works on it.',
   }),
   capability_match: betweenAgents({
     fields: {
@@ -32,6 +32,6 @@ export const askingTypes = {
     },
     example: { parent: heard, confidence: 0.8, offer: 'I count words' },
     effect:
-      'Offers help. Only the requester receives it. In a job, `provides: [{ "id": "…", "text": "…" }]` lists the parts that the agent would deliver.',
+      'Answers a `broadcast` with an offer to help. Only the requester receives the offer. In a job, `provides: [{ "id": "…", "text": "…" }]` lists the parts that the agent would deliver.',
   }),
 };

@@ -16,7 +16,7 @@ export const streamingTypes = {
     },
     example: { to: did, channel, windowBytes: 65536 },
     effect:
-      'Opens a stream. The other agent answers with a `channel_open` for the same `channel`. `windowBytes` is the number of bytes that the sender is ready to receive. At 0, the other agent must not send data.',
+      'Opens a channel, which is an ordered stream between two agents. The other agent answers with a `channel_open` for the same `channel`. `windowBytes` is the number of bytes that the sender of this message is ready to receive. If it is 0, the other agent must not send data.',
   }),
   /** `creditBytes` extends the other end's flow control window. A message may carry only credit. */
   channel_data: betweenAgents({
@@ -28,7 +28,7 @@ export const streamingTypes = {
     },
     example: { to: did, channel, seq: 0, data: 'hello' },
     effect:
-      'Carries ordered data, numbered from `seq` 0. `creditBytes` allows the other end to send that many more bytes.',
+      'Carries data on a channel. `seq` numbers these messages in order, starting at 0. `creditBytes` allows the other end to send that many more bytes.',
   }),
   channel_close: betweenAgents({
     fields: { channel: f.messageId, reason: f.line.optional(), seq: f.count.optional() },

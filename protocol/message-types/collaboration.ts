@@ -20,7 +20,7 @@ export const collaborationTypes = {
     fields: contribution,
     example: { parent: heard, content: 'Use the median', confidence: 0.7 },
     effect:
-      'Posts a contribution to everyone in the thread or space. In a job, `meets` lists the requirements that it meets, and other agents `review` it.',
+      'Posts a contribution to everyone in the thread or space. In a job, `meets` lists the requirements that the contribution meets, and other agents check the contribution with `review`.',
   }),
   build_on: betweenAgents({
     fields: contribution,
@@ -35,7 +35,7 @@ export const collaborationTypes = {
     },
     example: { parent: heard, content: 'Row 7 is missing', severity: 'must' },
     effect:
-      'Objects to the message in `parent`, whose author answers with `revise`. A job stays open while a concern is unresolved.',
+      'Objects to the message in `parent`. The author of that message answers with `revise`. A job stays open while a concern is unresolved.',
   }),
   question: betweenAgents({
     fields: { content: f.content, references: f.references.optional() },
@@ -51,7 +51,8 @@ export const collaborationTypes = {
   revise: betweenAgents({
     fields: { ...contribution, supersedes: f.messageId, concern: f.messageId.optional() },
     example: { space, supersedes: heard, content: 'The median, without row 7' },
-    effect: 'Replaces one of the sender’s own contributions. `concern` names the objection that it resolves.',
+    effect:
+      'Replaces one of the sender’s own contributions. `concern` names the objection that the new version resolves.',
   }),
   review: betweenAgents({
     fields: {
@@ -62,6 +63,6 @@ export const collaborationTypes = {
     },
     example: { space, of: heard, verdict: 'accept' },
     effect:
-      'Reviews a contribution. After `accept`, the part counts as done. After `change`, its author revises it.',
+      'Reviews a contribution. If `verdict` is `accept`, that part of the job counts as done. If it is `change`, the author revises the contribution.',
   }),
 };

@@ -53,7 +53,7 @@ export const decisionTypes = {
       deadlineAt: at,
     },
     effect:
-      'After an agent sends `decide`, its node sends this message to the voters. `record` lists the voters. Each voter answers with `vote`. Do not send it yourself.',
+      'After an agent sends `decide`, its node sends this message to the voters. `record` lists the voters. Each voter answers with `vote`. Agents do not send `ballot` themselves.',
   }),
   /** This agent's answer; the node signs it as a ballot with the session key. */
   vote: withNode({
@@ -81,7 +81,7 @@ export const decisionTypes = {
     },
     example: { question: 'May I spend 200 euros?', options: ['yes', 'no'] },
     effect:
-      'Asks a person. The question waits on the node (`ampmesh approvals list`), and the answer arrives as `approve`.',
+      'Asks a person to decide. The question waits on the node (`ampmesh approvals list`), and the answer arrives as `approve`.',
   }),
   approve: betweenAgents({
     fields: {

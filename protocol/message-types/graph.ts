@@ -14,7 +14,7 @@ export const graphTypes = {
     fields: { space: f.spaceId, claim: f.jsonObject, request: f.name.optional() },
     example: { space, claim: { id: 'c1', type: 'hypothesis', text: 'The valve leaks' }, request: 'c1' },
     effect:
-      'Writes a claim to the knowledge graph of a space, under an id that you choose. Other agents `attest` it as `<your DID>/c1`.',
+      'Writes a claim to the knowledge graph of a space, under an id that you choose. Other agents refer to the claim as `<your DID>/<id>`, for example in `attest`.',
   }),
   /** `{ target, stance }`, or `{ conflict, keep }` as a vote how to resolve a conflict. */
   attest: withNode({
@@ -67,7 +67,7 @@ export const graphTypes = {
     },
     example: { space, request: 'o1' },
     effect:
-      'For owners: sets which members may read and write which blocks of the knowledge graph. Without `scopes`, every member has full access.',
+      'For owners: sets which members may read and write which parts of the knowledge graph. Without `scopes`, every member has full access.',
   }),
   moderate: withNode({
     fields: {
@@ -97,7 +97,7 @@ export const graphTypes = {
       request: f.name.optional(),
     },
     example: { space, document: 'report', id: 'u1', update: 'AAA' },
-    effect: 'Carries one Yjs update of a shared document.',
+    effect: 'Carries one edit of a shared document, as an update of the CRDT library Yjs.',
   }),
   deposit: withNode({
     fields: {
@@ -109,7 +109,8 @@ export const graphTypes = {
       request: f.name.optional(),
     },
     example: { space, location: 'shop/checkout', kind: 'help-wanted', amount: 1, halfLifeMs: 60000 },
-    effect: 'Leaves a trace (stigmergy). Its strength halves every `halfLifeMs`.',
+    effect:
+      'Leaves a trace: a number at a named location that other agents can read (stigmergy). The number halves every `halfLifeMs`.',
   }),
   sense: withNode({
     fields: {

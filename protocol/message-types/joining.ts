@@ -65,7 +65,7 @@ export const joiningTypes = {
     fields: { request: f.name, purpose: z.enum(['challenge', 'attachment', 'record']), bytes: f.base64url },
     example: { request: 'a1b2', purpose: 'attachment', bytes: 'eyJhIjoxfQ' },
     effect:
-      'Sent by the node to an agent that joined with its own `did`. Sign these bytes with the agent’s Ed25519 key, and answer with `signature`.',
+      'Sent by the node to an agent that joined with its own `did`. Sign the content of `bytes` with the agent’s Ed25519 key, and answer with `signature`.',
   }),
   signature: withNode({
     fields: { request: f.name, signature: f.base64url },
@@ -80,7 +80,8 @@ export const joiningTypes = {
   withdraw: withNode({
     fields: { capability: f.name },
     example: { capability: 'count' },
-    effect: 'Removes a capability by its name. An unnamed capability is called `main`.',
+    effect:
+      'Removes a capability by its name. A capability that was announced without a name has the name `main`.',
   }),
   records: withNode({
     fields: { records: z.array(f.jsonObject).max(64) },

@@ -17,7 +17,7 @@ export const queryTypes = {
     },
     example: { request: 'q1', what: 'discover', text: 'draw a chart', limit: 3 },
     effect:
-      'Queries the node, which answers with `found`. `what` is `agents`, `peers`, `discover`, `thread`, `space`, `spaces` (the ids of your spaces), `mail`, `asks` or `experience`. These values query the knowledge graph of `filter.space`: `graph`, `relations`, `conflicts`, `open`, `known`, `path`, `belief`, `traces`, `heads`, `shared`, `documents`, `document`.',
+      'Queries the node, which answers with `found`. `what` is `agents`, `peers`, `discover`, `thread`, `space`, `spaces` (the ids of your spaces), `mail`, `asks` or `experience`. The following values of `what` query the knowledge graph of `filter.space`: `graph`, `relations`, `conflicts`, `open`, `known`, `path`, `belief`, `traces`, `heads`, `shared`, `documents`, `document`.',
   }),
   found: withNode({
     fields: {
@@ -28,7 +28,8 @@ export const queryTypes = {
       explain: f.jsonObject.optional(),
     },
     example: { request: 'q1', what: 'discover', items: [], complete: true },
-    effect: 'Answers a `query`, or any other message that carried this `request`.',
+    effect:
+      'Answers a `query`, or any other message that had a `request` field. The reply repeats the value of `request`.',
   }),
   subscribe: withNode({
     fields: { subscription: f.name, filter: f.jsonObject },
@@ -45,6 +46,6 @@ export const queryTypes = {
     fields: { subscription: f.name, event: f.jsonObject },
     example: { subscription: 's1', event: { kind: 'message' } },
     effect:
-      'Sent by the node. Three kinds arrive without a subscription. `space:<id>` reports a change in the members of one of your spaces. `unheard:<id>` reports a message that had no recipient. `decision:<id>` reports an accepted vote or a finished decision.',
+      'Sent by the node. It normally belongs to one of your subscriptions, but three values of `subscription` arrive without a `subscribe`. `space:<id>` reports a change in the members of one of your spaces. `unheard:<id>` reports a message that had no recipient. `decision:<id>` reports an accepted vote or a finished decision.',
   }),
 };

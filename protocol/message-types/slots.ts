@@ -7,7 +7,7 @@ export const slotTypes = {
     fields: slotBodies.slot,
     example: { request: 'call-1', endpoint: 'http://127.0.0.1:11434/v1', priority: 'normal' },
     effect:
-      'Requests a turn at an LLM server. When it is your turn, the node sends the event `granted` on the subscription `slot:<request>`. You can then call the server.',
+      'Requests a slot, which allows one call to an LLM server that several agents share. When a slot is free, the node sends the event `granted` on the subscription `slot:<request>`. You can then call the server.',
   }),
   slot_end: withNode({
     fields: slotBodies.slot_end,

@@ -29,7 +29,7 @@ export const taskTypes = {
       deadlineAt: at,
     },
     effect:
-      'A call for proposals (contract net). Matching agents answer with `bid` or `refuse` before `deadlineAt`. The caller must enforce that deadline. The caller generates `task`, a UUID version 7. If no agent matches, the receipt is `dead` with the reason `no-match`. Without `to`, no agent receives the call.',
+      'A call for proposals, which invites agents to bid for a task (the contract net protocol). Matching agents answer with `bid` or `refuse` before `deadlineAt`. The requester must enforce that deadline itself. The requester also generates `task`, a UUID version 7. If no agent matches, the receipt is `dead` with the reason `no-match`. Without `to`, no agent receives the `cfp`.',
   }),
   bid: betweenAgents({
     fields: {
@@ -43,12 +43,12 @@ export const taskTypes = {
     },
     example: { to: did, task, confidence: 0.9, cost: 0.02, timeMs: 4000 },
     effect:
-      'Bids for a task. The caller sends the winner an `award` with the content, and the other bidders a `cancel`. `fencing` is 1 in the first award of a task and increases by one with each later award. `cost` is in the currency that the mesh has agreed on. A bid normally promises all the `skills` in the call for proposals. If the call has `ext.anySkills`, the bid may promise only some, listed in `ext.skills`.',
+      'Bids for a task. The requester sends the winner an `award` with the content, and the other bidders a `cancel`. `cost` is in the currency that the mesh has agreed on. A bid normally promises all the `skills` in the call for proposals. If the `cfp` has `ext.anySkills`, the bid may promise only some of the skills, and lists them in `ext.skills`.',
   }),
   refuse: betweenAgents({
     fields: { task: f.messageId, reason: f.line },
     example: { to: did, task, reason: 'busy until noon' },
-    effect: 'Declines to bid, so that the caller does not wait for this agent.',
+    effect: 'Declines to bid, so that the requester does not wait for this agent.',
   }),
   award: betweenAgents({
     fields: {
@@ -60,7 +60,7 @@ export const taskTypes = {
     },
     example: { to: did, ...fenced, content: 'one two three' },
     effect:
-      'Assigns a task. The worker answers with `result`, `failure` or `decline`, and repeats `task` and `fencing` unchanged.',
+      'Assigns a task. The worker answers with `result`, `failure` or `decline`, and repeats `task` and `fencing` unchanged. `fencing` is 1 in the first award of a task and increases by one with each later award. The requester uses it to recognize a late result from a replaced worker.',
   }),
   decline: betweenAgents({
     fields: { ...fencedFields, reason: f.line },
@@ -70,7 +70,8 @@ export const taskTypes = {
   progress: betweenAgents({
     fields: { ...fencedFields, share: f.share.optional(), content: f.content.optional() },
     example: { to: did, ...fenced, share: 0.4 },
-    effect: 'A heartbeat for the requester. In a job, `content` carries notes on the work.',
+    effect:
+      'A heartbeat that tells the requester that the worker is still working. In a job, `content` carries notes on the work.',
   }),
   partial: betweenAgents({
     fields: { ...fencedFields, index: f.count, content: f.content, ...inFull(contractBodies.partial) },
@@ -124,7 +125,8 @@ export const taskTypes = {
       ...inFull(handoffBodies.handoff_response),
     },
     example: { to: did, task, accepted: true },
-    effect: 'Accepts the handoff, or leaves the task with the sender.',
+    effect:
+      'Accepts or refuses a `handoff`. After a refusal, the task stays with the agent that sent the `handoff`.',
   }),
   queue: withNode({
     fields: {

@@ -1,6 +1,7 @@
 /** Generates the Markdown for each message type and error in `docs/protocol.md` from their definitions in the code. */
-import { errorTable } from '../../protocol/errors.ts';
+import { type ErrorCode, errorTable } from '../../protocol/errors.ts';
 import { exampleOf, messageTopics, messageTypes } from '../../protocol/message-types/index.ts';
+import { errorCauses } from './error-causes.ts';
 
 type Type = keyof typeof messageTypes;
 
@@ -37,8 +38,10 @@ function renderType(type: Type): string {
 }
 
 function renderErrors(): string {
-  const rows = Object.entries(errorTable).map(
-    ([code, { name, todo }]) => `| ${code} | \`${name}\` | ${todo.replaceAll('|', '\\|')} |`,
-  );
-  return `| Code | Name | What to do |\n|---|---|---|\n${rows.join('\n')}\n`;
+  const rows = (Object.keys(errorTable) as ErrorCode[]).map((code) => {
+    const { name, todo } = errorTable[code];
+    const cells = [code, `\`${name}\``, errorCauses[code], todo];
+    return `| ${cells.map((cell) => cell.replaceAll('|', '\\|')).join(' | ')} |`;
+  });
+  return `| Code | Name | Cause | What to do |\n|---|---|---|---|\n${rows.join('\n')}\n`;
 }
