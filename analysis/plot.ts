@@ -76,7 +76,7 @@ export function drawPlot(init: PlotInit, width = widths.wide): string {
   const { isLogLog = false } = init;
   const [lowest = 0] = extent(points, ({ y }) => y);
   const yMin = isLogLog ? lowest : lowest < 0 ? Number.NEGATIVE_INFINITY : 0;
-  const clip = (y: number) => Math.min(init.yMax ?? y, Math.max(yMin, y));
+  const clip = (y: number) => Math.min(init.yMax ?? Number.POSITIVE_INFINITY, Math.max(yMin, y));
   const [min = 0, max = 1] = extent([
     isLogLog ? lowest : 0,
     ...points.flatMap(({ y, low = y, high = y }) => [y, clip(low), clip(high)]),

@@ -12,7 +12,7 @@ export interface RecordedQuestion {
   readonly model: string;
   /** Absent for the server's default. */
   readonly temperature?: number | undefined;
-  /** Distinguishes independent samples. A simulation includes its seed unless the temperature is 0. */
+  /** Distinguishes independent samples. A simulation derives it from the run and the agent, unless the temperature is 0. */
   readonly seed?: number | undefined;
   /** The system prompt. */
   readonly system?: string | undefined;

@@ -6,8 +6,7 @@ import { listModels, openSecrets, readAgentFile } from '../../agents/yaml/read-a
 import type { RecordedAnswer, RecordedQuestion } from '../../analysis/recording.ts';
 import { errorTextOf } from '../../client/job/index.ts';
 import type { Model } from '../../client/llm/index.ts';
-import type { CallModel, SimModelSettings } from '../../sim/llm/index.ts';
-import { toolsModel } from '../../sim/teams/team-host.ts';
+import { type CallModel, type SimModelSettings, toolsModel } from '../../sim/llm/index.ts';
 
 /** The same defaults as in an agent file. */
 const defaults = { silence: 120, window: 8_192 };

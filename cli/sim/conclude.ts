@@ -28,7 +28,7 @@ export function conclude(results: OpenedResults, folder: string, summary: Summar
   if (isJson) print(json({ ...withReleasedNames(summary), folder }));
   else print(block(renderSummary(results, summary).join('\n')));
   note(`Report: ${join(folder, 'report.html')}`);
-  for (const caveat of listCaveats(results.record.about, results.runs)) note(caveat);
+  for (const caveat of listCaveats(results.record.about, results.runs)) note(`Warning: ${caveat}`);
   if (!summary.thresholds.every(({ ok }) => ok)) process.exitCode = thresholdFailedStatus;
   for (const { task, what } of findMisses(results).slice(0, shownMax))
     note(`${what}; again: ${replayCommand(results.record.scenario, task)}`);
@@ -79,7 +79,7 @@ function renderSummary({ record, runs }: OpenedResults, summary: Summary): reado
     ...verdicts,
     ...[answerStudyQuestion(record.about, runs)].filter((answer) => answer !== ''),
     ...describeFits(record.about, summary, runs),
-    `digest ${summary.digest.slice(0, 16)}, ${summary.runCount} runs${modes === '' ? '' : `, ${modes} mode`}`,
+    `${summary.runCount === 1 ? 'One run' : `${summary.runCount} runs`}${modes === '' ? '' : `, ${modes} mode`}. Checksum of the results: ${summary.digest.slice(0, 16)} (an exact repetition has the same one).`,
   ];
 }
 

@@ -77,7 +77,7 @@ export async function runLiveAgents(
         beginLater(
           asInSimulation(
             loadBehaviour(path, settings[index])(index, count),
-            asking,
+            { ...asking, agent: index },
             randomOfAgent(seed, index),
           ),
           begun.promise,

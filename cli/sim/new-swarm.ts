@@ -46,10 +46,10 @@ settings: { tells: $tells }
 # Virtual ms for joining, for the run, and for the last messages to arrive.
 phases: { bootMs: 2000, runMs: 10000, settleMs: 10000 }
 # The metrics that the behaviour counts or measures, with their axis titles.
-metrics: { reached: agents that heard the rumour, handedShare: share of messages that arrived }
+metrics: { reached: agents that heard the rumour, deliveredShare: share of messages that arrived }
 # The command exits with 99 if an accepted message was not delivered.
 thresholds:
-  - { metric: handedShare, statistic: min, atLeast: 1 }
+  - { metric: deliveredShare, statistic: min, atLeast: 1 }
 `;
 }
 

@@ -23,7 +23,7 @@ export function replaySeed(file: ScenarioFile, point: Point, seed: number, repea
     if (!outcome.isEqual) return { isEqual: false, text: describeDifference(outcome) };
     return {
       isEqual: true,
-      text: `${repeats} runs are equal: ${outcome.eventCount} events, digest ${outcome.digest}`,
+      text: `${repeats} runs are equal: ${outcome.eventCount} events, checksum ${outcome.digest}`,
     };
   }
   const digests = Array.from({ length: repeats }, () => runModel(file.model, settings, seed).digest);
@@ -31,7 +31,7 @@ export function replaySeed(file: ScenarioFile, point: Point, seed: number, repea
   return {
     isEqual,
     text: isEqual
-      ? `${repeats} runs are equal: digest ${digests[0]}`
+      ? `${repeats} runs are equal: checksum ${digests[0]}`
       : `The runs differ: ${digests.join(', ')}`,
   };
 }

@@ -8,6 +8,7 @@ import { AmpError } from '../../protocol/errors.ts';
 import { SimModelService } from '../../sim/llm/index.ts';
 import { type PeersScenario, peersModel } from '../../sim/peers/index.ts';
 import { openScenario } from '../../sim/scenario/built-in.ts';
+import { readAliased } from '../../sim/scenario/deprecated-names.ts';
 import { planRuns } from '../../sim/scenario/run-task.ts';
 import { runTasks } from '../../sim/scenario/runner.ts';
 import { findMeasured } from '../../sim/scenario/samples.ts';
@@ -74,7 +75,8 @@ async function runBoth(
   const simulated = runs.map(({ result }) => result.metrics);
   const measured = findMeasured(runs);
   const isCounted = (metric: string) =>
-    !measured.has(metric) && (live.some((run) => metric in run) || !(metric in peersModel.metrics));
+    !measured.has(metric) &&
+    (live.some((run) => metric in run) || readAliased(peersModel.metrics, metric) === undefined);
   // What no agent counted in a run is 0; what none measured is missing, as are figures of the model and the observer.
   const zeros = Object.fromEntries(file.metrics.filter(isCounted).map((metric) => [metric, 0]));
   const pick = (run: Figures) =>

@@ -1,6 +1,7 @@
 /** Loads a user's module so that no variable outlives a run, and maps errors to locations in the user's files. */
 import { type BehaviourSettings, fitSettings } from '../../protocol/behaviour.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { CallFailure } from '../llm/index.ts';
 import { type Exports, ModuleContext } from './module-context.ts';
 import { createNodeModules } from './node-modules.ts';
 import type { OutsideReader } from './outside.ts';
@@ -90,6 +91,7 @@ export class FreshModule {
   /** Ends a call of the user's code that threw. @throws AmpError AMP-1905, AMP-1907 */
   fail(agent: number, error: unknown): never {
     try {
+      if (error instanceof CallFailure) throw error;
       throw this.#refused ?? this.#describe(agent === noAgent ? this.#program.path : `a${agent}`, error);
     } finally {
       leaveAgent();

@@ -91,15 +91,14 @@ test('a curve is the mean of all seeds, also where they begin to count at differ
 });
 
 test('a misspelt metric is an error, not 0', () => {
-  expect(read('report.html')).toMatch(/No agent counted or measured eatn.*<td>never measured/s);
+  expect(read('report.html')).toMatch(/No agent counted or measured eatn.*>never measured/s);
   const { record, runs } = made.results;
   expect(answerStudyQuestion({ ...record.about, metrics: ['eatn'] }, runs)).toBe('');
 });
 
 test('the methods name what all runs share, defaults of the behaviour too, and nothing that was varied', () => {
-  const shared = /All runs share: (.*?)\. /.exec(read('report.html'))![1];
-  expect(shared).toMatch(
-    /peers 3, network \(latency \(kind constant, ms 10\)\).*runMs 5000.*meadow\.ts, settings \(tufts 9\)$/,
+  expect(read('report.html')).toMatch(
+    /3 agents, which ran the code in meadow\.ts\. The agents’ fixed parameters were tufts = 9\. .* 10 ms\. .* for 5 s\./,
   );
   expect(JSON.parse(read('resolved.json')).points[1].settings.settings).toEqual({ grows: 3, tufts: 9 });
 });

@@ -123,7 +123,7 @@ export class LightMesh implements LightHost {
   }
 
   ask(agent: number, model: string, prompt: string, system?: string): string {
-    const { request, answerMs, finish } = this.#init.thinker.ask(model, prompt, system);
+    const { request, answerMs, finish } = this.#init.thinker.ask(agent, model, prompt, system);
     this.world.after(agent, answerMs, () =>
       this.#wake(agent, { type: 'thought', request, text: finish().text }),
     );

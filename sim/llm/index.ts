@@ -7,4 +7,11 @@
 
 export { type CallModel, SimModelService } from './model-service.ts';
 export { modelsShape, type SimModelSettings } from './model-settings.ts';
-export { prepareQuestion, type SimThought, Thinker } from './thinker.ts';
+export {
+  CallFailure,
+  deriveSampleSeed,
+  prepareQuestion,
+  type SimThought,
+  Thinker,
+  toolsModel,
+} from './thinker.ts';

@@ -3,12 +3,16 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
-import { idOf } from '../../analysis/recording.ts';
+import { idOf, recordAnswer } from '../../analysis/recording.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { readProgram } from '../behaviour/index.ts';
 import { runPeers } from '../peers/index.ts';
+import type { EventLoop } from '../programs/event-loop.ts';
 import { looksMax, RunThread } from '../scenario/run-thread.ts';
-import { type CallModel, SimModelService, type SimModelSettings } from './index.ts';
+import { describeLlms } from '../scenario/setup-sentences.ts';
+import { TeamHost } from '../teams/team-host.ts';
+import { type CallModel, SimModelService, type SimModelSettings, Thinker } from './index.ts';
+import type { Asked, ThinkingLine } from './thread-channel.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-thinking-'));
 afterAll(() => rmSync(folder, { recursive: true }));
@@ -83,9 +87,67 @@ test('a failed call names the agent’s model, and an unknown model lists the av
   expect(run('large')).toThrow(/asked the language model "large"; .* names small.*asks\.ts:1/);
 });
 
+/** A run whose LLM answers with the seed that it was given. */
+function openThinker(file: string, temperature: number, seed = 1) {
+  const asked = new Map<string, Asked>();
+  const line = {
+    ask: (one: Asked) => void asked.set(one.id, one),
+    await: (id: string) => ({ id, text: String(asked.get(id)!.question.seed), tokenCount: 1 }),
+  } as ThinkingLine;
+  const models = { small: { ...small, temperature } };
+  const thinker = new Thinker({ models, path: join(folder, file), seed, line });
+  const askAll = () => [0, 1, 2].map((agent) => thinker.ask(agent, 'small', 'Why?').finish().text);
+  return { thinker, asked, askAll };
+}
+
+test('above temperature 0, each agent of each run gets its own repeatable sample', () => {
+  const samples = (temperature: number, seed: number) => openThinker('none', temperature, seed).askAll();
+  expect(new Set([...samples(1, 1), ...samples(1, 2)]).size).toBe(6);
+  expect(samples(1, 1)).toEqual(samples(1, 1));
+  expect(new Set([...samples(0, 1), ...samples(0, 2)]).size).toBe(1);
+});
+
+test('a released recording with one sample for all agents replays, and the run notices it', () => {
+  const question = { model: 'small', temperature: 1, seed: 1, prompt: 'Why?' };
+  recordAnswer(join(folder, 'released'), question, { text: 'old', tokenCount: 1 });
+  const { thinker, askAll } = openThinker('released', 1);
+  expect(askAll()).toEqual(['old', 'old', 'old']);
+  expect(thinker.hasSharedSamples).toBe(true);
+});
+
+test.each([
+  [', temperature: 1', 3, 'small at temperature 1'],
+  ['', 3, 'small at the server’s default temperature'],
+  [', temperature: 0', 1, 'small at temperature 0'],
+])('three team members with "name: small%s" make %i calls', (setting, callCount, words) => {
+  const { thinker, asked } = openThinker('none', 0);
+  const files: Record<string, string> = {
+    'voter.yaml': `can: Answers questions\nmodel: { url: "${small.url}", name: small${setting} }`,
+    'cases.yaml': '- { ask: Why?, answers: So }',
+  };
+  const scenario = { agents: [{ file: 'voter.yaml', count: 3 }], cases: 'cases.yaml' };
+  const host = new TeamHost({ scenario, seed: 1, thinker, readFile: (path) => Buffer.from(files[path]!) });
+  const stoppedLoop = { Promise, after: () => () => undefined } as unknown as EventLoop;
+  const bridge = host.createBridge(stoppedLoop, () => 0);
+  for (const member of [0, 1, 2])
+    void bridge.callModel(member, 0, '{"prompt":"Why?"}', new AbortController().signal);
+  expect(asked.size).toBe(callCount);
+  expect(describeLlms([{ result: { llms: thinker.llms } }])[0]).toContain(words);
+});
+
+test('a failed call is not blamed on the program that made it', () => {
+  const program = join(folder, 'unanswered.ts');
+  writeFileSync(program, "export default ({ model }) => model('small')({ prompt: 'Why?' });\n");
+  const network = { latency: { kind: 'constant', ms: 10 } } as const;
+  const phases = { bootMs: 100, runMs: 3_000, settleMs: 0 };
+  expect(() => runPeers({ peers: 1, network, phases, program, languageModels: { small } }, 1)).toThrow(
+    /^AMP-1507 (?!.*behaviour)/,
+  );
+});
+
 test('the watchdog does not take an agent that waits for a slow model for a hang', async () => {
   const path = join(folder, 'waits.ts');
-  const body = "count('letters', (await model('small')({ prompt: 'Why?' })).text.length);";
+  const body = "count('characters', (await model('small')({ prompt: 'Why?' })).text.length);";
   writeFileSync(path, `export default async ({ model, count }) => { ${body} };\n`);
   const program = readProgram(path);
   if (!program.ok) throw new Error(program.problem);
@@ -109,6 +171,6 @@ test('the watchdog does not take an agent that waits for a slow model for a hang
   onTestFinished(() => thread.stop());
   const task = { index: 0, model: 'peers', point: {}, seed: 1, settings, key: '', program: program.value };
   expect(await thread.run(task, undefined, () => onCheck())).toMatchObject({
-    result: { metrics: { letters: 4 } },
+    result: { metrics: { characters: 4 } },
   });
 });

@@ -8,7 +8,7 @@ export interface SimModelSettings {
   readonly name: string;
   /** Where to read the API key: `env:NAME` or `file:PATH`. */
   readonly key?: string;
-  /** Above 0, each seed of an experiment gets separate responses. Default 0. */
+  /** Above 0, each agent and each seed gets its own sample. Default 0. */
   readonly temperature?: number;
   /** Virtual time until the agent receives the response. Default 2,000. */
   readonly answerMs?: number;
@@ -18,6 +18,13 @@ export interface SimModelSettings {
   readonly callsMax?: number;
   /** For an agent of a team: its file, which has the other settings of the model or the tools. */
   readonly agentFile?: string;
+}
+
+/** An LLM that a run has called. */
+export interface UsedLlm {
+  readonly name: string;
+  /** Absent for the server's default. */
+  readonly temperature?: number;
 }
 
 export const modelsShape: Shape = {

@@ -1,8 +1,9 @@
 /** The LLM access of one run. Responses are recorded, so that repeating the run gives the same result. */
 
+import { hash } from 'node:crypto';
 import { idOf, type RecordedAnswer, type RecordedQuestion, readAnswers } from '../../analysis/recording.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import type { SimModelSettings } from './model-settings.ts';
+import type { SimModelSettings, UsedLlm } from './model-settings.ts';
 import { type Asked, ownLine, type ThinkingLine } from './thread-channel.ts';
 
 export interface ThinkerInit {
@@ -20,9 +21,15 @@ export interface SimThought {
   readonly request: string;
   /** Virtual time until the agent receives the response. */
   readonly answerMs: number;
-  /** Waits for the model, in real time. @throws Error when there is no answer */
+  /** Waits for the model, in real time. @throws CallFailure when there is no answer */
   finish(): RecordedAnswer;
 }
+
+/** An LLM or tool call that failed. It ends the run, but it is not a fault of the agent's code. */
+export class CallFailure extends Error {}
+
+/** The model name under which tool calls are recorded. */
+export const toolsModel = '(tools)';
 
 const answerMsDefault = 2_000;
 
@@ -33,6 +40,11 @@ export class Thinker {
   readonly #used = new Set<string>();
   #recorded: ReadonlyMap<string, RecordedAnswer> | undefined;
   #count = 0;
+  readonly #llms = new Map<string, UsedLlm>();
+  /** The first agent that asked for each sample, by request id. */
+  readonly #askers = new Map<string, number>();
+  /** Whether two agents got the same sample. Only recordings of earlier versions cause this. */
+  hasSharedSamples = false;
 
   constructor(init: ThinkerInit) {
     this.#init = init;
@@ -44,14 +56,25 @@ export class Thinker {
     return [...this.#used];
   }
 
+  /** The LLMs that the run has called. */
+  get llms(): readonly UsedLlm[] {
+    return [...this.#llms.values()];
+  }
+
   /** @throws AmpError AMP-1907 if the scenario does not define the model */
   checkModel(model: string): void {
     if (!Object.hasOwn(this.#init.models, model)) throw unknownModel(model, this.#init.models);
   }
 
   /** Starts a call without waiting for it. @throws AmpError AMP-1907 if the scenario does not define the model */
-  ask(model: string, prompt: string, system?: string): SimThought {
-    return this.#start(prepareQuestion(this.#init, model, prompt, system));
+  ask(agent: number, model: string, prompt: string, system?: string): SimThought {
+    this.#recorded ??= readAnswers(this.#init.path);
+    const asked = prepareQuestion({ ...this.#init, agent, recorded: this.#recorded }, model, prompt, system);
+    if (asked.question.seed !== undefined) {
+      if (!this.#askers.has(asked.id)) this.#askers.set(asked.id, agent);
+      this.hasSharedSamples ||= this.#askers.get(asked.id) !== agent;
+    }
+    return this.#start(asked);
   }
 
   /** Starts a call for an agent of a team. */
@@ -62,6 +85,9 @@ export class Thinker {
   #start(asked: Asked): SimThought {
     const { id, path, settings } = asked;
     const { name, answerMs = answerMsDefault } = settings;
+    const { temperature } = asked.question;
+    if (name !== toolsModel)
+      this.#llms.set(`${name} ${temperature}`, { name, ...(temperature !== undefined && { temperature }) });
     // Read the file once. The service supplies answers that are recorded later.
     this.#recorded ??= readAnswers(path);
     const kept = this.#recorded.get(id);
@@ -82,19 +108,33 @@ export class Thinker {
   #await(id: string, name: string): RecordedAnswer {
     if (this.#line === undefined) {
       const what = `${this.#init.path} has no answer of the model ${name} to this question; \`ampmesh sim run\` asks for it.`;
-      throw new AmpError('AMP-1507', what, { id });
+      throw new CallFailure(new AmpError('AMP-1507', what).message);
     }
     const answer = this.#line.await(id);
     // The failure text comes from another thread and already includes the error code and advice.
-    if ('failure' in answer) throw new Error(answer.failure);
+    if ('failure' in answer) throw new CallFailure(answer.failure);
     const { id: _, ...response } = answer;
     return response;
   }
 }
 
-/** @throws AmpError AMP-1907 if the scenario does not define the model */
+/** Derives the sampling seed of one agent in one run. It has 31 bits, so it fits a server's signed 32-bit seed. */
+export function deriveSampleSeed(runSeed: number, agent: number, requestSeed = 0): number {
+  return hash('sha256', `${runSeed} ${agent} ${requestSeed}`, 'buffer').readUInt32BE() >>> 1;
+}
+
+interface Asker extends Pick<ThinkerInit, 'models' | 'path' | 'seed'> {
+  readonly agent: number;
+  /** @default the contents of `path` */
+  readonly recorded?: ReadonlyMap<string, RecordedAnswer>;
+}
+
+/**
+ * Builds an agent's request. Above temperature 0, each agent gets its own sample.
+ * @throws AmpError AMP-1907 if the scenario does not define the model
+ */
 export function prepareQuestion(
-  { models, path, seed }: Pick<ThinkerInit, 'models' | 'path' | 'seed'>,
+  { models, path, seed, agent, recorded = readAnswers(path) }: Asker,
   model: string,
   prompt: string,
   system = '',
@@ -102,13 +142,16 @@ export function prepareQuestion(
   const settings = Object.hasOwn(models, model) ? models[model] : undefined;
   if (settings === undefined) throw unknownModel(model, models);
   const { name, temperature = 0 } = settings;
-  const question: RecordedQuestion = {
+  const shared: RecordedQuestion = {
     model: name,
     temperature,
     ...(temperature > 0 ? { seed } : {}),
     ...(system === '' ? {} : { system }),
     prompt,
   };
+  // Earlier versions recorded one sample for all agents of a run. Their recordings must replay unchanged.
+  const isShared = temperature === 0 || recorded.has(idOf(shared));
+  const question = isShared ? shared : { ...shared, seed: deriveSampleSeed(seed, agent) };
   return { id: idOf(question), path, settings, question };
 }
 

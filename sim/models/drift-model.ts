@@ -42,7 +42,7 @@ export const driftModel: ScenarioModel = {
     'agents that drift as their context fills, with the drift detector of discovery/learning and three countermeasures',
   keys: {
     agents: { ...required(integer(2, 200)), note: 'workers; one more asks' },
-    network: { ...networkField, isRequired: true },
+    network: networkField,
     remedy: required({ type: 'text', oneOf: remedies }),
     tasks: { ...required(integer(10, 100_000)), note: 'given out one after another' },
     workMs: required(number(1)),

@@ -14,7 +14,7 @@ export const enterpriseModel: ScenarioModel = {
   about: 'six deliverables of one goal, produced by nested teams found through semantic search',
   keys: {
     agents: { ...required(integer(60, 2_000)), note: 'who may be asked; one more has the intention' },
-    network: { ...networkField, isRequired: true },
+    network: networkField,
     workMs: { ...required(number(1)), note: 'mean time for a piece' },
     leaseMs: {
       ...required(number(30)),

@@ -16,7 +16,7 @@ export type FewAgents = {
   readonly faults?: readonly FaultEntry[];
 };
 
-export const networkKeys = { network: { ...networkField, isRequired: true }, faults: faultsField };
+export const networkKeys = { network: networkField, faults: faultsField };
 
 /** Creates the simulated world. Pass `agentCount` if the model adds agents to those of the scenario. */
 export function openWorld(

@@ -41,7 +41,7 @@ export const knowledgeModel: ScenarioModel = {
   about: 'a replicated knowledge graph (crdt/replica, crdt/graph) under partitions and crashes',
   keys: {
     agents: { ...required(integer(2, 60)), note: 'each with a replica of its own' },
-    network: { ...networkField, isRequired: true },
+    network: networkField,
     faults: faultsField,
     churn: { ...churnField, note: 'agents whose process dies and comes back with its disk' },
     claimsPerSecond: { ...required(number(0.1, 200)), note: 'over all agents' },

@@ -86,7 +86,7 @@ export class AgentFigures {
 
   /** Records an error that a node returned to an agent. Otherwise, errors that an agent ignores would go unnoticed. */
   refuse(agent: string, { code, message, path }: Heard): void {
-    const first = `${agent} heard ${code} ${message}${path ? ` (${path})` : ''}`;
+    const first = `agent ${agent} got ${code}${path ? ` for \`${path}\`` : ''}: ${message}`;
     this.#refused = { first, ...this.#refused, count: (this.#refused?.count ?? 0) + 1 };
   }
 

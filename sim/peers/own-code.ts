@@ -108,8 +108,11 @@ export class OwnCode {
     return until !== undefined && this.figures.hasHappened(typeof until === 'string' ? until : untilMetric);
   }
 
-  /** Adds the metrics, graph and inputs of the user's code to the model's result. */
-  complete(result: RunResult): RunResult {
+  /**
+   * Adds the metrics, graph and inputs of the user's code to the model's result.
+   * @param acceptedCount the number of direct messages that were accepted for delivery
+   */
+  complete(result: RunResult, acceptedCount: number): RunResult {
     for (const id of this.#thinker.used) this.#outside.noteAnswer(id, answersOf(this.#scenario));
     const own = this.figures.result();
     const inUse = Object.entries(this.#module.fit(this.#scenario.settings)).filter(
@@ -122,6 +125,8 @@ export class OwnCode {
     return {
       ...result,
       ...own,
+      ...(own.refused && { refused: { ...own.refused, isNoneAccepted: acceptedCount === 0 } }),
+      ...(this.#thinker.llms.length > 0 && { llms: this.#thinker.llms }),
       ...(team && { cases: team.cases }),
       ...(this.#neighbours && describeGraph(this.#neighbours)),
       ...(notes.length > 0 && { notes }),
@@ -137,7 +142,8 @@ export class OwnCode {
   }
 
   #listNotes(metrics: RunResult['metrics']): readonly string[] {
-    const { until, topology } = this.#scenario;
+    const { until, topology, peers } = this.#scenario;
+    const isolated = this.#neighbours?.filter(({ length }) => length === 0).length ?? 0;
     const awaited = typeof until === 'object' ? until.metric : until;
     return [
       awaited !== undefined &&
@@ -148,6 +154,11 @@ export class OwnCode {
       topology?.kind === 'scale-free' &&
         topology.neighbours !== undefined &&
         'A scale-free graph has a mean degree of twice `neighbours`. Use `degree` to compare kinds of graphs.',
+      topology?.kind === 'file' &&
+        isolated > 0 &&
+        `The edge list ${topology.path} connects only ${peers - isolated} nodes, but \`peers\` is ${peers}. Agents without neighbours (${isolated}) count in all metrics. If that is not intended, set \`peers: ${peers - isolated}\`.`,
+      this.#thinker.hasSharedSamples &&
+        `Agents with the same prompt shared one LLM sample, because an earlier version recorded ${answersOf(this.#scenario)}. For independent samples, name a new file under \`answers\`.`,
     ].filter((note) => note !== false);
   }
 }

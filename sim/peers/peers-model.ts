@@ -30,7 +30,7 @@ export const peersModel: ScenarioModel = {
   about: 'agents on the real node runtime with invariant checkers, or without nodes in the light mode',
   keys: peersKeys,
   metrics: {
-    handedShare: 'share of the accepted direct messages that were delivered, 0 to 1',
+    deliveredShare: 'share of the accepted direct messages that were delivered, 0 to 1',
     broadcastsHeard: 'receivers per broadcast',
     discoveriesAnsweredShare: 'discoveries that named at least one agent, 0 to 1',
     claimsWrittenShare: 'share of claims and traces whose write was confirmed, 0 to 1',
@@ -183,7 +183,7 @@ function runInside(
   if (scenario.behaviour !== undefined) calmDown(world, checks);
   checks.finish(world.nowMs);
   init.onPhaseOver?.('settleMs');
-  return { result: own?.complete(result) ?? result, world, ledger };
+  return { result: own?.complete(result, ledger.totals().accepted) ?? result, world, ledger };
 }
 
 /** More than twice the longest pause between two attempts to deliver, `retryCapMs`. */
@@ -273,6 +273,7 @@ function summarise(
   const { counters } = world.gossip.network;
   return {
     metrics: {
+      // Digests cover this name, so `deliveredShare` is stored under its released name.
       handedShare: accepted === 0 ? 1 : handed / accepted,
       broadcastsHeard: per(figure('broadcastsHeard'), figure('broadcasts')),
       discoveriesAnsweredShare: per(figure('discoveriesAnswered'), figure('discoveries')),

@@ -92,7 +92,7 @@ export const peersKeys: Readonly<Record<string, Field>> = {
     }),
     note: 'ends the run early: a name given to `timeUntil`, or `{ metric: reached, atLeast: 100 }`',
   },
-  network: { ...networkField, isRequired: true },
+  network: networkField,
   index: {
     ...optional({ type: 'text', oneOf: ['gossip', 'dht', 'both'] }),
     note: 'who is told of agents and nodes: everybody (gossip), or the directory and neighbours (dht, the default above 1,000 peers)',

@@ -86,5 +86,6 @@ function runInside(scenario: PeersScenario, seed: number, own: OwnCode, init: Li
       crashes,
       eventsPerSecond: (1_000 * kernel.eventCount) / (world.elapsedMs - lastJoinMs),
     }),
+    totals.sent,
   );
 }

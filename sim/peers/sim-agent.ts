@@ -237,7 +237,7 @@ export class SimAgent {
         });
       },
       ask: (model, prompt, system) => {
-        const thought = world.thinker.ask(model, prompt, system);
+        const thought = world.thinker.ask(index, model, prompt, system);
         const { request } = thought;
         const session = this.#session;
         world.kernel.schedule(world.nowMs + thought.answerMs, () => {

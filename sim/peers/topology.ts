@@ -52,6 +52,12 @@ export function findDegreeProblem({ kind, degree, neighbours }: TopologySettings
   return kind === 'scale-free' && degree === 1 ? 'a scale-free graph has a degree of at least 2' : undefined;
 }
 
+/** The mean degree that the settings ask for, also through the deprecated `neighbours`. */
+export function meanDegreeOf({ kind, degree, neighbours = 0 }: TopologySettings): number {
+  if (kind === 'random') return degree ?? neighbours;
+  return degree ?? 2 * (kind === 'scale-free' ? neighbours : Math.ceil(neighbours / 2));
+}
+
 /**
  * Returns the neighbours of each agent in ascending order, or `undefined` for a complete graph.
  * @throws AmpError AMP-1903 for an edge list that cannot be used
@@ -62,11 +68,9 @@ export function connectAgents(
   random: RandomStream,
   readFile: (path: string) => Uint8Array = (path) => readFileSync(path),
 ): readonly (readonly number[])[] | undefined {
-  const { kind, neighbours = 0, rewiredShare = 0 } = topology;
+  const { kind, rewiredShare = 0 } = topology;
   if (kind === 'all') return undefined;
-  const degree =
-    topology.degree ??
-    (kind === 'random' ? neighbours : 2 * (kind === 'scale-free' ? neighbours : Math.ceil(neighbours / 2)));
+  const degree = meanDegreeOf(topology);
   const sets = Array.from({ length: agentCount }, () => new Set<number>());
   const join: Join = (a, b) => {
     if (a === b || sets[a]!.has(b)) return false;

@@ -78,7 +78,7 @@ export class ProgramHost {
         // Check the name now: later, an agent would treat an unknown model as a failed call and continue without it.
         world.thinker.checkModel(name);
         return ({ prompt, system, signal }) => {
-          const thought = world.thinker.ask(name, prompt, system);
+          const thought = world.thinker.ask(index, name, prompt, system);
           return delay(loop, thought.answerMs, thought.finish, signal);
         };
       },

@@ -74,12 +74,14 @@ function describeInteraction({ labels = {} }: ScenarioAbout, found: Comparison):
  * lowest and the highest mean are compared, with an interval that allows for this selection (Bonferroni).
  */
 function describeEffect(
-  { labels = {} }: ScenarioAbout,
+  { labels = {}, unusedParameters = [] }: ScenarioAbout,
   runs: readonly FinishedRun[],
   parameter: string,
   read: (run: FinishedRun) => number | undefined,
   unit: Unit,
 ): Effect | undefined {
+  if (unusedParameters.includes(parameter))
+    return { size: 0, words: `was not tested against ${parameter}, because $${parameter} is used nowhere` };
   const meanAt = (some: readonly FinishedRun[], level: ScalarValue) =>
     meanOf(some.flatMap((run) => (run.task.point[parameter] === level ? (read(run) ?? []) : [])));
   const given = findFactors(runs).get(parameter)!;

@@ -1,4 +1,5 @@
 /** Lists warnings about an experiment's results, as sentences for the terminal and the HTML report. */
+import { envelopeTypes } from '../../protocol/messages.ts';
 import type { FinishedRun } from './run-task.ts';
 import { countCensored, isKnown, sampleReader, typeOf } from './samples.ts';
 import type { ScenarioAbout } from './scenario-file.ts';
@@ -6,13 +7,15 @@ import type { ScenarioAbout } from './scenario-file.ts';
 export function listCaveats(about: ScenarioAbout, runs: readonly FinishedRun[]): readonly string[] {
   const { metrics } = about;
   const unknown = metrics.filter((name) => !isKnown(runs, name));
-  const refused = runs.flatMap(({ result }) => result.refused ?? []);
-  const refusedCount = refused.reduce((sum, { count }) => sum + count, 0);
+  const unused = (about.unusedParameters ?? []).filter((name) => runs.some(({ task }) => name in task.point));
   return [
+    describeRefused(runs),
+    ...unused.map(
+      (name) =>
+        `\`$${name}\` is used nowhere in the scenario, so changing ${name} has no effect. Write \`$${name}\` where its value belongs${about.model.name === 'peers' ? `, such as \`settings: { ${name}: $${name} }\`` : ''}.`,
+    ),
     unknown.length > 0 &&
       `No agent counted or measured ${unknown.join(', ')} in any run. Check the spelling. For an event that may never happen, count 0 at the start.`,
-    refusedCount > 0 &&
-      `Nodes refused ${refusedCount} messages of agents in ${refused.length} runs; the first: ${refused[0]!.first}`,
     ...metrics.flatMap((metric) => [
       describeCensored(runs, metric),
       describeUnmeasured(runs, metric),
@@ -20,6 +23,22 @@ export function listCaveats(about: ScenarioAbout, runs: readonly FinishedRun[]):
     ]),
     ...new Set(runs.flatMap(({ result }) => result.notes ?? [])),
   ].filter((sentence) => typeof sentence === 'string');
+}
+
+function describeRefused(runs: readonly FinishedRun[]): string | undefined {
+  const refused = runs.flatMap(({ result }) => result.refused ?? []);
+  if (refused.length === 0) return undefined;
+  const count = refused.reduce((sum, one) => sum + one.count, 0);
+  const { first } = refused[0]!;
+  const isTotal = refused.length === runs.length && refused.every(({ isNoneAccepted }) => isNoneAccepted);
+  return [
+    isTotal && 'No direct message between agents was accepted, so these results are probably invalid.',
+    `Nodes refused ${count} ${count === 1 ? 'message' : 'messages'} in ${refused.length} of ${runs.length} runs. The first error: ${first}`,
+    first.includes('AMP-1006') &&
+      `Use the type \`question\` and put your own data in \`content\`. The valid types between agents are ${envelopeTypes.join(', ')}.`,
+  ]
+    .filter(Boolean)
+    .join(' ');
 }
 
 /** A constant 0 or 1 may also be a count, for which Wilson's interval is wrong. */

@@ -209,27 +209,51 @@ function correct(ps: readonly number[]): readonly number[] {
 
 /** Describes a comparison in words. The labels for Cliff's delta follow Romano et al. 2006. */
 function describeVerdict(one: Omit<Comparison, 'verdict'>, testCount: number): string {
-  const { difference, interval, pairCount, effectOf } = one;
-  const metric = effectOf
-    ? `the effect of ${effectOf.factor} (${effectOf.from} to ${effectOf.to}) on ${one.metric}`
-    : one.metric;
+  const { metric, difference, interval, pairCount, effectOf } = one;
+  if (effectOf !== undefined) return describeInteraction(one, effectOf, testCount);
   const { where, sides } = describeSides(one);
   const left = one.leftMean < 0 ? `(${show(one.leftMean)})` : show(one.leftMean);
-  const range = `${testCount > 1 ? 'unadjusted ' : ''}95 % interval ${show(interval.low)} to ${show(interval.high)}`;
-  const found = `${sides}: ${show(one.rightMean)} − ${left} = ${show(difference)}, ${range}`;
+  const found = `${sides}: ${show(one.rightMean)} − ${left} = ${show(difference)}, ${describeRange(one, testCount)}`;
   if (pairCount < pairsMin)
     return `Cannot tell whether ${metric}${where} differs (${found}): ${pairCount} ${one.pairedBy}s are too few, run ${pairsMin} or more.`;
   if (interval.low === 0 && interval.high === 0)
     return `${metric}${where} is the same in all ${pairCount} pairs (${sides}).`;
-  const adjusted = testCount > 1 ? `, Holm-adjusted for ${testCount} tests ${showP(one.p)}` : '';
-  const paired = one.pairedBy === 'question' ? ', paired by question' : '';
-  const tested = `${found}${paired}, t(${pairCount - 1}) = ${show(one.t)}, ${showP(one.unadjustedP)}${adjusted}`;
+  const tested = `${found}, ${describeTest(one, testCount)}`;
   if (!one.isClear)
     return `No clear difference in ${metric}${where} (${tested}); a difference of ${show(one.couldSee)} is detectable with 80 % power.`;
   const size = Math.abs(one.cliffsDelta);
   const word = size < 0.147 ? 'negligible' : size < 0.33 ? 'small' : size < 0.474 ? 'medium' : 'large';
   const direction = difference > 0 ? 'higher' : 'lower';
   return `${metric} is ${direction} by ${show(Math.abs(difference))}${where} (${tested}); a ${word} effect.`;
+}
+
+/** States the factor's effect at both levels of the other factor, and then whether the two effects differ. */
+function describeInteraction(
+  one: Omit<Comparison, 'verdict'>,
+  { factor, from, to }: NonNullable<Comparison['effectOf']>,
+  testCount: number,
+): string {
+  const { metric, point, otherPoint = point, pairCount } = one;
+  const change = (mean: number) =>
+    mean === 0 ? 'does not change' : `${mean > 0 ? 'rises' : 'falls'} by ${show(Math.abs(mean))}`;
+  const effects = `When ${factor} goes from ${from} to ${to}, ${metric} ${change(one.leftMean)} at ${describePoint(point)} and ${change(one.rightMean)} at ${describePoint(otherPoint)}.`;
+  const found = `difference ${show(one.difference)}, ${describeRange(one, testCount)}`;
+  if (pairCount < pairsMin)
+    return `${effects} ${pairCount} ${one.pairedBy}s are too few to tell whether these effects differ (${found}). Run ${pairsMin} or more.`;
+  const tested = `${found}, ${describeTest(one, testCount)}`;
+  return one.isClear
+    ? `${effects} So the effect of ${factor} depends on ${Object.keys(point)[0]} (${tested}).`
+    : `${effects} These effects do not clearly differ (${tested}). A difference of ${show(one.couldSee)} is detectable with 80 % power.`;
+}
+
+function describeRange({ interval }: Pick<Comparison, 'interval'>, testCount: number): string {
+  return `${testCount > 1 ? 'unadjusted ' : ''}95 % interval ${show(interval.low)} to ${show(interval.high)}`;
+}
+
+function describeTest(one: Omit<Comparison, 'verdict'>, testCount: number): string {
+  const adjusted = testCount > 1 ? `, Holm-adjusted for ${testCount} tests ${showP(one.p)}` : '';
+  const paired = one.pairedBy === 'question' ? 'paired by question, ' : '';
+  return `${paired}t(${one.pairCount - 1}) = ${show(one.t)}, ${showP(one.unadjustedP)}${adjusted}`;
 }
 
 /** Describes the parameters that two grid points share, and those in which they differ. */

@@ -31,7 +31,7 @@ test('a verdict names both sides, their means, t and both p, as another library 
   );
   expect(low!.isClear).toBe(false);
   expect(interaction!.verdict).toMatch(
-    /^Interaction: the effect of b \(0 to 1\) on y is higher by 4\.833 \(a=1 minus a=0/,
+    /^Interaction: When b goes from 0 to 1, y rises by 0\.1667 at a=0 and rises by 5 at a=1\. So the effect of b depends on a \(difference 4\.833/,
   );
   expect(() => compareLevels(runs, 'c', ['y'])).toThrow(/varied parameters: a, b/);
 });

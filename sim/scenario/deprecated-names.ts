@@ -3,6 +3,7 @@ import type { Located, LocatedMap } from './located.ts';
 
 const currentNames = new Map([
   ['kademlia-liars', 'kademlia-malicious'],
+  ['handedShare', 'deliveredShare'],
   ['liarShare', 'maliciousShare'],
   ['liars', 'malicious'],
   ['liarsNamed', 'maliciousNamed'],

@@ -209,16 +209,18 @@ function drawSeries(
   isOwn: boolean,
 ): Figure {
   const isCounted = isOwn && !findMeasured(runs).has(name);
-  const type = typeOf(about, runs, name) === 'number' ? 'number' : 'share';
   const groups = groupByPoint(runs);
   const notes = new Set<string>();
   const toX = (at: number) => (isOwn ? at / 1_000 : at);
-  let isBounded = type === 'share';
+  const isBounded =
+    typeOf(about, runs, name) !== 'number' &&
+    runs.every(({ result: { series = [] } }) =>
+      series.every(({ metric, value }) => metric !== name || (value >= 0 && value <= 1)),
+    );
   const lines = groups.flatMap((group): (PlotLine & { shortName: string })[] => {
     const curves = group.map(({ result }) => (result.series ?? []).filter(({ metric }) => metric === name));
     const longest = curves.reduce((best, curve) => (curve.length > best.length ? curve : best));
     if (longest.length === 0) return [];
-    isBounded &&= curves.flat().every(({ value }) => value <= 1);
     const isShared = isOwn || curves.every((curve) => curve.every(({ at }, i) => at === longest[i]!.at));
     const isMean = isShared && curves.length > 1;
     notes.add(
@@ -235,7 +237,7 @@ function drawSeries(
       const values = curves.flatMap(
         (curve) => (isOwn ? curve.findLast((one) => one.at <= at) : curve[i])?.value ?? (isCounted ? 0 : []),
       );
-      return toPoint(toX(at), describeSample(values, 'number'));
+      return toPoint(toX(at), describeSample(values, isBounded ? 'share' : 'number'));
     });
     const hasTraces = isMean && isOwn && groups.length <= 3;
     const traces = curves

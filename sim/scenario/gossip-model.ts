@@ -60,7 +60,7 @@ export const gossipModel: ScenarioModel = {
   keys: {
     peers: { ...required(integer(2, 2_000_000)), note: 'how many' },
     dials: { ...required(integer(1, 100)), note: 'random others that each peer dials' },
-    network: { ...networkField, isRequired: true },
+    network: networkField,
     gossip: { ...optional(gossipShape), note: 'gossipsub parameters that differ from the defaults' },
     workload: required({
       type: 'map',

@@ -27,7 +27,7 @@ export const kademliaModel: ScenarioModel = {
   about: 'iterative lookups in Kademlia routing tables, up to a million peers',
   keys: {
     peers: { ...required(integer(2, 2_000_000)), note: 'how many' },
-    network: { ...networkField, isRequired: true },
+    network: networkField,
     lookups: { ...required(integer(1, 1_000_000)), note: 'random keys looked up by random honest peers' },
     bucketSize: { ...optional(integer(1, 100)), note: 'k, default 20' },
     alpha: { ...optional(integer(1, 100)), note: 'requests in flight, default 3' },

@@ -1,16 +1,18 @@
 /** Generates a methods paragraph for a paper from an experiment's results. */
 
+import type { PeersScenario } from '../peers/peers-scenario.ts';
 import { findFactors } from './contrasts.ts';
 import type { ExperimentRecord } from './results-folder.ts';
 import type { FinishedRun } from './run-task.ts';
-import { type DescribedFigure, groupByPoint, isKnown, unitOf } from './samples.ts';
+import { type DescribedFigure, groupByPoint, isKnown, typeOf, unitOf } from './samples.ts';
+import type { ScenarioAbout } from './scenario-file.ts';
+import { describeLlms, describeSetup, joinWords } from './setup-sentences.ts';
 import type { Summary } from './summary.ts';
 import { describeSeeds } from './sweep.ts';
 
 const modeWords = {
-  full: 'In the full mode, each peer runs the real node code; links, clocks and disks are modelled.',
-  light:
-    'In the light mode, agents exchange messages over modelled links without nodes; traces and votes are modelled too.',
+  full: 'In the full mode, agents ran on the real node software, with simulated links, clocks and disks.',
+  light: 'In the light mode, agents communicated directly over simulated links, without the node software.',
 };
 
 /** The modes that the runs of a `peers` scenario used. */
@@ -19,31 +21,37 @@ export function listModes(runs: readonly FinishedRun[]): readonly (keyof typeof 
   return [...new Set(own.map(({ task }) => (task.settings.mode === 'light' ? 'light' : 'full')))];
 }
 
-export function describeModes(runs: readonly FinishedRun[]): string {
-  return listModes(runs)
-    .map((mode) => modeWords[mode])
-    .join(' ');
-}
-
 /** Names the interval that each metric really has. */
-export function describeIntervals({ points }: Summary, runs: readonly FinishedRun[]): string {
+export function describeIntervals(
+  about: ScenarioAbout,
+  { points }: Summary,
+  runs: readonly FinishedRun[],
+): string {
   const figures = points
     .flatMap(({ metrics }) => Object.entries(metrics))
     .filter(([name]) => isKnown(runs, name));
-  const list = (has: (figure: DescribedFigure) => boolean) =>
-    [...new Set(figures.filter(([, figure]) => has(figure)).map(([name]) => name))].join(', ');
+  const list = (has: (figure: DescribedFigure, name: string) => boolean) =>
+    joinWords(figures.filter(([name, figure]) => has(figure, name)).map(([name]) => `“${name}”`));
+  const shares = about.metrics.filter((name) => typeOf(about, runs, name) === 'share');
   const sentences = [
-    [list(({ unit }) => unit === undefined), 'Values of $ are means over the seeds.'],
+    [list(({ unit, count }) => unit === undefined && count > 1), 'Values of $ are means over the seeds.'],
     [
       list(({ unit }) => unit === 'question'),
       'Values of $ are means over the questions, each averaged over the seeds.',
     ],
     [
       list(({ method }) => method === 'student'),
-      'The 95 % intervals of $ use Student’s t; those of shares are clipped to 0 and 1.',
+      'The 95 % confidence intervals of $ use Student’s t distribution.',
     ],
-    [list(({ method }) => method === 'wilson'), 'The 95 % intervals of $ are Wilson score intervals.'],
-    [list(({ method }) => method === 'none'), 'A single value of $ has no interval.'],
+    [
+      list(({ method }, name) => method === 'student' && shares.includes(name)),
+      'The intervals of $ are clipped to the range from 0 to 1.',
+    ],
+    [
+      list(({ method }) => method === 'wilson'),
+      'The 95 % confidence intervals of $ are Wilson score intervals.',
+    ],
+    [list(({ method }) => method === 'none'), 'No interval is given for $ where there is only one value.'],
   ] as const;
   return sentences
     .flatMap(([names, sentence]) => (names === '' ? [] : sentence.replace('$', () => names)))
@@ -56,32 +64,31 @@ export function describeMethods(
   runs: readonly FinishedRun[],
 ): string {
   const { points, runCount, digest } = summary;
-  const names = Object.keys(points[0]?.point ?? {});
-  const factors = names.map((name) => {
-    const values = [...new Set(points.map(({ point }) => point[name]))];
-    return `${about.labels?.[name] ?? name} (${values.join(', ')})`;
-  });
+  const factors = [...findFactors(runs)].map(
+    ([name, levels]) => `${about.labels?.[name] ?? name} (${levels.join(', ')})`,
+  );
+  const seedList = [...new Set(points.flatMap(({ seeds }) => seeds))];
+  const seeds = `the random ${seedList.length === 1 ? 'seed' : 'seeds'} ${describeSeeds(seedList).replaceAll('..', ' to ').replaceAll(',', ', ')}`;
   const design =
     factors.length === 0
-      ? 'one setting'
-      : `${points.length} settings, all combinations of ${factors.join(' and ')},`;
-  const seeds = describeSeeds(points[0]?.seeds ?? []);
+      ? `We performed ${runCount === 1 ? 'one run' : `${runCount} runs`}, with ${seeds}.`
+      : `We varied ${joinWords(factors)}${factors.length > 1 ? ' in all combinations' : ''}. Each of the ${points.length} settings was run with ${seeds}, for ${runCount} runs in total.`;
   const isTested = points.length > 1 && Object.values(points[0]!.metrics).some(({ count }) => count > 1);
   const hasCategories = [...findFactors(runs).values()].some(
     (levels) => levels.length > 2 && levels.some((level) => typeof level !== 'number'),
   );
-  const software = `ampmesh${version === undefined ? '' : ` ${version}`} (code ${code})`;
+  const software = `the discrete-event simulator of ampmesh${version === undefined ? '' : ` ${version}`}`;
+  const settings = listSettings(runs).map((one) => one.settings as Partial<PeersScenario>);
+  const hasOwnCode = settings.some((one) => 'behaviour' in one || 'program' in one || 'agents' in one);
   return [
-    `We simulated ${design} with the ${points[0]?.seeds.length === 1 ? 'seed' : 'seeds'} ${seeds} (${runCount === 1 ? 'one run' : `${runCount} runs`}), using the discrete-event model ${about.model.name} of ${software}.`,
-    ...(about.model.name === 'peers'
-      ? [
-          describeModes(runs),
-          'Agents join during bootMs, and metrics are read after runMs and settleMs more, in virtual milliseconds.',
-        ]
-      : []),
-    `All runs share: ${describeSetting(findShared(listSettings(runs).map(({ settings }) => settings)) ?? 'nothing')}.`,
-    'The seed determines all random draws, and all settings share the seeds; resolved.json lists each setting in full under "points".',
-    describeIntervals(summary, runs),
+    about.model.name === 'peers'
+      ? `We used ${software}.`
+      : `We used ${software}, with its built-in model “${about.model.name}”. This model simulates one mechanism, without full nodes or an LLM.`,
+    design,
+    ...listModes(runs).map((mode) => modeWords[mode]),
+    ...describeSetup(about, settings),
+    ...describeLlms(runs),
+    describeIntervals(about, summary, runs),
     ...(isTested
       ? [
           `Effects of parameters were tested with t-tests paired by ${unitOf(runs, about.metrics[0] ?? '')}${hasCategories ? ', with Bonferroni’s adjustment when the lowest and highest of several categories are compared' : ''}.`,
@@ -98,9 +105,12 @@ export function describeMethods(
           'Events that had not occurred when a run ended are right-censored and enter with the length of the run (restricted means).',
         ]
       : []),
-    `The runs are exactly reproducible (digest ${digest.slice(0, 16)}).`,
+    `All settings are listed in the file resolved.json. The checksum of the results is ${digest.slice(0, 16)}, and an exact repetition gives the same checksum.`,
+    `The code that produced them has the hash ${code}, which covers the simulator${hasOwnCode ? ' together with the agents’ code of this study' : ''}.`,
     ...(about.source === undefined ? [] : [`Source of the model: ${about.source}.`]),
-  ].join(' ');
+  ]
+    .filter((sentence) => sentence !== '')
+    .join(' ');
 }
 
 /** Returns the settings of each grid point, including the defaults from the user's code. */
@@ -112,27 +122,7 @@ export function listSettings(runs: readonly FinishedRun[]) {
   });
 }
 
-/** The parts that are equal in all values; `undefined` when there are none. */
-function findShared(values: readonly unknown[]): unknown {
-  const [first] = values;
-  if (typeof first !== 'object' || first === null)
-    return values.every((value) => value === first) ? first : undefined;
-  const parts = Object.keys(first)
-    .map((key) => [key, findShared(values.map((value) => Object(value)[key]))] as const)
-    .filter(([, shared]) => shared !== undefined);
-  if (parts.length === 0) return undefined;
-  return Array.isArray(first) ? parts.map(([, shared]) => shared) : Object.fromEntries(parts);
-}
-
-function describeSetting(value: unknown): string {
-  if (Array.isArray(value)) return value.map(describeSetting).join('; ');
-  if (typeof value !== 'object' || value === null) return String(value);
-  return Object.entries(value)
-    .map(([key, part]) => `${key} ${typeof part === 'object' ? `(${describeSetting(part)})` : part}`)
-    .join(', ');
-}
-
 /** Formats a citation of this software version. */
-export function describeCitation({ version, code }: ExperimentRecord): string {
-  return `ampmesh: a peer-to-peer mesh for AI agents${version === undefined ? '' : `, version ${version}`}, code ${code}. Software, Apache-2.0.`;
+export function describeCitation({ version }: ExperimentRecord): string {
+  return `ampmesh: a peer-to-peer mesh for AI agents${version === undefined ? '' : `, version ${version}`}. Software, Apache-2.0.`;
 }

@@ -1,5 +1,6 @@
 /** The interface of a scenario model: its configuration keys, its metrics, and how it runs. */
 import type { BehaviourProgram, Outside } from '../behaviour/index.ts';
+import type { UsedLlm } from '../llm/model-settings.ts';
 import type { Field } from './shape.ts';
 
 export interface RunResult {
@@ -31,8 +32,10 @@ export interface RunResult {
   readonly agentFigures?: Readonly<Record<string, AgentFigure>>;
   /** The settings of the user's code including defaults, except those that the population overrides for every agent. */
   readonly ownSettings?: Readonly<Record<string, unknown>>;
-  /** Errors that nodes returned to user-defined agents: their number and the first one. */
-  readonly refused?: { readonly count: number; readonly first: string };
+  /** Errors that nodes returned to user-defined agents: their number, the first one, and whether no direct message was accepted. */
+  readonly refused?: { readonly count: number; readonly first: string; readonly isNoneAccepted?: boolean };
+  /** The LLMs that agents called. */
+  readonly llms?: readonly UsedLlm[];
   /** Hashes of the run's external inputs. The result is valid only while they are unchanged. */
   readonly outside?: Outside;
 }

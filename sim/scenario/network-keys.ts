@@ -24,13 +24,14 @@ export const networkField: Field = {
   shape: {
     type: 'map',
     keys: {
-      latency: required(latency),
+      latency: optional(latency),
       jitterShare: optional(share),
       lossShare: optional(share),
       uplinkBytesPerSecond: optional(number(1)),
     },
   },
-  note: 'the links between peers',
+  defaults: { latency: { kind: 'uniform', minMs: 10, maxMs: 150 } },
+  note: 'the links between peers (default: 10 to 150 ms, no loss)',
 };
 
 const times = { fromMs: optional(number(0)), untilMs: optional(number(0)) };

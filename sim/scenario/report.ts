@@ -8,7 +8,7 @@ import { answerStudyQuestion } from './answer.ts';
 import { listCaveats } from './caveats.ts';
 import { findInteractions } from './contrasts.ts';
 import type { Figure } from './figures.ts';
-import { describeCitation, describeIntervals, describeMethods, describeModes, listModes } from './methods.ts';
+import { describeCitation, describeIntervals, describeMethods, listModes } from './methods.ts';
 import type { ExperimentRecord } from './results-folder.ts';
 import { edgesFileOf, eventsFileOf, runFileOf } from './run-store.ts';
 import type { FinishedRun } from './run-task.ts';
@@ -33,27 +33,27 @@ export function formatReport(
 ): string {
   const { about: file } = record;
   const title = escapeHtml(summary.scenario);
-  const verdict = !summary.ok ? 'FAIL' : summary.thresholds.length === 0 ? 'NO THRESHOLDS' : 'PASS';
+  const verdict = !summary.ok ? 'FAIL' : summary.thresholds.length === 0 ? '' : 'PASS';
   return `<!doctype html>
 <html lang="en">
 <head>
 <meta charset="utf-8">
 <meta name="viewport" content="width=device-width, initial-scale=1">
-<title>${title}: ${verdict}</title>
+<title>${title}${verdict && `: ${verdict}`}</title>
 <style>${style}</style>
 </head>
 <body>
-<h1>${title} <span class="${verdict.split(' ')[0]!.toLowerCase()}">${verdict}</span></h1>
+<h1>${title}${verdict && ` <span class="${verdict.toLowerCase()}">${verdict}</span>`}</h1>
 <p>${escapeHtml(summary.question)}${listModes(runs).length === 0 ? '' : ` <small>Mode: ${listModes(runs).join(' and ')}.</small>`}</p>
-<p class="answer">${escapeHtml(answerStudyQuestion(file, runs))}</p>
 ${formatFailed(summary)}${listCaveats(file, runs)
-  .map((words) => `<p class="caveat">${escapeHtml(words)}</p>`)
+  .map((words) => `<p class="caveat"><strong>Warning:</strong> ${escapeHtml(words)}</p>`)
   .join('')}
+<p class="answer">${escapeHtml(answerStudyQuestion(file, runs))}</p>
 ${formatThresholds(summary)}
 <h2>Figures</h2>
 ${figures.map(formatFigure).join('\n')}
 <h2>Tables</h2>
-<p>${escapeHtml(describeIntervals(summary, runs))}</p>
+<p>${escapeHtml(describeIntervals(file, summary, runs))}</p>
 ${formatTable(file, summary, runs)}
 ${formatInteractions(file, runs)}
 <h2>Methods</h2>
@@ -69,9 +69,8 @@ ${formatConversations(runs)}
 <a href="junit.xml">junit.xml</a>, <a href="resolved.json">resolved.json</a>, <a href="manifest.json">manifest.json</a>.</p>
 ${formatRuns(runs)}
 <h2>Reproduce</h2>
-<p>${summary.runCount === 1 ? 'One run' : `${summary.runCount} runs`} of the model <code>${escapeHtml(summary.model)}</code>, digest <code>${summary.digest.slice(0, 16)}</code>:</p>
+<p>This command repeats ${summary.runCount === 1 ? 'the run' : `all ${summary.runCount} runs`}. If the results are identical, it prints the same checksum, <code>${summary.digest.slice(0, 16)}</code>.</p>
 <pre>${escapeHtml(formatCommand(record.scenario, summary))}</pre>
-<p>${file.model.name === 'peers' ? describeModes(runs) : 'This model simulates one mechanism. It runs neither full nodes nor an LLM.'}</p>
 </body>
 </html>
 `;
@@ -79,7 +78,7 @@ ${formatRuns(runs)}
 
 const style = `
 body{font:16px/1.5 system-ui,sans-serif;max-width:60rem;margin:0 auto;padding:1rem;color:#1a1a1a;background:#fff}
-h1 span{white-space:nowrap;vertical-align:middle;font-size:.5em;padding:.1em .5em;border-radius:.3em;color:#fff}.pass{background:#00704f}.fail{background:#b3261e}.no{background:#666}
+h1 span{white-space:nowrap;vertical-align:middle;font-size:.5em;padding:.1em .5em;border-radius:.3em;color:#fff}.pass{background:#00704f}.fail{background:#b3261e}
 .scroll{overflow-x:auto}table{border-collapse:collapse}td,th{padding:.25rem .6rem;border-bottom:1px solid #ccc;text-align:right;white-space:nowrap}
 td:first-child,th:first-child{text-align:left}small{color:#555}svg{width:100%;height:auto;max-width:48rem;display:block;margin:1rem 0}figure{margin:0 0 1.5rem}figcaption{font-size:.9rem;color:#444}.narrow{display:none}
 svg text{font:12px system-ui,sans-serif}svg text.on{fill:#fff;font-size:12px}.topology{max-width:34rem}
@@ -88,7 +87,10 @@ svg text{font:12px system-ui,sans-serif}svg text.on{fill:#fff;font-size:12px}.to
 .caveat{border-left:.25rem solid #e69f00;padding-left:.8rem}
 .answer{border-left:.25rem solid #0072b2;padding-left:.8rem;font-size:1.1rem}pre{overflow-x:auto;background:#f4f4f4;padding:.6rem}dt{font-weight:600}
 @media(max-width:40rem){.wide{display:none}.narrow{display:block}.topology text{font-size:17px}td,th{padding:.25rem .4rem}
-.scroll td:first-child{white-space:normal;min-width:6rem;max-width:42vw}}
+.scroll td:first-child{white-space:normal;min-width:6rem;max-width:42vw}
+.stack table,.stack tbody,.stack tr{display:block}.stack tr:first-child{display:none}.stack tr{border-bottom:1px solid #ccc;padding:.4rem 0}
+.stack td,.stack td:first-child{display:block;position:static;max-width:none;border:0;padding:0;text-align:left;white-space:normal;overflow-wrap:anywhere}
+.stack td:first-child{font-weight:600}.stack td+td::before{content:attr(data-label) ": "}.stack small{display:inline-block}}
 `.trim();
 
 /** Lists the failed runs, which the figures exclude. */
@@ -109,7 +111,8 @@ function formatThresholds(summary: Summary): string {
     const same = summary.thresholds.filter((threshold) => describeThreshold(threshold) === name);
     const met = same.filter((threshold) => threshold.ok);
     const failed = same.filter((threshold) => !threshold.ok);
-    const where = met.length === 1 ? describePoint(met[0]!.point) : `${met.length} of ${same.length} points`;
+    const where =
+      met.length === 1 ? describePoint(met[0]!.point) : `${met.length} of ${same.length} settings`;
     const values = met.map(({ value }) => value);
     const [low, high] = [Math.min(...values), Math.max(...values)];
     const range = low === high ? showNumber(low) : `${showNumber(low)} to ${showNumber(high)}`;
@@ -125,13 +128,10 @@ function formatThresholds(summary: Summary): string {
       ...(met.length === 0 ? [] : [[name, where, range, 'pass', sight]]),
     ];
   });
-  const cells = rows.map(
-    ([name, where, value, verdict, sight]) =>
-      `<tr><td>${escapeHtml(name!)}</td><td>${escapeHtml(where!)}</td><td>${value}</td><td>${verdict}</td><td>${sight}</td></tr>`,
+  return formatStackable(
+    ['Threshold', 'Parameters', 'Value', 'Result', 'Detectable with 80 % power'],
+    rows.map(([name, where, ...rest]) => [escapeHtml(name!), escapeHtml(where!), ...rest]),
   );
-  const head =
-    '<tr><th>Threshold</th><th>Parameters</th><th>Value</th><th>Result</th><th>Detectable with 80 % power</th></tr>';
-  return `<div class="scroll"><table>${head}${cells.join('')}</table></div>`;
 }
 
 function formatInteractions({ metrics: [metric = ''] }: ScenarioAbout, runs: readonly FinishedRun[]): string {
@@ -222,9 +222,9 @@ function formatRuns(runs: readonly FinishedRun[]): string {
     runs.length > runsListedMax
       ? ` The first ${runsListedMax} are listed; all are in <code>runs/</code>.`
       : '';
-  const head = ['Point', 'Seed', 'Run', 'Files', 'Digest'].map((name) => `<th>${name}</th>`).join('');
+  const head = ['Parameters', 'Seed', 'Run', 'Files', 'Checksum'].map((name) => `<th>${name}</th>`).join('');
   return (
-    `<details><summary>${runs.length === 1 ? 'The file of the run' : `One file for each of the ${runs.length} runs`}</summary><p>Each file has a run's settings, seed, metrics and digest.${rest}</p>` +
+    `<details><summary>${runs.length === 1 ? 'The file of the run' : `One file for each of the ${runs.length} runs`}</summary><p>Each file has a run's settings, seed, metrics and checksum (<code>digest</code>).${rest}</p>` +
     `<div class="scroll"><table><tr>${head}</tr>${rows.join('')}</table></div></details>`
   );
 }
@@ -240,15 +240,14 @@ function formatCommand(scenario: string, { points }: Summary): string {
 }
 
 function formatTable(file: ScenarioAbout, summary: Summary, runs: readonly FinishedRun[]): string {
-  const head = ['Point', 'Runs', ...file.metrics].map((name) => `<th>${escapeHtml(name)}</th>`).join('');
   const rows = summary.points.map(({ point, seeds, metrics }) => {
     const cells = file.metrics.map((metric) => {
       const found = metrics[metric];
-      if (found === undefined || !isKnown(runs, metric)) return '<td>never measured</td>';
+      if (found === undefined || !isKnown(runs, metric)) return 'never measured';
       const { mean, interval, count, deviation, censored, method, unit } = found;
       const part = unit !== undefined ? `, ${count} questions` : count < seeds.length ? ` in ${count}` : '';
       if (censored !== undefined)
-        return `<td>≥ ${showNumber(mean)} <small>${censored} of ${count} censored</small></td>`;
+        return `≥ ${showNumber(mean)} <small>${censored} of ${count} censored</small>`;
       const isSame = deviation === 0 && interval.low === interval.high;
       const range =
         method === 'none'
@@ -256,9 +255,19 @@ function formatTable(file: ScenarioAbout, summary: Summary, runs: readonly Finis
           : isSame
             ? 'always'
             : `${showNumber(interval.low)} to ${showNumber(interval.high)}`;
-      return `<td>${showNumber(mean)} <small>${range}${part}</small></td>`;
+      return `${showNumber(mean)} <small>${range}${part}</small>`;
     });
-    return `<tr><td>${escapeHtml(describePoint(point))}</td><td>${seeds.length}</td>${cells.join('')}</tr>`;
+    return [escapeHtml(describePoint(point)), String(seeds.length), ...cells];
   });
-  return `<div class="scroll"><table><tr>${head}</tr>${rows.join('')}</table></div>`;
+  return formatStackable(['Parameters', 'Runs', ...file.metrics], rows);
+}
+
+/** Formats a table whose rows become labelled lists on a narrow screen. The cells are HTML. */
+function formatStackable(titles: readonly string[], rows: readonly (readonly string[])[]): string {
+  const names = titles.map((title) => escapeHtml(title));
+  const head = names.map((name) => `<th>${name}</th>`).join('');
+  const body = rows.map(
+    (cells) => `<tr>${cells.map((cell, at) => `<td data-label="${names[at]}">${cell}</td>`).join('')}</tr>`,
+  );
+  return `<div class="scroll stack"><table><tr>${head}</tr>${body.join('')}</table></div>`;
 }

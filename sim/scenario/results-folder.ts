@@ -56,7 +56,7 @@ export function describeExperiment(
     format: resultFormat,
     ...how,
     version: readProjectVersion(),
-    about: { ...about, parameters, thresholds, metrics },
+    about: { ...about, parameters, unusedParameters: file.unusedParameters, thresholds, metrics },
     settings: resolveScenario(file, {}),
     runs: tasks.map(({ key }) => key),
   };

@@ -47,8 +47,8 @@ test('0 of 12 gets Wilson’s interval unless the metric is declared a number, a
     method: 'wilson',
     interval: { low: 0, high: expect.closeTo(0.2425, 4) },
   });
-  expect(describeIntervals(summary, runs)).toMatch(/^(?!.*Student).*Wilson/);
-  expect(describeIntervals(summarise({ ...about, types: { y: 'number' } }, runs), runs)).toMatch(
+  expect(describeIntervals(about, summary, runs)).toMatch(/^(?!.*Student).*Wilson/);
+  expect(describeIntervals(about, summarise({ ...about, types: { y: 'number' } }, runs), runs)).toMatch(
     /^(?!.*Wilson).*Student/,
   );
   expect(summarise(about, runs.slice(0, 1)).points[0]!.metrics.y!.method).toBe('none');

@@ -2,6 +2,7 @@
 import { type Described, describe } from '../../analysis/intervals.ts';
 import { meanOf } from '../../analysis/statistics.ts';
 import { readAliased } from './deprecated-names.ts';
+import type { AgentFigure } from './model.ts';
 import type { FinishedRun } from './run-task.ts';
 import type { MetricType, ScenarioAbout } from './scenario-file.ts';
 
@@ -45,7 +46,7 @@ export function sampleReader(runs: readonly FinishedRun[], metric: string) {
 
 /**
  * A declared type counts first, then the description of a built-in metric. A user's metric that is 0 or 1 in every
- * observation is binary.
+ * observation is binary. A measurement that never leaves the range from 0 to 1 is a share.
  */
 export function typeOf(about: ScenarioAbout, runs: readonly FinishedRun[], metric: string): MetricType {
   const meaning = about.meanings[metric] ?? '';
@@ -53,7 +54,11 @@ export function typeOf(about: ScenarioAbout, runs: readonly FinishedRun[], metri
   const isZeroOrOne = values.every((value) => value === 0 || value === 1);
   const isOwn =
     metric === 'accuracy' || runs.some(({ result }) => result.agentFigures?.[metric] !== undefined);
-  const isShare = /^share |, 0 to 1$/.test(meaning);
+  const measurements = runs.flatMap(({ result }) => result.agentFigures?.[metric] ?? []);
+  const isBounded = ({ kind, values }: AgentFigure) =>
+    kind === 'measure' && values.every((value) => value === null || (value >= 0 && value <= 1));
+  const isShare =
+    /^share |, 0 to 1$/.test(meaning) || (measurements.length > 0 && measurements.every(isBounded));
   const inferred =
     /^1 (when|unless) /.test(meaning) || (isOwn && isZeroOrOne) ? 'binary' : isShare ? 'share' : 'number';
   const type = about.types?.[metric] ?? inferred;
@@ -90,7 +95,8 @@ export function figureOf(
   measured: ReadonlySet<string>,
 ): number | undefined {
   if (result.agentFigures === undefined) return readAliased(result.metrics, metric);
-  return result.metrics[metric] ?? (measured.has(metric) ? undefined : 0);
+  if (measured.has(metric)) return result.metrics[metric];
+  return (metric === 'deliveredShare' ? readAliased(result.metrics, metric) : result.metrics[metric]) ?? 0;
 }
 
 export function countCensored(runs: readonly FinishedRun[], metric: string): number {

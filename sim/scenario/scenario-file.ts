@@ -30,6 +30,8 @@ export interface ScenarioAbout {
   readonly source?: string | undefined;
   readonly model: Pick<ScenarioModel, 'name'>;
   readonly parameters: Readonly<Record<string, ScalarValue>>;
+  /** Parameters that no setting refers to as `$name`. Older results do not record them. */
+  readonly unusedParameters?: readonly string[] | undefined;
   readonly thresholds: readonly Threshold[];
   readonly metrics: readonly string[];
   /** Axis titles for parameters, with units. Older results have none. */
@@ -176,6 +178,7 @@ export function loadScenario(path: string, init: LoadInit): ScenarioFile {
     source: plainOf('source') as string | undefined,
     model,
     parameters,
+    unusedParameters: findUnused(tree, model, Object.keys(parameters)),
     labels: (plainOf('labels') ?? {}) as Record<string, string>,
     sweep: Object.fromEntries(Object.entries(sweep).map(([key, values]) => [key, parseValues(values)])),
     seeds: String(plainOf('seeds') ?? '1..5'),
@@ -193,6 +196,21 @@ export function loadScenario(path: string, init: LoadInit): ScenarioFile {
   checkNames(file, Object.keys({ ...model.metrics, ...extra }), hasOwnMetrics);
   resolveScenario(file, {});
   return file;
+}
+
+function findUnused(
+  tree: LocatedMap,
+  model: ScenarioModel,
+  parameters: readonly string[],
+): readonly string[] {
+  const written = new Set<ScalarValue>();
+  for (const [key, { node }] of tree.entries)
+    if (Object.hasOwn(model.keys, key))
+      mapScalars(node, (value) => {
+        written.add(value);
+        return value;
+      });
+  return parameters.filter((name) => !written.has(`$${name}`));
 }
 
 function isList(value: object): value is readonly string[] {
@@ -230,6 +248,8 @@ export function resolveScenario(file: ScenarioFile, given: Point): Readonly<Reco
   });
   checkShape(settings, { type: 'map', keys: file.model.keys }, '');
   const plain = toPlain(settings) as Record<string, unknown>;
+  for (const [key, { defaults }] of Object.entries(file.model.keys))
+    if (defaults !== undefined) plain[key] = { ...defaults, ...(plain[key] as object | undefined) };
   file.model.check?.(plain, (key, what, suggestion) => {
     const at = file.tree.entries.get(key)?.keyAt ?? file.tree.at;
     throw scenarioError(at, what, suggestion);

@@ -10,6 +10,7 @@ import { bootstrapMean } from '../replications/bootstrap.ts';
 import { builtInModels, listScenarios, openScenario } from './built-in.ts';
 import { fingerprintCode, hashSources } from './code-version.ts';
 import { compareExperiments } from './compare.ts';
+import { resolveName } from './deprecated-names.ts';
 import { runExperiment } from './experiment.ts';
 import { RunStore } from './run-store.ts';
 import { planRuns } from './run-task.ts';
@@ -195,7 +196,10 @@ suite('the built-in scenarios', () => {
       const [task] = planRuns(file, grid, [1]);
       const settings = { ...task!.settings, ...fewer[file.model.name] };
       const [run] = await runTasks([{ ...task!, settings }]);
-      expect(Object.keys(run!.result.metrics)).toEqual(Object.keys(file.model.metrics));
+      const names = Object.keys(run!.result.metrics).map((name) =>
+        resolveName(name, (one) => one in file.model.metrics),
+      );
+      expect(names).toEqual(Object.keys(file.model.metrics));
       for (const value of Object.values(run!.result.metrics)) expect(Number.isFinite(value)).toBe(true);
     }
   });

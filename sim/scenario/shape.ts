@@ -23,6 +23,8 @@ export type Shape =
 export interface Field {
   readonly shape: Shape;
   readonly isRequired?: boolean;
+  /** For a top-level map: the values of the keys that the scenario omits. */
+  readonly defaults?: Readonly<Record<string, unknown>>;
   /** For `sim list` and the documentation. */
   readonly note?: string;
 }

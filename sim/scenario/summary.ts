@@ -106,12 +106,13 @@ export function summarise(
 
 /** Adds the released names of built-in parameters and metrics, for programs that read the JSON. */
 export function withReleasedNames(summary: Summary): Summary {
-  if (summary.model === 'peers') return summary;
-  const points = summary.points.map((one) => ({
-    ...one,
-    point: addReleasedNames(one.point),
-    metrics: addReleasedNames(one.metrics),
-  }));
+  const points = summary.points.map((one) => {
+    if (summary.model !== 'peers')
+      return { ...one, point: addReleasedNames(one.point), metrics: addReleasedNames(one.metrics) };
+    // The other names of this model are the user's own.
+    const { deliveredShare } = one.metrics;
+    return { ...one, metrics: { ...one.metrics, ...(deliveredShare && { handedShare: deliveredShare }) } };
+  });
   return { ...summary, points };
 }
 
@@ -132,6 +133,9 @@ export function formatMetricsCsv(runs: readonly FinishedRun[], named: readonly s
     // A metric that the scenario names by its alias appears under both names.
     for (const [metric, value] of Object.entries(addReleasedNames(result.metrics)))
       if (metric in result.metrics || named.includes(metric)) rows.push([...head, '', metric, String(value)]);
+    const { handedShare, deliveredShare } = result.metrics;
+    if (named.includes('deliveredShare') && deliveredShare === undefined && handedShare !== undefined)
+      rows.push([...head, '', 'deliveredShare', String(handedShare)]);
     for (const metric of result.censored ?? []) rows.push([...head, '', `${metric}.censored`, '1']);
     for (const { metric, at, value } of result.series ?? [])
       rows.push([...head, String(at), metric, String(value)]);

@@ -26,7 +26,7 @@ movesPerSecond: 0.5
 undeliverablePerSecond: 0.2
 skewMs: 500
 mustHappen: [retry, dead letter, space sync, parked entry, crash, redelivery, relocation]
-metrics: [handedShare, retries, deadLetters, spaceSyncs, parkedEntries, redeliveries, relocations, crashes, pathsMissing]
+metrics: [deliveredShare, retries, deadLetters, spaceSyncs, parkedEntries, redeliveries, relocations, crashes, pathsMissing]
 thresholds:
   - { metric: pathsMissing, statistic: max, atMost: 0 }
-  - { metric: handedShare, statistic: min, atLeast: 0.9 }
+  - { metric: deliveredShare, statistic: min, atLeast: 0.9 }

@@ -15,7 +15,7 @@ faults:
   - { kind: drop, share: $loss, fromMs: 3000, untilMs: 22000 }
 movesPerSecond: 0.5
 mustHappen: [retry, relocation]
-metrics: [handedShare, retries, relocations, pathsMissing]
+metrics: [deliveredShare, retries, relocations, pathsMissing]
 thresholds:
   - { metric: pathsMissing, statistic: max, atMost: 0 }
-  - { metric: handedShare, statistic: min, atLeast: 1 }
+  - { metric: deliveredShare, statistic: min, atLeast: 1 }

@@ -11,9 +11,9 @@ network:
   latency: { kind: uniform, minMs: 10, maxMs: 150 }
   jitterShare: 0.1
 phases: { bootMs: 2000, runMs: 30000, settleMs: 10000 }
-metrics: [handedShare, broadcastsHeard, discoveriesAnsweredShare, claimsWrittenShare, decisionsAlikeShare, jobsClosed, sendsPerDelivery, directPackets, eventsPerSecond]
+metrics: [deliveredShare, broadcastsHeard, discoveriesAnsweredShare, claimsWrittenShare, decisionsAlikeShare, jobsClosed, sendsPerDelivery, directPackets, eventsPerSecond]
 thresholds:
-  - { metric: handedShare, statistic: min, atLeast: 1 }
+  - { metric: deliveredShare, statistic: min, atLeast: 1 }
   - { metric: discoveriesAnsweredShare, statistic: min, atLeast: 0.9 }
   # The first claims may come before a member has joined its space.
   - { metric: claimsWrittenShare, statistic: min, atLeast: 0.98 }

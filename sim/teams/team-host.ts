@@ -9,16 +9,13 @@ import { createSimilarity } from '../../discovery/embed/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { isEnvelopeType } from '../../protocol/messages.ts';
 import { decodeSavedText } from '../../protocol/text/index.ts';
-import type { SimThought, Thinker } from '../llm/index.ts';
+import { CallFailure, deriveSampleSeed, type SimThought, type Thinker, toolsModel } from '../llm/index.ts';
 import type { Witness } from '../peers/sim-agent.ts';
 import type { EventLoop } from '../programs/event-loop.ts';
 import { delay } from '../programs/virtual-time.ts';
 import type { CaseResult, RunResult } from '../scenario/model.ts';
 import type { TeamBridge, TeamPlan } from './team-bridge.ts';
 import { listCases, listMembers, type Member, type TeamScenario } from './team-keys.ts';
-
-/** The model name under which tool calls are recorded. */
-export const toolsModel = '(tools)';
 
 export interface TeamHostInit {
   readonly scenario: TeamScenario;
@@ -85,7 +82,7 @@ export class TeamHost {
           usage.tokens += answer.tokenCount;
           return JSON.stringify(answer);
         };
-        return wait(this.#callModel(this.#members[member]!, model, JSON.parse(request)), use, signal);
+        return wait(this.#callModel(member, model, JSON.parse(request)), use, signal);
       },
       callTool: (member, tool, prompt = '') => {
         const { path, file } = this.#members[member]!;
@@ -96,7 +93,9 @@ export class TeamHost {
           prompt,
           more: { servers, tool },
         });
-        return tool === undefined ? delay(loop, 1, () => call.finish().text) : wait(call, ({ text }) => text);
+        return tool === undefined
+          ? delay(loop, 1, () => checkTools(path, call.finish().text))
+          : wait(call, ({ text }) => text);
       },
       begin: () => {
         beganMs = nowMs();
@@ -149,10 +148,11 @@ export class TeamHost {
   }
 
   #callModel(
-    { path, file, says }: Member,
+    member: number,
     index: number,
     request: Readonly<Record<string, unknown>>,
   ): Pick<SimThought, 'finish'> {
+    const { path, file, says } = this.#members[member]!;
     if (says !== undefined && request.schema === undefined)
       return { finish: () => ({ text: says, tokenCount: 0 }) };
     const choice = listModels(file)[index]!;
@@ -163,7 +163,7 @@ export class TeamHost {
       {
         model: name,
         temperature: temperature as number | undefined,
-        seed: temperature === 0 ? undefined : this.#init.seed + Number(seed ?? 0),
+        seed: temperature === 0 ? undefined : deriveSampleSeed(this.#init.seed, member, Number(seed ?? 0)),
         system: String(system),
         prompt: String(prompt),
         more: { ...more, maxTokens, providerOptions },
@@ -195,4 +195,13 @@ export class TeamHost {
   #addLoad(name: string): void {
     this.#loads.set(name, (this.#loads.get(name) ?? 0) + 1);
   }
+}
+
+/** Returns the JSON list of an agent file's tools. @throws CallFailure if one of them needs approval */
+function checkTools(path: string, listed: string): string {
+  const tools = JSON.parse(listed) as readonly { name: string; needsApproval?: boolean }[];
+  const unattended = tools.find(({ needsApproval }) => needsApproval);
+  if (unattended === undefined) return listed;
+  const what = `${path}: nobody can approve calls of ${unattended.name} in a simulation. Set \`approve: none\` or \`may: read\`.`;
+  throw new CallFailure(what);
 }

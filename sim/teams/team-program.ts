@@ -58,11 +58,6 @@ async function startMember(team: TeamBridge, plan: TeamPlan, member: number, nod
     }),
   );
   const listed: AgentTool[] = file.tools === undefined ? [] : JSON.parse(await team.callTool(member));
-  const unattended = listed.find(({ needsApproval }) => needsApproval);
-  if (unattended !== undefined)
-    throw new Error(
-      `${path}: nobody can approve calls of ${unattended.name} in a simulation; set \`approve: none\` or \`may: read\``,
-    );
   const tools = listed.map(
     (tool): AgentTool => ({
       ...tool,

@@ -1,4 +1,5 @@
 /** `ampmesh sim watch`: one run in a page, while it is made and afterwards. */
+
 import { once } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
@@ -6,6 +7,7 @@ import type { Command } from 'commander';
 import { AmpError } from '../../../protocol/errors.ts';
 import { SimModelService } from '../../../sim/llm/index.ts';
 import { openScenario } from '../../../sim/scenario/built-in.ts';
+import { readAliased } from '../../../sim/scenario/deprecated-names.ts';
 import { planRuns, type RunTask } from '../../../sim/scenario/run-task.ts';
 import { RunThread } from '../../../sim/scenario/run-thread.ts';
 import type { ScenarioFile } from '../../../sim/scenario/scenario-file.ts';
@@ -81,8 +83,8 @@ async function film(file: ScenarioFile, task: RunTask, show: (part: FilmPart) =>
   if ('failure' in answer) return { type: 'end', isFailed: true, words: answer.failure };
   const { metrics, censored = [], digest } = answer.result;
   const figures = file.metrics.map((name) => {
-    const value = metrics[name];
+    const value = readAliased(metrics, name);
     return `${name} ${censored.includes(name) ? 'at least ' : ''}${value === undefined ? 'none' : short(value)}`;
   });
-  return { type: 'end', isFailed: false, words: `At the end: ${figures.join(', ')}. Digest ${digest}.` };
+  return { type: 'end', isFailed: false, words: `At the end: ${figures.join(', ')}. Checksum ${digest}.` };
 }

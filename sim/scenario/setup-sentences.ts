@@ -1,0 +1,196 @@
+/** Describes the setup of an experiment in plain sentences: agents, graph, network, faults, duration and LLMs. */
+import { basename } from 'node:path';
+import type { Latency } from '../network/link-model.ts';
+import type { PeersScenario } from '../peers/peers-scenario.ts';
+import { meanDegreeOf } from '../peers/topology.ts';
+import type { RunResult } from './model.ts';
+import type { FaultEntry } from './network-keys.ts';
+import type { ScenarioAbout } from './scenario-file.ts';
+
+/** The settings of each grid point. Other models share the network keys of `peers`. */
+type Settings = readonly Partial<PeersScenario>[];
+
+/** Joins the distinct values: "a, b and c". */
+export function joinWords(values: readonly unknown[], word: 'and' | 'or' = 'and'): string {
+  const words = [...new Set(values.filter((value) => value !== undefined).map(String))];
+  return words.length < 2 ? (words[0] ?? '') : `${words.slice(0, -1).join(', ')} ${word} ${words.at(-1)}`;
+}
+
+/** Lists the values that a setting takes across the grid: "100 or 1000". */
+function either<One>(all: readonly One[], read: (one: One) => unknown): string {
+  return joinWords(all.map(read), 'or');
+}
+
+const percent = (share: unknown) => `${Number((100 * Number(share ?? 0)).toPrecision(6))} %`;
+const seconds = (ms: unknown) => `${Number(ms) / 1_000} s`;
+const fileName = (path: string | undefined) => path && basename(path);
+
+export function describeSetup(about: ScenarioAbout, all: Settings): readonly string[] {
+  const sentences =
+    about.model.name === 'peers'
+      ? [...describeAgents(all), describeGraph(all), ...describeNetwork(all), ...describePhases(all)]
+      : [describeFixed('The fixed parameters', all), ...describeNetwork(all)];
+  return sentences.filter((sentence) => typeof sentence === 'string');
+}
+
+export function describeLlms(
+  runs: readonly { readonly result: Pick<RunResult, 'llms'> }[],
+): readonly string[] {
+  const llms = runs.flatMap(({ result }) => result.llms ?? []);
+  if (llms.length === 0) return [];
+  const named = llms.map(
+    ({ name, temperature }) =>
+      `the LLM ${name} at ${temperature === undefined ? 'the server’s default temperature' : `temperature ${temperature}`}`,
+  );
+  return [`Agents called ${joinWords(named)}.`, 'All responses were recorded, and repetitions replay them.'];
+}
+
+/** Lists the plain values that are equal at all grid points. */
+function describeFixed(subject: string, all: readonly object[]): string | false {
+  const fixed = Object.entries(all[0] ?? {})
+    .filter(([key, value]) => Object(value) !== value && all.every((one) => Object(one)[key] === value))
+    .map(([key, value]) => `${key} = ${typeof value === 'string' ? `“${value}”` : value}`);
+  return fixed.length > 0 && `${subject} were ${joinWords(fixed)}.`;
+}
+
+function describeAgents(all: Settings): readonly (string | false)[] {
+  if (all[0]?.agents !== undefined) return describeTeam(all);
+  const code = either(all, ({ behaviour, program }) => fileName(behaviour ?? program));
+  const populations = either(all, ({ population }) =>
+    typeof population === 'object'
+      ? joinWords(
+          population.map(({ count, share, settings }) => {
+            const values = Object.entries(settings).map(([key, value]) => `${key} = ${value}`);
+            return `${joinWords(values)} for ${count ?? percent(share)} of the agents`;
+          }),
+        ) || undefined
+      : population && `read from ${fileName(population)}`,
+  );
+  return [
+    `Each run had ${either(all, ({ peers }) => peers)} agents, which ${code ? `ran the code in ${code}` : 'performed a synthetic workload'}.`,
+    describeFixed(
+      'The agents’ fixed parameters',
+      all.map(({ settings = {} }) => settings),
+    ),
+    populations !== '' && `Individual parameters were ${populations}.`,
+  ];
+}
+
+function describeTeam(all: Settings): readonly (string | false)[] {
+  const groups = all.flatMap(({ agents = [] }) => agents);
+  const size = either(
+    all,
+    ({ teamSize, agents = [] }) => teamSize ?? agents.reduce((sum, { count = 1 }) => sum + count, 0),
+  );
+  const scripted = [...Map.groupBy(groups, ({ says }) => says)].filter(
+    ([says, own]) => says !== undefined && own.some(({ count }) => count !== 0),
+  );
+  const voters = either(all, ({ ask: { vote = 0 } = {} }) =>
+    vote > 1 ? `a vote of ${vote} agents` : 'the team’s lead agent',
+  );
+  return [
+    `A team of ${size} agents, defined in ${joinWords(groups.map(({ file }) => fileName(file)))}, ran on ${either(all, ({ peers }) => peers)} nodes.`,
+    ...scripted.map(
+      ([says, own]) =>
+        `Of these agents, ${either(own, ({ count = 'a group' }) => count)} always responded “${says}” instead of calling the LLM for free text.`,
+    ),
+    `The team was asked questions from ${either(all, ({ cases }) => fileName(cases))} one after the other, and ${voters} decided each answer.`,
+  ];
+}
+
+function describeGraph(all: Settings): string | false {
+  const topologies = all.flatMap(({ topology }) => topology ?? []);
+  const graphs = [...Map.groupBy(topologies, ({ kind }) => kind)].map(([kind, own]) => {
+    const degree = `with a mean degree of ${either(own, meanDegreeOf)}`;
+    return {
+      all: 'a complete graph',
+      grid: 'a two-dimensional torus with four neighbours per agent',
+      ring: `a ring lattice ${degree}`,
+      random: `an Erdős–Rényi random graph ${degree}`,
+      'scale-free': `a Barabási–Albert scale-free graph ${degree}`,
+      'small-world': `a Watts–Strogatz small-world graph ${degree} and a rewiring probability of ${either(own, ({ rewiredShare }) => rewiredShare)}`,
+      file: `the graph in the edge list ${either(own, ({ path }) => fileName(path))}`,
+    }[kind];
+  });
+  return graphs.length > 0 && `The agents were connected by ${graphs.join(', or by ')}.`;
+}
+
+function describeNetwork(all: Settings): readonly (string | false)[] {
+  const links = all.flatMap(({ network }) => network ?? []);
+  const faults = either(all, ({ faults = [] }) => joinWords(faults.map(describeFault)) || undefined);
+  const uplink = either(links, ({ uplinkBytesPerSecond }) => uplinkBytesPerSecond);
+  return [
+    links.length > 0 &&
+      `The latency of a link was ${either(links, ({ latency }) => describeLatency(latency))}.`,
+    links.some(({ jitterShare }) => jitterShare) &&
+      `Jitter added up to ${either(links, ({ jitterShare }) => percent(jitterShare))} to it.`,
+    links.some(({ lossShare }) => lossShare) &&
+      `Links lost ${either(links, ({ lossShare }) => percent(lossShare))} of the packets.`,
+    uplink !== '' && `Each node could send ${uplink} bytes per second.`,
+    faults !== '' && `We injected ${faults}.`,
+    all.some(({ churn }) => churn?.share) &&
+      `Churn made ${either(all, ({ churn }) => percent(churn?.share))} of the nodes leave and return repeatedly.`,
+  ];
+}
+
+function describeLatency(latency: Latency): string {
+  switch (latency.kind) {
+    case 'constant':
+      return `${latency.ms} ms`;
+    case 'uniform':
+      return `uniformly distributed between ${latency.minMs} and ${latency.maxMs} ms`;
+    case 'normal':
+      return `normally distributed with a mean of ${latency.meanMs} ms and a standard deviation of ${latency.deviationMs} ms`;
+    case 'lognormal':
+      return `log-normally distributed with a median of ${latency.medianMs} ms and σ = ${latency.sigma}`;
+    case 'pareto':
+      return `Pareto-distributed with a minimum of ${latency.minMs} ms and a shape of ${latency.shape}`;
+    case 'regions':
+      return `taken from a matrix of ${latency.ms.length} regions`;
+    case 'geographic':
+      return `proportional to geographic distance, plus an access delay of ${latency.accessMs} ms`;
+  }
+}
+
+function describeFault(fault: FaultEntry): string {
+  const { kind, fromMs, untilMs } = fault;
+  const [packets, nodes] = [
+    `${percent(fault.share)} of the packets`,
+    `${percent(fault.peerShare)} of the nodes`,
+  ];
+  const words: Record<string, string> = {
+    drop: `the loss of ${packets}${fault.peerShare === undefined ? '' : ` at ${nodes}`}`,
+    duplicate: `the duplication of ${packets}`,
+    reorder: `the reordering of ${packets}`,
+    slow: `a delay of ${fault.delayMs} ms at ${nodes}`,
+    silent: `an outage of ${nodes}`,
+    islands: `a network partition into ${fault.count} parts`,
+    'one-way': `a one-way partition of ${nodes}`,
+    rotating: `a network partition into ${fault.count} parts that changed every ${seconds(fault.everyMs)}`,
+  };
+  const start = fromMs === undefined ? '' : ` from ${seconds(fromMs)}`;
+  return `${words[kind] ?? kind}${start}${untilMs === undefined ? '' : ` until ${seconds(untilMs)}`}`;
+}
+
+function describePhases(all: Settings): readonly (string | false)[] {
+  const phases = all.flatMap((one) => one.phases ?? []);
+  const time = (key: keyof PeersScenario['phases']) => either(phases, (one) => seconds(one[key]));
+  if (phases.length === 0) return [];
+  if (all[0]?.agents !== undefined) return ['A run ended after the last answer.'];
+  const until = either(all, ({ until }) => {
+    if (typeof until !== 'object') return until && `the condition “${until}” was met`;
+    const { metric, atLeast, atMost } = until;
+    const bounds = [
+      atLeast !== undefined && `at least ${atLeast}`,
+      atMost !== undefined && `at most ${atMost}`,
+    ];
+    return `“${metric}” was ${joinWords(bounds.filter(Boolean))}`;
+  });
+  return [
+    `Agents joined during the first ${time('bootMs')} of simulated time.`,
+    `The run then continued ${until === '' ? 'for' : `until ${until}, but for at most`} ${time('runMs')}.`,
+    phases.some(({ settleMs }) => settleMs > 0)
+      ? `Metrics were read after a further ${time('settleMs')}.`
+      : 'Metrics were read at its end.',
+  ];
+}

@@ -1,0 +1,77 @@
+/** Tests what the report of a small study says about common mistakes, and about its methods. */
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, expect, test } from 'vitest';
+import { drawPlot } from '../../analysis/plot.ts';
+import { openScenario } from './built-in.ts';
+import { runExperiment } from './experiment.ts';
+
+const folder = mkdtempSync(join(tmpdir(), 'ampmesh-mistakes-'));
+afterAll(() => rmSync(folder, { recursive: true }));
+
+/** Runs ten agents that perform `start` once all have joined. The scenario has no `network`. */
+async function study(name: string, start: string, keys = '') {
+  const path = join(folder, name);
+  writeFileSync(
+    `${path}.ts`,
+    `export default (index) => ({ start: (c) => c.after(200, 'go'), on(m, c) { if (m.type === 'alarm') { ${start} } } });`,
+  );
+  writeFileSync(
+    `${path}.yaml`,
+    `name: ${name}\nquestion: Why?\nmodel: peers\nmode: light\npeers: 10\nseeds: 1..3\nbehaviour: ${path}.ts
+phases: { bootMs: 100, runMs: 1000, settleMs: 0 }\nmetrics: [informed, deliveredShare]\n${keys}`,
+  );
+  const { summary } = await runExperiment(openScenario(`${path}.yaml`), {
+    folder: path,
+    workerCount: 0,
+    code: 'c0de',
+  });
+  const read = (file: string) => readFileSync(join(path, file), 'utf8');
+  return { summary: summary!, report: read('report.html'), read };
+}
+
+test('an unused parameter and a short edge list get warnings, not a null result', async () => {
+  writeFileSync(join(folder, 'edges.csv'), '1,2\n3,4\n');
+  const { report } = await study(
+    'unused',
+    "c.measure('informed', 0.5)",
+    `parameters: { p: 0, other: 0 }\nsweep: { p: [0.1, 0.5] }\ntopology: { kind: file, path: ${join(folder, 'edges.csv')} }`,
+  );
+  expect(report).toMatch(/`\$p` is used nowhere.*only 4 nodes, but `peers` is 10.*not tested against p/s);
+  expect(report).not.toContain('$other');
+});
+
+test('a study whose messages were all refused is called invalid, and the valid types are named', async () => {
+  const send = (type: string) => `c.send({ type: '${type}', to: c.neighbours()[0], content: 'psst' });`;
+  expect((await study('refused', send('rumour'))).report).toMatch(/probably invalid.*valid types.*question/);
+  const { report } = await study('partly', send('rumour') + send('question'));
+  expect(report).toContain('Nodes refused 30 messages');
+  expect(report).not.toContain('probably invalid');
+});
+
+test('a measured fraction has an interval within 0 and 1, and the methods are sentences', async () => {
+  const { summary, report, read } = await study(
+    'methods',
+    "c.measure('informed', index === 0 ? c.random() ** 8 : 0)",
+    'topology: { kind: random, degree: 4 }',
+  );
+  const { informed, deliveredShare } = summary.points[0]!.metrics;
+  expect(informed!.deviation).toBeGreaterThan(0);
+  expect(informed!.interval.low).toBe(0);
+  expect(read('figures/informed-over-time.csv')).not.toContain(',-');
+  const methods = /<h2>Methods<\/h2>(.*?)<h2>/s.exec(report)![1];
+  expect(methods).toMatch(
+    /Erdős–Rényi .* degree of 4\..*between 10 and 150 ms.*“informed”.* are clipped.*c0de, which covers/,
+  );
+  expect(methods).not.toMatch(/bootMs|\(kind|traces|votes|LLM/);
+  expect(deliveredShare!.mean).toBe(1);
+  expect(JSON.parse(read('summary.json')).points[0].metrics.handedShare.mean).toBe(1);
+  // On a narrow screen, each cell is a line of its own with this label.
+  expect(report).toContain('<td data-label="informed">');
+});
+
+test('the axis of values that are never negative begins at 0', () => {
+  const lines = [{ name: '', points: [{ x: 1, y: 0.1, low: -0.1, high: 0.9 }] }];
+  expect(drawPlot({ title: '', xName: '', yName: '', lines })).not.toMatch(/>−\d/);
+});
