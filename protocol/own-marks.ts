@@ -83,3 +83,6 @@ export function readBaseCommit({ ext }: { readonly ext?: unknown }): string | un
   const commit: unknown = Object(ext)[baseCommitMark];
   return typeof commit === 'string' ? commit : undefined;
 }
+
+/** Part of the capability version of a program that runs for any `ask`, and repeats a task after a restart. */
+export const atLeastOnceVersion = 'at-least-once';

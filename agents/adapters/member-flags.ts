@@ -75,6 +75,11 @@ Existing programs as agents (docs/members.md):
       throw new AmpError('AMP-1502', 'Give one of: -- COMMAND, --acp "COMMAND", --a2a URL.');
     if (flags.pure === true && flags.acp !== undefined)
       throw new AmpError('AMP-1502', 'A coding agent is not --pure: its patch depends on the repository.');
+    if (flags.sideEffects !== true && command.includes('--side-effects'))
+      throw new AmpError(
+        'AMP-1502',
+        'Put --side-effects before "--". Everything after "--" goes to your program.',
+      );
     if (flags.sideEffects === true && (flags.pure === true || flags.vote === true))
       throw new AmpError('AMP-1502', '--side-effects cannot be combined with --pure or --vote.');
     if (flags.vote === true && flags.acp !== undefined)

@@ -17,6 +17,7 @@ import {
 } from '../../client/work/index.ts';
 import { oneLine } from '../../protocol/fence.ts';
 import { limits } from '../../protocol/limits.ts';
+import { atLeastOnceVersion } from '../../protocol/own-marks.ts';
 import type { AgentKind, AgentSeat } from '../host/agent-kind.ts';
 import { notifyRequester, recordStart } from './interrupted-tasks.ts';
 import { serveVotes } from './member-votes.ts';
@@ -43,7 +44,10 @@ export function kindOfMember(
 ): AgentKind {
   const { findObstacle } = worker;
   // Removing --pure changes the version, so answers that were cached until then are not reused.
-  const version = { name: isPure ? 'pure' : 'impure', trafficShare: 1 };
+  const version = {
+    name: isPure ? 'pure' : hasSideEffects ? 'at-most-once' : atLeastOnceVersion,
+    trafficShare: 1,
+  };
   return {
     name: worker.name.replaceAll(/[^\p{L}\p{N}_]+/gu, '-').slice(0, 48) || 'member',
     capabilities: can.map((text, at) => ({ capability: `can-${at}`, text, version })),

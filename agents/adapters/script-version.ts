@@ -15,9 +15,11 @@ export function followScript(kind: AgentKind, command: readonly string[]): Agent
 
   function describe(): AgentKind['capabilities'] {
     const saved = script === undefined ? undefined : statSync(script, { throwIfNoEntry: false });
+    const digest = hash('sha256', JSON.stringify([command, saved?.size, saved?.mtimeMs])).slice(0, 12);
     return kind.capabilities.map((one) => {
-      const facts = JSON.stringify([one.version, command, saved?.size, saved?.mtimeMs]);
-      return { ...one, version: { name: hash('sha256', facts).slice(0, 12), trafficShare: 1 } };
+      const mode = (one.version as { name: string } | undefined)?.name;
+      const name = mode === undefined ? digest : `${mode}-${digest}`;
+      return { ...one, version: { name, trafficShare: 1 } };
     });
   }
 

@@ -111,7 +111,7 @@ export function addFlowCommand(program: Command): void {
       print(
         flags.json === true
           ? json({ id })
-          : `${id} is stopping. Finished steps that have an undo will be undone.`,
+          : `${id} is stopping. A running step with a side effect is not interrupted. Finished steps that have an undo will be undone.`,
       );
       note(command('ampmesh', 'flow', 'follow', id));
     },

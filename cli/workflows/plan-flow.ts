@@ -11,6 +11,7 @@ import {
   fillIn,
   findFitting,
   followRules,
+  hasEffect,
   isStrictStep,
   listPlaceholders,
   listSought,
@@ -22,6 +23,7 @@ import { createSimilarity } from '../../discovery/embed/index.ts';
 import { isDid } from '../../protocol/did.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { oneLine } from '../../protocol/fence.ts';
+import { atLeastOnceVersion } from '../../protocol/own-marks.ts';
 import { note } from '../screen.ts';
 import type { PastRun } from './past-runs.ts';
 import { parseFlowText } from './read-flow-file.ts';
@@ -89,7 +91,15 @@ export async function listStaff(agent: Agent, flow: Flow) {
     );
     if (!authors.has(step)) authors.set(step, hits[0]?.did);
     const lack = `${step} needs ${count} for "${oneLine(who, 100)}"${isStrict ? ', in these words,' : ''} and finds ${hits.length}.`;
-    staff.push({ step, found, lack: hits.length < count ? lack : undefined });
+    const risks = listed
+      .filter(
+        ({ versions }) => own && hasEffect(own) && versions?.some((one) => one.includes(atLeastOnceVersion)),
+      )
+      .map(
+        ({ name }) =>
+          `${step} has a side effect, but ${name} runs without --side-effects. A question can trigger it, and a restart can repeat it.`,
+      );
+    staff.push({ step, found, risks, lack: hits.length < count ? lack : undefined });
   }
   return staff;
 }

@@ -24,7 +24,7 @@ export {
   type WrittenStep,
 } from './definition/flow-fields.ts';
 export { fillIn, listPlaceholders, outputText } from './definition/placeholders.ts';
-export { isStrictStep, listSought } from './definition/step-references.ts';
+export { hasEffect, isStrictStep, listSought } from './definition/step-references.ts';
 export type { FlowReport, StepReport } from './flow-report.ts';
 export { carryFlows } from './flow-runner.ts';
 export { followRules, readMeshRules, setMeshRules } from './mesh-rules.ts';

@@ -150,6 +150,9 @@ test('without --side-effects, the workflow warns that an interrupted payment ran
     `[ -e ${mark} ] || { touch ${mark}; sleep 600; }; echo done`,
   ];
   const killed = await startWorker('landlord', ...flags);
+  writeFileSync(join(mesh.folder, 'rent.yaml'), 'steps: { pay: { ask: Pay, who: landlord-0, does: pay } }');
+  const { stdout } = await launch([...ampmesh, 'flow', 'check', 'rent.yaml']).ended;
+  expect(stdout).toContain('landlord-0 runs without --side-effects');
   const running = runFlow(asker, { steps: { pay: { ask: 'Pay', who: killed.did, does: 'pay' } } });
   await until(() => existsSync(mark));
   killed.child.kill('SIGKILL');
