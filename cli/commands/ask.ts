@@ -108,7 +108,7 @@ Exit codes: 0 complete; 1 something is missing or could not be read, or an agent
 }
 
 async function runCommand(said: string | undefined, flags: AskFlags): Promise<void> {
-  const seconds = readSpanMs('--timeout', flags.timeout ?? (flags.detach === true ? '1d' : '15m'))! / 1_000;
+  const seconds = readSpanMs('--timeout', flags.timeout ?? (flags.detach === true ? '1d' : '1h'))! / 1_000;
   if (!(seconds > 0))
     throw new AmpError('AMP-1502', `--timeout must be a time like 120s or 5m, not "${flags.timeout}".`);
   const { intent: typed, attach: given } = await readIntent(said, flags.attach ?? []);
