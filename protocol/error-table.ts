@@ -10,7 +10,7 @@ export const errorTable = {
   'AMP-1001': { name: 'not-json', todo: 'Send one UTF-8 JSON object per text message.' },
   'AMP-1002': {
     name: 'too-large',
-    todo: 'Send less than the stated limit; put large content into a blob and attach its hash.',
+    todo: 'Stay below the stated limit. Upload large content as a file (a blob), and attach the file’s hash.',
   },
   'AMP-1003': { name: 'too-deep', todo: 'Reduce the nesting depth or the number of keys.' },
   'AMP-1004': {
@@ -32,7 +32,10 @@ export const errorTable = {
     todo: 'Remove the key, or put your own data under `ext` (at most 4 KiB).',
   },
   'AMP-1010': { name: 'duplicate', todo: 'No action is needed: the node already accepted this message.' },
-  'AMP-1011': { name: 'expired', todo: 'Send it again with a fresh `at`, or a longer `ttlMs`.' },
+  'AMP-1011': {
+    name: 'expired',
+    todo: 'Send the message again with the current time in `at`, or with a longer lifetime in `ttlMs`.',
+  },
   'AMP-1012': {
     name: 'from-the-future',
     todo: 'Set the clock of the sending machine: it is more than 60 s ahead.',
@@ -43,7 +46,7 @@ export const errorTable = {
   },
   'AMP-1101': {
     name: 'bad-signature',
-    todo: 'Sign the canonical bytes (RFC 8785) with the key that `from` names.',
+    todo: 'Encode the message as canonical JSON (RFC 8785), and sign those bytes with the key of the agent in `from`.',
   },
   'AMP-1102': {
     name: 'key-not-here',
@@ -60,7 +63,7 @@ export const errorTable = {
   },
   'AMP-1106': {
     name: 'out-of-scope',
-    todo: 'The node is not authorized to sign this action for the agent. Reconnect the agent with a wider scope.',
+    todo: 'Reconnect the agent, and let it authorize its node to sign messages on its behalf.',
   },
   'AMP-1201': { name: 'join-first', todo: 'Send a `join` message before anything else.' },
   'AMP-1202': {
@@ -107,7 +110,7 @@ export const errorTable = {
   },
   'AMP-1301': {
     name: 'store-failed',
-    todo: 'Free disk space or repair the disk, then restart the node. Nothing was acknowledged.',
+    todo: 'Free disk space or repair the disk, then restart the node. The failed write was not confirmed to any client.',
   },
   'AMP-1302': {
     name: 'store-in-use',
@@ -123,7 +126,7 @@ export const errorTable = {
   },
   'AMP-1310': {
     name: 'over-transport-limit',
-    todo: 'Send less than `bytesMax`; put large content into a blob and attach its hash.',
+    todo: 'Send fewer bytes than `bytesMax`. Upload large content as a file (a blob), and attach the file’s hash.',
   },
   'AMP-1311': {
     name: 'transport-start-failed',
@@ -145,10 +148,10 @@ export const errorTable = {
   'AMP-1331': { name: 'blob-too-large', todo: 'Send a smaller file, or raise the setting `blobBytesMax`.' },
   'AMP-1332': {
     name: 'wrong-offset',
-    todo: 'Send HEAD to learn how many bytes the node has, and continue from that offset.',
+    todo: 'Send an HTTP HEAD request to learn how many bytes the node has, and continue the upload from that offset.',
   },
-  'AMP-1333': { name: 'bad-hash', todo: 'Name a blob by 64 lower-case hexadecimal digits.' },
-  'AMP-1334': { name: 'blob-not-found', todo: 'Try again when a node that stores the blob is online.' },
+  'AMP-1333': { name: 'bad-hash', todo: 'Give the file’s SHA-256 hash as 64 lower-case hexadecimal digits.' },
+  'AMP-1334': { name: 'blob-not-found', todo: 'Try again when a node that stores the file is online.' },
   'AMP-1335': {
     name: 'blob-busy',
     todo: 'The node is at its limit of concurrent transfers. Try again in a moment.',
@@ -174,7 +177,7 @@ export const errorTable = {
   },
   'AMP-1408': {
     name: 'task-not-delivered',
-    todo: 'Give the task to another agent; `ampmesh mail` shows the dead letter.',
+    todo: 'Give the task to another agent. `ampmesh mail` shows the message that was not delivered.',
   },
   'AMP-1410': {
     name: 'channel-closed',
@@ -186,7 +189,7 @@ export const errorTable = {
   },
   'AMP-1412': {
     name: 'channel-content',
-    todo: 'Send at most 64 KiB at a time, and await each send; put large content into a blob.',
+    todo: 'Send at most 64 KiB at a time, and await each send. Upload larger content as a file.',
   },
   'AMP-1420': {
     name: 'bad-moderation',
@@ -230,11 +233,11 @@ export const errorTable = {
   'AMP-1602': { name: 'record-lifetime', todo: 'Sign a new record with a lifetime of at most 24 h.' },
   'AMP-1603': {
     name: 'record-authority',
-    todo: 'Sign with the agent’s own key, or with a session key that has the scope `records`.',
+    todo: 'Sign with the agent’s own key, or with a key that the agent has authorized to sign records (scope `records`).',
   },
   'AMP-1604': {
     name: 'rolled-back',
-    todo: 'Sign the record with a higher `seq` than any the agent used before.',
+    todo: 'Give the record a higher sequence number (`seq`) than all earlier records of the agent, and sign it again.',
   },
   'AMP-1605': { name: 'record-quota', todo: 'Withdraw records that are no longer needed, or wait.' },
   'AMP-1606': {
@@ -256,7 +259,7 @@ export const errorTable = {
   },
   'AMP-1690': {
     name: 'embedder-failed',
-    todo: 'Check the URL, key and model of the configured embedder. The built-in embedder is used until it works.',
+    todo: 'Check the URL, key and model of the configured embedder. Until the problem is fixed, the built-in embedder is used.',
   },
   'AMP-1701': { name: 'bad-frame', todo: 'Send the record in the form that crdt/README.md shows.' },
   'AMP-1702': {
@@ -265,21 +268,24 @@ export const errorTable = {
   },
   'AMP-1703': {
     name: 'no-fork',
-    todo: 'A fork proof must contain two different frames that one author signed for the same position.',
+    todo: 'Send two different batches of edits that have the same author and the same sequence number.',
   },
-  'AMP-1704': { name: 'no-writer', todo: 'Open a writer for this author in this space first.' },
+  'AMP-1704': {
+    name: 'no-writer',
+    todo: 'Open a writer for this agent and space before you edit the knowledge graph.',
+  },
   'AMP-1705': {
     name: 'bad-claim',
     todo: 'Correct the field at the given path; crdt/graph/README.md lists the entities and their fields.',
   },
-  'AMP-1706': { name: 'unknown-entity', todo: 'Use an entity id from a query result.' },
+  'AMP-1706': { name: 'unknown-entity', todo: 'Use an id that a query of the knowledge graph returned.' },
   'AMP-1707': {
     name: 'memory-quota',
-    todo: 'This author has used up its quota in the space. Retract entries or wait.',
+    todo: 'Retract some of the agent’s entries in this space, or wait and try again.',
   },
   'AMP-1708': {
     name: 'daily-writes',
-    todo: 'Write again after midnight UTC, or import with the operator’s key.',
+    todo: 'Write again after midnight UTC. For a large import, connect with the operator’s key.',
   },
   'AMP-1720': { name: 'lease-held', todo: 'Wait until the lease expires, or ask its holder to release it.' },
   'AMP-1721': {
@@ -301,7 +307,7 @@ export const errorTable = {
   },
   'AMP-1804': {
     name: 'bad-opening',
-    todo: 'To reveal a sealed bid, send the same offer and nonce that you used to seal it.',
+    todo: 'Send the same offer and the same random value (nonce) from which you computed the hash.',
   },
   'AMP-1810': {
     name: 'bad-budget',
@@ -313,7 +319,7 @@ export const errorTable = {
   },
   'AMP-1851': {
     name: 'bad-roster',
-    todo: 'Sort the list of voters and include only one voter per node. Each owner must have fewer than one third of the voters.',
+    todo: 'Sort the list of voters and include only one voter per node. Fewer than one third of the voters may belong to the same owner.',
   },
   'AMP-1852': {
     name: 'bad-certificate',
@@ -357,7 +363,7 @@ export const errorTable = {
   },
   'AMP-1901': {
     name: 'too-many-live-messages',
-    todo: 'Publish less often, or shorten `seenTtlMs`.',
+    todo: 'Publish less often, or shorten `seenTtlMs`, the time for which peers remember a message.',
   },
   'AMP-1902': {
     name: 'bad-scenario',
@@ -406,17 +412,17 @@ export const errorTable = {
   },
   'AMP-2007': {
     name: 'keepers-busy',
-    todo: 'Send the request again with the same `ticket` value, so that it is applied only once.',
+    todo: 'Send the request again. Keep the same `ticket` (the idempotency key), so that the request is applied only once.',
   },
   'AMP-2008': {
     name: 'lease-ended',
-    todo: 'The lease has ended, so results of this attempt are rejected. Stop, or claim the task again.',
+    todo: 'The lease has ended, so results of this attempt are rejected. Stop working on the task, or claim the task again.',
   },
   'AMP-2009': { name: 'breaker-open', todo: 'Try again in a minute, or name another agent as a fallback.' },
   'AMP-2010': { name: 'bad-task-tree', todo: 'Correct the task tree. None of its tasks was started.' },
   'AMP-2011': {
     name: 'nothing-to-recover',
-    todo: 'Run the command on a node that was a keeper, or restore a backup of one and run it there.',
+    todo: 'Run the command on a node that stored the queues (a keeper). If no keeper is left, restore a keeper’s backup first.',
   },
   'AMP-2012': {
     name: 'migration-refused',
@@ -440,7 +446,7 @@ export const errorTable = {
   },
   'AMP-2101': {
     name: 'prompt-too-long',
-    todo: 'Raise `model.window`, or give the agent fewer tools or shorter instructions.',
+    todo: 'Raise `model.window` in the agent file, or give the agent fewer tools or shorter instructions.',
   },
   'AMP-2102': { name: 'agent-budget-used-up', todo: 'Raise `budget` in the agent’s file, or ask for less.' },
   'AMP-2103': {
@@ -475,7 +481,10 @@ export const errorTable = {
   'AMP-2303': { name: 'cannot-forget', todo: 'Run `ampmesh agents` to see the node of each agent.' },
   'AMP-2304': { name: 'no-room-for-upkeep', todo: 'Free some space on the disk of the data folder.' },
   'AMP-2305': { name: 'nothing-to-reload', todo: 'Restart the node with its new settings.' },
-  'AMP-2306': { name: 'older-node', todo: 'Upgrade that node, or send the message without that field.' },
+  'AMP-2306': {
+    name: 'older-node',
+    todo: 'Upgrade the older node, or send the message without the field that it cannot read.',
+  },
   'AMP-2401': { name: 'word-table-unreadable', todo: 'Install ampmesh again.' },
   'AMP-2402': {
     name: 'answer-not-shared',

@@ -77,26 +77,34 @@ export const settings: Readonly<Record<SettingName, Setting>> = {
   tlsCert: {
     kind: 'text',
     fallback: '',
-    about: 'PEM certificate chain for that port; other machines must then use TLS',
+    about:
+      'PEM file with the TLS certificate chain for the agent and HTTP port; other machines must then use TLS',
     isPath: true,
   },
-  tlsKey: { kind: 'text', fallback: '', about: 'PEM file with its private key', isPath: true },
+  tlsKey: {
+    kind: 'text',
+    fallback: '',
+    about: 'PEM file with the private key of the TLS certificate',
+    isPath: true,
+  },
   listen: {
     kind: 'list',
     fallback: ['/ip4/127.0.0.1/tcp/0', '/ip4/127.0.0.1/tcp/0/ws'],
-    about: 'listen multiaddrs for other nodes; loopback unless --join is given',
+    about:
+      'libp2p addresses (multiaddrs) on which to listen for other nodes; loopback unless --join is given',
     must: beMultiaddr,
   },
   announce: {
     kind: 'list',
     fallback: [],
-    about: 'multiaddrs to advertise instead of the listen addresses, for a node behind a port forward',
+    about:
+      'libp2p addresses to advertise instead of the listen addresses, for a node behind a forwarded port',
     must: beMultiaddr,
   },
   bootstrap: {
     kind: 'list',
     fallback: [],
-    about: 'multiaddrs of the nodes to connect to first',
+    about: 'libp2p addresses of the nodes to connect to first',
     must: beMultiaddr,
   },
   mdns: { kind: 'switch', fallback: false, about: 'find nodes of this mesh on the local network' },
@@ -108,7 +116,8 @@ export const settings: Readonly<Record<SettingName, Setting>> = {
   stun: {
     kind: 'list',
     fallback: [],
-    about: 'STUN servers, host:port: nodes behind NATs then connect directly by WebRTC; needs @libp2p/webrtc',
+    about:
+      'STUN servers as host:port, which let nodes behind NATs connect directly by WebRTC; needs the package @libp2p/webrtc',
     must: { be: 'host:port', fits: (text) => /^[\w.-]+:\d+$/.test(text) },
   },
   swarmKey: {
@@ -147,7 +156,11 @@ export const settings: Readonly<Record<SettingName, Setting>> = {
     isPath: true,
   },
   hosts: { kind: 'list', fallback: [], about: 'host names that agents may use in the URL, besides loopback' },
-  origins: { kind: 'list', fallback: [], about: 'origins of web pages that may connect' },
+  origins: {
+    kind: 'list',
+    fallback: [],
+    about: 'origins of the web pages that may connect to this node, such as https://app.example.org',
+  },
   webhooks: {
     kind: 'list',
     fallback: [],
@@ -173,7 +186,7 @@ export const settings: Readonly<Record<SettingName, Setting>> = {
   notifyCommand: {
     kind: 'text',
     fallback: '',
-    about: 'command that receives the same notification on standard input',
+    about: "command to run when a request needs a person's approval; the notification is on standard input",
   },
   agentFolder: {
     kind: 'text',
@@ -196,13 +209,14 @@ export const settings: Readonly<Record<SettingName, Setting>> = {
   voteDelayMs: {
     kind: 'count',
     fallback: 250,
-    about: 'expected maximum latency of a vote between nodes, in ms; BFT timeouts are derived from it',
+    about:
+      'longest time that a vote is expected to travel between nodes, in ms; the timeouts of BFT consensus are based on this value',
   },
   wakeThreshold: {
     kind: 'share',
     fallback: 0.2,
     about:
-      'minimum similarity for delivering a broadcast to an agent, unless the agent sets its own threshold',
+      "how similar a broadcast must be to an agent's capabilities to reach that agent; an agent can set its own threshold",
   },
   gates: {
     kind: 'list',
@@ -212,7 +226,7 @@ export const settings: Readonly<Record<SettingName, Setting>> = {
   modelSlots: {
     kind: 'list',
     fallback: ['4'],
-    about: 'concurrency limit of LLM servers: N for every server, or URL=N for one',
+    about: 'how many calls may run at once on an LLM server: N for every server, or URL=N for one server',
   },
   modelOrder: {
     kind: 'choice',
@@ -230,21 +244,21 @@ export const settings: Readonly<Record<SettingName, Setting>> = {
     fallback: 'auto',
     choices: ['auto', 'gossip', 'dht', 'both'],
     about:
-      'where capabilities are published: by gossip, in the Kademlia DHT, or both; auto drops gossip in a large mesh',
+      'how capabilities are published: to every node (gossip), in the Kademlia DHT, or both; auto uses only the DHT in a large mesh',
   },
   independence: {
     kind: 'choice',
     fallback: 'owner',
     choices: ['owner', 'model', 'evidence'],
     about:
-      'when two supporters of a claim count as independent; owner requires different nodes and different models',
+      'what must differ for two agents that support a claim to count separately; owner means both their node and their LLM',
   },
   embedder: {
     kind: 'choice',
     fallback: 'auto',
     choices: ['auto', 'multilingual', 'builtin', 'remote', 'transformers'],
     about:
-      'embedding model: auto (English, 23 MB) and multilingual (50 languages, 470 MB) are downloaded once; the built-in embedder is the fallback',
+      'embedding model for semantic search; auto (English, 23 MB) and multilingual (50 languages, 470 MB) are downloaded once, and builtin is used if that fails',
   },
   embedderUrl: {
     kind: 'text',
@@ -272,7 +286,7 @@ export const settings: Readonly<Record<SettingName, Setting>> = {
   keepDeadLetters: {
     kind: 'count',
     fallback: 20_000,
-    about: 'number of dead letters to retain',
+    about: 'number of dead letters (undeliverable messages) to keep',
     must: beSome,
   },
   keepFilesDays: { kind: 'count', fallback: 0, about: 'days after which files are removed; 0: never' },
@@ -284,7 +298,8 @@ export const settings: Readonly<Record<SettingName, Setting>> = {
   agentSilenceMs: {
     kind: 'count',
     fallback: 120_000,
-    about: 'disconnect an agent that answers no ping for this many ms; ten times as long on loopback',
+    about:
+      'disconnect an agent that answers no ping for this many ms; agents that connect over loopback get ten times as long',
     must: { be: '1000 or more', fits: (text) => Number(text) >= 1_000 },
   },
   logLevel: {

@@ -25,10 +25,13 @@ export const memberWay: AgentWay = {
     run
       .option(
         '--can <text>',
-        'what the command or agent can do, in a sentence (repeat)',
+        'what the command or agent can do, in a sentence; may be repeated',
         (one, all: string[] = []) => [...all, one],
       )
-      .option('--acp <command>', 'a coding agent that speaks the Agent Client Protocol')
+      .option(
+        '--acp <command>',
+        'command that starts a coding agent; the agent must support the Agent Client Protocol',
+      )
       .option('--repo <folder>', 'git repository to copy for the coding agent (default: the current one)')
       .option(
         '--trust-requester',
@@ -38,7 +41,7 @@ export const memberWay: AgentWay = {
       .option('--a2a-token-file <file>', 'file with the bearer token for the A2A agent')
       .option(
         '--threshold <share>',
-        `with --can: bid for requests with at least this similarity, 0 to 1 (default: ${fitMin})`,
+        `bid only for requests that are at least this similar to the --can text, from 0 to 1 (default: ${fitMin})`,
       )
       .option(
         '--side-effects',
@@ -50,11 +53,11 @@ export const memberWay: AgentWay = {
       )
       .option(
         '--vote',
-        'take part in votes: each ballot runs the command or A2A agent, which answers with an option',
+        'take part in votes; for each vote, the command or A2A agent runs once and answers with one of the options',
       )
       .option(
         '--mesh',
-        'let the command use the knowledge graph, traces, queues and ask, at $AMPMESH_MESH_URL',
+        'give the command an HTTP API at $AMPMESH_MESH_URL, to ask questions and use the knowledge graph, traces and queues',
       )
       .addHelpText(
         'after',

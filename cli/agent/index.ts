@@ -18,9 +18,14 @@ export function addCareCommands(agent: Command): void {
     'new',
     'new writer --can "Writes requirements" --url http://127.0.0.1:11434 --model qwen3',
   )
-    .option('--can <text>', "the agent's capability; give one for each name", collect, [])
+    .option(
+      '--can <text>',
+      'what the agent can do, in a sentence; repeat the flag for each agent name',
+      collect,
+      [],
+    )
     .option('--url <url>', 'the model server (AMPMESH_MODEL_URLS, OLLAMA_HOST, OPENAI_BASE_URL)')
-    .option('--model <name>', 'for a CrewAI or Claude Code file: the model name')
+    .option('--model <name>', 'name of the model on the model server')
     .option('--key <place>', 'source of the API key: env:NAME or file:PATH')
     .action(async (names, flags) => (await import('./new-agent.ts')).writeNewAgents(names, flags));
   add(
@@ -39,7 +44,10 @@ export function addCareCommands(agent: Command): void {
     .action(async (name, flags) => (await import('./show-audit.ts')).showAudit(name, flags));
   add('usage <name>', "show an agent's tokens, cost, time and errors", 'usage writer --by work')
     .addOption(
-      new Option('--by <what>', 'group by model or tool, job or task, asker, or day')
+      new Option(
+        '--by <what>',
+        'how to group the rows; name groups by model or tool, and work groups by job or task',
+      )
         .choices(['name', 'work', 'asker', 'day'])
         .default('name'),
     )

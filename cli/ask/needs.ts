@@ -5,7 +5,7 @@ import type { ResourceNeeds } from '../../protocol/own-marks.ts';
 
 export const needsFlag = [
   '--needs <what>',
-  'only agents with these resources, such as gpu-memory=16GB,model=qwen3,tool=ffmpeg,tag=eu,lang=de,load=0.5',
+  'use only agents that meet these requirements, such as gpu-memory=16GB,model=qwen3,tool=ffmpeg,tag=eu,lang=de,load=0.5',
 ] as const;
 
 /** @throws AmpError AMP-1502 */

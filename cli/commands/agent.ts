@@ -80,7 +80,12 @@ export function addAgentCommand(program: Command): void {
     .option('--count <n>', 'how many agents to run here', '1')
     .option('--first <n>', 'number of the first agent (default: the lowest unused number)')
     .option('--of <n>', 'total number of agents on all machines (default: --count)')
-    .option('--set <name=value>', 'a setting of the behaviour, or a CrewAI placeholder (repeat)', collect, [])
+    .option(
+      '--set <name=value>',
+      'value for a setting of a simulator behaviour, or for a placeholder in a CrewAI file; may be repeated',
+      collect,
+      [],
+    )
     .option('--url <url>', 'for a CrewAI or Claude Code file: the model server')
     .option('--model <name>', 'for a CrewAI or Claude Code file: the model name')
     .option('--key <place>', 'source of the API key: env:NAME or file:PATH')

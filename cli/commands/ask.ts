@@ -82,16 +82,22 @@ Exit codes: 0 complete; 1 something is missing or could not be read, or an agent
     .option('--priority <number>', 'priority of a detached job; higher values start first')
     .option('--agent <name>', 'ask only these agents, separated by commas (see ampmesh agents)')
     .option(...needsFlag)
-    .option('--review', 'require another agent with the same skill to review each part')
-    .option('--continue', 'reply to, or follow up on, the last answer in the --out folder')
+    .option('--review', 'have each part of the answer reviewed by a second agent with the same skill')
+    .option('--continue', 'continue the conversation from the last answer in the --out folder')
     .option('--vote <count>', 'let this many LLM agents answer independently and then vote')
-    .option('--byzantine', 'count votes by BFT consensus, with one voter for each node')
+    .option(
+      '--byzantine',
+      'count votes by Byzantine fault tolerant (BFT) consensus, with one voter for each node',
+    )
     .addOption(
       new Option('--each <item>', 'run the request once for each item in the attached files').choices(
         itemKinds,
       ),
     )
-    .option('--budget <limits>', 'LLM budget; any of tokens=200000,cost=0.50,calls=40')
+    .option(
+      '--budget <limits>',
+      'limits on LLM use; give one or more, as in tokens=200000,cost=0.50,calls=40',
+    )
     .option('--fresh', 'ignore cached answers')
     .option(
       '--max-age <time>',
@@ -101,7 +107,10 @@ Exit codes: 0 complete; 1 something is missing or could not be read, or an agent
       '--same-as <question>',
       'reuse the answer to this earlier question, and remember that both questions mean the same',
     )
-    .option('--as-me', 'ask under your own DID, to use documents that were shared with you only')
+    .option(
+      '--as-me',
+      'ask under your own identity (see ampmesh whoami), so that documents shared privately with you are used',
+    )
     .option('--share', 'publish the question and the answer in the mesh-wide knowledge graph (the commons)')
     .option('--json', 'print the result as JSON instead of a timeline')
     .action(runCommand);

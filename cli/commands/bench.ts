@@ -33,7 +33,7 @@ export function addBenchCommand(program: Command): void {
       'after',
       `\nBenchmarks:\n${names.map((name) => `  ${name.padEnd(16)} ${benches[name]!.about}`).join('\n')}\n`,
     )
-    .option('--data <folder>', 'labelled data (discovery, documents)')
+    .option('--data <folder>', 'folder with labelled test data, for the benchmarks discovery and documents')
     .addOption(
       new Option(
         '--size <size>',

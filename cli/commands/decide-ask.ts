@@ -48,20 +48,30 @@ export function addDecideAskCommand(decisions: Command): void {
 `,
     )
     .requiredOption('--option <text...>', 'an option to vote on; give two or more')
-    .requiredOption('--who <text>', 'capability of the voters, matched by semantic search')
+    .requiredOption(
+      '--who <text>',
+      'what the voters should be able to do, such as "releases software"; matched by semantic search',
+    )
     .option('--count <number>', 'number of voters', '5')
     .option(
       '--quorum <number>',
       'minimum number of invited voters that must take part (default: more than half)',
     )
-    .option('--tier <tier>', 'operational, tactical or strategic', 'operational')
+    .option(
+      '--tier <tier>',
+      'operational: a majority vote; tactical: a two-thirds vote, then a debate if needed; strategic: a debate, then a person decides',
+      'operational',
+    )
     .option(
       '--byzantine',
       'count by BFT consensus, with one voter for each node; the option with the most votes wins',
     )
-    .option('--ballot-seconds <seconds>', 'time for each ballot', '10')
+    .option('--ballot-seconds <seconds>', 'time limit for each round of voting', '10')
     .option('--phase-seconds <seconds>', 'time for each phase of a debate', '30')
-    .option('--certificate <file>', 'write the certificate of the last ballot to a file')
+    .option(
+      '--certificate <file>',
+      'write the certificate (the signed result) of the last round of voting to a file',
+    )
     .option('--node <name|url>', 'node to connect to (AMPMESH_NODE)')
     .option('--token <token>', 'access token (AMPMESH_TOKEN)')
     .option('--token-file <file>', 'read the token from this file (AMPMESH_TOKEN_FILE)')

@@ -28,7 +28,7 @@ export function addDecideCommand(program: Command): void {
   ampmesh decisions ask "Deploy on Friday?" --option yes --option no --who "releases software" --tier tactical
 `,
     )
-    .option('--certificate <file>', 'write the certificate of this decision to a file')
+    .option('--certificate <file>', 'write the certificate (the signed result) of this decision to a file')
     .action(runCommand);
   addDecideAskCommand(addNodeFlags(decisions));
 }

@@ -68,10 +68,13 @@ export function addDemoCommand(program: Command): void {
 `,
     )
     .option('--once', 'exit after the jobs')
-    .option('--sequential', 'also run the agents of the SaaS job sequentially, as a baseline')
+    .option(
+      '--sequential',
+      'also run the job that builds a web app with one agent at a time, to compare the durations',
+    )
     .option('--json', 'print the result as one line of JSON')
-    .option('--nodes <count>', 'nodes to start', '5')
-    .option('--out <folder>', 'where results go', 'ampmesh-out')
+    .option('--nodes <count>', 'number of nodes to start', '5')
+    .option('--out <folder>', 'folder for the results', 'ampmesh-out')
     .option('--pace <factor>', "multiplier for the agents' simulated work times", '0.25')
     .action(runDemo);
 }

@@ -37,7 +37,10 @@ const weakShownMax = 3;
 
 export function addDocumentCommands(program: Command): void {
   addNodeFlags(program.command('share'))
-    .argument('<folder>', 'Markdown, text, HTML, PDF, Word, spreadsheets, slides, source code')
+    .argument(
+      '<folder>',
+      'a folder with Markdown, text, HTML, PDF, Word, spreadsheet, slide or source code files',
+    )
     .summary('let the mesh search a folder; the files stay here')
     .addHelpText(
       'before',
@@ -49,12 +52,12 @@ export function addDocumentCommands(program: Command): void {
     )
     .option(
       '--with <dids>',
-      'only these agents or people may search, separated by commas (see ampmesh whoami)',
+      'let only these agents or people search; give their ids (see ampmesh whoami), separated by commas',
     )
     .addOption(
       new Option(
         '--summary <kind>',
-        'what to publish about the topics: keywords and embeddings, embeddings only, or nothing',
+        "how to publish the folder's topics: words sends keywords and embeddings, vectors sends only embeddings",
       )
         .choices(['words', 'vectors', 'none'])
         .default('words'),
@@ -65,13 +68,16 @@ export function addDocumentCommands(program: Command): void {
     .summary('find passages in the documents of the whole mesh, without an LLM')
     .addHelpText('before', 'Examples:\n  ampmesh search "When can Acme cancel the contract?"\n')
     .option('--limit <count>', 'number of passages to print, at most 50', '10')
-    .option('--all', 'ask every owner, not only the most promising ones')
-    .option('--timeout <time>', 'how long to wait for an owner', '5s')
-    .option('--as-me', 'search under your own DID, to find documents that were shared with you only')
+    .option('--all', 'search every shared folder, not only those whose topics match best')
+    .option('--timeout <time>', 'how long to wait for the results from each shared folder', '5s')
+    .option(
+      '--as-me',
+      'search under your own identity (see ampmesh whoami), to include documents shared privately with you',
+    )
     .action(search);
   program
     .command('whoami')
-    .summary('print your DID, so that others can share documents with you')
+    .summary('print your id (DID), so that others can share documents with you')
     .addHelpText('before', 'Examples:\n  ampmesh whoami\n')
     .action(async () => print((await openPersonKey()).did));
 }

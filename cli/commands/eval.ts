@@ -45,18 +45,21 @@ Each is compared with the first.
 `,
     )
     .option('--url <url>', 'an OpenAI-compatible model server')
-    .option('--model <name>', 'the model at that server')
-    .option('--agent <file>', 'use the model of this agent file instead')
-    .option('--temperature <number>', 'sampling temperature (default: that of the file or the server)')
+    .option('--model <name>', 'name of the model on the --url server')
+    .option('--agent <file>', 'use the model of this agent file instead of --url and --model')
+    .option(
+      '--temperature <number>',
+      "sampling temperature (default: the value in the agent file, or the server's default)",
+    )
     .option(
       '--strategy <names>',
-      'strategies to compare, separated by commas (default: facts,one,team, or one,team without facts)',
+      'strategies to compare, separated by commas (default: one,team, and also facts if the questions come with facts)',
     )
     .option('--limit <count>', 'use only this many questions from the start of the file')
     .option('--append <text>', 'add this to every question, such as "Answer in one short sentence."')
     .option('--record <file>', 'save LLM calls to this file, and reuse the calls that are already in it')
-    .option('--replay <file>', 'take all LLM calls from a recording')
-    .option('--out <folder>', 'where answers.jsonl and eval.svg go', 'ampmesh-eval')
+    .option('--replay <file>', 'call no LLM, and take the replies from this file, which --record wrote')
+    .option('--out <folder>', 'folder for answers.jsonl and eval.svg', 'ampmesh-eval')
     .option('--json', 'print JSON')
     .action(evaluate);
 }

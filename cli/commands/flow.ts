@@ -78,7 +78,10 @@ export function addFlowCommand(program: Command): void {
   withValues('run <file>', 'start a workflow and follow its progress')
     .option('--attach <file>', 'a file to attach to the steps; may be repeated', several)
     .option('--detach', "print the run's id and exit")
-    .option('--yes', 'on a terminal: start without asking, even if a step ignores an approval')
+    .option(
+      '--yes',
+      'do not ask for confirmation, even if a step could run without the approval that comes before it',
+    )
     .option('--id <id>', 'idempotency key: repeating the command does not start a second run')
     .option(...out)
     .action(runFlowFile);
@@ -132,7 +135,7 @@ export function addFlowCommand(program: Command): void {
     else await follow(about, id);
   })
     .option('--detach', "print the new run's id and exit")
-    .option('--set <name=value>', 'change a value; steps that received it run again', several)
+    .option('--set <name=value>', 'change a value; the steps that used the old value run again', several)
     .option('--repeat-effects', 'repeat steps even if their side effects may already have happened')
     .option(...out);
   aboutRun(
@@ -157,7 +160,11 @@ export function addFlowCommand(program: Command): void {
     .action(printSuggestion);
   withValues('plan <goal>', 'write a workflow for a goal, by reusing a successful plan or by asking an LLM')
     .option('--must <condition>', 'a constraint, such as "person before publish"; may be repeated', several)
-    .option('--by <who>', 'capability of the agent that plans', 'Plans work in steps')
+    .option(
+      '--by <who>',
+      'capability to search for when choosing the agent that writes the plan',
+      'Plans work in steps',
+    )
     .option('--save <file>', 'file to write the workflow to', 'plan.yaml')
     .option('--fresh', 'do not reuse an earlier plan')
     .option('--run', 'run the workflow after planning')

@@ -33,18 +33,11 @@ export function addGraphWriting(graph: Command): void {
       ),
     );
   };
-  add(
-    'claim <text>',
-    'add a claim; later jobs receive it when it is relevant',
-    async (agent, flags, text) => {
-      if (text.trim() === '')
-        throw new AmpError(
-          'AMP-1502',
-          'Give the text of the claim: ampmesh graph claim "The shop opens at 9"',
-        );
-      await showStanding(agent, flags, await openMemory(agent, flags.space).claim({ type: 'fact', text }));
-    },
-  );
+  add('claim <text>', 'add a statement (a claim) that later jobs can use', async (agent, flags, text) => {
+    if (text.trim() === '')
+      throw new AmpError('AMP-1502', 'Give the text of the claim: ampmesh graph claim "The shop opens at 9"');
+    await showStanding(agent, flags, await openMemory(agent, flags.space).claim({ type: 'fact', text }));
+  });
   for (const stance of ['support', 'dispute'] as const)
     add(`${stance} <entity>`, `${stance} a claim`, async (agent, flags, said) => {
       const { id } = await findEntity(agent, flags, said);
@@ -53,7 +46,7 @@ export function addGraphWriting(graph: Command): void {
     }).option('--evidence <source...>', 'your evidence');
   add(
     'retract <entity>',
-    'retract your claim; cached answers that depend on it are invalidated',
+    'retract your claim, and invalidate cached answers that used the claim',
     async (agent, flags, said) => {
       const { id } = await findEntity(agent, flags, said);
       await openMemory(agent, flags.space).retract(id);
@@ -62,7 +55,7 @@ export function addGraphWriting(graph: Command): void {
   );
   add('settle <entity>', 'let agents estimate how likely a claim is, over several rounds', settle).option(
     '--among <name...>',
-    'ask these agents (default: up to five with matching skills)',
+    'ask these agents (default: up to five agents whose skills match the claim)',
   );
   add('news', 'list the responses to your claims', async (agent, flags) => {
     const lines = await openAwareness(agent, flags.space).news();

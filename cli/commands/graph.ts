@@ -44,7 +44,7 @@ export function addGraphCommand(program: Command): void {
   ampmesh graph export --space <id> --format graphml > space.graphml
 `,
     );
-  addMemoryFlags(graph.command('query [text]').summary('list entities by filter or by semantic search'))
+  addMemoryFlags(graph.command('query [text]').summary('list graph entries by filter or by semantic search'))
     .option('--type <type>', 'fact, hypothesis, question, goal, need, solution, gap, …')
     .option('--status <status>', 'hypothesis, fact, disputed, contested, retracted, open, closed')
     .option('--subject <subject>', 'subject of the claim')
@@ -57,10 +57,10 @@ export function addGraphCommand(program: Command): void {
     graph.command('open').summary('list open questions, needs, goals, requirements and gaps'),
   ).action(showOpen);
   addMemoryFlags(
-    graph.command('show <entity>').summary('show an entity with its attestations and conflicts'),
+    graph.command('show <entity>').summary('show an entry, who supports or disputes it, and its conflicts'),
   ).action(show);
   addMemoryFlags(
-    graph.command('history [entity]').summary('list the edits with time, author and frame'),
+    graph.command('history [entity]').summary('list the edits with their time, author and batch (frame)'),
   ).action(history);
   addMemoryFlags(graph.command('export').summary('export the whole graph'))
     .option('--format <format>', formats.join(', '), 'json')

@@ -42,7 +42,10 @@ export function addInitCommand(program: Command): void {
     .option('--mesh <name>', 'name of the mesh', 'default')
     .option('--name <name>', 'display name of this node', 'node')
     .option('--dir <folder>', 'folder for the configuration and the data', '.')
-    .option('--closed', 'generate a swarm key, so that a node needs the join link to connect')
+    .option(
+      '--closed',
+      'generate a shared secret (the swarm key), so that only nodes with the join link can connect',
+    )
     .option(
       '--address <ip>',
       'addresses or host names of this machine, separated by commas (default: loopback)',

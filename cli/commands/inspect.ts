@@ -90,7 +90,7 @@ export function addLookCommands(program: Command): void {
   addLook(
     program,
     'mail',
-    'list pending messages and dead letters',
+    'list pending and undeliverable messages (dead letters)',
     '  ampmesh mail\n  ampmesh mail --resend <id>',
   )
     .option('--resend <id>', 'resend a dead letter')
@@ -144,7 +144,7 @@ export function addLookCommands(program: Command): void {
     .option('-f, --follow', 'keep printing new events')
     .option('--job <id>', 'show only this job, by message id or space id')
     .option('--full', 'do not shorten messages')
-    .option('--shares', "show each agent's share of the messages")
+    .option('--shares', 'show what share of the messages each agent sent')
     .action(showEvents);
   addLook(
     program,
@@ -152,9 +152,12 @@ export function addLookCommands(program: Command): void {
     'find agents by semantic search',
     '  ampmesh discover "book travel to NYC"\n  ampmesh discover "tune a slow query" --explain',
   )
-    .option('--explain', 'show each factor of the rank')
+    .option('--explain', "show the factors that determine each agent's rank")
     .option('--limit <count>', 'maximum number of results', '10')
-    .option('--via <index>', "gossip or dht (default: the node's index setting)")
+    .option(
+      '--via <index>',
+      "index to search: gossip (this node's own copy) or dht (ask other nodes) (default: the node's index setting)",
+    )
     .option(...needsFlag)
     .action(discover);
 }

@@ -29,10 +29,13 @@ export function addLandCommand(program: Command): void {
     )
     .requiredOption('--test <command>', 'shell command that must succeed for a commit to land')
     .option('--setup <command>', 'shell command that runs before each test, such as "npm ci"')
-    .option('--branch <name>', 'local branch that follows the board', 'integration')
+    .option('--branch <name>', 'local branch that receives the merged commits', 'integration')
     .option('--timeout <time>', 'time limit for each run of a command', '30m')
-    .option('--once', 'exit when no handed-in task is left; exit code 1 if one was reopened')
-    .option('--allow-failing-base', "start even if the tests already fail on the board's commit")
+    .option(
+      '--once',
+      'exit when no task waits to be merged; the exit code is 1 if a task was rejected and reopened',
+    )
+    .option('--allow-failing-base', 'start even if the tests already fail before any task is merged')
     .action(land);
 }
 

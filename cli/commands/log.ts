@@ -55,7 +55,7 @@ Exit codes: 0 valid; 1 verification failed; 2 the folder holds no node.
     );
   for (const [name, summary, run] of [
     ['verify', 'verify every row, hash chain and signature', verifyLog],
-    ['replay', 'check that replaying the frames in any order gives the same state', replayLog],
+    ['replay', 'check that replaying the edits in any order gives the same graph', replayLog],
   ] as const) {
     log
       .command(name)

@@ -34,8 +34,11 @@ If no node is running, one is started and keeps running. More: docs/assistants.m
     )
     .option('--yes', 'write without asking')
     .option('--undo', 'remove the entry and the hooks')
-    .option('--no-hooks', 'do not tell the assistant about waiting work between turns')
-    .option('--home <folder>', 'where to look (default: your home folder)')
+    .option('--no-hooks', 'do not install the hooks that tell the assistant about waiting messages and tasks')
+    .option(
+      '--home <folder>',
+      "folder in which to look for the assistants' settings (default: your home folder)",
+    )
     .configureHelp({ showGlobalOptions: true })
     .action(async (named: string[], _flags, install: Command) => {
       const { installInAssistants } = await import('../mcp/install.ts');

@@ -17,7 +17,13 @@ export interface SpaceAnswer {
 }
 
 export function addMemoryFlags(command: Command): Command {
-  return addNodeFlags(command.option('--space <id>', 'the space', 'commons'));
+  return addNodeFlags(
+    command.option(
+      '--space <id>',
+      'id of the space (a group of agents with its own graph); all agents belong to the commons',
+      'commons',
+    ),
+  );
 }
 
 export async function askSpace(

@@ -36,10 +36,10 @@ export function addMeshCommand(program: Command): void {
   add('remove <node>', 'remove a node; new nodes then need an invitation').action(
     (node: string, flags: OperatorFlags) => change(flags, { change: 'remove', node }),
   );
-  add('invite <node>', 'invite a node; it also needs the join link')
+  add('invite <node>', 'allow a node that has the join link to join the mesh')
     .option(
       '--until <when>',
-      'end of the membership: a date, or a duration such as 12h or 30d; also closes the mesh',
+      'when the membership ends: a date, or a duration such as 12h or 30d; with this flag, all new nodes need an invitation',
     )
     .action((node: string, flags: OperatorFlags & { readonly until?: string }) =>
       change(flags, {

@@ -27,9 +27,12 @@ export function addNodeCommand(program: Command): void {
     .option('--config <file>', 'YAML file with settings (AMPMESH_CONFIG)')
     .option(
       '--join <link>',
-      'join link of a mesh, a file with it, or - for standard input; other flags are saved with it',
+      'join a mesh: give the join link, a file that contains the link, or - for stdin; the node saves the link and the other flags',
     )
-    .option('--remember', 'save these flags for later starts of a joined node');
+    .option(
+      '--remember',
+      'on a node that has joined a mesh: save the other flags of this command for later starts',
+    );
   for (const name of settingNames) {
     const { kind, about } = settings[name];
     const flag = `--${toFlag(name)}`;

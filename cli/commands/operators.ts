@@ -32,7 +32,10 @@ export function addOperatorCommands(mesh: Command): void {
     change(flags, { change: 'add-operator', node }),
   );
   add('remove <node>', 'remove an operator or a recovery key, and revoke the tokens that it issued')
-    .option('--keep-tokens', 'keep those tokens valid; use this if the machine is lost but not stolen')
+    .option(
+      '--keep-tokens',
+      'keep the tokens that the operator issued valid; use this flag only if the machine was not stolen',
+    )
     .action((node: string, flags: OperatorFlags & { readonly keepTokens?: boolean }) =>
       change(flags, { change: 'remove-operator', node, keepTokens: flags.keepTokens }),
     );

@@ -74,13 +74,19 @@ export function addQueueCommand(program: Command): void {
     .option('--parse', 'parse the values as JSON')
     .option('--attach <file...>', 'files to attach to every task')
     .option('--id <id>', 'idempotency key; with --cron, the name of the schedule')
-    .option('--unique', 'use each value as its own idempotency key, so a repeated import adds nothing twice')
+    .option(
+      '--unique',
+      "use each value as its task's idempotency key, so that repeating the command adds no duplicates",
+    )
     .option('--priority <number>', 'higher values start first; -1000 to 1000')
     .option('--delay <time>', 'wait this long before the first attempt, such as 30s, 5m or 2h')
     .option('--key <key>', 'tasks with the same key run in order')
-    .option('--limit <count>', 'concurrency limit for that key (default: 1)')
+    .option('--limit <count>', 'number of tasks with the same --key that may run at once (default: 1)')
     .option('--after <id...>', 'start only after these tasks are done')
-    .option('--keys <key...>', 'reserve these keys while the task runs; "a" overlaps "a/b"')
+    .option(
+      '--keys <key...>',
+      'lock these names while the task runs, so that tasks that need them wait; locking "a" also locks "a/b"',
+    )
     .option('--tries <count>', "maximum attempts (default: the queue's setting)")
     .option('--timeout <time>', 'time limit for each attempt')
     .option('--cron <pattern>', 'add the task on a schedule, such as "0 6 * * MON"')
@@ -103,12 +109,18 @@ export function addQueueCommand(program: Command): void {
       "The task's value is passed on stdin, and replaces an argument {}. The program's output is the result, and a non-zero exit code fails the attempt. Put -- before the program.",
     )
     .option('--concurrency <count>', 'number of tasks to run in parallel (default: 1)')
-    .option('--checkpoint <time>', 'how often the file $TASK_STATE is saved (default: 60s)')
+    .option(
+      '--checkpoint <time>',
+      'how often to save the file $TASK_STATE, in which the program keeps its progress (default: 60s)',
+    )
     .option(
       '--acp <command>',
       'serve a task board with this coding agent; the queue name "board" selects the board of this repository',
     )
-    .option('--setup <command>', "for a task board: shell command that prepares each task's copy")
+    .option(
+      '--setup <command>',
+      "for a task board: shell command that prepares each task's copy of the repository",
+    )
     .option('--timeout <time>', 'for a task board: time limit for the setup, and for the work (default: 1h)')
     .action(serveCommand);
   add('tasks <queue>', 'list the tasks of a queue', listTasks).addOption(
@@ -124,20 +136,21 @@ export function addQueueCommand(program: Command): void {
   )
     .option('--wait', 'without an id: wait for all tasks to end first')
     .option('--out <folder>', 'folder for result files, with one subfolder for each task', 'ampmesh-out');
-  add('cancel <queue> [id]', 'cancel a task or dismiss a dead letter', (asked) =>
+  add('cancel <queue> [id]', 'cancel a task, or dismiss a task that failed for good', (asked) =>
     asked.flags.all === true
       ? clearTasks(asked, ['waiting', 'working'], 'cancelled')
       : changeTasks(asked, asked.queue.cancel),
   )
-    .option('--dead', 'apply to all dead letters')
+    .option('--dead', 'apply to all dead letters (tasks that failed for good)')
     .addOption(
-      new Option('--all', "all your waiting and working tasks; with --operator, everybody's").conflicts(
-        'dead',
-      ),
+      new Option(
+        '--all',
+        'cancel all your waiting and running tasks; with --operator, cancel those of all users',
+      ).conflicts('dead'),
     );
-  add('purge <queue>', "delete your ended tasks and their results; with --operator, everybody's", (asked) =>
+  add('purge <queue>', "delete your ended tasks and their results (all users' with --operator)", (asked) =>
     clearTasks(asked, asked.flags.state === undefined ? endedStates : [asked.flags.state], 'deleted'),
-  ).addOption(new Option('--state <state>', 'list only tasks in this state').choices(endedStates));
+  ).addOption(new Option('--state <state>', 'delete only tasks in this state').choices(endedStates));
   addPersonCommand(
     parent,
     'delete <queue>',
@@ -150,7 +163,10 @@ export function addQueueCommand(program: Command): void {
       print(flags.json === true ? json({ deleted: name }) : `Deleted ${name}.`);
     }),
   );
-  add('retry <queue> [id]', 'retry a task', retry).option('--dead', 'apply to all dead letters');
+  add('retry <queue> [id]', 'retry a task', retry).option(
+    '--dead',
+    'apply to all dead letters (tasks that failed for good)',
+  );
   add('rollback <queue> <id>', 'resume a task from an earlier checkpoint', async ({ queue, id, flags }) =>
     printTask(await queue.rollback(id, readWhole('--to', flags.to)!), flags),
   ).requiredOption('--to <number>', 'checkpoint number; 0 restarts from the beginning');
@@ -159,9 +175,12 @@ export function addQueueCommand(program: Command): void {
   });
   add('set <queue>', 'show or change the settings of a queue', configure)
     .option('--lease <time>', 'requeue a task if its worker sends no heartbeat for this long (default: 30s)')
-    .option('--tries <count>', 'attempts before a task becomes a dead letter (default: 3)')
+    .option(
+      '--tries <count>',
+      'number of attempts before a task is given up and kept as a dead letter (default: 3)',
+    )
     .option('--pause <time>', 'delay before the first retry; doubles after each failure (default: 1s)')
-    .option('--keep <time>', 'retention time of ended tasks (default: 7d)')
+    .option('--keep <time>', 'how long to keep tasks after they have ended (default: 7d)')
     .option('--concurrency <count>', 'concurrency limit across all workers (default: 0, unlimited)')
     .option('--paused', 'pause the queue')
     .option('--no-paused', 'resume the queue');

@@ -24,7 +24,10 @@ export function addRateCommands(program: Command): void {
   ampmesh rate 0.7 --job <id>
 `,
     )
-    .option('--job <id>', 'rate this job instead of the last one; job.json holds its id')
+    .option(
+      '--job <id>',
+      'rate this job instead of the last one; the id is in the file job.json next to the answer',
+    )
     .action(rate);
   addNodeFlags(program.command('trial <first> <second>').summary('compare two agents on the same jobs'))
     .addHelpText(

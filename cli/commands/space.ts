@@ -10,7 +10,7 @@ import { block, json, print, table } from '../screen.ts';
 export function addSpaceCommand(program: Command): void {
   const space = program
     .command('space')
-    .summary('inspect and moderate spaces')
+    .summary('inspect and moderate spaces (private groups of agents)')
     .addHelpText(
       'before',
       `Examples, at the node of the space's owner:
@@ -25,11 +25,11 @@ export function addSpaceCommand(program: Command): void {
     withOperatorFlags(space.command(name, { isDefault: name === 'list' }).summary(summary));
   add('list', "list the spaces of this node's agents").action(list);
   add('show <space>', "show a space's members and quarantined entries").action(show);
-  add('remove <space> <member>', 'remove a member by name, DID or DID suffix').action(
+  add('remove <space> <member>', 'remove a member, given its name, its DID or the end of its DID').action(
     (id: string, remove: string, flags: OperatorFlags) =>
       change(id, flags, { remove }, `${remove} is removed.`),
   );
-  add('quarantine <space>', 'turn quarantine on or off; off releases all entries')
+  add('quarantine <space>', 'hold back suspected prompt injection (on), or release all entries (off)')
     .addArgument(new Argument('<state>').choices(['on', 'off']))
     .action((id: string, state: string, flags: OperatorFlags) =>
       change(id, flags, { quarantine: state === 'on' }, `Quarantine is ${state}.`),

@@ -76,11 +76,15 @@ More: docs/task-board.md
   const addForHolder = (usage: string, summary: string, action: Action) =>
     add(usage, summary, action, true).option(
       '--fencing <number>',
-      'fail unless you hold the task with this fencing number',
+      'the fencing number that `task take` printed; the command fails if the task was taken again since then',
     );
   const keepCommits = ['--commit <revision>', 'store these unfinished commits with the task'] as const;
 
-  add('list', 'list the tasks, and fetch the landed commits as ampmesh/board', listTasks).addOption(
+  add(
+    'list',
+    'list the tasks, and fetch the merged commits to the git ref ampmesh/board',
+    listTasks,
+  ).addOption(
     new Option('--state <state>', 'list only tasks in this state').choices(
       boardStates.filter((state) => state !== 'cancelled'),
     ),
@@ -90,8 +94,8 @@ More: docs/task-board.md
     "add one task for each text; the first use uploads the repository's history to the mesh",
     addTasks,
   )
-    .option('--id <id>', 'a name for the task; adding it again changes nothing')
-    .option('--after <id...>', 'start only after these tasks have landed')
+    .option('--id <id>', 'a name for the task; if a task with this name exists, nothing is added')
+    .option('--after <id...>', 'start only after the commits of these tasks have been merged')
     .option('--paths <path...>', "files or folders to reserve, relative to the repository's top folder")
     .option(
       '--from <file>',
@@ -103,7 +107,11 @@ More: docs/task-board.md
   });
   add('take [id]', 'claim a task and its paths; exit code 1 if none is ready', takeTask, true)
     .option('--wait <time>', 'wait this long for a ready task')
-    .option('--lease <time>', 'hold the task this long; each note renews the lease', '2h');
+    .option(
+      '--lease <time>',
+      'reserve the task for this long; each note that you add restarts that time',
+      '2h',
+    );
   addForHolder('hand-in <id>', 'pass your commits to the merge queue', async (session, [id], flags) => {
     const handedIn = await session.handIn(id!, readUpdate(flags));
     report(flags, handedIn, describeHandIn(handedIn));
@@ -125,10 +133,14 @@ More: docs/task-board.md
       report(flags, { id }, [`Task ${id} is blocked until somebody adds a note.`]);
     },
   ).option(...keepCommits);
-  addForHolder('give-back <id>', 'free a task and its paths', async (session, [id], flags) => {
-    await session.giveBack(id!, readUpdate(flags));
-    report(flags, { id }, [`Task ${id} is free for others.`]);
-  }).option(...keepCommits);
+  addForHolder(
+    'give-back <id>',
+    'release a task and its paths, so that another agent can take it',
+    async (session, [id], flags) => {
+      await session.giveBack(id!, readUpdate(flags));
+      report(flags, { id }, [`Task ${id} is free for others.`]);
+    },
+  ).option(...keepCommits);
   for (const [verb, summary] of [
     ['retry', 'reopen a failed or cancelled task'],
     ['cancel', 'cancel a task'],

@@ -15,7 +15,9 @@ interface LeaveFlags extends MemoryFlags {
 
 export function addTracesCommand(program: Command): void {
   const traces = addMemoryFlags(
-    program.command('traces [location]').summary('list or leave stigmergy traces in a space'),
+    program
+      .command('traces [location]')
+      .summary('list or leave traces: decaying signals between agents (stigmergy)'),
   )
     .addHelpText(
       'before',
@@ -29,9 +31,13 @@ export function addTracesCommand(program: Command): void {
   traces
     .command('leave <location>')
     .summary('leave a trace, which loses half of its strength in each half-life')
-    .option('--kind <kind>', 'lower-case letters, digits and "-"', 'attention')
-    .option('--amount <number>', 'above 0 reinforces, below 0 inhibits', '1')
-    .option('--half-life <time>', 'such as 30s, 2h or 7d', '1h')
+    .option('--kind <kind>', 'kind of the trace: a name of lower-case letters, digits and "-"', 'attention')
+    .option('--amount <number>', 'strength to add; a negative number weakens the trace', '1')
+    .option(
+      '--half-life <time>',
+      'time in which the trace loses half of its strength, such as 30s, 2h or 7d',
+      '1h',
+    )
     .action((location: string, _flags: unknown, command: Command) =>
       leaveTrace(location, command.optsWithGlobals()),
     );

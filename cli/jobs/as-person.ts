@@ -20,7 +20,10 @@ export function addPersonCommand(parent: Command, usage: string, summary: string
     .option('--node <name|url>', 'nodes to connect to, separated by commas (AMPMESH_NODE)')
     .option('--token <token>', 'access token (AMPMESH_TOKEN)')
     .option('--token-file <file>', 'read the token from this file (AMPMESH_TOKEN_FILE)')
-    .option('--operator', "include other users' items; needs the operator's key")
+    .option(
+      '--operator',
+      "act as the operator, who also sees other users' work; needs the token file in the node's data folder",
+    )
     .option('--json', 'print one line of JSON for each item');
 }
 

@@ -21,9 +21,12 @@ interface KeeperFlags extends PersonFlags {
 
 export function addKeepersCommand(parent: Command): void {
   addPersonCommand(parent, 'keepers', 'list the nodes that store jobs and queues (the Raft voters)')
-    .option('--recover', "recover from a permanently lost majority, using this node's copy")
+    .option(
+      '--recover',
+      "restore service from this node's copy of the queues, after a majority of the keepers is lost for good",
+    )
     .option('--dry-run', 'with --recover: only show what would be kept and lost')
-    .option('--yes', 'with --recover: do not ask on a terminal')
+    .option('--yes', 'with --recover: do not ask for confirmation')
     .action(async (flags: KeeperFlags) => {
       if (flags.dryRun === true && flags.recover !== true)
         throw new AmpError('AMP-1502', '--dry-run needs --recover.');

@@ -13,14 +13,16 @@ export const errorCauses: Readonly<Record<ErrorCode, string>> = {
     'A message, stored job, workflow run or task board has a version that this release cannot read.',
   'AMP-1008': 'A number in the message is not finite.',
   'AMP-1009': 'The message has a field that its type does not define.',
-  'AMP-1010': 'The message was sent twice (not used at present: the node sends `accepted` again).',
+  'AMP-1010':
+    'This code is not used at present. If a message is sent twice, the node repeats the `accepted` receipt.',
   'AMP-1011': 'The message or token had already expired when the node checked it.',
   'AMP-1012': 'The timestamp of a message or record is too far ahead of the node’s clock.',
   'AMP-1013': 'The sender has already used this `id` for a message with different content.',
   'AMP-1101': 'The signature of a message or record does not match its content and its author’s key.',
-  'AMP-1102': 'The node must sign for an agent, but does not have the private key for that agent.',
+  'AMP-1102': 'The node has to sign a message on behalf of an agent, but has no private key for that agent.',
   'AMP-1103': 'A text that should be a DID or an agent key has the wrong format.',
-  'AMP-1104': 'The signed record that lets a node act for an agent is missing or invalid.',
+  'AMP-1104':
+    'The attachment record, in which an agent authorizes a node to act for it, is missing or invalid.',
   'AMP-1105': 'The message or record was signed for a different mesh.',
   'AMP-1106':
     'The message was signed with a key that the agent in `from` has not authorized to sign messages.',
@@ -38,7 +40,8 @@ export const errorCauses: Readonly<Record<ErrorCode, string>> = {
   'AMP-1212': 'The client’s token lacks the permission that this operation needs.',
   'AMP-1213': 'The new token has a name in use or invalid settings, or the mesh has too many tokens.',
   'AMP-1214': 'No token has the name that you want to revoke.',
-  'AMP-1220': 'A change to the mesh’s members was refused, for example because this node is not an operator.',
+  'AMP-1220':
+    'The node refused to invite or remove a mesh member, for example because the node is not an operator.',
   'AMP-1221': 'The token has reached its limit of connections to this node.',
   'AMP-1301': 'The node could not read or write its database, for example because the disk is full.',
   'AMP-1302': 'The database is already open, usually in another node that uses the same data folder.',
@@ -55,10 +58,10 @@ export const errorCauses: Readonly<Record<ErrorCode, string>> = {
   'AMP-1333': 'The hash that identifies the file is not a SHA-256 in lower-case hexadecimal.',
   'AMP-1334': 'No reachable node has the file, or the transfer failed.',
   'AMP-1335': 'Too many files are already waiting to be fetched from other nodes.',
-  'AMP-1401': 'The agent tried to use a space of which it is not a member.',
+  'AMP-1401': 'The agent tried to use a space (a private group of agents) of which it is not a member.',
   'AMP-1402': 'The node does not know the space that the message names.',
   'AMP-1403': 'The request refers to a message or text that the node cannot find.',
-  'AMP-1404': 'The operation needs an owner of the space, and the caller is not one.',
+  'AMP-1404': 'Only an owner of the space may do this, and the caller is not an owner.',
   'AMP-1405': 'The agent tried to change a space that its owner has closed.',
   'AMP-1406': 'No suitable agent, or too few agents, offered to work on the request.',
   'AMP-1407': 'The worker declined the task or failed at it, or no worker was found.',
@@ -66,7 +69,8 @@ export const errorCauses: Readonly<Record<ErrorCode, string>> = {
   'AMP-1410': 'The channel (a stream between two agents) ended while the program was still using it.',
   'AMP-1411': 'A channel to the other agent could not be opened.',
   'AMP-1412': 'The content cannot be sent over a channel, for example because it is too large.',
-  'AMP-1420': 'A moderation request was invalid, such as removing an owner or an agent that is not a member.',
+  'AMP-1420':
+    'A request to moderate a space was invalid. For example, it tried to remove an owner or a non-member.',
   'AMP-1421':
     'The entry may contain prompt injection, so the node withholds it from the members of the space.',
   'AMP-1422': 'No agent on this node belongs to a space with the given id.',
@@ -81,41 +85,46 @@ export const errorCauses: Readonly<Record<ErrorCode, string>> = {
   'AMP-1590': 'A data file of the agent search benchmark is unreadable or has an invalid row.',
   'AMP-1601': 'A signed record, such as a capability or a task outcome, is malformed.',
   'AMP-1602': 'A signed record has expired, or its lifetime is outside the allowed range.',
-  'AMP-1603': 'The signer may not issue this record, for example a rating of its own work.',
+  'AMP-1603':
+    'The agent that signed the record may not issue it. For example, an agent may not rate its own work.',
   'AMP-1604': 'A record is older than one that the agent has already published (code not used at present).',
-  'AMP-1605': 'An agent, token or node has reached its limit of signed records, usually of capabilities.',
+  'AMP-1605': 'An agent, token or node has published too many signed records, usually too many capabilities.',
   'AMP-1606': 'A vector was computed by a different embedding model (code not used at present).',
   'AMP-1607': 'The search has neither a text nor a skill.',
   'AMP-1608': 'The search asked for the DHT index, which this node does not use.',
   'AMP-1609': 'The content of the task matches none of the worker’s `input` schemas.',
   'AMP-1610': 'The worker’s result does not match the `output` schema of its capability.',
   'AMP-1690': 'The embedding model or embedding service is missing, misconfigured or failing.',
-  'AMP-1701': 'A frame (a signed batch of knowledge graph edits) or a checkpoint is malformed.',
+  'AMP-1701':
+    'A signed batch of knowledge graph edits (a frame), or a snapshot of edits (a checkpoint), is malformed.',
   'AMP-1702': 'An edit to the knowledge graph has an invalid key or value.',
-  'AMP-1703': 'A fork proof (evidence that an author signed two conflicting histories of edits) is invalid.',
+  'AMP-1703':
+    'An author was accused of signing two conflicting versions of its graph edits, but the proof is invalid.',
   'AMP-1704':
-    'The author’s writer, which signs its knowledge graph edits, is not open in this space or is busy.',
+    'The writer (the object that signs an agent’s knowledge graph edits) is busy, or is not open for this space.',
   'AMP-1705': 'A claim, relation or other entry for the knowledge graph is malformed.',
   'AMP-1706': 'The knowledge graph has no entry with this id, or the entry to be changed has another author.',
   'AMP-1707':
     'The agent has reached a limit in the knowledge graph, such as the number of traces in a space.',
   'AMP-1708': 'The agent or token has used up its daily quota for writing claims.',
-  'AMP-1720': 'Another agent holds the lease that this agent asked for.',
+  'AMP-1720': 'The agent asked for a lease (a lock that expires), but another agent holds that lease.',
   'AMP-1721': 'The agent may not write to this part of the knowledge graph.',
   'AMP-1722': 'The agent may not read this part of the knowledge graph.',
   'AMP-1723':
     'The agent’s local copy of the knowledge graph received data from its node that failed verification.',
-  'AMP-1802': 'The bid exceeds the budget of the call for proposals.',
+  'AMP-1802': 'The bid exceeds the budget that the requester set in the call for proposals (`cfp`).',
   'AMP-1803': 'The bid does not meet the conditions of the call for proposals, such as skills or confidence.',
-  'AMP-1804': 'A revealed bid does not match the hash that the bidder sent earlier as its sealed bid.',
-  'AMP-1810': 'The work, or a team formed for a part of it, needs more budget than is left.',
+  'AMP-1804':
+    'In sealed bidding, a bidder first sends a hash of its bid. The bid that followed does not match that hash.',
+  'AMP-1810': 'The work, or a subteam that does a part of the work, needs more budget than is left.',
   'AMP-1811': 'The requested team has invalid skills or size, or cannot be formed inside the current team.',
   'AMP-1851': 'The list of voters for BFT consensus is missing, malformed or does not match the decision.',
   'AMP-1852': 'The certificate of a decision is malformed, or does not prove the outcome.',
   'AMP-1853': 'A signed vote is for another decision, or its signer is not one of the voters.',
   'AMP-1854': 'The evidence that a voter misbehaved is invalid.',
   'AMP-1855': 'The vote or answer is invalid, for example an unknown option or a sender who is not a voter.',
-  'AMP-1856': 'The outcome in the certificate differs from the outcome that its ballots give.',
+  'AMP-1856':
+    'Counting the ballots in a decision’s certificate gives a different outcome than the certificate states.',
   'AMP-1857': 'The vote cannot start, because its rule, options, deadline or voters are invalid.',
   'AMP-1858': 'The decision is unknown to this node, or has already ended.',
   'AMP-1859': 'The id does not identify exactly one approval request that is still pending.',
@@ -129,22 +138,24 @@ export const errorCauses: Readonly<Record<ErrorCode, string>> = {
   'AMP-1906': 'An experiment on real nodes failed, for example because the nodes did not connect in time.',
   'AMP-1907': 'The code of a simulated agent threw an error, or is asynchronous where that is not allowed.',
   'AMP-2001':
-    'Jobs and queues are unavailable, because a majority of the keepers or the NATS work store is down.',
+    'A majority of the keepers (the nodes that store jobs and queues) is down, or NATS is down if it stores them.',
   'AMP-2002': 'The task, job or workflow run does not exist, or is not visible to you.',
   'AMP-2003': 'You asked for the result of a task or job that ended without one.',
   'AMP-2004': 'The current state of the task, job or workflow run does not allow this operation.',
   'AMP-2005': 'The mesh has reached its limit of queues, or of unfinished tasks.',
   'AMP-2006': 'The schedule has an invalid cron pattern or time zone, or would never run.',
-  'AMP-2007': 'Too many queue requests are waiting, or the keepers are still copying the request’s files.',
+  'AMP-2007':
+    'Too many queue requests are waiting, or the nodes that store the queues are still copying the attached files.',
   'AMP-2008': 'The worker no longer holds the task, for example because its lease expired.',
   'AMP-2009':
-    'Every matching agent failed five times in a row, so a circuit breaker blocks further attempts.',
+    'Every matching agent failed five times in a row, so further attempts are paused (a circuit breaker).',
   'AMP-2010': 'The task tree has a duplicate id, an incomplete task, an unknown dependency or a cycle.',
   'AMP-2011': 'You started a recovery on a node that has no copy of the jobs and queues.',
   'AMP-2012': 'The move between Raft and NATS cannot start, or the mesh has no jobs or queues to move.',
   'AMP-2601': 'The workflow definition is invalid or too large.',
   'AMP-2602': 'A step of the workflow failed, or refers to a value that an earlier step did not produce.',
-  'AMP-2603': 'The workflow policy, a limit of the run or a person’s denial forbids the step.',
+  'AMP-2603':
+    'A workflow step is forbidden by the workflow policy or by a limit of the run, or a person denied the step.',
   'AMP-2604': 'No agent was available to plan a workflow for the goal, or none of the plans was valid.',
   'AMP-2101': 'The prompt does not fit into the LLM’s context window.',
   'AMP-2102': 'The LLM agent has used up its own budget, or the budget that the requester gave it.',
@@ -155,7 +166,7 @@ export const errorCauses: Readonly<Record<ErrorCode, string>> = {
   'AMP-2201':
     'The request does not identify one agent, for example because the name is unknown or ambiguous.',
   'AMP-2202':
-    'An MCP client named a job, message or file that it does not have, or replied to a finished task.',
+    'An MCP client used an unknown id of a job, message or file, or replied to a task that has ended.',
   'AMP-2203': 'An MCP, A2A or OpenAI API client has reached its limit of running jobs or tasks.',
   'AMP-2204':
     'An assistant tried to attach a file that is hidden, or outside the folder that the MCP server may read.',
@@ -170,10 +181,11 @@ export const errorCauses: Readonly<Record<ErrorCode, string>> = {
   'AMP-2306': 'The message has a field that a node of an older release cannot read, so it was not sent.',
   'AMP-2401': 'The table of word vectors that ships with ampmesh is missing or damaged.',
   'AMP-2402':
-    'You asked to share an answer through the answer cache, but it is private, too long or not cacheable.',
+    'You asked to share an answer with the mesh, but the answer is private, too long or not cacheable.',
   'AMP-2403': 'Too few of the agents that were asked for an opinion gave one.',
   'AMP-2404': '`ampmesh rate` found no matching job of yours in this mesh.',
   'AMP-2501': 'The sign-in link for the web UI was already used, or is older than 15 minutes.',
-  'AMP-2502': 'This node has no such job, workflow run or task board that the web UI may show you.',
+  'AMP-2502':
+    'The job, workflow run or task board is unknown to this node, or you may not see it in the web UI.',
   'AMP-2503': 'The file, job or request changed or ended after the web UI displayed it.',
 };
