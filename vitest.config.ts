@@ -32,6 +32,8 @@ const shared = {
   exclude: ['**/node_modules/**', 'dist/**', '.scratch/**', ...exclude],
   testTimeout: { quick: 30_000, system: 180_000, long: 3_600_000 }[hasTier ? tier : 'system'],
   hookTimeout: 30_000,
+  // While one file waits for sockets and processes, two others keep two cores busy.
+  maxWorkers: tier === 'long' ? 1 : 3,
   // Node loads the files itself, as it does for users, and what it compiled serves all tests and their processes.
   experimental: { viteModuleRunner: false, nodeLoader: false },
   env: {
@@ -50,8 +52,6 @@ export default defineConfig({
     ...shared,
     include,
     globalSetup: hasTier ? ['test/harness/build-once.ts'] : [],
-    // While one file waits for sockets and processes, two others keep two cores busy.
-    maxWorkers: tier === 'long' ? 1 : 3,
     sequence: { sequencer: BenchmarksFirst },
     ...(hasPure && {
       projects: [

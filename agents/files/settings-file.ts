@@ -45,7 +45,7 @@ export function readSettingsFile(file: string, names: readonly string[]): Readon
       // The first release took the number, and a mesh of another name is another mesh.
       if (name === 'mesh' && typeof node.value === 'number' && String(node.value) !== node.source)
         return fail(
-          `YAML reads the mesh name ${node.source} as the number ${node.value}. Write "${node.source}" in quotes. If nodes have already run with this file, write "${node.value}" instead.`,
+          `mesh ${node.source} is read by YAML as the number ${node.value}. Write "${node.source}" in quotes. If nodes have already run with this file, write "${node.value}" instead.`,
         );
       if (name === 'mesh' && written !== written.normalize())
         return fail(
