@@ -23,10 +23,7 @@ export const errorTable = {
   },
   'AMP-1006': { name: 'unknown-type', todo: 'Use one of the message types of protocol/schema/.' },
   'AMP-1007': { name: 'unknown-version', todo: 'Use the protocol version named in `welcome.features`.' },
-  'AMP-1008': {
-    name: 'bad-number',
-    todo: 'Send finite numbers, and safe integers where an integer is required.',
-  },
+  'AMP-1008': { name: 'bad-number', todo: 'Send finite numbers and safe integers only.' },
   'AMP-1009': {
     name: 'unknown-key',
     todo: 'Remove the key, or put your own data under `ext` (at most 4 KiB).',
@@ -36,14 +33,8 @@ export const errorTable = {
     name: 'expired',
     todo: 'Send the message again with the current time in `at`, or with a longer lifetime in `ttlMs`.',
   },
-  'AMP-1012': {
-    name: 'from-the-future',
-    todo: 'Set the clock of the sending machine: it is more than 60 s ahead.',
-  },
-  'AMP-1013': {
-    name: 'conflicting-duplicate',
-    todo: 'Use a new id for each message; this id was used with other content.',
-  },
+  'AMP-1012': { name: 'from-the-future', todo: 'Correct the clock of the sending machine.' },
+  'AMP-1013': { name: 'conflicting-duplicate', todo: 'Use a new id for each message.' },
   'AMP-1101': {
     name: 'bad-signature',
     todo: 'Encode the message as canonical JSON (RFC 8785), and sign those bytes with the key of the agent in `from`.',
