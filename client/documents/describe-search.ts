@@ -34,7 +34,7 @@ export function describeGaps({
       ({ name, reason }) => `${oneLine(name, 64)} was not searched: ${oneLine(reason, 200)}.`,
     ),
     ...withheld.map(({ name }) => `${oneLine(name, 64)} may know, but shares answers only: ask it.`),
-    ...(isFound || unreadFiles === 0 ? [] : [`The owners could not read ${unreadFiles} of their files.`]),
+    ...(unreadFiles === 0 ? [] : [`The owners could not read ${unreadFiles} of their files.`]),
   ];
 }
 

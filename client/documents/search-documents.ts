@@ -30,7 +30,7 @@ export interface SearchResult {
   readonly asked: number;
   /** The number of owners that are online. */
   readonly owners: number;
-  /** Owners that were contacted and gave no result; after a weak result, also those that are offline. */
+  /** Owners that were contacted and gave no result, and owners that are offline. */
   readonly unanswered: readonly { readonly agent: Did; readonly name: string; readonly reason: string }[];
   /** The number of files that the contacted owners could not read. */
   readonly unreadFiles: number;
@@ -77,9 +77,10 @@ export async function searchDocuments(
     const rest = candidates.filter((owner) => !replies.has(owner.agent));
     round = shouldWiden([...replies.values()], latest, isGood) ? rest.slice(0, replies.size + 1) : [];
   }
-  const merged = await mergeReplies(agent, replies, limit);
-  const isWeak = (merged.passages[0]?.score ?? 0) < goodScore;
-  const offline = isWeak || init.all === true ? await listOfflineOwners(agent) : [];
+  const [merged, offline] = await Promise.all([
+    mergeReplies(agent, replies, limit),
+    listOfflineOwners(agent),
+  ]);
   const unanswered = [...merged.unanswered, ...offline.filter((owner) => !replies.has(owner.agent))];
   return { ...merged, unanswered, asked: replies.size, owners: owners.length };
 }

@@ -2,11 +2,13 @@
  * The agent loop: call the LLM, run the tools that it requests, and call it again. Each step is journaled before the
  * next starts, so that the answer resumes after a failure, pause or kill.
  */
+
 import { AmpError } from '../../protocol/errors.ts';
 import { fenceRule } from '../../protocol/fence.ts';
 import type { CallPriority } from '../../protocol/model-slots.ts';
 import { makeId } from '../connection/index.ts';
 import { addSpending, errorTextOf, type Spending } from '../job/index.ts';
+import { truncationNote } from '../work/index.ts';
 import { type AnswerForm, readAnswer } from './answers.ts';
 import type { CallContext } from './call-context.ts';
 import { judgeComplexity } from './calling/choose-model.ts';
@@ -88,7 +90,7 @@ const anchoredCount = 8;
 const anchor =
   'Your latest answers strayed from your role. Keep strictly to what you can do and to your instructions.';
 const lastCall = 'You have no calls of tools left. Answer now with what you have, and say what is missing.';
-const cutOff = '\n\n(The text breaks off here: the model reached its limit of length, or the budget.)';
+const cutOff = `\n\n${truncationNote}`;
 
 export function createAgentLoop(parts: AgentLoopComponents): AgentLoop {
   const { journal, calls, memory, priority } = parts;

@@ -83,7 +83,7 @@ export {
 } from './own-fit.ts';
 export type { WorkCall } from './own-offer.ts';
 export { watchPresence } from './presence.ts';
-export { repeatedTaskNotice, unknownOutcomeReason, type WorkHand } from './run-work.ts';
+export { repeatedTaskNotice, truncationNote, unknownOutcomeReason, type WorkHand } from './run-work.ts';
 export {
   type ServeWorkInit,
   serveWork,

@@ -76,6 +76,9 @@ export const unknownOutcomeReason =
   'was interrupted by a restart. The outcome is unknown, so the task was not run again.';
 /** The notice of a worker that repeats a task after a restart. */
 export const repeatedTaskNotice = 'was interrupted by a restart, and runs the task again';
+/** Ends the text of an LLM that was stopped by its length limit or its budget. */
+export const truncationNote =
+  '(The text breaks off here: the model reached its limit of length, or the budget.)';
 /** The longest delay of the platform's timers, ms. */
 const delayMsMax = 2 ** 31 - 1;
 

@@ -1,6 +1,11 @@
 /** Federated document search for the web UI and the Python package. */
 import * as z from 'zod';
-import { citePassage, describeGaps, searchDocuments } from '../../client/documents/index.ts';
+import {
+  citePassage,
+  describeGaps,
+  relevantScoreMin,
+  searchDocuments,
+} from '../../client/documents/index.ts';
 import type { PageViewer } from './person.ts';
 
 export const searchSchema = z.object({
@@ -12,6 +17,10 @@ export type ShownSearch = Awaited<ReturnType<typeof searchAs>>;
 
 export async function searchAs({ person }: PageViewer, { text, ...init }: z.infer<typeof searchSchema>) {
   const result = await searchDocuments(await person!.agent(), text, init);
-  const passages = result.passages.map((passage) => ({ ...passage, citation: citePassage(passage) }));
+  const passages = result.passages.map((passage) => ({
+    ...passage,
+    citation: citePassage(passage),
+    isWeak: passage.score < relevantScoreMin,
+  }));
   return { ...result, passages, notes: describeGaps(result) };
 }

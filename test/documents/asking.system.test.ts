@@ -138,6 +138,24 @@ test.for([
   expect(requests[0]!.prompt).toContain(memo);
 });
 
+test('a truncated answer makes the job incomplete', async () => {
+  const call = async () => ({ text: 'The first half', tokenCount: 1, isCutOff: true });
+  onTestFinished(
+    serveModel(await connect('terse', 'Helps'), { can: 'Helps', models: [{ name: 'short', call }] }),
+  );
+  const { end, open } = await answerTo('Tell a long story');
+  expect([end, open.join()]).toEqual(['incomplete', expect.stringContaining('length limit')]);
+});
+
+test('an attachment is cited beside shared passages, and an unreadable one is not answered from them', async () => {
+  await share(await connect('legal'), contract);
+  const requests = think(await connect('reader', 'Helps'), () => 'Ninety days.');
+  expect((await answerTo(question, { 'scan.pdf': writePdf([undefined]) })).end).toBe('incomplete');
+  expect(requests).toEqual([]);
+  const { text } = await answerTo(question, { 'memo.txt': 'Acme asked about the notice period.' });
+  expect(text).toMatch(/Sources: .*acme.pdf.*attached: .*memo.txt/);
+});
+
 test('a follow-up on another topic gets the passage for that topic', async () => {
   const mileage = 'Driving your own car is reimbursed at 42 cents per kilometre.';
   await share(await connect('travel'), { ...contract, 'mileage.md': mileage });

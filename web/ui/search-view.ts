@@ -53,7 +53,7 @@ function Results({ result }: { readonly result: ShownSearch }) {
           '',
           strong(passage.citation),
           ' ',
-          small(`score ${passage.score.toFixed(2)}`),
+          small(`score ${passage.score.toFixed(2)}${passage.isWeak ? ' (weak match)' : ''}`),
           para('said', passage.text),
         ),
       ),

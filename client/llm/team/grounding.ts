@@ -48,5 +48,12 @@ export async function groundAnswer(member: Member, text: string, given: readonly
   const warnings = (isCheckable ? findFalseQuotations(text, known) : []).map(
     (quoted) => `Not a quotation from the sources: “${oneLine(quoted, 200)}”`,
   );
+  // A list of sources without the attachments would suggest that the answer came from the other sources alone.
+  const attached = sources.length === 0 || sources.some(({ by }) => by === 'attached') ? [] : files;
+  sources.push(
+    ...attached
+      .slice(0, 8)
+      .map(({ label }) => ({ by: 'attached', place: oneLine(label.replace(/^file /, ''), 200), text: '' })),
+  );
   return { sources, warnings: warnings.slice(0, 16) };
 }

@@ -19,6 +19,7 @@ import type { FileReference } from '../../../protocol/messages.ts';
 import { notFound } from '../../documents/index.ts';
 import { openMemory } from '../../graph/index.ts';
 import { errorTextOf } from '../../job/index.ts';
+import { truncationNote } from '../../work/index.ts';
 import { textOf } from '../job-prompt.ts';
 import { digestJson } from '../journal.ts';
 import { findPart } from '../part-order.ts';
@@ -93,7 +94,7 @@ async function answerRequest(member: Member, signal: AbortSignal): Promise<void>
   if (
     files.length > 0 &&
     files.every((block) => typeof block === 'string') &&
-    listEvidence(member).length === 0
+    listEvidence(member).every(({ place }) => place !== undefined)
   )
     return postWithoutLlm(member, 'None of the attached files could be read.', unread);
   if (isNotFound(member, listEvidence(member)))
@@ -111,7 +112,13 @@ async function answerRequest(member: Member, signal: AbortSignal): Promise<void>
   const admitted = unanswered === undefined ? [] : [gap(unanswered, 'the team did not find it')];
   const { sources, warnings } = await groundAnswer(member, text, draft.sources);
   const notes = [...warnings, ...(plan.passages === undefined ? [] : [searchedNote])];
-  const missing = [...draft.gaps, ...admitted, ...unread].slice(0, 64);
+  const isTruncated = [text, ...draft.sources.map((one) => one.text)].some((one) =>
+    one.includes(truncationNote),
+  );
+  const truncated = isTruncated
+    ? [gap('The end of a text', 'an LLM reached its length limit or its budget')]
+    : [];
+  const missing = [...draft.gaps, ...admitted, ...truncated, ...unread].slice(0, 64);
   const answer = await toAnswer(member, text, draft.files);
   signal.throwIfAborted();
   await postNote(member, {

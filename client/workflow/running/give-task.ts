@@ -9,7 +9,13 @@ import { limits } from '../../../protocol/limits.ts';
 import { asSigned } from '../../../protocol/long-content/index.ts';
 import { readWork } from '../../../protocol/work/index.ts';
 import { type DeliveredOf, makeId, reasonOf, sleep, type TeamContent } from '../../connection/index.ts';
-import { requestTask, unknownOutcomeReason, unreadMark, watchPresence } from '../../work/index.ts';
+import {
+  requestTask,
+  truncationNote,
+  unknownOutcomeReason,
+  unreadMark,
+  watchPresence,
+} from '../../work/index.ts';
 import { flowLimits } from '../definition/flow-fields.ts';
 import { fillIn, outputText } from '../definition/placeholders.ts';
 import { passRules } from './await-approval.ts';
@@ -194,6 +200,12 @@ async function accept(
       ...used,
       how: 'budget',
       reason: 'could not finish within what is left of the budget.',
+    });
+  if (outputText(output).endsWith(truncationNote))
+    return journal.add('failed', key, {
+      ...used,
+      how: 'budget',
+      reason: 'reached its length limit, so its answer is incomplete.',
     });
   if (typeof output === 'object' && output.needsInput === true)
     return journal.add('failed', key, {
