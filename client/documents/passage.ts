@@ -83,3 +83,5 @@ export function citePassage(passage: Omit<Excerpt, 'text'> & { readonly name?: s
 
 /** Added when the query names a passage's title. A question about two subjects otherwise matches each only by half. */
 export const titleBonus = 0.15;
+/** A passage with this score probably answers the query, or a part of it. Chosen with `bench documents`. */
+export const goodScore = 0.48;

@@ -6,7 +6,7 @@ import { documentsCapability } from '../../protocol/own-marks.ts';
 import type { Agent, AttachedAgent } from '../connection/index.ts';
 import { findOwners, type Owner } from './find-owners.ts';
 import { type OwnerReply, queryCharsMax, searchOwner } from './owner-protocol.ts';
-import { type Passage, passagesMax, relevantScoreMin, titleBonus } from './passage.ts';
+import { goodScore, type Passage, passagesMax, relevantScoreMin, titleBonus } from './passage.ts';
 import { findTitlesIn } from './select-evidence.ts';
 
 export interface SearchInit {
@@ -38,11 +38,9 @@ export interface SearchResult {
   readonly answersOnly: readonly { readonly agent: Did; readonly name: string; readonly score: number }[];
 }
 
-// The two thresholds were chosen with `bench documents` on XQuAD and HotpotQA.
+// The thresholds were chosen with `bench documents` on XQuAD and HotpotQA.
 /** An owner is asked at once if its summary is so similar to the query, or nearly as similar as the best one. */
 const promising = { similarity: 0.28, shareOfBest: 0.8 };
-/** Without a passage of this score the search widens. */
-const goodScore = 0.48;
 const firstRoundMax = 8;
 /** Maximum owners that one search contacts, unless `all` is set. */
 const askedMax = 64;

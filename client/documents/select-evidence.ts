@@ -1,5 +1,5 @@
 /** Chooses the few passages worth showing to an LLM. Irrelevant ones cost tokens and mislead small models. */
-import { type Excerpt, relevantScoreMin, type ScoredExcerpt } from './passage.ts';
+import { type Excerpt, goodScore, relevantScoreMin, type ScoredExcerpt } from './passage.ts';
 
 const evidenceMax = 4;
 /** The number of top passages that are always kept, and the number of passages that they may bring in by title. */
@@ -30,7 +30,12 @@ export function selectEvidence<Found extends ScoredExcerpt>(
     seenTitles.add(title);
     return isNew && passage.score >= referencedScoreMin && isReferenced(passage);
   });
-  return [...new Set([...anchors, ...referenced.slice(0, referencedMax), ...best])].slice(0, evidenceMax);
+  // A question with two parts matches two files, often one much better than the other.
+  const otherFiles = passages.filter(
+    ({ score, file }, at) => score >= goodScore && passages.findIndex((one) => one.file === file) === at,
+  );
+  const chosen = [...anchors, ...referenced.slice(0, referencedMax), ...best, ...otherFiles];
+  return [...new Set(chosen)].slice(0, evidenceMax);
 }
 
 /** Returns a test for whether a passage's title occurs in `text`. */
