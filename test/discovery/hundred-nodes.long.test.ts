@@ -9,9 +9,13 @@ import { loadavg, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { embedByModel } from '../../bench/discovery/model-vectors.ts';
 import { type Agent, connectAgent, createAgentKey } from '../../client/index.ts';
-import { openWordVectors } from '../../node/adapters/embedders/index.ts';
+import { compareQuantized } from '../../discovery/embed/index.ts';
+import { embedLayers } from '../../discovery/layered-vector.ts';
+import { openWordVectors, sentenceModels } from '../../node/adapters/embedders/index.ts';
+import { fetchModelFiles } from '../../node/adapters/embedders/model-files.ts';
 import { createRandom } from '../../sim/clock/random.ts';
 import { makeCapabilityText, makeQuestion } from '../../sim/models/discovery/capability-texts.ts';
 import { discover } from './discover.ts';
@@ -26,7 +30,6 @@ function startGroup(folder: string, bootstrap: readonly string[]) {
   const program = [join(import.meta.dirname, 'node-group-program.ts'), folder, ...bootstrap];
   const child = spawn(process.execPath, program, {
     stdio: ['pipe', 'pipe', 'inherit'],
-    env: { ...process.env, AMPMESH_HOME: folder },
   });
   const kill = async () => void (child.kill('SIGKILL') && (await once(child, 'exit')));
   onTestFinished(kill);
@@ -57,6 +60,17 @@ test('the mesh switches to the DHT, and finds 0.9 of the best five agents after 
   const folder = mkdtempSync(join(tmpdir(), 'ampmesh-hundred-'));
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
   const [random, vectors, startedAtMs] = [createRandom(4), openWordVectors(), Date.now()];
+  const texts = new Set<string>();
+  while (texts.size < nodeCount * agentsPerNode) texts.add(makeCapabilityText(random));
+  const questions = Array.from({ length: 2 * questionCount }, () => makeQuestion(random));
+  // Other tests run without the default embedding model. Here all nodes share its process, as on any one machine.
+  vi.stubEnv('AMPMESH_EMBEDDER', undefined);
+  const modelsFolder = await fetchModelFiles(sentenceModels.auto, { home: process.env.AMPMESH_HOME! });
+  const sentences = await embedByModel([...texts, ...questions]);
+  vi.stubEnv('AMPMESH_EMBEDDER_MODELS_FOLDER', modelsFolder);
+  vi.stubEnv('AMPMESH_HOME', folder);
+  const embed = (text: string) => embedLayers(vectors, text, sentences?.get(text));
+
   const groups = [startGroup(join(folder, '0'), [])];
   const readUsage = () => Promise.all(groups.map((group) => group.readUsage()));
   async function report(text: string): Promise<void> {
@@ -84,9 +98,7 @@ test('the mesh switches to the DHT, and finds 0.9 of the best five agents after 
   for (const node of nodes) while (!(await usesDht(node))) await sleep(1_000);
   await report('all nodes use the DHT alone');
 
-  const texts = new Set<string>();
-  while (texts.size < nodes.length * agentsPerNode) texts.add(makeCapabilityText(random));
-  let agents: { agent: Agent; node: Node; vector: Float32Array }[] = [];
+  let agents: { agent: Agent; node: Node; vector: Int8Array }[] = [];
   for (const [at, text] of [...texts].entries()) {
     const node = nodes[at % nodes.length]!;
     const agent = await connectAgent({
@@ -96,7 +108,7 @@ test('the mesh switches to the DHT, and finds 0.9 of the best five agents after 
       capabilities: [{ text }],
     });
     onTestFinished(agent.close);
-    agents.push({ agent, node, vector: vectors.embed(text) });
+    agents.push({ agent, node, vector: embed(text) });
     await letNodesCatchUp();
     if (agents.length % 50 === 0) await report(`${agents.length} agents are attached`);
   }
@@ -104,20 +116,19 @@ test('the mesh switches to the DHT, and finds 0.9 of the best five agents after 
   /** Compares default searches with an exhaustive search over the live agents. */
   async function measureRecall(): Promise<number> {
     const totals = { wanted: 0, found: 0, messages: 0, ms: 0 };
-    for (let at = 0; at < questionCount; at++) {
-      const question = makeQuestion(random);
-      const [wanted, askedAtMs] = [vectors.embed(question), performance.now()];
+    for (const question of questions.splice(0, questionCount)) {
+      const [wanted, askedAtMs] = [embed(question), performance.now()];
       const { hits, explain } = await discover(
         agents[Math.floor(random() * agents.length)]!.agent,
         question,
         { limit: 5 },
       );
-      expect(explain.via).toBe('dht');
+      expect(explain).toMatchObject({ via: 'dht', space: sentenceModels.auto.space });
       expect(hits.filter((hit) => !agents.some(({ agent }) => agent.did === hit.agent))).toEqual([]);
       const best = agents
         .map(({ agent, vector }) => ({
           agent,
-          score: vector.reduce((sum, one, i) => sum + one * wanted[i]!, 0),
+          score: compareQuantized(wanted, vector),
         }))
         .filter(({ score }) => score >= 0.1)
         .sort((a, b) => b.score - a.score)
