@@ -49,7 +49,9 @@ export async function groundAnswer(member: Member, text: string, given: readonly
     (quoted) => `Not a quotation from the sources: “${oneLine(quoted, 200)}”`,
   );
   // A list of sources without the attachments would suggest that the answer came from the other sources alone.
-  const attached = sources.length === 0 || sources.some(({ by }) => by === 'attached') ? [] : files;
+  const isShared = ({ text }: Evidence) => teamOf(member).passages?.some((one) => one.text === text);
+  const citesDocuments = own.length > 0 || given.some(isShared);
+  const attached = citesDocuments && !given.some(({ by }) => by === 'attached') ? files : [];
   sources.push(
     ...attached
       .slice(0, 8)
