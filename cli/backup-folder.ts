@@ -154,7 +154,7 @@ async function fillFolder(folder: string, fill: (draft: string) => Promise<void>
   if (readdirSync(folder).some((name) => name !== 'lost+found'))
     throw new AmpError(
       'AMP-2302',
-      `${folder} is not empty: choose another folder, or move this one aside while no node runs on it.`,
+      `${folder} is not empty. Choose another folder, or stop any node that uses this folder and then move the folder away.`,
       { folder },
     );
   // Create the draft inside the folder, which may be on a separate file system.

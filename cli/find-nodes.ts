@@ -78,7 +78,7 @@ export function nodesOfProject(running: readonly LocalNode[], here: string): rea
   // Nodes of the first release do not record their project folder.
   if (existsSync(join(here, 'ampmesh.yaml')) && running.every((node) => node.folder !== undefined))
     return fail(
-      `The node of ${join(here, 'ampmesh.yaml')} is not running. Only nodes of other projects are.`,
+      `The node of ${join(here, 'ampmesh.yaml')} is not running. Only nodes of other projects are running.`,
     );
   if (dirname(here) !== here) return nodesOfProject(running, dirname(here));
   return isOneMesh(running)

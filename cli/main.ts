@@ -40,6 +40,14 @@ function joinRepeatedLists(command: Command): void {
   command.commands.forEach(joinRepeatedLists);
 }
 
+/** Commander would show the default of a repeatable flag as `[]`. */
+function describeEmptyDefaults(command: Command): void {
+  for (const option of command.options)
+    if (Array.isArray(option.defaultValue) && option.defaultValue.length === 0)
+      option.defaultValueDescription = 'none';
+  command.commands.forEach(describeEmptyDefaults);
+}
+
 /** Returns the program with only the command `name`, or with all commands if no command has that name. */
 export async function createProgram(name: string | undefined): Promise<Command> {
   const program = new Command('ampmesh')
@@ -51,7 +59,7 @@ export async function createProgram(name: string | undefined): Promise<Command> 
   program.addHelpText(
     'before',
     `Examples:
-  ampmesh demo                                        start a local mesh and run two example jobs
+  ampmesh demo                                        start a local mesh and run three example jobs
   ampmesh node                                        run a node on this machine
   ampmesh ask "what stands out in this data?" --attach sales.csv
 `,
@@ -64,6 +72,7 @@ export async function createProgram(name: string | undefined): Promise<Command> 
       if (called === undefined || called === module) (await module.load())(program);
   }
   joinRepeatedLists(program);
+  describeEmptyDefaults(program);
   program.helpCommand(true);
   for (const command of program.commands) command.exitOverride();
   program.on('command:*', ([name]: string[]) => {

@@ -10,7 +10,10 @@ import { print } from './screen.ts';
 export type OperatorFlags = NodeChoice;
 
 export function withOperatorFlags(command: Command): Command {
-  return addNodeFlags(command, "the operator's key");
+  return addNodeFlags(
+    command,
+    "access token; on the node's machine, the operator's token is used by default",
+  );
 }
 
 /** @param route as `POST /tokens` */
@@ -23,7 +26,7 @@ export function callAsOperator<Answer>(flags: OperatorFlags, route: string, body
 
 const reasons = {
   silent: 'is unreachable; it will get the change when it returns, unless it runs an older release',
-  refuses: 'does not follow this node: its setting `operators` does not name it, or it runs an older release',
+  refuses: 'refused the change: its `operators` setting does not list this node, or it runs an older release',
 } as const;
 
 export function printUnheard(unheard: readonly UnconfirmedNode[]): void {

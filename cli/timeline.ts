@@ -1,8 +1,10 @@
 /**
  * Renders a job's timeline: which agents received the request, which offered, and which contributions built on which.
  */
+
 import { printableLine } from '../client/index.ts';
 import type { MeshEvent } from '../node/runtime/core/index.ts';
+import { countOf } from '../protocol/count-of.ts';
 import { block, coloured, type Line } from './screen.ts';
 
 export interface TimelineInit {
@@ -98,19 +100,19 @@ export function createTimeline(init: TimelineInit): Timeline {
         return line(event.atMs, String(event.name), `is gone from ${event.node}`);
       case 'node-down':
         if (isNew(`down ${event.peer} ${Math.round(event.atMs / 10_000)}`))
-          line(event.atMs, event.node, 'misses a node', String(event.peer).slice(-8));
+          line(event.atMs, event.node, 'lost a node', String(event.peer).slice(-8));
         return;
       case 'nodes-down': {
         const peers = event.peers as readonly string[];
         const named = peers.map((peer) => peer.slice(-8)).join(', ');
-        return line(event.atMs, event.node, `misses ${event.count} nodes`, named);
+        return line(event.atMs, event.node, `lost ${event.count} nodes`, named);
       }
       case 'events-missed':
         return line(
           event.atMs,
           event.node,
           'no longer keeps',
-          `${event.count} events that were not read in time`,
+          `${countOf(Number(event.count), 'event')} that nobody read in time`,
         );
       case 'problem':
         return line(event.atMs, event.node, 'has a problem', String(event.what));
@@ -118,7 +120,7 @@ export function createTimeline(init: TimelineInit): Timeline {
         return line(
           event.atMs,
           event.node,
-          'gives up a message',
+          'gives up on a message',
           `${event.reason} to ${names.get(String(event.receiver)) ?? String(event.receiver).slice(-8)}`,
         );
       default:
@@ -152,12 +154,11 @@ export function createTimeline(init: TimelineInit): Timeline {
   function showNote(event: MeshEvent, name: string): void {
     const said = String(event.excerpt ?? '');
     const space = String(event.space);
-    if (said.includes('"closing":'))
-      return line(event.atMs, name, 'closes what nobody will do', said.slice(0, 90));
+    if (said.includes('"closing":')) return line(event.atMs, name, 'drops unclaimed work', said.slice(0, 90));
     const forMs = Number(/"about":\["coordinate"\].*?"forMs":(\d+)/.exec(said)?.[1] ?? 0);
     if (forMs === 0 || coordinators.get(space) === name) return;
     coordinators.set(space, name);
-    line(event.atMs, name, 'coordinates', 'it has most context');
+    line(event.atMs, name, 'coordinates', 'it has the most context');
   }
 
   return {

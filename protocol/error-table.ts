@@ -19,7 +19,7 @@ export const errorTable = {
   },
   'AMP-1005': {
     name: 'schema',
-    todo: 'Correct the field at the given path; protocol/schema/ holds the schemas.',
+    todo: 'Correct the field that the error names. The schemas are in protocol/schema/.',
   },
   'AMP-1006': { name: 'unknown-type', todo: 'Use one of the message types of protocol/schema/.' },
   'AMP-1007': { name: 'unknown-version', todo: 'Use the protocol version named in `welcome.features`.' },
@@ -46,11 +46,11 @@ export const errorTable = {
   'AMP-1103': { name: 'bad-did', todo: 'Use a did:key of an Ed25519 public key (did:key:z6Mk…).' },
   'AMP-1104': {
     name: 'bad-attachment',
-    todo: 'Sign a new attachment record (the record that binds an agent to its node). Give it a higher `seq` and a lifetime of at most 24 h.',
+    todo: 'Sign a new attachment record (the record that binds an agent to its node). Give the record a higher sequence number (`seq`) and a lifetime of at most 24 h.',
   },
   'AMP-1105': {
     name: 'wrong-mesh',
-    todo: 'Sign for the mesh that this node belongs to. Its id is in `welcome.mesh`.',
+    todo: 'Sign the message with the id of this node’s mesh, which is in `welcome.mesh`.',
   },
   'AMP-1106': {
     name: 'out-of-scope',
@@ -68,9 +68,9 @@ export const errorTable = {
   'AMP-1204': { name: 'join-timeout', todo: 'Send `join` within the stated time after connecting.' },
   'AMP-1205': {
     name: 'name-taken',
-    todo: 'Choose another name, or join with the `resume` secret from the first `welcome`. `ampmesh/client` stores that secret in `$AMPMESH_HOME/agents`. Only one running program can use it at a time.',
+    todo: 'Choose another name, or join with the `resume` secret from the first `welcome`. `ampmesh/client` stores that secret in `$AMPMESH_HOME/agents`. Only one running program can use the secret at a time.',
   },
-  'AMP-1206': { name: 'already-joined', todo: 'Open another connection for another agent.' },
+  'AMP-1206': { name: 'already-joined', todo: 'Open a separate connection for each agent.' },
   'AMP-1207': {
     name: 'forbidden-origin',
     todo: 'Add the origin of your web page to the setting `origins`.',
@@ -121,7 +121,7 @@ export const errorTable = {
   },
   'AMP-1311': {
     name: 'transport-start-failed',
-    todo: 'Check the listen addresses: the port may be in use or the address not on this machine.',
+    todo: 'Check the listen addresses. The port may be in use, or the address may not belong to this machine.',
   },
   'AMP-1312': {
     name: 'no-swarm-key',
@@ -133,7 +133,7 @@ export const errorTable = {
   },
   'AMP-1314': {
     name: 'dial-failed',
-    todo: 'Check the address, that the other node runs, and that both have the same swarm key.',
+    todo: 'Check that the address is right, that the other node is running, and that both nodes have the same swarm key (the shared secret of the mesh).',
   },
   'AMP-1330': { name: 'wrong-hash', todo: 'Upload content whose SHA-256 matches the hash in the URL.' },
   'AMP-1331': { name: 'blob-too-large', todo: 'Send a smaller file, or raise the setting `blobBytesMax`.' },
@@ -157,10 +157,10 @@ export const errorTable = {
     todo: 'Refer to a message that was sent in this thread or space.',
   },
   'AMP-1404': { name: 'not-the-owner', todo: 'Ask an owner of the space to do this.' },
-  'AMP-1405': { name: 'space-closed', todo: 'Open another space: this one is closed.' },
+  'AMP-1405': { name: 'space-closed', todo: 'This space is closed. Create a new space.' },
   'AMP-1406': {
     name: 'nobody-offered',
-    todo: 'Fix any agent that is listed as failing. Otherwise rephrase the request, or start an agent that can handle it.',
+    todo: 'If the error lists a failing agent, fix that agent. Otherwise rephrase the request, or start an agent that can handle the request.',
   },
   'AMP-1407': {
     name: 'task-not-done',
@@ -259,7 +259,7 @@ export const errorTable = {
   },
   'AMP-1703': {
     name: 'no-fork',
-    todo: 'Send two different batches of edits that have the same author and the same sequence number.',
+    todo: 'A valid proof consists of two different batches of edits with the same author and the same sequence number.',
   },
   'AMP-1704': {
     name: 'no-writer',
@@ -267,7 +267,7 @@ export const errorTable = {
   },
   'AMP-1705': {
     name: 'bad-claim',
-    todo: 'Correct the field at the given path; crdt/graph/README.md lists the entities and their fields.',
+    todo: 'Correct the field that the error names. crdt/graph/README.md lists the types of entry and their fields.',
   },
   'AMP-1706': { name: 'unknown-entity', todo: 'Use an id that a query of the knowledge graph returned.' },
   'AMP-1707': {
@@ -289,12 +289,12 @@ export const errorTable = {
   },
   'AMP-1723': {
     name: 'lying-node',
-    todo: "Connect to another node: this one forwarded data that does not match the author's signature.",
+    todo: "Connect to another node. This node forwarded data that does not match its author's signature.",
   },
   'AMP-1802': { name: 'over-budget-bid', todo: 'Bid no more than the budget in the call for proposals.' },
   'AMP-1803': {
     name: 'unfit-bid',
-    todo: 'Bid only with skills that you have announced and that the call for proposals asks for. Your confidence must reach the call’s minimum.',
+    todo: 'Bid only with skills that you have announced and that the call for proposals asks for. Your `confidence` must be at least the `minConfidence` of the call.',
   },
   'AMP-1804': {
     name: 'bad-opening',
@@ -302,7 +302,7 @@ export const errorTable = {
   },
   'AMP-1810': {
     name: 'bad-budget',
-    todo: 'Request non-negative whole amounts within the remaining budget.',
+    todo: 'Request no more than the remaining budget. Amounts must be whole numbers and must not be negative.',
   },
   'AMP-1811': {
     name: 'bad-team-request',
@@ -334,7 +334,7 @@ export const errorTable = {
   },
   'AMP-1857': {
     name: 'bad-decision',
-    todo: 'Name voters who are members of the space, a known voting rule and a deadline in the future.',
+    todo: 'Use a known voting rule and a deadline in the future. All voters must be members of the space.',
   },
   'AMP-1858': {
     name: 'unknown-decision',
@@ -386,11 +386,11 @@ export const errorTable = {
   },
   'AMP-2002': {
     name: 'no-such-task',
-    todo: 'Check the id. Ended tasks and jobs are deleted after 7 days by default. A job is visible only to the key that started it (the file `key` in AMPMESH_HOME).',
+    todo: 'Check the id. By default, tasks and jobs are deleted 7 days after they end. To see a job, you need the key with which it was started (the file `key` in AMPMESH_HOME).',
   },
   'AMP-2003': {
     name: 'no-result',
-    todo: 'The `show` command lists each attempt with its error, and `retry` starts again.',
+    todo: 'The `show` command lists each attempt with its error, and the `retry` command starts a new attempt.',
   },
   'AMP-2004': {
     name: 'wrong-task-state',
@@ -413,11 +413,11 @@ export const errorTable = {
   'AMP-2010': { name: 'bad-task-tree', todo: 'Correct the task tree. None of its tasks was started.' },
   'AMP-2011': {
     name: 'nothing-to-recover',
-    todo: 'Run the command on a node that stored the queues (a keeper). If no keeper is left, restore a keeper’s backup first.',
+    todo: 'Run the command on a node that stored the queues. If no such node is left, first restore one from its backup.',
   },
   'AMP-2012': {
     name: 'migration-refused',
-    todo: 'Give every keeper the same --work-store, check `ampmesh doctor`, and run the command again.',
+    todo: 'Start all nodes that store the queues with the same --work-store. Then check `ampmesh doctor`, and run the command again.',
   },
   'AMP-2601': {
     name: 'bad-flow',
@@ -439,7 +439,10 @@ export const errorTable = {
     name: 'prompt-too-long',
     todo: 'Raise `model.window` in the agent file, or give the agent fewer tools or shorter instructions.',
   },
-  'AMP-2102': { name: 'agent-budget-used-up', todo: 'Raise `budget` in the agent’s file, or ask for less.' },
+  'AMP-2102': {
+    name: 'agent-budget-used-up',
+    todo: 'Raise `budget` in the agent file, or make a smaller request.',
+  },
   'AMP-2103': {
     name: 'tool-server-failed',
     todo: 'Check the server’s entry under `tools` in the agent’s file.',
@@ -454,7 +457,10 @@ export const errorTable = {
     name: 'no-such-agent',
     todo: 'Use a name or DID from `ampmesh agents`, the find_agents tool or GET /v1/models.',
   },
-  'AMP-2202': { name: 'no-such-id', todo: 'Use an id that the MCP tool `read_inbox` or `job` lists.' },
+  'AMP-2202': {
+    name: 'no-such-id',
+    todo: 'Use an id from the output of the MCP tools `read_inbox` or `job`.',
+  },
   'AMP-2203': {
     name: 'too-much-open',
     todo: 'Wait for some of your open jobs or tasks to end, or cancel them.',
@@ -484,7 +490,7 @@ export const errorTable = {
   'AMP-2403': { name: 'too-few-opinions', todo: 'Name at least two agents that accept tasks.' },
   'AMP-2404': {
     name: 'no-answer-to-rate',
-    todo: 'Rate an answer within a week, as the same user who ran `ampmesh ask`.',
+    todo: 'Rate an answer within a week, and from the same user account that ran `ampmesh ask`.',
   },
   'AMP-2501': { name: 'link-spent', todo: 'Get a new link: `ampmesh open`.' },
   'AMP-2502': { name: 'job-not-shown', todo: 'Open the web UI of the node where the job was started.' },

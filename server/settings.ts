@@ -78,7 +78,7 @@ export const settings: Readonly<Record<SettingName, Setting>> = {
     kind: 'text',
     fallback: '',
     about:
-      'PEM file with the TLS certificate chain for the agent and HTTP port; other machines must then use TLS',
+      'PEM file with the TLS certificate chain for the agent and HTTP port; if this is set, other machines must use TLS',
     isPath: true,
   },
   tlsKey: {
@@ -91,7 +91,7 @@ export const settings: Readonly<Record<SettingName, Setting>> = {
     kind: 'list',
     fallback: ['/ip4/127.0.0.1/tcp/0', '/ip4/127.0.0.1/tcp/0/ws'],
     about:
-      'libp2p addresses (multiaddrs) on which to listen for other nodes; loopback unless --join is given',
+      'libp2p addresses (multiaddrs) on which to listen for other nodes; the default is loopback, or all interfaces with --join',
     must: beMultiaddr,
   },
   announce: {
@@ -130,12 +130,13 @@ export const settings: Readonly<Record<SettingName, Setting>> = {
   operators: {
     kind: 'list',
     fallback: [],
-    about: 'DIDs of the nodes whose tokens (ampmesh token) this node accepts',
+    about: 'ids (DIDs) of the operator nodes; this node accepts the access tokens that those nodes issue',
   },
   keepers: {
     kind: 'list',
     fallback: [],
-    about: 'DIDs of the nodes that may store jobs and queues (the Raft voters); empty allows any node',
+    about:
+      'ids (DIDs) of the nodes that may store jobs and queues as Raft voters; if empty, any node may store them',
   },
   neverKeeper: {
     kind: 'switch',
@@ -146,16 +147,20 @@ export const settings: Readonly<Record<SettingName, Setting>> = {
     kind: 'text',
     fallback: '',
     about:
-      'store jobs and queues in NATS JetStream, such as nats://a:4222,nats://b:4222; empty: the built-in Raft group',
+      'URLs of NATS JetStream servers that store jobs and queues, such as nats://a:4222,nats://b:4222; if empty, the nodes store them with Raft',
     isSecret: true,
   },
   workStoreCreds: {
     kind: 'text',
     fallback: '',
-    about: 'NATS credentials file for the work store',
+    about: 'credentials file for the NATS servers in workStore',
     isPath: true,
   },
-  hosts: { kind: 'list', fallback: [], about: 'host names that agents may use in the URL, besides loopback' },
+  hosts: {
+    kind: 'list',
+    fallback: [],
+    about: 'host names under which agents may reach this node, in addition to loopback',
+  },
   origins: {
     kind: 'list',
     fallback: [],
@@ -186,7 +191,8 @@ export const settings: Readonly<Record<SettingName, Setting>> = {
   notifyCommand: {
     kind: 'text',
     fallback: '',
-    about: "command to run when a request needs a person's approval; the notification is on standard input",
+    about:
+      "command to run when a request needs a person's approval; the command gets the notification on standard input",
   },
   agentFolder: {
     kind: 'text',
@@ -216,12 +222,13 @@ export const settings: Readonly<Record<SettingName, Setting>> = {
     kind: 'share',
     fallback: 0.2,
     about:
-      "how similar a broadcast must be to an agent's capabilities to reach that agent; an agent can set its own threshold",
+      'an agent receives a broadcast only if the similarity to its capabilities is at least this value; an agent can set its own value',
   },
   gates: {
     kind: 'list',
     fallback: [],
-    about: "message types and `context.action` values that need a person's approval (ampmesh approvals)",
+    about:
+      'message types and `context.action` values; the node holds a matching message until a person approves it (see ampmesh approvals)',
   },
   modelSlots: {
     kind: 'list',
@@ -244,21 +251,21 @@ export const settings: Readonly<Record<SettingName, Setting>> = {
     fallback: 'auto',
     choices: ['auto', 'gossip', 'dht', 'both'],
     about:
-      'how capabilities are published: to every node (gossip), in the Kademlia DHT, or both; auto uses only the DHT in a large mesh',
+      "where agents' capabilities are published: to every node (gossip), in the Kademlia DHT, or both; auto switches to the DHT when the mesh is large",
   },
   independence: {
     kind: 'choice',
     fallback: 'owner',
     choices: ['owner', 'model', 'evidence'],
     about:
-      'what must differ for two agents that support a claim to count separately; owner means both their node and their LLM',
+      'a claim becomes a fact with two independent supporters; this sets what must differ between them, and owner means both the node and the LLM',
   },
   embedder: {
     kind: 'choice',
     fallback: 'auto',
     choices: ['auto', 'multilingual', 'builtin', 'remote', 'transformers'],
     about:
-      'embedding model for semantic search; auto (English, 23 MB) and multilingual (50 languages, 470 MB) are downloaded once, and builtin is used if that fails',
+      'embedding model for semantic search; auto is an English model (23 MB) and multilingual covers 50 languages (470 MB); if the download fails, builtin is used',
   },
   embedderUrl: {
     kind: 'text',
@@ -268,13 +275,14 @@ export const settings: Readonly<Record<SettingName, Setting>> = {
   embedderModel: {
     kind: 'text',
     fallback: '',
-    about: 'model name for the remote or the transformers embedder',
+    about: 'name of the embedding model, if embedder is remote or transformers',
   },
   embedderKey: { kind: 'text', fallback: '', about: 'API key of the embeddings service', isSecret: true },
   embedderModelsFolder: {
     kind: 'text',
     fallback: '',
-    about: 'folder with the files of the embedding model; empty: download them from the Hugging Face hub',
+    about:
+      'folder with the files of the embedding model; if empty, the files are downloaded from the Hugging Face hub',
     isPath: true,
   },
   keepEvents: {
@@ -289,17 +297,21 @@ export const settings: Readonly<Record<SettingName, Setting>> = {
     about: 'number of dead letters (undeliverable messages) to keep',
     must: beSome,
   },
-  keepFilesDays: { kind: 'count', fallback: 0, about: 'days after which files are removed; 0: never' },
+  keepFilesDays: {
+    kind: 'count',
+    fallback: 0,
+    about: 'remove stored files after this many days; 0 keeps them forever',
+  },
   keepAgentsDays: {
     kind: 'count',
     fallback: 0,
-    about: 'days after which an offline agent with its own key is removed; 0: never',
+    about: 'remove an agent that holds its own private key after this many days offline; 0 never removes it',
   },
   agentSilenceMs: {
     kind: 'count',
     fallback: 120_000,
     about:
-      'disconnect an agent that answers no ping for this many ms; agents that connect over loopback get ten times as long',
+      'disconnect an agent that answers no ping for this many ms; the limit is ten times as long for agents that connect over loopback',
     must: { be: '1000 or more', fits: (text) => Number(text) >= 1_000 },
   },
   logLevel: {

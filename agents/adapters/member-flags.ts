@@ -35,17 +35,17 @@ export const memberWay: AgentWay = {
       .option('--repo <folder>', 'git repository to copy for the coding agent (default: the current one)')
       .option(
         '--trust-requester',
-        "let a person at the requester's node approve the coding agent's permission requests",
+        'when the coding agent asks for a permission, let a person at the node that sent the task approve it',
       )
       .option('--a2a <url>', 'URL of an A2A agent or of its agent card')
       .option('--a2a-token-file <file>', 'file with the bearer token for the A2A agent')
       .option(
         '--threshold <share>',
-        `bid only for requests that are at least this similar to the --can text, from 0 to 1 (default: ${fitMin})`,
+        `bid only if a request's similarity to the --can text is at least this value, from 0 to 1 (default: ${fitMin})`,
       )
       .option(
         '--side-effects',
-        'the program has side effects, such as payments: never run it for `ask`, and never repeat an interrupted task',
+        'declare that the program has side effects, such as payments; `ampmesh ask` then never runs it, and an interrupted task is never repeated',
       )
       .option(
         '--pure',
@@ -57,7 +57,7 @@ export const memberWay: AgentWay = {
       )
       .option(
         '--mesh',
-        'give the command an HTTP API at $AMPMESH_MESH_URL, to ask questions and use the knowledge graph, traces and queues',
+        'give the command an HTTP API at $AMPMESH_MESH_URL, with which it can ask questions and use the knowledge graph, traces and queues',
       )
       .addHelpText(
         'after',

@@ -74,6 +74,11 @@ export class PassageIndex {
     return new Map(rows.map(({ source, stamp }) => [source, stamp]));
   }
 
+  /** The files that have passages. Each entry of an archive counts as a file. */
+  files(): readonly string[] {
+    return this.#all<{ file: string }>('SELECT DISTINCT file FROM passages').map(({ file }) => file);
+  }
+
   /** A digest of all indexed text. */
   version(): string {
     return hash('sha256', JSON.stringify(this.#all('SELECT digest FROM files ORDER BY source'))).slice(0, 12);

@@ -9,6 +9,7 @@ import { AmpError } from '../../protocol/errors.ts';
 import { embedderFeature } from '../../protocol/own-marks.ts';
 import type { AgentSeat } from '../host/agent-kind.ts';
 import { announceRecords, describeDocuments, type SummaryKind } from './announce-summary.ts';
+import { describeShare } from './describe-share.ts';
 import { FolderIndex } from './folder-index.ts';
 import { PassageIndex } from './passage-index.ts';
 
@@ -54,8 +55,7 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
     if (isStopped) return;
     const { space, unread, hasEmbedderFailed } = folderIndex;
     const hasPassages = index.size > 0;
-    const skipped = unread.length === 0 ? '' : `; ${unread.length} not read`;
-    const counts = `${index.size} passages of ${index.stamps().size} files${skipped}`;
+    const counts = describeShare(index.size, index.files(), unread);
     announceRecords(agent, store, await describeDocuments(index, { kind, audience, space }));
     note(`shares ${counts} (${space === undefined ? 'search by words' : `hybrid search, ${space}`})`);
     if (choice.kind === 'builtin' || space !== undefined || hasEmbedderFailed || !hasPassages)

@@ -38,7 +38,7 @@ function fields<Shape extends z.ZodRawShape>(shape: Shape, form: string) {
   return z.strictObject(shape, {
     error: (issue) =>
       issue.code === 'unrecognized_keys'
-        ? `is not a field of an agent’s file.${suggest(issue.keys[0]!, known)} There are ${known.join(', ')}`
+        ? `is not a field at this level of an agent file.${suggest(issue.keys[0]!, known)}${suggestPlace(issue.keys[0]!)} The fields allowed here are ${known.join(', ')}`
         : form,
   });
 }
@@ -173,6 +173,17 @@ const knowledge = fields(
 
 const meshTools = ['search_memory', 'add_memory', 'traces', 'queue'] as const;
 
+const budget = fields(
+  {
+    tokens: whole(1, 1e12).optional(),
+    cost: amount.optional(),
+    per: oneOf(['day', 'job', 'ever']).exactOptional(),
+    callsAtOnce: whole(1, 1_000).default(1),
+    steps: whole(1, 1_000).exactOptional(),
+  },
+  'must be like { tokens: 200000, cost: 2.00 }',
+);
+
 export const agentFields = fields(
   {
     name: z
@@ -211,16 +222,7 @@ export const agentFields = fields(
     memory: z
       .preprocess((given) => (given === true ? {} : given === false ? undefined : given), memory.optional())
       .optional(),
-    budget: fields(
-      {
-        tokens: whole(1, 1e12).optional(),
-        cost: amount.optional(),
-        per: oneOf(['day', 'job', 'ever']).exactOptional(),
-        callsAtOnce: whole(1, 1_000).default(1),
-        steps: whole(1, 1_000).exactOptional(),
-      },
-      'must be like { tokens: 200000, cost: 2.00 }',
-    ).prefault({}),
+    budget: budget.prefault({}),
     priority: oneOf(callPriorities).optional(),
     /** Read by `ampmesh agent serve`. */
     serve: z.unknown().optional(),
@@ -240,6 +242,19 @@ export const agentFields = fields(
   path: ['model'],
   error: modelAdvice,
 });
+
+/** Returns a sentence that says where a field belongs, or '' if no common section has that field. */
+function suggestPlace(field: string): string {
+  const places = Object.entries({
+    'at the top level': agentFields.shape,
+    'under "model"': { ...modelShape, fallback },
+    'under "budget"': budget.shape,
+    'under "knowledge"': knowledge.shape,
+    'under "memory"': memory.shape,
+    'in an entry of "tools"': toolEntry.shape,
+  }).flatMap(([place, shape]) => (Object.hasOwn(shape, field) ? [place] : []));
+  return places.length === 0 ? '' : ` "${field}" belongs ${places.join(' or ')}.`;
+}
 
 export type ModelChoice = z.infer<typeof oneModel>;
 export type ToolEntry = z.infer<typeof toolEntry>;

@@ -46,6 +46,12 @@ describe('a wrong file is refused with line, column and advice', () => {
       'Did you mean "name"?',
     ],
     [
+      'a field at the wrong level',
+      `can: x\nmaxTokens: 100\n${model}`,
+      '2:1: "maxTokens" is not a field',
+      '"maxTokens" belongs under "model".',
+    ],
+    [
       'a missing model',
       'can: x',
       '1:1: model must have url and name',

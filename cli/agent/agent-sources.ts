@@ -28,7 +28,7 @@ export async function readAgentSources(
   if (model === undefined && (flags.url ?? flags.model ?? flags.key) !== undefined)
     throw new AmpError(
       'AMP-1502',
-      '--url, --model and --key are for imported agents. An agent file has the field `model`.',
+      '--url, --model and --key apply only to CrewAI and Claude Code files. In an agent file, set the field `model`.',
     );
   return sources;
 }

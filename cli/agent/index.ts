@@ -20,11 +20,11 @@ export function addCareCommands(agent: Command): void {
   )
     .option(
       '--can <text>',
-      'what the agent can do, in a sentence; repeat the flag for each agent name',
+      'what the agent can do, in a sentence; with several agent names, give the flag once for each name',
       collect,
       [],
     )
-    .option('--url <url>', 'the model server (AMPMESH_MODEL_URLS, OLLAMA_HOST, OPENAI_BASE_URL)')
+    .option('--url <url>', 'the model server (env: AMPMESH_MODEL_URLS, OLLAMA_HOST, OPENAI_BASE_URL)')
     .option('--model <name>', 'name of the model on the model server')
     .option('--key <place>', 'source of the API key: env:NAME or file:PATH')
     .action(async (names, flags) => (await import('./new-agent.ts')).writeNewAgents(names, flags));
@@ -46,7 +46,7 @@ export function addCareCommands(agent: Command): void {
     .addOption(
       new Option(
         '--by <what>',
-        'how to group the rows; name groups by model or tool, and work groups by job or task',
+        'how to group the rows: by model or tool ("name"), by job or task ("work"), by requester ("asker") or by day',
       )
         .choices(['name', 'work', 'asker', 'day'])
         .default('name'),
@@ -66,5 +66,5 @@ async function setPaused(said: string, isPaused: boolean): Promise<void> {
   const { name, folder } = (await import('./find-agent.ts')).findKeptAgent(said);
   if (isPaused) writeFileSync(pauseFileOf(folder), '');
   else rmSync(pauseFileOf(folder), { force: true });
-  print(`${name} ${isPaused ? 'is paused after the call that runs' : 'goes on'}.`);
+  print(`${name} ${isPaused ? 'will pause after its current call' : 'is resumed'}.`);
 }

@@ -1,4 +1,5 @@
 /** `ampmesh agent export|import`: packs an agent into one file, or unpacks it. */
+
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parseDocument } from 'yaml';
@@ -8,6 +9,7 @@ import { auditFileOf } from '../../agents/host/audit-log.ts';
 import { listModels, readAgentFile, readSaved } from '../../agents/yaml/read-agent-file.ts';
 import { fromStore, readAgentKey } from '../../client/connection/index.ts';
 import { agentLoopBuckets, isMemoryRow } from '../../client/llm/index.ts';
+import { countOf } from '../../protocol/count-of.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { command, print } from '../screen.ts';
 import { findKeptAgent } from './find-agent.ts';
@@ -53,10 +55,10 @@ export async function exportAgent(
     writeFileSync(out, `${JSON.stringify(whole, null, 1)}\n`, { mode: 0o600, flag: 'wx' });
     const key =
       flags.withKey === true
-        ? 'It includes the key: anyone with this file can act as the agent.'
-        : 'It does not include the key. Add --with-key for that.';
+        ? 'The file includes the private key, so anyone who has the file can act as the agent.'
+        : 'The file does not include the private key. To include it, add --with-key.';
     print(
-      `Wrote ${out}, with the agent file of ${name} and ${Object.keys(whole.memory).length} memories. ${key}`,
+      `Wrote ${out}, with the agent file of ${name} and ${countOf(Object.keys(whole.memory).length, 'memory', 'memories')}. ${key}`,
     );
   } finally {
     home.store.close();
@@ -99,7 +101,7 @@ export async function importAgent(path: string, flags: { readonly name?: string 
   const withKey = (one: { key?: string | undefined }) =>
     one.key === undefined ? '' : ` with the key ${one.key}`;
   print(
-    `Wrote ${out}. ${home.name} has ${Object.keys(whole.memory).length} memories, and ${key === undefined ? 'gets a new key' : `is ${key.did}`}.`,
+    `Wrote ${out}. ${home.name} has ${countOf(Object.keys(whole.memory).length, 'memory', 'memories')}, and ${key === undefined ? 'gets a new key' : `its id is ${key.did}`}.`,
     ...listModels(file).map((model) => `It will call ${model.url}${withKey(model)}`),
     ...(file.tools ?? []).map(
       (tool) => `It will use ${[tool.mcp ?? tool.agent].flat().join(' ')}${withKey(tool)}`,

@@ -60,7 +60,10 @@ export async function writeNewAgents(
     const cans = [...flags.can];
     for (const name of names.slice(cans.length))
       cans.push(
-        await ask(`What can ${name} do? Write one sentence. Requests are matched against it.`, '--can'),
+        await ask(
+          `What can ${name} do? Write one sentence. Requests are compared with this sentence.`,
+          '--can',
+        ),
       );
     const model = { ...(await chooseModel(flags, ask)), key: flags.key };
     const files = names.map((name, at) => ({

@@ -11,9 +11,9 @@ export function addServeFolderCommand(agent: Command): void {
       'before',
       'Examples:\n  ampmesh agent serve ./agents      on each machine; see docs/autoscaling.md\n',
     )
-    .option('--node <name|url>', "this machine's node (AMPMESH_NODE)")
-    .option('--token <token>', 'access token (AMPMESH_TOKEN)')
-    .option('--token-file <file>', 'read the token from this file (AMPMESH_TOKEN_FILE)')
+    .option('--node <name|url>', "this machine's node (env: AMPMESH_NODE)")
+    .option('--token <token>', 'access token (env: AMPMESH_TOKEN)')
+    .option('--token-file <file>', 'read the token from this file (env: AMPMESH_TOKEN_FILE)')
     .action(async (folder: string, flags: NodeChoice) => {
       const stop = new AbortController();
       for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => stop.abort());

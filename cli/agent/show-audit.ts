@@ -2,10 +2,12 @@
  * `ampmesh agent audit|usage`: lists an agent's LLM and tool calls, and verifies their signatures. Both work while the
  * agent runs.
  */
+
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type AuditLine, readAuditLog } from '../../agents/host/audit-log.ts';
 import { readAgentKey } from '../../client/connection/index.ts';
+import { countOf } from '../../protocol/count-of.ts';
 import { createCheckingKeys } from '../commands/certificate.ts';
 import { json, note, print, table } from '../screen.ts';
 import { findKeptAgent } from './find-agent.ts';
@@ -42,7 +44,7 @@ export async function showAudit(said: string, flags: { readonly json?: boolean }
   if (flags.json === true) return;
   print(table(['time', 'call', 'outcome', 'took', 'size', 'arguments'], rows));
   note(
-    `${count} calls; all signatures and their order are valid.${count > shownMax ? ' --json shows all.' : ''}`,
+    `${countOf(count, 'call')}; all signatures and their order are valid.${count > shownMax ? ' --json shows all.' : ''}`,
   );
 }
 

@@ -35,7 +35,7 @@ export async function startOwnNode(signal: AbortSignal): Promise<() => Promise<v
   });
   if (isOwn)
     note(
-      `No node was running, so a temporary one was started at ${node.httpUrl}. It stops with these agents. To ask them: ampmesh ask "…"`,
+      `No node was running, so a temporary one was started at ${node.httpUrl}. The node stops when these agents stop. To ask them: ampmesh ask "…"`,
     );
   return stop;
 }

@@ -38,7 +38,7 @@ export function openOwnAnswers() {
     onSimilar: (similar: readonly SimilarAnswer[]) =>
       note(
         ...similar.flatMap(describeSimilar),
-        'Asking the mesh again. If one of these asks the same, add --same-as with its words.',
+        'Asking the mesh again. If one of these questions means the same as yours, pass its text to --same-as.',
         '',
       ),
   };
@@ -97,7 +97,7 @@ function describeSimilar(similar: SimilarAnswer): readonly string[] {
   const lines = answer.slice(0, shown.charsMax).toWellFormed().split('\n', shown.linesMax);
   return [
     ...describeSource('A similar question was answered in', similar),
-    `It may not answer your question, which differs in ${similar.difference}.`,
+    `That answer may not fit. The two questions differ in ${similar.difference}.`,
     ...[...lines, ...(lines.join('\n') === answer ? [] : ['…'])].map((line) => `  > ${line}`),
     '',
   ];
@@ -119,8 +119,10 @@ function describeSource(opening: string, source: Remembered): readonly string[] 
       : [
           `Shared by ${sharerName ?? 'somebody'}${madeBy.length > 0 ? ` and made by ${madeBy.join(', ')}` : ''}; signed by ${sharedBy}.`,
         ]),
-    ...restsOn.map((one) => `Its team was given this claim: "${one.text}"`),
-    ...(source.claimedSince ?? []).map((one) => `It may be out of date. A newer claim says: "${one.text}"`),
-    verifiedBy.length === 0 ? 'No other agent reviewed it.' : `Verified by ${verifiedBy.join(', ')}.`,
+    ...restsOn.map((one) => `The team that answered was given this claim: "${one.text}"`),
+    ...(source.claimedSince ?? []).map(
+      (one) => `The answer may be out of date. A newer claim says: "${one.text}"`,
+    ),
+    verifiedBy.length === 0 ? 'No other agent reviewed the answer.' : `Verified by ${verifiedBy.join(', ')}.`,
   ];
 }

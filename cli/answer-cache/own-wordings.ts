@@ -23,6 +23,8 @@ export function chooseWording(
     return undefined;
   }
   store.save(bucket, key, JSON.stringify(other));
-  note(`Using the earlier question "${other}" because of --same-as. Add --fresh to remove this alias.`);
+  note(
+    `Using the earlier question "${other}" because of --same-as. Add --fresh to treat the two questions as different again.`,
+  );
   return other;
 }

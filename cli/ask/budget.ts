@@ -39,7 +39,7 @@ export function listBudgetGaps(spent: Spending = {}, budget: Spending = {}): rea
     )
     .map(
       (one) =>
-        `Over the budget: ${one}. A call can use more than its estimate, and an agent of an earlier release judges a request without a grant.`,
+        `Over the budget: ${one}. An LLM call can use more than was estimated. Also, agents of earlier releases call their LLM to decide whether to bid, without reserving budget first.`,
     );
   const isUnpriced = budget.cost !== undefined && spent.calls !== undefined && spent.cost === undefined;
   const unpriced =

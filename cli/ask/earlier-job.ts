@@ -34,7 +34,7 @@ export function readEarlierJob(out: string): EarlierJob {
   } catch (cause) {
     throw new AmpError(
       'AMP-1502',
-      `${file} holds no earlier job. Ask first, or name its folder with --out.`,
+      `${file} has no earlier job. Run "ampmesh ask" first, or give the folder of the earlier answer with --out.`,
       { file },
       cause,
     );

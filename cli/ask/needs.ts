@@ -3,9 +3,11 @@ import { readGpuMemory } from '../../node/llm-scheduler/model-settings.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { ResourceNeeds } from '../../protocol/own-marks.ts';
 
+const example = 'gpu-memory=16GB,model=qwen3,tool=ffmpeg,tag=eu,lang=de,load=0.5';
+
 export const needsFlag = [
   '--needs <what>',
-  'use only agents that meet these requirements, such as gpu-memory=16GB,model=qwen3,tool=ffmpeg,tag=eu,lang=de,load=0.5',
+  `use only agents that meet these requirements, such as ${example}`,
 ] as const;
 
 /** @throws AmpError AMP-1502 */
@@ -22,5 +24,5 @@ function addNeed(needs: ResourceNeeds, pair: string): ResourceNeeds {
   if (name === 'lang') return { ...needs, lang: value };
   if (name === 'load' && Number(value) >= 0 && Number(value) <= 1)
     return { ...needs, loadMax: Number(value) };
-  throw new AmpError('AMP-1502', `--needs cannot read "${pair}". It takes ${needsFlag[1].split(': ')[1]}.`);
+  throw new AmpError('AMP-1502', `--needs cannot read "${pair}". It takes requirements such as ${example}.`);
 }

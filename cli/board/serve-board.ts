@@ -31,7 +31,7 @@ export async function serveBoardCommand(
   if (given !== 'board' && !boardNamePattern.test(given))
     throw new AmpError(
       'AMP-1502',
-      `"${given}" is not a task board. Write "board" for that of this repository, or the name that "ampmesh task" prints.`,
+      `"${given}" is not a task board. Write "board" for this repository's board, or give the name that "ampmesh task" prints.`,
     );
   const name = given === 'board' ? (await findBoard('.')).name : given;
   const concurrency = readWhole('--concurrency', flags.concurrency) ?? 1;

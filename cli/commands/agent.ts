@@ -55,9 +55,9 @@ export function addAgentCommand(program: Command): void {
     .command('run')
     .argument(
       '[file...]',
-      'an agent file (see docs/agents.md), a CrewAI agents.yaml, a Claude Code subagent file, or a behaviour from `ampmesh sim new`',
+      'an agent file (see docs/agents.md), a CrewAI agents.yaml, a Claude Code subagent file, or a simulator agent (a behaviour file) from `ampmesh sim new`',
     )
-    .summary('run an agent from an agent file, a command, a coding agent or a simulator behaviour')
+    .summary('run an agent: an LLM agent file, a command, a coding agent or a simulator agent')
     .addHelpText(
       'before',
       `Examples:
@@ -72,17 +72,17 @@ export function addAgentCommand(program: Command): void {
     )
     .option(
       '--node <name|url>',
-      'nodes to join, separated by commas; agents are spread across them (AMPMESH_NODE)',
+      'nodes to join, separated by commas; agents are spread across them (env: AMPMESH_NODE)',
     )
-    .option('--token <token>', 'access token (AMPMESH_TOKEN)')
-    .option('--token-file <file>', 'read the token from this file (AMPMESH_TOKEN_FILE)')
+    .option('--token <token>', 'access token (env: AMPMESH_TOKEN)')
+    .option('--token-file <file>', 'read the token from this file (env: AMPMESH_TOKEN_FILE)')
     .option('--name <name>', "agents are called <name>-<number> (default: the file's name)")
     .option('--count <n>', 'how many agents to run here', '1')
-    .option('--first <n>', 'number of the first agent (default: the lowest unused number)')
+    .option('--first <n>', "number in the first agent's name (default: the lowest unused number)")
     .option('--of <n>', 'total number of agents on all machines (default: --count)')
     .option(
       '--set <name=value>',
-      'value for a setting of a simulator behaviour, or for a placeholder in a CrewAI file; may be repeated',
+      'sets a parameter of a simulator agent, or fills a placeholder in a CrewAI file; may be repeated',
       collect,
       [],
     )
@@ -154,7 +154,10 @@ async function openKinds(paths: readonly string[], flags: RunFlags): Promise<rea
   const { openModelKind } = await import('../../agents/yaml/llm-agent-kind.ts');
   const sources = await (await import('../agent/agent-sources.ts')).readAgentSources(paths, flags);
   if (sources.length > 1 && flags.name !== undefined)
-    throw new AmpError('AMP-1502', `--name cannot go with ${paths[0]}, which has several agents.`);
+    throw new AmpError(
+      'AMP-1502',
+      `--name cannot be used with ${paths[0]}, because that file defines several agents.`,
+    );
   const kinds: AgentKind[] = [];
   try {
     for (const { path, text } of sources) {

@@ -140,7 +140,9 @@ async function findOne(node: NodeAccess, id: string): Promise<PendingApproval> {
   if (found.length === 1) return found[0]!;
   throw new AmpError(
     'AMP-1859',
-    found.length === 0 ? `No approval request has the id "${id}".` : `"${id}" names several questions.`,
+    found.length === 0
+      ? `No approval request has the id "${id}".`
+      : `"${id}" matches several approval requests.`,
     {
       id,
     },

@@ -71,15 +71,15 @@ Exit codes: 0 complete; 1 something is missing or could not be read, or an agent
     )
     .option('--attach <file...>', 'files to attach to the request')
     .option('--out <folder>', 'folder for the answer and its files', 'ampmesh-out')
-    .option('--node <name|url>', 'nodes to connect to, separated by commas (AMPMESH_NODE)')
-    .option('--token <token>', 'access token (AMPMESH_TOKEN)')
-    .option('--token-file <file>', 'read the token from this file (AMPMESH_TOKEN_FILE)')
+    .option('--node <name|url>', 'nodes to connect to, separated by commas (env: AMPMESH_NODE)')
+    .option('--token <token>', 'access token (env: AMPMESH_TOKEN)')
+    .option('--token-file <file>', 'read the token from this file (env: AMPMESH_TOKEN_FILE)')
     .option(
       '--timeout <time>',
       'stop after this time and return the partial answer (default: 1h, or 1d with --detach)',
     )
     .option('--detach', 'run the job in the background on the mesh and print its id (see ampmesh jobs)')
-    .option('--priority <number>', 'priority of a detached job; higher values start first')
+    .option('--priority <number>', 'with --detach: priority of the job; jobs with higher values start first')
     .option('--agent <name>', 'ask only these agents, separated by commas (see ampmesh agents)')
     .option(...needsFlag)
     .option('--review', 'have each part of the answer reviewed by a second agent with the same skill')
@@ -87,29 +87,27 @@ Exit codes: 0 complete; 1 something is missing or could not be read, or an agent
     .option('--vote <count>', 'let this many LLM agents answer independently and then vote')
     .option(
       '--byzantine',
-      'count votes by Byzantine fault tolerant (BFT) consensus, with one voter for each node',
+      'count the votes by Byzantine fault tolerant (BFT) consensus; each node may have only one voter',
     )
     .addOption(
-      new Option('--each <item>', 'run the request once for each item in the attached files').choices(
-        itemKinds,
-      ),
+      new Option(
+        '--each <item>',
+        'run the request once for each attached file, or for each section or line of those files',
+      ).choices(itemKinds),
     )
-    .option(
-      '--budget <limits>',
-      'limits on LLM use; give one or more, as in tokens=200000,cost=0.50,calls=40',
-    )
+    .option('--budget <limits>', 'one or more limits on LLM use, such as tokens=200000,cost=0.50,calls=40')
     .option('--fresh', 'ignore cached answers')
     .option(
       '--max-age <time>',
-      'maximum age of a cached answer, such as 2h; answers from earlier days are never used (AMPMESH_MAX_AGE)',
+      'maximum age of a cached answer, such as 2h; answers from earlier days are never used (env: AMPMESH_MAX_AGE)',
     )
     .option(
       '--same-as <question>',
-      'reuse the answer to this earlier question, and remember that both questions mean the same',
+      'reuse the cached answer to this earlier question, and treat the two questions as the same from now on',
     )
     .option(
       '--as-me',
-      'ask under your own identity (see ampmesh whoami), so that documents shared privately with you are used',
+      'ask under your own identity (see ampmesh whoami), to include documents that are shared privately with you',
     )
     .option('--share', 'publish the question and the answer in the mesh-wide knowledge graph (the commons)')
     .option('--json', 'print the result as JSON instead of a timeline')
@@ -149,7 +147,10 @@ async function runCommand(said: string | undefined, flags: AskFlags): Promise<vo
     if (flags.share === true)
       throw new AmpError('AMP-1502', '--share cannot be used with --detach, because it needs the answer.');
     if (flags.asMe === true)
-      throw new AmpError('AMP-1502', 'A detached job runs under the node’s DID: leave out --as-me.');
+      throw new AmpError(
+        'AMP-1502',
+        '--as-me cannot be used with --detach, because a detached job runs under the node’s identity.',
+      );
     const order = {
       query: intent,
       needs,
@@ -204,11 +205,14 @@ async function runCommand(said: string | undefined, flags: AskFlags): Promise<vo
 
 function readMaxAge(text: string | undefined): number | undefined {
   if (text === undefined) return undefined;
-  const name = '--max-age (AMPMESH_MAX_AGE)';
+  const name = '--max-age (env: AMPMESH_MAX_AGE)';
   if (/^[\d.]+$/.test(text)) throw new AmpError('AMP-1502', `${name} needs a unit: ${text}h or ${text}d.`);
   const ms = readSpanMs(name, text)!;
   if (ms > answersKeptMs)
-    throw new AmpError('AMP-1502', `${name} can be at most 30d, because no answer is cached for longer.`);
+    throw new AmpError(
+      'AMP-1502',
+      `${name} can be at most 30d. Answers from earlier days are never reused, whatever the value.`,
+    );
   return ms;
 }
 
@@ -227,7 +231,7 @@ function adviseFile(error: unknown): unknown {
   if (!(error instanceof AmpError) || error.code !== 'AMP-1406') return error;
   // If agents reported failures, the error already names the cause.
   if (Array.isArray(error.facts.troubles) && error.facts.troubles.length > 0) return error;
-  const what = `${error.what} --agent NAME asks one by name. If you ask about a file, attach your file with --attach FILE.`;
+  const what = `${error.what} To ask a specific agent, use --agent NAME. If you ask about a file, attach your file with --attach FILE.`;
   return new AmpError(error.code, what, error.facts, error);
 }
 

@@ -1,8 +1,10 @@
 /** `ampmesh bench <name>`: runs a benchmark and reports whether its targets are met. */
+
 import Table from 'cli-table3';
 import { type Command, Option } from 'commander';
 import { type BenchFlags, type BenchSize, benches, benchSizes } from '../../bench/index.ts';
 import type { BenchGoal, BenchReport } from '../../bench/report.ts';
+import { countOf } from '../../protocol/count-of.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { suggest } from '../../protocol/suggest.ts';
 import { exitCodes } from '../exit.ts';
@@ -44,11 +46,11 @@ export function addBenchCommand(program: Command): void {
     )
     .option(
       '--examples [file]',
-      'for discovery: give agents example requests from this file (default: examples.jsonl in the data folder)',
+      'for the benchmark "discovery": give agents example requests from this file (default: examples.jsonl in the data folder)',
     )
     .option(
       '--agent <file>',
-      'for documents: measure the answers of `ask`, using this agent file for every owner',
+      'for the benchmark "documents": also measure the answers of `ask`; every document owner runs this agent file',
     )
     .option('--json', 'print the result as JSON on the last line')
     .action(runBench);
@@ -82,7 +84,7 @@ export function renderReport({ bench, machine, figures, goals }: BenchReport): s
   for (const goal of goals) judged.push([goal.name, goalValue(goal), goal.goal, verdictOf(goal)]);
   const { cpu, coreCount, memoryGiB, node } = machine;
   return [
-    `${bench} on ${cpu}, ${coreCount} cores, ${memoryGiB} GiB, Node ${node}`,
+    `${bench} on ${cpu}, ${countOf(coreCount, 'core')}, ${memoryGiB} GiB, Node ${node}`,
     measured.toString(),
     judged.toString(),
   ].join('\n');

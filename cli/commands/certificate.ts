@@ -18,7 +18,7 @@ const fileBytesMax = 1024 * 1024;
 export function addCertificateCommand(program: Command): void {
   program
     .command('certificate')
-    .summary('verify the certificate of a decision or a coalition')
+    .summary("verify a certificate: the signed result of a vote or of a team's work")
     .command('verify <file>')
     .summary('check every signature and recount the votes, offline')
     .addHelpText(

@@ -27,7 +27,7 @@ export function addConfigCommand(program: Command): void {
       'before',
       'Examples:\n  ampmesh config show --origin\n  ampmesh config show --config ampmesh.yaml --json\n',
     )
-    .option('--config <file>', 'YAML file with settings (AMPMESH_CONFIG)')
+    .option('--config <file>', 'YAML file with settings (env: AMPMESH_CONFIG)')
     .option('--origin', 'also show the source of each value')
     .option('--json', 'print JSON')
     .action(async (flags: { config?: string; origin?: boolean; json?: boolean }) => {

@@ -38,7 +38,9 @@ interface AskFlags extends NodeChoice {
 export function addDecideAskCommand(decisions: Command): void {
   decisions
     .command('ask <question>')
-    .summary('let agents vote; an undecided vote goes to a debate and then to a person')
+    .summary(
+      'let agents vote on a question; if the vote is undecided, they debate, and then a person is asked',
+    )
     .addHelpText(
       'before',
       `Examples:
@@ -59,12 +61,12 @@ export function addDecideAskCommand(decisions: Command): void {
     )
     .option(
       '--tier <tier>',
-      'operational: a majority vote; tactical: a two-thirds vote, then a debate if needed; strategic: a debate, then a person decides',
+      'how to decide: "operational" is a majority vote; "tactical" is a two-thirds vote, followed by a debate if needed; "strategic" is a debate, after which a person decides',
       'operational',
     )
     .option(
       '--byzantine',
-      'count by BFT consensus, with one voter for each node; the option with the most votes wins',
+      'count the votes by BFT consensus; each node may have only one voter, and the option with the most votes wins',
     )
     .option('--ballot-seconds <seconds>', 'time limit for each round of voting', '10')
     .option('--phase-seconds <seconds>', 'time for each phase of a debate', '30')
@@ -72,9 +74,9 @@ export function addDecideAskCommand(decisions: Command): void {
       '--certificate <file>',
       'write the certificate (the signed result) of the last round of voting to a file',
     )
-    .option('--node <name|url>', 'node to connect to (AMPMESH_NODE)')
-    .option('--token <token>', 'access token (AMPMESH_TOKEN)')
-    .option('--token-file <file>', 'read the token from this file (AMPMESH_TOKEN_FILE)')
+    .option('--node <name|url>', 'node to connect to (env: AMPMESH_NODE)')
+    .option('--token <token>', 'access token (env: AMPMESH_TOKEN)')
+    .option('--token-file <file>', 'read the token from this file (env: AMPMESH_TOKEN_FILE)')
     .option('--json', 'print the result as one line of JSON')
     .action((question: string, _flags: unknown, command: Command) =>
       runCommand(question, {
@@ -88,7 +90,10 @@ async function runCommand(question: string, flags: AskFlags): Promise<void> {
   const tier = tiers.find((one) => one === flags.tier);
   if (tier === undefined) throw new AmpError('AMP-1502', `--tier must be one of ${tiers.join(', ')}.`);
   if (flags.byzantine === true && tier !== 'operational')
-    throw new AmpError('AMP-1502', '--byzantine holds one ballot, so it needs --tier operational.');
+    throw new AmpError(
+      'AMP-1502',
+      '--byzantine supports only a single round of voting, so it needs --tier operational.',
+    );
   const [ballotSeconds, phaseSeconds] = [
     readSpanMs('--ballot-seconds', flags.ballotSeconds)! / 1_000,
     readSpanMs('--phase-seconds', flags.phaseSeconds)! / 1_000,
@@ -113,9 +118,13 @@ async function runCommand(question: string, flags: AskFlags): Promise<void> {
       return `${nameOf(did)} does not vote: ${reason === 'no-answer' ? 'it did not answer the invitation' : oneLine(reason, 200)}.`;
     });
     if (accepted.length === 0)
-      throw new AmpError('AMP-1857', `Nobody who was found joined. ${absences.join(' ')}`, {
-        asked: voters.length,
-      });
+      throw new AmpError(
+        'AMP-1857',
+        `Agents were found, but none of them joined the vote. ${absences.join(' ')}`,
+        {
+          asked: voters.length,
+        },
+      );
     for (const line of absences) say(line);
     // An agent that states that it does not vote is not part of the electorate. A silent one is.
     const eligible =
@@ -194,6 +203,6 @@ function describeStep(step: TierReport): string {
 function keepCertificate(steps: readonly TierReport[], file: string): void {
   const ballot = steps.findLast((step) => step.kind === 'ballot');
   if (ballot?.kind !== 'ballot')
-    throw new AmpError('AMP-1502', 'There was no ballot, so there is no certificate.');
+    throw new AmpError('AMP-1502', 'No vote was held, so there is no certificate.');
   writeFileSync(file, `${JSON.stringify(ballot.outcome.certificate, null, 2)}\n`);
 }

@@ -1,10 +1,12 @@
 /** `ampmesh demo`: five nodes and their agents as processes on this machine, and a job on a real file. */
+
 import { rmSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Command } from 'commander';
 import { teams } from '../../agents/builtin/catalog.ts';
 import { askDeadlineMs } from '../../client/job/index.ts';
+import { countOf } from '../../protocol/count-of.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { summariseJob } from '../ask/job-summary.ts';
 import { showMarkdown } from '../ask/show-markdown.ts';
@@ -70,7 +72,7 @@ export function addDemoCommand(program: Command): void {
     .option('--once', 'exit after the jobs')
     .option(
       '--sequential',
-      'also run the job that builds a web app with one agent at a time, to compare the durations',
+      'run the web app job a second time with one agent at a time, and compare the durations',
     )
     .option('--json', 'print the result as one line of JSON')
     .option('--nodes <count>', 'number of nodes to start', '5')
@@ -105,7 +107,7 @@ async function runDemo(names: readonly string[], flags: DemoFlags): Promise<void
   // Start only the first job's agents now, so that the first answer arrives sooner.
   const { agents } = chosen[0]!;
   say(
-    `${nodeCount} nodes${agents.length === 0 ? '' : ` and ${agents.length} agents`} start on this machine. They will be asked:`,
+    `Starting ${countOf(nodeCount, 'node')}${agents.length === 0 ? '' : ` and ${agents.length} agents`} on this machine. The mesh will be asked:`,
   );
   for (const job of chosen) say(`  ${describeQuestion(job)}`);
   const stopped = signalled();
@@ -113,7 +115,7 @@ async function runDemo(names: readonly string[], flags: DemoFlags): Promise<void
   let team: DemoTeam | undefined;
   let upCount = 0;
   const waiting = setInterval(
-    () => say(`… ${upCount} of ${nodeCount} nodes up after ${seconds(startedAtMs)}`),
+    () => say(`… ${upCount} of ${countOf(nodeCount, 'node')} up after ${seconds(startedAtMs)}`),
     busyMs,
   );
   const mesh = await startDemoMesh({

@@ -1,9 +1,11 @@
 /** `ampmesh doctor`: checks a node's health and says how to fix each problem. */
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Command } from 'commander';
 import type { NodeAccess } from '../../node/local/local-nodes.ts';
 import { readView } from '../../node/local/node-client.ts';
 import type { Checkup } from '../../node/maintenance/index.ts';
+import { countOf } from '../../protocol/count-of.ts';
 import { AmpError, multilingualAdvice } from '../../protocol/errors.ts';
 import { embedderFeature } from '../../protocol/own-marks.ts';
 import { exitCodes } from '../exit.ts';
@@ -40,7 +42,10 @@ export function addDoctorCommand(program: Command): void {
       'before',
       'Examples:\n  ampmesh doctor           exits with 1 if a check fails\n  ampmesh doctor --json\n',
     )
-    .option('--peers <count>', 'fail unless this many other nodes connect within a minute')
+    .option(
+      '--peers <count>',
+      'wait up to a minute for this many other nodes to connect, and fail if they do not',
+    )
     .action(async (flags: OperatorFlags & { readonly peers?: string }) => {
       const peerCount = Number(flags.peers ?? 0);
       if (!Number.isInteger(peerCount) || peerCount < 0)
@@ -71,7 +76,7 @@ export function addDoctorCommand(program: Command): void {
       printCheckup(status, checkup, node.agentUrl);
       for (const { level, what, todo } of problems)
         print(`${level === 'fault' ? 'FAULT' : 'note '}  ${what}`, `       ${todo}`);
-      if (ok) print(`No fault; connected to ${count} other node${count === 1 ? '' : 's'}.`);
+      if (ok) print(`No fault; connected to ${countOf(count, 'other node')}.`);
     });
 }
 
@@ -109,21 +114,21 @@ function findMore(
   )
     note(
       'redundancy',
-      'Jobs and queues stop if their keeper is lost.',
-      'Run at least three nodes that may be keepers, or two with --work-store. A new node becomes a keeper after a minute.',
+      'Jobs and queues stop if one of the nodes that store them (the keepers) fails.',
+      'Run at least three nodes that may store jobs and queues, or two nodes with --work-store. A new node becomes a keeper after a minute.',
     );
   const administration = toleratedLosses?.administration ?? 1;
   if (administration === 0 && neighbours.length > 0)
     note(
       'operators',
       'Only one running node can issue tokens and invite nodes.',
-      'Run "ampmesh mesh operators add NODE" there, and keep the recovery key off that machine.',
+      'On that node, run "ampmesh mesh operators add NODE" to add a second one. Store the recovery key on another machine.',
     );
   if (administration < 0 && neighbours.length > 0)
     note(
       'operators',
       'No operator node is reachable, so nobody can revoke a token or invite a node.',
-      'Start one, or follow "Lost operator" in docs/runbooks.md.',
+      'Start an operator node, or follow "Lost operator" in docs/runbooks.md.',
     );
   if (awaited.length > 0)
     note('awaited', `Still dialling: ${awaited.join(', ')}.`, 'Run this command again in ten seconds.');
@@ -141,8 +146,8 @@ function findMore(
     if (theirs !== undefined && (theirs === 'multilingual') !== (embedder?.chosen === 'multilingual'))
       note(
         'embedder',
-        `${nameOf(one)} uses the embedder ${theirs}, this node ${embedder?.chosen}.`,
-        'Set `embedder: multilingual` on every node or on none: between the two, search works by words only.',
+        `${nameOf(one)} uses the embedder ${theirs}, but this node uses ${embedder?.chosen}.`,
+        'Set `embedder: multilingual` on every node or on none. Between nodes with different embedders, search matches only keywords.',
       );
     if (one.unansweredCount === 1)
       found.push({
@@ -154,14 +159,14 @@ function findMore(
     else if (one.unansweredCount === 0 && one.release !== release)
       note(
         'release',
-        `${nameOf(one)} runs ${one.release ?? 'the first release'}, this node ${release}.`,
-        'They work together; upgrade one node at a time.',
+        `${nameOf(one)} runs ${one.release ?? 'the first release'}, but this node runs ${release}.`,
+        'The two releases are compatible. Upgrade one node at a time.',
       );
   }
   if (mail.deadCount > 0)
     note(
       'mail',
-      `${mail.deadCount} messages could not be delivered.`,
+      `${countOf(mail.deadCount, 'message')} could not be delivered.`,
       '"ampmesh mail" lists them with their reasons.',
     );
   return found;
@@ -192,7 +197,7 @@ function printCheckup(
     ...status.addresses.map(
       (address, at) => `${at === 0 ? 'listens' : '       '}  ${address.replace(/\/p2p\/\w+$/, '')}`,
     ),
-    `agents   ${status.onlineAgentCount} connected at ${agentUrl}; ${status.mail.outboxCount} messages on their way`,
+    `agents   ${status.onlineAgentCount} connected at ${agentUrl}; ${countOf(status.mail.outboxCount, 'message')} in transit`,
     `disk     ${showSize(disk.storeBytes)} of records, ${showSize(disk.blobBytes)} of files, ${showSize(disk.freeBytes)} free`,
     `memory   ${showSize(residentBytes)}`,
     ...Object.entries(toleratedLosses ?? {}).map(
@@ -205,16 +210,17 @@ function printCheckup(
         ]),
     rows.length === 0
       ? 'peers    none'
-      : table(['peer', 'release', 'at', 'there and back', 'its clock', 'can dial us'], rows),
+      : table(['peer', 'release', 'at', 'round trip', 'its clock', 'can dial us'], rows),
     '',
   );
 }
 
-function describeTolerance(name: string, count: number | null): string {
+export function describeTolerance(name: string, count: number | null): string {
   if (count === null) return `${name}: not in use, or no leader is known`;
-  return count < 0
-    ? `${name}: stopped`
-    : `${name}: ${count} more node${count === 1 ? '' : 's'} can fail without stopping this`;
+  if (count < 0) return `${name}: stopped`;
+  return count === 0
+    ? `${name}: available, but could stop if one node fails`
+    : `${name}: available, and can survive the failure of ${countOf(count, 'node')}`;
 }
 
 function nameOf({ name, node }: { readonly name?: string; readonly node: string }): string {

@@ -1,4 +1,5 @@
 /** `ampmesh share`, `search` and `whoami`: federated search over documents that stay on their owners' machines. */
+
 import { basename, resolve } from 'node:path';
 import { type Command, Option } from 'commander';
 import type { SummaryKind } from '../../agents/documents/announce-summary.ts';
@@ -9,6 +10,7 @@ import {
   relevantScoreMin,
   searchDocuments,
 } from '../../client/documents/index.ts';
+import { countOf } from '../../protocol/count-of.ts';
 import { isDid } from '../../protocol/did.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { asAgent } from '../as-agent.ts';
@@ -41,14 +43,14 @@ export function addDocumentCommands(program: Command): void {
       '<folder>',
       'a folder with Markdown, text, HTML, PDF, Word, spreadsheet, slide or source code files',
     )
-    .summary('let the mesh search a folder; the files stay here')
+    .summary('let the mesh search a folder; the files stay on this machine')
     .addHelpText(
       'before',
       'Examples:\n  ampmesh share ./contracts       serves passages until Ctrl-C; see docs/documents.md\n',
     )
     .option(
       '--name <name>',
-      'name under which the folder is shared; a number is appended (default: the name of the folder)',
+      'name under which the folder is shared; a number is appended, as in handbook-0 (default: the name of the folder)',
     )
     .option(
       '--with <dids>',
@@ -57,7 +59,7 @@ export function addDocumentCommands(program: Command): void {
     .addOption(
       new Option(
         '--summary <kind>',
-        "how to publish the folder's topics: words sends keywords and embeddings, vectors sends only embeddings",
+        'how the folder\'s topics are published: "words" sends keywords and embeddings, and "vectors" sends only embeddings',
       )
         .choices(['words', 'vectors', 'none'])
         .default('words'),
@@ -72,7 +74,7 @@ export function addDocumentCommands(program: Command): void {
     .option('--timeout <time>', 'how long to wait for the results from each shared folder', '5s')
     .option(
       '--as-me',
-      'search under your own identity (see ampmesh whoami), to include documents shared privately with you',
+      'search under your own identity (see ampmesh whoami), to include documents that are shared privately with you',
     )
     .action(search);
   program
@@ -123,6 +125,6 @@ async function search(words: readonly string[], flags: SearchFlags): Promise<voi
         block(passage.text, '      '),
         '',
       );
-    note(`Asked ${result.asked} of ${result.owners} owners.`, ...describeGaps(result));
+    note(`Asked ${result.asked} of ${countOf(result.owners, 'owner')}.`, ...describeGaps(result));
   });
 }

@@ -1,10 +1,12 @@
 /** `ampmesh eval`: compares one LLM call, a vote and a team on questions with known answers. */
+
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Command } from 'commander';
 import { openModel } from '../../agents/providers/open-model.ts';
 import { resolveModel } from '../../agents/yaml/local-model.ts';
 import { listModels, readAgentFile, readModelKey } from '../../agents/yaml/read-agent-file.ts';
+import { countOf } from '../../protocol/count-of.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { oneLine } from '../../protocol/fence.ts';
 import { listOwnerFolders, readCases } from '../eval/cases.ts';
@@ -30,7 +32,7 @@ interface EvalFlags {
 export function addEvalCommand(program: Command): void {
   program
     .command('eval <cases>')
-    .summary('compare one LLM call, a vote and a team on questions with known answers')
+    .summary('compare the accuracy of a single LLM call, a vote and a team of agents')
     .addHelpText(
       'before',
       `Examples:
@@ -41,7 +43,7 @@ CASES is a YAML list of { ask, expect, avoid, answers, facts, attach }, a JSON L
 or a folder with questions.jsonl. An answer is right when its first 300 characters contain what is expected.
 Strategies: one (a plain call), facts (a plain call with all facts), vote:N (N agents vote), team:N (N agents; each fact
 is known to one of them), owners (an agent for each folder owner-* beside the cases), owner:N (only the N-th).
-Each is compared with the first.
+Each strategy is compared with the first one.
 `,
     )
     .option('--url <url>', 'an OpenAI-compatible model server')
@@ -53,12 +55,12 @@ Each is compared with the first.
     )
     .option(
       '--strategy <names>',
-      'strategies to compare, separated by commas (default: one,team, and also facts if the questions come with facts)',
+      'strategies to compare, separated by commas (default: "one,team"; "facts" is added if the questions have a facts field)',
     )
     .option('--limit <count>', 'use only this many questions from the start of the file')
     .option('--append <text>', 'add this to every question, such as "Answer in one short sentence."')
     .option('--record <file>', 'save LLM calls to this file, and reuse the calls that are already in it')
-    .option('--replay <file>', 'call no LLM, and take the replies from this file, which --record wrote')
+    .option('--replay <file>', 'take the replies from a file that --record wrote, instead of calling an LLM')
     .option('--out <folder>', 'folder for answers.jsonl and eval.svg', 'ampmesh-eval')
     .option('--json', 'print JSON')
     .action(evaluate);
@@ -104,7 +106,7 @@ async function evaluate(path: string, flags: EvalFlags): Promise<void> {
   const failed = answers.filter(({ answer }) => answer === '');
   if (failed.length === 0) return;
   note(
-    `${failed.length} of ${answers.length} runs gave no answer and count as wrong. The first: ${failed[0]!.end}`,
+    `${failed.length} of ${countOf(answers.length, 'run')} gave no answer and count as wrong. The first: ${failed[0]!.end}`,
   );
   process.exitCode = exitCodes.failure;
 }

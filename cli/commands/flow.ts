@@ -55,7 +55,7 @@ export function addFlowCommand(program: Command): void {
   const withValues = (usage: string, summary: string) =>
     addPersonCommand(parent, usage, summary).option(
       '--set <name=value>',
-      'a value for {{name}}; may be repeated',
+      'value for the placeholder {{name}}; may be repeated',
       several,
     );
   const out = ['--out <folder>', "folder for each step's output, files and certificates"] as const;
@@ -78,10 +78,7 @@ export function addFlowCommand(program: Command): void {
   withValues('run <file>', 'start a workflow and follow its progress')
     .option('--attach <file>', 'a file to attach to the steps; may be repeated', several)
     .option('--detach', "print the run's id and exit")
-    .option(
-      '--yes',
-      'do not ask for confirmation, even if a step could run without the approval that comes before it',
-    )
+    .option('--yes', 'start without asking for confirmation, even if a step could bypass an approval')
     .option('--id <id>', 'idempotency key: repeating the command does not start a second run')
     .option(...out)
     .action(runFlowFile);
@@ -114,7 +111,7 @@ export function addFlowCommand(program: Command): void {
       print(
         flags.json === true
           ? json({ id })
-          : `${id} is stopping. A running step with a side effect is not interrupted. Finished steps that have an undo will be undone.`,
+          : `${id} is stopping. A running step with a side effect is not interrupted. Finished steps that have an "undo" field will be undone.`,
       );
       note(command('ampmesh', 'flow', 'follow', id));
     },
@@ -145,13 +142,13 @@ export function addFlowCommand(program: Command): void {
       if (order.flow.on === undefined)
         throw new AmpError('AMP-1502', `${id} is not a recurring workflow, because it has no "on" field.`);
       await flows.wake(id, word);
-      print(flags.json === true ? json({ id }) : `${id} runs a round.`);
+      print(flags.json === true ? json({ id }) : `${id} was triggered and starts a new round.`);
     },
   );
   addPersonCommand(
     parent,
     'rules [file]',
-    'show the policy for all workflows, or set it from a file (operator only)',
+    'show the rules that apply to all workflows; an operator can set the rules from a file',
   ).action(showOrSetRules);
   parent
     .command('suggest <goal>')
@@ -160,11 +157,7 @@ export function addFlowCommand(program: Command): void {
     .action(printSuggestion);
   withValues('plan <goal>', 'write a workflow for a goal, by reusing a successful plan or by asking an LLM')
     .option('--must <condition>', 'a constraint, such as "person before publish"; may be repeated', several)
-    .option(
-      '--by <who>',
-      'capability to search for when choosing the agent that writes the plan',
-      'Plans work in steps',
-    )
+    .option('--by <who>', 'capability of the agent that should write the plan', 'Plans work in steps')
     .option('--save <file>', 'file to write the workflow to', 'plan.yaml')
     .option('--fresh', 'do not reuse an earlier plan')
     .option('--run', 'run the workflow after planning')
@@ -193,7 +186,7 @@ async function findRun(flows: Flows, said: string): Promise<string> {
   }
   throw new AmpError(
     'AMP-1502',
-    `You have no run "${said}". \`ampmesh flow list\` shows your runs, and with --operator everybody's.`,
+    `You have no run "${said}". \`ampmesh flow list\` shows your runs. Add --operator to see the runs of all users.`,
   );
 }
 
@@ -239,7 +232,7 @@ async function answer({ flows, shown, word, flags }: AboutRun, verdict: 'approve
       'AMP-1502',
       other
         ? 'Several approvals are waiting. Name one.'
-        : `No ${word ? 'such ' : ''}question waits in ${shown.id}; its state: ${describeFlowState(shown)}.`,
+        : `No ${word ? 'such ' : ''}question is waiting in the run ${shown.id}. The run's state is: ${describeFlowState(shown)}.`,
     );
   }
   const { options, needsOperator, question } = asked;

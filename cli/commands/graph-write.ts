@@ -1,4 +1,5 @@
 /** `ampmesh graph claim|support|dispute|retract|settle|news`: writes to a knowledge graph under the user's own key. */
+
 import type { Command } from 'commander';
 import {
   type Agent,
@@ -8,6 +9,7 @@ import {
   openMemory,
   runBeliefRounds,
 } from '../../client/index.ts';
+import { countOf } from '../../protocol/count-of.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { asAgent, findNamed } from '../as-agent.ts';
 import { exitCodes } from '../exit.ts';
@@ -43,7 +45,7 @@ export function addGraphWriting(graph: Command): void {
       const { id } = await findEntity(agent, flags, said);
       await openMemory(agent, flags.space).attest(id, { stance, evidence: flags.evidence ?? [] });
       await showStanding(agent, flags, id);
-    }).option('--evidence <source...>', 'your evidence');
+    }).option('--evidence <source...>', 'sources that back up your position');
   add(
     'retract <entity>',
     'retract your claim, and invalidate cached answers that used the claim',
@@ -53,10 +55,11 @@ export function addGraphWriting(graph: Command): void {
       await showStanding(agent, flags, id);
     },
   );
-  add('settle <entity>', 'let agents estimate how likely a claim is, over several rounds', settle).option(
-    '--among <name...>',
-    'ask these agents (default: up to five agents whose skills match the claim)',
-  );
+  add(
+    'settle <entity>',
+    'ask agents, in several rounds, how likely it is that a claim is true',
+    settle,
+  ).option('--among <name...>', 'ask these agents (default: up to five agents whose skills match the claim)');
   add('news', 'list the responses to your claims', async (agent, flags) => {
     const lines = await openAwareness(agent, flags.space).news();
     if (flags.json === true) print(json(lines));
@@ -83,7 +86,7 @@ async function showStanding(agent: Agent, flags: Flags, id: string): Promise<voi
   note(
     `Status: ${entity.status}.${entity.lacks === undefined ? '' : ` To be a fact it needs ${entity.lacks}.`}`,
     ...(entity.lacks?.includes('another node')
-      ? ['In a mesh of one node, start it with --independence model.']
+      ? ['If the mesh has only one node, start that node with --independence model.']
       : []),
   );
 }
@@ -108,7 +111,7 @@ async function settle(agent: Agent, flags: Flags, said: string): Promise<void> {
   });
   const { probability, spread, isSettled, rounds, failed } = result;
   for (const one of failed) note(`${nameOf(one.agent)} dropped out: ${one.reason}`);
-  const text = `${isSettled ? 'At rest' : 'Still moving'} after ${rounds.length} rounds: probability ${probability.toFixed(2)}, with a spread of ${spread.toFixed(2)}.`;
+  const text = `${isSettled ? 'Converged' : 'Not converged'} after ${countOf(rounds.length, 'round')}: probability ${probability.toFixed(2)}, with a spread of ${spread.toFixed(2)}.`;
   print(flags.json === true ? json({ entity: id, ...result }) : text);
   const memory = openMemory(agent, flags.space);
   const trail = rounds.map((round) =>

@@ -45,9 +45,15 @@ export function addGraphCommand(program: Command): void {
 `,
     );
   addMemoryFlags(graph.command('query [text]').summary('list graph entries by filter or by semantic search'))
-    .option('--type <type>', 'fact, hypothesis, question, goal, need, solution, gap, …')
-    .option('--status <status>', 'hypothesis, fact, disputed, contested, retracted, open, closed')
-    .option('--subject <subject>', 'subject of the claim')
+    .option(
+      '--type <type>',
+      'list only entries of this type, such as fact, hypothesis, question, goal, need, solution or gap',
+    )
+    .option(
+      '--status <status>',
+      'list only entries with this status: hypothesis, fact, disputed, contested, retracted, open or closed',
+    )
+    .option('--subject <subject>', 'list only claims about this subject')
     .option('--limit <count>', 'maximum number of results', '50')
     .action(query);
   addMemoryFlags(graph.command('known <problem>').summary('find similar problems that were solved'))
@@ -57,13 +63,19 @@ export function addGraphCommand(program: Command): void {
     graph.command('open').summary('list open questions, needs, goals, requirements and gaps'),
   ).action(showOpen);
   addMemoryFlags(
-    graph.command('show <entity>').summary('show an entry, who supports or disputes it, and its conflicts'),
+    graph
+      .command('show <entity>')
+      .summary('show an entry with the agents that support or dispute it, and any conflicting entries'),
   ).action(show);
   addMemoryFlags(
-    graph.command('history [entity]').summary('list the edits with their time, author and batch (frame)'),
+    graph
+      .command('history [entity]')
+      .summary(
+        'list the edits to the graph, each with its time, its author and the signed batch that contains it',
+      ),
   ).action(history);
   addMemoryFlags(graph.command('export').summary('export the whole graph'))
-    .option('--format <format>', formats.join(', '), 'json')
+    .option('--format <format>', `output format: ${formats.join(', ')}`, 'json')
     .action(exportGraph);
   addGraphWriting(graph);
 }

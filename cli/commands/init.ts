@@ -103,7 +103,7 @@ async function runInit(flags: InitFlags): Promise<void> {
   print(
     `Wrote ${file}${swarmKey === undefined ? '' : ' (it holds the swarm key: keep it private)'}.`,
     `This node is ${did}.`,
-    `Move ${recoveryFile} to a safe place off this machine. It can make any node an operator if this one is lost.`,
+    `Move ${recoveryFile} to a safe place off this machine. If this node is lost, that key can make any other node an operator.`,
     '',
     'Run it:',
     command('ampmesh', 'node', '--config', file),
@@ -112,7 +112,10 @@ async function runInit(flags: InitFlags): Promise<void> {
     'To keep the link out of command lines, write it to a file while this node runs, and pass that file to --join:',
     `${command('ampmesh', 'link')} > mesh.link`,
     ...(flags.address === undefined && others.length > 0
-      ? ['', `Loopback only: give --address ${others[0]?.address} so that other machines can reach it.`]
+      ? [
+          '',
+          `Loopback only: give --address ${others[0]?.address} so that other machines can reach this node.`,
+        ]
       : []),
   );
 }

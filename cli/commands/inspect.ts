@@ -7,6 +7,7 @@ import type { CommandSpeaker, NodeAccess } from '../../node/local/local-nodes.ts
 import { readView } from '../../node/local/node-client.ts';
 import type { MeshEvent } from '../../node/runtime/core/index.ts';
 import type { OutcomeEvidence } from '../../node/runtime/reputation/index.ts';
+import { countOf } from '../../protocol/count-of.ts';
 import { multilingualAdvice } from '../../protocol/errors.ts';
 import { needsFlag, parseNeeds } from '../ask/needs.ts';
 import type { NodeChoice } from '../find-nodes.ts';
@@ -93,7 +94,7 @@ export function addLookCommands(program: Command): void {
     'list pending and undeliverable messages (dead letters)',
     '  ampmesh mail\n  ampmesh mail --resend <id>',
   )
-    .option('--resend <id>', 'resend a dead letter')
+    .option('--resend <id>', 'resend this undeliverable message')
     .option(
       '--page <number>',
       `page number, with ${mailPageLength} messages per page; --json prints all pages by default`,
@@ -126,13 +127,15 @@ export function addLookCommands(program: Command): void {
         ]),
       );
       if (pageCount > 1)
-        note(`Page ${page} of ${pageCount}, ${mail.length} messages in all; others with --page.`);
+        note(
+          `Page ${page} of ${pageCount}, ${countOf(mail.length, 'message')} in all. Use --page to see the other pages.`,
+        );
       const dropped = (await readView<{ ignored: Record<string, number> }>(node, '/status')).ignored[
         'delivery dead-dropped'
       ];
       if (dropped !== undefined)
         note(
-          `${dropped} older dead letters were dropped since the node started. Raise the setting keepDeadLetters to keep more.`,
+          `Since it started, the node has dropped ${countOf(dropped, 'older dead letter')}. Raise the setting keepDeadLetters to keep more.`,
         );
     });
   addLook(
@@ -144,7 +147,7 @@ export function addLookCommands(program: Command): void {
     .option('-f, --follow', 'keep printing new events')
     .option('--job <id>', 'show only this job, by message id or space id')
     .option('--full', 'do not shorten messages')
-    .option('--shares', 'show what share of the messages each agent sent')
+    .option('--shares', 'show the percentage of the messages that each agent sent')
     .action(showEvents);
   addLook(
     program,
@@ -328,7 +331,9 @@ async function discover(
         part.hits.length > 0 &&
         part.hits.every((hit) => !(hit.isFit ?? (hit.factors.similarity as number) >= 0.2))
       )
-        note(`Nobody fits well: so low a similarity is often chance. Try other words. ${multilingualAdvice}`);
+        note(
+          `No agent fits well: similarities this low are often accidental. Try other words. ${multilingualAdvice}`,
+        );
     }
     const { via, nodesAskedCount, isMaybeIncomplete, reasons } = found.explain as {
       via: string;
@@ -337,7 +342,7 @@ async function discover(
       reasons: string[];
     };
     note(
-      `Found by ${via}, ${nodesAskedCount} node${nodesAskedCount === 1 ? '' : 's'} asked${isMaybeIncomplete ? `; may be incomplete: ${reasons.join(', ')}` : ''}.`,
+      `Found by ${via}, ${countOf(nodesAskedCount, 'node')} asked${isMaybeIncomplete ? `; may be incomplete: ${reasons.join(', ')}` : ''}.`,
     );
   } finally {
     agent.close();

@@ -26,7 +26,7 @@ interface JobsFlags extends PersonFlags {
 export function addJobsCommand(program: Command): void {
   const parent = program
     .command('jobs')
-    .summary('manage detached jobs')
+    .summary('manage background jobs, which "ask --detach" starts')
     .addHelpText(
       'before',
       `Examples:
@@ -60,14 +60,19 @@ Jobs belong to the file "key" in AMPMESH_HOME (~/.ampmesh): copy it to see them 
     'ampmesh-out',
   );
   add('cancel', 'cancel a job', async (jobs, id, flags) => printTasks([await jobs.cancel(id)], flags));
-  add('retry', 'resume a failed, cancelled or degraded job', async (jobs, id, flags) =>
-    printTasks([await jobs.retry(id)], flags),
+  add(
+    'retry',
+    'resume a job that failed, was cancelled or ended with a partial answer',
+    async (jobs, id, flags) => printTasks([await jobs.retry(id)], flags),
   );
   add('rollback', 'resume a job from an earlier checkpoint', async (jobs, id, flags) => {
     printJob(await jobs.rollback(id, readWhole('--to', flags.to)!), flags);
     if (flags.json !== true)
       note('The job is running again from that checkpoint.', command('ampmesh', 'jobs', 'follow', id));
-  }).requiredOption('--to <number>', 'checkpoint number; 0 restarts from the beginning');
+  }).requiredOption(
+    '--to <number>',
+    'number of the checkpoint (saved state) to resume from; 0 restarts from the beginning',
+  );
 }
 
 function printJob(job: TaskShown, flags: JobsFlags): void {

@@ -27,13 +27,13 @@ export function addLandCommand(program: Command): void {
     .description(
       'Rebases each handed-in task in a temporary copy, tests every commit, and advances the integration branch. It uses no LLM and never changes your working tree. More: docs/task-board.md',
     )
-    .requiredOption('--test <command>', 'shell command that must succeed for a commit to land')
+    .requiredOption('--test <command>', 'shell command that must succeed before a commit is merged')
     .option('--setup <command>', 'shell command that runs before each test, such as "npm ci"')
     .option('--branch <name>', 'local branch that receives the merged commits', 'integration')
     .option('--timeout <time>', 'time limit for each run of a command', '30m')
     .option(
       '--once',
-      'exit when no task waits to be merged; the exit code is 1 if a task was rejected and reopened',
+      'exit when no task is waiting to be merged; the exit code is 1 if a task was rejected and reopened',
     )
     .option('--allow-failing-base', 'start even if the tests already fail before any task is merged')
     .action(land);

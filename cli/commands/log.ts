@@ -2,6 +2,7 @@
  * `ampmesh log verify|replay`: checks a stopped node's knowledge graph from its files. It verifies every row, hash
  * chain and signature, and that the state is the same in any replay order.
  */
+
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Command } from 'commander';
@@ -27,6 +28,7 @@ import {
 } from '../../node/runtime/graph/index.ts';
 import { agentsBucket } from '../../node/runtime/presence/index.ts';
 import { toHex, utf8 } from '../../protocol/bytes.ts';
+import { countOf } from '../../protocol/count-of.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { Keys } from '../../protocol/ports.ts';
 import { type Attachment, attachmentSignature, type Members } from '../../protocol/records.ts';
@@ -54,7 +56,7 @@ Exit codes: 0 valid; 1 verification failed; 2 the folder holds no node.
 `,
     );
   for (const [name, summary, run] of [
-    ['verify', 'verify every row, hash chain and signature', verifyLog],
+    ['verify', 'verify every stored row, hash chain and signature of the knowledge graph', verifyLog],
     ['replay', 'check that replaying the edits in any order gives the same graph', replayLog],
   ] as const) {
     log
@@ -106,7 +108,9 @@ function createCheckingKeys(store: SqliteStore): Keys {
 
 function show({ space, frames, problems, ...facts }: SpaceReport): void {
   const rest = Object.entries(facts).map(([name, value]) => `${name} ${String(value)}`);
-  print(`${problems.length === 0 ? 'good' : 'BAD '} ${space}: ${frames} frames, ${rest.join(', ')}`);
+  print(
+    `${problems.length === 0 ? 'good' : 'BAD '} ${space}: ${countOf(frames, 'frame')}, ${rest.join(', ')}`,
+  );
   for (const problem of problems) print(`     ${problem}`);
 }
 
@@ -157,7 +161,7 @@ function verifyLog({ store, keys, mesh }: Log, space: string): SpaceReport {
       problems.push(`${place} does not refer to the previous frame`);
     if (!checkSignature(keys, frameSignature(frame))) problems.push(`${place} has a wrong signature`);
     if (frame.key !== undefined && !isVouched(frame))
-      problems.push(`${place} is signed by a key without a valid attachment`);
+      problems.push(`${place} is signed by a key that its author has not authorized`);
     before = frame;
   }
   return { space, frames: frames.length, chains: chainCount, checkpoints: checkpoints.length, problems };

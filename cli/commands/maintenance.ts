@@ -1,9 +1,11 @@
 /** `ampmesh link|backup|restore|compact|forget`: node maintenance. */
+
 import { cpSync, existsSync, fchmodSync, fstatSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import type { Command } from 'commander';
 import { folderOfAgents } from '../../agents/host/agent-home.ts';
 import { type LocalNode, listLocalNodes } from '../../node/local/local-nodes.ts';
+import { countOf } from '../../protocol/count-of.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { chooseLinkAddresses, readJoinLink, writeJoinLink } from '../../server/join-link.ts';
 import {
@@ -26,15 +28,12 @@ export function addMaintenanceCommands(program: Command): void {
     'print a join link for other machines',
     '  ampmesh link > lab.link\n  ampmesh node --join lab.link      on the other machine',
   )
-    .option('--node <name|url>', 'a node on this machine (AMPMESH_NODE)')
+    .option('--node <name|url>', 'a node on this machine (env: AMPMESH_NODE)')
     .action(printLink);
   withOperatorFlags(
     add('backup <folder>', 'back up a running node into a new folder', '  ampmesh backup /backups/monday'),
   )
-    .option(
-      '--agents',
-      'also copy the keys and memories of the agents of this machine, which must be stopped',
-    )
+    .option('--agents', "also copy the keys and memories of this machine's agents; stop the agents first")
     .action(backUp);
   add(
     'restore <folder>',
@@ -47,7 +46,7 @@ export function addMaintenanceCommands(program: Command): void {
   withOperatorFlags(
     add(
       'compact',
-      'reclaim unused disk space; the node pauses while this runs',
+      'reclaim unused disk space; the node pauses until the command has finished',
       '  ampmesh compact\n  ampmesh compact --history',
     ),
   )
@@ -120,7 +119,7 @@ async function backUp(given: string, flags: OperatorFlags & { readonly agents?: 
   const fileCount = Object.keys(files).length;
   if (flags.json === true) return print(json({ folder, name, atMs, fileCount }));
   print(
-    `Wrote ${fileCount} files to ${folder}. They contain the node's keys, so keep them private. To restore them:`,
+    `Wrote ${countOf(fileCount, 'file')} to ${folder}. They contain the node's keys, so keep them private. To restore them:`,
     command('ampmesh', 'restore', folder),
   );
   if (agents === undefined && existsSync(folderOfAgents()))
@@ -147,7 +146,7 @@ async function restore(
       : ['--config', existsSync(list.config) ? list.config : join(data, savedConfigFile)];
   print(
     `Restored "${list.name}" as of ${showMinute(list.atMs)} to ${data}.`,
-    'It has the same identity as the original node, so never run both. Start it with this command, adding any flags that it had:',
+    'The restored node has the same identity as the original, so never run both. Start it with this command, and add any flags that the original had:',
     command('ampmesh', 'node', ...config, '--data', data),
   );
 }
@@ -160,6 +159,6 @@ async function compact(flags: OperatorFlags & { readonly history?: boolean }): P
   });
   if (flags.json === true) return print(json(done));
   print(
-    `From ${showSize(done.bytesBefore)} to ${showSize(done.bytesAfter)}. Removed: ${done.fileCount} old files, ${done.agentCount} stale agents, ${done.frameCount} frames of history.`,
+    `From ${showSize(done.bytesBefore)} to ${showSize(done.bytesAfter)}. Removed: ${countOf(done.fileCount, 'old file')}, ${countOf(done.agentCount, 'stale agent')}, ${countOf(done.frameCount, 'frame')} of history.`,
   );
 }

@@ -20,9 +20,9 @@ If no node is running, one is started and keeps running. More: docs/assistants.m
     )
     .showHelpAfterError('("mcp install" adds it to your assistants, "mcp install --undo" takes it out)')
     .option('--name <name>', "the assistant's name in the mesh (default: folder@machine)")
-    .option('--node <name|url>', 'nodes to join, separated by commas (AMPMESH_NODE)')
-    .option('--token <token>', 'access token (AMPMESH_TOKEN)')
-    .option('--token-file <file>', 'read the token from this file (AMPMESH_TOKEN_FILE)')
+    .option('--node <name|url>', 'nodes to join, separated by commas (env: AMPMESH_NODE)')
+    .option('--token <token>', 'access token (env: AMPMESH_TOKEN)')
+    .option('--token-file <file>', 'read the token from this file (env: AMPMESH_TOKEN_FILE)')
     .option('--files <folder>', 'the only folder whose files may be attached (default: the current one)')
     .action(async (flags: McpFlags) => (await import('../mcp/stdio.ts')).serveAssistant(flags));
   mcp
@@ -30,10 +30,10 @@ If no node is running, one is started and keeps running. More: docs/assistants.m
     .summary('add ampmesh to the MCP settings of your assistants')
     .argument(
       '[assistant...]',
-      'claude, cursor, vscode, codex, gemini, qwen, opencode (default: all that have settings)',
+      'claude, cursor, vscode, codex, gemini, qwen, opencode (default: every assistant whose settings are found)',
     )
     .option('--yes', 'write without asking')
-    .option('--undo', 'remove the entry and the hooks')
+    .option('--undo', "remove ampmesh and its hooks from the assistants' settings")
     .option('--no-hooks', 'do not install the hooks that tell the assistant about waiting messages and tasks')
     .option(
       '--home <folder>',
@@ -46,7 +46,7 @@ If no node is running, one is started and keeps running. More: docs/assistants.m
     });
   mcp
     .command('hook')
-    .summary('tell an assistant about waiting work; "mcp install" configures this')
+    .summary('tell an assistant that messages or tasks are waiting; "mcp install" sets up this hook')
     .addArgument(
       new Argument('<event>', 'the start of a session, or the end of a turn').choices(['start', 'end']),
     )

@@ -1,7 +1,9 @@
 /** Queries a space's knowledge graph, for the commands `graph`, `traces` and `why`. */
+
 import type { Command } from 'commander';
 import type { NodeAccess } from '../../node/local/local-nodes.ts';
 import { readView } from '../../node/local/node-client.ts';
+import { countOf } from '../../protocol/count-of.ts';
 import type { NodeChoice } from '../find-nodes.ts';
 import { findNodes } from '../find-nodes.ts';
 import { addNodeFlags } from '../node-flags.ts';
@@ -20,7 +22,7 @@ export function addMemoryFlags(command: Command): Command {
   return addNodeFlags(
     command.option(
       '--space <id>',
-      'id of the space (a group of agents with its own graph); all agents belong to the commons',
+      'id of the space (a group of agents with its own graph); "commons" is the space that all agents belong to',
       'commons',
     ),
   );
@@ -40,7 +42,9 @@ export async function askSpace(
   });
   const { missingFrames } = answer.explain;
   if (missingFrames !== undefined)
-    note(`This node is still catching up: it lacks ${missingFrames} edits, so the result may be incomplete.`);
+    note(
+      `This node is still catching up: it lacks ${countOf(Number(missingFrames), 'edit')}, so the result may be incomplete.`,
+    );
   return answer;
 }
 

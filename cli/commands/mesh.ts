@@ -33,13 +33,14 @@ export function addMeshCommand(program: Command): void {
       else printMembers(members);
     },
   );
-  add('remove <node>', 'remove a node; new nodes then need an invitation').action(
-    (node: string, flags: OperatorFlags) => change(flags, { change: 'remove', node }),
-  );
-  add('invite <node>', 'allow a node that has the join link to join the mesh')
+  add(
+    'remove <node>',
+    'remove a node from the mesh; from then on, new nodes can join only by invitation',
+  ).action((node: string, flags: OperatorFlags) => change(flags, { change: 'remove', node }));
+  add('invite <node>', 'invite a node to the mesh; the node also needs the join link')
     .option(
       '--until <when>',
-      'when the membership ends: a date, or a duration such as 12h or 30d; with this flag, all new nodes need an invitation',
+      'when the membership ends: a date, or a duration such as 12h or 30d; this flag also makes invitations mandatory for all new nodes',
     )
     .action((node: string, flags: OperatorFlags & { readonly until?: string }) =>
       change(flags, {
@@ -63,7 +64,9 @@ async function change(flags: OperatorFlags, wanted: object): Promise<void> {
   printMembers(changed);
   printUnheard(changed.unheard);
   if ('change' in wanted && wanted.change === 'remove')
-    print('If it was a keeper, the mesh now tolerates fewer failures. Check with "ampmesh queue keepers".');
+    print(
+      'If the removed node stored jobs and queues, the mesh now tolerates fewer failures. Check with "ampmesh queue keepers".',
+    );
 }
 
 function printMembers({ nodes, invitedOnly }: MeshMembers): void {

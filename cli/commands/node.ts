@@ -24,10 +24,10 @@ export function addNodeCommand(program: Command): void {
                                             the node remembers it, and "ampmesh node" starts it again
 `,
     )
-    .option('--config <file>', 'YAML file with settings (AMPMESH_CONFIG)')
+    .option('--config <file>', 'YAML file with settings (env: AMPMESH_CONFIG)')
     .option(
       '--join <link>',
-      'join a mesh: give the join link, a file that contains the link, or - for stdin; the node saves the link and the other flags',
+      'join a mesh: give the join link, a file that contains the link, or - for stdin; the link and the other flags are saved for later starts',
     )
     .option(
       '--remember',
@@ -76,7 +76,7 @@ async function runNode(flags: Record<string, unknown>): Promise<void> {
     onFatal(error) {
       log.fatal(
         { error: error instanceof Error ? error.message : String(error) },
-        'a write to disk failed: stopping, nothing more is acknowledged',
+        'a write to disk failed, so the node stops and acknowledges no further messages',
       );
       process.exit(1);
     },
@@ -92,7 +92,7 @@ async function runNode(flags: Record<string, unknown>): Promise<void> {
   )
     log.info(
       { did: node.did, data: values.data },
-      'this node is not one of its `operators`: the key from "ampmesh init" is in another data folder',
+      'this node is not listed in its own `operators` setting; the node key that "ampmesh init" created is in another data folder',
     );
   if (log.isForPeople) printBanner(node, values, Date.now() - startedAtMs);
   else

@@ -34,7 +34,7 @@ export function addOperatorCommands(mesh: Command): void {
   add('remove <node>', 'remove an operator or a recovery key, and revoke the tokens that it issued')
     .option(
       '--keep-tokens',
-      'keep the tokens that the operator issued valid; use this flag only if the machine was not stolen',
+      'do not revoke the tokens that this operator issued; never use this flag if the machine may have been stolen',
     )
     .action((node: string, flags: OperatorFlags & { readonly keepTokens?: boolean }) =>
       change(flags, { change: 'remove-operator', node, keepTokens: flags.keepTokens }),

@@ -4,6 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { type Command, Option } from 'commander';
 import type { Agent } from '../../client/connection/index.ts';
 import { type Queue, QueueLink } from '../../client/queue/index.ts';
+import { countOf } from '../../protocol/count-of.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { scheduleOverlaps, taskStates } from '../../protocol/queue/requests.ts';
 import type { QueuedState, QueueStats, TaskRecord } from '../../protocol/queue/task-record.ts';
@@ -78,14 +79,14 @@ export function addQueueCommand(program: Command): void {
       '--unique',
       "use each value as its task's idempotency key, so that repeating the command adds no duplicates",
     )
-    .option('--priority <number>', 'higher values start first; -1000 to 1000')
+    .option('--priority <number>', 'priority from -1000 to 1000; tasks with higher values start first')
     .option('--delay <time>', 'wait this long before the first attempt, such as 30s, 5m or 2h')
-    .option('--key <key>', 'tasks with the same key run in order')
+    .option('--key <key>', 'tasks with the same key start in the order in which they were added')
     .option('--limit <count>', 'number of tasks with the same --key that may run at once (default: 1)')
     .option('--after <id...>', 'start only after these tasks are done')
     .option(
       '--keys <key...>',
-      'lock these names while the task runs, so that tasks that need them wait; locking "a" also locks "a/b"',
+      'names to lock while the task runs; other tasks that lock the same names must wait; locking "a" also locks "a/b"',
     )
     .option('--tries <count>', "maximum attempts (default: the queue's setting)")
     .option('--timeout <time>', 'time limit for each attempt')
@@ -115,13 +116,16 @@ export function addQueueCommand(program: Command): void {
     )
     .option(
       '--acp <command>',
-      'serve a task board with this coding agent; the queue name "board" selects the board of this repository',
+      'command that starts a coding agent to work on a task board; give "board" as the queue name to use this repository\'s board',
     )
     .option(
       '--setup <command>',
       "for a task board: shell command that prepares each task's copy of the repository",
     )
-    .option('--timeout <time>', 'for a task board: time limit for the setup, and for the work (default: 1h)')
+    .option(
+      '--timeout <time>',
+      "for a task board: time limit that applies separately to the setup and to the agent's work (default: 1h)",
+    )
     .action(serveCommand);
   add('tasks <queue>', 'list the tasks of a queue', listTasks).addOption(
     new Option('--state <state>', 'list only tasks in this state').choices(taskStates),
@@ -136,20 +140,23 @@ export function addQueueCommand(program: Command): void {
   )
     .option('--wait', 'without an id: wait for all tasks to end first')
     .option('--out <folder>', 'folder for result files, with one subfolder for each task', 'ampmesh-out');
-  add('cancel <queue> [id]', 'cancel a task, or dismiss a task that failed for good', (asked) =>
+  add('cancel <queue> [id]', 'cancel a task, or dismiss a task that has failed permanently', (asked) =>
     asked.flags.all === true
       ? clearTasks(asked, ['waiting', 'working'], 'cancelled')
       : changeTasks(asked, asked.queue.cancel),
   )
-    .option('--dead', 'apply to all dead letters (tasks that failed for good)')
+    .option('--dead', 'apply the command to all tasks that have failed permanently (dead letters)')
     .addOption(
       new Option(
         '--all',
         'cancel all your waiting and running tasks; with --operator, cancel those of all users',
       ).conflicts('dead'),
     );
-  add('purge <queue>', "delete your ended tasks and their results (all users' with --operator)", (asked) =>
-    clearTasks(asked, asked.flags.state === undefined ? endedStates : [asked.flags.state], 'deleted'),
+  add(
+    'purge <queue>',
+    'delete your tasks that have ended, and their results; --operator includes all users',
+    (asked) =>
+      clearTasks(asked, asked.flags.state === undefined ? endedStates : [asked.flags.state], 'deleted'),
   ).addOption(new Option('--state <state>', 'delete only tasks in this state').choices(endedStates));
   addPersonCommand(
     parent,
@@ -165,11 +172,14 @@ export function addQueueCommand(program: Command): void {
   );
   add('retry <queue> [id]', 'retry a task', retry).option(
     '--dead',
-    'apply to all dead letters (tasks that failed for good)',
+    'apply the command to all tasks that have failed permanently (dead letters)',
   );
   add('rollback <queue> <id>', 'resume a task from an earlier checkpoint', async ({ queue, id, flags }) =>
     printTask(await queue.rollback(id, readWhole('--to', flags.to)!), flags),
-  ).requiredOption('--to <number>', 'checkpoint number; 0 restarts from the beginning');
+  ).requiredOption(
+    '--to <number>',
+    'number of the checkpoint (saved state) to resume from; 0 restarts from the beginning',
+  );
   add('unschedule <queue> <id>', 'remove a schedule', async ({ queue, id }) => {
     if (!(await queue.unschedule(id))) throw new AmpError('AMP-1502', `${queue.name} has no schedule ${id}.`);
   });
@@ -177,11 +187,14 @@ export function addQueueCommand(program: Command): void {
     .option('--lease <time>', 'requeue a task if its worker sends no heartbeat for this long (default: 30s)')
     .option(
       '--tries <count>',
-      'number of attempts before a task is given up and kept as a dead letter (default: 3)',
+      'number of attempts before a task fails permanently and becomes a dead letter (default: 3)',
     )
     .option('--pause <time>', 'delay before the first retry; doubles after each failure (default: 1s)')
     .option('--keep <time>', 'how long to keep tasks after they have ended (default: 7d)')
-    .option('--concurrency <count>', 'concurrency limit across all workers (default: 0, unlimited)')
+    .option(
+      '--concurrency <count>',
+      'concurrency limit across all workers (default: 0, which means no limit)',
+    )
     .option('--paused', 'pause the queue')
     .option('--no-paused', 'resume the queue');
   addKeepersCommand(parent);
@@ -211,7 +224,7 @@ function listQueues(flags: QueueFlags): Promise<void> {
     for (const { queue, schedules } of all)
       for (const { name, cron, timezone, nextAt, skippedCount } of schedules)
         print(
-          `${queue}: schedule ${name}, "${cron}" in ${timezone}, next at ${showMoment(nextAt)}${skippedCount ? `; skipped ${skippedCount} times` : ''}`,
+          `${queue}: schedule ${name}, "${cron}" in ${timezone}, next at ${showMoment(nextAt)}${skippedCount ? `; skipped ${countOf(skippedCount, 'time')}` : ''}`,
         );
   });
 }
@@ -226,7 +239,7 @@ async function listTasks({ agent, queue, flags }: Asked): Promise<void> {
       else tasks.push(task);
     }
     if (count > shownMax)
-      note(`Showing only the tasks that are ${state}, the first ${shownMax}. --json lists all.`);
+      note(`Showing only the first ${shownMax} tasks that are ${state}. --json lists all.`);
   }
   if (tasks.length === 0) await checkQueueExists({ agent, queue });
   printTasks(tasks, flags);
@@ -314,7 +327,7 @@ async function retry(asked: Asked): Promise<void> {
   });
   if (hasFiles)
     note(
-      'A retry uses the file as it was added. To use a corrected file, add it again and dismiss its old task with "queue cancel".',
+      'A retry uses the original version of the file. To use a corrected file, add it as a new task, and dismiss the old task with "queue cancel".',
     );
 }
 

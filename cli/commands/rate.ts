@@ -1,6 +1,8 @@
 /** `ampmesh rate` and `ampmesh trial`: score answers. The scores influence how later teams are chosen. */
+
 import type { Command } from 'commander';
 import { rateAnswer, readAgentKey } from '../../client/index.ts';
+import { countOf } from '../../protocol/count-of.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { openAnswerFiles } from '../answer-cache/answer-files.ts';
 import { findAsked } from '../answer-cache/cached-ask.ts';
@@ -35,7 +37,7 @@ export function addRateCommands(program: Command): void {
       `Examples:
   ampmesh trial writer-old writer-new --cases cases.yaml
 
-cases.yaml is a list; expect and avoid are words that a good answer has, or has not:
+cases.yaml is a list; a good answer contains the words in "expect" and none of the words in "avoid":
   - { ask: "Which region sells most?", attach: sales.csv, expect: North, avoid: [South, sorry] }
 `,
     )
@@ -59,7 +61,7 @@ async function rate(said: string, flags: AgentFlags & { readonly job?: string })
     if (flags.json === true) print(json({ job: job.id, score }));
     else
       print(
-        `Rated ${score}${score < 0.5 ? ', and forgotten' : ''}: the answer to "${asked.query.slice(0, 200)}"`,
+        `Rated ${score}${score < 0.5 ? ', and removed from the cache' : ''}: the answer to "${asked.query.slice(0, 200)}"`,
         ...(score < 0.5 ? ['If the wrong agent answered, ask again with --agent NAME.'] : []),
       );
   });
@@ -93,9 +95,9 @@ async function runTrial(
   const { means, wins, interval } = figures;
   print(
     `Mean score: ${first} ${means[0].toFixed(2)}, ${second} ${means[1].toFixed(2)}.`,
-    `They differ in ${wins[0] + wins[1]} of ${cases.length} cases; ${second} wins ${wins[1]} of these (95 % interval: ${Math.round(interval.low * 100)} to ${Math.round(interval.high * 100)} %).`,
+    `The scores differ in ${wins[0] + wins[1]} of ${countOf(cases.length, 'case')}; ${second} wins ${wins[1]} of these (95 % interval: ${Math.round(interval.low * 100)} to ${Math.round(interval.high * 100)} %).`,
     better === undefined
-      ? 'No clear difference. A verdict takes at least six cases in which they differ.'
+      ? 'No clear difference. A verdict needs at least six cases in which the scores differ.'
       : `${names[better]} is better.`,
   );
 }

@@ -1,9 +1,11 @@
 /** `ampmesh sim`: experiments on virtual time, from a scenario file to a page with a verdict. */
+
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { type Command, Option } from 'commander';
 import { describeMachine } from '../../bench/report.ts';
 import { readProjectVersion } from '../../node/package-info.ts';
+import { countOf } from '../../protocol/count-of.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { listScenarios, openScenario } from '../../sim/scenario/built-in.ts';
 import { fingerprintCode } from '../../sim/scenario/code-version.ts';
@@ -100,20 +102,31 @@ function addRuns(sim: Command): void {
       .argument('<scenario>', 'a file, or the name of a built-in scenario')
       .summary(summary)
       .addHelpText('before', examples)
-      .option('--set <key=values>', 'a parameter: 3, or 1,2,3, or 0..0.4 step 0.1 (repeat)', collect, [])
-      .option('--seeds <seeds>', '1..30, or 1,2,7')
+      .option(
+        '--set <key=values>',
+        'set a parameter to a value (3), a list (1,2,3) or a range (0..0.4 step 0.1); may be repeated',
+        collect,
+        [],
+      )
+      .option('--seeds <seeds>', 'random seeds to run, as a range (1..30) or a list (1,2,7)')
       .addOption(
         new Option('-j, --jobs <count>', 'number of worker threads').default(
           String(availableParallelism()),
           'one per CPU core',
         ),
       )
-      .option('--out <folder>', 'results folder; finished runs in it are reused')
-      .option('--shard <i/n>', 'run only shard i of n')
+      .option(
+        '--out <folder>',
+        'folder for the results; runs that are already finished there are not repeated',
+      )
+      .option('--shard <i/n>', 'split the runs into n parts (shards), and run only part i')
       .option('--json', 'print the summary as one line of JSON')
       .action((scenario: string, flags: RunFlags) => runScenario(scenario, flags, isSweep));
     if (!isSweep)
-      command.option('--live', 'use real nodes on this machine; for gossip scenarios and your own agents');
+      command.option(
+        '--live',
+        'run on real nodes on this machine; works for gossip scenarios and for scenarios with your own agents',
+      );
   }
 }
 
@@ -168,7 +181,7 @@ async function runScenario(scenario: string, flags: RunFlags, isSweep: boolean):
   note('');
   if (summary === undefined) {
     note(
-      `${folder} holds ${results.runs.length} of ${results.record.runs.length} runs. Repeat the command to continue, or combine shards with \`ampmesh sim merge\`.`,
+      `${folder} holds ${results.runs.length} of ${countOf(results.record.runs.length, 'run')}. Repeat the command to continue, or combine shards with \`ampmesh sim merge\`.`,
     );
     nameFailed(results);
     if (abort.signal.aborted) process.exitCode = exitCodes.interrupted;

@@ -24,17 +24,23 @@ export function addSpaceCommand(program: Command): void {
   const add = (name: string, summary: string) =>
     withOperatorFlags(space.command(name, { isDefault: name === 'list' }).summary(summary));
   add('list', "list the spaces of this node's agents").action(list);
-  add('show <space>', "show a space's members and quarantined entries").action(show);
+  add(
+    'show <space>',
+    "show a space's members, and the entries that are held back as possible prompt injection",
+  ).action(show);
   add('remove <space> <member>', 'remove a member, given its name, its DID or the end of its DID').action(
     (id: string, remove: string, flags: OperatorFlags) =>
       change(id, flags, { remove }, `${remove} is removed.`),
   );
-  add('quarantine <space>', 'hold back suspected prompt injection (on), or release all entries (off)')
+  add(
+    'quarantine <space>',
+    '"on" holds back entries that look like prompt injection; "off" releases all held entries',
+  )
     .addArgument(new Argument('<state>').choices(['on', 'off']))
     .action((id: string, state: string, flags: OperatorFlags) =>
       change(id, flags, { quarantine: state === 'on' }, `Quarantine is ${state}.`),
     );
-  add('release <space> <entry>', 'release one quarantined entry').action(
+  add('release <space> <entry>', 'release one entry that was held back as possible prompt injection').action(
     (id: string, release: string, flags: OperatorFlags) =>
       change(id, flags, { release }, 'The entry is released.'),
   );

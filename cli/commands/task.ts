@@ -55,7 +55,7 @@ const lockMs = 60_000;
 export function addTaskCommand(program: Command): void {
   const parent = program
     .command('task')
-    .summary("use this git repository's task board for coding agents")
+    .summary("manage this git repository's task board, which coding agents work on")
     .addHelpText(
       'before',
       `Examples:
@@ -76,13 +76,16 @@ More: docs/task-board.md
   const addForHolder = (usage: string, summary: string, action: Action) =>
     add(usage, summary, action, true).option(
       '--fencing <number>',
-      'the fencing number that `task take` printed; the command fails if the task was taken again since then',
+      'the number that `task take` printed for your reservation; the command fails if the task has been reserved again since then',
     );
-  const keepCommits = ['--commit <revision>', 'store these unfinished commits with the task'] as const;
+  const keepCommits = [
+    '--commit <revision>',
+    'branch or commit with your unfinished work, to store with the task',
+  ] as const;
 
   add(
     'list',
-    'list the tasks, and fetch the merged commits to the git ref ampmesh/board',
+    'list the tasks, and fetch the merged commits into the git ref ampmesh/board',
     listTasks,
   ).addOption(
     new Option('--state <state>', 'list only tasks in this state').choices(
@@ -91,31 +94,43 @@ More: docs/task-board.md
   );
   add(
     'add [text...]',
-    "add one task for each text; the first use uploads the repository's history to the mesh",
+    "add one task for each text; the first call also uploads the repository's history to the mesh",
     addTasks,
   )
     .option('--id <id>', 'a name for the task; if a task with this name exists, nothing is added')
     .option('--after <id...>', 'start only after the commits of these tasks have been merged')
-    .option('--paths <path...>', "files or folders to reserve, relative to the repository's top folder")
+    .option(
+      '--paths <path...>',
+      "files or folders that no other task may reserve at the same time, relative to the repository's top folder",
+    )
     .option(
       '--from <file>',
-      'read one task per line, as text or as JSON with text, id, after and paths; - reads stdin',
+      'read one task per line, as plain text or as JSON with the fields "text", "id", "after" and "paths"; - reads stdin',
     );
   add('show <id>', 'show a task with its notes and its last log', async ({ board }, [id], flags) => {
     const task = await showBoardTask(board, id!);
     report(flags, task, describeTask(task));
   });
-  add('take [id]', 'claim a task and its paths; exit code 1 if none is ready', takeTask, true)
+  add(
+    'take [id]',
+    'reserve a task and its files for yourself; exits with code 1 if no task is ready',
+    takeTask,
+    true,
+  )
     .option('--wait <time>', 'wait this long for a ready task')
     .option(
       '--lease <time>',
-      'reserve the task for this long; each note that you add restarts that time',
+      'reserve the task for this long; the time restarts whenever you add a note',
       '2h',
     );
-  addForHolder('hand-in <id>', 'pass your commits to the merge queue', async (session, [id], flags) => {
-    const handedIn = await session.handIn(id!, readUpdate(flags));
-    report(flags, handedIn, describeHandIn(handedIn));
-  }).option('--commit <revision>', 'the branch or commit to hand in (default: HEAD)');
+  addForHolder(
+    'hand-in <id>',
+    'submit your commits for a task to the merge queue',
+    async (session, [id], flags) => {
+      const handedIn = await session.handIn(id!, readUpdate(flags));
+      report(flags, handedIn, describeHandIn(handedIn));
+    },
+  ).option('--commit <revision>', 'the branch or commit to submit (default: HEAD)');
   add(
     'note <id> <text>',
     "add a note, or answer a task's question",
@@ -135,7 +150,7 @@ More: docs/task-board.md
   ).option(...keepCommits);
   addForHolder(
     'give-back <id>',
-    'release a task and its paths, so that another agent can take it',
+    'release a task and its files, so that another agent can take the task',
     async (session, [id], flags) => {
       await session.giveBack(id!, readUpdate(flags));
       report(flags, { id }, [`Task ${id} is free for others.`]);

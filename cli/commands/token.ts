@@ -36,7 +36,7 @@ Permissions: ask, join, watch, approve, operate; docs/permissions.md describes e
     );
   withOperatorFlags(token.command('create').summary('create a token and print it'))
     .requiredOption('--name <name>', 'name of the token')
-    .requiredOption('--may <rights>', 'permissions, separated by commas')
+    .requiredOption('--may <rights>', 'permissions, separated by commas: ask, join, watch, approve, operate')
     .requiredOption('--until <when>', 'expiry: a date, or a duration such as 12h or 30d')
     .action(create);
   withOperatorFlags(token.command('list', { isDefault: true }).summary('list the valid tokens')).action(list);
@@ -54,7 +54,7 @@ async function create(flags: TokenFlags): Promise<void> {
   if (flags.json === true) return print(json(made));
   print(made.token);
   note(
-    `Good until ${showMinute(made.expiresAt)}, at this node and at every node that has ${made.signer} as an operator.`,
+    `Valid until ${showMinute(made.expiresAt)}, at this node and at every node that has ${made.signer} as an operator.`,
   );
 }
 
@@ -81,7 +81,7 @@ async function revoke(name: string, flags: TokenFlags): Promise<void> {
   print(
     isRefused
       ? `${name} is revoked at this node, but may still be valid at others. Revoke it at the node that issued it.`
-      : `${name} is revoked, and its connections are closed. Work that it started continues; see ampmesh jobs --operator, queue and approvals.`,
+      : `${name} is revoked, and its connections are closed. Work that was started with this token continues; see ampmesh jobs --operator, queue and approvals.`,
   );
   printUnheard(unheard);
 }

@@ -17,7 +17,7 @@ export function addTracesCommand(program: Command): void {
   const traces = addMemoryFlags(
     program
       .command('traces [location]')
-      .summary('list or leave traces: decaying signals between agents (stigmergy)'),
+      .summary('list or leave traces, which are signals between agents that fade over time (stigmergy)'),
   )
     .addHelpText(
       'before',
@@ -30,8 +30,12 @@ export function addTracesCommand(program: Command): void {
     .action(showTraces);
   traces
     .command('leave <location>')
-    .summary('leave a trace, which loses half of its strength in each half-life')
-    .option('--kind <kind>', 'kind of the trace: a name of lower-case letters, digits and "-"', 'attention')
+    .summary('leave a trace (a signal for other agents that fades over time)')
+    .option(
+      '--kind <kind>',
+      'label for the kind of trace; may contain lower-case letters, digits and "-"',
+      'attention',
+    )
     .option('--amount <number>', 'strength to add; a negative number weakens the trace', '1')
     .option(
       '--half-life <time>',

@@ -127,20 +127,20 @@ interface WhyFlags {
 export function addWhyCommand(program: Command): void {
   program
     .command('why <message>')
-    .summary('show the messages behind a result, or the sources of a sentence in the last answer')
+    .summary('show the messages that led to a result, or the sources of a sentence in the last answer')
     .addHelpText(
       'before',
       'Examples:\n  ampmesh why 0197f6a0-…\n  ampmesh why <task, job or channel id> --json\n  ampmesh why "30 vacation days"\n',
     )
     .option(
       '--node <name|url>',
-      'nodes to query, separated by commas (AMPMESH_NODE; default: all local nodes)',
+      'nodes to query, separated by commas (env: AMPMESH_NODE; default: all local nodes)',
     )
-    .option('--token <token>', 'access token (AMPMESH_TOKEN)')
-    .option('--token-file <file>', 'read the token from this file (AMPMESH_TOKEN_FILE)')
+    .option('--token <token>', 'access token (env: AMPMESH_TOKEN)')
+    .option('--token-file <file>', 'read the token from this file (env: AMPMESH_TOKEN_FILE)')
     .option('--out <folder>', 'folder of the answer that contains the sentence', 'ampmesh-out')
     .option('--full', 'do not shorten messages')
-    .option('--json', 'one line of JSON for each message')
+    .option('--json', 'print one line of JSON for each message')
     .action(showWhy);
 }
 

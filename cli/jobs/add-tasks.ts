@@ -1,4 +1,5 @@
 /** `ampmesh queue add`: tasks from the command line, from the lines of a file, or by a schedule. */
+
 import { hash } from 'node:crypto';
 import { createReadStream, existsSync } from 'node:fs';
 import { buffer } from 'node:stream/consumers';
@@ -8,6 +9,7 @@ import { checkAttachments, checkTaskFiles, upload } from '../../agents/files/att
 import { saveResultFiles } from '../../agents/files/task-files.ts';
 import type { Agent } from '../../client/connection/index.ts';
 import { isPassing, type Queue, QueueLink } from '../../client/queue/index.ts';
+import { countOf } from '../../protocol/count-of.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { parseJsonExactly } from '../../protocol/json.ts';
 import { queueLimits } from '../../protocol/queue/requests.ts';
@@ -56,7 +58,7 @@ function warnAboutValues(said: readonly string[], texts: readonly string[]): voi
   const [only = ''] = said;
   if (texts.length === 1 && /\.(csv|tsv|txt|jsonl)$/i.test(only) && existsSync(only))
     note(
-      `Warning: the task's value is the name "${only}". Use --from for its lines, or --files for the file.`,
+      `Warning: the task's value is the file name "${only}", not the file's content. Use --from to add a task for each line, or --files to attach the file.`,
     );
   const rounded = texts.find((text) => /^\d[.,]\d+E\+\d\d$/.test(text));
   if (rounded !== undefined)
@@ -64,7 +66,8 @@ function warnAboutValues(said: readonly string[], texts: readonly string[]): voi
       `Warning: "${rounded}" looks like a long id that a spreadsheet rounded. Export that column as text.`,
     );
   const padded = texts.filter((text) => text !== text.trim()).length;
-  if (padded > 0) note(`Warning: spaces at the start or end are kept, in ${padded} of the values.`);
+  if (padded > 0)
+    note(`Warning: there are spaces at the start or end of ${padded} of the values. The spaces are kept.`);
 }
 
 export async function addTasks(name: string, said: readonly string[], flags: AddFlags): Promise<void> {
@@ -153,7 +156,9 @@ export async function addTasks(name: string, said: readonly string[], flags: Add
       throw failure.reason;
     }
     const stored =
-      flags.unique === true ? `${texts.length} values are stored, each only once` : `Added ${texts.length}`;
+      flags.unique === true
+        ? `${countOf(texts.length, 'value is', 'values are')} stored, each only once`
+        : `Added ${texts.length}`;
     if (flags.wait === true) note(`${stored}; waiting for workers. They stay in the queue if you stop here.`);
     else if (toldAtMs !== beganAtMs) note(`Added ${texts.length} of ${texts.length}.`);
     const labels = texts.values();
@@ -190,7 +195,7 @@ async function checkCapacity(agent: Agent, count: number): Promise<void> {
   if (openCount + count > limit)
     throw new AmpError(
       'AMP-2005',
-      `Nothing was added: ${count} new and ${openCount} open tasks exceed the limit of ${limit}.`,
+      `Nothing was added: ${count} new and ${countOf(openCount, 'open task')} exceed the limit of ${limit}.`,
     );
 }
 

@@ -17,12 +17,12 @@ export function addPersonCommand(parent: Command, usage: string, summary: string
   return parent
     .command(usage, { isDefault: usage === 'list' })
     .summary(summary)
-    .option('--node <name|url>', 'nodes to connect to, separated by commas (AMPMESH_NODE)')
-    .option('--token <token>', 'access token (AMPMESH_TOKEN)')
-    .option('--token-file <file>', 'read the token from this file (AMPMESH_TOKEN_FILE)')
+    .option('--node <name|url>', 'nodes to connect to, separated by commas (env: AMPMESH_NODE)')
+    .option('--token <token>', 'access token (env: AMPMESH_TOKEN)')
+    .option('--token-file <file>', 'read the token from this file (env: AMPMESH_TOKEN_FILE)')
     .option(
       '--operator',
-      "act as the operator, who also sees other users' work; needs the token file in the node's data folder",
+      "act as the node's operator, to include other users' work; this reads the file \"token\" in the node's data folder",
     )
     .option('--json', 'print one line of JSON for each item');
 }

@@ -23,7 +23,7 @@ export function addKeepersCommand(parent: Command): void {
   addPersonCommand(parent, 'keepers', 'list the nodes that store jobs and queues (the Raft voters)')
     .option(
       '--recover',
-      "restore service from this node's copy of the queues, after a majority of the keepers is lost for good",
+      "restart the queues from this node's copy; use this when a majority of the nodes that store them is permanently lost",
     )
     .option('--dry-run', 'with --recover: only show what would be kept and lost')
     .option('--yes', 'with --recover: do not ask for confirmation')
@@ -37,7 +37,7 @@ export function addKeepersCommand(parent: Command): void {
     'migrate',
     'move all jobs, queues and workflow runs between Raft and NATS JetStream',
   )
-    .addArgument(new Argument('<store>', 'the store to move to').choices(workStoreKinds))
+    .addArgument(new Argument('<store>', 'the destination').choices(workStoreKinds))
     .action(migrate);
 }
 
@@ -61,7 +61,7 @@ async function migrate(to: WorkStoreKind, flags: PersonFlags): Promise<void> {
     else if (Date.now() - heardAtMs > noLeaderMs)
       throw new AmpError(
         'AMP-2001',
-        'No leader answers. A migration that has begun continues when one is back.',
+        'No leader answers. If the migration has begun, it continues when there is a leader again.',
       );
     if (problem === undefined || problem === shown) continue;
     shown = problem;
@@ -98,14 +98,14 @@ function describeRecovery({
     return [
       `Kept: this node's copy, which ends at entry ${last.index}. Unfinished tasks: ${tasks.join(', ') || 'none'}.`,
       'Abandoned: the log in NATS. The work continues in a new Raft group.',
-      'Lost: later entries that only NATS has. If NATS and a leader work, nothing is changed.',
+      'Lost: later entries that only NATS has. If NATS is reachable and there is still a leader, the recovery changes nothing.',
     ];
   const names = otherKeepers.map(({ name, isHeard }) => `${name} (${isHeard ? 'connected' : 'unreachable'})`);
   return [
     `Kept: this node's log, which ends at term ${last.term}, entry ${last.index}. Unfinished tasks: ${tasks.join(', ') || 'none'}.`,
     `Abandoned: ${names.join(', ') || 'no other keeper'}.`,
-    'Lost: all later entries that only those nodes have. Their new tasks are missing, and tasks that they finished run again.',
-    'If one of them returns within a day, its missing tasks are merged. If the group still has a leader, nothing is changed.',
+    'Lost: all later entries that only those nodes have. Tasks that were added in those entries are missing, and tasks that were finished in those entries run again.',
+    'If one of those nodes returns within a day, the missing tasks are restored from its copy. If the group still has a leader, the recovery changes nothing.',
     ...(isRestored
       ? ['Warning: this copy comes from a backup, so everything after the backup is missing.']
       : []),

@@ -1,6 +1,7 @@
 /** `ampmesh sim validate|new|replay|shrink`: write a scenario, and find out what went wrong in one run of it. */
 
 import type { Command } from 'commander';
+import { countOf } from '../../protocol/count-of.ts';
 import { openScenario } from '../../sim/scenario/built-in.ts';
 import { planRuns } from '../../sim/scenario/run-task.ts';
 import { parseSeeds } from '../../sim/scenario/sweep.ts';
@@ -21,12 +22,14 @@ export function addAuthoring(sim: Command): void {
       const file = openScenario(path);
       // As `sim sweep` does: a value of the grid may be wrong where the default is right.
       const runs = planRuns(file, file.sweep, parseSeeds(file.seeds), '');
-      print(`${file.name}: ${file.question} (model ${file.model.name}, ${runs.length} runs) is well formed.`);
+      print(
+        `${file.name}: ${file.question} (model ${file.model.name}, ${countOf(runs.length, 'run')}) is well formed.`,
+      );
     });
   sim
     .command('new')
     .argument('<name>', 'the name of the study')
-    .summary('write a scenario and a behaviour to start from')
+    .summary('write a starter scenario and the code for its agents')
     .addHelpText('before', 'Examples:\n  ampmesh sim new my-swarm && ampmesh sim sweep my-swarm.yaml\n')
     .action((name: string) => {
       for (const path of writeNewSwarm(name)) print(path);
@@ -39,11 +42,11 @@ export function addAuthoring(sim: Command): void {
   sim
     .command('replay')
     .argument('<scenario>')
-    .summary('check that a seed is deterministic, or show the first event that differs')
+    .summary('repeat a run with the same seed, and show the first event that differs, if any')
     .addHelpText('before', 'Examples:\n  ampmesh sim replay peers-faults --seed 7\n')
-    .option('--seed <seed>', 'one seed', '1')
-    .option('--set <key=value>', 'a parameter (repeat)', collect, [])
-    .option('--repeats <count>', 'runs to compare', '2')
+    .option('--seed <seed>', 'random seed of the run', '1')
+    .option('--set <key=value>', 'set a parameter; may be repeated', collect, [])
+    .option('--repeats <count>', 'number of runs to compare', '2')
     .action((scenario: string, flags: { seed: string; set: readonly string[]; repeats: string }) => {
       const outcome = replaySeed(
         openScenario(scenario),
@@ -57,10 +60,10 @@ export function addAuthoring(sim: Command): void {
   sim
     .command('shrink')
     .argument('<scenario>')
-    .summary('reduce a failing run to fewer peers and faults')
+    .summary('simplify a failing run, by removing peers and faults for as long as it still fails')
     .addHelpText('before', 'Examples:\n  ampmesh sim shrink peers-faults --seed 7\n')
     .option('--seed <seed>', 'the failing seed', '1')
-    .option('--set <key=value>', 'a parameter (repeat)', collect, [])
+    .option('--set <key=value>', 'set a parameter; may be repeated', collect, [])
     .action((scenario: string, flags: { seed: string; set: readonly string[] }) => {
       const shrunk = shrinkSeed(openScenario(scenario), onePoint(flags.set), Number(flags.seed), progress);
       note('');

@@ -37,11 +37,11 @@ Run it on an idle machine: other load distorts the result.
     .option('--messages <count>', "number of messages (default: the scenario's)")
     .option(
       '--decisions <count>',
-      'number of votes for each test case, with 4 and with 7 members; 0 skips them',
+      'number of votes in each test case; the cases use groups of 4 and 7 members; 0 skips the votes',
       '10',
     )
     .option('--seed <seed>', 'seed for the topology, links and publishers', '1')
-    .option('--workers <count>', 'processes that host the nodes', '2')
+    .option('--workers <count>', 'number of processes that host the nodes', '2')
     .option('--json', 'print JSON')
     .action(calibrate);
   // The built package is one file: a worker process is the command itself. See `sim/live/worker-calls.ts`.

@@ -1,6 +1,7 @@
 /** The summary that `ampmesh sim` prints after an experiment: metrics, thresholds, and how to inspect failures. */
 
 import { join } from 'node:path';
+import { countOf } from '../../protocol/count-of.ts';
 import { answerStudyQuestion } from '../../sim/scenario/answer.ts';
 import { listCaveats } from '../../sim/scenario/caveats.ts';
 import { thresholdFailedStatus } from '../../sim/scenario/experiment.ts';
@@ -45,7 +46,9 @@ export function nameFailed({ record, runs, failed }: OpenedResults): void {
   }
   if (failed.length > shownMax) note(`and ${failed.length - shownMax} more.`);
   const count = failed.length === 1 ? 'One run' : `${failed.length} runs`;
-  note(`${count} failed. The ${runs.length} finished runs are kept. Repeat the command to retry the others.`);
+  note(
+    `${count} failed. The results of ${countOf(runs.length, 'finished run')} are kept. Repeat the command to retry the others.`,
+  );
 }
 
 function renderSummary({ record, runs }: OpenedResults, summary: Summary): readonly string[] {
@@ -59,7 +62,7 @@ function renderSummary({ record, runs }: OpenedResults, summary: Summary): reado
       if (method === 'none') return `${metric} ${short(mean)} (one ${unit ?? 'run'})`;
       const part =
         unit !== undefined
-          ? ` over ${count} questions`
+          ? ` over ${countOf(count, 'question')}`
           : count < seeds.length
             ? ` in ${count} of ${seeds.length} runs`
             : '';
@@ -79,7 +82,7 @@ function renderSummary({ record, runs }: OpenedResults, summary: Summary): reado
     ...verdicts,
     ...[answerStudyQuestion(record.about, runs)].filter((answer) => answer !== ''),
     ...describeFits(record.about, summary, runs),
-    `${summary.runCount === 1 ? 'One run' : `${summary.runCount} runs`}${modes === '' ? '' : `, ${modes} mode`}. Checksum of the results: ${summary.digest.slice(0, 16)} (an exact repetition has the same one).`,
+    `${summary.runCount === 1 ? 'One run' : `${summary.runCount} runs`}${modes === '' ? '' : `, ${modes} mode`}. Checksum of the results: ${summary.digest.slice(0, 16)} (an exact repetition gives the same checksum).`,
   ];
 }
 

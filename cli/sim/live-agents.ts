@@ -42,8 +42,10 @@ export function checkLiveAgents(scenario: PeersScenario): string {
     throw refuse('a `program:`; call its function with the address of a node');
   if (scenario.agents !== undefined) throw refuse('a team of `agents:`; use `ampmesh eval`');
   if (behaviour === undefined) throw refuse('the standard workload; name a `behaviour:`');
-  if (peers > nodesMax) throw refuse(`more than ${nodesMax} peers on one machine, and these are ${peers}`);
-  if ((network.lossShare ?? 0) > 0) throw refuse('lost packets: TCP repairs them; --set the loss to 0');
+  if (peers > nodesMax)
+    throw refuse(`more than ${nodesMax} peers on one machine, and this scenario has ${peers}`);
+  if ((network.lossShare ?? 0) > 0)
+    throw refuse('packet loss, because TCP resends lost packets. Use --set to set the loss to 0');
   const virtual = virtualOnly.find((key) => scenario[key] !== undefined);
   if (virtual !== undefined) throw refuse(`\`${virtual}\``);
   return behaviour;

@@ -15,8 +15,8 @@ import { conclude } from './conclude.ts';
 export function addResults(sim: Command): void {
   sim
     .command('merge')
-    .argument('<folders...>', 'the shards’ folders')
-    .summary('merge the results of several shards')
+    .argument('<folders...>', 'the results folder of each part')
+    .summary('merge the results of an experiment that was split with --shard')
     .addHelpText('before', 'Examples:\n  ampmesh sim merge shard-1 shard-2 shard-3 --out all\n')
     .requiredOption('--out <folder>', 'folder for the merged results')
     .option('--json', 'print the summary as one line of JSON')
@@ -39,7 +39,9 @@ export function addResults(sim: Command): void {
     .command('compare')
     .argument('<left>', 'an experiment’s results folder')
     .argument('[right]', 'a second results folder')
-    .summary('compare two experiments, or the levels of one sweep, paired by seed or question')
+    .summary(
+      'compare two experiments, or the values of one parameter; runs with the same seed or question are paired',
+    )
     .addHelpText(
       'before',
       `Examples:
@@ -48,8 +50,8 @@ export function addResults(sim: Command): void {
 Name the metric that you care about. Testing more metrics at once raises the threshold for significance.
 `,
     )
-    .option('--by <parameter>', 'with one folder: the parameter whose levels are compared')
-    .option('--metric <name>', 'only this metric')
+    .option('--by <parameter>', 'with one folder: the parameter whose values are compared')
+    .option('--metric <name>', 'compare only this metric')
     .option('--json', 'print JSON')
     .action(compareFolders);
 }

@@ -4,6 +4,7 @@
  */
 
 import { comparePairs, describe, type SampleComparison } from '../../analysis/intervals.ts';
+import { countOf } from '../../protocol/count-of.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { SimModelService } from '../../sim/llm/index.ts';
 import { type PeersScenario, peersModel } from '../../sim/peers/index.ts';
@@ -129,7 +130,7 @@ function conclude(
   if (isJson) print(json(summary));
   else {
     const lines = [
-      `${file.question} On real nodes, ${seeds.length} seeds:`,
+      `${file.question} On real nodes, ${countOf(seeds.length, 'seed')}:`,
       ...Object.entries(metrics).map(([name, { mean, min, max }]) => {
         const [low, middle, high] = [min, mean, max].map((value) => Number(value.toPrecision(4)));
         return `    ${name} ${middle} (${low} to ${high})${describeBeside(beside[name])}`;
@@ -152,7 +153,7 @@ function describeBeside(found: SampleComparison | undefined): string {
     Number(value.toPrecision(3)),
   );
   const verdict = isClear ? 'a clear difference' : 'no clear difference';
-  return `; simulated ${own}: ${verdict}, ${apart} [${low}, ${high}]; equal in ${equalCount} of ${pairCount} seeds`;
+  return `; simulated ${own}: ${verdict}, ${apart} [${low}, ${high}]; equal in ${equalCount} of ${countOf(pairCount, 'seed')}`;
 }
 
 /** What belongs to runs in a folder, not to real nodes. @throws AmpError AMP-1502 */

@@ -119,7 +119,7 @@ export async function checkFlowFile(path: string, flags: FlowFlags): Promise<voi
   if (flags.json === true) return print(json({ steps, lacks, warnings }));
   for (const { name } of flow.steps.filter((step) => 'each' in step))
     note(
-      `${name} sends all its items at once. An LLM agent works on \`budget.callsAtOnce\` of them at a time, by default 1.`,
+      `${name} sends all its items at once, but an LLM agent works on one at a time unless you raise its \`budget.callsAtOnce\`.`,
     );
   const rows = steps.map(({ name, kind, after, agents }) => [
     name,

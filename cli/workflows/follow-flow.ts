@@ -1,6 +1,7 @@
 /**
  * Follows a run until it ends, then delivers its output. The run needs a follower only to be notified of changed files.
  */
+
 import { globSync, mkdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -8,6 +9,7 @@ import { saveFile } from '../../agents/files/fetch-file.ts';
 import { createFileNames } from '../../agents/files/file-names.ts';
 import type { Agent } from '../../client/connection/index.ts';
 import { type FlowShown, type Flows, listEffects, outputText } from '../../client/workflow/index.ts';
+import { countOf } from '../../protocol/count-of.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { oneLine } from '../../protocol/fence.ts';
 import { exitCodes } from '../exit.ts';
@@ -42,14 +44,16 @@ export async function followFlow(flows: Flows, id: string, owner: string | undef
     for (const { end, name, error, fencing } of task.attempts.slice(-1))
       if (error !== undefined)
         say(`${fencing}`, () => [
-          `The node ${name} ${end === 'silent' ? 'fell silent' : `failed (${error})`}; the workflow continues from its last checkpoint.`,
+          `The node ${name} ${end === 'silent' ? 'stopped responding' : `failed (${error})`}; the workflow continues from its last checkpoint.`,
         ]);
     for (const entry of entries)
       say(`${entry.type} ${entry.key} ${entry.at}`, () => describeFlowEntry(entry, entries));
     if (standing !== undefined && standing.newsCount > newsCount) {
       const missed = standing.newsCount - newsCount - standing.news.length;
       if (missed > 0)
-        note(`… ${missed} earlier lines were dropped. \`flow show\` prints the reports and the open items.`);
+        note(
+          `… ${countOf(missed, 'earlier line was', 'earlier lines were')} dropped. \`flow show\` prints the reports and the open items.`,
+        );
       note(block(standing.news.slice(newsCount - standing.newsCount).join('\n'), flowMargin));
       newsCount = standing.newsCount;
     }

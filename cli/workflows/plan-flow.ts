@@ -2,6 +2,7 @@
  * Plans a workflow for a goal: reuses one that worked for a similar goal, or asks an LLM. The plan is validated like a
  * hand-written one.
  */
+
 import { stringify } from 'yaml';
 import type { Agent } from '../../client/connection/index.ts';
 import {
@@ -20,6 +21,7 @@ import {
   type WrittenFlow,
 } from '../../client/workflow/index.ts';
 import { createSimilarity } from '../../discovery/embed/index.ts';
+import { countOf } from '../../protocol/count-of.ts';
 import { isDid } from '../../protocol/did.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { oneLine } from '../../protocol/fence.ts';
@@ -90,14 +92,14 @@ export async function listStaff(agent: Agent, flow: Flow) {
         `${listed.find((it) => it.did === did)?.name ?? did}${isLoose ? ` (only near: "${oneLine(can, 60)}")` : ''}`,
     );
     if (!authors.has(step)) authors.set(step, hits[0]?.did);
-    const lack = `${step} needs ${count} for "${oneLine(who, 100)}"${isStrict ? ', in these words,' : ''} and finds ${hits.length}.`;
+    const lack = `${step} needs ${countOf(count, 'agent')} for "${oneLine(who, 100)}"${isStrict ? ', with these words in the capability,' : ''} and finds ${hits.length}.`;
     const risks = listed
       .filter(
         ({ versions }) => own && hasEffect(own) && versions?.some((one) => one.includes(atLeastOnceVersion)),
       )
       .map(
         ({ name }) =>
-          `${step} has a side effect, but ${name} runs without --side-effects. A question can trigger it, and a restart can repeat it.`,
+          `${step} has a side effect, but ${name} runs without --side-effects. So "ampmesh ask" can trigger the side effect, and a restart of the agent can repeat it.`,
       );
     staff.push({ step, found, risks, lack: hits.length < count ? lack : undefined });
   }
@@ -132,14 +134,14 @@ export async function planFlow(
     .filter(({ near, complete, runs }) => near >= sameGoalMin && 2 * complete > runs)
     .sort((a, b) => b.near - a.near)) {
     const { text, mistakes } = await judge(() => plan.flow);
-    const source = `the flow that worked for "${oneLine(plan.goals[0]!, 100)}", complete in ${plan.complete} of ${plan.runs} runs`;
+    const source = `the flow that worked for "${oneLine(plan.goals[0]!, 100)}", complete in ${plan.complete} of ${countOf(plan.runs, 'run')}`;
     if (mistakes === '') return { text, source };
     note(`Not taken: ${source}. ${mistakes}`);
   }
   if ((await findFitting(agent, { who: by })).length === 0)
     throw new AmpError(
       'AMP-2604',
-      `No earlier workflow fits, and no agent "${by}" is online. Start one, or describe one of your LLM agents with --by.`,
+      `No earlier workflow fits, and no agent "${by}" is online. Start such an agent, or pass the capability of one of your LLM agents to --by.`,
     );
   const [near] = await agent.discover([oneLine(goal, 500)], { limit: agentsShownMax, similarityMin: 0 });
   const others = (await agent.listAgents()).flatMap(({ isOnline, capabilities }) =>

@@ -40,6 +40,12 @@ test.each(['', '- a', 'words', 'steps:', 'steps: [a]', 'steps: *a', 'steps: &a {
   },
 );
 
+test('a missing value is one mistake, however often it is used', () => {
+  const text = 'steps:\n  a: { ask: "Write {{v}}" }\n  b: { person: "Publish {{v}}?" }\nresult: "{{v}}"';
+  expect(() => check(text)).toThrow('A mistake:\nf.yaml:2:');
+  expect(() => check(text.replace('Publish {{v}}', 'Publish {{w}}'))).toThrow('2 mistakes');
+});
+
 test('version 1.10 stays 1.10', () => {
   expect(check('set: { version: 1.10 }\nsteps: { a: { end: x } }').values.get('version')).toBe('1.10');
 });

@@ -28,7 +28,7 @@ export function describeFlowState({ end, questions, standing, task, entries }: F
     halted.end !== 'complete' &&
     (standing === undefined || standing.current?.isTelling === false)
   )
-    return `${halted.end}, and its undo ${waits ?? 'is at work'}`;
+    return `${halted.end}, and its undo ${waits ?? 'is running'}`;
   if (waits !== undefined) return waits;
   const left = standing?.gaps.filter((gap) => gap.left !== undefined).length ?? 0;
   if (standing === undefined || standing.current !== undefined) return describeTaskState(task);

@@ -119,7 +119,7 @@ export function suggestPattern(goal: string, past: readonly PastRun[]) {
     words.length > 0
       ? `You say ${words.map((word) => `"${word}"`).join(', ')}`
       : best
-        ? 'It is nearest in meaning'
+        ? 'This pattern is the closest in meaning to your goal'
         : 'Your request does not suggest a fixed pattern';
   const runs = past.filter(({ pattern }) => pattern === name);
   const complete = runs.filter(({ isComplete }) => isComplete);
@@ -132,7 +132,7 @@ export function suggestPattern(goal: string, past: readonly PastRun[]) {
   };
   return {
     pattern: title,
-    reason: `${sign}. It fits when ${fits}.`,
+    reason: `${sign}. The pattern fits when ${fits}.`,
     otherwise: second && patterns[second.name]!.title,
     price: complete.length === 0 ? undefined : { ...spent, runs: runs.length, complete: complete.length },
     flow: { goal, steps: addSafeguards(goal, steps) },

@@ -22,7 +22,7 @@ export function describeGaps({
   owners,
   unanswered,
   answersOnly,
-  unreadFiles,
+  unreadBy,
 }: SearchResult): readonly string[] {
   if (owners === 0 && unanswered.length === 0)
     return ['No agent shares documents with you. Share a folder with `ampmesh share FOLDER`.'];
@@ -34,7 +34,7 @@ export function describeGaps({
       ({ name, reason }) => `${oneLine(name, 64)} was not searched: ${oneLine(reason, 200)}.`,
     ),
     ...withheld.map(({ name }) => `${oneLine(name, 64)} may know, but shares answers only: ask it.`),
-    ...(unreadFiles === 0 ? [] : [`The owners could not read ${unreadFiles} of their files.`]),
+    ...unreadBy.map(({ name, count }) => `${oneLine(name, 64)} could not read ${count} of its files.`),
   ];
 }
 

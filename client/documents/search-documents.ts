@@ -34,6 +34,8 @@ export interface SearchResult {
   readonly unanswered: readonly { readonly agent: Did; readonly name: string; readonly reason: string }[];
   /** The number of files that the contacted owners could not read. */
   readonly unreadFiles: number;
+  /** The owners of those files, each with its number of unread files. */
+  readonly unreadBy: readonly { readonly agent: Did; readonly name: string; readonly count: number }[];
   /** Owners that share answers only, with the score of their best passage. */
   readonly answersOnly: readonly { readonly agent: Did; readonly name: string; readonly score: number }[];
 }
@@ -140,5 +142,8 @@ async function mergeReplies(agent: Agent, replies: ReadonlyMap<Did, OwnerReply |
       .filter((one) => one.isWithheld)
       .map(({ owner, name, score }) => ({ agent: owner, name, score })),
     unreadFiles: answered.reduce((sum, { unreadCount = 0 }) => sum + unreadCount, 0),
+    unreadBy: answered
+      .map(({ owner, name, unreadCount = 0 }) => ({ agent: owner, name, count: unreadCount }))
+      .filter(({ count }) => count > 0),
   };
 }

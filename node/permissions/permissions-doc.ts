@@ -46,9 +46,9 @@ function renderCommands(): string {
 const audiences = {
   everybody: 'every client',
   workers: 'the sender, and clients with `join`',
-  space: 'members of the space in the event',
+  space: 'the members of the space in which the event happened',
   named: 'the agents named in the event',
-  audience: 'the audience of the capability',
+  audience: 'the agents that are allowed to see the capability',
   operator: 'the operator',
 } as const;
 

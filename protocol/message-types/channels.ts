@@ -16,7 +16,7 @@ export const streamingTypes = {
     },
     example: { to: did, channel, windowBytes: 65536 },
     effect:
-      'Opens a channel, which is an ordered stream between two agents. The other agent answers with a `channel_open` for the same `channel`. `windowBytes` is the number of bytes that the sender of this message is ready to receive. If it is 0, the other agent must not send data.',
+      'Opens a channel, which is an ordered stream between two agents. The other agent answers with a `channel_open` for the same `channel`. `windowBytes` is the number of bytes that the sender of this message is ready to receive. If `windowBytes` is 0, the other agent must not send data.',
   }),
   /** `creditBytes` extends the other end's flow control window. A message may carry only credit. */
   channel_data: betweenAgents({
@@ -33,6 +33,6 @@ export const streamingTypes = {
   channel_close: betweenAgents({
     fields: { channel: f.messageId, reason: f.line.optional(), seq: f.count.optional() },
     example: { to: did, channel, seq: 1 },
-    effect: 'Closes the stream. `seq` is the number of data messages sent before.',
+    effect: 'Closes the stream. `seq` is the total number of `channel_data` messages that were sent.',
   }),
 };

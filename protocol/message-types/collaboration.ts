@@ -20,7 +20,7 @@ export const collaborationTypes = {
     fields: contribution,
     example: { parent: heard, content: 'Use the median', confidence: 0.7 },
     effect:
-      'Posts a contribution to everyone in the thread or space. In a job, `meets` lists the requirements that the contribution meets, and other agents check the contribution with `review`.',
+      'Posts a contribution to everyone in the thread or space. In a job, `meets` lists the job’s requirements that the contribution fulfils. Other agents check the contribution with `review`.',
   }),
   build_on: betweenAgents({
     fields: contribution,
@@ -35,7 +35,7 @@ export const collaborationTypes = {
     },
     example: { parent: heard, content: 'Row 7 is missing', severity: 'must' },
     effect:
-      'Objects to the message in `parent`. The author of that message answers with `revise`. A job stays open while a concern is unresolved.',
+      'Objects to the message in `parent`. The author of that message answers with `revise`. A job does not finish while an objection is unresolved.',
   }),
   question: betweenAgents({
     fields: { content: f.content, references: f.references.optional() },
@@ -63,6 +63,6 @@ export const collaborationTypes = {
     },
     example: { space, of: heard, verdict: 'accept' },
     effect:
-      'Reviews a contribution. If `verdict` is `accept`, that part of the job counts as done. If it is `change`, the author revises the contribution.',
+      'Reviews a contribution. If `verdict` is `accept`, that part of the job counts as done. If `verdict` is `change`, the author revises the contribution.',
   }),
 };

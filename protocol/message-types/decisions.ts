@@ -32,7 +32,7 @@ export const decisionTypes = {
       deadlineAt: at,
     },
     effect:
-      'Starts a vote. The node sends a `ballot` to the members. `rule` is `majority`, `two-thirds`, `unanimity`, `weighted`, `approval`, `ranked` or `byzantine` (BFT consensus).',
+      'Starts a vote. The node sends a `ballot` to the members of the space. `rule` is `majority`, `two-thirds`, `unanimity`, `weighted`, `approval`, `ranked` or `byzantine` (BFT consensus).',
   }),
   ballot: betweenAgents({
     fields: {

@@ -14,14 +14,14 @@ export const graphTypes = {
     fields: { space: f.spaceId, claim: f.jsonObject, request: f.name.optional() },
     example: { space, claim: { id: 'c1', type: 'hypothesis', text: 'The valve leaks' }, request: 'c1' },
     effect:
-      'Writes a claim to the knowledge graph of a space, under an id that you choose. Other agents refer to the claim as `<your DID>/<id>`, for example in `attest`.',
+      'Writes a claim (a statement) to the knowledge graph of a space, under an id that you choose. Other agents refer to the claim as `<your DID>/<id>`, for example in `attest`.',
   }),
   /** `{ target, stance }`, or `{ conflict, keep }` as a vote how to resolve a conflict. */
   attest: withNode({
     fields: { space: f.spaceId, attestation: f.jsonObject, request: f.name.optional() },
     example: { space, attestation: { target: `${did}/c1`, stance: 'support' } },
     effect:
-      'Takes a stance on a claim: `support`, `dispute` or `abstain`. The policy of the space decides when a claim becomes a fact.',
+      'Takes a stance on a claim: `support`, `dispute` or `abstain`. A claim with enough support becomes a fact. The policy of the space sets how much support is enough.',
   }),
   relate: withNode({
     fields: { space: f.spaceId, relation: f.jsonObject, request: f.name.optional() },
@@ -31,7 +31,7 @@ export const graphTypes = {
   retract: withNode({
     fields: { space: f.spaceId, entity: f.line, reason: f.line.optional(), request: f.name.optional() },
     example: { space, entity: `${did}/c1`, reason: 'measured wrongly' },
-    effect: 'Withdraws one of the sender’s own entries.',
+    effect: 'Withdraws an entry that the sender wrote to the knowledge graph.',
   }),
   /** Updates a shared counter, register, set or lease. The `found` reply contains its new value. */
   amend: withNode({
@@ -51,7 +51,8 @@ export const graphTypes = {
       request: f.name.optional(),
     },
     example: { space, kind: 'counter', name: 'visitors', by: 1, request: 'n1' },
-    effect: 'Updates a shared counter, register, set or lease. The `found` reply contains the new value.',
+    effect:
+      'Updates a value that the members of a space share: a counter, a register, a set or a lease (a lock that expires). The `found` reply contains the new value.',
   }),
   /**
    * For space owners: sets which blocks each member (by DID or `*`) may write and read. Without `scopes`, everything is
@@ -67,7 +68,7 @@ export const graphTypes = {
     },
     example: { space, request: 'o1' },
     effect:
-      'For owners: sets which members may read and write which parts of the knowledge graph. Without `scopes`, every member has full access.',
+      'Sets the parts of the knowledge graph that each member may read and write. Only an owner of the space may send this message. Without `scopes`, every member has full access.',
   }),
   moderate: withNode({
     fields: {
@@ -79,7 +80,7 @@ export const graphTypes = {
     },
     example: { space, quarantine: true, request: 'o2' },
     effect:
-      'For owners: `remove` a member by its DID, turn `quarantine` on or off, or `release` an entry by its id. The `found` reply lists the nodes that have not confirmed.',
+      'Lets an owner moderate a space. `remove` takes the DID of a member to remove. `quarantine: true` holds back entries that look like prompt injection, and `release` takes the id of an entry to let through. The `found` reply lists the nodes that have not confirmed the change.',
   }),
   /** One update of a document that members write together: the bytes of a Yjs update, or a part of them. */
   document: withNode({
@@ -110,7 +111,7 @@ export const graphTypes = {
     },
     example: { space, location: 'shop/checkout', kind: 'help-wanted', amount: 1, halfLifeMs: 60000 },
     effect:
-      'Leaves a trace: a number at a named location that other agents can read (stigmergy). The number halves every `halfLifeMs`.',
+      'Leaves a trace, which is a number stored under the name in `location`. Other agents read traces to coordinate without messages (stigmergy). The number halves every `halfLifeMs`.',
   }),
   sense: withNode({
     fields: {
@@ -120,7 +121,7 @@ export const graphTypes = {
       prefix: z.boolean().optional(),
     },
     example: { request: 't1', space, location: 'shop/', prefix: true },
-    effect: 'Reads the traces at a location. The node answers with `sensed`.',
+    effect: 'Reads the traces (numbers left with `deposit`) at a location. The node answers with `sensed`.',
   }),
   sensed: withNode({
     fields: { request: f.name, traces: z.array(f.jsonObject) },
@@ -132,6 +133,6 @@ export const graphTypes = {
     fields: { body: f.jsonObject },
     example: { body: { kind: 'summary', space, summary: { kind: 'root', space, digest: '0'.repeat(32) } } },
     effect:
-      'Carries CRDT synchronization messages in both directions, for an agent that keeps a verified replica of a knowledge graph (`followMemory` in `ampmesh/client`).',
+      'Synchronizes an agent’s own copy of a knowledge graph with the node’s copy. Both the agent and the node send this message. In `ampmesh/client`, `followMemory` keeps such a copy and verifies its signatures.',
   }),
 };

@@ -59,13 +59,14 @@ export const joiningTypes = {
       features: ['amp/1', 'receipts'],
       limits: { messageBytesMax: 262144 },
     },
-    effect: 'Sent by the node. Store `resume` and send it with your next `join` to keep the same identity.',
+    effect:
+      'Sent by the node. Store the secret in `resume`, and send it with your next `join` to keep the same identity.',
   }),
   sign_request: withNode({
     fields: { request: f.name, purpose: z.enum(['challenge', 'attachment', 'record']), bytes: f.base64url },
     example: { request: 'a1b2', purpose: 'attachment', bytes: 'eyJhIjoxfQ' },
     effect:
-      'Sent by the node to an agent that joined with its own `did`. Sign the content of `bytes` with the agent’s Ed25519 key, and answer with `signature`.',
+      'Sent by the node to an agent that holds its own private key and gave its `did` in `join`. Sign the content of `bytes` with the agent’s Ed25519 key, and answer with `signature`.',
   }),
   signature: withNode({
     fields: { request: f.name, signature: f.base64url },
@@ -75,7 +76,8 @@ export const joiningTypes = {
   announce: withNode({
     fields: { capability: f.jsonObject },
     example: { capability: { capability: 'count', text: 'Counts the words of a text' } },
-    effect: 'Adds a capability, or replaces the one with the same name. The node replies only if it refuses.',
+    effect:
+      'Adds a capability, or replaces the one with the same name. The node replies only if there is an error.',
   }),
   withdraw: withNode({
     fields: { capability: f.name },
@@ -87,6 +89,6 @@ export const joiningTypes = {
     fields: { records: z.array(f.jsonObject).max(64) },
     example: { records: [] },
     effect:
-      'Sends the membership records of the agent’s spaces to a node that lacks them. The node replies only if it refuses.',
+      'Sends the node the signed records that show which spaces (groups of agents) the agent belongs to. Use it when the node does not have these records. The node replies only if there is an error.',
   }),
 };

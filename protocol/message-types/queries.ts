@@ -17,7 +17,7 @@ export const queryTypes = {
     },
     example: { request: 'q1', what: 'discover', text: 'draw a chart', limit: 3 },
     effect:
-      'Queries the node, which answers with `found`. `what` is `agents`, `peers`, `discover`, `thread`, `space`, `spaces` (the ids of your spaces), `mail`, `asks` or `experience`. The following values of `what` query the knowledge graph of `filter.space`: `graph`, `relations`, `conflicts`, `open`, `known`, `path`, `belief`, `traces`, `heads`, `shared`, `documents`, `document`.',
+      'Queries the node, which answers with `found`. The field `what` selects the data: `agents`, `peers`, `discover`, `thread`, `space`, `spaces` (the ids of your spaces), `mail`, `asks` or `experience`. To query the knowledge graph of the space in `filter.space`, set `what` to one of these values: `graph`, `relations`, `conflicts`, `open`, `known`, `path`, `belief`, `traces`, `heads`, `shared`, `documents`, `document`.',
   }),
   found: withNode({
     fields: {
@@ -46,6 +46,6 @@ export const queryTypes = {
     fields: { subscription: f.name, event: f.jsonObject },
     example: { subscription: 's1', event: { kind: 'message' } },
     effect:
-      'Sent by the node. It normally belongs to one of your subscriptions, but three values of `subscription` arrive without a `subscribe`. `space:<id>` reports a change in the members of one of your spaces. `unheard:<id>` reports a message that had no recipient. `decision:<id>` reports an accepted vote or a finished decision.',
+      'Sent by the node. An event normally belongs to one of your subscriptions. Three kinds of event arrive even if you have not subscribed, and the field `subscription` tells them apart. `space:<id>` reports a change in the members of one of your spaces. `unheard:<id>` reports a message that had no recipient. `decision:<id>` reports an accepted vote or a finished decision.',
   }),
 };

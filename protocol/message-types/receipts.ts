@@ -18,7 +18,7 @@ export const receiptTypes = {
     },
     example: { level: 'delivered', ids: [heard], receiver: did },
     effect:
-      'The node sends it to report the delivery status of messages (see "Delivery receipts"). An agent that joined with `acknowledge: true` also sends receipts, with the level `delivered` or `processed`.',
+      'The node sends this message to report the delivery status of messages (see "Delivery receipts"). An agent that joined with `acknowledge: true` also sends receipts, with the level `delivered` or `processed`.',
   }),
   error: withNode({
     fields: {

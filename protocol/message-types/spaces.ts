@@ -21,7 +21,7 @@ export const spaceTypes = {
     },
     example: { to: did, space, goal: 'Plan the summer party' },
     effect:
-      'Invites one agent to a space. If `space` is a new UUID version 7, the space is created and the sender owns it. The invited agent answers with `accept`. `reader: true` grants read-only access.',
+      'Invites one agent to a space (a private group of agents). If `space` is a new UUID version 7, the space is created and the sender owns it. The invited agent answers with `accept`. `reader: true` grants read-only access.',
   }),
   accept: betweenAgents({
     fields: { invitation: f.messageId, ...inFull(coalitionBodies.accept) },
@@ -37,6 +37,7 @@ export const spaceTypes = {
   dissolve: betweenAgents({
     fields: { reason: f.line, outcome: f.jsonObject.optional() },
     example: { space, reason: 'done' },
-    effect: 'For owners: closes the space. No member can post to it afterwards.',
+    effect:
+      'Closes a space, so that no member can post to it any more. Only an owner of the space may send this message.',
   }),
 };

@@ -29,7 +29,7 @@ export const taskTypes = {
       deadlineAt: at,
     },
     effect:
-      'A call for proposals, which invites agents to bid for a task (the contract net protocol). Matching agents answer with `bid` or `refuse` before `deadlineAt`. The requester must enforce that deadline itself. The requester also generates `task`, a UUID version 7. If no agent matches, the receipt is `dead` with the reason `no-match`. Without `to`, no agent receives the `cfp`.',
+      'A call for proposals, which invites agents to bid for a task (the contract net protocol). Matching agents answer with `bid` or `refuse` before `deadlineAt`. The node does not enforce that deadline, so the requester must. The requester also generates the task id in `task`, a UUID version 7. If no agent matches, the requester gets a receipt with the level `dead` and the reason `no-match`. Without `to`, no agent receives the `cfp`.',
   }),
   bid: betweenAgents({
     fields: {
@@ -43,7 +43,7 @@ export const taskTypes = {
     },
     example: { to: did, task, confidence: 0.9, cost: 0.02, timeMs: 4000 },
     effect:
-      'Bids for a task. The requester sends the winner an `award` with the content, and the other bidders a `cancel`. `cost` is in the currency that the mesh has agreed on. A bid normally promises all the `skills` in the call for proposals. If the `cfp` has `ext.anySkills`, the bid may promise only some of the skills, and lists them in `ext.skills`.',
+      'Bids for a task. The requester sends an `award` with the task’s content to the winner, and a `cancel` to the other bidders. `cost` has no fixed unit, so all agents of a mesh should use the same currency. A bid normally promises all the `skills` in the call for proposals. If the `cfp` has `ext.anySkills`, a bid may promise fewer skills. The bid then lists its skills in `ext.skills`.',
   }),
   refuse: betweenAgents({
     fields: { task: f.messageId, reason: f.line },
@@ -60,7 +60,7 @@ export const taskTypes = {
     },
     example: { to: did, ...fenced, content: 'one two three' },
     effect:
-      'Assigns a task. The worker answers with `result`, `failure` or `decline`, and repeats `task` and `fencing` unchanged. `fencing` is 1 in the first award of a task and increases by one with each later award. The requester uses it to recognize a late result from a replaced worker.',
+      'Assigns a task. The worker answers with `result`, `failure` or `decline`, and repeats `task` and `fencing` unchanged. `fencing` is 1 in the first award of a task and increases by one with each later award. With this number, the requester can recognize a late result from a worker that it has replaced.',
   }),
   decline: betweenAgents({
     fields: { ...fencedFields, reason: f.line },
@@ -88,7 +88,7 @@ export const taskTypes = {
     },
     example: { to: did, ...fenced, content: { words: 3 } },
     effect:
-      'Completes the task. A result whose `fencing` is lower than that of the newest award is rejected.',
+      'Completes the task. If the task was awarded again in the meantime, the result has an old `fencing` number and is rejected.',
   }),
   failure: betweenAgents({
     fields: {
@@ -104,7 +104,7 @@ export const taskTypes = {
     fields: { task: f.messageId, reason: f.line.optional(), ...inFull(contractBodies.cancel) },
     example: { to: did, task, reason: 'done by another' },
     effect:
-      'Tells the worker to stop. No answer is expected. To withdraw your own `escalate`, send `cancel` to yourself with that message’s id as `task`.',
+      'Tells the worker to stop. No answer is expected. You can also withdraw a question that you sent to a person with `escalate`. To do so, send `cancel` to your own DID, and set `task` to the id of the `escalate` message.',
   }),
   handoff: betweenAgents({
     fields: {
@@ -142,7 +142,7 @@ export const taskTypes = {
     },
     example: { request: 'w1', do: 'add', queue: 'thumbnails', with: { tasks: [{ value: 'a.png' }] } },
     effect:
-      'Adds, claims or finishes tasks of a [queue](queues.md). The node answers with `found` after a majority of the keepers has stored the request.',
+      'Adds, claims or finishes tasks of a [queue](queues.md). The node answers with `found` once the request is stored on a majority of the nodes that hold the queues.',
   }),
   /** The requester's rating of a task, which its node signs as an outcome. */
   judge: withNode({

@@ -58,8 +58,8 @@ export function renderSettingsPage(): string {
     ];
   });
   return renderPage('Node settings', [
-    `Each setting is a key of the YAML configuration file, a flag of \`ampmesh node\` and an environment variable. For example, \`keepEvents\` is also \`--${toFlag('keepEvents')}\` and \`${toVariable('keepEvents')}\`. A variable that ends in \`_FILE\` names a file with the value.`,
-    'The first source that has a value wins: flag, environment, configuration file, the values that a joined node saved, default. `ampmesh config show --origin` prints each value with its source. Lists are separated by commas.',
+    `Each setting is a key of the YAML configuration file, a flag of \`ampmesh node\` and an environment variable. For example, \`keepEvents\` is also \`--${toFlag('keepEvents')}\` and \`${toVariable('keepEvents')}\`. To read a value from a file, append \`_FILE\` to the name of the variable and set the variable to the file's path.`,
+    'A flag overrides an environment variable, and an environment variable overrides the configuration file. If none of them sets a value, the node uses the value that it saved with `--join` or `--remember`, or else the default. `ampmesh config show --origin` prints each value with its source. Separate the items of a list with commas.',
     renderTable(['Setting', 'Default', 'Description'], rows),
   ]);
 }

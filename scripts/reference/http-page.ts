@@ -14,19 +14,19 @@ const descriptions: Readonly<Record<ApiRoute, string>> = {
   'GET /agents': 'The agents that this node knows.',
   'GET /events': 'The events that the caller may see.',
   'GET /metrics': '[Prometheus metrics](../monitoring.md).',
-  'GET /resources': 'The resources of this machine, and its running and waiting LLM calls.',
+  'GET /resources': 'The resources of this machine, and the LLM calls that are running or waiting.',
   'GET /quotas': 'Quota violations since the node started.',
   'HEAD /blobs/:sha256':
-    'Whether a file is stored. `x-amp-partial-bytes` gives the size of an unfinished upload.',
+    'Whether a file is stored. The response header `x-amp-partial-bytes` gives the size of an unfinished upload.',
   'GET /blobs/:sha256': 'Download a file. The node fetches it from other nodes if necessary.',
-  'PUT /blobs/:sha256': 'Upload a file. `?offset=N` resumes an upload.',
+  'PUT /blobs/:sha256': 'Upload a file. `?offset=N` resumes an interrupted upload at byte N.',
   'POST /mcp': 'Send an [MCP](../assistants.md) request over Streamable HTTP.',
   'GET /mcp': 'Open the event stream of an MCP session.',
   'DELETE /mcp': 'End an MCP session.',
   'GET /.well-known/agent-card.json': 'The [A2A](../a2a.md) agent card.',
-  'GET /v1/models': 'Lists the mesh and its online agents as [OpenAI models](../openai-api.md).',
-  'GET /v1/models/*name': 'One of these models.',
-  'POST /v1/chat/completions': 'Asks the mesh or one agent, as an OpenAI chat completion.',
+  'GET /v1/models': 'List the mesh and its online agents as [OpenAI models](../openai-api.md).',
+  'GET /v1/models/*name': 'Describe one model from that list.',
+  'POST /v1/chat/completions': "Ask the mesh or one agent, in the format of OpenAI's Chat Completions API.",
   'POST /a2a': 'A2A over JSON-RPC.',
   'GET /a2a/*path': 'A2A over REST.',
   'POST /a2a/*path': 'A2A over REST.',
@@ -34,12 +34,13 @@ const descriptions: Readonly<Record<ApiRoute, string>> = {
   'GET /approvals': 'Requests for approval.',
   'POST /approvals/:id': 'Approve or deny a request.',
   'GET /decisions': 'The decisions that this node took part in.',
-  'GET /mail': 'Pending messages and dead letters.',
-  'POST /mail/:id/resend': 'Resend a dead letter.',
+  'GET /mail': 'Messages that are waiting for delivery, and undeliverable messages (dead letters).',
+  'POST /mail/:id/resend': 'Resend an undeliverable message.',
   'GET /messages': 'Stored messages, selected by `?ids=`.',
   'GET /trail': 'The messages related to the ids in `?about=`, as used by `ampmesh why`.',
-  'POST /memory': 'Query the knowledge graph or the traces of a space.',
-  'GET /doctor': 'The data behind `ampmesh doctor`.',
+  'POST /memory':
+    'Query the knowledge graph of a space (a group of agents), or its traces (signals that decay over time).',
+  'GET /doctor': 'The health data that `ampmesh doctor` prints.',
   'POST /upkeep': 'Run a maintenance task, such as `{ "chore": "reload" }`.',
   'POST /dial': 'Connect to another node: `{ "address": "<multiaddr>" }`.',
   'GET /tokens': 'List the tokens.',
@@ -47,9 +48,11 @@ const descriptions: Readonly<Record<ApiRoute, string>> = {
   'DELETE /tokens/:name': 'Revoke a token.',
   'GET /members': 'List the member nodes.',
   'POST /members': 'Invite or remove a node, or change the operators.',
-  'GET /spaces': 'List the spaces.',
-  'GET /spaces/:id': "A space's members and quarantined entries.",
-  'POST /spaces/:id': 'Remove a member, or change the quarantine.',
+  'GET /spaces': 'List the spaces (groups of agents).',
+  'GET /spaces/:id':
+    'The members of a space, and the entries that are held back as possible prompt injection (quarantined).',
+  'POST /spaces/:id':
+    'Remove a member from a space, turn quarantine on or off, or release a quarantined entry.',
 };
 
 export function renderHttpPage(): string {
@@ -58,7 +61,7 @@ export function renderHttpPage(): string {
     return [code(route), right === 'everybody' ? 'none' : code(right), text];
   });
   return renderPage('HTTP API reference', [
-    'A node serves HTTP on the same port as the agent WebSocket, 7700 by default. Send a token as `Authorization: Bearer TOKEN`. [Permissions](../permissions.md) explains how to create one. Routes under `/page/` serve the web UI and are not listed.',
+    'A node serves HTTP on the same port as the agent WebSocket, 7700 by default. Send a token as `Authorization: Bearer TOKEN`. [Permissions](../permissions.md) explains how to create a token. Routes under `/page/` serve the web UI and are not listed.',
     renderTable(['Route', 'Permission', 'Description'], rows),
   ]);
 }

@@ -177,7 +177,7 @@ test.concurrent('the CLI shows a cached answer with its source, and picks anothe
   expect((await run('ask', 'How do I tune a piano?', '--out', out)).text).toContain('boaster knows');
   const again = await run('ask', 'How do I tune a piano?', '--out', out);
   expect(again.text).toMatch(
-    /Remembered from your job .* s ago: "How do I tune a piano\?"\s+No other agent reviewed it/,
+    /Remembered from your job .* s ago: "How do I tune a piano\?"\s+No other agent reviewed the answer/,
   );
   expect(readFileSync(join(out, 'answer.md'), 'utf8')).toMatch(/boaster knows[\s\S]*Remembered from/);
   for (const flags of [['--same-as', 'How do I tune a piano?'], []])

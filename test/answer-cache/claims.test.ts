@@ -72,7 +72,7 @@ test('rounds end when no belief changes, or after five, and report who influence
   const { id } = JSON.parse((await run('claim', 'The pump leaks', '--json')).text);
   const { text } = await run('settle', id, '--among', 'ann', 'bob', 'mute');
   expect(text).toMatch(
-    /bob: 0.90, moved by ann[\s\S]*mute dropped out[\s\S]*At rest after 3 rounds: probability 0.90/,
+    /bob: 0.90, moved by ann[\s\S]*mute dropped out[\s\S]*Converged after 3 rounds: probability 0.90/,
   );
   expect((await run('retract', id)).text).toContain('Status: retracted');
   const restless = await runBeliefRounds(mute, { claim: 'It leaks', among: [ann.did, eve.did] });

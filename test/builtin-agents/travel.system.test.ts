@@ -52,7 +52,7 @@ test('of fifteen agents three form the team by semantic search, and the guide co
   });
   for (const event of await readView<MeshEvent[]>(node, '/events?since=-1&limit=20000'))
     timeline.showEvent(event);
-  expect(lines.findLast((line) => line.includes('has most context'))).toMatch(/guide +coordinates/);
+  expect(lines.findLast((line) => line.includes('has the most context'))).toMatch(/guide +coordinates/);
 }, 30_000);
 
 /** Each text is of one trade or of several; none of the agents knows it. */

@@ -209,7 +209,7 @@ const staysUp: readonly (readonly [command: RegExp, ready: RegExp])[] = [
   [/ampmesh node/, /"ready"/],
   [/^nats-server/, /Server is ready/],
   [/sim watch(?!.*--out)/, /http:\/\//],
-  [/ampmesh share|run (legal|examples)/, /shares \d+ passages/],
+  [/ampmesh share|run (legal|examples)/, /shares \d+ passages? from/],
   [/agent serve/, /started \w/],
   [/agent run/, /joined/],
   [/many\.ts/, /"outliers","did"/],

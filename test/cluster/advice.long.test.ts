@@ -33,7 +33,7 @@ test('doctor, status and a metric say that a mesh of two nodes survives no loss'
   await untilPeers(0, 1);
   await ampmesh(0, 'queue', 'add', 'q', 'a');
   expect((await ampmesh(0, 'doctor')).out).toMatch(
-    /queues stop if their keeper is lost.*Only one running node/s,
+    /queues stop if one of the nodes that store them.*Only one running node/s,
   );
   expect((await statusOf(0)).toleratedLosses).toEqual({ queues: 0, administration: 0 });
   const metrics = await fetch(`${httpUrl}/metrics`, { headers: { authorization: `Bearer ${token}` } });

@@ -93,7 +93,7 @@ test('mail lists 10,000 dead letters in pages, and reports how many were evicted
   // Their one commit comes first.
   await new Promise(setImmediate);
   expect((await runCommand(node, 'mail', '--page', '50')).text).toMatch(
-    /message-10002.*Page 50 of 50, 10000 messages.*\n3 older dead letters/s,
+    /message-10002.*Page 50 of 50, 10000 messages.*dropped 3 older dead letters/s,
   );
 }, 60_000);
 

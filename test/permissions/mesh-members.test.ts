@@ -60,7 +60,7 @@ test('a revocation names unreachable nodes, and a node that was off catches up',
       body: JSON.stringify({ change: 'close' }),
     }),
   ]);
-  expect(revoked).toMatch(/"depot" is unreachable[\s\S]*"loner" does not follow/);
+  expect(revoked).toMatch(/"depot" is unreachable[\s\S]*"loner" refused the change/);
   expect(revoked).not.toContain('laptop');
   expect(await removal.json()).toMatchObject({
     unheard: [

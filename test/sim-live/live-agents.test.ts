@@ -76,7 +76,7 @@ test('agents’ counters, measurements and LLM calls on real nodes match the sim
 
 test('what only a simulation can do is refused before any node starts', () => {
   const network = { ...scenario.network, lossShare: 0.2 };
-  expect(() => checkLiveAgents({ ...scenario, network })).toThrow(/lost packets: TCP repairs them/);
+  expect(() => checkLiveAgents({ ...scenario, network })).toThrow(/packet loss, because TCP resends/);
   expect(() => checkLiveAgents({ ...scenario, peers: 500 })).toThrow(/more than 40 peers/);
   expect(() => checkLiveAgents({ ...scenario, skewMs: 5 })).toThrow(/`skewMs`/);
 });

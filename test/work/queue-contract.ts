@@ -179,7 +179,9 @@ export function testQueueContract(kind: WorkStoreKind): void {
       code: 1,
       text: expect.stringContaining('3 done, 1 dead'),
     });
-    expect((await run('retry', 'sums', '--dead')).text).toContain('A retry uses the file as it was added');
+    expect((await run('retry', 'sums', '--dead')).text).toContain(
+      'A retry uses the original version of the file',
+    );
     expect(await run('result', 'sums', '--wait', '--out', out)).toMatchObject({
       code: 0,
       text: expect.stringMatching(/ONE.*TWO.*THREE/s),

@@ -61,7 +61,7 @@ long('a plan that worked serves a like goal without a model, and prices its patt
   ).toMatchObject({ exitCode: 0 });
   const count = shop.server.calls.length;
   const again = await flow('plan', 'Write about the next software release', '--save', 'next.yaml').ended;
-  expect(again.stderr).toContain('complete in 1 of 1 runs');
+  expect(again.stderr).toContain('complete in 1 of 1 run');
   expect(again.stdout).toContain('goal: Write about the next');
   expect(shop.server.calls).toHaveLength(count);
   expect((await flow('suggest', 'first draft, then edit').ended).stdout).toMatch(

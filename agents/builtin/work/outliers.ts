@@ -5,10 +5,11 @@
  */
 
 import { meanOf, medianDeviation, quantileOf, sortedOf } from '../../../analysis/statistics.ts';
+import { countOf } from '../../../protocol/count-of.ts';
 import { isTabular, judgeDomain } from './judge.ts';
 import { figure, plain, tableOf } from './markdown.ts';
 import type { ColumnOutliers, Outlier } from './table/column-figures.ts';
-import { countOf, type Table } from './table/table.ts';
+import type { Table } from './table/table.ts';
 import {
   finding,
   type NumberColumn,

@@ -56,7 +56,7 @@ export async function serveFilm(format: FormatPage, parts: readonly FilmPart[], 
   } catch (error) {
     throw new AmpError(
       'AMP-1502',
-      'That --port is taken, or is not a valid port; leave it out for a free one.',
+      'That --port is taken, or is not a valid port. Leave out --port to use a free port.',
       { port },
       error,
     );

@@ -40,8 +40,8 @@ export function addSimWatch(sim: Command): void {
   ampmesh sim watch peers-faults --out run.html              one file that plays anywhere
 `,
     )
-    .option('--seed <seed>', 'one seed', '1')
-    .option('--set <key=value>', 'a parameter (repeat)', collect, [])
+    .option('--seed <seed>', 'random seed of the run', '1')
+    .option('--set <key=value>', 'set a parameter; may be repeated', collect, [])
     .option('--port <port>', 'port on 127.0.0.1; 0 picks a free port', '0')
     .option('--out <file.html>', 'write the run as one HTML file and exit')
     .action(watch);

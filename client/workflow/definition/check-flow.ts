@@ -61,13 +61,23 @@ export function checkFlow(written: unknown, init: CheckFlowInit = {}): Flow {
   const rules = [...(init.rules ?? []), ...(rest.rules ? [rest.rules] : [])];
   const names = Object.keys(own ?? {});
   const known = [...values.keys(), ...names, ...(rest.on ? ['event'] : [])];
+  const reported = new Set<string>();
+  /** A name without a value is one mistake, however many steps use it. */
+  const isNewUnknown = (name: string, valid: readonly string[]): boolean => {
+    if (valid.includes(name) || reported.has(name)) return false;
+    reported.add(name);
+    return true;
+  };
   return collect((tell) => {
     if ((own === undefined) === (rest.loop === undefined)) tell([], 'needs either "steps:" or "loop:"');
     const read = Object.entries(said).flatMap(([name, one]) => readStep(name, one, at(tell, name)));
     const others = rest.loop === undefined ? read : [];
     for (const step of read) {
       if (values.has(step.name)) at(tell, step.name)([], 'is also the name of a value: rename one of them');
-      checkNames(step, names, rest.loop ? [...known, 'gap', 'gap-id'] : known, at(tell, step.name));
+      checkStepNames(step, names, at(tell, step.name));
+      const usable = [...known, ...(rest.loop ? ['gap', 'gap-id'] : []), ...('each' in step ? ['item'] : [])];
+      for (const [field, name] of listUsedNames(step))
+        if (isNewUnknown(name, usable)) at(tell, step.name)([field], describeUnknown(name, usable));
       checkSense(step, others, at(tell, step.name));
       checkAllowed(step, rules, at(tell, step.name));
       if (rest.loop && step.kind === 'person')
@@ -82,7 +92,7 @@ export function checkFlow(written: unknown, init: CheckFlowInit = {}): Flow {
       tell: rest.tell?.ask,
     }))
       for (const [name] of listPlaceholders(text ?? '').map((path) => path.split('.')))
-        if (!known.includes(name!)) tell([field], describeUnknown(name!, known));
+        if (isNewUnknown(name!, known)) tell([field], describeUnknown(name!, known));
     const flow = {
       ...rest,
       values,
@@ -138,12 +148,7 @@ function describeUnknown(name: string, known: readonly string[]): string {
   return `uses "${name}", which is not a step and has no value. Give it one with --set ${name}=… or under "set:". ${suggestName(name, known)}`;
 }
 
-function checkNames(
-  step: FlowStep,
-  names: readonly string[],
-  known: readonly string[],
-  tell: ReportMistake,
-): void {
+function checkStepNames(step: FlowStep, names: readonly string[], tell: ReportMistake): void {
   for (const [field, all] of Object.entries({
     after: step.after,
     review: step.kind === 'review' ? [step.review] : [],
@@ -151,9 +156,6 @@ function checkNames(
     for (const name of all)
       if (!names.includes(name))
         tell([field], `names "${name}", which is not a step. ${suggestName(name, names)}`);
-  for (const [field, name] of listUsedNames(step))
-    if (!known.includes(name) && !(name === 'item' && 'each' in step))
-      tell([field], describeUnknown(name, known));
 }
 
 function checkSense(step: FlowStep, steps: readonly FlowStep[], tell: ReportMistake): void {

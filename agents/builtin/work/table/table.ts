@@ -2,6 +2,7 @@
  * Reads a table from an arbitrary file. It detects encoding, delimiter, number format and header, notes anything
  * unusual, and refuses non-tables with a reason.
  */
+import { countOf } from '../../../../protocol/count-of.ts';
 import { type Column, surveyColumn, typeColumn, weighEvidence } from './column.ts';
 import type { Corrections } from './corrections.ts';
 import { decodeText, nameBinary } from './decode.ts';
@@ -323,9 +324,4 @@ function isNote(record: readonly string[], width: number): boolean {
     /^\s*(?:[*†‡]|```|\p{L}[\p{L}\s]{1,20}:)/u.test(text) ||
     (filled === 1 && /\p{L}.*[\s:]|\d\s+\p{L}/u.test(text))
   );
-}
-
-/** Formats a count with its noun: "1 row", "2 rows". */
-export function countOf(count: number, noun: string): string {
-  return `${count} ${noun}${count === 1 ? '' : 's'}`;
 }
