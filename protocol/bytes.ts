@@ -18,6 +18,18 @@ export function readUtf8(bytes: Uint8Array): string | undefined {
 
 const hasBuffer = typeof Buffer !== 'undefined';
 
+/** Encodes the lines, separated by newlines, without building their joined text. */
+export function utf8Lines(lines: readonly string[]): Uint8Array {
+  if (!hasBuffer) return utf8(lines.join('\n'));
+  const bytes = Buffer.allocUnsafe(lines.reduce((sum, line) => sum + Buffer.byteLength(line) + 1, 0));
+  let length = 0;
+  for (const line of lines) {
+    length += bytes.write(line, length);
+    bytes[length++] = 0x0a;
+  }
+  return bytes.subarray(0, length - 1);
+}
+
 /** Base64url without padding (RFC 4648 §5). */
 export function toBase64Url(bytes: Uint8Array): string {
   if (hasBuffer) return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('base64url');

@@ -1,8 +1,8 @@
 /** Opens a named queue of the mesh. A queue is created on first use. */
 import { AmpError } from '../../protocol/errors.ts';
-import { createMessageId } from '../../protocol/message-id.ts';
 import { type QueueVerb, type QueueWith, taskStates } from '../../protocol/queue/requests.ts';
 import type { QueuedState } from '../../protocol/queue/task-record.ts';
+import { makeId } from '../connection/make-id.ts';
 import { checkedPart } from './attempt.ts';
 import { createEndWaiter } from './await-ends.ts';
 import { createBatches } from './batches.ts';
@@ -10,7 +10,6 @@ import { type QueueAgent, type QueueInit, QueueLink } from './queue-link.ts';
 import type { AddTaskInit, Queue } from './queue-types.ts';
 import { serveQueue } from './serve-queue.ts';
 
-const rng = { bytes: (count: number) => crypto.getRandomValues(new Uint8Array(count)) };
 /** `addAll` has at most this many tasks in memory and in flight. */
 const addedAtOnce = 2_000;
 
@@ -29,7 +28,7 @@ export function openQueue<Value, Result>(
   }
 
   async function add(value: Value, init: AddTaskInit = {}): Promise<string> {
-    const { files, id = createMessageId(Date.now(), rng), ...terms } = init;
+    const { files, id = makeId(), ...terms } = init;
     // A long value is uploaded first; tasks that are added after it wait for that.
     const packed = link.pack(value, files);
     packing = Promise.allSettled([packing, packed]).then(() => undefined);

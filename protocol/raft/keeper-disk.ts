@@ -73,6 +73,10 @@ export class KeeperDisk {
   #state: SavedState;
   /** The log entries that have not been applied yet. */
   #tail: string[];
+  /** The entries that the last `fold` applied. Followers that get entries once per tick may still need them. */
+  #lastFolded: readonly string[] = [];
+  /** The term and length of the retained entries that were applied since the start, so that compaction reads none. */
+  readonly #foldedSizes = new Map<number, { readonly term: number; readonly length: number }>();
   /** The membership in the latest log entry, whether committed or not. */
   keepers: readonly NodeId[] = [];
   #restored: string | undefined;
@@ -145,7 +149,8 @@ export class KeeperDisk {
 
   entryAt(index: number): string {
     if (index > this.folded) return this.#tail[index - this.folded - 1]!;
-    return String(this.#store.get(keeperBuckets.entries, keyOf(index)));
+    const recent = this.#lastFolded.at(index - this.folded - 1);
+    return recent ?? String(this.#store.get(keeperBuckets.entries, keyOf(index)));
   }
 
   /**
@@ -182,17 +187,23 @@ export class KeeperDisk {
     if (index <= this.folded) return;
     let { keepers, foldedLength, dropped } = this.#state;
     while (foldedLength > this.foldedLengthMax && dropped.index < this.folded) {
-      const entry = this.entryAt(dropped.index + 1);
-      dropped = { index: dropped.index + 1, term: termOfEntry(entry) };
-      foldedLength -= entry.length + entryOverhead;
+      const { term, length } =
+        this.#foldedSizes.get(dropped.index + 1) ?? sizeOf(this.entryAt(dropped.index + 1));
+      dropped = { index: dropped.index + 1, term };
+      this.#foldedSizes.delete(dropped.index);
+      foldedLength -= length;
       this.#effects.persist(keeperBuckets.entries, keyOf(dropped.index), null);
     }
     if (this.isCache) dropped = this.positionAt(index);
     const latest = new Map<string, string>();
-    for (const entry of this.#tail.splice(0, index - this.folded)) {
+    this.#lastFolded = this.#tail.splice(0, index - this.folded);
+    for (const [at, entry] of this.#lastFolded.entries()) {
       for (const [key, value] of rowsOfEntry(entry)) latest.set(key, value);
       keepers = keepersOfEntry(entry) ?? keepers;
-      if (!this.isCache) foldedLength += entry.length + entryOverhead;
+      if (this.isCache) continue;
+      const size = sizeOf(entry);
+      this.#foldedSizes.set(this.folded + at + 1, size);
+      foldedLength += size.length;
     }
     for (const [key, value] of latest) this.#writeRow(key, value);
     this.#save({ folded: index, keepers, foldedLength, dropped });
@@ -270,6 +281,8 @@ export class KeeperDisk {
     for (let index = this.#state.dropped.index + 1; index <= this.lastIndex; index++)
       this.#effects.persist(keeperBuckets.entries, keyOf(index), null);
     this.#tail = [];
+    this.#lastFolded = [];
+    this.#foldedSizes.clear();
     this.keepers = keepers;
     this.#save({ folded: at.index, dropped: at, keepers, foldedLength: 0 });
   }
@@ -303,6 +316,10 @@ export function keyAfter(key: string): string {
 /** Returns the smallest key greater than all keys that begin with `prefix`. */
 export function keyBeyond(prefix: string): string {
   return `${prefix}\u007f`;
+}
+
+function sizeOf(entry: string): { readonly term: number; readonly length: number } {
+  return { term: termOfEntry(entry), length: entry.length + entryOverhead };
 }
 
 function keyOf(index: number): string {

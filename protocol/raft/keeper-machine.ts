@@ -116,9 +116,9 @@ export class KeeperMachine<Service extends ReplicatedService> implements Machine
     return this.#admin?.service;
   }
 
-  /** @see LeaderTerm.sealAtMs */
-  get sealAtMs(): number | undefined {
-    return this.#admin?.sealAtMs;
+  /** @see LeaderTerm.wakeAtMs */
+  get wakeAtMs(): number | undefined {
+    return this.#admin?.wakeAtMs;
   }
 
   /** Whether the service is still loading and needs another turn immediately. */

@@ -5,6 +5,12 @@ import { type KeeperDisk, keyAfter, keyBeyond } from './keeper-disk.ts';
 import type { LogLeader } from './log-port.ts';
 import { packetLength } from './messages.ts';
 
+/**
+ * The target size of an entry that keepers store. SQLite reads a whole row whenever it compares the row's key, so large
+ * entries slow down every lookup. A work store needs a round trip per entry, and gets packet-sized ones.
+ */
+const storedEntryLength = 30 * 1024;
+
 export class LeaderRows {
   readonly #disk: KeeperDisk;
   readonly #leadership: LogLeader;
@@ -52,9 +58,9 @@ export class LeaderRows {
     this.#open.set(key, text);
   }
 
-  /** Whether the open entry has reached packet size and should be appended before more rows are set. */
+  /** Whether the open entry has reached its size limit and should be appended before more rows are set. */
   get isFull(): boolean {
-    return this.#openLength >= packetLength;
+    return this.#openLength >= (this.#disk.isCache ? packetLength : storedEntryLength);
   }
 
   /**

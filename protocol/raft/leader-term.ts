@@ -40,6 +40,8 @@ const stalledMergeTicks = 150;
  * split into small groups, each with its own entry and fsyncs. Measured with `bench queue`: 8 ms gains little more.
  */
 const gatherMs = 3;
+/** A commit on a LAN takes 1 to 3 ms. A longer wait usually means that a follower is busy applying entries. */
+const overdueMs = 8;
 
 export class LeaderTerm<Service extends ReplicatedService> {
   readonly #parts: KeeperParts;
@@ -51,6 +53,8 @@ export class LeaderTerm<Service extends ReplicatedService> {
   #gather: { count: number; readonly sinceMs: number } | undefined;
   /** The index of the last entry appended at the end of a turn. */
   #sealed = 0;
+  /** When that entry's commit becomes overdue. */
+  #overdueAtMs: number | undefined;
   /** When the merge began or last made progress. */
   #movedAtTick = 0;
   /** During a merge: the target group, the entry that must be applied first, and the next key to transfer. */
@@ -84,9 +88,9 @@ export class LeaderTerm<Service extends ReplicatedService> {
     return this.isMigrating && this.#parts.disk.folded >= this.#stopIndex;
   }
 
-  /** When a turn must end at the latest, because the next entry is waiting for more requests. */
-  get sealAtMs(): number | undefined {
-    return this.#gather && this.#gather.sinceMs + gatherMs;
+  /** When a turn must end at the latest: the next entry is waiting for more requests, or the last one for its commit. */
+  get wakeAtMs(): number | undefined {
+    return this.#gather === undefined ? this.#overdueAtMs : this.#gather.sinceMs + gatherMs;
   }
 
   countRequests(count: number): void {
@@ -111,13 +115,17 @@ export class LeaderTerm<Service extends ReplicatedService> {
       this.service?.beforeSeal(atMs);
       rows.seal();
       this.#sealed = disk.lastIndex;
+      this.#overdueAtMs = atMs + overdueMs;
       leadership.countStored?.();
     }
     rows.release();
     this.#service.endTurn();
     // A group that is merging into another needs no more members.
     leadership.regroup?.(this.isMoving ? { ...facts, candidates: [] } : facts);
-    leadership.send();
+    if (leadership.committed >= this.#sealed) this.#overdueAtMs = undefined;
+    const isOverdue = this.#overdueAtMs !== undefined && atMs >= this.#overdueAtMs;
+    if (isOverdue) this.#overdueAtMs = undefined;
+    leadership.send(isOverdue);
     // A new group adds its keepers before it accepts any request.
     const isGathered = leadership.isSettled || this.#tick > 2 * keeperTicks.silence;
     this.isOpen ||= this.isLoaded && (isGathered || disk.state.term > 1);

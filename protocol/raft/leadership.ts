@@ -16,6 +16,9 @@ export const keeperTicks = { heartbeat: 5, resend: 3, silence: 20, gone: 300 } a
 /** Probability of starting an election in each leaderless tick. The randomization makes split votes rare. */
 export const electionChance = 0.25;
 
+/** Packets sent to a follower without waiting for a reply. Heuristic: enough for one request from each of 40 busy workers. */
+const inFlightMax = 4;
+
 interface Follower {
   /** The index after which entries are sent (Raft's nextIndex minus one). */
   after: number;
@@ -23,7 +26,9 @@ interface Follower {
   stored: number;
   copy: { readonly at: EntryPosition; readonly keepers: readonly NodeId[]; from: string } | undefined;
   isAwaited: boolean;
-  /** True if the last packet could not hold all the entries that the follower lacks. */
+  /** The last index that was sent. */
+  sentIndex: number;
+  /** True if the last packets could not hold all the entries that the follower lacks. */
   isFarBehind: boolean;
   sentAtTick: number;
   heardAtTick: number;
@@ -114,6 +119,10 @@ export class Leadership implements LogLeader {
       // Keep the followers ordered by their latest confirmation.
       this.#followers.delete(from);
       this.#followers.set(from, follower);
+      if (word.index < follower.sentIndex) {
+        follower.sentAtTick = this.#tick;
+        return;
+      }
     } else if (word.kind === 'copied') {
       if (copy?.at.index !== word.at.index || copy.from === word.to) return;
       copy.from = word.to;
@@ -191,11 +200,10 @@ export class Leadership implements LogLeader {
   }
 
   /**
-   * Replicates to the followers, with one packet in flight to each and later entries batched. The fastest majority gets
-   * each entry immediately and the others once per tick, so a stalled fast follower costs one tick and is then
-   * replaced.
+   * Replicates to the followers, with one batch of packets in flight to each. The fastest majority gets each entry
+   * immediately. The others get it once per tick, or as soon as the commit is overdue.
    */
-  send(): void {
+  send(isOverdue = false): void {
     const { lastIndex, keepers } = this.#parts.disk;
     const spare = [...this.#followers]
       .filter(([node]) => keepers.includes(node))
@@ -204,7 +212,7 @@ export class Leadership implements LogLeader {
       .slice(Math.floor(keepers.length / 2));
     for (const [node, follower] of this.#followers) {
       const idleTicks = this.#tick - follower.sentAtTick;
-      if (idleTicks === 0 && spare.includes(follower) && !follower.isFarBehind) continue;
+      if (idleTicks === 0 && spare.includes(follower) && !follower.isFarBehind && !isOverdue) continue;
       const isUntold = follower.sentCommitted < this.committed && idleTicks > 0;
       const isDue = follower.isAwaited
         ? idleTicks >= keeperTicks.resend
@@ -217,12 +225,15 @@ export class Leadership implements LogLeader {
     const { disk, effects, group } = this.#parts;
     const { term, dropped, keepers } = disk.state;
     const { committed } = this;
+    // A retransmission is a single packet, because the link may be slow rather than lossy.
+    let packetCount = follower.isAwaited ? 1 : inFlightMax;
     follower.sentAtTick = this.#tick;
+    follower.sentIndex = follower.after;
     follower.isAwaited = follower.stored < disk.lastIndex;
     follower.sentCommitted = committed;
     if (!this.isHeard(node)) {
       // An unresponsive follower gets only an empty probe.
-      Object.assign(follower, { after: disk.lastIndex, copy: undefined });
+      Object.assign(follower, { after: disk.lastIndex, sentIndex: disk.lastIndex, copy: undefined });
     } else if (follower.after < dropped.index) {
       follower.isFarBehind = true;
       follower.copy ??= { at: disk.positionAt(disk.folded), keepers, from: '' };
@@ -230,22 +241,29 @@ export class Leadership implements LogLeader {
       const page = { ...follower.copy, keepers: [...follower.copy.keepers], to };
       return effects.send(node, { kind: 'copy', group, term, ...page }, [writeEntry(term, rows)]);
     }
+    const { restore } = follower;
+    const readmit =
+      restore?.isPending && committed >= restore.index ? { id: restore.id, index: restore.index } : undefined;
+    do {
+      const after = disk.positionAt(follower.sentIndex);
+      const entries = this.#readPacket(after.index);
+      follower.sentIndex += entries.length;
+      follower.isFarBehind = follower.sentIndex < disk.lastIndex;
+      effects.send(node, { kind: 'append', group, term, after, committed, readmit }, entries);
+    } while (follower.isFarBehind && --packetCount > 0);
+  }
+
+  /** Returns as many of the entries that follow `after` as fit in a packet. */
+  #readPacket(after: number): readonly string[] {
+    const { disk } = this.#parts;
     const entries: string[] = [];
-    for (let index = follower.after + 1, length = 0; index <= disk.lastIndex; index++) {
+    for (let index = after + 1, length = 0; index <= disk.lastIndex; index++) {
       const entry = disk.entryAt(index);
       length += entry.length + 1;
       if (entries.length > 0 && length > 2 * packetLength) break;
       entries.push(entry);
     }
-    follower.isFarBehind = follower.after + entries.length < disk.lastIndex;
-    const { restore } = follower;
-    const readmit =
-      restore?.isPending && committed >= restore.index ? { id: restore.id, index: restore.index } : undefined;
-    effects.send(
-      node,
-      { kind: 'append', group, term, after: disk.positionAt(follower.after), committed, readmit },
-      entries,
-    );
+    return entries;
   }
 
   #follow(node: NodeId): Follower {
@@ -254,6 +272,7 @@ export class Leadership implements LogLeader {
       stored: -1,
       copy: undefined,
       isAwaited: false,
+      sentIndex: 0,
       isFarBehind: false,
       sentAtTick: this.#tick,
       heardAtTick: this.#tick,

@@ -45,8 +45,8 @@ export interface LogLeader {
   append(rows: Iterable<ReplicatedRow>): number;
   /** Advances the commit index, if it depends on this node's own copy. */
   countStored?(): void;
-  /** Starts replicating the appended entries. */
-  send(): void;
+  /** Starts replicating the appended entries. `isOverdue` means that their commit takes longer than usual. */
+  send(isOverdue?: boolean): void;
   /** Makes at most one membership change. */
   regroup?(known: MembershipFacts): void;
   isAvailable(node: NodeId): boolean;

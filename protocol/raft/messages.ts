@@ -4,7 +4,7 @@
  */
 import * as z from 'zod';
 import type { NodeId } from '../brand.ts';
-import { readUtf8, utf8 } from '../bytes.ts';
+import { readUtf8, utf8, utf8Lines } from '../bytes.ts';
 import { compileIfHot } from '../decode.ts';
 import { didPattern } from '../did.ts';
 import type { Persist } from '../machine.ts';
@@ -160,7 +160,7 @@ export function isKeeperPacket(bytes: Uint8Array): boolean {
 }
 
 export function writeKeeperPacket({ word, lines }: KeeperPacket): Uint8Array {
-  return utf8([mark, JSON.stringify(word), ...lines].join('\n'));
+  return utf8Lines([mark, JSON.stringify(word), ...lines]);
 }
 
 /** Decodes a packet. Returns `undefined` if it is malformed or has a message kind from a newer release. */

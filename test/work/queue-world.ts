@@ -11,6 +11,7 @@ import { PeerWorld, type PeerWorldInit } from '../../sim/peers/index.ts';
 
 export interface QueueWorldInit
   extends Pick<PeerWorldInit, 'faults' | 'createPeer' | 'skewsMs'>,
+    Partial<Pick<PeerWorldInit, 'link'>>,
     Pick<MeshPeerInit, 'keptEntriesLengthMax'> {
   readonly seed?: number;
   readonly nodeCount: number;
@@ -36,8 +37,8 @@ export function createQueueWorld({
   /** The setting `keepers`, as indexes of nodes. A node reads it when it starts. */
   const settings = { keepers: Array.from({ length: trustedCount }, (_, index) => index) };
   const world: PeerWorld = new PeerWorld({
-    ...{ seed, peerCount: nodeCount, eventsMax: 100, ...rest },
     link: { latency: { kind: 'uniform', minMs: 1, maxMs: 20 } },
+    ...{ seed, peerCount: nodeCount, eventsMax: 100, ...rest },
     createPeer(components, init) {
       const keepers = settings.keepers.map((index) => String(world.places[index]!.node) as Did);
       const neverKeeper = neverKeepers.some((index) => init.nodeName === `n${index}`);

@@ -229,7 +229,7 @@ export class KeeperService implements TimerOwner {
       this.#core.turn.afterCommit(this.#onReleased);
       this.#onReleased = undefined;
     }
-    const dueAtMs = this.machine.sealAtMs;
+    const dueAtMs = this.machine.wakeAtMs;
     if (dueAtMs !== undefined) timers.apply('keepers', { type: 'set-timer', timer: 'seal', dueAtMs }, this);
     if (this.machine.isLoading) this.#openTurn();
     // A node that is not a Raft voter and has no pending requests needs no tick.
