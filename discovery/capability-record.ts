@@ -128,10 +128,14 @@ export function checkCapability(
   if (record.mesh !== context.mesh)
     return refuse('AMP-1105', `The record is for mesh ${record.mesh}.`, 'mesh');
   if (record.createdAt > context.nowMs + limits.clockSkewMs)
-    return refuse('AMP-1012', 'The record is from the future.', 'createdAt');
+    return refuse('AMP-1012', 'The record is dated in the future.', 'createdAt');
   const lifetimeMs = record.expiresAt - record.createdAt;
   if (lifetimeMs <= 0 || lifetimeMs > discoveryLimits.recordLifetimeMs)
-    return refuse('AMP-1602', 'The record must live more than 0 ms and at most 24 h.', 'expiresAt');
+    return refuse(
+      'AMP-1602',
+      'The lifetime of the record must be more than 0 ms and at most 24 h.',
+      'expiresAt',
+    );
   if (record.expiresAt <= context.nowMs) return refuse('AMP-1602', 'The record has expired.', 'expiresAt');
   if (record.withdrawn === undefined && record.text.trim() === '')
     return refuse('AMP-1601', 'A capability needs a text.', 'text');

@@ -52,10 +52,10 @@ export function checkAnnex(sealed: SealedAnnex, context: CheckContext): Checked<
   const { body } = sealed;
   if (body.mesh !== context.mesh) return refuse('AMP-1105', `The annex is for mesh ${body.mesh}.`, 'mesh');
   if (body.createdAt > context.nowMs + limits.clockSkewMs)
-    return refuse('AMP-1012', 'The annex is from the future.', 'createdAt');
+    return refuse('AMP-1012', 'The annex is dated in the future.', 'createdAt');
   const isOver = body.expiresAt <= context.nowMs;
   if (isOver || body.expiresAt - body.createdAt > discoveryLimits.recordLifetimeMs)
-    return refuse('AMP-1602', 'The annex has expired or lives longer than 24 h.', 'expiresAt');
+    return refuse('AMP-1602', 'The annex has expired, or its lifetime is longer than 24 h.', 'expiresAt');
   if (readVector(body.vector) === undefined)
     return refuse('AMP-1601', 'The vector is not a list of signed bytes, or is all zero.', 'vector');
   if (!isSignedBy(context, body.node as Did, annexForm.domain, body))

@@ -72,8 +72,8 @@ export function defineBehaviour(make: BehaviourFactory): BehaviourFactory {
 
 /** Returns why a value is not a valid {@link Behaviour}, as a sentence fragment, or `undefined` if it is valid. */
 export function findBehaviourFault(made: unknown): string | undefined {
-  if (made === undefined) return 'makes nothing; let it return an object';
-  if (typeof made !== 'object' || made === null) return `makes ${describeKind(made)}, not an object`;
+  if (made === undefined) return 'returns nothing, but must return an object';
+  if (typeof made !== 'object' || made === null) return `returns ${describeKind(made)}, not an object`;
   const { on, start, capability } = made as Readonly<Record<keyof Behaviour, unknown>>;
   if (typeof on !== 'function') return `makes an agent whose \`on\` is ${describeKind(on)}, not a function`;
   if (start !== undefined && typeof start !== 'function')

@@ -36,7 +36,7 @@ export function tokenSignature(record: TokenRecord): SignatureClaim {
 export function checkToken(record: TokenRecord, mesh: string, nowMs: number): Checked<TokenRecord> {
   if (record.mesh !== mesh) return refuse('AMP-1105', `The token is for mesh ${record.mesh}.`, 'mesh');
   if (record.at > nowMs + limits.clockSkewMs)
-    return refuse('AMP-1012', 'The token is from the future.', 'at');
+    return refuse('AMP-1012', 'The token is dated in the future.', 'at');
   if (record.expiresAt <= nowMs) return refuse('AMP-1011', 'The token has expired.', 'expiresAt');
   return accept(record);
 }

@@ -265,7 +265,7 @@ export const settings: Readonly<Record<SettingName, Setting>> = {
     fallback: 'auto',
     choices: ['auto', 'multilingual', 'builtin', 'remote', 'transformers'],
     about:
-      'embedding model for semantic search; auto is an English model (23 MB) and multilingual covers 50 languages (470 MB); if the download fails, builtin is used',
+      'embedding model for semantic search; auto is an English model (23 MB) and multilingual covers 50 languages (480 MB); if the download fails, builtin is used',
   },
   embedderUrl: {
     kind: 'text',

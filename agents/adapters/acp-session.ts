@@ -62,7 +62,7 @@ export async function checkAcpCommand(command: string, workerName: string): Prom
       async () => undefined,
     );
   } catch (error) {
-    const hint = 'It is started in another folder, so name its files by their absolute paths';
+    const hint = 'The command runs in another folder, so use absolute paths in it';
     throw new AmpError(
       'AMP-2205',
       `"${command}" does not speak the Agent Client Protocol: ${reasonOf(error)}. ${hint}.`,

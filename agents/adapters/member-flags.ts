@@ -93,7 +93,7 @@ Existing programs as agents (docs/members.md):
     if (!(threshold >= 0 && threshold <= 1))
       throw new AmpError('AMP-1502', `--threshold is a number from 0 to 1, not "${flags.threshold}".`);
     if (flags.can?.some((text) => text.trim() === '') ?? flags.a2a === undefined)
-      throw new AmpError('AMP-1502', 'Say what it can do: --can "Counts the words of a text".');
+      throw new AmpError('AMP-1502', 'Describe what the agent can do: --can "Counts the words of a text".');
     const worker = await openWorker(flags, command);
     const kind = kindOfMember(worker, flags.can ?? worker.can ?? [], {
       threshold,

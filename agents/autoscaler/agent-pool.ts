@@ -177,7 +177,7 @@ export class KindPool {
     const told = ({ done, failed }: Version) => `${failed} of ${done + failed}`;
     const end = verdict === 'good' ? 'is rolled out' : 'is rolled back';
     this.#init.note(
-      `version ${trial.file.version} ${end}: it failed ${told(trial)}, and the previous version ${told(old)}`,
+      `version ${trial.file.version} ${end}: it failed ${told(trial)} tasks, and the previous version failed ${told(old)}`,
     );
     if (verdict === 'good') this.#inUse = trial;
     else this.refused = trial.file.version;

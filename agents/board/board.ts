@@ -42,13 +42,13 @@ export async function findBoard(folder: string): Promise<{ repository: string; n
   if (repository === undefined)
     throw new AmpError(
       'AMP-1502',
-      `A task board belongs to a git repository with a commit, and ${folder} is in none.`,
+      `A task board belongs to a git repository with a commit, but ${folder} is not in such a repository.`,
     );
   // A board shares the history with the mesh, and a repository of dotfiles may hold secrets.
   if (repository === homedir())
     throw new AmpError(
       'AMP-1502',
-      `${folder} is in no repository other than your home folder, which gets no board.`,
+      `The git repository that contains ${folder} is your home folder, which cannot have a task board.`,
     );
   return { repository, name: nameOfBoard(await findRootCommit(repository)) };
 }

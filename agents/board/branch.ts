@@ -68,7 +68,7 @@ export async function readBranch(board: Board): Promise<Branch> {
   if (branch !== undefined) return branch;
   throw new AmpError(
     'AMP-2002',
-    `The board ${board.name} has no commit. "ampmesh task add" in its repository creates it.`,
+    `The board ${board.name} has no commit. To create the board, run "ampmesh task add" in its repository.`,
   );
 }
 

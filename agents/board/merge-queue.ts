@@ -110,7 +110,7 @@ class MergeQueue {
       await queue.call('retry', { id: branchTaskId });
     if (mergeQueue !== undefined)
       this.#notice(
-        `The merge queue ${mergeQueue} holds this board. This one takes over when it stops or its lease ends.`,
+        `The merge queue ${mergeQueue} holds this board. This process takes over when that merge queue stops or its lease ends.`,
       );
     return TaskLease.poll(queue, { stage: stages.land }, this.#init.signal);
   }

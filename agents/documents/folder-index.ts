@@ -190,7 +190,7 @@ export class FolderIndex {
   }
 
   #reportEmbedder(error: unknown): undefined {
-    return this.#report(`searches by words only for now: ${reasonOf(error)}`);
+    return this.#report(`uses only keyword search until its embedder works: ${reasonOf(error)}`);
   }
 
   #report(problem: string): undefined {

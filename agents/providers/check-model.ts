@@ -67,7 +67,7 @@ function checkWindow(real: number | undefined, assumed: number): Verdict {
       detail: `The server does not state its context size, so the file's ${assumed} tokens were not verified.`,
       advice: 'Set `model.window` to the size in the documentation of the model.',
     };
-  const detail = `The server has ${real} tokens, and the file assumes ${assumed}.`;
+  const detail = `The server's context window has ${real} tokens, and the file assumes ${assumed}.`;
   if (real === assumed) return { status: 'ok', detail };
   if (real > assumed)
     return { status: 'ok', detail, advice: `To use all of it, set \`model.window: ${real}\`.` };

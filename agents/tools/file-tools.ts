@@ -83,7 +83,7 @@ function checkEntry(offered: readonly AgentTool[], entry: ToolEntry, at: number)
   if (permitTools(offered, entry, at).length === 0)
     throw new AmpError(
       'AMP-2103',
-      `Entry ${at + 1} allows none of its tools (${names.join(', ')}). List the read-only tools under \`reads\`.`,
+      `Entry ${at + 1} of \`tools\` allows none of its tools (${names.join(', ')}). List the read-only tools under \`reads\`.`,
     );
 }
 

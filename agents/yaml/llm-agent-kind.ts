@@ -81,7 +81,7 @@ export async function openModelKind(
       writeFileSync(lastFileOf(folder), text, { mode: 0o600 });
       const log = openAuditLog(folder, agent, onProblem);
       const isPaused = () => existsSync(pauseFileOf(folder));
-      if (isPaused()) onProblem(`is paused until: ampmesh agent resume ${agent.name}`);
+      if (isPaused()) onProblem(`is paused. To resume it, run: ampmesh agent resume ${agent.name}`);
       const [borrow, meshTools] = [tools.borrowFor(agent), createMeshTools(agent, file.mesh ?? [])];
       const stopAnnouncing = tools.onChange(() => announceTools(agent, tools.own));
       const stop = serveModel(agent, {

@@ -211,6 +211,6 @@ test('an unreadable file is named in the answer and sets the exit code', async (
   const unread = [{ name: 'photo.png', sha256: '', bytes: 1, mediaType: 'image/png' }];
   const result = { ...resultOf(part('a', 'x', [])), unread };
   const { answer, lost } = await deliver(agent, result, { intent: 'x', out });
-  expect(answer.open).toEqual(['Not read: photo.png (no agent here can).']);
+  expect(answer.open).toEqual(['Not read: photo.png (no agent here can read it).']);
   expect([exitCodeOfJob({ result, lost }), exitCodeOfJob({ result: resultOf(), lost })]).toEqual([1, 0]);
 });

@@ -37,7 +37,7 @@ export async function askFurther(
     const deadlineMs = (init.deadlineMs ?? askDeadlineMs) - (Date.now() - startedAtMs);
     if (init.signal?.aborted === true || deadlineMs <= 0) break;
     init.onNote?.(
-      `has no answer yet, and asks ${makers.includes(did) ? 'who answered the similar question' : 'the next nearest agent'}`,
+      `has no answer yet, and asks ${makers.includes(did) ? 'the agent that answered the similar question' : 'the next nearest agent'}`,
     );
     const next = await run({
       isWatched: init.isPrivate !== true,

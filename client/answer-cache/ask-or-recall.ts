@@ -140,14 +140,12 @@ export async function keepAnswer(
   const topic = topicOfAsk(agent, init);
   const earlier = init.answers && !isExcluded ? loadOwn(init.answers, topic, init.query) : undefined;
   if (earlier !== undefined) {
-    if (earlier.at > done.at) return 'a later answer is kept';
+    if (earlier.at > done.at) return 'the cache already has a newer answer';
     forgetOwn(init.answers!, topic, init.query);
     if (init.isFresh === true && composeAnswer(earlier.result).text !== composeAnswer(result).text)
       forgetSimilar(topic, init);
   }
-  const flaw = isExcluded
-    ? 'it continues a conversation, or asks for a vote or for items'
-    : describeFlaw(result);
+  const flaw = isExcluded ? 'it continues a conversation, or uses --vote or --each' : describeFlaw(result);
   if (flaw !== undefined) {
     if (init.isShared === true)
       init.onProblem?.(new AmpError('AMP-2402', `The answer is not shared: ${flaw}.`));

@@ -198,7 +198,7 @@ function listOpen(result: JobFacts): readonly string[] {
   const concerns = view.concerns.filter((one) => result.openConcerns.includes(one.id));
   const outdated = result.contributions.filter((one) => result.outdated.includes(one.id));
   return [
-    ...(result.unread ?? []).map((file) => `Not read: ${file.name} (no agent here can).`),
+    ...(result.unread ?? []).map((file) => `Not read: ${file.name} (no agent here can read it).`),
     ...result.unmet.map(({ id, text, why, reason }) => {
       if (id.startsWith('missing-')) return `Missing: ${text.replace(/\.$/, '')} (${reason}).`;
       const what = why === 'missing' ? 'nobody did it' : 'nobody reviewed it';

@@ -103,7 +103,7 @@ export function createBlobClient(
       const bytes = new Uint8Array(await response.arrayBuffer());
       const found = toHex(new Uint8Array(await crypto.subtle.digest('SHA-256', bytes as BufferSource)));
       if (found !== sha256)
-        throw new AmpError('AMP-1330', `The node sent bytes that hash to ${found}.`, { sha256 });
+        throw new AmpError('AMP-1330', `The node sent content with the wrong SHA-256: ${found}.`, { sha256 });
       return bytes;
     },
   };

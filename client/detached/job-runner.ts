@@ -203,7 +203,7 @@ async function becomeAsker({ state: from, after }: JobTask, { connect }: CarryJo
     await Promise.allSettled([asker.send({ type: 'dissolve', space: from.members.space, reason: 'moved' })]);
     asker.close();
   }
-  if (from !== undefined) say('asker', `calls a new team; parts made so far: ${from.parts.length}`);
+  if (from !== undefined) say('asker', `forms a new team; parts made so far: ${from.parts.length}`);
   const key = await createAgentKey();
   return { asker: await connect(key), key: await key.export(), space: undefined };
 }

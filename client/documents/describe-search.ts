@@ -33,7 +33,10 @@ export function describeGaps({
     ...unanswered.map(
       ({ name, reason }) => `${oneLine(name, 64)} was not searched: ${oneLine(reason, 200)}.`,
     ),
-    ...withheld.map(({ name }) => `${oneLine(name, 64)} may know, but shares answers only: ask it.`),
+    ...withheld.map(
+      ({ name }) =>
+        `${oneLine(name, 64)} may have relevant documents, but shares only answers, not passages. Ask that agent a question.`,
+    ),
     ...unreadBy.map(({ name, count }) => `${oneLine(name, 64)} could not read ${count} of its files.`),
   ];
 }

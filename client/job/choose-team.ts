@@ -67,9 +67,12 @@ export function checkTeamOptions({ vote, each }: Pick<AskInit, 'vote' | 'each'>,
     throw new AmpError('AMP-1502', `The number of voters must be a whole number from 2 to ${teamSizeMax}.`);
   if (each === undefined) return;
   if (!itemKinds.includes(each))
-    throw new AmpError('AMP-1502', `Items are one of ${itemKinds.join(', ')}, not "${each}".`);
+    throw new AmpError('AMP-1502', `The kind of item must be one of ${itemKinds.join(', ')}, not "${each}".`);
   if (fileCount === 0 || vote !== undefined)
-    throw new AmpError('AMP-1502', `Work on each ${each} needs an attached file, and cannot be a vote.`);
+    throw new AmpError(
+      'AMP-1502',
+      `Work on each ${each} needs an attached file, and cannot be combined with a vote.`,
+    );
 }
 
 /**

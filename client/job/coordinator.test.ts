@@ -61,7 +61,9 @@ async function coordinate(node: {
 test('a lost member is detected within seconds, and its part is closed', async () => {
   const notes = await coordinate({ takesMs: 5, isBenThere: () => false });
   expect(notes).toContainEqual(expect.stringMatching(/^asks: Nobody is at: hotel/));
-  expect(notes).toContainEqual(expect.stringMatching(/^closes what nobody will do: hotel/));
+  expect(notes).toContainEqual(
+    expect.stringMatching(/^closes the parts and objections that no agent will handle: hotel/),
+  );
 });
 
 test('a member whose busy node is slow to answer is not treated as lost', async () => {

@@ -144,7 +144,9 @@ export function createCoordinator(components: CoordinatorComponents): Coordinato
     readonly missing: readonly string[];
     readonly concerns: readonly string[];
   }) {
-    onNote(`closes what nobody will do: ${[...closing.missing, ...closing.concerns].map(nameOf).join('; ')}`);
+    onNote(
+      `closes the parts and objections that no agent will handle: ${[...closing.missing, ...closing.concerns].map(nameOf).join('; ')}`,
+    );
     await postNote({ closing: { missing: [...closing.missing], concerns: [...closing.concerns] } });
   }
 

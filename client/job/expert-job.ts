@@ -187,7 +187,7 @@ export function workOnJob(run: JobRun): () => void {
       const text = typeof said === 'string' ? said : JSON.stringify(said ?? '');
       if (init.relevance!(text, goal) < (init.relevanceMin ?? 0.25)) continue;
       isStarted = true;
-      note('starts: something here concerns it');
+      note('starts work, because a message in the job is relevant to it');
       return true;
     }
     return false;
@@ -315,7 +315,7 @@ export function workOnJob(run: JobRun): () => void {
   }
 
   async function claimAndWork(open: OpenWork): Promise<boolean> {
-    note(`takes what nobody does: ${open.id}`);
+    note(`takes unclaimed work: ${open.id}`);
     const end = heartbeat.begin(() => [open.id]);
     try {
       const made = await makeOpen(open);
@@ -411,7 +411,7 @@ export function workOnJob(run: JobRun): () => void {
   async function post(actions: readonly Action[], expert?: Expert): Promise<void> {
     for (const action of actions) {
       if (isTaken(action)) {
-        note(`leaves it: somebody did "${action.meets?.join(', ')}" meanwhile`);
+        note(`discards its result, because another agent has already done "${action.meets?.join(', ')}"`);
         continue;
       }
       const { references, meets, attachments, cacheable = expert?.isPure, ...rest } = action;

@@ -89,7 +89,7 @@ export function runExpert(
     const judging = { agent, experts, calls, signal: stopped.signal, onTrouble };
     const { offers, spent } = await judgeIntent(judging, intent, ask);
     const offer = mergeOffers(offers);
-    if (offer === undefined) return note(`silent on "${message.query.slice(0, 60)}"`);
+    if (offer === undefined) return note(`makes no offer for "${message.query.slice(0, 60)}"`);
     // Forget the request, so that this agent can bid if it is repeated without a shortlist.
     if (isUnwanted(offer, agent.did, message.ext)) return void judged.delete(ask);
     remember(

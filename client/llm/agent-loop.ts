@@ -227,7 +227,9 @@ export function createAgentLoop(parts: AgentLoopComponents): AgentLoop {
       return readAnswer(form, text)!;
     },
     remember: (answer, callContext) =>
-      void memory?.record(callContext, answer).catch(report('summarises its conversations later')),
+      void memory
+        ?.record(callContext, answer)
+        .catch(report('could not summarise its conversations, and will try again later')),
     reanchor() {
       anchoredLeft = anchoredCount;
     },
@@ -239,7 +241,7 @@ export function createAgentLoop(parts: AgentLoopComponents): AgentLoop {
       if (used.skill !== undefined)
         memory
           ?.judgeSkill(used.skill, callContext.asker, score)
-          .catch(report('cannot say how a skill served'));
+          .catch(report('could not record the rating of a skill'));
     },
   };
 }

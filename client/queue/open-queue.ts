@@ -68,7 +68,8 @@ export function openQueue<Value, Result>(
       const ended = await awaitEnd(checkedPart('add', { id }).id, signal);
       const { state, reason } = ended;
       if (state === 'done') return link.unpack(ended);
-      if (state === 'unknown') throw new AmpError('AMP-2002', `There is no ${id} in ${name}.`, { id });
+      if (state === 'unknown')
+        throw new AmpError('AMP-2002', `There is no task ${id} in the queue ${name}.`, { id });
       throw new AmpError('AMP-2003', `${id} is ${state}${reason ? ` (${reason})` : ''}.`, {
         id,
         state,

@@ -146,7 +146,7 @@ export function readFrameRecord(value: unknown, hash: HashBytes): Checked<Frame>
   if (sigBytes === undefined) return bad('sig', 'is not valid base64url of 64 bytes');
   const content = { ...rest, update: updateBytes } as FrameContent;
   const wrong = findWrongField(content);
-  return wrong === undefined ? accept(sealFrame(content, sigBytes, hash)) : bad(wrong, 'has a wrong form');
+  return wrong === undefined ? accept(sealFrame(content, sigBytes, hash)) : bad(wrong, 'is malformed');
 }
 
 /** Returns the first invalid field, or `undefined`. */

@@ -34,7 +34,7 @@ const endings = 's: es: ies:y ied:y ed:e ed: ing:e ing: ly: ness: est: iest:y'
 export function readWordTable(read: ReadTable): WordTable {
   const header = read(0, headerBytes);
   if (header.getUint32(0) !== magic || header.getUint32(4) !== 1)
-    throw new AmpError('AMP-2401', 'The table of words is not of version 1.');
+    throw new AmpError('AMP-2401', 'The word table of the built-in embedder is not in format version 1.');
   const count = header.getUint32(8);
   const hashes = read(headerBytes, 4 * count);
   // A file that was cut short fails now, and not at some word.

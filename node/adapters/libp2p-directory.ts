@@ -276,9 +276,13 @@ interface Lookup {
 
 function checkRecord(key: Uint8Array, record: Uint8Array): void {
   if (record.length > recordBytesMax)
-    throw new AmpError('AMP-1310', `A record of ${record.length} bytes is over ${recordBytesMax}.`, {
-      limit: recordBytesMax,
-    });
+    throw new AmpError(
+      'AMP-1310',
+      `A record of ${record.length} bytes exceeds the limit of ${recordBytesMax} bytes.`,
+      {
+        limit: recordBytesMax,
+      },
+    );
   if (key.length !== recordKeyBytes)
     throw new RangeError(`a key has ${recordKeyBytes} bytes, not ${key.length}`);
 }

@@ -16,12 +16,16 @@ export function checkSwarmKey({ isClosed, swarmKey }: Libp2pTransportInit): void
 
 export function checkLength(bytes: Uint8Array, limit: number): void {
   if (bytes.length > limit)
-    throw new AmpError('AMP-1310', `A message of ${bytes.length} bytes is over ${limit}.`, { limit });
+    throw new AmpError(
+      'AMP-1310',
+      `A message of ${bytes.length} bytes exceeds the limit of ${limit} bytes.`,
+      { limit },
+    );
 }
 
 export function peerIdOf(node: NodeId): PeerId {
   const peer = toPeerId(node);
-  if (peer === undefined) throw new AmpError('AMP-1103', `${node} names no node.`, { node });
+  if (peer === undefined) throw new AmpError('AMP-1103', `${node} is not a valid DID of a node.`, { node });
   return peer;
 }
 

@@ -196,7 +196,7 @@ function createSchema(database: DatabaseSync, file: string): void {
   if (owner === applicationId && version === schemaVersion) return;
   const tableCount = database.prepare('SELECT count(*) AS n FROM sqlite_schema').get()?.n;
   if (owner !== 0 || version !== 0 || tableCount !== 0) {
-    const what = `${file} is not a store of this version (application ${owner}, version ${version}).`;
+    const what = `${file} is not a database that this release of ampmesh can read (application ${owner}, version ${version}).`;
     throw new AmpError('AMP-1303', what, { file, owner, version });
   }
   database.exec(`BEGIN IMMEDIATE;

@@ -36,6 +36,6 @@ export function migrateStore(store: Store, file: string, steps: Migrations = mig
 }
 
 export function newerFormat(file: string, bucket: string, format: number): AmpError {
-  const what = `${file} holds "${bucket}" in format ${format}, of a newer release. Nothing was changed.`;
+  const what = `${file} holds "${bucket}" in format ${format}, which a newer release wrote. Nothing was changed.`;
   return new AmpError('AMP-2301', what, { file, bucket, format });
 }

@@ -128,9 +128,13 @@ export function createBlobExchange(components: BlobExchangeComponents, init: Blo
       if (header.busy === true) return 'busy';
       if (typeof header.bytes !== 'number') return undefined;
       if (header.bytes > bytesMax)
-        throw new AmpError('AMP-1331', `The blob has ${header.bytes} bytes; ${bytesMax} are allowed.`, {
-          bytesMax,
-        });
+        throw new AmpError(
+          'AMP-1331',
+          `The blob has ${header.bytes} bytes, but the limit is ${bytesMax} bytes.`,
+          {
+            bytesMax,
+          },
+        );
       const startedAtMs = performance.now();
       const bytes = await blobs.write(
         sha256,
@@ -245,7 +249,7 @@ function readWithHeader(
   let rest: Uint8Array = new Uint8Array();
 
   async function next(): Promise<Uint8Array | undefined> {
-    const timer = setTimeout(() => stream.abort(new Error('the other side fell silent')), timeoutMs);
+    const timer = setTimeout(() => stream.abort(new Error('the other side stopped sending')), timeoutMs);
     try {
       const item = await iterator.next();
       return item.done === true ? undefined : item.value;

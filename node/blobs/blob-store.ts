@@ -104,9 +104,13 @@ export function createBlobStore(init: BlobStoreInit): BlobStore {
     if (known !== undefined) return known;
     const have = partialSize(sha256);
     if (offset > have)
-      throw new AmpError('AMP-1332', `The upload starts at ${offset}, but only ${have} bytes are here.`, {
-        have,
-      });
+      throw new AmpError(
+        'AMP-1332',
+        `The upload starts at byte ${offset}, but this node has received only ${have} bytes.`,
+        {
+          have,
+        },
+      );
     // A concurrent upload of the same blob gets its own file, so that it never waits for a stalled sender.
     const shared = partialOf(sha256);
     const path = writing.has(shared) ? `${pathOf(sha256)}.${++fileCount}.partial` : shared;
@@ -160,7 +164,12 @@ export function createBlobStore(init: BlobStoreInit): BlobStore {
       await rm(path, { force: true });
       usedBytes -= at;
     } else renameSync(path, pathOf(sha256));
-    if (found !== sha256) throw new AmpError('AMP-1330', `The bytes hash to ${found}.`, { found });
+    if (found !== sha256)
+      throw new AmpError(
+        'AMP-1330',
+        `The content has the SHA-256 ${found}, which is not the expected hash.`,
+        { found },
+      );
     return (await stat(pathOf(sha256))).size;
   }
 

@@ -96,7 +96,11 @@ export function runSession(
     onTooFast: () => reportQuota('messages'),
   });
   const joinTimer = setTimeout(
-    () => refuse({ code: 'AMP-1204', message: `No join within ${init.joinTimeoutMs} ms.`, path: '' }, 1008),
+    () =>
+      refuse(
+        { code: 'AMP-1204', message: `No "join" message arrived within ${init.joinTimeoutMs} ms.`, path: '' },
+        1008,
+      ),
     init.joinTimeoutMs,
   );
   let drainTimer: NodeJS.Timeout | undefined;
@@ -320,7 +324,7 @@ export function runSession(
     const { record, join: joined } = proposal!;
     if (message.request !== record.epoch)
       return refuse(
-        { code: 'AMP-1104', message: 'The signature answers another request.', path: 'request' },
+        { code: 'AMP-1104', message: 'The signature is for a different `sign_request`.', path: 'request' },
         1008,
       );
     const attached = peer.local.attachSovereign(record, message.signature);

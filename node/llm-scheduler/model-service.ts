@@ -47,7 +47,7 @@ export function createModelService(
     const own = callsByAgent.get(agent.did) ?? new Map<string, Call>();
     if (own.has(request)) return;
     if (own.size >= callsPerAgentMax) {
-      const message = `An agent may hold or wait for ${callsPerAgentMax} slots.`;
+      const message = `An agent may have at most ${callsPerAgentMax} LLM calls running or waiting.`;
       return sendError(agent, { code: 'AMP-1203', message, path: 'request' }, request);
     }
     const granted = { type: 'event', subscription: `slot:${request}`, event: { kind: 'granted' } };

@@ -74,7 +74,7 @@ function findSilentKeepers(keeping: ReplicationModule): readonly Problem[] {
     {
       kind: 'keepers',
       level: spare > 0 ? 'note' : 'fault',
-      what: `${describeRedundancy(counts)} Silent: ${silent.join(', ')}.`,
+      what: `${describeRedundancy(counts)} Not answering: ${silent.join(', ')}.`,
       todo: `Start the missing nodes. If one is gone for good, ${otherwise}.`,
     },
   ];
@@ -94,7 +94,7 @@ function findSecondGroups(keeping: ReplicationModule): readonly Problem[] {
     kind: 'keepers',
     level: 'fault',
     peer,
-    what: `${peer} stores jobs and queues apart from this node, and the setting \`keepers\` does not name it.`,
+    what: `${peer} stores jobs and queues in a separate Raft group, and the setting \`keepers\` does not name it.`,
     todo: 'If you trust that node, add it to `keepers` on every node until the two groups have merged.',
   }));
 }

@@ -271,7 +271,7 @@ export function createMaintenance(
 
 function findGraphLag(frameCount: number): readonly Problem[] {
   if (frameCount < reportedLagMin) return [];
-  const what = `This node's copy of the commons lacks ${frameCount} edits that its neighbours have.`;
+  const what = `This node's copy of the mesh-wide knowledge graph (the commons) lacks ${frameCount} edits that its neighbours have.`;
   const todo = 'Wait. After the first 8 MiB, a node accepts 4 KiB per second from one author.';
   return [{ kind: 'graph', level: 'note', what, todo }];
 }

@@ -15,7 +15,7 @@ const removed: Problem = {
   kind: 'alone',
   level: 'fault',
   what: 'An operator has removed this node from the mesh, or its invitation has ended.',
-  todo: 'Stop it, or ask the operator for "ampmesh mesh invite".',
+  todo: 'Stop this node, or ask an operator to invite it again with "ampmesh mesh invite".',
 };
 
 export interface ProblemWatchComponents {

@@ -72,7 +72,7 @@ export function createNotifier(init: NotifierInit, stopped: AbortSignal, onProbl
       const { waiting, count } = next;
       next = { waiting: [], count: 0 };
       const text = [
-        `Waiting at the node ${name}: ${count}. Answer in its web UI: ampmesh open`,
+        `Requests waiting at the node ${name}: ${count}. Answer in its web UI: ampmesh open`,
         ...waiting.map(
           (one) => `- ${printableLine(`${one.kind}${one.for ? ` for ${one.for}` : ''}: ${one.text}`, 300)}`,
         ),

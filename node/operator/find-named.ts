@@ -14,5 +14,8 @@ export function findByNameOrDid(
     .map(({ did }) => did);
   if (dids.length === 1) return accept(dids[0]!);
   if (dids.length === 0) return refuse(code, `This node knows no agent or node called "${said}".`);
-  return refuse(code, `"${said}" matches ${dids.length}. Specify one of ${dids.slice(0, 8).join(', ')}.`);
+  return refuse(
+    code,
+    `"${said}" matches ${dids.length} agents or nodes. Specify one of ${dids.slice(0, 8).join(', ')}.`,
+  );
 }

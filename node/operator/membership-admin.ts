@@ -161,13 +161,13 @@ export class MembershipAdmin {
     if (operators.has(node))
       return refuse(
         'AMP-1220',
-        'That node is an operator. End that first, with "ampmesh mesh operators remove".',
+        'That node is an operator. First remove its operator role with "ampmesh mesh operators remove".',
       );
     if (wanted.change === 'invite' && this.#isNameOutdated(wanted.node, node)) {
       const waiting = [...this.#knocking].map((did) => did.slice(-8)).join(', ') || 'none yet';
       return refuse(
         'AMP-1220',
-        `"${wanted.node}" is the name of a node that is not connected. A new node is invited by its DID. Asking to join: ${waiting}.`,
+        `"${wanted.node}" is the name of a node that is not connected. Invite a new node by its DID. Nodes that are asking to join: ${waiting}.`,
       );
     }
     const admitted = wanted.change === 'invite' || wanted.change === 'open';

@@ -21,11 +21,11 @@ export function authorize(
     : undefined;
   if (rule === undefined) return refuseUnknown(operation);
   if (rule.right === 'nobody')
-    return refuse('AMP-1005', `Only nodes may ${operation}; an agent may not.`, 'type');
+    return refuse('AMP-1005', `The operation "${operation}" is only for nodes, not for agents.`, 'type');
   if (rule.right === 'any token')
-    return access.may.length > 0 ? accept(undefined) : refuse('AMP-1212', 'This takes a token.');
+    return access.may.length > 0 ? accept(undefined) : refuse('AMP-1212', 'This operation requires a token.');
   if (rule.right !== 'everybody' && !hasRight(access, rule.right))
-    return refuse('AMP-1212', `This token does not give the right to ${rule.right}.`);
+    return refuse('AMP-1212', `This token does not have the permission "${rule.right}".`);
   if (rule.of === 'owner' && standing() !== 'owner')
     return refuse('AMP-1404', 'Only an owner of the space may do this.', 'space');
   if (rule.of === 'member' && standing() === 'stranger')

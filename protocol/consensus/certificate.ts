@@ -50,7 +50,11 @@ export function listConsensusSignatures(
     if (claim !== undefined) claims.push(claim);
     return claim !== undefined;
   });
-  if (!isComplete) return refuse('AMP-1853', 'A record is of another instance or of no member.');
+  if (!isComplete)
+    return refuse(
+      'AMP-1853',
+      'A record belongs to another consensus instance, or its signer is not a member of the roster.',
+    );
   return accept(claims);
 }
 

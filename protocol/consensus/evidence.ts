@@ -17,15 +17,17 @@ export function culpritOf(evidence: Evidence): Did {
 /** Checks that two records, whose signatures are already verified, prove misbehaviour by one member. */
 export function checkEvidence(instance: ConsensusInstance, evidence: Evidence): Checked<Evidence> {
   const { first, second } = evidence;
-  if (!isOfInstance(instance, first) || !isOfInstance(instance, second)) return weak('of another instance');
-  if (!instance.indexes.has(culpritOf(evidence))) return weak('against no member');
+  if (!isOfInstance(instance, first) || !isOfInstance(instance, second))
+    return weak('for another consensus instance');
+  if (!instance.indexes.has(culpritOf(evidence)))
+    return weak('against a signer that is not a member of the roster');
   const holds =
     evidence.kind === 'double-vote'
       ? isDoubleVote(evidence.first, evidence.second)
       : evidence.kind === 'double-proposal'
         ? isDoubleProposal(evidence.first, evidence.second)
         : isAmnesia(evidence.first, evidence.second);
-  return holds ? accept(evidence) : weak('of two messages that an honest member may sign');
+  return holds ? accept(evidence) : weak('invalid, because an honest member may sign both messages');
 }
 
 function weak(what: string): Checked<Evidence> {

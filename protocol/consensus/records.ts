@@ -38,10 +38,13 @@ export const voteSchema = z
     voter: f.did,
     sig: signature,
   })
-  .refine((vote) => vote.validRound < vote.round, 'a polka is older than the vote that rests on it')
+  .refine(
+    (vote) => vote.validRound < vote.round,
+    'a polka (a quorum of prevotes) must be older than the vote that cites it',
+  )
   .refine(
     (vote) => vote.validRound === -1 || (vote.type === 'prevote' && vote.value !== null),
-    'only a prevote for a value rests on a polka',
+    'only a prevote for a value may cite a polka (a quorum of prevotes)',
   );
 export type Vote = Readonly<z.infer<typeof voteSchema>>;
 export type UnsignedVote = Omit<Vote, 'sig'>;
@@ -58,7 +61,10 @@ export const proposalSchema = z
     proposer: f.did,
     sig: signature,
   })
-  .refine((proposal) => proposal.validRound < proposal.round, 'a valid round is older than the proposal');
+  .refine(
+    (proposal) => proposal.validRound < proposal.round,
+    'the valid round must be earlier than the round of the proposal',
+  );
 export type Proposal = Readonly<z.infer<typeof proposalSchema>>;
 export type UnsignedProposal = Omit<Proposal, 'sig'>;
 

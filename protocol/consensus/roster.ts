@@ -96,7 +96,11 @@ export function checkRoster(keys: Pick<Keys, 'hash'>, input: unknown): Checked<R
   const isCapped = withinCaps(members, members.length).length === members.length;
   const isByzantine = members.length >= rosterMin && isCapped;
   if (isByzantine !== (record.label === 'byzantine')) {
-    return refuse('AMP-1851', 'The label does not fit the members.', 'roster.label');
+    return refuse(
+      'AMP-1851',
+      'The label of the roster does not match the fault tolerance that its members provide.',
+      'roster.label',
+    );
   }
   return accept({ record, hash: hashObject(keys, record) as Sha256 });
 }

@@ -86,7 +86,7 @@ function checkSessionKeys(
         candidate.scopes.includes('votes'),
     );
     if (attachment === undefined || !checkSignature(keys as Keys, attachmentSignature(attachment)))
-      return refuse('AMP-1104', `No attachment shows that ${key} votes for ${did}.`, 'attachments');
+      return refuse('AMP-1104', `No signed record authorizes ${key} to vote for ${did}.`, 'attachments');
   }
   return undefined;
 }

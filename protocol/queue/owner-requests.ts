@@ -51,7 +51,7 @@ function change(
     book.stop(task, 'cancelled', atMs);
   }
   if (request.do === 'tell') {
-    if (book.name !== flowsQueue && isMeshQueue(book.name)) return 'is not a valid flow';
+    if (book.name !== flowsQueue && isMeshQueue(book.name)) return 'is not a workflow run';
     if (!isOpen) return `is ${task.state} already`;
     const { about, text } = request.with;
     task.changedBy = ticket;
@@ -66,12 +66,12 @@ function change(
   }
   if (request.do === 'rollback') {
     // An approval would count a second time.
-    if (book.name === flowsQueue) return 'is a flow, which is undone and never rolled back';
+    if (book.name === flowsQueue) return 'is a workflow run, which can be undone but not rolled back';
     const { to } = request.with;
     const numbers = task.checkpoints.map(({ number }) => number);
     const kept = numbers.length === 0 ? 'none' : `${numbers[0]} to ${numbers.at(-1)}`;
     if (to !== 0 && !numbers.includes(to))
-      return `has no checkpoint ${to}: it has ${kept}, and 0 is its beginning`;
+      return `has no checkpoint ${to}. Its checkpoints: ${kept}. Use 0 to restart it from the beginning`;
     book.restart(task, { to, ticket }, atMs);
   }
   return undefined;

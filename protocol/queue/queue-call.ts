@@ -91,7 +91,11 @@ export function judgeCall(call: Pick<QueueCall, 'role' | 'request'>): Checked<un
   const { role, request } = call;
   // Coding agents and test commands run the tasks of a board, which are those with a stage.
   if (role === 'guest' && request.do === 'add' && request.with.tasks.some(({ stage }) => stage !== undefined))
-    return refuse('AMP-1212', 'This token has no permission to add a task with a stage.', 'with.stage');
+    return refuse(
+      'AMP-1212',
+      'This token has no permission to add a task that has a `stage`, such as a task on a task board.',
+      'with.stage',
+    );
   if (ownersVerbs.includes(call.request.do) || mayForAll(call)) return accept(undefined);
   return refuse('AMP-1212', `This token has no permission for "${call.request.do}" here.`, 'do');
 }

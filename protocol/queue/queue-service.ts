@@ -86,7 +86,11 @@ export class QueueService implements ReplicatedService {
     if (word.kind !== 'held') return;
     for (const { call, problem } of this.#gate.hear(from, word)) {
       if (problem === undefined) this.#run(call, atMs);
-      else this.#answer(call, refuse('AMP-1334', `The keepers could not get a file: ${problem}`));
+      else
+        this.#answer(
+          call,
+          refuse('AMP-1334', `The nodes that store the queues could not get a file: ${problem}`),
+        );
     }
   }
 
@@ -244,12 +248,15 @@ export class QueueService implements ReplicatedService {
     if (this.#countOpen() + count > openMax)
       return refuse('AMP-2005', `The queues of a mesh hold at most ${openMax} tasks that have not ended.`);
     if (call.role === 'guest' && book.line.countOf(call.owner) + count > openOfGuestMax)
-      return refuse('AMP-2005', `A guest has at most ${openOfGuestMax} open tasks in a queue.`);
+      return refuse(
+        'AMP-2005',
+        `A client without the permission "join" can have at most ${openOfGuestMax} open tasks in a queue.`,
+      );
     const unknown = findUnknownPredecessor(book, call, named);
     if (unknown !== undefined)
       return refuse(
         'AMP-2002',
-        `There is no task ${unknown} in the queue ${book.name}. Add a task before those that come after it.`,
+        `There is no task ${unknown} in the queue ${book.name}. Add it before the tasks that depend on it.`,
         'with.after',
       );
     return accept({ items: named.map((task) => ({ id: task.id, isNew: book.add(task, call.owner, atMs) })) });
@@ -300,7 +307,7 @@ export class QueueService implements ReplicatedService {
   }
 }
 
-const stillCopying = refuse('AMP-2007', 'The keepers are still copying the files.');
+const stillCopying = refuse('AMP-2007', 'The nodes that store the queues are still copying the files.');
 
 /** Predecessors must exist already or come earlier in the request, which rules out cycles. */
 function findUnknownPredecessor(

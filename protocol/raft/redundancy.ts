@@ -26,7 +26,7 @@ export function describeRedundancy(counts: KeeperCounts): string {
   }
   const spare = countSpareKeepers(counts);
   if (keeperCount === 1)
-    return 'Stored on one node: work waits while it is down, and is lost with its disk. Three nodes tolerate the loss of one.';
+    return 'Stored on one node: work waits while that node is down, and is lost if its disk fails. Three nodes tolerate the loss of one.';
   const who =
     silentCount === 0
       ? `Stored on ${keeperCount} nodes`

@@ -67,7 +67,7 @@ export function parseYamlFile(written: string, { fail, textKeys = [] }: YamlInit
       if (comment)
         warnings.push({
           ...positionOf(end),
-          what: `YAML takes "${comment}" for a comment, so the value is only "${source}". Put the whole text between quotes.`,
+          what: `YAML reads "${comment}" as a comment, so the value is only "${source}". Put the whole text between quotes.`,
         });
     },
   });
@@ -93,7 +93,7 @@ export function parseYamlFile(written: string, { fail, textKeys = [] }: YamlInit
         return fail({
           line: 1,
           col: 1,
-          what: `${reason}. Write the value itself, and a text that begins with "*" between quotes.`,
+          what: `${reason}. Write the value itself. If a text begins with "*", put it between quotes.`,
         });
       }
     },
@@ -135,7 +135,7 @@ function parsePasted(written: string) {
 
 function describeSyntaxError({ code, message }: YAMLError): string {
   if (code === 'DUPLICATE_KEY')
-    return 'This name stands here twice, and names must be unique: rename or remove one.';
+    return 'This name appears twice, and names must be unique: rename or remove one.';
   if (code === 'TAB_AS_INDENT') return 'Indent with spaces, not with tabs.';
   if (code === 'MULTIPLE_DOCS') return 'A file holds one document: remove the "---".';
   return `${message}. ${quoteAdvice}; close each bracket; begin the fields of one level in one column.`;

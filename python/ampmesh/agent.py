@@ -193,7 +193,7 @@ class Agent:
         found = dict.fromkeys(hit["agent"] for hit in await self.discover(who, limit=count + 1))
         voters = [did for did in found if did != self.did][:count]
         if not voters:
-            raise AmpError("AMP-1857", f'Nobody was found for "{who}".')
+            raise AmpError("AMP-1857", f'No agent was found for "{who}".')
         return await decide(self._connection, question, options, voters, rule, timeout)
 
     def mesh_tool(self, *, budget: Budget | None = None) -> Callable[[str], str]:
@@ -225,7 +225,7 @@ class Agent:
         node = self._joined.node if self._joined else self._find()[0]
         options = {name: one for name, one in {"budget": budget, "vote": vote}.items() if one is not None}
         if options and to is not None:
-            raise AmpError("AMP-1502", "`budget` and `vote` apply to a job of the mesh, so they cannot go with `to`.")
+            raise AmpError("AMP-1502", "`budget` and `vote` apply only to a team job. Do not combine them with `to`.")
         self._asking.append(as_text(content))
         try:
             return await asyncio.wait_for(ask(node, content, to, files, {"fresh": fresh, **options}), timeout)
@@ -256,7 +256,7 @@ class Agent:
         self, text: str, confidence: float, is_for_teams: bool, is_pure: bool, examples: list[str]
     ) -> Callable[[Any], Any]:
         if not isinstance(text, str) or not text.strip() or self._joined:
-            raise AmpError("AMP-1502", 'Say what it can do before it joins: @agent.can("Counts the words of a text").')
+            raise AmpError("AMP-1502", 'Declare a capability before joining: @agent.can("Counts the words of a text").')
 
         def add(function: Callable[[Any], Any]) -> Callable[[Any], Any]:
             self._skills.append(

@@ -81,7 +81,7 @@ class Board:
         self._connection = connection
         self.repository = git(folder, "rev-parse", "--show-toplevel")
         if Path(self.repository) == Path.home():
-            raise AmpError("AMP-1502", "The repository of your home folder gets no board.")
+            raise AmpError("AMP-1502", "This git repository is your home folder, which cannot have a task board.")
         self.name = f"board-{find_root_commit(self.repository)[:12]}"
         self._queue, self._branch = Queue(connection, self.name), Queue(connection, f"{self.name}.branch")
 
@@ -90,7 +90,7 @@ class Board:
     ) -> str:
         """Add a task and return its id. The first one shares the repository's history with the mesh."""
         if isinstance(after, str) or isinstance(paths, str) or not text.strip():
-            raise AmpError("AMP-1502", "A task needs a text, and `after` and `paths` are lists.")
+            raise AmpError("AMP-1502", "A task needs a text, and `after` and `paths` must be lists.")
         id = id or secrets.token_hex(5)
         lists = {"after": list(after), "keys": list(dict.fromkeys(map(_key_of, paths)))}
         task = {"id": id, "label": " ".join(text.split())[:100], "stage": "work", "tries": TRIES}

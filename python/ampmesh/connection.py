@@ -89,7 +89,7 @@ class Connection:
         fields = {name: value for name, value in message.items() if value is not None}
         text = json.dumps(fields, ensure_ascii=False, allow_nan=False)
         if len(text.encode()) > MESSAGE_BYTES_MAX:
-            raise AmpError("AMP-1002", f"A message has {MESSAGE_BYTES_MAX} bytes at most; attach more as a file.")
+            raise AmpError("AMP-1002", f"A message can have at most {MESSAGE_BYTES_MAX} bytes. Send more as a file.")
         answer: asyncio.Future[Message] = self.loop.create_future()
         self._waiting[key] = (answer, text if is_repeatable else None)
         try:
@@ -151,7 +151,7 @@ class Connection:
                 self._settle(key, AmpError("AMP-1211", "The agent has left the mesh."))
 
     async def _attach_again(self) -> None:
-        log.warning("%s lost its node and waits for it", self._join["name"])
+        log.warning("%s lost the connection to its node; retrying", self._join["name"])
         ends_at, pause = time.monotonic() + RECONNECT_SECONDS, 0.05
         while True:
             await asyncio.sleep(pause := min(2, pause * 2))
@@ -163,7 +163,7 @@ class Connection:
                     raise
         for key, (_, text) in list(self._waiting.items()):
             if text is None:
-                self._settle(key, AmpError("AMP-1505", "The connection broke; the node may or may not have it."))
+                self._settle(key, AmpError("AMP-1505", "The connection broke. The message may have been lost."))
             else:
                 await self._write(text)
 

@@ -68,7 +68,7 @@ class Queue:
             pass
         state = ended[0]["state"]
         if state == "unknown":
-            raise AmpError("AMP-2002", f"There is no {id} in {self.name}.")
+            raise AmpError("AMP-2002", f"There is no task {id} in the queue {self.name}.")
         if state != "done":
             raise AmpError("AMP-2003", f"{id} is {state} ({ended[0].get('reason', 'no reason given')}).")
         return await self._unpack(ended[0])

@@ -56,7 +56,7 @@ export function createA2aMethods({
       throw new UnsupportedOperationError(`${allowed.refusal.code} ${allowed.refusal.message}`);
     if (method.includes('Push') && webhookHosts.length === 0)
       throw new PushNotificationNotSupportedError(
-        'Start the node with --webhooks HOST to let it post there.',
+        'Start the node with --webhooks HOST to allow push notifications to that host.',
       );
   }
 
@@ -191,7 +191,7 @@ function showTask(task: BookedTask, historyLength = task.history.length): Task {
 function listPage(all: readonly BookedTask[], request: ListTasksRequest) {
   const { pageSize = 50, pageToken, contextId, status, statusTimestampAfter: after, historyLength } = request;
   const afterMs = after ? Date.parse(after) : 0;
-  if (!(pageSize >= 1 && pageSize <= 100)) throw new RequestMalformedError('pageSize is from 1 to 100.');
+  if (!(pageSize >= 1 && pageSize <= 100)) throw new RequestMalformedError('pageSize must be from 1 to 100.');
   if (status === TaskState.UNRECOGNIZED || Number.isNaN(afterMs) || !/^(\d+_[\w-]+)?$/.test(pageToken ?? ''))
     throw new RequestMalformedError('status, statusTimestampAfter or pageToken cannot be read.');
   const placeOf = (task: BookedTask) => `${Date.parse(task.status.timestamp)}_${task.id}`;

@@ -121,7 +121,10 @@ async function awaitKept(delegate: Delegate, { id, signal, onStep }: CallerJob):
 async function askDirectly(agent: Agent, question: CallerQuestion, { id, signal, onStep }: CallerJob) {
   const say = (who: string, what: string) => onStep(`${who} ${what}`, Date.now());
   let stopFollowing: (() => void) | undefined;
-  onStep('Too few nodes are reachable to store this job, so it ends if its requester is closed.', Date.now());
+  onStep(
+    'Too few nodes are reachable to store this job, so the job ends if its requester disconnects.',
+    Date.now(),
+  );
   return startJob(agent, {
     ...question,
     id,

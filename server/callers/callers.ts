@@ -44,7 +44,7 @@ export function openCallers(host: IntegrationHost) {
     const fresh = await (await createAgentKey()).export();
     if (all.load(owner, name) === undefined) {
       if (all.keys(owner).length >= namesMax)
-        throw new AmpError('AMP-1502', `This token is already used under ${namesMax} names.`);
+        throw new AmpError('AMP-1502', `This token has reached its limit of ${namesMax} agent names.`);
       all.save(owner, name, fresh);
     }
     const own = (bucket: string) => `${owner}/${name}/${bucket}`;

@@ -74,7 +74,7 @@ export function openAskedJobs(
       if (after !== undefined && earlier === undefined)
         throw new AmpError('AMP-2201', 'That job has no answer to continue from.');
       if (running.size >= runningMax)
-        throw new AmpError('AMP-2203', `${runningMax} jobs of yours are running.`);
+        throw new AmpError('AMP-2203', `You already have ${runningMax} running jobs, which is the limit.`);
       const id = makeId();
       rows.put({
         id,

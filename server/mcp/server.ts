@@ -82,7 +82,10 @@ async function openCall({ assistant, disk }: McpServerInit, { mcpReq }: ServerCo
     findBaseCommit: async () => disk?.findBaseCommit(),
     async attach(path) {
       if (disk === undefined)
-        throw new AmpError('AMP-2204', 'Over HTTP no file is read from a disk; files go as `text`.');
+        throw new AmpError(
+          'AMP-2204',
+          'Over HTTP, the MCP server does not read files from disk. Send the content of the file as `text`.',
+        );
       return disk.attach(agent, path);
     },
     progress(message) {

@@ -68,7 +68,7 @@ export async function toQuestion(
   )
     throw new AmpError(
       'AMP-1502',
-      `A request can have ${turnsMax} earlier messages, ${limits.attachmentsMax} files and a last message of ${questionCharsMax} characters.`,
+      `A request can have at most ${turnsMax} earlier messages, ${limits.attachmentsMax} files and a last message of ${questionCharsMax} characters.`,
     );
   const files = [];
   for (const [at, one] of parts.entries()) {

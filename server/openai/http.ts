@@ -78,7 +78,8 @@ async function complete({ delegate, jobs }: Caller, request: Request, response: 
     const { path, message } = error.issues[0]!;
     throw new AmpError('AMP-1502', `${z.core.toDotPath(path)}: ${message}.`);
   }
-  if (jobs.size >= jobsMax) throw new AmpError('AMP-2203', `${jobsMax} jobs of this token are running.`);
+  if (jobs.size >= jobsMax)
+    throw new AmpError('AMP-2203', `This token already has ${jobsMax} running jobs, which is the limit.`);
   const id = makeId();
   jobs.add(id);
   try {

@@ -133,7 +133,7 @@ export function openJobViews(observability: Observability) {
       !seesAll && 'Only the requester sees all offers and costs. You see your own.',
       seesAll &&
         !head.isAskedHere &&
-        `Asked at ${who[head.asker]?.node ?? 'another node'}, whose web UI has all offers and costs. This view shows only those of this node’s agents.`,
+        `This view shows only the offers and costs of this node’s agents. The job was started at ${who[head.asker]?.node ?? 'another node'}, and the web UI there shows all of them.`,
       journal.isFull(head) && `Only the first ${head.noteCount} offers and cost reports are counted.`,
     ].filter((gap) => gap !== false);
     return {

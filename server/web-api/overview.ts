@@ -91,7 +91,7 @@ export function openNow(
       const facts = `Tasks waiting: ${waiting - delayed}, the oldest for ${Math.round(oldestMs / 1_000)} s. Workers: ${workers}.`;
       yield warn(
         `Queue ${queue} is ${isGrowing ? 'growing' : 'behind'}`,
-        `${facts} “ampmesh queue serve” adds one.`,
+        `${facts} “ampmesh queue serve” adds a worker.`,
       );
     }
     for (const event of observability.alarms.values()) {
@@ -99,12 +99,12 @@ export function openNow(
       const name = peer.attachments().find(({ agent }) => agent === event.agent)?.name ?? 'An agent';
       yield event.kind === 'drift'
         ? {
-            ...warn(`${name} drifts`, 'Its latest answers differ from its earlier ones.'),
+            ...warn(`${name} shows drift`, 'Its latest answers differ from its earlier ones.'),
             to: `agents/${event.agent}`,
           }
         : warn(
             describe(viewer, event),
-            String(event.todo ?? 'Within the last hour; “ampmesh events” has more.'),
+            String(event.todo ?? 'This happened within the last hour. “ampmesh events” shows details.'),
           );
     }
   }

@@ -64,7 +64,7 @@ export function openPerson(caller: IntegrationCaller, { peer, journal, notify }:
     const wanted = readWanted(message);
     if (wanted === undefined || rows.get(id) !== undefined) return;
     if (wanted.kind === 'ask' && rows.list().some(({ about }) => about === wanted.about)) return;
-    if (!rows.hasCapacity()) return caller.onProblem(`The inbox of ${name} is full: ${id} is left out.`);
+    if (!rows.hasCapacity()) return caller.onProblem(`The inbox of ${name} is full, so ${id} was not added.`);
     const { text } = wanted;
     const item = {
       id,

@@ -370,7 +370,11 @@ class PeerTransport implements GossipTransport {
 
   #check(bytes: Uint8Array, limit: number): void {
     if (bytes.length > limit)
-      throw new AmpError('AMP-1310', `A message of ${bytes.length} bytes is over ${limit}.`, { limit });
+      throw new AmpError(
+        'AMP-1310',
+        `A message of ${bytes.length} bytes exceeds the limit of ${limit} bytes.`,
+        { limit },
+      );
     assert(this.#isStarted, 'the transport is not started');
   }
 }

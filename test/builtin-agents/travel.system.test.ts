@@ -107,7 +107,7 @@ async function runPlanted(at: number): Promise<Planted> {
   const filled = result.view.contributions.filter((one) => one.meets.includes(gap));
   const answers = entries.filter((one) => one.type === 'answer' && one.parent === concern);
   const takes = (id: string) =>
-    mesh.notes.filter((note) => note.endsWith(`takes what nobody does: ${id}`)).length;
+    mesh.notes.filter((note) => note.endsWith(`takes unclaimed work: ${id}`)).length;
   const raisedAt = entries.find((one) => one.id === concern)!.at;
   return {
     gapTookMs: Math.min(...filled.map((one) => one.at)) - plantedAt,

@@ -173,10 +173,10 @@ test('a service that hangs is left after the timeout', async () => {
 
 test.each([
   ['no JSON', 'oops', 'not JSON'],
-  ['another form', '{"data":[{"index":0,"embedding":"x"}]}', 'another form'],
+  ['another form', '{"data":[{"index":0,"embedding":"x"}]}', 'unexpected format'],
   ['a vector too few', '{"data":[]}', '0 vectors for 1 texts'],
-  ['no direction', '{"data":[{"index":0,"embedding":[0,0,0]}]}', 'without a direction'],
-  ['another length', '{"data":[{"index":0,"embedding":[1,2]}]}', 'another space'],
+  ['no direction', '{"data":[{"index":0,"embedding":[0,0,0]}]}', 'all zeros'],
+  ['another length', '{"data":[{"index":0,"embedding":[1,2]}]}', 'not in the vector space'],
 ])('an answer with %s is refused, never used', async (_, body, reason) => {
   const { url } = await serve(answerProperly, (__, response) => void response.end(body));
   const { embedder } = await openLoudly({ url });

@@ -67,7 +67,7 @@ test('a command that needs another token says which, and where it is', async () 
   const refused = ampmesh(['approvals'], { AMPMESH_TOKEN: here.agentToken });
   await expect(refused).rejects.toMatchObject({
     code: 5,
-    stderr: expect.stringMatching(/AMP-1212.*right to approve.*here\/token/),
+    stderr: expect.stringMatching(/AMP-1212.*permission "approve".*here\/token/),
   });
   expect(await ampmesh(['agents', '--json'], { AMPMESH_TOKEN: here.agentToken })).toMatch(/^\[/);
 }, 30_000);

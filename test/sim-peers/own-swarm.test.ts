@@ -198,7 +198,7 @@ describe('a file with a behaviour', () => {
       /default export of .*bad\.ts is not a function/,
     ],
     ['that is not valid TypeScript', 'export default (\n', /bad\.ts cannot be loaded: .*\(line \d+/],
-    ['that makes nothing', 'export default () => {};\n', /bad\.ts makes nothing/],
+    ['that makes nothing', 'export default () => {};\n', /bad\.ts returns nothing/],
     ['that makes an agent that cannot hear', 'export default () => ({ start() {} });\n', /`on` is missing/],
     [
       'that announces a number',

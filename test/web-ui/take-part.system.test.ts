@@ -70,7 +70,7 @@ describe.runIf(hasChromium)('a person at the web UI', { timeout: 180_000 }, () =
     });
     await page.waitForFunction(() => Reflect.get(window, 'told') === 'Check this lease');
     await press('Bid');
-    await region('Answered lately').getByText('You bid').waitFor();
+    await region('Recently answered').getByText('You bid').waitFor();
     await page.getByLabel('Your result').fill('The lease is sound');
     await inspect('inbox');
     await press('Deliver');
@@ -196,15 +196,15 @@ describe.runIf(hasChromium)('a person at the web UI', { timeout: 180_000 }, () =
     await go('Agents');
     await press('New agent');
     await page.getByLabel('Name', { exact: true }).fill('reader');
-    await page.getByLabel('Its file').fill(`${text}instrucions: Be kind`);
+    await page.getByLabel('Agent file').fill(`${text}instrucions: Be kind`);
     await press('Save');
     await page.getByText('reader.yaml:3:').waitFor();
-    await page.getByLabel('Its file').fill(text);
+    await page.getByLabel('Agent file').fill(text);
     await press('Save');
     await press('Start');
     await page.getByText('100 % of searches').waitFor();
     await press('Edit');
-    await page.getByLabel('Its file').fill(`${text}instructions: Be kind`);
+    await page.getByLabel('Agent file').fill(`${text}instructions: Be kind`);
     await press('Save');
     await page.getByText('25 % of searches').waitFor();
     await inspect('agents');

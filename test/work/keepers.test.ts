@@ -45,7 +45,7 @@ test('a silent keeper is named at each node, with how many more may be lost', ()
   world.run(1_000);
   crash(first);
   world.run(90_000);
-  const what = `Only 2 of 3 keepers answer: jobs and queues stop if one more is lost. Silent: n${first}.`;
+  const what = `Only 2 of 3 keepers answer: jobs and queues stop if one more is lost. Not answering: n${first}.`;
   expect(tell()).toMatchObject([
     { level: 'fault', what },
     { level: 'fault', what },

@@ -326,7 +326,7 @@ describe('rules', () => {
       expect([a.asked, b.asked]).toEqual([[], []]);
       await openFlows(operator).answer(id, question.id, 'approve');
       expect((await flows.result(id)).output).toBe('did make it blue');
-      await expect(owner.queue('@flows').rollback(id, 0)).rejects.toThrow('never rolled back');
+      await expect(owner.queue('@flows').rollback(id, 0)).rejects.toThrow('not rolled back');
     },
   );
 

@@ -59,7 +59,7 @@ function Player({ film, head }: { readonly film: Film; readonly head: FilmHead }
         range.low === range.high
           ? ` blue: ${showNumber(range.high)}`
           : [` ${showNumber(range.low)}`, h('span', { class: 'shades' }), showNumber(range.high)],
-        '; white: none yet',
+        '; white: no value yet',
       ),
     h(
       'small',

@@ -61,7 +61,7 @@ export function AgentsView({ now, node }: { readonly now: ShownNow; readonly nod
       labelled('Filter by name, skill or node', { type: 'search', onInput }),
       value === undefined
         ? loading(error)
-        : rows.length > 0 && rowsTable(['Agent', 'State', 'Node', 'Can', 'LLM cost on this node'], rows),
+        : rows.length > 0 && rowsTable(['Agent', 'State', 'Node', 'Skill', 'LLM cost on this node'], rows),
       more,
     ),
     node === null && now.me.may.includes('operate') && h(FolderCard, null),
@@ -82,7 +82,7 @@ export function AgentView({ now, did }: { readonly now: ShownNow; readonly did: 
     [text, small(models.length > 0 && `with ${models.join(', ')}`)],
     record.raterCount === 0
       ? 'not rated yet'
-      : [`${inPercent(record.mean)} good`, small(`by ${counted(record.raterCount, 'asker')}`)],
+      : [`${inPercent(record.mean)} good`, small(`by ${counted(record.raterCount, 'requester')}`)],
   ]);
   const costs = Object.entries({
     'in the jobs that this node knows': agent.spent,
@@ -110,7 +110,7 @@ export function AgentView({ now, did }: { readonly now: ShownNow; readonly did: 
           'Skills and track record',
           skills.length === 0
             ? para('quiet', 'This agent announces no skills.')
-            : rowsTable(['Can', 'Record'], skills),
+            : rowsTable(['Skill', 'Rating'], skills),
         ),
         card('Recent jobs', listJobs(detail.jobs)),
       ),

@@ -124,7 +124,7 @@ export function ClaimView({
           ),
         ),
         card(
-          'Around it',
+          'Relations',
           relations.length === 0 ? para('quiet', 'This claim has no relations.') : picture,
           relations
             .filter(({ from, to }) => from === id || to === id)
@@ -145,9 +145,9 @@ export function ClaimView({
           (pro !== claim.support || contra !== claim.dispute) &&
             para(
               '',
-              `Its status is based on ${claim.support} for and ${claim.dispute} against. Only independent agents count: by default one per node, and none on the author’s node.`,
+              `Its status is based on the agents’ stances: ${claim.support} for and ${claim.dispute} against. Only independent agents count: by default one per node, and none on the author’s node.`,
             ),
-          lacks !== undefined && para('quiet', `Not yet a fact: ${lacks}`),
+          lacks !== undefined && para('quiet', `To become a fact, this claim needs ${lacks}.`),
           h(
             ActForm,
             {
@@ -165,7 +165,7 @@ export function ClaimView({
                   evidence: textIn(fields, 'evidence'),
                 }),
             },
-            own !== 'abstain' && para('', strong(`You ${own} it.`)),
+            own !== 'abstain' && para('', strong(`You ${own} this claim.`)),
             labelled('Your reason or evidence', { name: 'evidence', rows: 2, maxLength: 256 }),
           ),
         ),

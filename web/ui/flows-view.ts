@@ -47,7 +47,7 @@ export function FlowsCard() {
     stateBadge(endedAt === undefined ? 'running' : 'ended'),
     momentText(addedAt),
   ]);
-  return card('Workflow runs', failure(error), rowsTable(['Flow', 'State', 'Started'], rows), more);
+  return card('Workflow runs', failure(error), rowsTable(['Workflow', 'State', 'Started'], rows), more);
 }
 
 export function FlowRunView({ id }: { readonly id: string }) {

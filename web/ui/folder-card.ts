@@ -60,7 +60,7 @@ export function FolderCard() {
           ActForm,
           { buttons: { save: 'Save' }, onSend: save },
           edited.name === undefined && labelled('Name', { name: 'name', required: true }),
-          labelled('Its file', {
+          labelled('Agent file', {
             name: 'text',
             rows: 14,
             class: 'code',

@@ -82,7 +82,7 @@ export function InboxView({
         hiddenCount > 0 && para('quiet', `${hiddenCount} more appear as you answer these.`),
         answered.length > 0 &&
           card(
-            'Answered lately',
+            'Recently answered',
             ul(
               'list',
               answered.map(({ at, how, text, job }) =>
@@ -123,9 +123,11 @@ export function InboxView({
             para('', small(`Your key, which the node holds: ${me.did}`)),
           ),
         card(
-          'Be told',
+          'Notifications',
           para('', told),
-          small('By webhook or e-mail: the node’s settings notifyUrl and notifyCommand.'),
+          small(
+            'For notifications by webhook or e-mail, use the node’s settings notifyUrl and notifyCommand.',
+          ),
         ),
       ),
     ),

@@ -30,12 +30,12 @@ const ends = new Map<string | undefined, readonly [Tone, string]>([
   ['complete', ['good', 'Complete']],
   ['incomplete', ['warning', 'Incomplete']],
   ['needs-input', ['warning', 'Needs your input']],
-  ['deadline', ['warning', 'Time was up']],
+  ['deadline', ['warning', 'Timed out']],
   ['budget', ['warning', 'Budget spent']],
   ['asker', ['plain', 'Stopped']],
-  ['moved', ['plain', 'Handed on']],
+  ['moved', ['plain', 'Moved to another team']],
   ['no-team', ['fault', 'No team']],
-  ['abandoned', ['fault', 'Asker gone']],
+  ['abandoned', ['fault', 'Requester left']],
 ]);
 
 export const endBadge = (end: ShownJob['end']) =>

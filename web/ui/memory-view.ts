@@ -80,7 +80,8 @@ export function MemoryPage({ space, text }: { readonly space: string; readonly t
         text === '' ? 'What is known' : 'Most similar claims',
         found === undefined && loading(error),
         failure(inJobs.error),
-        isWide && para('quiet', 'In the commons, and among the claims of the latest 30 jobs.'),
+        isWide &&
+          para('quiet', 'The search covers the commons (the mesh-wide space) and the latest 30 jobs.'),
         found !== undefined &&
           all.length === 0 &&
           para('quiet', text === '' ? 'Nothing was written here yet.' : 'No claim matches this search.'),
@@ -106,7 +107,7 @@ export function MemoryPage({ space, text }: { readonly space: string; readonly t
             'list',
             someConflicts.map((conflict) => h(ConflictSides, { key: conflict.id, space, conflict, nameOf })),
           ),
-          moreConflicts || cutNote(conflicts, '“ampmesh graph” has all.'),
+          moreConflicts || cutNote(conflicts, '“ampmesh graph” lists all of them.'),
         ),
         card(
           'Traces',
@@ -115,7 +116,7 @@ export function MemoryPage({ space, text }: { readonly space: string; readonly t
             'Agents leave traces for each other where they work (stigmergy). Traces fade over time.',
           ),
           traces.length === 0 ? para('quiet', 'No agent has left a trace here.') : drawHeat(traces),
-          cutNote(traces, '“ampmesh traces” has all.'),
+          cutNote(traces, '“ampmesh traces” lists all of them.'),
         ),
       ),
     ),

@@ -85,7 +85,8 @@ function Shell({ place }: { readonly place: string }) {
       { ref: main, tabIndex: -1 },
       failure(
         leaveError ??
-          (error && `${error} This is how it stood at ${momentText(now.nowMs)}; the web UI keeps trying.`),
+          (error &&
+            `${error} This page shows the state at ${momentText(now.nowMs)}. The web UI keeps trying to reconnect.`),
       ),
       h(Contained, { key: path }, chooseView(now, section, id, new URLSearchParams(query))),
     ),

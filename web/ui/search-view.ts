@@ -35,7 +35,7 @@ export function SearchView({ me }: { readonly me: string | undefined }) {
     ),
     failure(error),
     result !== undefined && h(Results, { result }),
-    para('quiet', `The files stay with their owners. An owner can share with you alone by your DID: ${me}`),
+    para('quiet', `The files stay with their owners. To share with only you, an owner needs your DID: ${me}`),
   ];
 }
 

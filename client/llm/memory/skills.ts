@@ -58,7 +58,7 @@ export function openSkills({ agent, storeOf, usage, similarity, isShared, onProb
     const found = await commons
       .query({ text: request.slice(0, 1_000).toWellFormed(), types: ['solution'], min: recallMin })
       .catch((error: unknown) => {
-        onProblem(`does without the skills of others: ${errorTextOf(error)}`);
+        onProblem(`continues without the skills that other agents share: ${errorTextOf(error)}`);
         return [];
       });
     return found.flatMap(({ id, author, body, attestations, status }) => {

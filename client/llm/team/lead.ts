@@ -192,7 +192,9 @@ async function makePlan(member: Member, signal: AbortSignal): Promise<TeamPlan> 
       .run(signal, (situation) => loop.fill(planForm(facts), thought, contextOf(member, situation)))
       .catch((error: unknown) => {
         signal.throwIfAborted();
-        member.init.onNote?.(`plans by rules: ${errorTextOf(error)}`);
+        member.init.onNote?.(
+          `makes a rule-based plan, because its LLM did not return one: ${errorTextOf(error)}`,
+        );
         return planByCode(facts);
       }));
   const isTooLong =

@@ -77,7 +77,7 @@ export function listApprovalWarnings(flow: Pick<Flow, 'steps' | 'earlier'>): rea
       const other = after.find((one) => one !== approval && !gates.get(one)!.required.has(approval));
       return other === undefined || casesWithoutYes(approval) === ''
         ? []
-        : `Through ${other}, ${name} would also run ${casesWithoutYes(approval)}. It is skipped then, because it needs a yes at ${approval}.`;
+        : `Through ${other}, ${name} would also run ${casesWithoutYes(approval)}. In that case it is skipped, because it needs the approval of ${approval}.`;
     });
     return [...runs, ...skips];
   });

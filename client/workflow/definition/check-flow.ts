@@ -83,7 +83,7 @@ export function checkFlow(written: unknown, init: CheckFlowInit = {}): Flow {
       if (rest.loop && step.kind === 'person')
         at(tell, step.name)(
           [],
-          'would hold the loop up: name the action under "rules: { person: … }" instead',
+          'would block the loop while it waits for a person: name the action under "rules: { person: … }" instead',
         );
     }
     for (const [field, text] of Object.entries({
@@ -183,7 +183,8 @@ function checkSense(step: FlowStep, steps: readonly FlowStep[], tell: ReportMist
       ['speaker'],
       'the speaker modes "model" and "moderator" need "by", the agent that chooses the speakers; other modes must not have it',
     );
-  if ('among' in step && Object.keys(step.among).length < 2) tell(['among'], 'must name at least two');
+  if ('among' in step && Object.keys(step.among).length < 2)
+    tell(['among'], 'must name at least two participants');
   const reviewed = step.kind === 'review' ? find(step.review) : undefined;
   if (
     reviewed !== undefined &&

@@ -17,7 +17,7 @@ export function findBreach(must: string, { steps, earlier }: Flow): string | und
   if (verb === 'no') return find(what).map(({ name }) => `remove the step ${name}`)[0];
   // A constraint that matches no step fails. Otherwise, renaming the step would bypass it.
   const meant = find(what || second);
-  if (meant.length === 0) return `no step is or says "${what || second}"`;
+  if (meant.length === 0) return `no step matches "${what || second}"`;
   if (verb === 'has') return undefined;
   if (verb !== undefined)
     return meant.filter((step) => !('undo' in step)).map(({ name }) => `give the step ${name} an undo`)[0];

@@ -53,7 +53,7 @@ const oneOf = <const Words extends readonly string[]>(all: Words) =>
 
 /** Accepts a list, or a single item in place of a list. */
 function listOf<Item extends z.ZodType>(item: Item, min = 1, max: number = flowLimits.itemsMax) {
-  const error = `must list ${min} to ${max}`;
+  const error = `must list ${min} to ${max} items`;
   return z.preprocess(
     (given: z.input<Item> | readonly z.input<Item>[]) => (Array.isArray(given) ? given : [given]),
     z.array(item).min(min, error).max(max, error),
@@ -78,7 +78,10 @@ function byName<Item extends z.ZodType>(item: Item, example: string, max = 32) {
           ? 'is not a valid name: use a letter, then up to 39 letters, digits, "-" or "_"'
           : `must give each entry a name, like ${example}`,
     })
-    .refine((all) => Object.keys(all).length > 0 && Object.keys(all).length <= max, `must name 1 to ${max}`);
+    .refine(
+      (all) => Object.keys(all).length > 0 && Object.keys(all).length <= max,
+      `must have 1 to ${max} entries`,
+    );
 }
 
 const spanAdvice = 'must be a time from 1s to 24d, like 30s, 5m, 2h or 7d';

@@ -175,7 +175,7 @@ function readVectors(text: string, count: number): Float32Array[] {
     throw new AnswerError('an answer that is not JSON', true);
   }
   const checked = answerSchema.safeParse(json);
-  if (!checked.success) throw new AnswerError('an answer of another form', false);
+  if (!checked.success) throw new AnswerError('an answer in an unexpected format', false);
   const sorted = [...checked.data.data].sort((a, b) => a.index - b.index);
   if (sorted.length !== count || sorted.some(({ index }, at) => index !== at)) {
     throw new AnswerError(`${sorted.length} vectors for ${count} texts`, false);
@@ -188,7 +188,7 @@ export function scaleToUnit(vector: Float32Array): Float32Array {
   let squares = 0;
   for (const value of vector) squares += value * value;
   if (!(squares > 0) || !Number.isFinite(squares))
-    throw new AnswerError('a vector without a direction', false);
+    throw new AnswerError('a vector that is all zeros or not finite', false);
   const scale = 1 / Math.sqrt(squares);
   for (let d = 0; d < vector.length; d++) vector[d]! *= scale;
   return vector;

@@ -46,7 +46,7 @@ export async function fetchModelFiles(model: SentenceModel, init: ModelFilesInit
   if (init.modelsFolder !== undefined)
     throw new AmpError(
       'AMP-1690',
-      `${init.modelsFolder} must hold ${filesOf(model).join(', ')} of ${model.name}.`,
+      `${init.modelsFolder} must contain these files of the model ${model.name}: ${filesOf(model).join(', ')}.`,
     );
   try {
     if (/^(1|true|on|yes)$/i.test(process.env.HF_HUB_OFFLINE ?? '')) throw new Error('HF_HUB_OFFLINE is set');

@@ -55,6 +55,11 @@ function readTable(position: number, byteCount: number): DataView {
     if (readSync(file, bytes, 0, byteCount, position) < byteCount) throw new Error('it ends too early');
     return bytes;
   } catch (cause) {
-    throw new AmpError('AMP-2401', `The table of words cannot be read: ${String(cause)}.`, {}, cause);
+    throw new AmpError(
+      'AMP-2401',
+      `The word table of the built-in embedder cannot be read: ${String(cause)}.`,
+      {},
+      cause,
+    );
   }
 }

@@ -31,7 +31,7 @@ export function createPromisedEmbedder(init: PromisedEmbedderInit): StoppableEmb
     if (underWay > requestsMax) throw new Error(`more than ${requestsMax} requests are under way`);
     const vectors = await init.embedAll(texts, aborter.signal);
     if (vectors.length !== texts.length || vectors.some(({ length }) => length !== init.dimensions)) {
-      throw new Error(`the model answered with vectors of another space than ${init.space}`);
+      throw new Error(`the model returned vectors that are not in the vector space ${init.space}`);
     }
     return vectors;
   };

@@ -47,7 +47,7 @@ function decode(text = ''): string {
   try {
     return decodeURIComponent(text);
   } catch {
-    throw invalid('workStore must have "%" in a password written as "%25".');
+    throw invalid('In the password of workStore, write "%" as "%25".');
   }
 }
 

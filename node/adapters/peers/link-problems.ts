@@ -45,7 +45,7 @@ const dialWords: Readonly<Record<DialState | 'another-mesh', readonly [what: str
   ],
   'no-handshake': [
     'answers, but ends the connection during the handshake',
-    'Either this node is not invited: run "ampmesh mesh members" and "ampmesh mesh invite" at an operator. Or the swarm keys differ: join with a fresh link ("ampmesh link" there). An overloaded node can cause this too.',
+    'If this node is not invited, run "ampmesh mesh members" and "ampmesh mesh invite" on an operator node. If the swarm keys differ, join with a fresh link ("ampmesh link" on the other node). An overloaded node can cause this too.',
   ],
   'another-node': ['is not the expected node', 'Join with a fresh link ("ampmesh link" there).'],
   refused: [
@@ -144,8 +144,8 @@ function findHidden({ neighbours, addresses, nameOf }: LinkFacts): readonly Prob
         ];
   const hasRelay = neighbours.some(({ features }) => features?.includes('relay'));
   const way = hasRelay
-    ? 'Others reach it through its neighbours.'
-    : 'No neighbour acts as its relay. Set "relay: true" on one of them.';
+    ? 'Other nodes reach this node through its neighbours.'
+    : 'No neighbour acts as a relay for this node. Set "relay: true" on one of them.';
   return [
     {
       kind: 'hidden',

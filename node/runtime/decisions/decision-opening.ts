@@ -118,7 +118,11 @@ export function writeOpening(core: PeerCore, asked: DecideMessage, facts: Openin
   const voters = electorate.filter((one) => roster === undefined || voting.has(one.agent));
   const isAskerIn = voters.some((one) => one.agent === asker.did);
   if (!isAskerIn && !asker.isHosted)
-    return refuse('AMP-1857', 'A requester with its own key must be one of the voters.', 'voters');
+    return refuse(
+      'AMP-1857',
+      'A requester that holds its own private key must be one of the voters.',
+      'voters',
+    );
   const key = asker.isHosted ? asker.did : (asker.attachment.sessionKey as Did);
   const decision = signObject(core.keys, key, decisionDomains.decision, {
     record: 'decision' as const,

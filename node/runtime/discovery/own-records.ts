@@ -137,17 +137,17 @@ export class OwnRecords {
     if (!opened.ok) return opened;
     if (!this.#host.index.hasCapacityFor(opened.value)) {
       const { recordsPerAgentMax, recordsPerNodeMax } = discoveryLimits;
-      const what = `Capabilities are kept up to ${recordsPerAgentMax} of an agent and ${recordsPerNodeMax} of a node`;
+      const what = `The limit is ${recordsPerAgentMax} capabilities per agent and ${recordsPerNodeMax} per node`;
       return refuse(
         'AMP-1605',
-        `${what}, withdrawn ones for a day: "${capability}" is not announced.`,
+        `"${capability}" was not announced. ${what}. A withdrawn capability still counts for one day.`,
         'capability',
       );
     }
     if (!this.#countForToken(agent, capability))
       return refuse(
         'AMP-1605',
-        `A token announces at most ${recordsPerTokenMax} capabilities at a node.`,
+        `The agents that use one token can announce at most ${recordsPerTokenMax} capabilities per node.`,
         'capability',
       );
     if (embedding !== undefined && this.#acceptsEmbedding(opened.value.body, embedding.space)) {

@@ -52,7 +52,7 @@ export function changeScopes(
   if (earlier.length > earlierScopesMax || JSON.stringify(earlier).length > earlierTextMax)
     return refuse(
       'AMP-1707',
-      'Too many entries were written under earlier permissions to list in one record. Pass "keep": false.',
+      'One record cannot list all the entries that were written under earlier permissions. Pass "keep": false.',
       'keep',
     );
   const next = change(space as SpaceId, owner, ({ policy }) => ({

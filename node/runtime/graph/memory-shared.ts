@@ -28,7 +28,7 @@ export function amendEdit(
       if (add === undefined && remove === undefined) return lacks('add');
       const edit = add === undefined ? classic.remove(author, name, remove!) : classic.add(author, name, add);
       return edit === undefined
-        ? refuse('AMP-1707', "This author's part of the set is full.", 'add')
+        ? refuse('AMP-1707', 'This agent has reached its size limit in this set.', 'add')
         : accept(edit);
     }
     case 'last-writer-set': {
@@ -58,7 +58,7 @@ function leaseEdit(
   const edit = classic.claimLease(author, name, durationMs, nowMs);
   if (edit === undefined) {
     const until = new Date(held!.expiresAt).toISOString();
-    return refuse('AMP-1720', `${held!.holder} holds it until ${until}.`, 'name');
+    return refuse('AMP-1720', `${held!.holder} holds the lease until ${until}.`, 'name');
   }
   if (durationMs === 0 && held?.holder !== author)
     return refuse('AMP-1706', 'This agent does not hold the lease.', 'name');

@@ -112,7 +112,11 @@ export function serveMemory(components: MemoryParts): (agent: LocalAgent, messag
     const members = membersOf(allowed.value.id);
     const done =
       members === undefined
-        ? refuse('AMP-1404', 'Nobody owns the commons.', 'space')
+        ? refuse(
+            'AMP-1404',
+            'The commons (the mesh-wide space) has no owner, so its permissions cannot be set.',
+            'space',
+          )
         : changeScopes(components.changeMembers, agent, { replica: allowed.value.replica, members }, message);
     if (!done.ok) return fail(agent, done.refusal, message.request);
     if (message.request !== undefined)

@@ -131,7 +131,7 @@ export class EdgeService {
     for (const record of records) {
       const members = matchReceived(membersSchema, record);
       if (members.ok && this.#parts.spaces.admitMembers(members.value)) continue;
-      const what = 'The record is not a member record with a good signature.';
+      const what = 'The record is not a membership record with a valid signature.';
       sendError(agent, { code: 'AMP-1101', message: what, path: 'records' }, undefined);
     }
   }

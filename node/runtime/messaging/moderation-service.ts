@@ -94,7 +94,11 @@ function planPolicy(
   // Two authors may use one id; releasing one must not let the other through.
   const held = spaces.quarantined(known.space as SpaceId).filter(({ entry }) => entry.id === release);
   if (held.length !== 1)
-    return refuse('AMP-1420', `${held.length} entries with the id ${release} wait in quarantine.`, 'release');
+    return refuse(
+      'AMP-1420',
+      `${held.length} entries with the id ${release} are in quarantine. The id must match exactly one entry.`,
+      'release',
+    );
   const released = [...releasedBy(known), releaseKeyOf(held[0]!.entry)];
   return released.length > releasesMax
     ? refuse(

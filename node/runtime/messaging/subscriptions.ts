@@ -82,7 +82,11 @@ export class Subscriptions {
     if (!read.ok) return refuse(read.refusal.code, read.refusal.message, `filter.${read.refusal.path}`);
     const known = this.#byAgent.get(agent) ?? new Map<string, Filter>();
     if (known.size >= subscriptionsMax && !known.has(subscription)) {
-      return refuse('AMP-1203', `An agent may hold ${subscriptionsMax} subscriptions.`, 'subscription');
+      return refuse(
+        'AMP-1203',
+        `An agent may hold at most ${subscriptionsMax} subscriptions.`,
+        'subscription',
+      );
     }
     this.#byAgent.set(agent, known.set(subscription, read.value));
     return accept(subscription);

@@ -181,7 +181,11 @@ export class LocalAgents {
       fromBase64Url(signature)?.length !== 64 ||
       !checkSignature(this.#core.keys, attachmentSignature(record))
     ) {
-      return refuse('AMP-1101', 'The signature over the attachment does not match.', 'signature');
+      return refuse(
+        'AMP-1101',
+        'The signature of the record that attaches the agent to this node is invalid.',
+        'signature',
+      );
     }
     const did = record.agent as Did;
     const known = this.#agents.get(did);

@@ -169,7 +169,7 @@ export class CallRelay {
       .filter((node) => !near.includes(node))
       .map((node) => nameOfKeeper(group, node));
     const named = missed.length === 0 ? '' : `; out of reach: ${missed.join(', ')}`;
-    return `No majority of the ${group.keepers.length} nodes that keep jobs and queues answers${named}.`;
+    return `Jobs and queues need a majority of the ${group.keepers.length} nodes that store them, but too few answer${named}.`;
   }
 
   #refuse(id: string, refusal: Refusal): void {

@@ -65,9 +65,9 @@ export class OperatorLog {
         'signer',
       );
     if (at > this.#core.clock.nowMs() + limits.clockSkewMs)
-      return refuse('AMP-1012', 'The record is from the future.', 'at');
+      return refuse('AMP-1012', 'The record is dated in the future.', 'at');
     if (this.records.length >= recordsMax)
-      return refuse('AMP-1605', `A mesh has at most ${recordsMax} changes of operators.`);
+      return refuse('AMP-1605', `The operators of a mesh can be changed at most ${recordsMax} times.`);
     if (
       !checkSignature(this.#core.keys, {
         signer: signer as Did,

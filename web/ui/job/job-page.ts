@@ -177,7 +177,7 @@ function StoryView({ now, told }: { readonly now: ShownNow; readonly told: JobSt
             badge('busy', 'contribution'),
             badge('warning', 'objection or wait'),
             badge('good', 'acceptance'),
-            small('In order, not to scale.'),
+            small('Steps are in order, but the spacing does not show time.'),
           ),
         ),
         drawn.steps,

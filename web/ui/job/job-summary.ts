@@ -49,7 +49,7 @@ export function drawStand({ story, holdUps, view, end, offers }: JobMoment, atMs
         `It says: ${doing.replace(/: ampmesh approvals .*/, () => `, in the inbox of ${story.who[agent]?.node}`)}.`,
       ),
     blocks.length > 0 &&
-      div('', small(`Waiting for it: ${blocks.map((did) => nameIn(story, did)).join(', ')}`)),
+      div('', small(`Waiting for this agent: ${blocks.map((did) => nameIn(story, did)).join(', ')}`)),
   ]);
   return tonedCard(
     'warning',
@@ -155,6 +155,6 @@ export function drawDecisions({ story }: JobMoment, atMs: number) {
 
 function describeEnd(how: string): string {
   return how === 'moved'
-    ? 'This team stopped here, and the job was handed to another.'
+    ? 'This team stopped here, and the job was handed to another team.'
     : 'The job has ended.';
 }

@@ -28,7 +28,7 @@ export function TeamCard({ moment }: { readonly moment: JobMoment }) {
     small('none reported');
   function stateOf(did: string) {
     if (holdUps.some(({ agent }) => agent === did)) return badge('warning', 'Delaying the job');
-    if (holdUps.some(({ blocks }) => blocks.includes(did))) return badge('plain', 'Waits');
+    if (holdUps.some(({ blocks }) => blocks.includes(did))) return badge('plain', 'Waiting');
     if (view.contributions.some(({ author }) => author === did)) return badge('good', 'Delivered');
     return view.gaveUps.some(({ agent }) => agent === did)
       ? badge('fault', 'Gave up')
@@ -109,7 +109,7 @@ function explainPassing(moment: JobMoment, offer: JobNote): string {
   if (end !== undefined && offer.at > end.at) return 'The job was over by then.';
   const alone = offers.find(({ agent, suffices }) => suffices && team.has(agent));
   if (alone !== undefined)
-    return `${nameIn(story, alone.agent)} could answer alone${offer.suffices ? ' too, and promised more by its confidence and record' : ''}.`;
+    return `${nameIn(story, alone.agent)} could answer alone${offer.suffices ? ' too, and ranked higher on confidence and track record' : ''}.`;
   const rival = rivalsOf(moment, offer).find(({ agent }) => team.has(agent));
   return rival === undefined
     ? 'The requester did not invite it.'

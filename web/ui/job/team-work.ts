@@ -116,7 +116,9 @@ function drawTraces({ traces: { bids, items, doneTwice } }: TeamReport) {
       ({ name, strength }) =>
         `Accepted answers to similar requests raised the bid of ${name} (strength ${strength}).`,
     ),
-    ...items.map(({ name, count }) => `${name} chose ${counted(count, 'item')} by traces.`),
+    ...items.map(
+      ({ name, count }) => `${name} chose ${counted(count, 'item')} by following traces (stigmergy).`,
+    ),
     ...(doneTwice > 0 ? [`${counted(doneTwice, 'item')} done twice.`] : []),
   ];
   return card(
