@@ -1,6 +1,7 @@
 /** An agent's connection to the mesh: socket, join and failover, keys, local storage and files. */
 
 export { sha256 } from '@noble/hashes/sha2.js';
+export { makeId } from '../make-id.ts';
 export { connectAgent } from './agent.ts';
 export { type AgentKey, createAgentKey, readAgentKey } from './agent-key.ts';
 export {
@@ -23,7 +24,6 @@ export type {
 export type { BlobClient } from './blobs.ts';
 export type { NodeAddress } from './connection.ts';
 export { hashing, type OwnEffect, reasonOf, runMachine, type TeamContent } from './machine-shell.ts';
-export { makeId } from './make-id.ts';
 export { type OwnTopic, openTopic } from './own-topics.ts';
 export type { AttachedAgent, DiscoverInit, FoundAgent, FoundSkill } from './queries.ts';
 export { type RunBehaviourInit, type RunningBehaviour, runBehaviour } from './run-behaviour.ts';

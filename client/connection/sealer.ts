@@ -7,9 +7,9 @@ import type { JsonObject } from '../../protocol/json.ts';
 import { limits } from '../../protocol/limits.ts';
 import { type BlobPort, packLong, unpackLong } from '../../protocol/long-content/index.ts';
 import type { Draft, Envelope } from '../../protocol/messages.ts';
+import { makeId } from '../make-id.ts';
 import type { AgentKey } from './agent-key.ts';
 import type { Welcome } from './connection.ts';
-import { makeId } from './make-id.ts';
 
 export interface SealerInit {
   readonly key: AgentKey | undefined;

@@ -60,7 +60,7 @@ export class Attempt<Value, State> {
   /** Checks the lease, the timeout and pending checkpoints. It is called several times a second. */
   look(nowMs: number): void {
     const { leaseMs, leftMs = Number.POSITIVE_INFINITY } = this.#claimed;
-    if (nowMs - this.#startedAtMs > leftMs) this.#interrupt(new Error('its time was up'));
+    if (nowMs - this.#startedAtMs > leftMs) this.#interrupt(new Error('the attempt timed out'));
     const everyMs = Math.min(leaseMs / 3, this.#progress === undefined ? renewMsMax : progressMs);
     if (!this.#isRenewing && nowMs - this.#renewedAtMs >= everyMs) this.#renew().catch(this.#parts.onProblem);
   }

@@ -2,7 +2,7 @@
 import { AmpError } from '../../protocol/errors.ts';
 import { type QueueVerb, type QueueWith, taskStates } from '../../protocol/queue/requests.ts';
 import type { QueuedState } from '../../protocol/queue/task-record.ts';
-import { makeId } from '../connection/make-id.ts';
+import { makeId } from '../make-id.ts';
 import { checkedPart } from './attempt.ts';
 import { createEndWaiter } from './await-ends.ts';
 import { createBatches } from './batches.ts';

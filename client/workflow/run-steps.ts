@@ -39,7 +39,7 @@ export async function runSteps(run: FlowRun, flow: Flow): Promise<FlowOutcome> {
       return state !== 'done' || isRefusedBy(output, name, step.name, flow);
     });
     if (unapproved !== undefined && !isBegun)
-      return { state: 'skipped', reason: `It needs a yes at ${unapproved}.` };
+      return { state: 'skipped', reason: `It was not approved in the step ${unapproved}.` };
     const own = runOfStep(run, flow, step, signal);
     try {
       const isCutOff =

@@ -320,7 +320,7 @@ export class QueueStateMachine {
       if (atMs >= timeoutAt(task))
         this.#countFailure(task, { end: 'failed', error: `took longer than ${task.timeoutMs} ms` }, atMs);
       else if (atMs >= task.lease!.untilAt)
-        this.#countFailure(task, { end: 'silent', error: 'its worker fell silent' }, atMs);
+        this.#countFailure(task, { end: 'silent', error: 'the worker stopped renewing its lease' }, atMs);
     }
     while (this.#deadlines.leastRank <= atMs) {
       const task = this.line.open.get(this.#deadlines.pop()!);

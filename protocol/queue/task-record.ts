@@ -188,7 +188,7 @@ export interface QueueStats extends Readonly<Record<QueuedState, number>> {
   readonly oldestMs: number;
   /** The completion rate over the last ten seconds. */
   readonly donePerSecond: number;
-  /** Since the queue exists; `errors` are attempts that failed or fell silent. */
+  /** Since the queue exists; `errors` are attempts that failed or whose lease expired. */
   readonly totals: { readonly added: number; readonly done: number; readonly errors: number };
   readonly workers: number;
   readonly settings: QueueSettings;

@@ -128,7 +128,7 @@ async function playRandomWorkflow({ world, hire, flows, kill, boot }: FlowWorld)
   const handled = new Set<string>();
   for (let kills = 0; ; await pass(1_000)) {
     const shown = await flows.show(id);
-    const blocked = shown.steps.filter(({ reason }) => reason?.includes('needs a yes')).length;
+    const blocked = shown.steps.filter(({ reason }) => reason?.includes('was not approved')).length;
     if (shown.end !== undefined) return { violations, gatedRuns, kills, blocked };
     for (const { id: question, step } of shown.questions.filter((one) => !handled.has(one.id))) {
       handled.add(question);

@@ -1,6 +1,6 @@
 /** Creates ids for messages, tasks and other things that an agent starts. */
-import type { MessageId } from '../../protocol/brand.ts';
-import { createMessageId } from '../../protocol/message-id.ts';
+import type { MessageId } from '../protocol/brand.ts';
+import { createMessageId } from '../protocol/message-id.ts';
 
 /** A fresh UUID version 7 for the moment `atMs` (integer Unix ms). */
 export function makeId(atMs = Date.now()): MessageId {

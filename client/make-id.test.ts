@@ -1,5 +1,5 @@
 import { afterEach, expect, it, vi } from 'vitest';
-import { messageIdPattern } from '../../protocol/message-id.ts';
+import { messageIdPattern } from '../protocol/message-id.ts';
 import { makeId } from './make-id.ts';
 
 afterEach(() => vi.unstubAllGlobals());
