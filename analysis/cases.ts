@@ -36,7 +36,7 @@ const yamlCases = z
       })
       .refine(
         (one) => one.expect.length + one.avoid.length + one.answers.length > 0,
-        'needs expect or avoid',
+        'needs `expect` or `avoid`',
       ),
   )
   .min(1);
@@ -76,7 +76,7 @@ export function parseCases(
         yamlCases
           .parse(parse(read(file), { schema: 'failsafe' }))
           .map((one) => ({ ...one, attach: one.attach.map(locate) }));
-    if (cases.length === 0) throw new Error('it is empty');
+    if (cases.length === 0) throw new Error('the file is empty');
   } catch (cause) {
     const what = (cause instanceof z.ZodError ? z.prettifyError(cause) : String(cause)).replace(/\s+/g, ' ');
     const form = isJson

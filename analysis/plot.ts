@@ -187,7 +187,7 @@ function drawLegend(lines: readonly PlotLine[], width: number): { svg: string; h
     return { svg: entries.join('\n'), height };
   const y = chartHeight + height + 15;
   const arrow = drawArrow(`${margin + 12},${y}`, '#555555');
-  const text = drawText(margin + 30, y - 3, 'lower bound: some runs ended first (censored)');
+  const text = drawText(margin + 30, y - 3, 'lower bound: some runs ended too early (censored)');
   return { svg: [...entries, arrow, text].join('\n'), height: height + row + 4 };
 }
 

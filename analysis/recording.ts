@@ -80,7 +80,7 @@ function parseLine(line: string, place: string): Line {
   } catch {
     // The error below covers this case too.
   }
-  const what = `${place}: this is not a recorded answer. Remove the line, and the model is asked again.`;
+  const what = `${place}: this line is not a recorded answer. Remove the line, and the next run calls the LLM again.`;
   throw new AmpError('AMP-1903', what, { place });
 }
 

@@ -85,7 +85,11 @@ export async function runLearningBench(options: LearningBenchOptions = {}): Prom
       ),
       atLeast('share of drifts detected within 50 interactions', drift.driftDetectedWithin50, 0.95),
       atMost('share of awards of a drifting agent, after over before', drift.driftShareAfterOverBefore, 0.5),
-      atLeast('value of first teams gained by the playbook, low end of 95 %', teams.firstTeamGainLow, 0.001),
+      atLeast(
+        'value of first teams gained from the team history, low end of 95 %',
+        teams.firstTeamGainLow,
+        0.001,
+      ),
     ],
   };
 }

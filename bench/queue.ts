@@ -189,7 +189,7 @@ async function measureOrder(agents: readonly Agent[]): Promise<readonly BenchGoa
   return [
     atMost('wait of an urgent task added last, in lengths of a task', waitedMs / taskMs, 1),
     atMost(
-      'largest share of equal askers against the smallest',
+      'tasks started for the most served producer ÷ the least served, at equal priority',
       Math.max(...shares) / Math.min(...shares),
       1.1,
     ),

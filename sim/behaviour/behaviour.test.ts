@@ -93,7 +93,11 @@ const answers = readFileSync(new URL('./answers.txt', import.meta.url), 'utf8');
   test.each([
     ['throws', 'null.speak();', /The behaviour of a0 threw: Cannot read .*bad\.ts:5:\d+/],
     ['sets an alarm for no time', "context.after('soon', 'x');", /needs a delay .* not soon.*bad\.ts:5:\d+/],
-    ['counts what is no number', "context.count('score', 0 / 0);", /"score" was given NaN.*bad\.ts:5:\d+/],
+    [
+      'counts what is no number',
+      "context.count('score', 0 / 0);",
+      /"score" needs a finite number, not NaN.*bad\.ts:5:\d+/,
+    ],
   ])('that %s names agent, file and line', (_what, action, words) => {
     expect(() => run(write('bad.ts', atAlarm(action)))).toThrow(words);
   });
@@ -173,7 +177,7 @@ test('an infinite loop ends its run with the line number, and the next run gets 
     return 'result' in answer ? 'a result' : answer.failure;
   };
   expect(await endOf('never')).toMatch(
-    /^The behaviour of a\d has not returned for 1 s \(.*ends\.ts:5:\d+\): does a loop/,
+    /^The behaviour of a\d has not returned for 1 s \(.*ends\.ts:5:\d+\)\. Check for an endless loop/,
   );
   expect(await endOf('throw')).toMatch(/The behaviour of a\d threw: no luck/);
   expect(await endOf('well')).toBe('a result');

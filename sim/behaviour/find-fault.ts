@@ -64,7 +64,7 @@ export function tryMaking(
       return { key: key === 'settings' ? key : 'behaviour', problem: String(problem) };
     }
     if ((error as NodeJS.ErrnoException).code !== 'ERR_SCRIPT_EXECUTION_TIMEOUT') throw error;
-    const problem = `${program.path} takes over ${makingMsMax / 1000} s to make ${agentCount} agents: does a loop never end?`;
+    const problem = `${program.path} takes over ${makingMsMax / 1000} s to create ${agentCount} agents. Check for an endless loop.`;
     return { key: 'behaviour', problem };
   }
 }

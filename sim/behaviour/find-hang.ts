@@ -16,9 +16,9 @@ export async function findHang(worker: Worker, program: BehaviourProgram | undef
   const place = program && new PlaceFinder(program).find(stack);
   const at = place === undefined ? '' : ` (${place})`;
   if (memory === undefined || memory.used_heap_size < memory.heap_size_limit * fullShare)
-    return `${at}: does a loop never end?`;
+    return `${at}. Check for an endless loop.`;
   const size = `${(memory.heap_size_limit / 2 ** 30).toFixed(1)} GiB`;
-  return `${at} and fills the memory of its thread, ${size}: run fewer peers, or let agents keep less.`;
+  return `${at} and has filled the memory of its thread (${size}). Use fewer peers, or store less data in the agents.`;
 }
 
 function inTime<T>(answer: Promise<T>): Promise<T | undefined> {

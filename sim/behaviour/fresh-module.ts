@@ -99,7 +99,10 @@ export class FreshModule {
   }
 
   /** Fails the run because of a nondeterministic call. */
-  refuse(call: string, advice = 'time and chance are `context.nowMs()` and `context.random()`'): never {
+  refuse(
+    call: string,
+    advice = 'use `context.nowMs()` for the time and `context.random()` for random numbers',
+  ): never {
     const place = this.#places.find(new Error(call).stack);
     const what = `${call} was called inside a simulated run${place === undefined ? '' : ` (${place})`}; ${advice}.`;
     this.#refused ??= new AmpError('AMP-1905', what, { call, place });

@@ -78,7 +78,7 @@ test('a censored time is marked in the summary, the table, the plot and its data
 });
 
 test('a mean over only some of the agents says so', () => {
-  expect(read('report.html')).toContain('fed is a mean over the agents that measured it, 66 %');
+  expect(read('report.html')).toContain('fed is a mean over the agents that measured it. On average, 66 %');
 });
 
 test('a curve is the mean of all seeds, also where they begin to count at different times', () => {

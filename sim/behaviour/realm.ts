@@ -70,7 +70,7 @@ export class Realm {
     const makeAgent = this.#exports.default as MakeAgent;
     if (makeAgent.constructor.name === 'AsyncFunction')
       throw badBehaviour(
-        `the default export of ${this.#path} is async; a file with agents that wait is a \`program:\``,
+        `the default export of ${this.#path} is async; list a file with async agents under \`program:\` instead of \`behaviour:\``,
       );
     const made = this.module.perform(index, () => makeAgent(index, agentCount, settings, this.#environment));
     const fault = findBehaviourFault(made);
@@ -121,7 +121,7 @@ function performNow(module: FreshModule, index: number, name: string, call: () =
 /** Returns a handler's answer unless it is a promise, because code after an `await` would never run. */
 function rejectPromise(module: FreshModule, index: number, name: string, answer: unknown): unknown {
   if (typeof answer !== 'object' || answer === null || !('then' in answer)) return answer;
-  const advice = 'a behaviour never waits; what it asks for comes back as a message';
+  const advice = 'the handlers of a behaviour must be synchronous. Results arrive later, as messages';
   const whose = index === noAgent ? '' : ` of a${index}`;
   throw new AmpError('AMP-1907', `\`${name}\`${whose} in ${module.path} is async, but ${advice}.`, {
     agent: index,

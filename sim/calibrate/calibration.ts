@@ -38,7 +38,7 @@ export async function runCalibration(plan: LivePlan, init: CalibrationInit = {})
     ...live,
     ...(lookupCount === 0 ? {} : { lookups: { count: lookupCount, closest } }),
   });
-  init.progress?.('the same on virtual time');
+  init.progress?.('simulating the same scenario');
   const calibration = compareWithLive(plan, run, closest);
   const decisions: DecisionComparison[] = [];
   for (const one of decisionPlans) decisions.push(await calibrateDecisions(one, live));

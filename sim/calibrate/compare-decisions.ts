@@ -55,7 +55,7 @@ export async function calibrateDecisions(
   init: LiveDecisionsInit = {},
 ): Promise<DecisionComparison> {
   const live = await runLiveDecisions(plan, init);
-  init.progress?.('the same decisions on virtual time');
+  init.progress?.('simulating the same decisions');
   return compareDecisions(plan, live, runVirtualDecisions(plan, virtualScale));
 }
 

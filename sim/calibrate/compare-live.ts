@@ -94,7 +94,7 @@ export function compareWithLive(plan: LivePlan, live: LiveGossipRun, closest: nu
     decisions: [],
     goals: [
       judge(
-        'median propagation delay of the messages not fitted to, ms',
+        'median propagation delay of the messages not used for fitting, ms',
         medianOf(live.deliveries, 'checked'),
         medianOf(virtual.deliveries, 'checked'),
       ),

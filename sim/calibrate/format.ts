@@ -26,11 +26,11 @@ export function formatCalibration(all: Calibration): readonly string[] {
   const { p50Ms, p95Ms, p99Ms } = all.lateness;
   return [
     `${all.peerCount} nodes, ${all.messageCount} messages, reach ${percent(all.reach)}, ${all.failedLookupCount} lookups failed`,
-    `${''.padEnd(22)}${'real'.padStart(12)}${'virtual'.padStart(12)}${'by the book'.padStart(12)}`,
+    `${''.padEnd(22)}${'real'.padStart(12)}${'virtual'.padStart(12)}${'as in spec'.padStart(12)}`,
     ...table,
-    `Fitted on messages 1, 3, 5…: ${all.processorMs} ms a message and hop (median real ${short(all.fitted.liveMs)}, virtual ${short(all.fitted.virtualMs)} ms)`,
-    `Largest gap of the delay distributions on messages 2, 4, 6…: ${short(all.delayGap)}`,
-    `Delayed bytes went on late by ${p50Ms} ms (median), ${p95Ms} (95 %), ${p99Ms} (99 %); ${short(all.processorShare)} cores busy`,
+    `CPU time, fitted on messages 1, 3, 5…: ${all.processorMs} ms per message and hop (median delay: real ${short(all.fitted.liveMs)}, virtual ${short(all.fitted.virtualMs)} ms)`,
+    `Largest gap between the real and virtual delay distributions, on messages 2, 4, 6…: ${short(all.delayGap)}`,
+    `The emulated links exceeded their planned delay by ${p50Ms} ms (median), ${p95Ms} (95 %), ${p99Ms} (99 %); ${short(all.processorShare)} cores busy`,
     ...all.decisions.flatMap(formatDecisions),
     ...(all.decisions.length === 0 ? [] : ['']),
     ...goals,
@@ -48,7 +48,7 @@ function formatDecisions({
     name.padEnd(36) + first!.padStart(12) + rest.map((text) => text.padStart(15)).join('');
   return [
     '',
-    `Decisions among ${memberCount} members, real / virtual; times in mean link delays of ${short(meanLinkMs)} ms, from the question to the news at each member`,
+    `Decisions among ${memberCount} members, real / virtual. Times run from the question until a member has the outcome, in units of the mean link delay (${short(meanLinkMs)} ms)`,
     cells('', head),
     cells('', ['', '', '', '', 'gap', 'gap', 'ratio']),
     ...situations.map(({ situation, live, virtual, roundsGap, delaysGap, medianRatio }) => {
@@ -69,7 +69,7 @@ function formatDecisions({
         ? []
         : [`Undecided, ${situation}: ${live.undecidedCount} real, ${virtual.undecidedCount} virtual`],
     ),
-    `Delayed bytes went on late by ${lateness.p50Ms} ms (median), ${lateness.p95Ms} (95 %), ${lateness.p99Ms} (99 %)`,
+    `The emulated links exceeded their planned delay by ${lateness.p50Ms} ms (median), ${lateness.p95Ms} (95 %), ${lateness.p99Ms} (99 %)`,
   ];
 }
 

@@ -74,7 +74,7 @@ export class InvariantChecks {
     if (breach === undefined) return;
     const { seed, command } = this.#init;
     const eventCount = this.#init.eventCount();
-    const what = `"${checker.name}" broke at ${nowMs} ms, event ${eventCount}: ${breach.what}.${command === undefined ? '' : ` Replay: ${command}.`}`;
+    const what = `The invariant "${checker.name}" was violated at ${nowMs} ms, event ${eventCount}: ${breach.what}.${command === undefined ? '' : ` Replay: ${command}.`}`;
     throw new AmpError('AMP-1904', what, { checker: checker.name, seed, nowMs, eventCount, ...breach.facts });
   }
 }

@@ -32,7 +32,7 @@ export function shrinkList<T>(
     runs++;
     return fails(part);
   };
-  if (!test(items)) throw new RangeError('what is to be shrunk does not fail');
+  if (!test(items)) throw new RangeError('the input does not fail, so there is nothing to shrink');
   if (test([])) return { items: [], runs, isMinimal: true };
   let current = items;
   let partCount = 2;

@@ -150,7 +150,7 @@ export class SimKernel {
     try {
       if (b >>> 28 === callbackKind) {
         if (!this.#runCallback(a, b & generationMask)) return;
-      } else if (!this.#runHandler(a, b)) throw new Error(`no model takes events of kind ${b >>> 28}`);
+      } else if (!this.#runHandler(a, b)) throw new Error(`no model handles events of kind ${b >>> 28}`);
       if (this.#deferred.length > 0) this.#runDeferred();
     } finally {
       this.#isHandling = false;

@@ -64,7 +64,7 @@ export class EventScheduler {
    */
   schedule(atTick: number, a: number, b: number): void {
     const delay = atTick - this.nowTick;
-    if (!(delay >= 0)) throw new RangeError(`tick ${atTick} has passed, now is ${this.nowTick}`);
+    if (!(delay >= 0)) throw new RangeError(`tick ${atTick} has passed; the current tick is ${this.nowTick}`);
     this.pendingCount++;
     if (delay < this.#wheelTicks) this.#append(atTick & this.#mask, a, b);
     else this.#postpone(atTick, a, b);
@@ -191,8 +191,7 @@ export class EventScheduler {
   }
 
   #grow(): void {
-    if (this.#chunkCount * 2 > chunkCountMax)
-      throw new RangeError('more events wait than the queue can hold');
+    if (this.#chunkCount * 2 > chunkCountMax) throw new RangeError('the event queue is full');
     const words = new Int32Array(this.#words.length * 2);
     words.set(this.#words);
     this.#words = words;

@@ -29,27 +29,30 @@ export const agreementModel: ScenarioModel = {
   name: 'agreement',
   about: 'BFT consensus with a share of Byzantine members',
   keys: {
-    members: { ...required(integer(4, 31)), note: 'of one roster' },
-    byzantineShare: { ...required(share), note: 'share of them that lies, rounded to whole members' },
-    lossShare: { ...optional(share), note: 'messages lost until the network is stable' },
+    members: { ...required(integer(4, 31)), note: 'the number of members that vote' },
+    byzantineShare: {
+      ...required(share),
+      note: 'the share of members that are Byzantine, rounded to a whole number of members',
+    },
+    lossShare: {
+      ...optional(share),
+      note: 'the share of messages that are lost while the network is partitioned',
+    },
     splitDelays: required(number(0, 10_000)),
     timeoutDelays: required(number(1, 100_000)),
   },
   metrics: {
     malicious: 'number of Byzantine members',
-    safety: '1 when no two honest members decided differently under the split attack, else 0',
-    liveness: '1 when every honest member decided although the Byzantine ones were silent, else 0',
-    rounds:
-      'rounds until all honest members decided while the Byzantine ones were silent, or the rounds begun',
-    decidedAfterDelays: 'time until that decision, in maximum message delays',
-    maliciousNamed:
-      'Byzantine members that every honest member holds transferable proof against after the split attack',
-    promiseKept:
-      '1 unless safety or liveness broke with at most f Byzantine members, or another rule broke with any number',
+    safety: '1 when no two honest members decided differently during a partition attack, else 0',
+    liveness: '1 when every honest member decided while the Byzantine members were silent, else 0',
+    rounds: 'consensus rounds started while the Byzantine members were silent',
+    decidedAfterDelays: 'time to decide with silent Byzantine members, in units of the longest message delay',
+    maliciousNamed: 'Byzantine members that every honest member can prove faulty after a partition attack',
+    promiseKept: '1 unless a guarantee was violated (safety and liveness count only up to f faulty members)',
   },
   check(settings, fail) {
     if (Number(settings.byzantineShare) > 0.9)
-      fail('byzantineShare', 'fewer than one in ten would be honest', 'Write at most 0.9.');
+      fail('byzantineShare', 'fewer than one member in ten would be honest', 'Write at most 0.9.');
   },
   run: (settings: AgreementScenario, seed) => runAgreement(settings, seed),
 };
@@ -105,7 +108,11 @@ function runSplit(scenario: AgreementScenario, seed: number, attackerCount: numb
   for (let member = 0; member < n; member++)
     log.name(
       member,
-      attackers.has(member) ? 'Byzantine' : halfOf[member] === 0 ? 'honest, one half' : 'honest, other half',
+      attackers.has(member)
+        ? 'Byzantine'
+        : halfOf[member] === 0
+          ? 'honest, partition 1'
+          : 'honest, partition 2',
     );
   const halfOfHost = world.hosts.map((host) => halfOf[host.member]!);
   for (const member of attackers)

@@ -139,7 +139,7 @@ export class GossipWorld {
 
   #admit(node: NodeId): Attached {
     const index = this.#byIndex.length;
-    if (index === this.#init.nodesMax) throw new RangeError(`more than ${index} nodes attach`);
+    if (index === this.#init.nodesMax) throw new RangeError(`at most ${index} nodes can attach`);
     const attached: Attached = {
       node,
       index,

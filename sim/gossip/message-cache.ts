@@ -158,7 +158,10 @@ export class MessageCache {
       if (isFull && !group.isActive && nowTick - newest > this.#init.seenTtlTicks) return index;
     }
     if (this.groups.length === groupCountMax)
-      throw new AmpError('AMP-1901', `more than ${groupCountMax * messagesPerGroup} messages live at once.`);
+      throw new AmpError(
+        'AMP-1901',
+        `more than ${groupCountMax * messagesPerGroup} messages are in flight at once.`,
+      );
     return this.groups.length;
   }
 }

@@ -107,7 +107,7 @@ export class KademliaWorld {
 
   #admit(node: NodeId): Member {
     const index = this.#members.length;
-    if (index === this.#init.nodesMax) throw new RangeError(`more than ${index} nodes attach`);
+    if (index === this.#init.nodesMax) throw new RangeError(`at most ${index} nodes can attach`);
     const place = readKey(new Uint8Array(nodeHash('sha256', node, 'buffer')));
     this.network.tables.setKey(index, place.high, place.low);
     const member: Member = {

@@ -114,9 +114,9 @@ export class RunLog {
       .map(([pair, weight]) => [Math.floor(pair / count), pair % count, weight] as const)
       .filter(([a, b]) => a < shown && b < shown && a !== b)
       .sort((x, y) => y[2] - x[2] || x[0] - y[0] || x[1] - y[1]);
-    const cut = shown < count ? ` The first ${shown} of ${count} agents.` : '';
+    const cut = shown < count ? ` The first ${shown} of ${count} agents are shown.` : '';
     return {
-      about: `Messages between agents; the thicker, the more.${cut}`,
+      about: `Messages between agents. A thicker line means more messages.${cut}`,
       nodes: this.#kinds.slice(0, shown).map((kind, i) => ({ name: String(i), kind })),
       edges: edges.slice(0, drawnEdgesMax),
     };

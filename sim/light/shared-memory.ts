@@ -113,7 +113,8 @@ export class MemoryAgent {
       case 'send-page': {
         const { author, epoch, run, hasMore } = packet.page;
         const frames = decodeRun(run, { mesh, space, author, epoch }, hashBytes);
-        if (frames instanceof Refused) throw new Error(`a page of our own was refused: ${frames.reason}`);
+        if (frames instanceof Refused)
+          throw new Error(`a simulated replica sent an invalid page of frames: ${frames.reason}`);
         const verified = frames as unknown as readonly Verified<Frame>[];
         return this.give({ type: 'page-received', from, frames: verified, hasMore });
       }

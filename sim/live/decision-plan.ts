@@ -66,8 +66,8 @@ export function checkDecisionPlan({ memberCount, link }: DecisionPlan): void {
     throw new AmpError('AMP-1903', `Decisions cannot be compared: ${what}.`, { mode: 'live' });
   };
   if (memberCount < rosterMin || memberCount > membersMax)
-    refuse(`a roster of ${memberCount}, which is not ${rosterMin} to ${membersMax}`);
-  if (kind === 'regions' || kind === 'geographic') refuse(`a latency of kind ${kind}`);
+    refuse(`the number of members is ${memberCount}, but must be from ${rosterMin} to ${membersMax}`);
+  if (kind === 'regions' || kind === 'geographic') refuse(`a latency of kind ${kind} is not supported`);
 }
 
 export function countDecisions(plan: DecisionPlan, situation: DecisionSituation): number {
@@ -144,7 +144,7 @@ export function readDecision(
   const verified = verifyAgreement(keys, input);
   const roster = checkRoster(keys, (input as AgreementFile).roster);
   if (!verified.ok || !roster.ok)
-    throw new AmpError('AMP-1906', 'A member was told a decision whose certificate does not verify.');
+    throw new AmpError('AMP-1906', 'A member received a decision with an invalid certificate.');
   const instance = openInstance(keys, roster.value);
   const { node } = roster.value.record.members[proposerIndex(instance, 0)]!;
   return { rounds: verified.value.kind === 'decision' ? verified.value.round! + 1 : 0, firstProposer: node };

@@ -106,7 +106,7 @@ class Run {
   /** Starts and connects all nodes, adds them to one space, and runs warm-up decisions. */
   async assemble(folder: string): Promise<void> {
     const { memberCount } = this.#plan;
-    this.#init.progress?.(`starting ${memberCount} whole nodes`);
+    this.#init.progress?.(`starting ${memberCount} full nodes`);
     const all = Array.from({ length: memberCount }, (_, index) => index);
     const seats = await Promise.all(
       this.#fleet.map((worker, at) => {
@@ -115,10 +115,10 @@ class Run {
       }),
     );
     this.#seats = seats.flat().sort((a, b) => a.index - b.index);
-    await this.#until('came to know each other', () => this.#allSay('connect', { seats: this.#seats }));
+    await this.#until('connected to each other', () => this.#allSay('connect', { seats: this.#seats }));
     const gathering = { owner: 0, space: this.#space, seats: this.#seats };
     await this.#home(0).call('gather', gathering);
-    await this.#until('gathered in one space', () => this.#allSay('isGathered', { space: this.#space }));
+    await this.#until('all joined the space', () => this.#allSay('isGathered', { space: this.#space }));
     for (let i = 0; i < warmUpCount; i++) await this.#ask(i, undefined);
   }
 

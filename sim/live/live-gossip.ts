@@ -71,7 +71,7 @@ export async function runLiveGossip(plan: LivePlan, init: LiveGossipInit = {}): 
     const published = await publishAll(fleet, plan, init);
     const reports = await Promise.all(fleet.map((worker) => worker.call('report', undefined)));
     const wallMs = monotonicMs() - published.startMs;
-    init.progress?.('looking up');
+    init.progress?.('running DHT lookups');
     const lookups = await lookUpAll(fleet, plan, init.lookups);
     return summarise({ reports, published, seats, wallMs, lookups });
   } finally {
@@ -118,7 +118,10 @@ async function connectAll(fleet: Fleet, seats: readonly PeerSeat[], init: LiveGo
     if (missing.length === 0) return;
     const pairs = missing.map(({ from, to }) => `${from} to ${to}`).join(', ');
     if (round === connectRoundsMax)
-      throw new AmpError('AMP-1906', `After ${round} rounds of dials no gossip flows from ${pairs}.`);
+      throw new AmpError(
+        'AMP-1906',
+        `After ${round} rounds of dialling, there is still no gossip stream from ${pairs}.`,
+      );
     init.signal?.throwIfAborted();
     init.progress?.(`connecting again: ${missing.length} streams are missing`);
     await Promise.all(fleet.map((worker) => worker.call('drop', { seats, missing })));

@@ -123,7 +123,7 @@ export async function createLivePeer(init: LivePeerInit): Promise<LivePeer> {
     },
     drop(node) {
       for (const connection of libp2p.getConnections(toPeerId(node)))
-        connection.abort(new Error('it never came to gossip'));
+        connection.abort(new Error('the connection never opened a gossip stream'));
     },
     meshDegree: () => pubsub.getMeshPeers(topic).length,
     subscribe: () => transport.subscribe(topic),

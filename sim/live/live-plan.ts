@@ -43,7 +43,7 @@ export function checkLivePlan(
   plan: LivePlan & { readonly faults?: readonly unknown[]; readonly churn?: unknown },
 ): void {
   if (plan.peerCount > livePeersMax)
-    refuse(`${plan.peerCount} peers, more than ${livePeersMax} on one machine`);
+    refuse(`${plan.peerCount} peers (the limit is ${livePeersMax} on one machine)`);
   checkLiveLink(plan.link);
   if (plan.faults !== undefined && plan.faults.length > 0) refuse('faults');
   if (plan.churn !== undefined) refuse('churn');
@@ -59,7 +59,7 @@ export function checkLiveLink(link: LinkSettings): void {
 }
 
 function refuse(what: string): never {
-  throw new AmpError('AMP-1903', `Live mode cannot do this: ${what}.`, { mode: 'live' });
+  throw new AmpError('AMP-1903', `Live mode does not support ${what}.`, { mode: 'live' });
 }
 
 /** Derives a peer's Ed25519 seed, so that the same plan always has the same peer ids and Kademlia positions. */

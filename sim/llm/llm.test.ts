@@ -48,7 +48,9 @@ test('no more calls than the scenario allows are made, and kept answers cost non
   const ask = askThrough(new SimModelService(call), 'budget', { ...small, callsMax: 2 });
   await ask('a');
   await ask('b');
-  await expect(ask('c')).rejects.toThrow(/small at .* was called 2 times, as `callsMax` allows/);
+  await expect(ask('c')).rejects.toThrow(
+    /small at .* was called 2 times, which is the limit that `callsMax` sets/,
+  );
   expect((await ask('a')).text).toBe('so it is');
 });
 
@@ -83,8 +85,8 @@ test('a failed call names the agent’s model, and an unknown model lists the av
         1,
       );
   };
-  expect(run('small')).toThrow(/asks\.answers\.jsonl has no answer of the model small/);
-  expect(run('large')).toThrow(/asked the language model "large"; .* names small.*asks\.ts:1/);
+  expect(run('small')).toThrow(/asks\.answers\.jsonl has no recorded answer of the model small/);
+  expect(run('large')).toThrow(/asked the LLM "large", .* names small.*asks\.ts:1/);
 });
 
 /** A run whose LLM answers with the seed that it was given. */

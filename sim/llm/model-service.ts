@@ -86,7 +86,7 @@ export class SimModelService {
     const server = `${name} at ${url}`;
     const count = this.#callCounts.get(server) ?? 0;
     if (count >= callsMax) {
-      const what = `The model ${server} was called ${callsMax} times, as \`callsMax\` allows. Repeat the command to continue from the recorded answers.`;
+      const what = `The model ${server} was called ${callsMax} times, which is the limit that \`callsMax\` sets. Repeat the command to continue from the recorded answers.`;
       throw new AmpError('AMP-1507', what, { isFinal: true });
     }
     this.#callCounts.set(server, count + 1);

@@ -107,7 +107,7 @@ export class Thinker {
 
   #await(id: string, name: string): RecordedAnswer {
     if (this.#line === undefined) {
-      const what = `${this.#init.path} has no answer of the model ${name} to this question; \`ampmesh sim run\` asks for it.`;
+      const what = `${this.#init.path} has no recorded answer of the model ${name} to this prompt. Run \`ampmesh sim run\` to call the model and record the answer.`;
       throw new CallFailure(new AmpError('AMP-1507', what).message);
     }
     const answer = this.#line.await(id);
@@ -157,6 +157,6 @@ export function prepareQuestion(
 
 function unknownModel(model: string, models: ThinkerInit['models']): AmpError {
   const known = Object.keys(models).join(', ') || 'none';
-  const what = `An agent asked the language model "${model}"; \`languageModels:\` of the scenario names ${known}.`;
+  const what = `An agent asked the LLM "${model}", but \`languageModels:\` in the scenario names ${known}.`;
   return new AmpError('AMP-1907', what, { model });
 }

@@ -15,16 +15,20 @@ type AllocationScenario = {
 
 export const allocationModel: ScenarioModel = {
   name: 'allocation',
-  about: 'tasks awarded by bids, all at once, one by one or at random, against the optimum',
+  about:
+    'task allocation by one joint auction, by one auction per task, or at random, compared with the optimum',
   keys: {
-    agents: { ...required(integer(1, 500)), note: 'how many; each takes one task' },
+    agents: { ...required(integer(1, 500)), note: 'the number of agents; each agent takes at most one task' },
     tasks: required(integer(1, 500)),
     method: required({ type: 'text', oneOf: ['auction', 'one-by-one', 'random'] }),
-    boasterShare: { ...optional(share), note: 'agents that bid as if they were the best' },
+    boasterShare: {
+      ...optional(share),
+      note: 'the share of agents that bid near the maximum for every task, whatever their true value',
+    },
   },
   metrics: {
-    ofOptimum: 'true value of the awards ÷ the best possible, 0 to 1',
-    awarded: 'share of tasks that found an agent, 0 to 1',
+    ofOptimum: 'true value of the allocation ÷ value of the optimal allocation, 0 to 1',
+    awarded: 'share of tasks that were awarded to an agent, 0 to 1',
   },
   run: (settings: AllocationScenario, seed) => runAllocation(settings, seed),
 };

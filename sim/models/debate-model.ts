@@ -42,35 +42,48 @@ const phaseInThinkings = 6;
 
 export const debateModel: ScenarioModel = {
   name: 'debate',
-  about: 'questions settled by debate in rounds (protocol/decisions) or by one ballot, under shared errors',
+  about:
+    'questions decided by rounds of debate (protocol/decisions) or by a single vote, when the agents’ errors are correlated',
   keys: {
-    agents: { ...required(integer(2, 100)), note: 'debaters' },
+    agents: {
+      ...required(integer(2, 100)),
+      note: 'the number of agents that debate; one extra agent moderates',
+    },
     ...networkKeys,
     questions: required(integer(1, 10_000)),
-    competence: { ...required(share), note: 'chance that an agent’s first answer is right' },
+    competence: { ...required(share), note: 'the probability that an agent’s first answer is right' },
     correlation: {
       ...required(share),
-      note: 'of any two first answers: each is the common source’s with its square root as chance',
+      note: 'the correlation between two agents’ first answers; each agent copies one shared answer with probability √correlation',
     },
-    rounds: { ...required(integer(0, 10)), note: '0 is one weighted ballot without debate' },
+    rounds: {
+      ...required(integer(0, 10)),
+      note: 'the number of debate rounds; with 0, the agents vote without a debate',
+    },
     opensToRight: {
       ...required(share),
-      note: 'chance, a round, that a right argument wins over who is wrong',
+      note: 'the probability per round that an agent with a wrong answer switches to the right answer, if another agent holds it',
     },
     opensToWrong: {
       ...required(share),
-      note: 'chance, a round, that a wrong one with more support wins over another',
+      note: 'the probability per round that an agent switches to the most popular answer, even if that answer is wrong',
     },
-    maliciousShare: { ...optional(share), note: 'agents that propose a wrong answer and stay with it' },
-    thinkMs: { ...required(number(1)), note: 'mean thinking time for a contribution' },
+    maliciousShare: {
+      ...optional(share),
+      note: 'the share of agents that propose a wrong answer and never change it',
+    },
+    thinkMs: {
+      ...required(number(1)),
+      note: 'the mean time that an agent needs for one contribution to the debate',
+    },
   },
   metrics: {
-    right: 'questions decided correctly, 0 to 1',
-    wrong: 'questions decided wrongly, 0 to 1',
-    undecided: 'questions that neither debate nor ballot settled, 0 to 1',
-    converged: 'questions that needed no ballot after the debate, 0 to 1',
-    firstRight: 'first answers that were right, 0 to 1',
-    settledMs: 'mean virtual ms until a question was settled',
+    right: 'share of questions decided correctly, 0 to 1',
+    wrong: 'share of questions decided wrongly, 0 to 1',
+    undecided: 'share of questions that neither the debate nor the vote decided, 0 to 1',
+    converged: 'share of questions that the debate decided without a vote, 0 to 1',
+    firstRight: 'share of the agents’ first answers that were right, 0 to 1',
+    settledMs: 'mean time until a question was settled, virtual ms',
     messagesPerQuestion: 'messages per question',
   },
   check: checkFaults,

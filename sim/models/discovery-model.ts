@@ -37,36 +37,41 @@ export const discoveryModel: ScenarioModel = {
   about:
     'queries to the real DHT index, with encoded messages, 20 to 80 ms of latency, churn and malicious peers',
   keys: {
-    nodes: { ...required(integer(2, 5_000)), note: 'how many at any time' },
-    agentsPerNode: { ...required(integer(1, 50)), note: 'each announces one capability' },
-    queries: { ...required(integer(1, 10_000)), note: 'one after the other, from random honest nodes' },
+    nodes: { ...required(integer(2, 5_000)), note: 'the number of nodes that run at any time' },
+    agentsPerNode: {
+      ...required(integer(1, 50)),
+      note: 'the number of agents on each node; each agent announces one capability',
+    },
+    queries: {
+      ...required(integer(1, 10_000)),
+      note: 'the number of queries; random honest nodes send them one after another',
+    },
     index: required({ type: 'text', oneOf: ['dht'] }),
-    churnShare: { ...required(share), note: 'nodes that are replaced in a minute, without a goodbye' },
+    churnShare: {
+      ...required(share),
+      note: 'the share of nodes that are replaced per minute; they leave without notice',
+    },
     maliciousShare: {
       ...required(share),
-      note: 'nodes that in equal parts are silent, forge records, or withhold true ones; they route honestly',
+      note: 'the share of malicious nodes: a third stay silent, a third forge records, and a third withhold records; all of them route correctly',
     },
-    warmUpMs: { ...optional(number(0)), note: 'before the first question, default 90,000' },
+    warmUpMs: { ...optional(number(0)), note: 'the time before the first query (default: 90,000)' },
   },
   metrics: {
-    recallAt5: 'recall of the five nearest running agents announced at least 10 s ago, 0 to 1',
-    failed: 'share of queries that found none of those five, 0 to 1',
+    recallAt5: 'share of the five best matches found, among agents online for at least 10 s, 0 to 1',
+    failed: 'share of queries that found none of the five best matches, 0 to 1',
     messages: 'mean messages per query',
-    messagesMax: 'most messages of one query',
+    messagesMax: 'messages of the most expensive query',
     bytes: 'mean bytes per query',
-    bytesMax: 'most bytes of one query',
+    bytesMax: 'bytes of the most expensive query',
     durationMs: 'mean query time, virtual ms',
     deadShare: 'share of the five results that name a stopped agent, 0 to 1',
-    refused: 'records per query that were forged and refused, mean',
-    holderRatio: 'records on the fullest node ÷ the mean',
+    refused: 'mean number of forged records rejected per query',
+    holderRatio: 'records on the fullest node ÷ mean records per node',
   },
   check(values, fail) {
     if (Math.round(Number(values.nodes) * (1 - Number(values.maliciousShare))) < honestMin)
-      fail(
-        'maliciousShare',
-        `fewer than ${honestMin} honest nodes would be there to ask`,
-        'Write a lower share.',
-      );
+      fail('maliciousShare', `fewer than ${honestMin} nodes would be honest`, 'Write a lower share.');
   },
   run: (settings: DiscoveryScenario, seed) => runDiscovery(settings, seed),
 };

@@ -41,28 +41,40 @@ export const driftModel: ScenarioModel = {
   about:
     'agents that drift as their context fills, with the drift detector of discovery/learning and three countermeasures',
   keys: {
-    agents: { ...required(integer(2, 200)), note: 'workers; one more asks' },
+    agents: {
+      ...required(integer(2, 200)),
+      note: 'the number of workers; one extra agent assigns the tasks',
+    },
     network: networkField,
     remedy: required({ type: 'text', oneOf: remedies }),
-    tasks: { ...required(integer(10, 100_000)), note: 'given out one after another' },
+    tasks: {
+      ...required(integer(10, 100_000)),
+      note: 'the number of tasks; they are assigned one after another',
+    },
     workMs: required(number(1)),
     driftPerTask: {
       ...required(number(0, 1)),
-      note: 'step of a drifting agent’s style, times its context in tasks',
+      note: 'how fast an agent drifts: with each task, its style vector moves by this value times the number of tasks in its context',
     },
-    driftingShare: { ...required(share), note: 'agents that drift at all' },
+    driftingShare: { ...required(share), note: 'the share of workers that drift' },
     costOfDistance: {
       ...required(number(0, 10)),
-      note: 'chance of success lost per unit of cosine distance',
+      note: 'the cost of drift: an agent’s success rate is multiplied by 1 − this value × the cosine distance from its initial style',
     },
-    consolidateEvery: { ...required(integer(1, 10_000)), note: 'tasks after which the context is emptied' },
-    noise: { ...required(number(0, 2)), note: 'of a single output around its agent’s style' },
+    consolidateEvery: {
+      ...required(integer(1, 10_000)),
+      note: 'the number of tasks after which the remedy `consolidation` clears an agent’s context',
+    },
+    noise: {
+      ...required(number(0, 2)),
+      note: 'how far a single output varies at random from the agent’s style vector',
+    },
   },
   metrics: {
-    lossShare: 'successes lost to drift, of those possible without it, 0 to 1',
-    lossAvoided: 'share of the loss without remedy, same seed, that the remedy avoids',
-    distance: 'mean cosine distance of the agents’ styles from their first, at the end',
-    successShare: 'successful tasks, 0 to 1',
+    lossShare: 'share of the possible successes that were lost to drift, 0 to 1',
+    lossAvoided: 'share of the drift losses that the remedy avoids, compared with no remedy',
+    distance: 'mean cosine distance between an agent’s initial and final style',
+    successShare: 'share of tasks that succeeded, 0 to 1',
     alarms: 'drift alarms',
     falseAlarms: 'drift alarms for agents that do not drift',
     messagesPerTask: 'messages per task',
@@ -124,7 +136,7 @@ class DriftRun {
         outputs: new Map(),
       };
     });
-    this.#world.log.name(0, 'asker');
+    this.#world.log.name(0, 'requester');
     this.#world.settle(0, { hear: (message) => this.#judge(message) });
     this.#workers.forEach((worker, i) => {
       if (worker.isDrifting) this.#world.log.name(i + 1, 'drifting');

@@ -84,7 +84,7 @@ export class EnterpriseRun {
     this.#levels = largestTeam(perDomain, 2) <= teamMax ? 2 : 3;
     this.#partCount = largestTeam(perDomain, this.#levels);
     this.#index = new FlatVectorIndex(this.#embedder.dimensions);
-    this.#world.log.name(0, 'asker');
+    this.#world.log.name(0, 'requester');
     for (let agent = 1; agent <= agents; agent++) {
       const domain = enterpriseDomains[agent % 6]!;
       const skillArea = domain.skills[Math.floor(agent / 6) % this.#partCount]!;

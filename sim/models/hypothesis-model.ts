@@ -27,31 +27,44 @@ const majorityDisputes = 0.67;
 
 export const hypothesisModel: ScenarioModel = {
   name: 'hypothesis',
-  about: 'hypotheses that become facts when a majority attests them (crdt/graph policy)',
+  about: 'hypotheses that become facts when a majority of agents supports them (crdt/graph policy)',
   keys: {
-    agents: { ...required(integer(3, 60)), note: 'members of the space' },
+    agents: { ...required(integer(3, 60)), note: 'the number of agents that share the knowledge graph' },
     ...networkKeys,
-    epochs: { ...required(integer(1, 1000)), note: 'hypotheses, one after another' },
+    epochs: { ...required(integer(1, 1000)), note: 'the number of epochs; each epoch tests one hypothesis' },
     thinkMinMs: required(number(0)),
-    thinkMaxMs: { ...required(number(0)), note: 'an agent thinks uniformly long between the two' },
+    thinkMaxMs: {
+      ...required(number(0)),
+      note: 'the longest thinking time; each delay is drawn uniformly from `thinkMinMs` to this value',
+    },
     payloadBytesMax: {
       ...required(integer(0, 16_000)),
-      note: 'a hypothesis is uniformly as long as this at most',
+      note: 'the largest size of a hypothesis; each size is drawn uniformly from 0 to this value',
     },
-    supportShare: { ...required(share), note: 'chance that an agent supports; the others dispute' },
-    epochMs: { ...required(number(1)), note: 'a hypothesis without a majority by then has failed' },
+    supportShare: {
+      ...required(share),
+      note: 'the probability that an agent supports a hypothesis; otherwise the agent disputes it',
+    },
+    epochMs: {
+      ...required(number(1)),
+      note: 'the time limit of an epoch; a hypothesis that has no majority by then has failed',
+    },
   },
   metrics: {
-    medianMs: 'virtual ms until a majority sees the hypothesis as a fact, median over the successful epochs',
-    p95Ms: '95th percentile of that time, ms',
-    failedEpochs: 'epochs without a majority in time',
+    medianMs: 'median time until a majority sees a hypothesis as a fact (successful epochs), virtual ms',
+    p95Ms: '95th percentile of the time until a majority sees a hypothesis as a fact, virtual ms',
+    failedEpochs: 'hypotheses that did not reach a majority in time',
     bytesPerEpoch: 'bytes on the wire per epoch',
     packetsPerEpoch: 'packets on the wire per epoch',
   },
   check(settings, fail) {
     checkFaults(settings, fail);
     if (Number(settings.thinkMaxMs) < Number(settings.thinkMinMs))
-      fail('thinkMaxMs', 'thinking ends before it begins', 'Write at least `thinkMinMs`.');
+      fail(
+        'thinkMaxMs',
+        '`thinkMaxMs` is less than `thinkMinMs`',
+        'Raise `thinkMaxMs` or lower `thinkMinMs`.',
+      );
   },
   run: (settings: HypothesisScenario, seed) => runHypotheses(settings, seed),
 };

@@ -34,37 +34,44 @@ const conventionCount = 4;
 
 export const jobModel: ScenarioModel = {
   name: 'job',
-  about: 'one job by one agent, by a supervisor, by independent agents and by a mesh of contracts',
+  about:
+    'one job done in four ways: by a single agent, under a supervisor, by independent agents, and by bidding in a mesh',
   keys: {
     agents: {
       ...required(integer(2, 2000)),
-      note: 'the first asks, and supervises where there is a supervisor',
+      note: 'the number of agents; the first agent requests the job, and is the supervisor in the arm `supervisor`',
     },
     ...networkKeys,
     job: required({ type: 'text', oneOf: ['app', 'regions'] }),
-    modules: { ...required(integer(0, 1000)), note: 'of an app; 0: one for each five agents' },
+    modules: {
+      ...required(integer(0, 1000)),
+      note: 'the number of modules in the job `app`; 0 means one module per five agents',
+    },
     arm: required({ type: 'text', oneOf: arms }),
     handleMs: {
       ...required(number(0)),
-      note: 'mean time that a supervisor takes for each result and each order',
+      note: 'the mean time that the supervisor needs to assign one part or to read one result',
     },
-    bidders: { ...required(integer(1, 64)), note: 'agents that a call goes to' },
+    bidders: {
+      ...required(integer(1, 64)),
+      note: 'the number of agents that are asked to bid for each part',
+    },
     bidWindowMs: required(number(1)),
-    bidThinkMs: { ...required(number(0)), note: 'an agent’s time for one bid' },
+    bidThinkMs: { ...required(number(0)), note: 'the time that an agent needs to prepare one bid' },
     conventionShare: {
       ...required(share),
-      note: 'chance that an agent that hears nobody settles an open question as most would',
+      note: 'the probability that an independent agent chooses the usual design convention, so that its modules fit the others',
     },
   },
   metrics: {
-    makespanMs: 'virtual ms from the request to the last part',
-    speedup: 'sequential time ÷ makespan',
-    quality: 'modules that fit the others, 0 to 1',
+    makespanMs: 'time from the request until the last part is done, virtual ms',
+    speedup: 'time that a single agent needs ÷ time that the job took',
+    quality: 'share of modules that follow the most common design convention, 0 to 1',
     messages: 'messages sent',
     messagesPerPart: 'messages per part',
-    costMs: 'agent time: work, planning, handling, bids',
-    costOverWork: 'agent time ÷ sequential time',
-    hubOverhead: 'relative increase of the makespan caused by the supervisor’s handling time',
+    costMs: 'time that all agents spent on work, planning, supervision and bids, ms',
+    costOverWork: 'time that all agents spent ÷ time that a single agent needs',
+    hubOverhead: 'relative increase of the job’s duration caused by the supervisor’s handling time',
   },
   check: checkFaults,
   run(scenario: JobScenario, seed) {
@@ -102,7 +109,7 @@ class JobRun {
         ? planRegions()
         : planApp(modules > 0 ? modules : Math.max(1, Math.round(agents / 5)));
     this.#conventions = Array.from({ length: this.#plan.moduleCount }, () => 0);
-    this.#world.log.name(0, scenario.arm === 'supervisor' ? 'supervisor' : 'asker');
+    this.#world.log.name(0, scenario.arm === 'supervisor' ? 'supervisor' : 'requester');
     for (let agent = 0; agent < agents; agent++)
       this.#world.settle(agent, { hear: (message) => this.#hear(message.type, message) });
   }

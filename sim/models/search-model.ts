@@ -43,24 +43,27 @@ const landscapes: Readonly<Record<Landscape, (x: readonly number[]) => number>> 
 
 export const searchModel: ScenarioModel = {
   name: 'search',
-  about: 'particle-swarm search of settings by agents that share findings through the graph',
+  about: 'particle swarm optimization by agents that share their best results through the knowledge graph',
   keys: {
-    agents: { ...required(integer(1, 60)), note: 'particles, each with a replica of its own' },
+    agents: {
+      ...required(integer(1, 60)),
+      note: 'the number of agents (particles); each has its own replica of the knowledge graph',
+    },
     ...networkKeys,
     landscape: required({ type: 'text', oneOf: ['bowl', 'valley', 'hills'] }),
-    dimensions: { ...required(integer(1, 50)), note: 'numbers in a setting' },
+    dimensions: { ...required(integer(1, 50)), note: 'the number of dimensions of the search space' },
     evaluationsPerAgent: required(integer(1, 10_000)),
-    evaluateMs: { ...required(number(1)), note: 'mean time to try a setting' },
+    evaluateMs: { ...required(number(1)), note: 'the mean time to evaluate one point of the search space' },
     sharing: {
       ...required({ type: 'text', oneOf: ['found', 'none', 'made-up'] }),
-      note: 'what agents hear of each other: what was found, nothing, or settings that nobody tried',
+      note: 'the point that an agent shares: its best point (`found`), no point (`none`), or a random point (`made-up`)',
     },
   },
   metrics: {
-    loss: 'loss of the best setting tried, 0 at best',
-    digits: 'log10 of the mean loss of random tries ÷ loss: decimal digits gained',
-    makespanMs: 'virtual ms until all tries were made',
-    bytesPerTry: 'bytes on the wire per try',
+    loss: 'loss at the best point that was evaluated (0 is the optimum)',
+    digits: 'orders of magnitude by which the best loss is below the mean loss of random points',
+    makespanMs: 'time until all evaluations were done, virtual ms',
+    bytesPerTry: 'bytes on the wire per evaluation',
   },
   check: checkFaults,
   run: (settings: SearchScenario, seed) => runSearch(settings, seed),

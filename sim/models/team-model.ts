@@ -39,40 +39,58 @@ const anything = 'anything';
 export const teamModel: ScenarioModel = {
   name: 'team',
   about:
-    'jobs done by coalitions (the machines of protocol/coalition) under churn, malicious peers and kills',
+    'jobs done by coalitions (the state machines of protocol/coalition) under churn, malicious agents and crashes',
   keys: {
-    agents: { ...required(integer(2, 200)), note: 'who may be invited; one more asks' },
-    jobs: { ...required(integer(1, 200)), note: 'one after another' },
-    itemsPerJob: { ...required(integer(1, skillNames.length)), note: 'parts, each of one skill' },
+    agents: {
+      ...required(integer(2, 200)),
+      note: 'the number of agents that can be invited to a team; one extra agent requests the jobs',
+    },
+    jobs: { ...required(integer(1, 200)), note: 'the number of jobs; they run one after another' },
+    itemsPerJob: {
+      ...required(integer(1, skillNames.length)),
+      note: 'the number of subtasks in a job; each subtask needs a different skill',
+    },
     ...networkKeys,
-    workMs: { ...required(number(1)), note: 'mean time for a part' },
-    leaseMs: { ...required(number(30)), note: 'silence that costs a member its parts' },
-    skillShare: { ...required(share), note: 'share of the skills that an agent has' },
+    workMs: { ...required(number(1)), note: 'the mean time for one subtask' },
+    leaseMs: {
+      ...required(number(30)),
+      note: 'how long a member may be silent before it loses its subtasks',
+    },
+    skillShare: { ...required(share), note: 'the probability that an agent has a given skill' },
     maliciousShare: {
       ...optional(share),
-      note: 'agents that claim every skill at top quality and do bad work',
+      note: 'the share of agents that claim top quality in every skill but do bad work',
     },
-    catchShare: { ...optional(share), note: 'share of bad work that the asker notices. Default 0.9' },
+    catchShare: {
+      ...optional(share),
+      note: 'the share of bad results that the requester detects (default: 0.9)',
+    },
     learns: {
       ...optional({ type: 'boolean' }),
-      note: 'the asker tempers claims by its playbook (discovery/learning). Default true',
+      note: 'whether the requester corrects each agent’s claimed quality by that agent’s past results (default: true)',
     },
-    meanUpMs: { ...optional(number(1)), note: 'mean time until an agent crashes; absent: never' },
-    meanDownMs: { ...optional(number(1)), note: 'mean time until it is back. Default a lease' },
+    meanUpMs: {
+      ...optional(number(1)),
+      note: 'the mean time until an agent crashes (default: no random crashes)',
+    },
+    meanDownMs: {
+      ...optional(number(1)),
+      note: 'the mean time until a crashed agent restarts (default: `leaseMs`)',
+    },
     kill: {
       ...optional({ type: 'text', oneOf: ['nobody', 'coordinator', 'worker', 'asker'] }),
-      note: 'whom to kill once a job, at a random moment of its work',
+      note: 'the agent that is killed once per job, at a random moment; `asker` means the requester',
     },
   },
   metrics: {
-    finishedShare: 'jobs completed in time, 0 to 1',
-    rightShare: 'accepted subtasks that were correct, 0 to 1',
-    makespanMs: 'mean duration of finished jobs, or the time limit, ms',
-    handoverMs: 'mean time from the death of a worker or coordinator to the next award, ms',
-    awardsPerItem: 'awards per subtask, 1 at best',
+    finishedShare: 'share of jobs completed in time, 0 to 1',
+    rightShare: 'share of accepted subtasks that were correct, 0 to 1',
+    makespanMs: 'mean duration of the finished jobs (the time limit if none finished), ms',
+    handoverMs: 'mean time from a worker’s or coordinator’s crash until the work is reassigned, ms',
+    awardsPerItem: 'times that a subtask was assigned (1 if it was never reassigned)',
     messagesPerItem: 'messages per subtask',
     acceptedTwice: 'subtasks that were accepted twice',
-    crashes: 'agents that died at least once while a job ran',
+    crashes: 'agent crashes',
   },
   check: checkFaults,
   run: (settings: TeamScenario, seed) => new TeamRun(settings, seed).run(),
@@ -114,7 +132,7 @@ class TeamRun {
     this.#skills = Array.from({ length: agents + 1 }, () =>
       skillNames.filter(() => this.#random.unit() < scenario.skillShare),
     );
-    this.#world.log.name(0, 'asker');
+    this.#world.log.name(0, 'requester');
     for (const attacker of this.#attackers) this.#world.log.name(attacker, 'malicious');
     for (let agent = 0; agent <= agents; agent++)
       this.#world.settle(agent, {

@@ -32,22 +32,32 @@ const tolerance = 20;
 
 export const tracesModel: ScenarioModel = {
   name: 'traces',
-  about: 'tasks divided through decaying traces (crdt/traces), with ablations',
+  about:
+    'agents that divide tasks through fading traces (crdt/traces), compared with no traces or random traces',
   keys: {
-    agents: { ...required(integer(1, 60)), note: 'each with a replica of its own' },
+    agents: {
+      ...required(integer(1, 60)),
+      note: 'the number of agents; each has its own replica of the traces',
+    },
     tasks: required(integer(1, 1000)),
     ...networkKeys,
-    workMs: { ...required(number(1)), note: 'mean time a task takes, exponential' },
-    halfLifeMs: { ...required(number(100)), note: 'of a mark' },
+    workMs: {
+      ...required(number(1)),
+      note: 'the mean duration of a task; durations are exponentially distributed',
+    },
+    halfLifeMs: { ...required(number(100)), note: 'the time in which a trace fades to half its strength' },
     traces: required({ type: 'text', oneOf: ['on', 'off', 'random', 'memory'] }),
-    deathShare: { ...optional(share), note: 'agents that die at their first task and leave its mark behind' },
+    deathShare: {
+      ...optional(share),
+      note: 'the share of agents that crash during their first task and leave its trace behind',
+    },
   },
   metrics: {
-    makespanMs: 'virtual ms until every task was done at least once',
-    doubleWork: 'tasks begun again although they were done or under way, per task',
-    wastedMs: 'work on tasks that another finished or would finish, per agent',
-    waitedMs: 'idle time while tasks were unclaimed, per agent',
-    speedup: 'total work ÷ makespan, at most the number of agents',
+    makespanMs: 'time until every task was done at least once, virtual ms',
+    doubleWork: 'repeated starts per task (0 if no task was started twice)',
+    wastedMs: 'time per agent spent on tasks that another agent had already taken, ms',
+    waitedMs: 'time per agent spent waiting although a task was free, ms',
+    speedup: 'total duration of all tasks ÷ duration of the run',
     packetsPerTask: 'packets on the wire per task',
   },
   check: checkFaults,

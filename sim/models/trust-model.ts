@@ -33,23 +33,37 @@ const settings = {
 
 export const trustModel: ScenarioModel = {
   name: 'trust',
-  about: 'downloads chosen by reputation while malicious peers collude',
+  about:
+    'file sharing in which peers choose download sources by reputation, while malicious peers rate each other highly',
   keys: {
-    good: { ...required(integer(2, 500)), note: 'honest peers' },
-    trusted: { ...required(integer(1, 500)), note: 'of them, trusted beforehand' },
+    good: { ...required(integer(2, 500)), note: 'the number of honest peers' },
+    trusted: {
+      ...required(integer(1, 500)),
+      note: 'the number of honest peers that everybody trusts from the start',
+    },
     bad: required(integer(0, 500)),
-    lieShare: { ...required(share), note: 'share of their uploads that are bad' },
-    baitShare: { ...required(share), note: 'share of the files that bad peers hold, the most wanted first' },
+    lieShare: { ...required(share), note: 'the share of a malicious peer’s uploads that are bad' },
+    baitShare: {
+      ...required(share),
+      note: 'the share of all files that malicious peers offer, starting with the most popular files',
+    },
     usesTrust: required({ type: 'boolean' }),
-    returnShare: { ...required(share), note: 'of trust, back to the trusted at each step' },
+    returnShare: {
+      ...required(share),
+      note: 'the share of trust that each EigenTrust iteration returns to the initially trusted peers',
+    },
   },
   metrics: {
-    spoiled: 'share of honest peers’ downloads that were bad, after the first half, 0 to 1',
-    fromBad: 'share of these downloads that came from bad peers, 0 to 1',
+    spoiled: 'share of honest peers’ downloads that were bad, in the second half of the run, 0 to 1',
+    fromBad: 'share of honest peers’ downloads that came from malicious peers (second half), 0 to 1',
   },
   check(values, fail) {
     if (Number(values.trusted) > Number(values.good))
-      fail('trusted', 'more peers are trusted than honest', 'Write at most `good`.');
+      fail(
+        'trusted',
+        '`trusted` is larger than `good`, the number of honest peers',
+        'Lower `trusted` or raise `good`.',
+      );
   },
   run: (values: TrustScenario, seed) => runNetwork(values, seed),
 };

@@ -22,18 +22,18 @@ type VotesScenario = {
 
 export const votesModel: ScenarioModel = {
   name: 'votes',
-  about: 'votes on what is true, with independent or shared errors and with malicious peers',
+  about: 'votes on factual questions, with independent or correlated errors and with malicious voters',
   keys: {
-    voters: { ...required(integer(1, 255)), note: 'how many' },
-    options: { ...required(integer(2, 32)), note: 'one of them is right' },
-    competence: { ...required(share), note: 'chance that an honest voter is right' },
+    voters: { ...required(integer(1, 255)), note: 'the number of voters' },
+    options: { ...required(integer(2, 32)), note: 'the number of options; exactly one option is right' },
+    competence: { ...required(share), note: 'the probability that an honest voter is right' },
     correlation: {
       ...required(share),
-      note: 'of any two honest votes: each takes over the opinion that is in the air with its square root as chance',
+      note: 'the correlation between two honest votes; each voter copies one shared opinion with probability √correlation',
     },
     elections: required(integer(1, 100_000)),
     rule: required({ type: 'text', oneOf: ['majority', 'supermajority', 'plurality', 'ranked'] }),
-    maliciousShare: { ...optional(share), note: 'voters that agree on one wrong option' },
+    maliciousShare: { ...optional(share), note: 'the share of voters that all choose the same wrong option' },
   },
   metrics: {
     right: 'share of elections that chose the right option, 0 to 1',

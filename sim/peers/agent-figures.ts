@@ -24,14 +24,14 @@ export class AgentFigures {
 
   /** @throws RangeError if the amount is not finite */
   count(agent: number, name: string, amount: number): void {
-    if (!Number.isFinite(amount)) throw new RangeError(`"${name}" was given ${amount}`);
+    if (!Number.isFinite(amount)) throw new RangeError(`"${name}" needs a finite number, not ${amount}`);
     const { values } = this.#find('count', name, false);
     values[agent] = (values[agent] || 0) + amount;
   }
 
   /** @throws RangeError if the value is not finite */
   measure(agent: number, name: string, value: number, isObserved = false): void {
-    if (!Number.isFinite(value)) throw new RangeError(`"${name}" was given ${value}`);
+    if (!Number.isFinite(value)) throw new RangeError(`"${name}" needs a finite number, not ${value}`);
     const figure = this.#find('measure', name, isObserved);
     if (figure.isObserved !== isObserved)
       throw new TypeError(`"${name}" is measured by both the agents and the observer. Rename one of them`);
@@ -67,7 +67,7 @@ export class AgentFigures {
       measure: (name, value) => this.measure(0, name, value, true),
       timeUntil: (name, holds) => {
         if (this.#figures.has(name))
-          throw new TypeError(`"${name}" is counted or measured; give the time another name`);
+          throw new TypeError(`"${name}" is already counted or measured. Pass another name to \`timeUntil\``);
         if (!this.#times.get(name)?.holds) this.#times.set(name, { atMs, holds });
       },
     };

@@ -107,7 +107,7 @@ export class MailLedger implements Witness {
       }
       if (!this.#isTrue(agent, id, sent, String(message.level), receiver))
         this.#breach ??= {
-          what: `${agent.name} heard "${message.level}" of ${id} and it was not so`,
+          what: `${agent.name} received a false "${message.level}" receipt for ${id}`,
           facts: { id, level: message.level, receiver },
         };
     }
@@ -150,7 +150,7 @@ export class MailLedger implements Witness {
     if (isAgain) {
       if (isMarked) this.coverage.hit('redelivery');
       else
-        this.#breach ??= { what: `${agent.name} was handed ${id} twice`, facts: { id, receiver: agent.did } };
+        this.#breach ??= { what: `${agent.name} received ${id} twice`, facts: { id, receiver: agent.did } };
     }
     add(this.#handed, id, agent.did!);
     const sent = this.#sent.get(id);
@@ -174,7 +174,7 @@ export class MailLedger implements Witness {
   checkers(): readonly Checker[] {
     return [
       {
-        name: 'receipts are true and nothing is handed out twice',
+        name: 'receipts are true and no message is delivered twice',
         everyMs: 0,
         check: () => this.#breach,
       },
@@ -185,7 +185,7 @@ export class MailLedger implements Witness {
         finish: () => this.#findLost(),
       },
       {
-        name: 'a sender hears of every delivery',
+        name: 'a sender is notified of every delivery',
         everyMs: Number.MAX_SAFE_INTEGER,
         check: () => undefined,
         finish: () => this.#findUntold(),
@@ -201,7 +201,10 @@ export class MailLedger implements Witness {
       const { from, to } = sent;
       if (to === undefined || sent.isKnownDelivered || sent.isDead || from.attachedAtMs > sent.atMs) continue;
       if (sent.isAccepted && this.#acknowledged.get(id)?.has(to) === true)
-        return { what: `${id} was acknowledged and ${from.name} never heard of it`, facts: { id, to } };
+        return {
+          what: `${id} was acknowledged, but its sender ${from.name} got no receipt`,
+          facts: { id, to },
+        };
     }
     return undefined;
   }
@@ -210,7 +213,7 @@ export class MailLedger implements Witness {
     for (const [id, sent] of this.#sent) {
       if (sent.to === undefined || !sent.isAccepted || sent.isDead || this.#isHanded(id, sent.to)) continue;
       const isWaiting = this.#isAnywhere(id, sent.to);
-      const what = isWaiting ? 'is still under way after all has healed' : 'is nowhere';
+      const what = isWaiting ? 'is still undelivered after all faults ended' : 'was then lost';
       return { what: `${id} from ${sent.from.name} was accepted and ${what}`, facts: { id, to: sent.to } };
     }
     return undefined;

@@ -37,7 +37,7 @@ export function readBehaviour(path: string, given: BehaviourSettings = {}): Read
   if (typeof loaded.makeEnvironment === 'function')
     return {
       ok: false,
-      problem: `${path} exports \`makeEnvironment\`, and only simulated agents can share an object`,
+      problem: `${path} exports \`makeEnvironment\`, which works only in a simulation, because real agents cannot share an object`,
     };
   const fitted = fitSettings(loaded.settings, given);
   if ('fault' in fitted) return { ok: false, problem: `${path} ${fitted.fault}` };

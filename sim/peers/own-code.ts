@@ -150,7 +150,7 @@ export class OwnCode {
         !this.isDone() &&
         (awaited in metrics
           ? 'Some runs reached the end of `runMs` before the condition of `until` was true.'
-          : `\`until\` names ${awaited}, which some runs never recorded. Check its spelling.`),
+          : `\`until\` names the metric ${awaited}, which some runs never recorded. Check its spelling.`),
       topology?.kind === 'scale-free' &&
         topology.neighbours !== undefined &&
         'A scale-free graph has a mean degree of twice `neighbours`. Use `degree` to compare kinds of graphs.',
@@ -158,7 +158,7 @@ export class OwnCode {
         isolated > 0 &&
         `The edge list ${topology.path} connects only ${peers - isolated} nodes, but \`peers\` is ${peers}. Agents without neighbours (${isolated}) count in all metrics. If that is not intended, set \`peers: ${peers - isolated}\`.`,
       this.#thinker.hasSharedSamples &&
-        `Agents with the same prompt shared one LLM sample, because an earlier version recorded ${answersOf(this.#scenario)}. For independent samples, name a new file under \`answers\`.`,
+        `Agents with the same prompt got the same LLM response, because ${answersOf(this.#scenario)} was recorded by an earlier version of ampmesh. For independent samples, name a new file under \`answers\`.`,
     ].filter((note) => note !== false);
   }
 }

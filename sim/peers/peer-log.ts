@@ -193,10 +193,13 @@ export class PeerLog implements Pick<Required<Witness>, 'said' | 'heard' | 'cras
     );
     edges.sort((x, y) => y[2] - x[2] || x[0] - y[0] || x[1] - y[1]);
     const cutNodes =
-      shown.length < places.length ? ` The first ${shown.length} of ${places.length} nodes.` : '';
-    const cutEdges = edges.length > drawnEdgesMax ? ` The ${drawnEdgesMax} busiest of ${edges.length}.` : '';
+      shown.length < places.length ? ` The first ${shown.length} of ${places.length} nodes are shown.` : '';
+    const cutEdges =
+      edges.length > drawnEdgesMax
+        ? ` The ${drawnEdgesMax} busiest of ${edges.length} connections are shown.`
+        : '';
     return {
-      about: `Connections between nodes at the end; the thicker, the more was sent directly.${cutNodes}${cutEdges}`,
+      about: `Connections between nodes at the end of the run. A thicker line means more direct traffic.${cutNodes}${cutEdges}`,
       nodes,
       edges: edges.slice(0, drawnEdgesMax),
     };
@@ -209,5 +212,5 @@ function idOf(message: Heard): string {
 }
 
 function describeCount(count: number): string {
-  return count === 0 ? 'hosts nobody' : count === 1 ? 'hosts an agent' : `hosts ${count} agents`;
+  return count === 0 ? 'hosts no agent' : count === 1 ? 'hosts an agent' : `hosts ${count} agents`;
 }

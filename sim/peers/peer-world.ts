@@ -273,7 +273,7 @@ export class PeerWorld {
 
   /** @throws RangeError if the amount is not finite */
   count(figure: string, amount = 1): void {
-    if (!Number.isFinite(amount)) throw new RangeError(`"${figure}" was given ${amount}`);
+    if (!Number.isFinite(amount)) throw new RangeError(`"${figure}" needs a finite number, not ${amount}`);
     this.figures.set(figure, (this.figures.get(figure) ?? 0) + amount);
   }
 

@@ -32,22 +32,22 @@ export const peersModel: ScenarioModel = {
   metrics: {
     deliveredShare: 'share of the accepted direct messages that were delivered, 0 to 1',
     broadcastsHeard: 'receivers per broadcast',
-    discoveriesAnsweredShare: 'discoveries that named at least one agent, 0 to 1',
+    discoveriesAnsweredShare: 'share of searches for agents that found at least one agent, 0 to 1',
     claimsWrittenShare: 'share of claims and traces whose write was confirmed, 0 to 1',
     decisionsAlikeShare: 'share of voters that received the same outcome, 0 to 1',
-    jobsClosed: 'jobs that their teams decided on and closed',
+    jobsClosed: 'jobs that their teams voted on and closed',
     answers: 'answers received by requesters',
-    score: 'what behaviours counted as "score", over all agents',
+    score: 'total that all agents counted under the name "score"',
     sendsPerDelivery: 'full gossip messages sent per delivery',
     directPackets: 'direct packets that arrived',
     retries: 'messages sent again to the same node',
-    relocations: 'messages that found an agent where it had moved to',
+    relocations: 'messages that reached an agent after it had moved to another node',
     deadLetters: 'messages that could not be delivered',
-    spaceSyncs: 'sync packets with missing space entries',
-    parkedEntries: 'entries that came before the record that names their author',
+    spaceSyncs: 'packets that brought a node the entries that it was missing in a space',
+    parkedEntries: 'entries that arrived before the membership record that lists their author',
     redeliveries: 'messages redelivered after a crash',
     crashes: 'node crashes',
-    pathsMissing: 'code paths of `mustHappen` that were not taken',
+    pathsMissing: 'code paths listed in `mustHappen` that the run never took',
     eventsPerSecond: 'simulated events per virtual second',
   },
   check: checkPeers,
@@ -253,7 +253,7 @@ function repeat(world: PeerWorld, perSecond: number, run: RunPhase, action: () =
 }
 
 const directoryNote =
-  'Runs of more than 1,000 peers used the directory (`index: dht`): finding an agent takes longer there, and of agents with nearly the same capability only about 500 can be found by semantic search. Write `index:` to have one kind at all sizes.';
+  'Runs of more than 1,000 peers used the DHT (`index: dht`). With the DHT, finding an agent takes longer. If many agents have nearly the same capability, semantic search finds only about 500 of them. Set `index:` to use the same index at all sizes.';
 
 function summarise(
   world: PeerWorld,

@@ -77,7 +77,7 @@ export const peersKeys: Readonly<Record<string, Field>> = {
   peers: { ...required(integer(1, 1_000_000)), note: 'the number of nodes, with one agent each' },
   mode: {
     ...optional({ type: 'text', oneOf: ['full', 'light'] }),
-    note: 'full runs the real node runtime; light runs a behaviour without nodes, for large swarms',
+    note: '`full` runs the real node runtime; `light` runs a behaviour without nodes, for large swarms',
   },
   until: {
     ...optional({
@@ -90,12 +90,12 @@ export const peersKeys: Readonly<Record<string, Field>> = {
         },
       ],
     }),
-    note: 'ends the run early: a name given to `timeUntil`, or `{ metric: reached, atLeast: 100 }`',
+    note: 'a condition that ends the run early: a name that the observer passes to `timeUntil`, or a bound such as `{ metric: reached, atLeast: 100 }`',
   },
   network: networkField,
   index: {
     ...optional({ type: 'text', oneOf: ['gossip', 'dht', 'both'] }),
-    note: 'who is told of agents and nodes: everybody (gossip), or the directory and neighbours (dht, the default above 1,000 peers)',
+    note: 'how agents are announced: to every node (`gossip`), to the DHT and to neighbouring nodes (`dht`, the default above 1,000 peers), or in both ways (`both`)',
   },
   behaviour: {
     ...optional(text),
@@ -111,11 +111,11 @@ export const peersKeys: Readonly<Record<string, Field>> = {
   topology: topologyField,
   languageModels: {
     ...optional(modelsShape),
-    note: 'language models that agents ask: `{ small: { url: http://127.0.0.1:11434/v1, name: qwen3 } }`',
+    note: 'the LLMs that agents can call, such as `{ small: { url: http://127.0.0.1:11434/v1, name: qwen3 } }`',
   },
   answers: {
     ...optional(text),
-    note: "the file that keeps the models' answers (default: beside the behaviour, `my-swarm.answers.jsonl`)",
+    note: 'the file that records the LLM responses (default: next to the behaviour, such as `my-swarm.answers.jsonl`)',
   },
   workload: {
     ...optional({
@@ -133,21 +133,27 @@ export const peersKeys: Readonly<Record<string, Field>> = {
         membersPerSpace: optional(integer(2, 100)),
       },
     }),
-    note: 'rates over the whole mesh that differ from the standard workload',
+    note: 'overrides for the standard workload; each rate applies to the whole mesh',
   },
   phases: required({
     type: 'map',
     keys: { bootMs: required(number(1)), runMs: required(number(0)), settleMs: required(number(0)) },
   }),
   faults: faultsField,
-  churn: { ...churnField, note: 'nodes that crash and come back with their disks' },
-  movesPerSecond: { ...rate, note: 'agents that attach to another node' },
-  undeliverablePerSecond: { ...rate, note: 'messages to an agent that does not exist' },
-  skewMs: { ...optional(number(0, 20_000)), note: "deviation of the nodes' clocks" },
-  readMs: { ...optional(number(1, 60_000)), note: 'how long an agent takes to read and acknowledge' },
+  churn: { ...churnField, note: 'nodes that crash and then restart with their stored data' },
+  movesPerSecond: { ...rate, note: 'how many times per second an agent moves to another node' },
+  undeliverablePerSecond: {
+    ...rate,
+    note: 'the number of messages per second that are sent to an agent that does not exist',
+  },
+  skewMs: { ...optional(number(0, 20_000)), note: "the standard deviation of the nodes' clock errors" },
+  readMs: {
+    ...optional(number(1, 60_000)),
+    note: 'how long an agent takes to read and acknowledge a message',
+  },
   wire: {
     ...optional({ type: 'boolean' }),
-    note: 'every peer decodes its own bytes: slower, and the same events',
+    note: 'whether every peer decodes each message itself instead of sharing one decoder; this is slower and gives the same events',
   },
   mustHappen: {
     ...optional({ type: 'list', of: { type: 'text', oneOf: knownPaths } }),
@@ -189,12 +195,14 @@ export const checkPeers: NonNullable<ScenarioModel['check']> = (settings, fail) 
   if (Object.keys(teamKeys).some((key) => key in settings)) return checkTeam(scenario, fail);
   const { program, behaviour = program, until } = scenario;
   if (typeof until === 'object' && (until.atLeast ?? until.atMost) === undefined)
-    fail('until', '`until` has no bound', 'Add `atLeast` or `atMost`.');
+    fail('until', '`until` has no lower or upper bound', 'Add `atLeast` or `atMost`.');
   const unfit = program === undefined ? undefined : behaviourKeys.find((key) => key in settings);
-  if (unfit !== undefined) fail(unfit, `\`${unfit}\` does not go with \`program\``, 'Remove one of the two.');
+  if (unfit !== undefined)
+    fail(unfit, `\`${unfit}\` cannot be combined with \`program\``, 'Remove one of the two.');
   if (behaviour === undefined) {
     const alone = ownKeys.find((key) => key in settings);
-    if (alone !== undefined) fail(alone, `\`${alone}\` is for agents of your own`, 'Add `behaviour:`.');
+    if (alone !== undefined)
+      fail(alone, `\`${alone}\` applies only to your own agent code`, 'Add `behaviour:`.');
     return;
   }
   const fault = findScenarioFault(scenario, behaviour);
@@ -203,12 +211,13 @@ export const checkPeers: NonNullable<ScenarioModel['check']> = (settings, fail) 
     fail(
       'program',
       fault.problem,
-      'Write `export default async function main(context) { … }` around what starts your agents.',
+      'Wrap the code that starts your agents in `export default async function main(context) { … }`.',
     );
   const advice = {
-    settings: 'What the module exports as `settings` can be set.',
+    settings: 'You can set only the keys that the module exports in `settings`.',
     population: 'Write a row of settings for each agent.',
-    behaviour: 'Write the path of a file that exports a behaviour by default, as `ampmesh sim new` makes it.',
+    behaviour:
+      'Write the path of a file whose default export is a behaviour. `ampmesh sim new` writes such a file.',
   };
   fail(fault.key in settings ? fault.key : 'behaviour', fault.problem, advice[fault.key]);
 };
@@ -234,7 +243,11 @@ function checkTeam(scenario: PeersScenario, fail: Fail): void {
     (key) => key in scenario,
   );
   if (unfit !== undefined)
-    fail(unfit, `\`${unfit}\` does not go with a team`, 'Remove it, or remove `agents` and `cases`.');
+    fail(
+      unfit,
+      `\`${unfit}\` cannot be combined with a team of YAML agents`,
+      'Remove it, or remove `agents` and `cases`.',
+    );
   for (const [key, read] of [
     ['agents', listMembers],
     ['cases', listCases],
@@ -252,7 +265,7 @@ function checkTeam(scenario: PeersScenario, fail: Fail): void {
     listMembers(scenario, (path) => readFileSync(path)).length,
   ];
   if (voters > size)
-    fail('ask', `a vote of ${voters} needs more agents than the team's ${size}`, 'Add agents.');
+    fail('ask', `the vote needs ${voters} agents, but the team has only ${size}`, 'Add agents.');
 }
 
 function checkTopology({ topology, peers }: PeersScenario, fail: Fail): void {

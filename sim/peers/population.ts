@@ -32,7 +32,7 @@ const settings: Shape = { type: 'table', of: { type: 'either', of: [number(), te
 
 export const settingsField: Field = {
   ...optional(settings),
-  note: 'what the behaviour exports as `settings`, with other values',
+  note: 'overrides for the `settings` that the behaviour exports',
 };
 
 export const populationField: Field = {
@@ -49,7 +49,7 @@ export const populationField: Field = {
       text,
     ],
   }),
-  note: 'parts of the agents with settings of their own: `{ share: 0.2, settings: { stubborn: true } }`; or a file (CSV, JSON, YAML) with a row of settings for each agent',
+  note: 'groups of agents with their own settings, such as `{ share: 0.2, settings: { stubborn: true } }`, or a file (CSV, JSON, YAML) with one row of settings per agent',
 };
 
 export interface Drawing {

@@ -19,7 +19,7 @@ export function createSpaceCheckers(world: PeerWorld): readonly Checker[] {
         records.set(key, known);
         if (known !== record.sig)
           return {
-            what: `version ${record.version} of ${space} differs at n${place.index}`,
+            what: `node n${place.index} has a different membership record for version ${record.version} of ${space}`,
             facts: { space },
           };
       }
@@ -36,7 +36,7 @@ export function createSpaceCheckers(world: PeerWorld): readonly Checker[] {
         if (first === undefined) firstHolder.set(space, { place, state });
         else if (first.state !== state)
           return {
-            what: `n${first.place.index} and n${place.index} hold ${space} differently after all has healed`,
+            what: `n${first.place.index} and n${place.index} have different members or entries for ${space} after all faults ended`,
             facts: { space, left: first.state.slice(0, 300), right: state.slice(0, 300) },
           };
       }
@@ -53,7 +53,7 @@ export function createSpaceCheckers(world: PeerWorld): readonly Checker[] {
         if (first === undefined) firstHolder.set(space, { place, state });
         else if (first.state !== state)
           return {
-            what: `n${first.place.index} and n${place.index} remember ${space} differently after all has healed`,
+            what: `n${first.place.index} and n${place.index} have different knowledge graphs for ${space} after all faults ended`,
             facts: { space, left: first.state.slice(0, 300), right: state.slice(0, 300) },
           };
       }
@@ -61,15 +61,15 @@ export function createSpaceCheckers(world: PeerWorld): readonly Checker[] {
   }
 
   return [
-    { name: 'one version of the members is one record', everyMs: membersEveryMs, check: checkMembers },
+    { name: 'each membership version has one record', everyMs: membersEveryMs, check: checkMembers },
     {
-      name: 'holders of a space converge',
+      name: 'the replicas of a space converge',
       everyMs: Number.MAX_SAFE_INTEGER,
       check: () => undefined,
       finish: checkConverged,
     },
     {
-      name: 'holders of a memory converge',
+      name: 'the replicas of a knowledge graph converge',
       everyMs: Number.MAX_SAFE_INTEGER,
       check: () => undefined,
       finish: checkMemories,

@@ -122,8 +122,8 @@ test('a scenario that cannot run its program says so when it is opened', () => {
   const program = main('');
   expect(() => open({ program, settings: { pace: 1 } })).toThrow(/exports no `settings`/);
   expect(() => open({ program, topology: { kind: 'grid' } })).toThrow(
-    /`topology` does not go with `program`/,
+    /`topology` cannot be combined with `program`/,
   );
-  expect(() => open({ behaviour: program })).toThrow(/is a `program:`/);
+  expect(() => open({ behaviour: program })).toThrow(/under `program:`/);
   expect(() => open({ program: write('await 1;') })).toThrow(/export default async function main/);
 });

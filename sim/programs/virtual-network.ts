@@ -35,7 +35,7 @@ export function createVirtualNetwork({ world, witness, loop, module }: VirtualNe
     if (place < world.places.length) return place;
     return module.refuse(
       `${call}(${url.origin})`,
-      'a program reaches `context.nodes` and `context.model(name)` only',
+      'a simulated program can connect only to `context.nodes` and `context.model(name)`',
     );
   }
 

@@ -67,7 +67,7 @@ export class VirtualSession {
     if (!read.ok) return this.#refuse(read.refusal);
     if (edge?.type !== 'join' || edge.name === undefined || edge.acknowledge !== true) {
       const message =
-        'The first message to a simulated node is a `join` with a `name` and `acknowledge: true`.';
+        'The first message to a simulated node must be a `join` with a `name` and `acknowledge: true`.';
       return this.#refuse({ code: 'AMP-1201', message, path: 'type' });
     }
     this.#join = edge;

@@ -11,20 +11,20 @@ export const aggregation: Replication = {
   citation:
     'Jelasity, Montresor and Babaoglu 2005, Gossip-based aggregation in large dynamic networks (ACM TOCS 23(3))',
   mechanism:
-    'once a cycle each peer picks a random other and both take the mean of their values; the variance is measured after each cycle',
+    'in each cycle, every peer picks another peer at random, and both take the mean of their two values; the variance is measured after each cycle',
   inputs: {
     peers: size,
     cycles,
     start: 'uniform random values',
-    order: 'random in each cycle (a fixed one gives 0.293)',
+    order: 'random in each cycle (a fixed order gives 0.293)',
   },
   confirmed:
-    'Protocol read in a summary of the paper; the factor 1/(2√e) ≈ 0.303 as it is commonly cited from it.',
+    'The protocol was read in a summary of the paper. The factor 1/(2√e) ≈ 0.303 is taken from common citations of the paper.',
   seedCount: 30,
   figures: [
     {
       name: 'factor',
-      about: 'variance after a cycle ÷ before, geometric mean over the cycles',
+      about: 'variance after a cycle ÷ variance before it, geometric mean over the cycles',
       band: rounded(1 / (2 * Math.sqrt(Math.E)), 3),
       why: '1/(2√e) = 0.303, printed to three digits',
       halfWidthMax: 0.01,

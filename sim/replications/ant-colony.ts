@@ -16,28 +16,28 @@ const settings = { ants: 10, iterations: 51_000, beta: 2, q0: 0.9, evaporation: 
 /** Replicates Ant Colony System: ants that communicate only through pheromone find near-optimal tours. */
 export const antColony: Replication = {
   id: 'ant-colony',
-  title: 'Ant Colony System comes within 1 % of the optimum of eil51, ants without pheromone do not',
+  title: 'Ant Colony System comes within 1 % of the shortest tour of eil51; ants without pheromone do not',
   citation: 'Dorigo and Gambardella 1997, Ant Colony System; eil51: TSPLIB, Reinelt 1991, optimum 426',
   mechanism:
-    'ten ants build tours by pheromone and distance, wear the trail down as they walk, and the best tour so far is reinforced; ' +
-    'the same ants without pheromone for comparison',
-  inputs: { ...settings, cities: eil51.length, distances: 'rounded to integers, as TSPLIB says' },
+    'ten ants build tours, guided by pheromone and distance; walking an edge reduces its pheromone, and the best tour so far gains pheromone; ' +
+    'for comparison, the same ants run without pheromone',
+  inputs: { ...settings, cities: eil51.length, distances: 'rounded to integers, as TSPLIB specifies' },
   confirmed:
-    'Coordinates and optimum read in public copies of TSPLIB; parameters as the paper is commonly cited; averages of 428.1 for ACS (Stützle and Hoos 2000) from memory.',
+    'The coordinates and the optimum were read in public copies of TSPLIB. The parameters are taken from common citations of the paper. The average of 428.1 for ACS (Stützle and Hoos 2000) is quoted from memory.',
   seedCount: 10,
   figures: [
     {
       name: 'length',
-      about: 'length of the best tour of a run, mean',
+      about: 'mean length of a run’s best tour',
       band: { low: optimum, high: 1.01 * optimum },
       why: 'no tour is shorter than 426; ACS is reported below 1 % above it on instances of this size',
       halfWidthMax: 5,
     },
     {
       name: 'lengthWithoutTraces',
-      about: 'the same without pheromone, mean',
+      about: 'mean length of a run’s best tour without pheromone',
       band: { low: 1.03 * optimum, high: 1.5 * optimum },
-      why: 'the source finds pheromone necessary: at least thrice the gap',
+      why: 'the source finds pheromone necessary, so the gap to the optimum must be at least three times as large',
     },
   ],
   measure(seed) {

@@ -10,23 +10,23 @@ export const byzantineThird: Replication = {
   citation:
     'Pease, Shostak and Lamport 1980; Lamport, Shostak and Pease 1982; Dwork, Lynch and Stockmeyer 1988',
   mechanism:
-    'the consensus machine that ships, in a virtual network: Byzantine members run two copies with one key towards two halves that do not hear ' +
-    'each other for a while, or say nothing at all; disagreements and missing decisions are counted',
+    'the production consensus state machine runs in a virtual network; each Byzantine member either runs two copies with one key, ' +
+    'one in each half of a temporary partition, or stays silent; disagreements and missing decisions are counted',
   inputs: { members: sizes.join(', '), malicious: 'f and f + 1', splitDelays: 100, timeoutDelays: 2000 },
-  confirmed: 'The bound is a theorem; the attack is one of many, chosen here.',
+  confirmed: 'The bound is a theorem. Many attacks are possible, and this project chose the ones used here.',
   seedCount: 12,
   figures: [
     {
       name: 'safeAndLiveWithin',
-      about: 'share of runs with f Byzantine members in which all agreed and all decided',
+      about: 'share of runs with f Byzantine members in which all honest members decided on the same value',
       band: exactly(1),
-      why: 'possible with 3f + 1 members, so a machine that promises it must always do it',
+      why: 'agreement is possible with 3f + 1 members, so a correct implementation must always reach it',
     },
     {
       name: 'safeAndLiveBeyond',
       about: 'share of runs with f + 1 Byzantine members that stayed both safe and live',
       band: exactly(0),
-      why: 'impossible below 3f + 1 members: some attack wins, and these two are known to',
+      why: 'agreement is impossible with fewer than 3f + 1 members, and these two attacks are known to prevent it',
     },
   ],
   measure(seed) {

@@ -9,13 +9,14 @@ const electionsPerSeed = 200;
 /** Replicates Condorcet's jury theorem for independent voters. */
 export const condorcetMajority: Replication = {
   id: 'condorcet-majority',
-  title: 'A majority of 101 independent voters, each right with 0.6, is right with 0.979',
+  title:
+    'If each of 101 independent voters is right with probability 0.6, their majority is right with probability 0.979',
   citation:
     'Condorcet 1785, Essai sur l’application de l’analyse; Grofman, Owen and Feld 1983, Thirteen theorems in search of the truth',
   mechanism:
-    'each voter errs by itself and casts a ballot; the decision machine that ships counts them; right outcomes are counted',
-  inputs: { voters, competence, elections: `${electionsPerSeed} a seed (chosen here)` },
-  confirmed: '0.979 is the binomial tail; a test sums it.',
+    'voters err independently; the production state machine counts their ballots; right outcomes are counted',
+  inputs: { voters, competence, elections: `${electionsPerSeed} per seed (chosen here)` },
+  confirmed: '0.979 is the tail of the binomial distribution. A test computes it.',
   seedCount: 40,
   figures: [
     {
@@ -29,7 +30,7 @@ export const condorcetMajority: Replication = {
       name: 'rightVoter',
       about: 'share of single votes that were right',
       band: rounded(competence, 2),
-      why: 'the input comes through',
+      why: 'the measured share must equal the input `competence`',
       halfWidthMax: 0.01,
     },
   ],

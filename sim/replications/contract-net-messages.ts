@@ -21,27 +21,29 @@ const sizes = [1, 2, 4, 8, 16, 32] as const;
 /** Replicates the message count of the contract net protocol. */
 export const contractNetMessages: Replication = {
   id: 'contract-net-messages',
-  title: 'A contract among n bidders costs 3n + 1 messages, 2n + b + 1 when b of n bid',
+  title:
+    'A contract costs 3n + 1 messages if all n agents bid, and 2n + b + 1 messages if only b of them bid',
   citation:
     'Smith 1980, The contract net protocol; FIPA SC00029H 2002 (call, propose or refuse, accept or reject, inform)',
   mechanism:
-    'the contract-net machines that ship, one asker and n agents that bid or refuse at random; every message that leaves one is counted. ' +
-    'What this project adds is counted apart: the winner’s heartbeat at the start of work, and a closing notice to each bidder',
+    'the production contract net state machines run with one requester and n agents that bid or refuse at random; every sent message is counted. ' +
+    'Two additions of ampmesh are counted separately: the winner’s heartbeat at the start of work, and a closing notice to each bidder',
   inputs: { agents: sizes.join(', '), bidProbability: 0.6 },
-  confirmed: 'The acts are those of the standard’s diagram; the sum is theirs.',
+  confirmed:
+    'The message types are those in the diagram of the FIPA standard. The formula is the sum of those messages.',
   seedCount: 30,
   figures: [
     {
       name: 'excess',
-      about: 'messages beyond 2n + b + 1, of the standard’s acts, mean over the sizes',
+      about: 'standard FIPA messages in excess of 2n + b + 1, mean over all values of n',
       band: exactly(0),
       why: 'n calls, n answers, an answer to each bid, one result',
     },
     {
       name: 'perBidder',
-      about: 'messages for each further agent when all bid, of the standard’s acts, least squares',
+      about: 'standard FIPA messages per additional agent when all agents bid (least-squares slope)',
       band: exactly(3),
-      why: '3n + 1: a call, a bid, an answer to it',
+      why: '3n + 1: each agent adds a call, a bid and an answer to the bid',
     },
   ],
   measure(seed) {

@@ -16,34 +16,34 @@ export const deFinettiLimit = 0.6724;
 /** Replicates the jury theorem with correlated voters, where adding voters hardly helps. */
 export const correlatedJury: Replication = {
   id: 'correlated-jury',
-  title: 'Correlated votes flatten Condorcet’s majority: 101 voters gain little over 11',
+  title: 'With correlated votes, a majority of 101 voters is hardly more accurate than a majority of 11',
   citation:
     'Ladha 1993, Condorcet’s jury theorem in light of de Finetti’s theorem; Ladha 1992; Kaniovski 2010',
   mechanism:
-    'each voter draws from the urn of votes before it (Pólya), so that votes are equally right but correlated; ' +
-    'the decision machine that ships counts them',
+    'each vote is drawn from a Pólya urn that holds the earlier votes, so all votes are equally likely to be right but are correlated; ' +
+    'the production state machine counts the ballots',
   inputs: {
     voters: sizes.join(', '),
     competence,
     correlation: 0.2,
-    elections: `${electionsPerSeed} a seed (chosen here)`,
+    elections: `${electionsPerSeed} per seed (chosen here)`,
   },
   confirmed:
-    'De Finetti’s limit of Pólya’s urn is the beta distribution (textbook); its mass above one half is integrated in a test.',
+    'The de Finetti limit of a Pólya urn is a beta distribution (a textbook result). A test integrates its mass above one half.',
   seedCount: 40,
   figures: [
     {
       name: 'rightMajority101',
       about: 'share of elections of 101 correlated voters whose outcome was right',
       band: { low: deFinettiLimit - 0.005, high: deFinettiLimit + 0.005 },
-      why: 'the de Finetti mass above one half; 0.005 either way as 101 is not infinite',
+      why: 'the mass of the limiting beta distribution above one half, ± 0.005 because the number of voters is finite',
       halfWidthMax: 0.02,
     },
     {
       name: 'gain',
-      about: 'what 101 voters gain over 11, both correlated',
+      about: 'accuracy of 101 correlated voters minus accuracy of 11 correlated voters',
       band: { low: -0.01, high: 0.03 },
-      why: 'bounded by the limit less what 11 voters have; independent voters gain 0.226 (0.979 less 0.753)',
+      why: 'the gain is at most the limiting accuracy minus the accuracy of 11 voters; independent voters gain 0.226 (0.979 − 0.753)',
       halfWidthMax: 0.02,
     },
   ],

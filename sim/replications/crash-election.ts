@@ -9,43 +9,43 @@ const electionsPerSeed = 200;
 export const crashElection: Replication = {
   id: 'crash-election',
   title:
-    'Raft elects at most one leader a term while servers only crash; one Byzantine server breaks it, Byzantine agreement holds',
+    'Raft elects at most one leader per term if servers only crash; one Byzantine server breaks Raft but not BFT consensus',
   citation:
     'Ongaro and Ousterhout 2014, In search of an understandable consensus algorithm, section 5.2; Lamport, Shostak and Pease 1982',
   mechanism:
-    'leader election of Raft (randomised timeouts, one vote a term, heartbeats) among five servers of which up to two crash; ' +
-    'then one server grants every vote it is asked for; beside it the consensus machine that ships, with one Byzantine member of four',
+    'five servers run Raft’s leader election (randomised timeouts, one vote per term, heartbeats), and up to two of them crash; ' +
+    'in a second case, one server grants every vote request; for comparison, the production BFT state machine runs with one Byzantine member of four',
   inputs: {
     servers,
     electionTimeoutMs: '150 to 300',
     messageMs: '5 to 60 (chosen here)',
-    elections: `${electionsPerSeed} a seed`,
+    elections: `${electionsPerSeed} per seed`,
   },
   confirmed:
-    'Rules and timeouts as the paper is commonly cited; the Byzantine server is not in it, as the paper excludes Byzantine faults.',
+    'The rules and timeouts are taken from common citations of the paper. The Byzantine server is an addition, because the paper excludes Byzantine faults.',
   seedCount: 10,
   figures: [
     {
       name: 'twoLeadersCrash',
-      about: 'elections with two leaders in one term, servers only crash',
+      about: 'elections with two leaders in one term, when servers only crash',
       band: exactly(0),
       why: 'Election Safety, section 5.2',
     },
     {
       name: 'electedCrash',
-      about: 'share of elections with a leader within 5 s of virtual time, servers only crash',
+      about: 'share of elections with a leader within 5 s of virtual time, when servers only crash',
       band: { low: 0.99, high: 1 },
-      why: 'a majority runs: split votes repeat, but rarely for long',
+      why: 'a majority of servers is running, and split votes rarely repeat for long',
     },
     {
       name: 'twoLeadersLiar',
-      about: 'elections of each seed with two leaders in one term, one server votes twice',
+      about: 'elections per seed with two leaders in one term, when one server votes twice',
       band: { low: 1, high: electionsPerSeed },
-      why: 'two majorities of five meet in one server: if that one lies, nothing is left',
+      why: 'two majorities of five servers may share only one server; if that server votes twice, both candidates win',
     },
     {
       name: 'agreementBroken',
-      about: 'runs of Byzantine agreement with one Byzantine member of four that were unsafe or not live',
+      about: 'runs of BFT consensus with one Byzantine member of four that violated safety or liveness',
       band: exactly(0),
       why: 'n = 3f + 1',
     },

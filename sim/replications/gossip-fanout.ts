@@ -12,21 +12,22 @@ export const gossipFanout: Replication = {
   citation:
     'Kermarrec, Massoulié and Ganesh 2003, Probabilistic reliable dissemination in large-scale systems',
   mechanism:
-    'a peer that hears of a message first passes it once to as many random peers as its fanout; runs that reach all are counted',
+    'when a peer first receives a message, it forwards the message to `fanout` random peers; broadcasts that reach all peers are counted',
   inputs: {
     peers: size,
     fanouts: fanouts.join(', '),
-    broadcasts: `${broadcastsPerSeed} a seed and fanout (chosen here)`,
+    broadcasts: `${broadcastsPerSeed} per seed and fanout (chosen here)`,
   },
-  confirmed: 'The paper’s subject read in its abstract; the limit law as it is commonly cited from it.',
+  confirmed:
+    'Only the abstract of the paper was read. The limit law is taken from common citations of the paper.',
   seedCount: 20,
   figures: fanouts.map(
     (fanout): ReplicatedFigure => ({
       name: `reachedAll${fanout}`,
-      about: `share of broadcasts with fanout ${fanout} that reached all of ${size}`,
+      about: `share of broadcasts with fanout ${fanout} that reached all ${size} peers`,
       // The law is asymptotic. At this size the paper's own simulations are within one or two percent of it.
       band: aroundLimit(fanout),
-      why: `c = ${(fanout - Math.log(size)).toFixed(3)}; 0.01 either way for a finite n`,
+      why: `c = ${(fanout - Math.log(size)).toFixed(3)}; the range is ± 0.01 because n is finite`,
       halfWidthMax: 0.03,
     }),
   ),

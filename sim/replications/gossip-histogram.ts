@@ -13,27 +13,28 @@ const buckets = (samples: readonly Sample[]) =>
 /** The delays and the cost of gossipsub among a thousand nodes. */
 export const gossipHistogram: Replication = {
   id: 'gossip-histogram',
-  title: 'Gossipsub spreads 60 messages among 1,000 nodes: sends, and delays per 100 ms',
+  title:
+    'Gossipsub spreads 60 messages among 1,000 nodes with the published number of sends and histogram of delays',
   citation:
     'Vyzovitis, gerbil-simsub, simple-gossipsub v1.0 simulation (the abstract simulator of its author)',
   mechanism:
     'gossipsub v1.0 in this simulator: meshes, heartbeats, IHAVE and IWANT, links with delay and jitter; ' +
-    'sends and delays emerge',
+    'the sends and delays are measured, and are not inputs',
   inputs: {
     nodes: 1000,
     dials: 20,
     sources: 5,
     messages: 60,
     latencyMs: '10 to 150, uniform',
-    jitter: 'lengthens by up to a tenth',
+    jitter: 'adds up to 10 % to a link’s latency',
   },
   confirmed:
-    'Inputs and histogram from the source’s published run, as recorded in gossip/published-histogram.ts.',
+    'The inputs and the histogram come from the source’s published run, as recorded in gossip/published-histogram.ts.',
   seedCount: 30,
   figures: [
     {
       name: 'sendsOff',
-      about: 'whole messages sent, relative to the published 377,370, less one',
+      about: 'relative difference between the number of full messages sent and the published 377,370',
       band: { low: -histogramBand.sendsShareMax, high: histogramBand.sendsShareMax },
       why: 'the source is one run on one topology; 3 % is the spread between topologies',
     },

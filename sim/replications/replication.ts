@@ -67,7 +67,7 @@ export interface ReplicationResult {
   readonly pass: boolean;
 }
 
-export const caveat = 'Replicates a mechanism, not a language model.';
+export const caveat = 'These results replicate mechanisms, not the behaviour of an LLM.';
 
 /** The ratio of the widths of a 99.9 % and a 95 % normal confidence interval. */
 const strictness = 3.29 / 1.96;

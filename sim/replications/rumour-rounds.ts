@@ -11,18 +11,18 @@ export const rumourRounds: Replication = {
   citation:
     'Pittel 1987, On spreading a rumor; Doerr and Künnemann 2014, Tight analysis of randomized rumor spreading in complete graphs',
   mechanism:
-    'in each round every peer that knows the rumour tells one peer drawn at random; rounds are counted',
+    'in each round, every peer that knows the rumour sends it to one random peer; rounds are counted',
   inputs: {
     sizes: sizes.join(', '),
-    start: 'one peer knows',
-    rumours: `${rumoursPerSeed} a seed (chosen here)`,
+    start: 'one peer knows the rumour',
+    rumours: `${rumoursPerSeed} per seed (chosen here)`,
   },
-  confirmed: 'Process and both bounds read in the abstract of Doerr and Künnemann 2014.',
+  confirmed: 'The process and both bounds were read in the abstract of Doerr and Künnemann 2014.',
   seedCount: 30,
   figures: sizes.map(
     (size): ReplicatedFigure => ({
       name: `rounds${size}`,
-      about: `rounds until all of ${size} know`,
+      about: `rounds until all ${size} peers know the rumour`,
       band: {
         low: Math.floor(Math.log2(size)) + Math.log(size) - 1.116,
         high: Math.ceil(Math.log2(size)) + Math.log(size) + 2.765,

@@ -8,14 +8,14 @@ const published = { 1: 0.7616, 2: 0.2295, 3: 0.0089 } as const;
 /** Replicates the power of two choices: each task goes to the less loaded of two random workers. */
 export const twoChoices: Replication = {
   id: 'two-choices',
-  title: 'Asking two random workers and taking the less loaded one flattens the load',
+  title: 'Giving each task to the less loaded of two random workers evens out the load',
   citation:
     'Azar, Broder, Karlin and Upfal 1999; Mitzenmacher 2001, The power of two choices in randomized load balancing',
   mechanism:
-    'n tasks come one after another, each asks d random workers for their load and goes to the least; loads are counted at the end',
+    'n tasks arrive one after another; each task goes to the least loaded of d random workers; loads are counted at the end',
   inputs: { workers: bins, tasks: bins, d: '1 and 2' },
   confirmed:
-    'The load shares are the solution of ds_i/dt = s_(i−1)^2 − s_i^2 at t = 1 (a test integrates it); the bound for the fullest as cited.',
+    'The load shares solve ds_i/dt = s_(i−1)^2 − s_i^2 at t = 1, and a test integrates this equation. The bound for the busiest worker is taken from citations.',
   seedCount: 20,
   figures: [
     ...([1, 2, 3] as const).map(
@@ -29,21 +29,21 @@ export const twoChoices: Replication = {
     ),
     {
       name: 'fullestOfTwo',
-      about: 'tasks at the fullest worker, d = 2',
+      about: 'tasks of the busiest worker, with d = 2 choices',
       band: {
         low: Math.log(Math.log(bins)) / Math.log(2) - 1,
         high: Math.log(Math.log(bins)) / Math.log(2) + 1,
       },
-      why: 'ln ln n / ln 2 + O(1); the constant taken as at most 1, either way',
+      why: 'ln ln n / ln 2 + O(1), where the constant is assumed to be between −1 and 1',
     },
     {
       name: 'fullestOfOne',
-      about: 'tasks at the fullest worker, d = 1',
+      about: 'tasks of the busiest worker, with d = 1 choice',
       band: {
         low: Math.log(bins) / Math.log(Math.log(bins)),
         high: 3 * (Math.log(bins) / Math.log(Math.log(bins))),
       },
-      why: '(1 + o(1)) ln n / ln ln n, from above at this size; 3 ln n / ln ln n bounds it with high probability',
+      why: '(1 + o(1)) ln n / ln ln n, which is approached from above at this size; 3 ln n / ln ln n is an upper bound with high probability',
     },
   ],
   measure(seed) {

@@ -20,20 +20,20 @@ const counts = [3, 4, 5, 7, 10] as const;
 export const votingEfficiency: Replication = {
   id: 'voting-efficiency',
   title:
-    'Condorcet efficiency of plurality and approval falls with the number of candidates; ranked choice keeps 100 %',
+    'With more candidates, plurality and approval voting elect the Condorcet winner less often; ranked choice always elects it',
   citation:
     'Merrill 1984, A comparison of efficiency of multicandidate electoral systems, table 1 (random society, 25 voters)',
   mechanism:
-    'voters draw utilities at random; the tally that ships counts plurality, approval (of what is above a voter’s mean) and ranked ballots; ' +
-    'elections with a Condorcet winner are counted by who won, ties broken by lot',
+    'voters have random utilities; the production tally counts plurality, approval and ranked ballots, and a voter approves the candidates above its mean utility; ' +
+    'only elections that have a Condorcet winner are counted, and ties are broken at random',
   inputs: {
     voters,
     candidates: counts.join(', '),
     utilities: 'independent, uniform',
-    elections: `${electionsPerSeed} a seed and count (chosen here)`,
+    elections: `${electionsPerSeed} per seed and number of candidates (chosen here)`,
   },
   confirmed:
-    'Table 1 read in the reference values of an independent reproduction (endolith/elsim), which lies up to 1.5 points off it.',
+    'The values of table 1 were read in an independent reproduction (endolith/elsim), whose own results differ from the table by up to 1.5 points.',
   seedCount: 20,
   figures: [
     ...(['plurality', 'approval'] as const).flatMap((rule) =>
@@ -42,7 +42,7 @@ export const votingEfficiency: Replication = {
           name: `${rule}${count}`,
           about: `% of Condorcet winners that ${rule} elected, ${count} candidates`,
           band: { low: published[rule][count] - 2, high: published[rule][count] + 2 },
-          why: `${published[rule][count]} %; 2 points either way, as the source is itself a sample and an independent rerun lies 1.5 off`,
+          why: `${published[rule][count]} % ± 2 points, because the source is itself a sample and an independent rerun differs by 1.5 points`,
           estimate: (samples) => share(samples, rule, count),
           halfWidthMax: 2,
         }),
@@ -52,7 +52,7 @@ export const votingEfficiency: Replication = {
       name: 'ranked10',
       about: '% of Condorcet winners that ranked choice (Schulze) elected, 10 candidates',
       band: { low: 100, high: 100 },
-      why: '100 % for any rule that elects the Condorcet winner, as the source’s row for Black’s',
+      why: '100 % for any rule that always elects the Condorcet winner, like Black’s method in the source’s table',
       estimate: (samples) => share(samples, 'ranked', 10),
     },
   ],

@@ -81,7 +81,10 @@ function describeEffect(
   unit: Unit,
 ): Effect | undefined {
   if (unusedParameters.includes(parameter))
-    return { size: 0, words: `was not tested against ${parameter}, because $${parameter} is used nowhere` };
+    return {
+      size: 0,
+      words: `was not tested against ${parameter}, because $${parameter} is not used in the scenario`,
+    };
   const meanAt = (some: readonly FinishedRun[], level: ScalarValue) =>
     meanOf(some.flatMap((run) => (run.task.point[parameter] === level ? (read(run) ?? []) : [])));
   const given = findFactors(runs).get(parameter)!;

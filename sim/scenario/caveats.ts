@@ -15,7 +15,7 @@ export function listCaveats(about: ScenarioAbout, runs: readonly FinishedRun[]):
         `\`$${name}\` is used nowhere in the scenario, so changing ${name} has no effect. Write \`$${name}\` where its value belongs${about.model.name === 'peers' ? `, such as \`settings: { ${name}: $${name} }\`` : ''}.`,
     ),
     unknown.length > 0 &&
-      `No agent counted or measured ${unknown.join(', ')} in any run. Check the spelling. For an event that may never happen, count 0 at the start.`,
+      `No agent counted or measured ${unknown.join(', ')} in any run. Check the spelling. For an event that may never happen, call \`context.count(name, 0)\` at the start.`,
     ...metrics.flatMap((metric) => [
       describeCensored(runs, metric),
       describeUnmeasured(runs, metric),
@@ -63,7 +63,7 @@ function describeGuessedType(
 function describeCensored(runs: readonly FinishedRun[], metric: string): string | undefined {
   const count = countCensored(runs, metric);
   if (count === 0) return undefined;
-  return `${metric} is censored in ${count} of ${runs.length} runs: they ended first and count with their length, so means that include them are lower bounds.`;
+  return `${metric} is censored in ${count} of ${runs.length} runs: those runs ended before the event occurred. Each counts with its full duration, so means that include such runs are lower bounds.`;
 }
 
 /**
@@ -78,5 +78,5 @@ function describeUnmeasured(runs: readonly FinishedRun[], metric: string): strin
   const share = counts.reduce((sum, count, i) => sum + count / lists[i]!.length, 0) / lists.length;
   // If exactly one agent measures, its value is meant for the whole run.
   if (share === 1 || counts.every((count) => count === 1)) return undefined;
-  return `${metric} is a mean over the agents that measured it, ${Math.floor(100 * share)} % of all on average.`;
+  return `${metric} is a mean over the agents that measured it. On average, ${Math.floor(100 * share)} % of the agents did.`;
 }

@@ -73,7 +73,10 @@ export function compareExperiments(
 ): readonly Comparison[] {
   const found = testContrasts(contrastRuns(left, right, metrics));
   if (found.length === 0)
-    throw new AmpError('AMP-1903', 'The experiments share fewer than two seeds at any point.');
+    throw new AmpError(
+      'AMP-1903',
+      'The experiments have no grid point at which they share two or more seeds.',
+    );
   return found;
 }
 
@@ -119,7 +122,10 @@ export function testContrasts(contrasts: readonly Contrast[]): readonly Comparis
     const isClear = corrected[i]! < level && one.pairCount >= pairsMin;
     const judged = { ...one, p: corrected[i]!, isClear };
     const { censoredCount } = tested[i]!;
-    const cut = censoredCount === 0 ? '' : ` [${censoredCount} censored runs count with their length]`;
+    const cut =
+      censoredCount === 0
+        ? ''
+        : ` [${censoredCount} censored runs ended before the event, and count with their full duration]`;
     return {
       ...judged,
       verdict: `${one.effectOf ? 'Interaction: ' : ''}${describeVerdict(judged, found.length)}${cut}`,

@@ -130,7 +130,7 @@ function collectLines(
     const caveats = [
       all.length > samples.length &&
         `; ${all.length - samples.length} values that are not positive were left out`,
-      censored > 0 && `; ${censored} censored runs bias it`,
+      censored > 0 && `; ${censored} censored runs bias the exponent`,
     ].filter(Boolean);
     const [value, low, high] = [exponent, interval.low, interval.high].map((one) => one.toFixed(2));
     return {

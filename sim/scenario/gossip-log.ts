@@ -107,7 +107,7 @@ export class GossipLog implements GossipWatch {
       .slice(0, conversationsMax);
     for (const publication of slowest)
       this.#log.tell({
-        name: `publication ${publication} by peer ${this.#publishers[publication]}, last to peer ${this.#lastPeer[publication]}`,
+        name: `publication ${publication} by peer ${this.#publishers[publication]}, delivered last to peer ${this.#lastPeer[publication]}`,
         startMs: this.#publishedAtMs[publication]!,
         durationMs: this.#lastMs[publication]!,
         messageCount: this.#deliveryCount[publication]!,
@@ -129,10 +129,10 @@ export class GossipLog implements GossipWatch {
       }
     const whom =
       count < this.#init.peerCount
-        ? `the ${count} peers nearest to peer ${this.#center} when meshes had formed, of ${this.#init.peerCount}`
+        ? `the ${count} of ${this.#init.peerCount} peers that were nearest to peer ${this.#center} after the warm-up`
         : `all ${count} peers`;
     return {
-      about: `Mesh links at the end among ${whom}, and links that messages came by first; the thicker, the more of them.`,
+      about: `Links among ${whom}. A line is a mesh link at the end of the run, or a link that delivered a message first. A thicker line means more first deliveries.`,
       nodes: this.#peers.map((peer, i) => {
         const hops = this.#hops[i]!;
         return { name: String(peer), kind: describeHops(hops), ring: hops };

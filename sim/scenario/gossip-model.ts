@@ -56,10 +56,10 @@ const gossipShape: Shape = {
 
 export const gossipModel: ScenarioModel = {
   name: 'gossip',
-  about: 'gossipsub v1.1 among up to a million peers without nodes',
+  about: 'gossipsub v1.1 among up to two million peers, without the node software',
   keys: {
-    peers: { ...required(integer(2, 2_000_000)), note: 'how many' },
-    dials: { ...required(integer(1, 100)), note: 'random others that each peer dials' },
+    peers: { ...required(integer(2, 2_000_000)), note: 'the number of peers' },
+    dials: { ...required(integer(1, 100)), note: 'the number of random peers that each peer dials' },
     network: networkField,
     gossip: { ...optional(gossipShape), note: 'gossipsub parameters that differ from the defaults' },
     workload: required({
@@ -76,12 +76,12 @@ export const gossipModel: ScenarioModel = {
     churn: churnField,
   },
   metrics: {
-    reach: 'share of the peers running at publication that received the message, 0 to 1',
+    reach: 'share of peers that received a message, among those online when it was published, 0 to 1',
     sendsPerDelivery: 'full messages sent per delivery',
     duplicatesPerDelivery: 'duplicates per delivery',
     controlPerDelivery: 'IHAVE, IWANT, GRAFT, PRUNE and IDONTWANT packets for each delivery',
-    fetchedShare: 'share of the sends that answered an IWANT',
-    lostShare: 'share of all packets that links or faults lost',
+    fetchedShare: 'share of the sent messages that a peer had requested with IWANT',
+    lostShare: 'share of all packets that were lost on links or to injected faults',
     delayP50Ms: 'median delay from publication to delivery, ms',
     delayP95Ms: '95th percentile of the delay, ms',
     delayP99Ms: '99th percentile of the delay, ms',
@@ -97,8 +97,8 @@ export const gossipModel: ScenarioModel = {
     if (!(degreeLow <= degree && degree <= degreeHigh))
       fail(
         'gossip',
-        `a degree of ${degree} is outside ${degreeLow} to ${degreeHigh}`,
-        'Set all three degrees.',
+        `\`degree\` is ${degree}, which is outside the range from ${degreeLow} to ${degreeHigh}`,
+        'Set `degreeLow`, `degree` and `degreeHigh` together.',
       );
   },
   run: (settings: GossipScenario, seed) => runScenario(settings, seed),

@@ -34,7 +34,7 @@ const fileCharactersMax = 200_000;
 export function parseLocated(text: string, file: string): LocatedMap {
   const start = { file, line: 1, column: 1 };
   if (text.length > fileCharactersMax)
-    throw scenarioError(start, `the file is over ${fileCharactersMax} characters`);
+    throw scenarioError(start, `the file is longer than ${fileCharactersMax} characters`);
   const { document, ...yaml } = parseYamlFile(text, {
     fail({ line, col, what }) {
       throw scenarioError({ file, line, column: col }, what.replace(/\.$/, ''));
@@ -45,13 +45,14 @@ export function parseLocated(text: string, file: string): LocatedMap {
     return { file, line, column: col };
   };
   if (!isMap(document.contents))
-    throw scenarioError(start, 'a scenario is a map of keys, such as `name: my-swarm`');
+    throw scenarioError(start, 'a scenario must be a map of keys, such as `name: my-swarm`');
   return locate(document.contents, positionOf) as LocatedMap;
 }
 
 function locate(node: Node, positionOf: (offset: number) => Position): Located {
   const at = positionOf(node.range?.[0] ?? 0);
-  if (isAlias(node)) throw scenarioError(at, 'aliases are not read; write the value, or use a parameter');
+  if (isAlias(node))
+    throw scenarioError(at, 'YAML aliases are not supported; write the value itself, or use a parameter');
   if (isMap<Node, Node | null>(node)) {
     const entries = new Map<string, LocatedEntry>();
     for (const pair of node.items) {

@@ -56,7 +56,7 @@ export class LookupLog {
       const how = this.#answering[peer];
       this.#drawn.set(
         peer,
-        how === answering.silent ? 'has left' : how === answering.lying ? 'lies' : 'answers',
+        how === answering.silent ? 'has left' : how === answering.lying ? 'malicious' : 'answers',
       );
     }
     this.#edges.push([asker, peer]);
@@ -82,7 +82,7 @@ export class LookupLog {
     const places = new Map([...this.#drawn.keys()].map((peer, i) => [peer, i]));
     const lookups = [0, 1, 2].map((i) => i * this.#every).filter((one) => one < this.#askers.length);
     return {
-      about: `Requests of the lookups ${lookups.join(', ')}, of ${this.#askers.length}: who asked whom.`,
+      about: `Requests of the lookups ${lookups.join(', ')} (out of ${this.#askers.length} lookups). A line joins the peer that ran a lookup with a peer that it queried.`,
       nodes: [...this.#drawn].map(([peer, kind]) => ({ name: String(peer), kind })),
       edges: this.#edges.map(([a, b]) => [places.get(a)!, places.get(b)!, 1] as const),
     };

@@ -102,11 +102,11 @@ export function describeMethods(
       : []),
     ...(points.some(({ metrics }) => Object.values(metrics).some((figure) => 'censored' in figure))
       ? [
-          'Events that had not occurred when a run ended are right-censored and enter with the length of the run (restricted means).',
+          'If an event had not occurred when a run ended, its time is right-censored and counts as the duration of the run (restricted means).',
         ]
       : []),
     `All settings are listed in the file resolved.json. The checksum of the results is ${digest.slice(0, 16)}, and an exact repetition gives the same checksum.`,
-    `The code that produced them has the hash ${code}, which covers the simulator${hasOwnCode ? ' together with the agents’ code of this study' : ''}.`,
+    `The code that produced the results has the hash ${code}, which covers the simulator${hasOwnCode ? ' together with the agents’ code of this study' : ''}.`,
     ...(about.source === undefined ? [] : [`Source of the model: ${about.source}.`]),
   ]
     .filter((sentence) => sentence !== '')

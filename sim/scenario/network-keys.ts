@@ -53,7 +53,7 @@ export const faultsField: Field = {
       },
     },
   },
-  note: 'what goes wrong, from when until when; peers are drawn by the seed',
+  note: 'the network faults to inject, each with an optional start and end time; the seed determines the affected peers',
 };
 
 const lengths: Shape = {
@@ -72,7 +72,7 @@ export const churnField: Field = {
     type: 'map',
     keys: { share: required(share), session: required(lengths), absence: required(lengths) },
   },
-  note: 'peers that come and go',
+  note: 'peers that leave and return repeatedly',
 };
 
 /** A fault as written in the scenario file, with a share of peers or a count of islands. */
@@ -128,7 +128,7 @@ export function checkFaults(
     fail(
       'network',
       `the latency range ${chosen.minMs} to ${chosen.maxMs} ms is empty`,
-      'Write maxMs above minMs.',
+      'Write a `maxMs` that is larger than `minMs`.',
     );
 }
 

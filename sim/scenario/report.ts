@@ -99,7 +99,7 @@ function formatFailed({ failed = [], runCount }: Summary): string {
   const rows = failed.map(
     ({ point, seed, what }) => `<li>${escapeHtml(`${describePoint(point)}, seed ${seed}: ${what}`)}</li>`,
   );
-  const count = `${failed.length} of ${failed.length + runCount} runs ended by an error and are excluded from the results.`;
+  const count = `${failed.length} of ${failed.length + runCount} runs ended with an error and are excluded from the results.`;
   return `<details open><summary><strong>${count}</strong></summary><ul>${rows.join('')}</ul></details>`;
 }
 
@@ -158,7 +158,7 @@ function formatTopology(runs: readonly FinishedRun[]): string {
   const run = groupByPoint(runs).at(-1)?.[0];
   if (run?.result.topology === undefined || run.result.topology.edges.length === 0) return '';
   const { about } = run.result.topology;
-  const where = `At ${describePoint(run.task.point)}, seed ${run.task.seed}.`;
+  const where = `The picture shows the run with ${describePoint(run.task.point)}, seed ${run.task.seed}.`;
   return `<h2>Traffic</h2>\n<p>${escapeHtml(`${about} ${where}`)}</p>\n${drawTopology(run.result.topology)}`;
 }
 
@@ -176,7 +176,9 @@ function formatGraph(runs: readonly FinishedRun[]): string {
     const { agentCount, meanDegree, minDegree, maxDegree, drawnAgents, drawnEdges } = result.graph!;
     const [agents, edges] = [drawnAgents.split(' ').length, drawnEdges.match(/\S+/g)?.length ?? 0];
     const isWhole = agents === agentCount && edges === Math.round((meanDegree * agentCount) / 2);
-    const part = isWhole ? '' : ` The picture shows ${agents} agents near a0 and ${edges} of their edges.`;
+    const part = isWhole
+      ? ''
+      : ` The picture shows ${agents} agents near agent a0, and ${edges} of their edges.`;
     const words = `${describePoint(task.point)}, seed ${task.seed}: ${agentCount} agents, mean degree ${showNumber(meanDegree)} (${minDegree} to ${maxDegree}).${part}`;
     return `<figure>${drawAgentGraph(result.graph!)}<figcaption>${escapeHtml(words)} <a href="runs/${edgesFileOf(task)}">Edge list</a></figcaption></figure>`;
   });
@@ -200,7 +202,7 @@ function formatConversations(runs: readonly FinishedRun[]): string {
   const head = ['Conversation', 'Duration, ms', 'Start, ms', 'Messages', 'Agents', 'Run'];
   return [
     '<h2>Slowest conversations</h2>',
-    '<p>Over all runs, in virtual time.</p>',
+    '<p>The slowest conversations of all runs. Times are virtual.</p>',
     `<div class="scroll"><table><tr>${head.map((name) => `<th>${name}</th>`).join('')}</tr>${rows.join('')}</table></div>`,
   ].join('\n');
 }
@@ -220,7 +222,7 @@ function formatRuns(runs: readonly FinishedRun[]): string {
   });
   const rest =
     runs.length > runsListedMax
-      ? ` The first ${runsListedMax} are listed; all are in <code>runs/</code>.`
+      ? ` The first ${runsListedMax} files are listed here. All files are in <code>runs/</code>.`
       : '';
   const head = ['Parameters', 'Seed', 'Run', 'Files', 'Checksum'].map((name) => `<th>${name}</th>`).join('');
   return (
@@ -245,7 +247,12 @@ function formatTable(file: ScenarioAbout, summary: Summary, runs: readonly Finis
       const found = metrics[metric];
       if (found === undefined || !isKnown(runs, metric)) return 'never measured';
       const { mean, interval, count, deviation, censored, method, unit } = found;
-      const part = unit !== undefined ? `, ${count} questions` : count < seeds.length ? ` in ${count}` : '';
+      const part =
+        unit !== undefined
+          ? `, ${count} questions`
+          : count < seeds.length
+            ? `, measured in ${count} of the runs`
+            : '';
       if (censored !== undefined)
         return `≥ ${showNumber(mean)} <small>${censored} of ${count} censored</small>`;
       const isSame = deviation === 0 && interval.low === interval.high;

@@ -85,7 +85,7 @@ metrics: [score]
   expect(summary!.failed![0]!.what).toMatch(/a0 threw: no luck .*unlucky\.ts:1/);
   expect(writeResults(openResults(out), out)).toEqual(summary);
   expect(readFileSync(join(out, 'report.html'), 'utf8')).toContain(
-    `${results.failed.length} of 8 runs ended by an error`,
+    `${results.failed.length} of 8 runs ended with an error`,
   );
 });
 
@@ -93,5 +93,5 @@ test('those of a newer version are refused by name', async () => {
   const { out } = await make('newer');
   const path = join(out, 'experiment.json');
   writeFileSync(path, readFileSync(path, 'utf8').replace('"format": 1', '"format": 2'));
-  expect(() => openResults(out)).toThrow(/AMP-1903 .*format 2, and this version reads 1/);
+  expect(() => openResults(out)).toThrow(/AMP-1903 .*format 2, but this version of ampmesh reads format 1/);
 });

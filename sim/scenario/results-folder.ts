@@ -77,7 +77,7 @@ export function readRecord(folder: string): ExperimentRecord | OldRecord | undef
   const record = JSON.parse(readFileSync(path, 'utf8')) as ExperimentRecord | OldRecord;
   const format: number = record.format ?? resultFormat;
   if (format === resultFormat) return record;
-  const what = `${folder} holds results of format ${format}, and this version reads ${resultFormat}: use a newer one.`;
+  const what = `${folder} holds results of format ${format}, but this version of ampmesh reads format ${resultFormat}. Use a newer version.`;
   throw new AmpError('AMP-1903', what, { format });
 }
 
@@ -122,7 +122,10 @@ function completeOld(folder: string, old: OldRecord, store: RunStore): Experimen
     .sort((a, b) => a.task.index - b.task.index);
   const path = join(folder, 'summary.json');
   if (found.length < points.size * seeds.length || !existsSync(path))
-    throw new AmpError('AMP-1903', `${folder} is not finished, and ${old.scenario} has changed since.`);
+    throw new AmpError(
+      'AMP-1903',
+      `The experiment in ${folder} is not finished, and ${old.scenario} has changed since the experiment started.`,
+    );
   const summary = JSON.parse(readFileSync(path, 'utf8')) as Summary;
   const thresholds = new Map(
     summary.thresholds.map(({ point: _, value: __, ok: ___, ...threshold }) => [

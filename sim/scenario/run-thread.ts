@@ -59,7 +59,7 @@ export class RunThread {
         onTime?.(Atomics.load(this.#pulse.cells, 2));
       }, this.#lookMs);
       const onError = (error: Error) => lose(describeLoss(error));
-      const onExit = (code: number) => lose(`The thread ended with ${code}.`);
+      const onExit = (code: number) => lose(`The run's thread exited with code ${code}.`);
       const onMessage = (message: WorkerAnswer | FilmPart) =>
         'type' in message ? show?.(message) : settle(message);
       worker.on('message', onMessage).on('error', onError).on('exit', onExit);

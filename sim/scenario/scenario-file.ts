@@ -274,7 +274,7 @@ function readTree(path: string, init: LoadInit, stack: readonly string[]): Locat
   if (chain.includes(parent))
     throw scenarioError(
       extended.node.at,
-      `\`extends\` runs in a circle: ${[...chain, parent].join(' → ')}`,
+      `\`extends\` forms a cycle: ${[...chain, parent].join(' → ')}`,
       'Remove `extends` from one of these files.',
     );
   if (chain.length > extendsDepthMax)
@@ -357,7 +357,7 @@ function checkNames(file: ScenarioFile, metrics: readonly string[], hasOwnMetric
     if (threshold.atLeast !== undefined || threshold.atMost !== undefined) return;
     throw scenarioError(
       at,
-      `the threshold on ${threshold.metric} has no bound`,
+      `the threshold on ${threshold.metric} has no lower or upper bound`,
       'Add `atLeast` or `atMost`.',
     );
   });

@@ -134,7 +134,7 @@ suite('a scenario file', () => {
       peersScenario('./gone.ts'),
       7,
       1,
-      'there is no file ./gone.ts. Write the path of a file that exports a behaviour by default',
+      'there is no file ./gone.ts. Write the path of a file whose default export is a behaviour',
     ],
     [
       'a file that holds no behaviour',
@@ -172,7 +172,7 @@ suite('a scenario file', () => {
     const found = failure('extends: ./other.yaml\nname: a\n', {
       '/s/other.yaml': 'extends: main.yaml\nname: b\n',
     });
-    expect(found.message).toMatch(/other\.yaml:1:10.*circle.*main\.yaml.*other\.yaml.*main\.yaml/);
+    expect(found.message).toMatch(/other\.yaml:1:10.*cycle.*main\.yaml.*other\.yaml.*main\.yaml/);
   });
 });
 

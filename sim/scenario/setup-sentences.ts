@@ -123,7 +123,7 @@ function describeNetwork(all: Settings): readonly (string | false)[] {
     links.length > 0 &&
       `The latency of a link was ${either(links, ({ latency }) => describeLatency(latency))}.`,
     links.some(({ jitterShare }) => jitterShare) &&
-      `Jitter added up to ${either(links, ({ jitterShare }) => percent(jitterShare))} to it.`,
+      `Jitter added up to ${either(links, ({ jitterShare }) => percent(jitterShare))} to the latency.`,
     links.some(({ lossShare }) => lossShare) &&
       `Links lost ${either(links, ({ lossShare }) => percent(lossShare))} of the packets.`,
     uplink !== '' && `Each node could send ${uplink} bytes per second.`,

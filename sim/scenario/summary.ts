@@ -150,7 +150,7 @@ export function formatJunit(summary: Summary): string {
     const name = escapeHtml(`${describeThreshold(threshold)} at ${describePoint(threshold.point)}`);
     const body = threshold.ok
       ? '/>'
-      : `><failure message="${escapeHtml(`it is ${threshold.value}`)}"/></testcase>`;
+      : `><failure message="${escapeHtml(`the measured value is ${threshold.value}`)}"/></testcase>`;
     return `  <testcase classname="${escapeHtml(summary.scenario)}" name="${name}"${body}`;
   });
   const head = `<testsuite name="${escapeHtml(summary.scenario)}" tests="${cases.length}" failures="${failures}">`;

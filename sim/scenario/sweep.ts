@@ -61,7 +61,8 @@ export function toScalar(word: string): ScalarValue {
 /** All combinations; the last key varies fastest. An empty grid is one point. @throws AmpError AMP-1903 */
 export function expandGrid(grid: Readonly<Record<string, readonly ScalarValue[]>>): readonly Point[] {
   const size = Object.values(grid).reduce((product, values) => product * values.length, 1);
-  if (size < 1 || size > runsMax) throw new AmpError('AMP-1903', `The grid has ${size} points.`);
+  if (size < 1 || size > runsMax)
+    throw new AmpError('AMP-1903', `The grid has ${size} points, but must have from 1 to ${runsMax}.`);
   let points: Point[] = [{}];
   for (const [key, values] of Object.entries(grid))
     points = points.flatMap((point) => values.map((value) => ({ ...point, [key]: value })));

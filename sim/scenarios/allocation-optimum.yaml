@@ -1,5 +1,5 @@
 name: allocation-optimum
-question: How far from optimal is awarding tasks one by one, and what do inflated bids cost?
+question: How far from the optimum is awarding tasks one by one, and how much value is lost when agents inflate their bids?
 source: Smith 1980 (contract net); Bertsekas 1988 (auction)
 model: allocation
 parameters:

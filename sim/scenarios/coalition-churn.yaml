@@ -1,6 +1,6 @@
 name: coalition-churn
 question: Do teams formed by bidding finish jobs correctly under churn, when some agents lie about their skills?
-source: Shehory and Kraus 1998 (coalitions); Smith 1980 (contract net); churn and malicious peers are this project's
+source: Shehory and Kraus 1998 (coalitions); Smith 1980 (contract net); ampmesh adds the churn and the malicious peers
 model: team
 parameters:
   agents: 20

@@ -1,6 +1,6 @@
 name: debate-correlated
-question: When does debate find the right answer that a ballot misses, and when does it make a shared error worse?
-source: Du et al. 2023 (debate); Ladha 1992 (shared errors); how open agents are to arguments is this project's
+question: When does a debate find the right answer that a vote misses, and when does it make a shared error worse?
+source: Du et al. 2023 (debate); Ladha 1992 (shared errors); the probabilities that an agent changes its answer are our own assumptions
 model: debate
 parameters:
   agents: 7

@@ -1,6 +1,6 @@
 name: enterprise
-question: Can nested teams of 1,000 agents complete six deliverables while a tenth of the agents die?
-source: Shehory and Kraus 1998 (coalitions); the six domains and their skills are this project's
+question: Can 1,000 agents in nested teams complete six deliverables while a tenth of the agents crash?
+source: Shehory and Kraus 1998 (coalitions); the six domains and their skills are our own
 model: enterprise
 parameters:
   agents: 1000

@@ -1,5 +1,5 @@
 name: failover
-question: How long does failover take when a worker, coordinator or requester dies?
+question: How long does failover take when a worker, coordinator or requester crashes?
 source: Gray and Cheriton 1989 (leases)
 model: team
 parameters:

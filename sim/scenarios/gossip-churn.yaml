@@ -1,5 +1,5 @@
 name: gossip-churn
-question: How much of the mesh does a message reach while peers come and go?
+question: What share of the peers does a message reach while peers leave and return?
 extends: ./gossip-propagation.yaml
 parameters:
   peers: 500

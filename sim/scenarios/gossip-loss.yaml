@@ -1,5 +1,5 @@
 name: gossip-loss
-question: How much packet loss does lazy gossip repair before messages are lost?
+question: How much packet loss can gossipsub repair with IHAVE and IWANT before messages are lost?
 extends: ./gossip-propagation.yaml
 parameters:
   peers: 300

@@ -1,5 +1,5 @@
 name: gossip-partition
-question: Do messages that were published during a partition arrive after it has healed?
+question: Do messages that were published during a network partition arrive after the partition ends?
 extends: ./gossip-propagation.yaml
 parameters:
   peers: 300

@@ -1,6 +1,6 @@
 name: hypothesis-convergence
-question: How long until a majority of 3 to 50 agents sees a hypothesis as a fact?
-source: the set-up that multi-agent frameworks measure (10 epochs, thinking 5 to 100 ms, payload up to 10 KB); this project's mechanism
+question: In a group of 3 to 50 agents, how long does it take until a majority sees a hypothesis as a fact?
+source: a benchmark set-up of multi-agent frameworks (10 epochs, 5 to 100 ms of thinking, payloads of up to 10 KB); the mechanism is that of ampmesh
 model: hypothesis
 parameters:
   agents: 10

@@ -1,5 +1,5 @@
 name: kademlia-malicious
-question: How many colluding peers does it take until lookups miss the closest peers?
+question: What share of the peers must collude before lookups miss the closest peers?
 extends: ./kademlia-hops.yaml
 parameters:
   peers: 1000

@@ -1,5 +1,5 @@
 name: ladder-app
-question: How do a supervisor, independent agents and a mesh compare on a job that grows with 3 to 1,000 agents?
+question: How do a supervisor, independent agents and a mesh compare when the job grows with the team, from 3 to 1,000 agents?
 source: Kim et al. 2025 (supervisor overhead of 27, 40 and 70 % at 2, 4 and 8 agents, for LLMs; these values are not inputs of the model)
 model: job
 parameters:

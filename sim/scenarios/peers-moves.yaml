@@ -1,5 +1,5 @@
 name: peers-moves
-question: Does every message find its agent while agents move between nodes and links lose packets?
+question: Does every message reach its agent while agents move between nodes and links lose packets?
 model: peers
 parameters:
   peers: 30

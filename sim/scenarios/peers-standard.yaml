@@ -15,6 +15,6 @@ metrics: [deliveredShare, broadcastsHeard, discoveriesAnsweredShare, claimsWritt
 thresholds:
   - { metric: deliveredShare, statistic: min, atLeast: 1 }
   - { metric: discoveriesAnsweredShare, statistic: min, atLeast: 0.9 }
-  # The first claims may come before a member has joined its space.
+  # The bound is below 1 because an agent may write its first claims before it has joined its space.
   - { metric: claimsWrittenShare, statistic: min, atLeast: 0.98 }
   - { metric: decisionsAlikeShare, statistic: min, atLeast: 0.9 }

@@ -1,6 +1,6 @@
 name: regions-four
 question: How long does an analysis of four regions take with one agent, and with four in parallel?
-source: published 160 s sequential and 45 s concurrent; the 40 s per region are taken from it, the rest is not
+source: a published example that takes 160 s sequentially and 45 s concurrently; the model takes only the 40 s per region from that example
 model: job
 parameters:
   arm: mesh

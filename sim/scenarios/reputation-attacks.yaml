@@ -1,6 +1,6 @@
 name: reputation-attacks
-question: Which share of false ratings does the most harm when trust starts from a few trusted peers?
-source: Kamvar, Schlosser and Garcia-Molina 2003, section 7 (set-up); file counts are this project's
+question: What share of bad uploads lets malicious peers do the most harm, when reputation starts from a few trusted peers?
+source: Kamvar, Schlosser and Garcia-Molina 2003, section 7 (set-up); the numbers of files are our own assumptions
 model: trust
 parameters:
   lieShare: 0.5

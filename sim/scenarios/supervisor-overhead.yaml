@@ -1,5 +1,5 @@
 name: supervisor-overhead
-question: How much longer does a job of 2, 4 or 8 agents take when all messages pass through a supervisor?
+question: How much longer does a job with 2 to 32 workers take when all messages pass through a supervisor?
 extends: ./ladder-app.yaml
 parameters:
   arm: supervisor

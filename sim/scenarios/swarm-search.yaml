@@ -1,6 +1,6 @@
 name: swarm-search
-question: How much does sharing results improve a search, compared with sharing nothing or invented results?
-source: Kennedy and Eberhart 1995; Clerc and Kennedy 2002 (particle swarm, its constants)
+question: How much does sharing results improve a search, compared with sharing nothing or sharing invented results?
+source: Kennedy and Eberhart 1995; Clerc and Kennedy 2002 (particle swarm optimization and its constants)
 model: search
 parameters:
   agents: 20

@@ -1,6 +1,6 @@
 name: traces-ablation
-question: Can agents divide tasks through traces alone?
-source: Grassé 1959 (stigmergy); Bonabeau, Dorigo and Theraulaz 1999; the ablations are this project's
+question: Can agents divide tasks among themselves using only traces (shared markers that fade over time)?
+source: Grassé 1959 (stigmergy); Bonabeau, Dorigo and Theraulaz 1999; the ablations are our own
 model: traces
 parameters:
   agents: 10

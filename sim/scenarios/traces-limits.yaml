@@ -1,5 +1,5 @@
 name: traces-limits
-question: When do traces stop helping, if they last too long, fade too fast or arrive late, or if agents die?
+question: Do traces still help if they last too long, fade too fast or arrive late, or if agents crash?
 extends: ./traces-ablation.yaml
 sweep:
   agents: [10]

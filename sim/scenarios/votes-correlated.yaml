@@ -1,5 +1,5 @@
 name: votes-correlated
-question: How much is a majority worth when voters make the same mistakes?
+question: How accurate is a majority vote when voters tend to make the same mistakes?
 source: Condorcet 1785; Ladha 1992
 model: votes
 parameters:

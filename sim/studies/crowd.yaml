@@ -1,5 +1,5 @@
 name: crowd
-question: How much of the traffic of one request falls on the busiest of many LLM agents?
+question: What share of the messages for one request does the busiest of many LLM agents handle?
 model: peers
 parameters: { size: 1000, peers: 100 }
 labels: { size: agents }

@@ -1,5 +1,5 @@
 name: double-bridge
-question: Does a colony settle on one of two equal branches?
+question: Does an ant colony settle on one of two equally long paths?
 source: Deneubourg, Aron, Goss and Pasteels 1990
 model: peers
 parameters: { peers: 50, mode: light, exponent: 2, runMs: 60000 }

@@ -1,5 +1,5 @@
 name: naming-game
-question: How does the time until all agents use one word grow with their number?
+question: How does the time until all agents use the same word grow with the number of agents?
 source: Baronchelli, Felici, Loreto, Caglioti and Steels 2006
 model: peers
 parameters: { peers: 50, mode: light, agreement: 1, net: all, degree: 8 }

@@ -1,5 +1,5 @@
 name: opinions
-question: Do a few stubborn agents win over all others, when these copy one agent, or the majority of three?
+question: Do a few stubborn agents convert all others, if each agent copies either one other agent or the majority of three?
 source: Mobilia 2003 (one zealot among copiers); the majority of three follows Galam 2002
 model: peers
 parameters: { agents: 20, stubborn: 2, asks: 1, loss: 0 }

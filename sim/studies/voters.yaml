@@ -1,5 +1,5 @@
 name: voters
-question: Does a vote of three LLM agents survive members that lie?
+question: Does a vote of three LLM agents still give the right answer when some of them lie?
 model: peers
 parameters: { size: 3, lying: 0, loss: 0 }
 labels: { lying: members that lie }

@@ -141,7 +141,7 @@ export class TeamHost {
       notes: [
         ...(unanswered === undefined
           ? []
-          : [`Questions without an answer count as wrong. One ended with: ${unanswered.end}`]),
+          : [`Questions without an answer count as wrong. One of them ended with: ${unanswered.end}`]),
         ...[...this.#problems].map((problem) => `An agent reported a problem. ${problem}`),
       ],
     };

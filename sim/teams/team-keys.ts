@@ -64,7 +64,7 @@ export const teamKeys: Readonly<Record<string, Field>> = {
   },
   teamSize: {
     ...optional(integer(1, agentsMax)),
-    note: 'the number of agents; groups without a `count` fill it up',
+    note: 'the total number of agents; the entries of `agents` that have no `count` share the remainder',
   },
   cases: { ...optional(text), note: 'questions with known answers, as for `ampmesh eval`' },
   ask: {
@@ -80,7 +80,7 @@ export const teamKeys: Readonly<Record<string, Field>> = {
         callsMax: optional(integer(0)),
       },
     }),
-    note: 'how the questions are asked',
+    note: 'how the team is asked the questions, such as by a vote or with a deadline',
   },
 };
 
@@ -101,7 +101,10 @@ export function listMembers({ agents = [], teamSize }: TeamScenario, readFile: R
   const fixed = agents.reduce((sum, { count = 0 }) => sum + count, 0);
   const left = teamSize === undefined ? open.length : teamSize - fixed;
   if (left < 0 || (left > 0 && open.length === 0))
-    throw new AmpError('AMP-1903', `The counts add up to ${fixed}, but \`teamSize\` is ${teamSize}.`);
+    throw new AmpError(
+      'AMP-1903',
+      `The counts under \`agents\` add up to ${fixed}, but \`teamSize\` is ${teamSize}.`,
+    );
   const members = agents.flatMap((group) => {
     const { file: path, count = Math.ceil((left - open.indexOf(group)) / open.length), ...rest } = group;
     const file = readAgentFile(path, decodeSavedText(readFile(path)));

@@ -77,7 +77,7 @@ function showEvents(result: RunResult, show: Show): RunResult {
     about:
       events.length === 0
         ? 'This model records no events, so there is nothing to play.'
-        : `The ${events.length} events that the model keeps of a run.`,
+        : `The ${events.length} events that the model recorded in this run.`,
   });
   const byFrame = Map.groupBy(sorted, ({ atMs }) => Math.ceil(atMs / frameMs));
   for (let i = 0, count = 0; i <= frameCount && events.length > 0; i++) {

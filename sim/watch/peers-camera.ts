@@ -53,9 +53,11 @@ export class PeersCamera implements Follower {
       others.filter((other) => agent < other && other < count).map((other) => [agent, other] as const),
     );
     const about = [
-      count < peers ? `The first ${count} of ${peers} agents; curves are of all.` : `${peers} agents.`,
+      count < peers
+        ? `The first ${count} of ${peers} agents are shown. The curves cover all agents.`
+        : `${peers} agents.`,
       edges.length > edgesMax
-        ? 'Neighbours are too many to draw.'
+        ? 'There are too many links between neighbours to draw.'
         : edges.length > 0 && 'Grey lines connect neighbours.',
     ];
     init.show({
@@ -73,7 +75,7 @@ export class PeersCamera implements Follower {
    */
   said(agent: ShownAgent, message: Heard): void {
     this.#speakers.set(agent.did, agent);
-    if (message.to === undefined) this.#note(`${agent.name} says ${describe(message)}`, agent.index);
+    if (message.to === undefined) this.#note(`${agent.name} sends ${describe(message)}`, agent.index);
   }
 
   heard(agent: ShownAgent, message: Heard): void {
@@ -81,7 +83,7 @@ export class PeersCamera implements Follower {
     if (from !== undefined)
       this.#note(`${from.name} → ${agent.name} ${describe(message)}`, from.index, agent.index);
     else if (message.type === 'error' || message.level === 'dead')
-      this.#note(`${agent.name} hears ${describe(message)}`, agent.index);
+      this.#note(`${agent.name} receives ${describe(message)}`, agent.index);
   }
 
   crashed(place: number): void {

@@ -31,12 +31,12 @@ const claims = new Map<KindName, string>();
 const reasons = {
   a2a: 'A2A carries only tasks and messages. A remote agent can use the node’s [MCP endpoint](assistants.md#connect-over-http) for this.',
   recursion:
-    'An LLM agent asks [within its job](teams.md), and under that job’s budget. Jobs that start jobs could recurse without a limit.',
+    'A YAML agent can ask other agents only [within its current job](teams.md) and that job’s budget. It cannot start a new job, because jobs could then start each other without end.',
   worker:
-    'A queue’s tasks and results have a format that its worker program defines. That program can pass each task to this agent by name.',
+    'Each queue has its own format for tasks and results, so it needs a worker program. That program can forward each task to this agent.',
   vote: '`ask` with the option `vote` lets LLM agents vote on an answer. For a vote on given options, run `ampmesh decisions ask`.',
   coalition:
-    'The requester’s side of a coalition is a state machine of the TypeScript library. Other kinds get a team with `ask`, which needs no list of skills.',
+    'Only the TypeScript library can form a coalition. Other kinds of agents can get a team with `ask`.',
 };
 
 interface Row {

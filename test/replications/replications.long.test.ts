@@ -58,7 +58,7 @@ test('a value outside its band fails, an interval too wide to tell fails, and th
   expect(table).toContain('PASS  condorcet-majority');
   expect(table).toContain('FAIL  condorcet-majority');
   expect(table).toContain('1 of 2 pass');
-  expect(table).toContain('not a language model');
+  expect(table).toContain('not the behaviour of an LLM');
 });
 
 test('workers change no byte, and an unknown name is answered with a known one', async () => {

@@ -71,7 +71,7 @@ test('the files of the nodes are gone', () => {
 
 test('an invalid roster or unsupported link is rejected before any node starts', async () => {
   const ask = (change: Partial<DecisionPlan>) => runLiveDecisions({ ...plan, ...change });
-  await expect(ask({ memberCount: 3 })).rejects.toThrow(/AMP-1903.*roster of 3/);
+  await expect(ask({ memberCount: 3 })).rejects.toThrow(/AMP-1903.*number of members is 3/);
   await expect(ask({ link: { ...plan.link, lossShare: 0.1 } })).rejects.toThrow(/AMP-1903.*lossShare/);
 });
 

@@ -84,7 +84,7 @@ describe('unsupported settings are rejected before any node starts', () => {
     ['implementation', { settings: { implementation: 'specification' as const } }],
   ])('%s', async (word, change) => {
     await expect(runLiveGossip({ ...plan, ...change })).rejects.toThrow(
-      new RegExp(`AMP-1903.*Live mode cannot do this: .*${word}`),
+      new RegExp(`AMP-1903.*Live mode does not support .*${word}`),
     );
   });
 
