@@ -13,7 +13,7 @@ import {
 } from '../node/local/local-nodes.ts';
 import { listStarting } from '../node/local/starting-nodes.ts';
 import { AmpError } from '../protocol/errors.ts';
-import { note } from './screen.ts';
+import { note, noteOnce } from './screen.ts';
 
 export interface NodeChoice {
   /** `ws://…`, `http://…`, or the name of a node on this machine; several, separated by commas. */
@@ -45,7 +45,7 @@ export function findNodes(
   if (named === undefined) {
     if (running.length === 0) throw new AmpError('AMP-1503', 'No node is running on this machine.');
     const own = nodesOfProject(running, process.cwd());
-    if (choice.json !== true) note(`Node ${describe(own[0]!)}`);
+    if (choice.json !== true) noteOnce(`Node ${describe(own[0]!)}`);
     const mayMove = speaker === 'agent' && token === undefined;
     // Omit the nodes' join links, which are secret.
     const foundAmong = running
@@ -56,7 +56,7 @@ export function findNodes(
   const all = named.split(',').map((one) => one.trim());
   const up = all.filter((one) => one.includes('://') || running.some(({ name }) => name === one));
   if (up.length > 0 && up.length < all.length)
-    note(
+    noteOnce(
       `Not running on this machine: ${all.filter((one) => !up.includes(one)).join(', ')}. Continuing with ${up.join(', ')}.`,
     );
   return (up.length > 0 ? up : all).map((one) => toAccess(one, running, speaker, token));
@@ -120,7 +120,7 @@ function toAccess(
     (node) => node.name === named || (origin !== undefined && originOf(node.httpUrl) === origin),
   );
   if (others.length > 0)
-    note(
+    noteOnce(
       `${others.length + 1} nodes here are called "${named}": this is ${local!.httpUrl}. Choose another by its address: ${others.map((node) => node.httpUrl).join(', ')}.`,
     );
   if (local !== undefined) return accessOf(local, speaker, token);

@@ -7,6 +7,7 @@ import { block, type Line, note } from './screen.ts';
 export interface NodeLog {
   readonly isForPeople: boolean;
   info(facts: object, message: string): void;
+  warn(facts: object, message: string): void;
   fatal(facts: object, message: string): void;
   /** Logs one line for a mesh event. Agent messages are logged at debug level. */
   event(event: MeshEvent): void;
@@ -62,6 +63,7 @@ export function createNodeLog(level: string, node: string): NodeLog {
       log.level = next;
     },
     info: (facts, message) => log.info(facts, message),
+    warn: (facts, message) => log.warn(facts, message),
     fatal: (facts, message) => log.fatal(facts, message),
     event({ kind, seq: _seq, atMs: _atMs, node: _node, ...facts }) {
       if (quietKinds.has(kind)) log.debug(facts, kind);

@@ -123,3 +123,15 @@ function wrap(text: string, columns: number | undefined, first: string, next: st
   const more = wrapAnsi(text.slice(head.length), columns - next.length, { hard: true, trim: false });
   return [`${first}${head}`, ...more.split('\n').map((one) => `${next}${one.trimStart()}`)];
 }
+
+const noted = new Set<string>();
+
+/** Like {@link note}, for a line that a command would otherwise repeat with each request. */
+export function noteOnce(line: string): void {
+  if (!noted.has(line)) note(line);
+  noted.add(line);
+}
+
+export function warnOnce(warning: string): void {
+  noteOnce(`Warning: ${warning}`);
+}

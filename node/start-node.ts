@@ -178,6 +178,7 @@ async function startOn(
       stun: init.stun,
       card: cardOf(init.name, init.embedder),
       mayConnect: (node): boolean => mesh.mayConnect(node),
+      onNamed: (node, name): void => mesh.noteName(node, name),
       metrics: metrics.registry,
     },
   );
@@ -208,6 +209,7 @@ async function startOn(
       keepers: readNodes('keepers', init.keepers),
       neverKeeper: init.neverKeeper,
       workStore,
+      findIsolation: () => transport.links.findIsolation(),
       get wakeThreshold() {
         return init.wakeThreshold;
       },

@@ -382,7 +382,7 @@ export const errorTable = {
   },
   'AMP-2001': {
     name: 'no-majority',
-    todo: 'Start the missing nodes. If they are lost for good, follow "Lost quorum" in docs/runbooks.md.',
+    todo: '`ampmesh doctor` shows the current state and how to repair it.',
   },
   'AMP-2002': {
     name: 'no-such-task',
@@ -418,6 +418,10 @@ export const errorTable = {
   'AMP-2012': {
     name: 'migration-refused',
     todo: 'Start all nodes that store the queues with the same --work-store. Then check `ampmesh doctor`, and run the command again.',
+  },
+  'AMP-2013': {
+    name: 'not-admitted',
+    todo: 'Ask an operator to run `ampmesh mesh members` and `ampmesh mesh invite`. If this node is not listed there, join with a fresh link.',
   },
   'AMP-2601': {
     name: 'bad-flow',

@@ -15,8 +15,15 @@ export class AmpError extends Error {
   /** Facts for programs: the wrong path, the limit, the id. */
   readonly facts: Readonly<Record<string, unknown>>;
 
-  constructor(code: ErrorCode, what: string, facts: Readonly<Record<string, unknown>> = {}, cause?: unknown) {
-    super(`${code} ${what} ${errorTable[code].todo}`, cause === undefined ? undefined : { cause });
+  /** @param todo replaces the code's usual advice where that does not apply. */
+  constructor(
+    code: ErrorCode,
+    what: string,
+    facts: Readonly<Record<string, unknown>> = {},
+    cause?: unknown,
+    todo: string = errorTable[code].todo,
+  ) {
+    super(`${code} ${what} ${todo}`, cause === undefined ? undefined : { cause });
     this.name = 'AmpError';
     this.code = code;
     this.what = what;

@@ -36,6 +36,8 @@ type Joined = z.infer<typeof joinedSchema>;
 export interface SettledNode extends ResolvedSettings {
   /** Flags of a joined node that hold for this start only. */
   readonly passing: readonly SettingName[];
+  /** The flags among `passing` that hold a secret, which `--remember` never saves. */
+  readonly secrets: readonly SettingName[];
   /** Call it once the node runs: a start that fails changes nothing. */
   remember(): void;
 }
@@ -83,7 +85,8 @@ export async function settleNode(sources: SettingSources, link?: JoinFacts): Pro
   const named = settingNames.filter(
     (name) => isMeant && name !== 'data' && sources.flags[name] !== undefined,
   );
-  const kept = named.filter((name) => isToKeep && name !== 'mesh' && settings[name].isSecret !== true);
+  const secrets = named.filter((name) => holdsSecret(name, String(sources.flags[name])));
+  const kept = named.filter((name) => isToKeep && name !== 'mesh' && !secrets.includes(name));
   const flags = { ...joined?.flags };
   for (const name of kept)
     flags[name] =
@@ -102,6 +105,7 @@ export async function settleNode(sources: SettingSources, link?: JoinFacts): Pro
       relay: settled.origins.relay === 'default' ? isReached : settled.values.relay,
     },
     passing: named.filter((name) => !kept.includes(name)),
+    secrets,
     remember() {
       if (!isToKeep) return;
       writeFileSync(`${file}.new`, `${JSON.stringify({ ...joined, flags }, null, 2)}\n`, {
@@ -111,6 +115,11 @@ export async function settleNode(sources: SettingSources, link?: JoinFacts): Pro
       renameSync(`${file}.new`, file);
     },
   };
+}
+
+/** A NATS URL is a secret only if it has a password or a token, which come before an "@". */
+function holdsSecret(name: SettingName, value: string): boolean {
+  return name === 'workStore' ? value.includes('@') : settings[name].isSecret === true;
 }
 
 function readJoined(file: string): Joined | undefined {

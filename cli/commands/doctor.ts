@@ -34,6 +34,8 @@ interface Finding {
 /** A node waits 15 s for its neighbours. */
 const answerMs = 30_000;
 const peersMs = 60_000;
+/** A node that has just started knows within 10 s whether it reaches its mesh and a leader. */
+const settleMs = 12_000;
 
 export function addDoctorCommand(program: Command): void {
   withOperatorFlags(program.command('doctor'))
@@ -76,16 +78,26 @@ export function addDoctorCommand(program: Command): void {
       printCheckup(status, checkup, node.agentUrl);
       for (const { level, what, todo } of problems)
         print(`${level === 'fault' ? 'FAULT' : 'note '}  ${what}`, `       ${todo}`);
-      if (ok) print(`No fault; connected to ${countOf(count, 'other node')}.`);
+      if (ok && checkup.isIsolated)
+        print('This node is not connected to its mesh yet. Run this command again in ten seconds.');
+      else if (ok) print(`No fault; connected to ${countOf(count, 'other node')}.`);
     });
 }
 
-/** Polls until the node has enough peers. Its health report is a snapshot, and has no event stream. */
+/** Polls until the node has enough peers and has settled. Its health report is a snapshot, and has no event stream. */
 async function checkUp(node: NodeAccess, peerCount: number): Promise<Checkup> {
-  for (const untilMs = Date.now() + peersMs; ; await sleep(1_000)) {
+  for (const sinceMs = Date.now(); ; await sleep(1_000)) {
     const checkup = await readView<Checkup>(node, '/doctor', { signal: AbortSignal.timeout(answerMs) });
-    if (checkup.neighbours.length >= peerCount || Date.now() >= untilMs) return checkup;
+    const waitMs = checkup.neighbours.length < peerCount ? peersMs : isSettling(checkup) ? settleMs : 0;
+    if (Date.now() - sinceMs >= waitMs) return checkup;
   }
+}
+
+/** Whether the node is still finding out something that decides the result. */
+function isSettling({ neighbours, problems, isIsolated, isSeekingLeader }: Checkup): boolean {
+  if (problems.some(({ level }) => level === 'fault')) return false;
+  const isUnasked = neighbours.some((one) => one.unansweredCount === 0 && one.roundTripMs === undefined);
+  return isIsolated || isSeekingLeader || isUnasked;
 }
 
 /** Finds problems that `doctor` should mention but that the node does not log. */
@@ -156,10 +168,10 @@ function findMore(
         what: `${nameOf(one)} did not answer.`,
         todo: 'Check that its machine is on, and run "ampmesh doctor" there.',
       });
-    else if (one.unansweredCount === 0 && one.release !== release)
+    else if (one.unansweredCount === 0 && one.roundTripMs !== undefined && one.release !== release)
       note(
         'release',
-        `${nameOf(one)} runs ${one.release ?? 'the first release'}, but this node runs ${release}.`,
+        `${nameOf(one)} runs release ${one.release ?? '0.1.0'}, but this node runs ${release}.`,
         'The two releases are compatible. Upgrade one node at a time.',
       );
   }
@@ -174,7 +186,7 @@ function findMore(
 
 function printCheckup(
   status: Status,
-  { nowMs, neighbours, disk, residentBytes, embedder, toleratedLosses }: Checkup,
+  { nowMs, neighbours, disk, residentBytes, embedder, toleratedLosses, hasTls }: Checkup,
   agentUrl: string,
 ): void {
   const rows = neighbours.map((one) => [
@@ -185,7 +197,7 @@ function printCheckup(
       : one.address?.includes('/webrtc')
         ? 'by WebRTC'
         : (one.address?.split('/')[2] ?? ''),
-    one.unansweredCount > 0 ? 'no answer' : `${one.roundTripMs} ms`,
+    one.unansweredCount > 0 || one.roundTripMs === undefined ? 'no answer' : `${one.roundTripMs} ms`,
     one.clockAheadMs === undefined
       ? '?'
       : `${one.clockAheadMs < 0 ? '' : '+'}${(one.clockAheadMs / 1_000).toFixed(1)} s`,
@@ -198,11 +210,14 @@ function printCheckup(
       (address, at) => `${at === 0 ? 'listens' : '       '}  ${address.replace(/\/p2p\/\w+$/, '')}`,
     ),
     `agents   ${status.onlineAgentCount} connected at ${agentUrl}; ${countOf(status.mail.outboxCount, 'message')} in transit`,
+    ...(hasTls === undefined
+      ? []
+      : [
+          `TLS      ${hasTls ? 'on: agents on other machines must use https:// or wss://' : 'off for the agent port'}`,
+        ]),
     `disk     ${showSize(disk.storeBytes)} of records, ${showSize(disk.blobBytes)} of files, ${showSize(disk.freeBytes)} free`,
     `memory   ${showSize(residentBytes)}`,
-    ...Object.entries(toleratedLosses ?? {}).map(
-      ([name, count]) => `failover ${describeTolerance(name, count)}`,
-    ),
+    ...Object.entries(toleratedLosses ?? {}).map(([name, count]) => describeTolerance(name, count)),
     ...(embedder === undefined
       ? []
       : [
@@ -215,8 +230,15 @@ function printCheckup(
   );
 }
 
-export function describeTolerance(name: string, count: number | null): string {
-  if (count === null) return `${name}: not in use, or no leader is known`;
+const functionLabels: Readonly<Record<string, string>> = {
+  queues: 'queues   jobs, queues and workflow runs',
+  administration: 'admin    issuing tokens and inviting nodes',
+};
+
+export function describeTolerance(key: string, count: number | null): string {
+  const name = functionLabels[key] ?? key;
+  if (count === null)
+    return `${name}: ${key === 'administration' ? 'this node only' : 'not in use, or no leader is known'}`;
   if (count < 0) return `${name}: stopped`;
   return count === 0
     ? `${name}: available, but could stop if one node fails`

@@ -33,9 +33,9 @@ export function addInitCommand(program: Command): void {
     .addHelpText(
       'before',
       `Examples:
-  ampmesh init --mesh lab                        an open mesh, on loopback
+  ampmesh init --mesh lab                        a mesh without a swarm key, on loopback
   ampmesh init --mesh lab --closed --address 10.0.0.5
-                                                 a closed mesh that other machines join by the link
+                                                 a mesh that only holders of the join link can connect to
   ampmesh node --config ampmesh.yaml             then run it
 `,
     )
@@ -44,7 +44,7 @@ export function addInitCommand(program: Command): void {
     .option('--dir <folder>', 'folder for the configuration and the data', '.')
     .option(
       '--closed',
-      'generate a shared secret (the swarm key), so that only nodes with the join link can connect',
+      'generate a shared secret (the swarm key), so that only holders of the join link can connect; "ampmesh mesh close" also requires an invitation (invite-only)',
     )
     .option(
       '--address <ip>',
@@ -103,6 +103,9 @@ async function runInit(flags: InitFlags): Promise<void> {
   print(
     `Wrote ${file}${swarmKey === undefined ? '' : ' (it holds the swarm key: keep it private)'}.`,
     `This node is ${did}.`,
+    swarmKey === undefined
+      ? 'Any node that can reach this one can join. With --closed, only holders of the join link can.'
+      : 'Only holders of the join link can connect. To require an invitation as well (invite-only), run "ampmesh mesh close".',
     `Move ${recoveryFile} to a safe place off this machine. If this node is lost, that key can make any other node an operator.`,
     '',
     'Run it:',

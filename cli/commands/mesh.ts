@@ -50,8 +50,8 @@ export function addMeshCommand(program: Command): void {
       }),
     );
   addOperatorCommands(mesh);
-  add('close', 'require an invitation for new nodes').action((flags: OperatorFlags) =>
-    change(flags, { change: 'close' }),
+  add('close', 'make the mesh invite-only: new nodes need an invitation as well as the join link').action(
+    (flags: OperatorFlags) => change(flags, { change: 'close' }),
   );
   add('open', 'admit any node that has the join link').action((flags: OperatorFlags) =>
     change(flags, { change: 'open' }),
@@ -80,7 +80,7 @@ function printMembers({ nodes, invitedOnly }: MeshMembers): void {
   print(
     table(['node', 'DID', 'state', 'answers', 'until'], rows),
     invitedOnly
-      ? 'A new node needs the join link and "ampmesh mesh invite DID".'
+      ? 'The mesh is invite-only: a new node needs the join link and "ampmesh mesh invite DID".'
       : 'Anyone with the join link may join.',
   );
 }

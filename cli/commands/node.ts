@@ -4,7 +4,14 @@ import type { Command } from 'commander';
 import type { RunningNode } from '../../node/start-node.ts';
 import { isLoopbackAddress, writeJoinLink } from '../../server/join-link.ts';
 import { readJoinArgument, settleNode } from '../../server/joined-mesh.ts';
-import { describeDefault, type NodeSettings, settingNames, settings, toFlag } from '../../server/settings.ts';
+import {
+  describeDefault,
+  type NodeSettings,
+  settingNames,
+  settings,
+  toFlag,
+  toVariable,
+} from '../../server/settings.ts';
 import { limitHeapGrowth } from '../limit-heap-growth.ts';
 import { createNodeLog } from '../log.ts';
 import { command as commandLine, note } from '../screen.ts';
@@ -31,7 +38,7 @@ export function addNodeCommand(program: Command): void {
     )
     .option(
       '--remember',
-      'on a node that has joined a mesh: save the other flags of this command for later starts',
+      'on a node that has joined a mesh: save the other flags of this command for later starts, except those that hold a secret',
     );
   for (const name of settingNames) {
     const { kind, about } = settings[name];
@@ -54,18 +61,23 @@ async function runNode(flags: Record<string, unknown>): Promise<void> {
   const file = (flags.config as string | undefined) ?? process.env.AMPMESH_CONFIG;
   const sources = { flags, environment: process.env, file };
   const resolved = await settleNode(sources, joined);
-  const { values, origins, passing } = resolved;
+  const { values, origins, passing, secrets } = resolved;
   const log = createNodeLog(values.logLevel, values.name);
   if (file === undefined && origins.mesh === 'default' && existsSync('ampmesh.yaml'))
     log.info(
       {},
       'ampmesh.yaml in this folder was not read, so this node is in a mesh of its own. To use it, add --config ampmesh.yaml',
     );
-  if (passing.length > 0)
-    log.info(
-      { flags: passing.map(toFlag) },
-      'these flags apply to this start only; --remember saves them, except secrets and the name of the mesh',
+  const savable = passing.filter((name) => name !== 'mesh' && !secrets.includes(name));
+  if (savable.length > 0)
+    log.info({ flags: savable.map(toFlag) }, 'these flags apply to this start only; --remember saves them');
+  for (const name of secrets)
+    log.warn(
+      { flag: toFlag(name) },
+      `--${toFlag(name)} holds a secret, so it is not saved. For later starts, set the environment variable ${toVariable(name)}, or put ${name} in a settings file (--config)`,
     );
+  if (passing.includes('mesh'))
+    log.warn({ flag: 'mesh' }, '--mesh is not saved, because the join link names the mesh');
   // Loaded only here, because no other command needs libp2p.
   const { startResolvedNode } = await import('../../server/start-node.ts');
   const node = await startResolvedNode(resolved, sources, {

@@ -46,7 +46,9 @@ Permissions: ask, join, watch, approve, operate; docs/permissions.md describes e
 async function create(flags: TokenFlags): Promise<void> {
   const expiresAt = readEnd(flags.until, Date.now());
   const may = flags.may.split(',').map((word) => word.trim());
-  const made = await callAsOperator<ShownToken & { readonly token: string }>(flags, 'POST /tokens', {
+  const made = await callAsOperator<
+    ShownToken & { readonly token: string; readonly isSignedByOperator?: boolean }
+  >(flags, 'POST /tokens', {
     name: flags.name,
     may,
     expiresAt,
@@ -54,7 +56,10 @@ async function create(flags: TokenFlags): Promise<void> {
   if (flags.json === true) return print(json(made));
   print(made.token);
   note(
-    `Valid until ${showMinute(made.expiresAt)}, at this node and at every node that has ${made.signer} as an operator.`,
+    `The token expires at ${showMinute(made.expiresAt)}.`,
+    made.isSignedByOperator === false
+      ? 'It works only on this node, because this node is not an operator. For a token that works on every node, run this command on an operator node.'
+      : 'It works on this node, and on every node that trusts this node as an operator.',
   );
 }
 
@@ -80,7 +85,7 @@ async function revoke(name: string, flags: TokenFlags): Promise<void> {
   if (flags.json === true) return print(json(ended));
   print(
     isRefused
-      ? `${name} is revoked at this node, but may still be valid at others. Revoke it at the node that issued it.`
+      ? `${name} is revoked at this node, but may still be valid at others. Run this command on an operator node. If no operator is left, first run "ampmesh mesh operators recover"; see "Lost operator" in docs/runbooks.md.`
       : `${name} is revoked, and its connections are closed. Work that was started with this token continues; see ampmesh jobs --operator, queue and approvals.`,
   );
   printUnheard(unheard);

@@ -6,6 +6,7 @@ import { durationUnitsMs, parseDurationMs } from '../../protocol/duration.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { findNodes, type NodeChoice } from '../find-nodes.ts';
 import { openPersonKey } from '../person-key.ts';
+import { warnOnce } from '../screen.ts';
 
 export interface PersonFlags extends NodeChoice {
   readonly json?: boolean;
@@ -41,7 +42,7 @@ export async function asPerson(
     reachMs: 5_000,
   });
   try {
-    await act(agent, { owner, timeoutMs: 20_000 });
+    await act(agent, { owner, timeoutMs: 20_000, onWarning: warnOnce });
   } finally {
     agent.close();
   }

@@ -56,7 +56,7 @@ async function migrate(to: WorkStoreKind, flags: PersonFlags): Promise<void> {
         to,
       },
     );
-    if (state === 'done') return listKeepers(flags);
+    if (state === 'done') return listKeepers(flags, to);
     if (state === 'running') heardAtMs = Date.now();
     else if (Date.now() - heardAtMs > noLeaderMs)
       throw new AmpError(
@@ -98,13 +98,13 @@ function describeRecovery({
     return [
       `Kept: this node's copy, which ends at entry ${last.index}. Unfinished tasks: ${tasks.join(', ') || 'none'}.`,
       'Abandoned: the log in NATS. The work continues in a new Raft group.',
-      'Lost: later entries that only NATS has. If NATS is reachable and there is still a leader, the recovery changes nothing.',
+      'Possibly lost: later entries that only NATS has. If NATS is reachable and there is still a leader, the recovery changes nothing.',
     ];
   const names = otherKeepers.map(({ name, isHeard }) => `${name} (${isHeard ? 'connected' : 'unreachable'})`);
   return [
     `Kept: this node's log, which ends at term ${last.term}, entry ${last.index}. Unfinished tasks: ${tasks.join(', ') || 'none'}.`,
     `Abandoned: ${names.join(', ') || 'no other keeper'}.`,
-    'Lost: all later entries that only those nodes have. Tasks that were added in those entries are missing, and tasks that were finished in those entries run again.',
+    'Possibly lost: all later entries that only those nodes have. Tasks that were added in those entries are missing, and tasks that were finished in those entries run again.',
     'If one of those nodes returns within a day, the missing tasks are restored from its copy. If the group still has a leader, the recovery changes nothing.',
     ...(isRestored
       ? ['Warning: this copy comes from a backup, so everything after the backup is missing.']
@@ -113,7 +113,7 @@ function describeRecovery({
   ];
 }
 
-function listKeepers(flags: KeeperFlags): Promise<void> {
+function listKeepers(flags: KeeperFlags, migratedTo?: WorkStoreKind): Promise<void> {
   const verb = flags.recover === true ? 'recover' : 'keepers';
   return asPerson({ ...flags, operator: verb === 'recover' }, async (agent, init) => {
     const { items, explain } = await new QueueLink(agent, undefined, init).call<KeeperShown>(verb, {});
@@ -127,6 +127,12 @@ function listKeepers(flags: KeeperFlags): Promise<void> {
         items.map(({ name, node, isHeard }) => [name, node, isHeard ? describe(node) : 'silent']),
       ),
     );
+    // The other nodes are still catching up, so a count of them would be too low.
+    if (migratedTo !== undefined)
+      return note(
+        `The migration is complete. ${migratedTo === 'nats' ? 'Stored in NATS JetStream' : "Stored on the mesh's own nodes"}.`,
+        'Other nodes need a few seconds to catch up. "ampmesh queue keepers" then shows how many nodes can fail.',
+      );
     const silentCount = items.filter(({ isHeard }) => !isHeard).length;
     note(describeRedundancy({ keeperCount: items.length, silentCount, external: explain.external }));
     if (silentCount > 0)

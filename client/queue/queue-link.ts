@@ -29,6 +29,8 @@ export interface QueueInit {
   readonly owner?: { readonly did: string; sign(bytes: Uint8Array): Promise<Uint8Array> } | undefined;
   /** How long a request is retried while no majority answers, ms. Workers retry indefinitely. @default 60,000 */
   readonly timeoutMs?: number | undefined;
+  /** Called when a request succeeds with a warning, for example that only one isolated node holds the task. */
+  readonly onWarning?: ((warning: string) => void) | undefined;
   /** @deprecated Use `timeoutMs`. */
   readonly patienceMs?: number | undefined;
 }
@@ -39,6 +41,7 @@ export interface QueueFound<Item> {
     readonly keeperCount: number;
     readonly next?: string;
     readonly leader?: string;
+    readonly warning?: string;
     /** In the reply to a claim: the node and the leader accept a `finish` that also claims. */
     readonly finishMayClaim?: boolean;
     readonly external?: KeeperCounts['external'];
@@ -87,7 +90,9 @@ export class QueueLink {
     };
     for (let untilMs = Date.now() + timeoutMs; ; ) {
       try {
-        return (await this.#askOnce(message)) as QueueFound<Item>;
+        const found = (await this.#askOnce(message)) as QueueFound<Item>;
+        if (found.explain?.warning !== undefined) this.#init.onWarning?.(found.explain.warning);
+        return found;
       } catch (error) {
         // The keepers are still replicating large files, so extend the timeout.
         if (isPassing(error) && error.code === 'AMP-2007') untilMs = Date.now() + timeoutMs;

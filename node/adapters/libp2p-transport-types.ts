@@ -53,6 +53,8 @@ export interface Libp2pTransportInit {
   readonly connectionsMax?: number;
   /** The name, release and features that this node reports to its neighbours. */
   readonly card?: NodeCard;
+  /** Called when a neighbour states its name. */
+  readonly onNamed?: (node: NodeId, name: string) => void;
   /** The allow-list for inbound and outbound connections. Default: all nodes. */
   readonly mayConnect?: (node: NodeId) => boolean;
   /** A neighbour's application-specific gossipsub score, from -100 (graylisted) to 10. Default 0. */

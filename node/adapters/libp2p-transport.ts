@@ -162,6 +162,7 @@ export async function createLibp2pTransport(
     },
     {
       meshId: init.meshId,
+      onNamed: init.onNamed,
       card: { ...card, features: [...card.features, ...(init.isRelay === true ? ['relay'] : [])] },
       connectionsMax,
       hasWebRtc: stun.length > 0,

@@ -1,10 +1,11 @@
 /** Health checks for the replicated log that stores jobs, queues and workflow runs. */
 import { countSpareKeepers, describeRedundancy } from '../../protocol/raft/redundancy.ts';
 import type { Problem } from '../adapters/peers/index.ts';
-import type { ReplicationModule } from '../runtime/replication/index.ts';
+import { missingWorkStore, type ReplicationModule } from '../runtime/replication/index.ts';
 
 /** Returns how many more keepers may fail, or `null` if this node knows no group with a leader. */
 export function countToleratedKeeperLosses(keeping: ReplicationModule): number | null {
+  if (keeping.made?.machine.isStale === true) return keeping.isSeekingLeader ? null : -1;
   const keepers = keeping.listKeepers();
   const silentCount = keepers.filter(({ isHeard }) => !isHeard).length;
   const { external } = keeping.made?.machine.group ?? {};
@@ -15,9 +16,17 @@ export function countToleratedKeeperLosses(keeping: ReplicationModule): number |
 }
 
 export function findKeeperProblems(keeping: ReplicationModule): readonly Problem[] {
-  return [findSilentKeepers, findPendingRestore, findSecondGroups, findStoreProblems].flatMap((find) =>
+  const found = [findSilentKeepers, findPendingRestore, findSecondGroups, findStoreProblems].flatMap((find) =>
     find(keeping),
   );
+  const machine = keeping.made?.machine;
+  if (machine?.isStale !== true || keeping.isSeekingLeader) return found;
+  if (machine.group?.external !== undefined && machine.external === undefined)
+    return [{ kind: 'keepers', level: 'fault', ...missingWorkStore }, ...findSecondGroups(keeping)];
+  if (found.some(({ level }) => level === 'fault')) return found;
+  const what = 'Jobs and queues are stopped: no leader has been heard since the last restart.';
+  const todo = `Start the nodes that store them: ${machine.group?.names?.join(', ') ?? 'the keepers'}. If they are lost, follow "Lost quorum" in docs/runbooks.md.`;
+  return [{ kind: 'keepers', level: 'fault', what, todo }, ...found];
 }
 
 function findStoreProblems(keeping: ReplicationModule): readonly Problem[] {

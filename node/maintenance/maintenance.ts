@@ -80,6 +80,7 @@ export interface MaintenanceComponents {
 interface MaintenanceInit extends MaintenanceSettings {
   readonly data: string;
   readonly embedder?: string;
+  readonly tlsCert?: string;
   readonly bootstrap: readonly string[];
 }
 
@@ -251,6 +252,9 @@ export function createMaintenance(
           failure: embedder.openFailure,
         },
         awaited: links.awaited(),
+        isIsolated: links.findIsolation() !== undefined,
+        isSeekingLeader: peer.keeping.isSeekingLeader,
+        hasTls: (init.tlsCert ?? '') !== '',
         residentBytes: process.memoryUsage.rss(),
         ...describeDurability(),
         problems: problems(),

@@ -101,9 +101,6 @@ export class MembershipAdmin {
     this.#save(old);
     this.#seen.set(peer.self, { version: 1, name: init.name, atMs: peer.nowMs() });
     peer.events.watch(({ kind, peer: node }) => {
-      // An operator asks for a neighbour's name while it is connected.
-      if (kind === 'peer-up' && init.operators?.length && peer.tokens.operators.has(peer.self))
-        void this.#call([node as NodeId], {});
       if (/^(peer-up|nodes?-up|node-stopping)$/.test(kind)) this.#remember(this.#present());
       if (kind === 'node-down') this.#remember([node as NodeId]);
     });
@@ -119,6 +116,11 @@ export class MembershipAdmin {
       this.#peer.events.note({ kind: 'node-turned-away', peer: node, todo: `ampmesh mesh invite ${node}` });
     this.#knocking.add(node);
     return false;
+  }
+
+  /** Records the name that a neighbour has stated, so that commands accept it after that node is lost. */
+  noteName(node: NodeId, name: string): void {
+    this.#remember([node], new Map([[node, { name }]]));
   }
 
   nameOf(node: string): string | undefined {
@@ -215,7 +217,7 @@ export class MembershipAdmin {
       return refuse('AMP-1220', 'A node cannot remove itself. Run the command at another operator.');
     if (!tokens.operators.has(node)) return refuse('AMP-1220', 'That node is not an operator.');
     const issued = tokens.list().filter(({ signer, revoked }) => signer === node && revoked !== true);
-    // In a closed mesh the node stays a member. As an operator it needed no admission.
+    // In an invite-only mesh the node stays a member. As an operator it needed no admission.
     const isMemberOnlyAsOperator =
       this.#seen.has(node) &&
       tokens.admissions.of(node) === undefined &&
@@ -309,7 +311,7 @@ export class MembershipAdmin {
   }
 
   /** Persists a node when it is new or renamed, and otherwise at most once a day. */
-  #remember(nodes: readonly NodeId[], answers?: Confirmations): void {
+  #remember(nodes: readonly NodeId[], answers?: ReadonlyMap<string, Pick<SeenNode, 'name'>>): void {
     const atMs = this.#peer.nowMs();
     const changed: string[] = [];
     for (const node of nodes) {

@@ -13,7 +13,7 @@ export interface TokenAdmin {
   /** Creates a token. Its secret, `token`, is returned only here. */
   create(
     wanted: Pick<TokenRecord, 'name' | 'may' | 'expiresAt'>,
-  ): Checked<ShownToken & { readonly token: string }>;
+  ): Checked<ShownToken & { readonly token: string; readonly isSignedByOperator: boolean }>;
   revoke(name: string): Promise<Checked<readonly RevokedToken[]>>;
 }
 
@@ -34,7 +34,9 @@ export function createTokenAdmin(service: TokenService, mesh: Pick<MembershipAdm
         );
       const token = randomBytes(32).toString('base64url');
       const made = service.create({ name, may, expiresAt, hash: hashToken(token) });
-      return made.ok ? { ok: true, value: { ...show(made.value), token } } : made;
+      if (!made.ok) return made;
+      const isSignedByOperator = service.operators.has(made.value.signer);
+      return { ok: true, value: { ...show(made.value), token, isSignedByOperator } };
     },
     async revoke(name) {
       const ended = service.revoke(name);

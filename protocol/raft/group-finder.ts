@@ -54,12 +54,15 @@ export class GroupFinder {
   group: KeeperGroup | undefined;
   /** Whether this node could take over the log in the work store. */
   #isStandby = false;
+  /** Whether `group` names a leader that is not known to lead, because the description predates a restart. */
+  isStale: boolean;
 
   constructor(store: StoreReader, effects: KeeperEffects, init: GroupFinderInit) {
     this.#init = init;
     this.#effects = effects;
     const saved = store.get(keeperBuckets.state, 'group');
     this.group = saved === undefined ? undefined : JSON.parse(String(saved));
+    this.isStale = saved !== undefined;
     if (init.isNeverKeeper) this.#intents.set(init.self, 'never');
   }
 
@@ -102,6 +105,7 @@ export class GroupFinder {
         wants,
         intent: this.intentOf(self),
         isStandby: this.#isStandby || undefined,
+        isStale: this.isStale || undefined,
       });
   }
 
@@ -141,6 +145,22 @@ export class GroupFinder {
     if (isStandby === this.#isStandby) return;
     this.#isStandby = isStandby;
     if (this.group?.leader !== undefined) this.announceTo(this.group.leader);
+  }
+
+  setStale(isStale: boolean): void {
+    if (isStale === this.isStale) return;
+    this.isStale = isStale;
+    if (this.group !== undefined) for (const node of this.#init.peers()) this.announceTo(node);
+  }
+
+  /** For a node that does not follow the log: learns from an announcement whether the group has a leader. */
+  noteLeader(from: NodeId, told: KeeperGroup, isStale: boolean): void {
+    const own = this.group;
+    if (own === undefined) return this.setStale(isStale);
+    if (told.id === own.id ? told.term < own.term : !outranks(told, own)) return;
+    if (from === told.leader) this.setStale(isStale);
+    // A connected leader speaks for itself, because other nodes may not know that it has restarted.
+    else if (!isStale && !this.#init.peers().some((node) => node === told.leader)) this.setStale(false);
   }
 
   countStandbys(atMs: number): number {

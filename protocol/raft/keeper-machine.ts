@@ -111,6 +111,11 @@ export class KeeperMachine<Service extends ReplicatedService> implements Machine
     return this.#finder.group;
   }
 
+  /** Whether no leader has been heard since this node, or the leader that {@link group} names, restarted. */
+  get isStale(): boolean {
+    return this.#finder.isStale;
+  }
+
   /** The application service, if this node is the leader and is accepting requests. */
   get service(): Service | undefined {
     return this.#admin?.service;
@@ -235,6 +240,8 @@ export class KeeperMachine<Service extends ReplicatedService> implements Machine
     const [own, told] = [this.group, word.group];
     if (told === undefined) return;
     this.#hasOtherKeepers ||= told.id === own?.id && told.keepers.some((node) => node !== this.#init.self);
+    if (this.external?.member === undefined && !told.keepers.includes(this.#init.self))
+      this.#finder.noteLeader(from, told, word.isStale === true);
     if (own === undefined) this.#next = { kind: 'join', into: told };
     else if (told.id !== own.id) this.#meet(from, told, atMs);
     else if (
@@ -324,6 +331,7 @@ export class KeeperMachine<Service extends ReplicatedService> implements Machine
     if (this.#next !== undefined) return this.#changeGroup(this.#next, atMs);
     const keeper = this.#keeper;
     if (keeper === undefined) return;
+    if (keeper.leader !== undefined) this.#finder.setStale(false);
     if (keeper.leadership !== undefined) {
       this.#admin ??= this.#openTerm(keeper.leadership);
       this.#lead(this.#admin, atMs);

@@ -73,6 +73,8 @@ const raftMessageSchema = z.discriminatedUnion('kind', [
     intent: z.enum(['never', 'leaving']).optional(),
     /** This node follows the log in the work store, and could lead it. */
     isStandby: z.literal(true).optional(),
+    /** The sender has not heard the leader of `group` since one of the two restarted. */
+    isStale: z.boolean().optional(),
   }),
   /** RequestVote. `isTrial` marks a pre-vote, which stops a node that cannot win from disrupting the group. */
   z.object({ kind: z.literal('elect'), ...inTerm, last: position, isTrial: z.boolean() }),

@@ -146,7 +146,7 @@ export const errorCauses: Readonly<Record<ErrorCode, string>> = {
   'AMP-1906': 'An experiment on real nodes failed, for example because the nodes did not connect in time.',
   'AMP-1907': 'The code of a simulated agent threw an error, or is asynchronous where that is not allowed.',
   'AMP-2001':
-    'A majority of the nodes that store jobs and queues is down. If the mesh stores them in NATS, NATS is down.',
+    'A majority of the nodes that store jobs and queues is down. If the mesh stores them in NATS, NATS is down or no running node has the setting `workStore`.',
   'AMP-2002': 'The task, job or workflow run does not exist, or is not visible to you.',
   'AMP-2003': 'You asked for a result, but the task or job ended without a result.',
   'AMP-2004': 'The current state of the task, job or workflow run does not allow this operation.',
@@ -161,6 +161,7 @@ export const errorCauses: Readonly<Record<ErrorCode, string>> = {
   'AMP-2011': 'You started a recovery on a node that has no copy of the jobs and queues.',
   'AMP-2012':
     'The migration of jobs and queues between Raft and NATS cannot start, or there is nothing to migrate.',
+  'AMP-2013': 'The node has not been invited to an invite-only mesh, or its swarm key is wrong.',
   'AMP-2601': 'The workflow definition is invalid or too large.',
   'AMP-2602': 'A step of the workflow failed, or refers to a value that an earlier step did not produce.',
   'AMP-2603': 'A workflow step breaks a rule, exceeds a limit of the run, or was denied by a person.',

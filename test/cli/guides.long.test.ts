@@ -100,6 +100,7 @@ const guides: Readonly<Record<string, Guide>> = {
       'recover ampmesh-recovery.key': 'recover ampmesh-recovery.key --node beta',
       '--keep-tokens': '--keep-tokens --node beta',
       'mesh remove alpha': 'mesh remove alpha --node beta',
+      'key.pem --remember': 'key.pem',
       '--host 0.0.0.0 --hosts mesh.example.org': '--name tls --data tls --port $TLS_PORT',
       'ampmesh agents --node https://mesh.example.org:7700 --token-file token':
         'NODE_EXTRA_CA_CERTS=fullchain.pem ampmesh agents --node https://localhost:$TLS_PORT --token-file tls/token',

@@ -66,10 +66,12 @@ test('after the first node is destroyed, another one revokes a token and invites
   const works = async (machine: string, token: string) =>
     (await run(machine, 'agents', '--token', token)).code === 0;
   await until(() => works('c', kept));
-  await run('b', 'mesh', 'members');
   children.get('a')!.kill('SIGKILL');
 
   expect((await run('b', 'mesh', 'remove', 'alpha')).err).toContain('AMP-1220');
+  expect((await run('b', 'token', 'create', '--name', 'own', '--may', 'ask', '--until', '1h')).err).toContain(
+    'only on this node',
+  );
   const otherKey = JSON.parse((await run('other', 'init', '--json')).out).recoveryKey;
   expect((await run('b', 'mesh', 'operators', 'recover', otherKey)).err).toContain('AMP-1603');
   expect(await run('b', 'mesh', 'operators', 'recover', made.recoveryKey)).toMatchObject({ code: 0 });

@@ -46,7 +46,7 @@ test.each([[['agents']], [['discover', 'pianos']]])(
     expect(await ampmesh(args, { AMPMESH_NODE, NODE_EXTRA_CA_CERTS: tlsCert })).toMatchObject({ code: 0 });
     expect(await ampmesh(args, { AMPMESH_NODE })).toMatchObject({
       code: 3,
-      err: expect.stringContaining('DEPTH_ZERO_SELF_SIGNED_CERT'),
+      err: expect.stringMatching(/DEPTH_ZERO_SELF_SIGNED_CERT.*Turn on TLS/),
     });
   },
 );

@@ -63,6 +63,12 @@ test('a joined node remembers the flags of its join and those beside --remember,
     gates: ['award'],
     embedderKey: '',
   });
+  const workStore = 'nats://127.0.0.1:21222';
+  expect((await start({ workStore, remember: true })).passing).toEqual([]);
+  expect((await start({ workStore: 'nats://u:p@127.0.0.1:21222', remember: true })).passing).toEqual([
+    'workStore',
+  ]);
+  expect(await start({})).toMatchObject({ workStore });
   expect((await start({ listen }, true)).host).toContain('127.0.0.1');
 });
 

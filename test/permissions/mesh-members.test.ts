@@ -30,10 +30,19 @@ test('a removed node loses all connections, and the link admits a new key only w
   await until(() => !meets(hub, laptop) && !meets(service, laptop));
   expect(meets(hub, service)).toBe(true);
   await laptop.stop();
+  expect(hub.transport.links.awaited()).toEqual([]);
+  expect(
+    (await runCommand(service, 'token', 'create', '--name', 'own', '--may', 'ask', '--until', '1h')).text,
+  ).toContain('only on this node');
 
   const again = await join('again');
   await until(() => [hub, service].every((node) => hasNoted(node, 'node-turned-away')));
   expect([meets(hub, again), meets(service, again)]).toEqual([false, false]);
+  expect((await runCommand(again, 'queue', 'add', 'q', '1')).text).toContain('AMP-2013');
+  expect(await runCommand(again, 'doctor')).toMatchObject({
+    code: 1,
+    text: expect.not.stringContaining('No fault'),
+  });
   expect(await say('mesh', 'members')).toMatch(new RegExp(`${again.did.slice(-8)}.*asks to join`));
   await say('mesh', 'invite', again.did.slice(-8), '--until', '1h');
   await until(() => meets(hub, again) && meets(service, again));
@@ -73,4 +82,13 @@ test('a revocation names unreachable nodes, and a node that was off catches up',
   await until(() => laptop.peer.ignoredCounts.has('tokens AMP-1603'));
   const back = await mesh.restart(1);
   await until(async () => meets(laptop, back) && (await runCommand({ ...back, token }, 'agents')).code === 5);
+});
+
+test('a node that cannot reach its mesh warns that only it holds a task', async () => {
+  mesh = nodesInProcess();
+  const gone = await mesh.start();
+  const bootstrap = gone.transport.addresses();
+  await gone.stop();
+  const added = await runCommand(await mesh.start({ bootstrap }), 'queue', 'add', 'q', '1');
+  expect(added).toMatchObject({ code: 0, text: expect.stringContaining('only this node holds') });
 });

@@ -1,5 +1,6 @@
 /** Backups, forced recovery and membership changes of the Raft group, on full peers in virtual time. */
 import { describe, expect, test } from 'vitest';
+import { countToleratedKeeperLosses, findKeeperProblems } from '../../node/maintenance/keeper-problems.ts';
 import { operatorAccess } from '../../node/permissions/index.ts';
 import type { KeeperShown, TaskRecord } from '../../protocol/queue/task-record.ts';
 import { keeperBuckets } from '../../protocol/raft/index.ts';
@@ -24,6 +25,26 @@ function createMesh(init: QueueWorldInit) {
         .sort(),
   };
 }
+
+test('after a restart, no node reports working queues until a leader is heard', () => {
+  const { add, crash, boot, run, findLeader, world } = createMesh({ nodeCount: 4, neverKeepers: [3] });
+  const healthAt = (at: number) => {
+    const { keeping } = world.places[at]!.peer!;
+    return [countToleratedKeeperLosses(keeping), findKeeperProblems(keeping).map(({ level }) => level)];
+  };
+  add(0, 'task');
+  run(10_000);
+  const leader = findLeader();
+  [0, 1, 2, 3].map(crash);
+  [leader, 3].map(boot);
+  run(1_000);
+  expect(healthAt(3)).toEqual([null, []]);
+  run(10_000);
+  for (const at of [leader, 3]) expect(healthAt(at)).toEqual([-1, ['fault']]);
+  [0, 1, 2].map(boot);
+  run(10_000);
+  for (const at of [0, 1, 2, 3]) expect(healthAt(at)).toEqual([1, []]);
+});
 
 describe('a node that was restored from a backup', () => {
   test('does not vote until a leader has brought it up to date', () => {

@@ -163,6 +163,18 @@ describe.runIf(hasNats)('the work store', () => {
     await serving.stop();
   });
 
+  test('nodes that restart without the work store report that the queues have stopped', async () => {
+    const { nats, mesh } = await startServer();
+    const leader = await mesh.start({ workStore: nats.url });
+    const other = await mesh.start({ neverKeeper: true });
+    await (await mesh.attach(other, 'asker')).queue('kept').add(1);
+    await leader.stop();
+    const restarted = await mesh.restart(0, { workStore: '' });
+    await until(() =>
+      [restarted, other].every((node) => describeProblems(node).includes('no running node has')),
+    );
+  });
+
   test('a store that has lost its data stops the queues, and a recovery continues from a node', async () => {
     const { nats, mesh } = await startServer();
     const node = await mesh.start({ workStore: nats.url });

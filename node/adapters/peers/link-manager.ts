@@ -8,7 +8,7 @@ import { watchConnections } from './connection-watch.ts';
 import { createKnownPeers } from './known-peers.ts';
 import { gatherWrites } from './libp2p-inside.ts';
 import { findLinkProblems, type Problem } from './link-problems.ts';
-import { type NeighbourFacts, Neighbours, type NodeCard } from './neighbours.ts';
+import { type NeighbourFacts, Neighbours, type NeighboursInit, type NodeCard } from './neighbours.ts';
 import { createPeerDialer, type PeerDialerInit, type WantedPeer } from './peer-dialer.ts';
 
 const checkEveryMs = 1_000;
@@ -31,6 +31,7 @@ export interface LinksComponents {
 export interface LinksInit extends PeerDialerInit {
   readonly meshId: string;
   readonly card: NodeCard;
+  readonly onNamed?: NeighboursInit['onNamed'];
   readonly connectionsMax: number;
 }
 
@@ -41,6 +42,8 @@ export interface Links {
   askAll(): Promise<void>;
   /** Returns the names of known nodes that are being dialed and do not count as missing yet. */
   awaited(): readonly string[];
+  /** Returns why this node has no neighbour, although it has bootstrap addresses. */
+  findIsolation(): 'turned-away' | 'unreachable' | undefined;
   problems(): readonly Problem[];
   setBootstrap(addresses: readonly string[]): void;
 }
@@ -104,6 +107,12 @@ export function createLinkManager(components: LinksComponents, init: LinksInit):
         .wanted()
         .filter((one) => !isOverdue(one) && !neighbours.list().some(({ node }) => node === one.node))
         .map(({ node }) => nameOf(node)),
+    findIsolation() {
+      const configured =
+        neighbours.list().length > 0 ? [] : dialer.wanted().filter((one) => one.isConfigured);
+      if (configured.length === 0) return undefined;
+      return configured.some((one) => one.hasTurnedAway) ? 'turned-away' : 'unreachable';
+    },
     problems() {
       const open = libp2p.getConnections().filter((one) => identified.has(one));
       const nodes = new Set(open.map(({ remotePeer }) => toNodeId(remotePeer)));

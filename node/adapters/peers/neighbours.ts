@@ -69,6 +69,8 @@ export interface NeighboursInit {
   readonly meshId: string;
   readonly card: NodeCard;
   readonly connectionsWanted: number;
+  /** Called when a neighbour states its name. */
+  readonly onNamed?: ((node: NodeId, name: string) => void) | undefined;
 }
 
 export class Neighbours {
@@ -76,6 +78,7 @@ export class Neighbours {
   readonly #protocol: string;
   readonly #card: NodeCard;
   readonly #connectionsWanted: number;
+  readonly #onNamed: NeighboursInit['onNamed'];
   readonly #all = new Map<NodeId, Neighbour>();
   #turnAtMs = 0;
   #listDueAtMs = 0;
@@ -84,6 +87,7 @@ export class Neighbours {
 
   constructor(parts: NeighboursComponents, init: NeighboursInit) {
     this.#connectionsWanted = init.connectionsWanted;
+    this.#onNamed = init.onNamed;
     this.#parts = parts;
     this.#protocol = `/amp/${init.meshId}/hello/1`;
     this.#card = { ...init.card, name: init.card.name.slice(0, 128) };
@@ -228,6 +232,7 @@ export class Neighbours {
     const { clock, dialer, onClockRecovered } = this.#parts;
     const { facts } = neighbour;
     const { name, release, features, call = facts.call } = answer;
+    if (name !== facts.name) this.#onNamed?.(facts.node, name);
     const wasOff = isClockOff(facts);
     // The true clock offset lies between these bounds, whatever the delay in each direction.
     const [leastMs, mostMs] = [answer.nowMs - clock.nowMs(), answer.heardAtMs - sentAtMs];

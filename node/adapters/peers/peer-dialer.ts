@@ -51,6 +51,8 @@ export interface WantedPeer {
   readonly isConfigured: boolean;
   readonly isConnected: boolean;
   readonly states: ReadonlyMap<string, DialState>;
+  /** Whether it ended the last dial during the handshake, as it does with a node that is not invited. */
+  readonly hasTurnedAway: boolean;
 }
 
 export interface PeerDialer {
@@ -81,6 +83,7 @@ interface Candidate {
   /** Cancels the running dial. */
   cancel: (() => void) | undefined;
   race?: Race | undefined;
+  hasTurnedAway?: boolean;
   onCalled?: ((connection: Connection) => void) | undefined;
   states: Map<string, DialState>;
   failureCount: number;
@@ -223,10 +226,14 @@ export function createPeerDialer(components: PeerDialerComponents, init: PeerDia
       ({ remotePeer, direct }) => {
         candidate.peer = remotePeer;
         candidate.failureCount = 0;
+        candidate.hasTurnedAway = false;
         candidate.retryAtMs =
           clock.nowMs() + planRetryMs(direct || init.hasWebRtc ? 1 : failuresMax, random());
       },
-      () => waitLonger(candidate, startedAtMs),
+      () => {
+        candidate.hasTurnedAway = isShakingHands() && !controller.signal.aborted;
+        waitLonger(candidate, startedAtMs);
+      },
     );
     return candidate.dialing;
   }
@@ -330,11 +337,13 @@ export function createPeerDialer(components: PeerDialerComponents, init: PeerDia
         .filter(
           ({ configured, seenAtMs = 0 }) => configured.length > 0 || clock.nowMs() - seenAtMs < eager.forMs,
         )
+        .filter(({ key }) => toPeerId(key as NodeId) === undefined || mayConnect(key as NodeId))
         .map((one) => ({
           node: one.peer === undefined ? undefined : toNodeId(one.peer),
           isConfigured: one.configured.length > 0,
           isConnected: connectionOf(one) !== undefined,
           states: one.states,
+          hasTurnedAway: one.hasTurnedAway === true,
         })),
     stop() {
       isStopped = true;

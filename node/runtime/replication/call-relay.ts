@@ -40,11 +40,33 @@ const gatherMs = 5;
 const pendingLengthMax = 32 * 1024 * 1024;
 const pendingOverhead = 1_024;
 
+export const missingWorkStore = {
+  what: 'Jobs and queues are stored in NATS, but no running node has the setting `workStore` and can reach NATS.',
+  todo: 'Restart the nodes with --work-store, and save that setting as docs/work-store.md describes.',
+} as const;
+
+const turnedAway: Refusal = {
+  code: 'AMP-2013',
+  message:
+    'This node has not been admitted to its mesh: the other nodes end its connections. Nothing was stored.',
+  path: '',
+};
+const notConnected = 'This node is not connected to its mesh';
+
+/** Why a node that has bootstrap addresses is not connected to any other node. */
+export type Isolation = 'turned-away' | 'unreachable';
+
+export interface CallRelayParts {
+  readonly findStoreProblem: () => string | undefined;
+  readonly findIsolation: () => Isolation | undefined;
+  readonly hasWorkStore: boolean;
+}
+
 export class CallRelay {
   readonly #core: PeerCore;
   readonly #pending = new Map<string, Pending>();
   readonly #due = new Set<string>();
-  readonly #findStoreProblem: () => string | undefined;
+  readonly #parts: CallRelayParts;
   readonly #prefix: string;
   #count = 0;
   #length = 0;
@@ -52,8 +74,8 @@ export class CallRelay {
   /** Number of responses since the last packet to the leader. */
   #answeredCount = 0;
 
-  constructor(core: PeerCore, findStoreProblem: () => string | undefined) {
-    this.#findStoreProblem = findStoreProblem;
+  constructor(core: PeerCore, parts: CallRelayParts) {
+    this.#parts = parts;
     this.#core = core;
     this.#prefix = toHex(core.rng.bytes(8));
   }
@@ -122,7 +144,12 @@ export class CallRelay {
     if (pending === undefined) return;
     this.#answeredCount += 1;
     const { request, do: what } = pending.message;
-    const explain = { keeperCount: keepers.length, next, leader, external, finishMayClaim };
+    const isOnlyCopy =
+      keepers.length === 1 && external === undefined && this.#parts.findIsolation() !== undefined;
+    const warning = isOnlyCopy
+      ? `${notConnected}, so only this node holds these jobs and tasks until it connects. Run "ampmesh doctor".`
+      : undefined;
+    const explain = { keeperCount: keepers.length, next, leader, external, finishMayClaim, warning };
     pending.link?.send(
       JSON.stringify({ type: 'found', request, what, items, complete: next === undefined, explain }),
     );
@@ -130,14 +157,18 @@ export class CallRelay {
 
   /** Schedules retries and fails timed-out requests. Returns true if a request is overdue. */
   tick(group: KeeperGroup | undefined, atMs: number): boolean {
+    // Such a node must not start a group of its own, because the mesh may never get its tasks.
+    const isTurnedAway = group === undefined && this.#parts.findIsolation() === 'turned-away';
     let isOverdue = group?.leader === undefined && !this.isIdle;
-    for (const [id, { sinceMs, waitMs, sendAtMs }] of this.#pending) {
+    for (const [id, { message, sinceMs, waitMs, sendAtMs }] of this.#pending) {
       isOverdue ||= atMs > sinceMs + waitMs + resendMs;
-      if (atMs >= sinceMs + giveUpMs)
+      // A worker keeps waiting, so that it starts when the node is invited.
+      if (isTurnedAway && message.do !== 'claim') this.#refuse(id, turnedAway);
+      else if (atMs >= sinceMs + giveUpMs)
         this.#refuse(id, { code: 'AMP-2001', message: this.#explain(group), path: '' });
       else if (atMs >= sendAtMs) this.#due.add(id);
     }
-    return isOverdue;
+    return isOverdue && !isTurnedAway;
   }
 
   /** True, once for each `recover` request, if no leader has answered it. A working Raft group is never abandoned. */
@@ -158,18 +189,24 @@ export class CallRelay {
   }
 
   #explain(group: KeeperGroup | undefined): string {
-    const problem = this.#findStoreProblem();
+    const problem = this.#parts.findStoreProblem();
     if (problem !== undefined && (group === undefined || group.external !== undefined))
       return `The work store cannot be used. ${problem}`;
-    if (group === undefined) return 'None of the nodes in the setting `keepers` answers.';
+    if (group === undefined)
+      return this.#parts.findIsolation() === undefined
+        ? 'No node that may store jobs and queues answers. The settings `keepers` and `neverKeeper` choose those nodes.'
+        : `${notConnected}, so it cannot reach the jobs and queues.`;
     if (group.isMigrating) return 'Jobs and queues are stopped for a migration (ampmesh queue migrate).';
-    if (group.external !== undefined) return 'No node that can reach the work store answers.';
+    if (group.external !== undefined)
+      return this.#parts.hasWorkStore
+        ? 'No node that can reach the work store answers.'
+        : `${missingWorkStore.what} ${missingWorkStore.todo}`;
     const near = [this.#core.self, ...this.#core.transport.peers()];
     const missed = group.keepers
       .filter((node) => !near.includes(node))
       .map((node) => nameOfKeeper(group, node));
     const named = missed.length === 0 ? '' : `; out of reach: ${missed.join(', ')}`;
-    return `Jobs and queues need a majority of the ${group.keepers.length} nodes that store them, but too few answer${named}.`;
+    return `Jobs and queues need a majority of the ${group.keepers.length} nodes that store them, but too few answer${named}. Start the missing nodes, or follow "Lost quorum" in docs/runbooks.md.`;
   }
 
   #refuse(id: string, refusal: Refusal): void {

@@ -28,7 +28,7 @@ import type { PeerCore, TimerOwner } from '../core/index.ts';
 import { type LocalAgent, sendError } from '../presence/index.ts';
 import type { TokenService } from '../tokens/index.ts';
 import { createCallReader } from './call-reader.ts';
-import { CallRelay } from './call-relay.ts';
+import { CallRelay, type Isolation } from './call-relay.ts';
 import { type FetchReplicatedFile, ReplicatedFiles } from './replicated-files.ts';
 
 export interface ReplicationInit {
@@ -41,6 +41,8 @@ export interface ReplicationInit {
   readonly neverKeeper?: boolean | undefined;
   /** An external store for the log. A group that uses Raft moves to it only when an operator orders that. */
   readonly workStore?: WorkStore | undefined;
+  /** Returns why this node is not connected to the mesh that it should join. @default it is connected */
+  readonly findIsolation?: (() => Isolation | undefined) | undefined;
   /** Fetches files that tasks refer to. If omitted, as in simulations, all files count as present. */
   readonly fetchKeptFile?: FetchReplicatedFile | undefined;
   /** @see KeeperMachineInit.foldedLengthMax */
@@ -77,7 +79,11 @@ export class KeeperService implements TimerOwner {
   ) {
     this.#core = core;
     this.#onDetachedWork = init.onDetachedWork;
-    this.#relay = new CallRelay(core, () => this.machine.external?.problem);
+    this.#relay = new CallRelay(core, {
+      findStoreProblem: () => this.machine.external?.problem,
+      findIsolation: () => init.findIsolation?.(),
+      hasWorkStore: init.workStore !== undefined,
+    });
     const fetch = init.fetchKeptFile ?? ((_file, _from, done) => core.clock.defer(() => done()));
     this.#workStore = init.workStore;
     this.#files = new ReplicatedFiles(core.store, (file, from, done) => {

@@ -34,6 +34,9 @@ export interface ReplicaShown {
   readonly otherKeepers: readonly KeeperShown[];
 }
 
+/** How long a node that has started may take to hear a leader. Heuristic: the first dials, and two elections. */
+const leaderSearchMs = 10_000;
+
 export class ReplicationModule {
   readonly #core: PeerCore;
   readonly #tokens: TokenService;
@@ -90,6 +93,11 @@ export class ReplicationModule {
     const isHeard = (node: NodeId) =>
       isCutOff ? near.includes(node) : node === this.#core.self || group.silent?.includes(node) !== true;
     return group.keepers.map((node) => ({ node, name: nameOfKeeper(group, node), isHeard: isHeard(node) }));
+  }
+
+  /** Whether this node has just started, and knows its group only from its disk. */
+  get isSeekingLeader(): boolean {
+    return this.made?.machine.isStale === true && this.#core.clock.nowMs() - this.#sinceMs < leaderSearchMs;
   }
 
   /** Whether this node is a keeper that was restored from a backup and may not vote yet. */
