@@ -131,7 +131,3 @@ export function noteOnce(line: string): void {
   if (!noted.has(line)) note(line);
   noted.add(line);
 }
-
-export function warnOnce(warning: string): void {
-  noteOnce(`Warning: ${warning}`);
-}

@@ -95,9 +95,9 @@ async function checkUp(node: NodeAccess, peerCount: number): Promise<Checkup> {
 
 /** Whether the node is still finding out something that decides the result. */
 function isSettling({ neighbours, problems, isIsolated, isSeekingLeader }: Checkup): boolean {
-  if (problems.some(({ level }) => level === 'fault')) return false;
+  const isUnexplained = isIsolated && problems.every(({ kind }) => kind !== 'alone');
   const isUnasked = neighbours.some((one) => one.unansweredCount === 0 && one.roundTripMs === undefined);
-  return isIsolated || isSeekingLeader || isUnasked;
+  return isUnexplained || isSeekingLeader || isUnasked;
 }
 
 /** Finds problems that `doctor` should mention but that the node does not log. */

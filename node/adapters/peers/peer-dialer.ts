@@ -84,6 +84,8 @@ interface Candidate {
   cancel: (() => void) | undefined;
   race?: Race | undefined;
   hasTurnedAway?: boolean;
+  /** Whether the node has identified itself since this node started. */
+  wasMet?: boolean;
   onCalled?: ((connection: Connection) => void) | undefined;
   states: Map<string, DialState>;
   failureCount: number;
@@ -223,10 +225,16 @@ export function createPeerDialer(components: PeerDialerComponents, init: PeerDia
     });
     candidate.dialing = Promise.race([called.promise, reaching]);
     candidate.dialing.then(
-      ({ remotePeer, direct }) => {
+      (connection) => {
+        const { remotePeer, direct } = connection;
         candidate.peer = remotePeer;
         candidate.failureCount = 0;
-        candidate.hasTurnedAway = false;
+        // The other side checks admission after the handshake, so a rejected dial can succeed and then close at once.
+        const onClose = () => {
+          candidate.hasTurnedAway = candidates.get(toNodeId(remotePeer) ?? '')?.wasMet !== true;
+        };
+        if (connection.status === 'open') connection.addEventListener('close', onClose, { once: true });
+        else onClose();
         candidate.retryAtMs =
           clock.nowMs() + planRetryMs(direct || init.hasWebRtc ? 1 : failuresMax, random());
       },
@@ -317,6 +325,7 @@ export function createPeerDialer(components: PeerDialerComponents, init: PeerDia
     },
     met(node, told) {
       const candidate = candidateOf(node);
+      Object.assign(candidate, { wasMet: true, hasTurnedAway: false });
       const addresses = orderAddresses(told);
       const isNew = addresses.join() !== candidate.addresses.join();
       silenced = silenced.filter((key) => key !== node);
