@@ -380,10 +380,7 @@ export const errorTable = {
     name: 'behaviour-failed',
     todo: 'Fix the behaviour at the given line. An agent stops when its behaviour throws.',
   },
-  'AMP-2001': {
-    name: 'no-majority',
-    todo: '`ampmesh doctor` shows the current state and how to repair it.',
-  },
+  'AMP-2001': { name: 'no-majority', todo: '`ampmesh doctor` shows the current state and how to repair it.' },
   'AMP-2002': {
     name: 'no-such-task',
     todo: 'Check the id. By default, tasks and jobs are deleted 7 days after they end. To see a job, you need the key with which it was started (the file `key` in AMPMESH_HOME).',
@@ -419,10 +416,7 @@ export const errorTable = {
     name: 'migration-refused',
     todo: 'Start all nodes that store the queues with the same --work-store. Then check `ampmesh doctor`, and run the command again.',
   },
-  'AMP-2013': {
-    name: 'not-admitted',
-    todo: 'Ask an operator to run `ampmesh mesh members` and `ampmesh mesh invite`. If this node is not listed there, join with a fresh link.',
-  },
+  'AMP-2013': { name: 'not-admitted', todo: 'Ask an operator for `ampmesh mesh invite`, or a fresh link.' },
   'AMP-2601': {
     name: 'bad-flow',
     todo: 'Nothing was run. docs/reference/workflow-file.md lists all fields.',
