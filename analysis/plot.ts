@@ -103,7 +103,7 @@ function isCurve(line: PlotLine): boolean {
 function chooseXAxis({ xName: label, lines, labels, isLogLog, isScatter }: PlotInit, width: number): Axis {
   const xs = [...new Set(lines.flatMap(({ points }) => points.map(({ x }) => x)))].sort((a, b) => a - b);
   const [min = 0, max = min] = [xs[0], xs.at(-1)];
-  if (lines.every(isCurve)) return numberAxis(label, { min, max }, width / 100);
+  if (lines.every(isCurve)) return numberAxis(label, { min, max, isLog: isLogLog === true }, width / 100);
   if (isScatter && !isLogLog)
     return numberAxis(label, { min: Math.min(0, min), max: max + 0.05 * Math.abs(max) }, width / 100);
   const isLog = labels === undefined && min > 0 && max > min && (isLogLog === true || max / min >= 30);
@@ -121,7 +121,7 @@ function chooseXAxis({ xName: label, lines, labels, isLogLog, isScatter }: PlotI
 }
 
 function drawLine(
-  { lines, labels, isScatter }: PlotInit,
+  { lines, labels, isScatter, isLogLog }: PlotInit,
   index: number,
   scale: Scale,
   clip: (y: number) => number,
@@ -130,7 +130,9 @@ function drawLine(
   const { points, samples = [], traces = [], fit } = line;
   const { colour, stroke, mark } = styleOf(index);
   // Points of different lines stand side by side, so that no interval hides another.
-  const shift = isCurve(line) ? 0 : (index - (lines.length - 1) / 2) * Math.min(6, 36 / lines.length);
+  // On log-log axes they stay in place, because readers compare slopes.
+  const shift =
+    isCurve(line) || isLogLog ? 0 : (index - (lines.length - 1) / 2) * Math.min(6, 36 / lines.length);
   const at = (x: number, y: number) => `${n(scale.x(x) + shift)},${n(scale.y(y))}`;
   const join = (some: readonly PlotPoint[], style: string) =>
     `<polyline points="${some.map(({ x, y }) => at(x, y)).join(' ')}" fill="none" ${style}/>`;
@@ -139,7 +141,7 @@ function drawLine(
     // Dots are spread sideways by the golden ratio, so that equal values stay visible.
     ...samples.map(
       ({ x, y }, i) =>
-        `<circle cx="${n(scale.x(x) + shift + 16 * (((i * 0.618) % 1) - 0.5))}" cy="${n(scale.y(y))}" r="2" fill="${colour}" opacity="0.35"/>`,
+        `<circle cx="${n(scale.x(x) + shift + (isLogLog ? 0 : 16) * (((i * 0.618) % 1) - 0.5))}" cy="${n(scale.y(y))}" r="2" fill="${colour}" opacity="0.35"/>`,
     ),
   ].join('\n');
   const path =
@@ -170,7 +172,9 @@ function drawLegend(lines: readonly PlotLine[], width: number): { svg: string; h
   const { char, row, key, margin } = legendSizes;
   const available = width - 2 * margin;
   const names =
-    lines.length < 2 ? [] : lines.map(({ name }) => wrapText(name, Math.floor((available - key) / char)));
+    lines.length < 2 && lines[0]?.fit === undefined
+      ? []
+      : lines.map(({ name }) => wrapText(name, Math.floor((available - key) / char)));
   const entryHeight = row * Math.max(0, ...names.map(({ length }) => length));
   const longest = Math.max(0, ...names.flat().map(({ length }) => length));
   const columnCount = Math.max(1, Math.floor(available / (longest * char + key)));

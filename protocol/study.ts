@@ -45,7 +45,7 @@ export interface ObserverContext<Environment = unknown> {
   measure(figure: string, value: number): void;
   /**
    * Records the time at which `holds` is first true. If it never is, the metric is the run's length, marked as
-   * censored.
+   * censored. The time is counted from `sinceMs` after the start of the run, by default 0.
    */
-  timeUntil(figure: string, holds: boolean): void;
+  timeUntil(figure: string, holds: boolean, sinceMs?: number): void;
 }

@@ -15,6 +15,8 @@ export class AgentFigures {
   readonly #series: SeriesPoint[] = [];
   #refused: RunResult['refused'];
   readonly #agentCount: number;
+  /** The names that the observer has read. */
+  readonly #read = new Set<string>();
   /** Conditions that the observer times, by name: when each became true, or when it was last seen false. */
   readonly #times = new Map<string, { readonly atMs: number; readonly holds: boolean }>();
 
@@ -62,15 +64,27 @@ export class AgentFigures {
   forObserver(atMs: number): Omit<ObserverContext, 'environment'> {
     return {
       atMs,
-      valuesOf: (name) => this.valuesOf(name),
-      totalOf: (name) => this.totalOf(name),
+      valuesOf: (name) => this.valuesOf(this.#noteRead(name)),
+      totalOf: (name) => this.totalOf(this.#noteRead(name)),
       measure: (name, value) => this.measure(0, name, value, true),
-      timeUntil: (name, holds) => {
+      timeUntil: (name, holds, sinceMs = 0) => {
+        if (!Number.isFinite(sinceMs)) throw new RangeError(`"${name}" was given the start time ${sinceMs}`);
         if (this.#figures.has(name))
           throw new TypeError(`"${name}" is already counted or measured. Pass another name to \`timeUntil\``);
-        if (!this.#times.get(name)?.holds) this.#times.set(name, { atMs, holds });
+        if (!this.#times.get(name)?.holds)
+          this.#times.set(name, { atMs: Math.max(0, atMs - sinceMs), holds });
       },
     };
+  }
+
+  /** The names that the observer has read, but that nobody has counted or measured. */
+  listUnrecorded(): readonly string[] {
+    return [...this.#read].filter((name) => !this.#figures.has(name));
+  }
+
+  #noteRead(name: string): string {
+    this.#read.add(name);
+    return name;
   }
 
   /** The current value of each metric. */

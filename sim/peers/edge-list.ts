@@ -8,8 +8,8 @@ import type { AgentGraph } from '../scenario/model.ts';
 const [drawnNodesMax, drawnEdgesMax] = [150, 900];
 
 /**
- * Reads two node names per line, separated by spaces, tabs, commas or semicolons. Comments, a header above numeric names
- * and further columns are ignored. Names from 0 to `agentCount - 1` are agent indices. Other names are numbered in order.
+ * Reads one edge per line, from the columns named source and target, or else from the first two. Columns are separated
+ * by spaces, tabs, commas or semicolons. Names from 0 to `agentCount - 1` are agent indices. Others are numbered in order.
  * @throws AmpError AMP-1903
  */
 export function parseEdgeList(
@@ -28,18 +28,20 @@ export function parseEdgeList(
   }
   const rows = text.split(/\r\n?|\n/).flatMap((line, at) => {
     if (/^[\s,;]*([#%]|$)/.test(line)) return [];
-    const cells = line.trim().split(/^[^{]*[,;\t]/.test(line) ? /\s*[,;\t]\s*/ : /\s+/, 2);
-    const names = cells.map((cell) => cell.replace(/^"(.*)"$/, '$1'));
-    return names.length === 2 && !names.includes('')
-      ? [names]
-      : fail(`${path}:${at + 1} does not name two nodes`);
+    const cells = line.trim().split(/^[^{]*[,;\t]/.test(line) ? /\s*[,;\t]\s*/ : /\s+/);
+    return [{ line: at + 1, cells: cells.map((cell) => cell.replace(/^"(.*)"$/, '$1')) }];
   });
-  const isNumber = (name: string) => /^\d+$/.test(name);
-  const [first = [], ...rest] = rows;
-  const isHeader =
-    /^source,target$|^from,to$/i.test(String(first)) ||
-    (!first.some(isNumber) && rest.length > 0 && rest.flat().every(isNumber));
-  const edges = isHeader ? rest : rows;
+  const [first = [], ...rest] = rows.map(({ cells }) => cells);
+  const columns = findNamedColumns(first);
+  const isHeader = columns !== undefined || isAboveNumbers(first, rest);
+  if (columns === undefined && (isHeader ? first.filter(Boolean).length > 2 : isLoneEdge(first, rest)))
+    fail(
+      `${path} seems to begin with a header (${first.join(', ')}). Name the two node columns "source" and "target"`,
+    );
+  const edges = rows.slice(isHeader ? 1 : 0).map(({ line, cells }) => {
+    const ends = (columns ?? [0, 1]).map((column) => cells[column] ?? '');
+    return ends.includes('') ? fail(`${path}:${line} does not name two nodes`) : ends;
+  });
   const names = [...new Set(edges.flat())];
   if (names.length === 0) fail(`${path} has no edges`);
   if (names.length > agentCount) fail(`${path} has ${names.length} nodes, but \`peers\` is ${agentCount}`);
@@ -47,6 +49,30 @@ export function parseEdgeList(
   const areIndices = names.every((name) => isNumber(name) && Number(name) < agentCount);
   const indices = new Map(names.map((name, at) => [name, areIndices ? Number(name) : at]));
   return edges.map(([a, b]) => [indices.get(a!)!, indices.get(b!)!]);
+}
+
+function isNumber(name: string): boolean {
+  return /^\d+$/.test(name);
+}
+
+function findNamedColumns(header: readonly string[]): readonly number[] | undefined {
+  const columns = [/^(source|from)$/i, /^(target|to)$/i].map((name) =>
+    header.findIndex((cell) => name.test(cell)),
+  );
+  return columns.includes(-1) ? undefined : columns;
+}
+
+function isAboveNumbers(first: readonly string[], rest: readonly (readonly string[])[]): boolean {
+  const isNumeric = (cells: readonly string[]) => cells.slice(0, 2).every(isNumber);
+  return !first.slice(0, 2).some(isNumber) && rest.length > 0 && rest.every(isNumeric);
+}
+
+/** Whether the first line's names occur nowhere else, although other names repeat. That is typical of a header. */
+function isLoneEdge(first: readonly string[], rest: readonly (readonly string[])[]): boolean {
+  const others = new Set(rest.flatMap((cells) => cells.slice(0, 2)));
+  return (
+    others.size < 2 * rest.length && first.slice(0, 2).every((name) => !isNumber(name) && !others.has(name))
+  );
 }
 
 /** Returns the degrees, the edge list as CSV, and a picture of the agents nearest to agent 0. */

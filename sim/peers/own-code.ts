@@ -149,8 +149,15 @@ export class OwnCode {
       awaited !== undefined &&
         !this.isDone() &&
         (awaited in metrics
-          ? 'Some runs reached the end of `runMs` before the condition of `until` was true.'
+          ? 'Some runs reached the end of `runMs` before the condition of `until` was true, so all their metrics describe unfinished runs. Raise `phases.runMs`.'
           : `\`until\` names the metric ${awaited}, which some runs never recorded. Check its spelling.`),
+      ...this.figures
+        .listUnrecorded()
+        .filter((name) => name !== awaited)
+        .map(
+          (name) =>
+            `\`observe\` reads the metric ${name}, which some runs never recorded. Check its spelling.`,
+        ),
       topology?.kind === 'scale-free' &&
         topology.neighbours !== undefined &&
         'A scale-free graph has a mean degree of twice `neighbours`. Use `degree` to compare kinds of graphs.',

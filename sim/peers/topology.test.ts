@@ -18,6 +18,16 @@ test.each(['ring', 'random', 'small-world', 'scale-free'] as const)(
   },
 );
 
+test('rewiring keeps every edge of a small world', () => {
+  const graph = connect({ kind: 'small-world', degree: 6, rewiredShare: 0.5 }, 30);
+  expect(describeGraph(graph).graph.meanDegree).toBe(6);
+});
+
+test.each(['Id,Ego,Alter\n1,0,1\n2,1,2\n', 'Ego,Alter\nAnn,Bo\nBo,Cy\n'])(
+  'header %# is refused, because its node columns would have to be guessed',
+  (text) => expect(() => read(text, 5)).toThrow(/AMP-1903.*"source" and "target"/),
+);
+
 test('`neighbours` keeps its released meaning', () => {
   expect(describeGraph(connect({ kind: 'scale-free', neighbours: 8 }, 100)).graph.meanDegree).toBe(15.28);
   expect(describeGraph(connect({ kind: 'ring', neighbours: 3 }, 100)).graph.meanDegree).toBe(4);
@@ -32,6 +42,8 @@ test.each([
   "0 1 {'weight': 1, 'kind': 2}\n1 2 {}\n",
   '# SNAP\n1\t2\r\n2\t3\r\n3\t2\r\n',
   '\ufeffSource;Target;Weight\r\n"Ann Lee";Bo;1,5\r\nBo;Cy;2\r\n;;\r\n',
+  'Weight,Source,Target\n1,0,1\n1,1,2\n',
+  'Id;Target;Source\n7;Bo;Ann\n8;Cy;Bo\n',
   Buffer.from('\ufeffa,b\n0,1\n1,2', 'utf16le'),
 ])('edge list %# is a path of three agents', (text) => {
   expect(read(text)).toEqual([[1], [0, 2], [1]]);

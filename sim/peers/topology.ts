@@ -78,8 +78,13 @@ export function connectAgents(
     sets[b]!.add(a);
     return true;
   };
-  const rewire: Join = (a, b) =>
-    join(a, random.unit() < rewiredShare ? random.below(agentCount) : b) || join(a, b);
+  const rewire: Join = (a, b) => {
+    let isJoined = join(a, random.unit() < rewiredShare ? random.below(agentCount) : b) || join(a, b);
+    // With the deprecated `neighbours`, a duplicate edge is dropped, which keeps released results the same.
+    while (!isJoined && topology.degree !== undefined && sets[a]!.size < agentCount - 1)
+      isJoined = join(a, random.below(agentCount));
+    return isJoined;
+  };
   if (kind === 'file') for (const [a, b] of parseEdgeList(topology.path!, agentCount, readFile)) join(a, b);
   else if (kind === 'grid') connectGrid(agentCount, join);
   else if (kind === 'scale-free') connectScaleFree(degree, agentCount, random, join);

@@ -114,8 +114,9 @@ function describeEffect(
   if (count < 2) return { size, words: `${moves} (one ${unit}, so there is no interval)` };
   const testCount = isOrdered ? 1 : (levels.length * (levels.length - 1)) / 2;
   const half = (studentQuantile(1 - 0.025 / testCount, count - 1) * deviation) / Math.sqrt(count);
+  const digits = countDigitsApart(mean - half, mean + half);
   const kind = `${testCount > 1 ? 'Bonferroni-adjusted ' : ''}95 % interval`;
-  const range = `difference ${show(mean)}, ${kind} ${show(mean - half)} to ${show(mean + half)}${unit === 'question' ? ', paired by question' : ''}`;
+  const range = `difference ${show(mean, digits)}, ${kind} ${show(mean - half, digits)} to ${show(mean + half, digits)}${unit === 'question' ? ', paired by question' : ''}`;
   if (size > half) return { size, words: `${moves} (${range})` };
   return {
     size,
@@ -134,11 +135,19 @@ function showMean({ mean, interval, count, method, unit }: DescribedFigure): str
 
 /** Formats two values with as many digits as it takes to tell them apart. */
 function showApart(a: number, b: number): readonly [string, string] {
+  const digits = countDigitsApart(a, b);
+  return [show(a, digits), show(b, digits)];
+}
+
+function countDigitsApart(a: number, b: number): number {
   let digits = 2;
   while (digits < 10 && show(a, digits) === show(b, digits)) digits++;
-  return show(a, digits) === show(b, digits) ? [show(a), show(b)] : [show(a, digits), show(b, digits)];
+  return show(a, digits) === show(b, digits) ? 2 : digits;
 }
 
 function show(value: number, digits = 2): string {
-  return String(Number(value.toPrecision(digits))).replace('-', '−');
+  // Whole digits are never replaced by zeros, so that printed means subtract to the printed difference.
+  return String(
+    Math.abs(value) >= 10 ** digits ? Math.round(value) : Number(value.toPrecision(digits)),
+  ).replace('-', '−');
 }

@@ -8,6 +8,7 @@ import { cliffsDelta, differenceOf, hedgesG, type Interval } from '../../analysi
 import { deviationOf, meanOf } from '../../analysis/statistics.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { ScalarValue } from './located.ts';
+import { suggestKey } from './located.ts';
 import type { FinishedRun } from './run-task.ts';
 import {
   countCensored,
@@ -88,7 +89,13 @@ export function contrastRuns(
   factor?: string,
 ): readonly Contrast[] {
   const unknown = metrics.find((metric) => !isKnown(left, metric) && !isKnown(right, metric));
-  if (unknown !== undefined) throw new AmpError('AMP-1903', `The experiments have no metric ${unknown}.`);
+  if (unknown !== undefined) {
+    const known = new Set([...left, ...right].flatMap(({ result }) => Object.keys(result.metrics)));
+    throw new AmpError(
+      'AMP-1903',
+      `The experiments have no metric ${unknown}. ${suggestKey(unknown, [...known])}`,
+    );
+  }
   const measured = findMeasured([...left, ...right]);
   return metrics.flatMap((metric) =>
     pairUp(observationsOf(left, metric), observationsOf(right, metric), factor).map((pairs): Contrast => {

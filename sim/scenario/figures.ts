@@ -28,6 +28,8 @@ export interface Figure {
   readonly csv: string;
 }
 
+type MetricPlot = { readonly x: string; readonly y: string; readonly scale?: PlotRequest['scale'] };
+
 /** Limits of the single observations in one plot. */
 const [samplesMax, tracesMax] = [2_000, 60];
 
@@ -39,20 +41,16 @@ export function drawFigures(
   const metrics = about.metrics.filter((metric) => isKnown(runs, metric));
   // The parameter with the most levels is the axis, and the others name the lines.
   const [axis = ''] = [...findFactors(runs)].sort(([, a], [, b]) => b.length - a.length)[0] ?? [];
-  const costs =
+  const costs: PlotRequest[] =
     metrics.includes('accuracy') && metrics.includes('tokens') ? [{ x: 'tokens', y: 'accuracy' }] : [];
   const requested = [...(about.plots ?? []), ...costs].filter(({ y }) => metrics.includes(y));
   const names = [...new Set(runs.flatMap(({ result }) => (result.series ?? []).map(({ metric }) => metric)))];
   const own = new Set(runs.flatMap(({ result }) => Object.keys(result.agentFigures ?? {})));
   return [
-    ...requested.flatMap((plot) =>
-      drawMetric(
-        about,
-        summary,
-        runs,
-        plot,
-        `${plot.y}-by-${plot.x}${'scale' in plot ? `-${plot.scale}` : ''}`,
-      ),
+    ...requested.flatMap(({ x, y, scale }) =>
+      x === undefined
+        ? drawDistribution(about, runs, y, scale === 'log-log')
+        : drawMetric(about, summary, runs, { x, y, scale }, [y, 'by', x, scale ?? []].flat().join('-')),
     ),
     ...metrics.flatMap((y) =>
       axis === '' && runs.length < 2 ? [] : drawMetric(about, summary, runs, { x: axis, y }, y),
@@ -69,8 +67,10 @@ export function describeFits(
   summary: Summary,
   runs: readonly FinishedRun[],
 ): readonly string[] {
-  return (about.plots ?? []).flatMap((plot) =>
-    collectLines(about, summary, runs, plot).flatMap(({ sentence }) => sentence ?? []),
+  return (about.plots ?? []).flatMap(({ x, ...plot }) =>
+    x === undefined
+      ? []
+      : collectLines(about, summary, runs, { x, ...plot }).flatMap(({ sentence }) => sentence ?? []),
   );
 }
 
@@ -79,7 +79,7 @@ function collectLines(
   about: ScenarioAbout,
   { points }: Summary,
   runs: readonly FinishedRun[],
-  { x, y, scale }: PlotRequest,
+  { x, y, scale }: MetricPlot,
 ) {
   const factors = findFactors(runs);
   const levels = factors.get(x) ?? [];
@@ -118,25 +118,25 @@ function collectLines(
       samples: isByMetric || all.length === own.length || runs.length > samplesMax ? [] : samples,
     };
     if (scale !== 'log-log' || (!factors.has(x) && !isByMetric)) return line;
-    const law = fitPowerLaw(samples);
     const where = factors.size > 1 && name !== '' ? ` at ${name}` : '';
+    const groups = own.flatMap(({ group }) => group);
+    if (countCensored(groups, y) > 0)
+      return {
+        ...line,
+        sentence: `No power law was fitted to ${y}${where}, because some runs are censored. Raise \`phases.runMs\`.`,
+      };
+    const law = fitPowerLaw(samples);
     if (law === undefined)
       return { ...line, sentence: `${y}${where} has too few positive values for a power law of ${x}.` };
     const { exponent, factor, interval } = law;
-    const censored = countCensored(
-      own.flatMap(({ group }) => group),
-      y,
-    );
-    const caveats = [
-      all.length > samples.length &&
-        `; ${all.length - samples.length} values that are not positive were left out`,
-      censored > 0 && `; ${censored} censored runs bias the exponent`,
-    ].filter(Boolean);
+    const leftOut = all.length - samples.length;
+    const caveat = leftOut > 0 ? `; ${leftOut} values that are not positive were left out` : '';
     const [value, low, high] = [exponent, interval.low, interval.high].map((one) => one.toFixed(2));
     return {
       ...line,
+      name: [name, `fitted exponent ${value} (${low} to ${high})`].filter(Boolean).join(': '),
       fit: line.points.map((point) => ({ x: point.x, y: factor * point.x ** exponent })),
-      sentence: `${y}${where} scales as ${x}^${value} (95 % interval ${low} to ${high}${caveats.join('')}).`,
+      sentence: `${y}${where} scales as ${x}^${value} (95 % interval ${low} to ${high}${caveat}).`,
     };
   });
 }
@@ -149,7 +149,7 @@ function drawMetric(
   about: ScenarioAbout,
   summary: Summary,
   runs: readonly FinishedRun[],
-  plot: PlotRequest,
+  plot: MetricPlot,
   name: string,
 ): readonly Figure[] {
   const { x, y, scale } = plot;
@@ -199,6 +199,50 @@ function drawMetric(
     ...lines.flatMap(({ sentence }) => sentence ?? []),
   ].join(' ');
   return [{ name: fileNameOf(name), caption, ...drawn, csv: stringifyCsv([head, ...rows], '\n') }];
+}
+
+/** Plots the share of the runs in which the metric is at least x. A power-law tail is a straight line on log-log axes. */
+function drawDistribution(
+  about: ScenarioAbout,
+  runs: readonly FinishedRun[],
+  metric: string,
+  isLogLog: boolean,
+): readonly Figure[] {
+  const read = sampleReader(runs, metric);
+  const factors = findFactors(runs);
+  const lines = groupByPoint(runs).map((group) => {
+    const values = read(group).toSorted((a, b) => a - b);
+    const steps = values
+      .flatMap((x, at) => (x === values[at - 1] ? [] : { x, y: 1 - at / values.length }))
+      .filter(({ x }) => !isLogLog || x > 0);
+    const points = steps.flatMap((step, at) => [{ x: steps[at - 1]?.x ?? step.x, y: step.y }, step]);
+    if (!isLogLog && steps.length > 0) points.push({ x: steps.at(-1)!.x, y: 0 });
+    const point = Object.fromEntries(
+      Object.entries(group[0]!.task.point).filter(([name]) => factors.has(name)),
+    );
+    return { name: labelPoint(point, about.labels), point, steps, points, isCurve: true };
+  });
+  const drawn = lines.filter(({ steps }) => steps.length > 0);
+  if (drawn.length === 0) return [];
+  const unit = unitOf(runs, metric) === 'seed' ? 'runs' : 'questions';
+  const title = `Distribution of ${metric}`;
+  const yName = `share of ${unit} with at least this value`;
+  const rows = lines.flatMap(({ point, steps }) =>
+    steps.map(({ x, y }) => [describePoint(point), x, y].map(String)),
+  );
+  const caption = [
+    `${title}: the ${yName}. A steep drop marks a common value.`,
+    isLogLog && 'Values that are not positive count in the shares, but are not drawn.',
+    countCensored(runs, metric) > 0 && 'Censored runs are drawn at their length.',
+  ];
+  return [
+    {
+      name: `${fileNameOf(metric)}-distribution${isLogLog ? '-log-log' : ''}`,
+      caption: caption.filter(Boolean).join(' '),
+      ...drawBoth({ title, xName: about.meanings[metric] || metric, yName, yMax: 1, lines: drawn, isLogLog }),
+      csv: stringifyCsv([['point', 'value', 'shareAtLeast'], ...rows], '\n'),
+    },
+  ];
 }
 
 /** Plots a time series: the mean over seeds if all runs share their sample times, otherwise the longest run. */

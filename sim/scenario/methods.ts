@@ -97,12 +97,12 @@ export function describeMethods(
     ...(isTested && findFactors(runs).size > 1
       ? ['Interactions were tested as differences of two effects, with p-values adjusted by Holm’s method.']
       : []),
-    ...(about.plots?.some(({ scale }) => scale === 'log-log')
+    ...(about.plots?.some(({ x, scale }) => x !== undefined && scale === 'log-log')
       ? ['Exponents were fitted by least squares to the logarithms of single runs.']
       : []),
     ...(points.some(({ metrics }) => Object.values(metrics).some((figure) => 'censored' in figure))
       ? [
-          'If an event had not occurred when a run ended, its time is right-censored and counts as the duration of the run (restricted means).',
+          'If an event had not occurred when a run ended, its time is right-censored and counts as the duration of the run, so the reported means are lower bounds.',
         ]
       : []),
     `All settings are listed in the file resolved.json. The checksum of the results is ${digest.slice(0, 16)}, and an exact repetition gives the same checksum.`,

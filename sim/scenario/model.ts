@@ -55,6 +55,9 @@ export interface CaseResult {
   readonly answer: string;
   /** How the job ended, or the error. */
   readonly end: string;
+  /** The agents that called their LLM for this question, and those of them that lie. */
+  readonly agents: readonly string[];
+  readonly liars: readonly string[];
   /** The run's metrics of the same names are the means of these. */
   readonly metrics: Readonly<Record<string, number>>;
 }

@@ -47,9 +47,10 @@ export interface ScenarioAbout {
 export type MetricType = 'binary' | 'share' | 'number';
 type MetricEntry = string | { readonly type: MetricType; readonly label?: string };
 
-/** A plot of the metric `y` against a parameter or another metric. */
+/** A plot of the metric `y` against a parameter or another metric, or of its distribution. */
 export interface PlotRequest {
-  readonly x: string;
+  /** Without `x`, the plot shows the cumulative distribution of `y`. */
+  readonly x?: string;
   readonly y: string;
   /** `log-log` also fits a power law. */
   readonly scale?: 'linear' | 'log-log';
@@ -124,7 +125,7 @@ const commonKeys: Readonly<Record<string, Field>> = {
     of: {
       type: 'map',
       keys: {
-        x: required(text),
+        x: optional(text),
         y: required(text),
         scale: optional({ type: 'text', oneOf: ['linear', 'log-log'] }),
       },
@@ -337,11 +338,11 @@ function checkNames(file: ScenarioFile, metrics: readonly string[], hasOwnMetric
     'plots',
     plots.map(({ y }) => y),
     file.metrics,
-    'metric',
+    'entry under `metrics` named',
   );
   checkAll(
     'plots',
-    plots.map(({ x }) => x),
+    plots.map(({ x, y }) => x ?? y),
     [...file.metrics, ...Object.keys(file.parameters)],
     'parameter or metric',
   );

@@ -25,7 +25,7 @@ export interface Field {
   readonly isRequired?: boolean;
   /** For a top-level map: the values of the keys that the scenario omits. */
   readonly defaults?: Readonly<Record<string, unknown>>;
-  /** For `sim list` and the documentation. */
+  /** Explains the key. The error for a missing key shows it. */
   readonly note?: string;
 }
 
@@ -120,7 +120,11 @@ function checkKeys(node: LocatedMap, keys: Readonly<Record<string, Field>>, path
   }
   for (const [key, field] of Object.entries(keys))
     if (field.isRequired && !node.entries.has(key))
-      throw scenarioError(node.at, `\`${join(path, key)}\` is missing${whose}`, `Add \`${key}:\` here.`);
+      throw scenarioError(
+        node.at,
+        `\`${join(path, key)}\` is missing${whose}`,
+        `Add \`${key}:\` here${field.note === undefined ? '' : ` (${field.note})`}.`,
+      );
 }
 
 function checkCases(

@@ -11,11 +11,12 @@ const folder = mkdtempSync(join(tmpdir(), 'ampmesh-mistakes-'));
 afterAll(() => rmSync(folder, { recursive: true }));
 
 /** Runs ten agents that perform `start` once all have joined. The scenario has no `network`. */
-async function study(name: string, start: string, keys = '') {
+async function study(name: string, start: string, keys = '', observe = '') {
   const path = join(folder, name);
   writeFileSync(
     `${path}.ts`,
-    `export default (index) => ({ start: (c) => c.after(200, 'go'), on(m, c) { if (m.type === 'alarm') { ${start} } } });`,
+    `export default (index) => ({ start: (c) => c.after(200, 'go'), on(m, c) { if (m.type === 'alarm') { ${start} } } });
+export function observe({ totalOf, timeUntil }) { ${observe} }`,
   );
   writeFileSync(
     `${path}.yaml`,
@@ -69,6 +70,32 @@ test('a measured fraction has an interval within 0 and 1, and the methods are se
   expect(JSON.parse(read('summary.json')).points[0].metrics.handedShare.mean).toBe(1);
   // On a narrow screen, each cell is a line of its own with this label.
   expect(report).toContain('<td data-label="informed">');
+});
+
+test('a plot without `x` shows the share of runs with at least each value', async () => {
+  const { read } = await study('spread', "c.measure('informed', c.random())", 'plots: [{ y: informed }]');
+  const [, ...rows] = read('figures/informed-distribution.csv').trim().split('\n');
+  expect(rows.map((row) => Number(row.split(',')[2]).toFixed(2))).toEqual(['1.00', '0.67', '0.33']);
+  expect(read('figures/informed-distribution.svg')).toContain('share of runs with at least this value');
+});
+
+test('an observer can choose the start of a time, and is told of a misspelt metric', async () => {
+  const timed = (name: string, sinceMs: number) =>
+    study(name, '', '', `totalOf('infromed'); timeUntil('informed', true, ${sinceMs});`);
+  const [whole, later] = [await timed('whole', 0), await timed('later', 70)];
+  expect(whole.report).toContain('reads the metric infromed');
+  const [wholeMs, laterMs] = [whole, later].map(({ summary }) => summary.points[0]!.metrics.informed!.mean);
+  expect(wholeMs! - laterMs!).toBe(70);
+});
+
+test('no exponent is fitted to censored runs', async () => {
+  const keys =
+    'parameters: { n: 1 }\nsweep: { n: [1, 2, 3] }\nplots: [{ x: n, y: informed, scale: log-log }]';
+  const fitted = await study('fitted', '', keys, "timeUntil('informed', true)");
+  expect(fitted.read('figures/informed-by-n-log-log.svg')).toContain('fitted exponent');
+  const { report } = await study('censored', '', keys, "timeUntil('informed', false)");
+  expect(report).toContain('No power law was fitted');
+  expect(report).not.toContain('scales as');
 });
 
 test('the axis of values that are never negative begins at 0', () => {

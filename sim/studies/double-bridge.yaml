@@ -13,3 +13,4 @@ behaviour: ./double-bridge.ts
 settings: { exponent: $exponent }
 phases: { bootMs: 500, runMs: $runMs, settleMs: 0 }
 metrics: { majority: share of ants on the busier branch, left: share of ants on the left branch }
+plots: [{ y: left }]

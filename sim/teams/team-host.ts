@@ -9,6 +9,7 @@ import { createSimilarity } from '../../discovery/embed/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { isEnvelopeType } from '../../protocol/messages.ts';
 import { decodeSavedText } from '../../protocol/text/index.ts';
+import { RandomStream } from '../clock/random.ts';
 import { CallFailure, deriveSampleSeed, type SimThought, type Thinker, toolsModel } from '../llm/index.ts';
 import type { Witness } from '../peers/sim-agent.ts';
 import type { EventLoop } from '../programs/event-loop.ts';
@@ -32,7 +33,9 @@ export class TeamHost {
   readonly #init: TeamHostInit;
   readonly #members: readonly Member[];
   readonly #cases: readonly EvalCase[];
-  readonly #answers: { readonly answer: string; readonly end: string; readonly usage: Usage }[] = [];
+  readonly #answers: (Omit<CaseResult, 'question' | 'metrics'> & { readonly usage: Usage })[] = [];
+  /** The members that have called their LLM for the current question. */
+  #called = new Set<Member>();
   /** Messages sent and received, by agent name. */
   readonly #loads = new Map<string, number>();
   readonly #problems = new Set<string>();
@@ -49,7 +52,7 @@ export class TeamHost {
 
   constructor(init: TeamHostInit) {
     this.#init = init;
-    this.#members = listMembers(init.scenario, init.readFile);
+    this.#members = shuffleRoles(listMembers(init.scenario, init.readFile), init.seed);
     this.#cases = listCases(init.scenario, init.readFile);
   }
 
@@ -77,6 +80,7 @@ export class TeamHost {
       similarity: createSimilarity(),
       callModel: (member, model, request, signal) => {
         const usage = this.#usage;
+        this.#called.add(this.#members[member]!);
         const use = (answer: RecordedAnswer): string => {
           usage.calls++;
           usage.tokens += answer.tokenCount;
@@ -99,11 +103,15 @@ export class TeamHost {
       },
       begin: () => {
         beganMs = nowMs();
+        this.#called = new Set();
         this.#usage = { tokens: 0, calls: 0, messages: 0, latencyMs: 0 };
       },
       finish: (answer, end) => {
         this.#usage.latencyMs = nowMs() - beganMs;
-        this.#answers.push({ answer, end, usage: this.#usage });
+        const called = [...this.#called];
+        const agents = called.map(({ name }) => name);
+        const liars = called.flatMap(({ name, says }) => (says === undefined ? [] : name));
+        this.#answers.push({ answer, end, agents, liars, usage: this.#usage });
       },
       warn: (problem) =>
         void (this.#problems.size < problemsMax && this.#problems.add(problem.slice(0, 200))),
@@ -117,12 +125,12 @@ export class TeamHost {
         'AMP-1903',
         `The run ended after ${this.#answers.length} of ${this.#cases.length} questions. Raise \`phases.runMs\`.`,
       );
-    const cases = this.#answers.map(({ answer, end, usage }, at): CaseResult => {
+    const cases = this.#answers.map(({ usage, ...outcome }, at): CaseResult => {
+      const { answer } = outcome;
       const one = this.#cases[at]!;
       return {
         question: one.ask,
-        answer,
-        end,
+        ...outcome,
         metrics: { accuracy: Number(answer !== '' && isRight(one, answer)), ...usage },
       };
     });
@@ -142,9 +150,23 @@ export class TeamHost {
         ...(unanswered === undefined
           ? []
           : [`Questions without an answer count as wrong. One of them ended with: ${unanswered.end}`]),
+        ...this.#describeLiars(),
         ...[...this.#problems].map((problem) => `An agent reported a problem. ${problem}`),
       ],
     };
+  }
+
+  #describeLiars(): readonly string[] {
+    if (this.#members.every(({ says }) => says === undefined)) return [];
+    const isUnused = this.#answers.some(({ liars }) => liars.length === 0);
+    return [
+      'The fixed text of `says` needs no LLM, so it counts as a call with 0 tokens. Lying agents therefore lower `tokens`.',
+      ...(isUnused
+        ? [
+            'For some questions, no lying agent took part (see `liars` in answers.jsonl). The seed decides which agents lie, so use several seeds or `ask.vote`.',
+          ]
+        : []),
+    ];
   }
 
   #callModel(
@@ -195,6 +217,13 @@ export class TeamHost {
   #addLoad(name: string): void {
     this.#loads.set(name, (this.#loads.get(name) ?? 0) + 1);
   }
+}
+
+/** Deals the roles anew among the members of each agent file, because ties between equal bids depend on a member's place. */
+function shuffleRoles(members: readonly Member[], seed: number): readonly Member[] {
+  const random = RandomStream.fromSeed(seed).split('roles');
+  const roles = Map.groupBy(random.shuffle([...members]), ({ path }) => path);
+  return members.map(({ name, path }) => ({ ...roles.get(path)!.pop()!, name }));
 }
 
 /** Returns the JSON list of an agent file's tools. @throws CallFailure if one of them needs approval */

@@ -82,6 +82,8 @@ phases: { bootMs: 100, runMs: 600000, settleMs: 0 }`,
   expect(readFileSync(join(folder, 'first/figures/accuracy-by-tokens.svg'), 'utf8')).toContain(
     'tokens per question',
   );
+  const answers = readFileSync(join(folder, 'first/answers.jsonl'), 'utf8').trim().split('\n');
+  expect(answers.map((line) => JSON.parse(line).liars.length)).toEqual([1, 1, 2, 2]);
   rmSync(join(folder, 'notes'), { recursive: true });
   expect({ ...(await sweep('second')), folder: 'first' }).toEqual(first);
 });
