@@ -131,7 +131,7 @@ function addRuns(sim: Command): void {
 }
 
 async function runScenario(scenario: string, flags: RunFlags, isSweep: boolean): Promise<void> {
-  const opened = openScenario(scenario);
+  const opened = openScenario(scenario, { isOverridden: flags.set.length > 0 });
   const own = resolveKeys(parseGrid(flags.set), opened.parameters);
   const tooMany = isSweep ? undefined : Object.keys(own).find((key) => own[key]!.length > 1);
   if (tooMany !== undefined)

@@ -26,10 +26,20 @@ export function parseEdgeList(
   } catch (error) {
     fail(`${path} cannot be read: ${error instanceof Error ? error.message : String(error)}`);
   }
-  const rows = text.split(/\r\n?|\n/).flatMap((line, at) => {
-    if (/^[\s,;]*([#%]|$)/.test(line)) return [];
-    const cells = line.trim().split(/^[^{]*[,;\t]/.test(line) ? /\s*[,;\t]\s*/ : /\s+/);
-    return [{ line: at + 1, cells: cells.map((cell) => cell.replace(/^"(.*)"$/, '$1')) }];
+  const lines = text.split(/\r\n?|\n/);
+  const isBlank = (line: string) => /^[\s,;]*([#%]|$)/.test(line);
+  // NetworkX writes an edge's attributes in braces.
+  const bare = (lines.find((line) => !isBlank(line)) ?? '').replace(/"[^"]*"|\{.*/g, '');
+  const delimiter = ['\t', ';', ','].find((one) => bare.includes(one)) ?? ' ';
+  const cell = new RegExp(
+    `[${delimiter}] *(?:"((?:[^"]|"")*)" *?(?=[${delimiter}]|$)|([^${delimiter}]*))`,
+    'g',
+  );
+  const rows = lines.flatMap((line, at) => {
+    if (isBlank(line)) return [];
+    const found = [...`${delimiter}${delimiter === ' ' ? line.replaceAll('\t', ' ') : line}`.matchAll(cell)];
+    if (found.some(([, , plain]) => plain?.startsWith('"'))) fail(`${path}:${at + 1} has an unclosed quote`);
+    return [{ line: at + 1, cells: found.map(([, quoted, plain]) => quoted ?? plain!.trim()) }];
   });
   const [first = [], ...rest] = rows.map(({ cells }) => cells);
   const columns = findNamedColumns(first);

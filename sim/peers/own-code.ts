@@ -149,7 +149,7 @@ export class OwnCode {
       awaited !== undefined &&
         !this.isDone() &&
         (awaited in metrics
-          ? 'Some runs reached the end of `runMs` before the condition of `until` was true, so all their metrics describe unfinished runs. Raise `phases.runMs`.'
+          ? 'Some runs reached the end of `runMs` before the condition of `until` was true. If the agents were still active then, all metrics of those runs describe an unfinished process.'
           : `\`until\` names the metric ${awaited}, which some runs never recorded. Check its spelling.`),
       ...this.figures
         .listUnrecorded()

@@ -276,7 +276,7 @@ function checkTopology({ topology, peers }: PeersScenario, fail: Fail): void {
     if (topology.kind === 'file') connectAgents(topology, peers, RandomStream.fromSeed(0));
   } catch (error) {
     if (!(error instanceof AmpError)) throw error;
-    fail('topology', String(error.facts.problem), 'Write one edge per line, such as `0,1`.');
+    fail('topology', String(error.facts.problem), 'See "Graphs" in docs/studies.md.');
   }
 }
 

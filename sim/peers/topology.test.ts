@@ -42,6 +42,8 @@ test.each([
   "0 1 {'weight': 1, 'kind': 2}\n1 2 {}\n",
   '# SNAP\n1\t2\r\n2\t3\r\n3\t2\r\n',
   '\ufeffSource;Target;Weight\r\n"Ann Lee";Bo;1,5\r\nBo;Cy;2\r\n;;\r\n',
+  'source,target\n"Lee, Ann","Lee, Bo"\n"Lee, Bo", "Cy ""C"""\n',
+  '  0   1\n1 \t2\n',
   'Weight,Source,Target\n1,0,1\n1,1,2\n',
   'Id;Target;Source\n7;Bo;Ann\n8;Cy;Bo\n',
   Buffer.from('\ufeffa,b\n0,1\n1,2', 'utf16le'),
@@ -51,5 +53,6 @@ test.each([
 
 test('a bad edge list is refused with its line', () => {
   expect(() => read('0 1\n2\n')).toThrow(/AMP-1903.*edges.txt:2/);
+  expect(() => read('0,1\n"1,2\n')).toThrow(/edges.txt:2 has an unclosed quote/);
   expect(() => read('0 1\n2 3\n')).toThrow(/4 nodes, but `peers` is 3/);
 });

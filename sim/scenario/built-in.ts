@@ -26,7 +26,7 @@ import { resolveName } from './deprecated-names.ts';
 import { gossipModel } from './gossip-model.ts';
 import { kademliaModel } from './kademlia-model.ts';
 import type { ScenarioModel } from './model.ts';
-import { loadScenario, type ScenarioFile } from './scenario-file.ts';
+import { type LoadInit, loadScenario, type ScenarioFile } from './scenario-file.ts';
 
 /** Models of bare peers, of agreement alone, of full peers, and of single mechanisms. */
 export const builtInModels: readonly ScenarioModel[] = [
@@ -58,11 +58,11 @@ const readFile = (path: string) => decodeSavedText(readFileSync(path));
 /** Load a file by path, or a built-in scenario by name. @throws AmpError AMP-1902, AMP-1903 */
 export function openScenario(
   pathOrName: string,
-  models: readonly ScenarioModel[] = builtInModels,
+  { models = builtInModels, isOverridden = false }: Partial<Pick<LoadInit, 'models' | 'isOverridden'>> = {},
 ): ScenarioFile {
   const name = resolveName(pathOrName, (one) => existsSync(join(scenarioFolder, `${one}.yaml`)));
   const path = /^[a-z0-9-]+$/.test(name) ? join(scenarioFolder, `${name}.yaml`) : name;
-  return loadScenario(path, { models, readFile });
+  return loadScenario(path, { models, readFile, isOverridden });
 }
 
 /** All built-in scenarios, by name. */
@@ -70,5 +70,5 @@ export function listScenarios(models: readonly ScenarioModel[] = builtInModels):
   return readdirSync(scenarioFolder)
     .filter((name) => name.endsWith('.yaml'))
     .sort()
-    .map((name) => openScenario(join(scenarioFolder, name), models));
+    .map((name) => openScenario(join(scenarioFolder, name), { models }));
 }

@@ -1,5 +1,6 @@
 /** Lists warnings about an experiment's results, as sentences for the terminal and the HTML report. */
 import { envelopeTypes } from '../../protocol/messages.ts';
+import type { TeamScenario } from '../teams/team-keys.ts';
 import type { FinishedRun } from './run-task.ts';
 import { countCensored, isKnown, sampleReader, typeOf } from './samples.ts';
 import type { ScenarioAbout } from './scenario-file.ts';
@@ -10,6 +11,7 @@ export function listCaveats(about: ScenarioAbout, runs: readonly FinishedRun[]):
   const unused = (about.unusedParameters ?? []).filter((name) => runs.some(({ task }) => name in task.point));
   return [
     describeRefused(runs),
+    describeLiars(runs),
     ...unused.map(
       (name) =>
         `\`$${name}\` is used nowhere in the scenario, so changing ${name} has no effect. Write \`$${name}\` where its value belongs${about.model.name === 'peers' ? `, such as \`settings: { ${name}: $${name} }\`` : ''}.`,
@@ -36,6 +38,24 @@ function describeRefused(runs: readonly FinishedRun[]): string | undefined {
     `Nodes refused ${count} ${count === 1 ? 'message' : 'messages'} in ${refused.length} of ${runs.length} runs. The first error: ${first}`,
     first.includes('AMP-1006') &&
       `Use the type \`question\` and put your own data in \`content\`. The valid types between agents are ${envelopeTypes.join(', ')}.`,
+  ]
+    .filter(Boolean)
+    .join(' ');
+}
+
+function describeLiars(runs: readonly FinishedRun[]): string | undefined {
+  const cases = runs.flatMap(({ task, result: { cases = [] } }) =>
+    (task.settings as TeamScenario).agents?.some(({ says, count }) => says !== undefined && count !== 0)
+      ? cases
+      : [],
+  );
+  if (cases.length === 0) return undefined;
+  const count = cases.filter(({ liars }) => liars.length > 0).length;
+  return [
+    `A lying agent took part in ${count} of the ${cases.length} answers of teams that had one.`,
+    count === 0 && 'These results therefore say nothing about lying.',
+    count < cases.length && 'Without `ask.vote`, the best bidder often answers alone.',
+    count > 0 && 'The fixed text of `says` costs no tokens, so lying agents lower `tokens`.',
   ]
     .filter(Boolean)
     .join(' ');

@@ -97,11 +97,12 @@ export function contrastRuns(
     );
   }
   const measured = findMeasured([...left, ...right]);
-  return metrics.flatMap((metric) =>
-    pairUp(observationsOf(left, metric), observationsOf(right, metric), factor).map((pairs): Contrast => {
+  return metrics.flatMap((metric) => {
+    const pairedBy = [left, right].some((runs) => unitOf(runs, metric) === 'seed') ? 'seed' : 'question';
+    const observe = (runs: readonly FinishedRun[]) => observationsOf(runs, metric, pairedBy);
+    return pairUp(observe(left), observe(right), factor).map((pairs): Contrast => {
       const questionOf = ({ result }: FinishedRun) => result.cases?.[0]?.question;
-      const pairedBy = unitOf(left, metric);
-      if (pairedBy === 'question' && pairs.some(([a, b]) => questionOf(a) !== questionOf(b)))
+      if (pairs.some(([a, b]) => questionOf(a) !== questionOf(b)))
         throw new AmpError('AMP-1903', 'The experiments did not ask the same questions in the same order.');
       const read = (run: FinishedRun) => figureOf(run, metric, measured);
       const values = pairs.flatMap(([a, b]) => {
@@ -116,8 +117,8 @@ export function contrastRuns(
         pairedBy,
         censoredCount: countCensored(pairs.flat(), metric),
       };
-    }),
-  );
+    });
+  });
 }
 
 /** Tests the contrasts as one family. Contrasts with fewer than two pairs are skipped. */

@@ -79,6 +79,8 @@ test('teams are compared by question, even with one seed', () => {
       question: `${i}?`,
       answer: '',
       end: '',
+      agents: [],
+      liars: [],
       metrics: { accuracy: Number(i >= 10 * at) },
     }));
     return { cases, metrics: { accuracy: 1 - at / 2 } };
@@ -90,6 +92,25 @@ test('teams are compared by question, even with one seed', () => {
     count: 20,
     method: 'wilson',
   });
+});
+
+test('a team whose accuracy depends on the seed alone gets an interval over the seeds', () => {
+  const runs = runsOf([0], 6, (_, seed) => {
+    const metrics = { accuracy: Number(seed < 4) };
+    const cases = ['a?', 'b?'].map((question) => ({
+      question,
+      answer: '',
+      end: '',
+      agents: [],
+      liars: [],
+      metrics,
+    }));
+    return { cases, metrics };
+  });
+  const { count, interval } = summarise({ ...about, metrics: ['accuracy'] }, runs).points[0]!.metrics
+    .accuracy!;
+  expect(count).toBe(6);
+  expect(interval.high - interval.low).toBeGreaterThan(0.5);
 });
 
 test('a power law has the exponent and interval of a regression on the logarithms', () => {

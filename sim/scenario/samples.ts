@@ -18,16 +18,30 @@ export interface DescribedFigure extends Described {
   readonly censored?: number;
 }
 
+/**
+ * A metric of each question varies both between questions and between seeds. Averaging over one hides its variation, so
+ * the unit is whichever gives the larger standard error. Pass all runs that are compared with each other.
+ */
 export function unitOf(runs: readonly FinishedRun[], metric: string): Unit {
-  return runs[0]?.result.cases?.[0]?.metrics[metric] === undefined ? 'seed' : 'question';
+  if (runs[0]?.result.cases?.[0]?.metrics[metric] === undefined) return 'seed';
+  const sumSquaredErrors = (unit: Unit) =>
+    groupByPoint(observationsOf(runs, metric, unit)).reduce((sum, group) => {
+      const { deviation, count } = describe(group.map(({ result }) => result.metrics[metric]!));
+      return count < 2 ? sum : sum + deviation ** 2 / count;
+    }, 0);
+  return sumSquaredErrors('seed') > sumSquaredErrors('question') ? 'seed' : 'question';
 }
 
 /**
- * Returns the independent observations of a metric. Usually these are the runs. For a metric of each question, they are
- * the questions, averaged over the seeds. Each has the form of a run whose seed is the number of the question.
+ * Returns the observations of a metric: the runs, or the questions averaged over the seeds. A question has the form of a
+ * run whose seed is the number of the question.
  */
-export function observationsOf(runs: readonly FinishedRun[], metric: string): readonly FinishedRun[] {
-  if (unitOf(runs, metric) === 'seed') return runs;
+export function observationsOf(
+  runs: readonly FinishedRun[],
+  metric: string,
+  unit = unitOf(runs, metric),
+): readonly FinishedRun[] {
+  if (unit === 'seed') return runs;
   return groupByPoint(runs).flatMap((group) =>
     group[0]!.result.cases!.map((one, at) => {
       const value = meanOf(group.map(({ result }) => result.cases![at]!.metrics[metric]!));
@@ -39,9 +53,9 @@ export function observationsOf(runs: readonly FinishedRun[], metric: string): re
 
 /** Returns a function that gives a metric's values in a subset of the runs. */
 export function sampleReader(runs: readonly FinishedRun[], metric: string) {
-  const measured = findMeasured(runs);
+  const [measured, unit] = [findMeasured(runs), unitOf(runs, metric)];
   return (some: readonly FinishedRun[]): readonly number[] =>
-    observationsOf(some, metric).flatMap((run) => figureOf(run, metric, measured) ?? []);
+    observationsOf(some, metric, unit).flatMap((run) => figureOf(run, metric, measured) ?? []);
 }
 
 /**

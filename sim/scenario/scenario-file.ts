@@ -76,6 +76,8 @@ export interface Threshold {
 }
 
 export interface LoadInit {
+  /** The caller replaces parameters and checks the result, so the defaults need not be valid. */
+  readonly isOverridden?: boolean;
   readonly models: readonly ScenarioModel[];
   readonly readFile: (path: string) => string;
 }
@@ -195,7 +197,7 @@ export function loadScenario(path: string, init: LoadInit): ScenarioFile {
   };
   const hasOwnMetrics = model.ownMetricsKeys?.some((key) => tree.entries.has(key)) === true;
   checkNames(file, Object.keys({ ...model.metrics, ...extra }), hasOwnMetrics);
-  resolveScenario(file, {});
+  if (init.isOverridden !== true) resolveScenario(file, {});
   return file;
 }
 

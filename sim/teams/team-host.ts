@@ -150,23 +150,9 @@ export class TeamHost {
         ...(unanswered === undefined
           ? []
           : [`Questions without an answer count as wrong. One of them ended with: ${unanswered.end}`]),
-        ...this.#describeLiars(),
         ...[...this.#problems].map((problem) => `An agent reported a problem. ${problem}`),
       ],
     };
-  }
-
-  #describeLiars(): readonly string[] {
-    if (this.#members.every(({ says }) => says === undefined)) return [];
-    const isUnused = this.#answers.some(({ liars }) => liars.length === 0);
-    return [
-      'The fixed text of `says` needs no LLM, so it counts as a call with 0 tokens. Lying agents therefore lower `tokens`.',
-      ...(isUnused
-        ? [
-            'For some questions, no lying agent took part (see `liars` in answers.jsonl). The seed decides which agents lie, so use several seeds or `ask.vote`.',
-          ]
-        : []),
-    ];
   }
 
   #callModel(

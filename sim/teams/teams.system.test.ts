@@ -84,6 +84,9 @@ phases: { bootMs: 100, runMs: 600000, settleMs: 0 }`,
   );
   const answers = readFileSync(join(folder, 'first/answers.jsonl'), 'utf8').trim().split('\n');
   expect(answers.map((line) => JSON.parse(line).liars.length)).toEqual([1, 1, 2, 2]);
+  expect(readFileSync(join(folder, 'first/report.html'), 'utf8')).toContain(
+    'took part in 4 of the 4 answers',
+  );
   rmSync(join(folder, 'notes'), { recursive: true });
   expect({ ...(await sweep('second')), folder: 'first' }).toEqual(first);
 });

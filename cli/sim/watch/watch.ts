@@ -50,7 +50,7 @@ export function addSimWatch(sim: Command): void {
 async function watch(scenario: string, { seed, set, port, out }: WatchFlags): Promise<void> {
   if (out !== undefined && !/\.html?$/i.test(out))
     throw new AmpError('AMP-1502', `--out takes the name of a page, such as run.html, not "${out}".`);
-  const file = openScenario(scenario);
+  const file = openScenario(scenario, { isOverridden: set.length > 0 });
   const [task, other] = planRuns(file, parseGrid(set), parseSeeds(seed), '');
   if (task === undefined || other !== undefined)
     throw new AmpError('AMP-1502', '`sim watch` shows one run: give one seed, and one value in each --set.');
