@@ -36,6 +36,8 @@ const answerMs = 30_000;
 const peersMs = 60_000;
 /** A node that has just started knows within 10 s whether it reaches its mesh and a leader. */
 const settleMs = 12_000;
+/** Longer than an election. */
+const probeMs = 8_000;
 
 export function addDoctorCommand(program: Command): void {
   withOperatorFlags(program.command('doctor'))
@@ -60,7 +62,7 @@ export function addDoctorCommand(program: Command): void {
           'AMP-1502',
           `The node ${status.name} runs release 0.1.0, which does not support doctor. Upgrade and restart it.`,
         );
-      const checkup = await checkUp(node, peerCount);
+      const checkup = await probeQueues(node, await checkUp(node, peerCount));
       const count = checkup.neighbours.length;
       const problems = [...checkup.problems, ...findMore(status, checkup)];
       if (count < peerCount)
@@ -94,10 +96,39 @@ async function checkUp(node: NodeAccess, peerCount: number): Promise<Checkup> {
 }
 
 /** Whether the node is still finding out something that decides the result. */
-function isSettling({ neighbours, problems, isIsolated, isSeekingLeader }: Checkup): boolean {
+function isSettling({ neighbours, problems, awaited, isIsolated, isSeekingLeader }: Checkup): boolean {
   const isUnexplained = isIsolated && problems.every(({ kind }) => kind !== 'alone');
   const isUnasked = neighbours.some((one) => one.unansweredCount === 0 && one.roundTripMs === undefined);
-  return isUnexplained || isSeekingLeader || isUnasked;
+  return isUnexplained || isSeekingLeader || isUnasked || awaited.length > 0;
+}
+
+/** A node's view of its group lags behind a failure, so "available" is confirmed with a request that needs a commit. */
+async function probeQueues({ agentUrl: url, token }: NodeAccess, checkup: Checkup): Promise<Checkup> {
+  const { toleratedLosses, problems } = checkup;
+  if ((toleratedLosses?.queues ?? -1) < 0) return checkup;
+  const [{ connectAgent, createAgentKey }, { QueueLink }] = await Promise.all([
+    import('../../client/index.ts'),
+    import('../../client/queue/index.ts'),
+  ]);
+  const key = await createAgentKey();
+  const agent = await connectAgent({ nodes: [{ url, token }], name: 'doctor', key, transient: true });
+  const what = await Promise.race([
+    new QueueLink(agent, undefined).call('keepers', {}, { timeoutMs: 0 }).then(
+      () => undefined,
+      (error: AmpError) => `Jobs and queues refused a test request: ${error.what}`,
+    ),
+    sleep(probeMs, `Jobs and queues did not answer a test request within ${probeMs / 1_000} s.`, {
+      ref: false,
+    }),
+  ]).finally(() => agent.close());
+  if (what === undefined) return checkup;
+  const todo =
+    'Check that a majority of the nodes or NATS servers that store them is running, and run this command again.';
+  return {
+    ...checkup,
+    toleratedLosses: { ...toleratedLosses, queues: -1 },
+    problems: [...problems, { kind: 'keepers', level: 'fault', what, todo }],
+  };
 }
 
 /** Finds problems that `doctor` should mention but that the node does not log. */
@@ -127,7 +158,7 @@ function findMore(
     note(
       'redundancy',
       'Jobs and queues stop if one of the nodes that store them (the keepers) fails.',
-      'Run at least three nodes that may store jobs and queues, or two nodes with --work-store. A new node becomes a keeper after a minute.',
+      'Run at least three nodes that may store jobs and queues. A new node becomes a keeper after a minute. If the queues are in NATS, start at least two nodes with --work-store and --remember instead.',
     );
   const administration = toleratedLosses?.administration ?? 1;
   if (administration === 0 && neighbours.length > 0)

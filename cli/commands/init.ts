@@ -50,7 +50,7 @@ export function addInitCommand(program: Command): void {
       '--address <ip>',
       'addresses or host names of this machine, separated by commas (default: loopback)',
     )
-    .option('--port <count>', 'port for connections from other nodes', '4001')
+    .option('--port <number>', 'port for connections from other nodes', '4001')
     .option('--json', 'print JSON')
     .action(runInit);
 }

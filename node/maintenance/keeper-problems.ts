@@ -10,9 +10,13 @@ export function countToleratedKeeperLosses(keeping: ReplicationModule): number |
   const silentCount = keepers.filter(({ isHeard }) => !isHeard).length;
   const { external } = keeping.made?.machine.group ?? {};
   if (external !== undefined && keeping.made?.machine.external?.isFailing === true) return -1;
-  return keepers.length === 0
-    ? null
-    : countSpareKeepers({ keeperCount: keepers.length, silentCount, external });
+  if (keepers.length === 0) return null;
+  const spareCount = countSpareKeepers({ keeperCount: keepers.length, silentCount, external });
+  const { replicaCount = 1, offlineCount = 0 } = external ?? {};
+  // While a NATS server is down, the remaining servers may be the weaker part.
+  return offlineCount === 0
+    ? spareCount
+    : Math.min(spareCount, countSpareKeepers({ keeperCount: replicaCount, silentCount: offlineCount }));
 }
 
 export function findKeeperProblems(keeping: ReplicationModule): readonly Problem[] {

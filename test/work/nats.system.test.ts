@@ -175,6 +175,21 @@ describe.runIf(hasNats)('the work store', () => {
     );
   });
 
+  test('doctor reports a fault as soon as the work store is down', async () => {
+    const { nats, mesh } = await startServer();
+    const node = await mesh.start({ workStore: nats.url });
+    await (await mesh.attach(node, 'asker')).queue('kept').add(1);
+    expect(await runCommand(node, 'doctor')).toMatchObject({
+      code: 0,
+      text: expect.stringContaining('runs: available'),
+    });
+    await nats.stop();
+    expect(await runCommand(node, 'doctor')).toMatchObject({
+      code: 1,
+      text: expect.stringContaining('runs: stopped'),
+    });
+  });
+
   test('a store that has lost its data stops the queues, and a recovery continues from a node', async () => {
     const { nats, mesh } = await startServer();
     const node = await mesh.start({ workStore: nats.url });

@@ -271,11 +271,15 @@ function createTlsOptions(servers: readonly string[]): object {
   } satisfies ConnectionOptions;
 }
 
+/** NATS calls a server offline only after minutes. A stream's leader hears from each replica every second. */
+const silentNanos = 4e9;
+
 function statusOf(info: StreamInfo | undefined): StoreStatus {
   return {
     lastIndex: info?.state.last_seq ?? 0,
     replicaCount: info?.config.num_replicas ?? 0,
-    offlineCount: info?.cluster?.replicas?.filter(({ offline }) => offline).length ?? 0,
+    offlineCount:
+      info?.cluster?.replicas?.filter(({ offline, active }) => offline || active > silentNanos).length ?? 0,
   };
 }
 
