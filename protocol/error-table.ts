@@ -380,7 +380,7 @@ export const errorTable = {
     name: 'behaviour-failed',
     todo: 'Fix the behaviour at the given line. An agent stops when its behaviour throws.',
   },
-  'AMP-2001': { name: 'no-majority', todo: '`ampmesh doctor` shows the current state and how to repair it.' },
+  'AMP-2001': { name: 'no-majority', todo: 'Run `ampmesh doctor` to see how to repair it.' },
   'AMP-2002': {
     name: 'no-such-task',
     todo: 'Check the id. By default, tasks and jobs are deleted 7 days after they end. To see a job, you need the key with which it was started (the file `key` in AMPMESH_HOME).',

@@ -80,7 +80,6 @@ export function kindOfMember(
         stopOffering();
         await Promise.all([votes.drain(), service.drain()]);
       });
-      agent.on('down', () => warn('lost the connection to its node; retrying for five minutes'));
       agent.on('error', (error) => error.code === 'AMP-1403' || warn(error.message));
       agent.on('message', ({ type, to, from, id: parent }) => {
         const content =

@@ -43,6 +43,8 @@ export async function connectAgent(init: AgentInit): Promise<Agent> {
   let current: Welcome | undefined;
   /** The error that ended the agent. Once it is set, nothing can be sent. */
   let over: AmpError | undefined;
+  /** Messages that arrived together with the first welcome, when the caller could not yet have added a listener. */
+  let early: Record<string, unknown>[] | undefined = [];
 
   const connection: Connection = openConnection({
     nodes: init.nodes,
@@ -54,7 +56,7 @@ export async function connectAgent(init: AgentInit): Promise<Agent> {
     reconnectMs: init.reconnectMs,
     reachMs: init.reachMs,
     isTransient: init.transient === true,
-    onMessage: dispatch,
+    onMessage: (message) => (early === undefined ? dispatch(message) : void early.push(message)),
     onWelcome,
     onDown: (reason) => emit('down', reason),
     onLost(error) {
@@ -295,7 +297,16 @@ export async function connectAgent(init: AgentInit): Promise<Agent> {
     await within(Promise.allSettled(sending), flushMsMax);
   }
 
+  function dispatchEarly(): void {
+    const held = early!;
+    early = undefined;
+    // After `close`, they stay unacknowledged, so the node delivers them again.
+    for (const message of held) if (over === undefined) dispatch(message);
+  }
+
   await connection.ready;
+  if (early.length === 0) dispatchEarly();
+  else setTimeout(dispatchEarly, 0);
   const agent: Agent = {
     did: current!.did,
     name: current!.name,

@@ -86,7 +86,7 @@ suite('a scenario file', () => {
     ['an unknown nested key', good.replace('minMs: 10', 'minms: 10'), 9, 29, 'Did you mean `minMs`?'],
     ['a wrong type', good.replace('dials: 5', 'dials: many'), 7, 8, 'Write a whole number.'],
     ['a value out of range', good.replace('dials: 5', 'dials: 500'), 7, 8, 'from 1 to 100'],
-    ['a missing key', good.replace('dials: 5\n', ''), 1, 1, 'Add `dials:` here.'],
+    ['a missing key', good.replace('dials: 5\n', ''), 1, 1, 'Add `dials:` here (the number of'],
     ['an unknown kind', good.replace('kind: uniform', 'kind: unifrom'), 9, 20, 'Did you mean `uniform`?'],
     ['an unknown model', good.replace('model: gossip', 'model: gosip'), 3, 8, 'Did you mean `gossip`?'],
     [
