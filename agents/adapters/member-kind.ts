@@ -104,7 +104,7 @@ async function doTask(worker: OutsideWorker, work: Work, seat: AgentSeat): Promi
     const { value: content, attachments } = await withTaskFolder(seat.agent, input, (place) =>
       worker.work({ work, text, ...place }, seat),
     );
-    if (content === '' && attachments.length === 0) throw new Error('it ended without a result');
+    if (content === '' && attachments.length === 0) throw new Error('it printed nothing and wrote no file');
     seat.note('is done');
     if (attachments.length === 0) return content;
     work.note({ attachments });

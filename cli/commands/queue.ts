@@ -340,7 +340,12 @@ async function changeTasks({ agent, queue, id, flags }: Asked, change: Queue['re
   while (ids.length > 0);
 }
 
-async function configure({ queue, flags }: Asked): Promise<void> {
+async function configure({ agent, queue, flags }: Asked): Promise<void> {
+  // Settings may be made before the first task, so an unknown name is not an error.
+  await checkQueueExists({ agent, queue }).catch((error: AmpError) => {
+    if (error.code !== 'AMP-1502') throw error;
+    note(`Warning: ${error.what} The settings apply to a new queue of that name.`);
+  });
   const set = await queue.configure({
     leaseMs: readSpanMs('--lease', flags.lease),
     tries: readWhole('--tries', flags.tries),

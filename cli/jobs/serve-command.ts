@@ -36,6 +36,8 @@ export async function serveCommand(name: string, words: readonly string[], flags
   if (words.length === 0)
     throw new AmpError('AMP-1502', 'Name the program after --, or a coding agent with --acp.');
   checkStartable(words[0]!);
+  if (words.some((word) => word !== '{}' && word.includes('{}')))
+    note("Warning: {} is replaced by the task's value only where it is a whole argument.");
   const concurrency = readWhole('--concurrency', flags.concurrency);
   const checkpointMs = readSpanMs('--checkpoint', flags.checkpoint);
   const agent = await connectWorker(flags);

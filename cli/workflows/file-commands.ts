@@ -28,7 +28,7 @@ import { block, command, json, note, print, table } from '../screen.ts';
 import { deliverFlow, followFlow } from './follow-flow.ts';
 import { listPastRuns } from './past-runs.ts';
 import { listPlans, listStaff, planFlow } from './plan-flow.ts';
-import { readFlowFile, readSetFlags, refuseMisspeltValues } from './read-flow-file.ts';
+import { checkSetNames, readFlowFile, readSetFlags } from './read-flow-file.ts';
 import { describeFlowCost } from './show-flow.ts';
 import { suggestPattern } from './suggest-pattern.ts';
 
@@ -46,8 +46,9 @@ export async function runFlowFile(path: string, flags: FlowFlags): Promise<void>
   const file = readFlowFile(path);
   const set = readSetFlags(flags.set);
   const flow = file.located((written) => checkFlow(written, { set }));
-  refuseMisspeltValues(set, file.written);
-  for (const warning of [...file.warnings, ...listApprovalWarnings(flow)]) note(`Warning: ${warning}`);
+  const unused = checkSetNames(set, file.written);
+  for (const warning of [...file.warnings, ...unused, ...listApprovalWarnings(flow)])
+    note(`Warning: ${warning}`);
   const isInteractive = process.stdin.isTTY && process.stderr.isTTY && flags.yes !== true;
   if (
     listIgnoredApprovals(flow).length > 0 &&
@@ -94,7 +95,7 @@ export async function checkFlowFile(path: string, flags: FlowFlags): Promise<voi
   const file = readFlowFile(path);
   const set = readSetFlags(flags.set);
   const flow = file.located((written) => checkFlow(written, { set }));
-  refuseMisspeltValues(set, file.written);
+  const unused = checkSetNames(set, file.written);
   let staff: Awaited<ReturnType<typeof listStaff>> = [];
   try {
     await asPerson(flags, async (agent) => {
@@ -115,7 +116,12 @@ export async function checkFlowFile(path: string, flags: FlowFlags): Promise<voi
     agents: staff.flatMap(({ step, found }) => (step === name ? found : [])),
   }));
   const lacks = staff.flatMap(({ lack }) => lack ?? []);
-  const warnings = [...file.warnings, ...listApprovalWarnings(flow), ...staff.flatMap(({ risks }) => risks)];
+  const warnings = [
+    ...file.warnings,
+    ...unused,
+    ...listApprovalWarnings(flow),
+    ...staff.flatMap(({ risks }) => risks),
+  ];
   if (flags.json === true) return print(json({ steps, lacks, warnings }));
   for (const { name } of flow.steps.filter((step) => 'each' in step))
     note(

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { checkFlow } from '../../client/workflow/index.ts';
-import { parseFlowText, readFlowFile, refuseMisspeltValues } from './read-flow-file.ts';
+import { checkSetNames, parseFlowText, readFlowFile } from './read-flow-file.ts';
 
 const check = (text: string) => parseFlowText(text, 'f.yaml').located(checkFlow);
 
@@ -66,7 +66,8 @@ test('each example is a valid workflow of under 40 lines, also with Windows line
 
 test('a misspelt --set name is refused, and an extra value is not', () => {
   const written = { set: { id: '1', amount: '5' }, steps: { pay: { ask: 'Pay {{id}} {{amount}}' } } };
-  expect(() => refuseMisspeltValues({ ID: '2' }, written)).toThrow('--set id');
-  expect(() => refuseMisspeltValues({ amont: '2' }, written)).toThrow('--set amount');
-  expect(() => refuseMisspeltValues({ id: '2', note: 'urgent' }, written)).not.toThrow();
+  expect(() => checkSetNames({ ID: '2' }, written)).toThrow('--set id');
+  expect(checkSetNames({ di: '2' }, written)).toEqual([expect.stringContaining('Did you mean "id"?')]);
+  expect(() => checkSetNames({ amont: '2' }, written)).toThrow('--set amount');
+  expect(() => checkSetNames({ id: '2', note: 'urgent' }, written)).not.toThrow();
 });

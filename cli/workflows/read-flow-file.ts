@@ -4,6 +4,7 @@ import { distance } from 'fastest-levenshtein';
 import { readSaved } from '../../agents/yaml/read-agent-file.ts';
 import { FlowMistakes, flowNameForm, type WrittenFlow } from '../../client/workflow/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { suggest } from '../../protocol/suggest.ts';
 import { describeYamlProblem, parseYamlFile, type YamlProblem } from '../../protocol/text/yaml-file.ts';
 
 export interface FlowFile<Written = WrittenFlow> {
@@ -62,13 +63,17 @@ export function readSetFlags(all: readonly string[] = []): Record<string, string
 
 /**
  * Refuses a `--set` name that the file never mentions and that differs from a default only in case or by one character.
- * The workflow would silently run with the default.
+ * The workflow would silently run with the default. Returns a warning for each other such name, if a default is in use.
  * @throws AmpError AMP-1502
  */
-export function refuseMisspeltValues(set: Readonly<Record<string, string>>, written: WrittenFlow): void {
+export function checkSetNames(
+  set: Readonly<Record<string, string>>,
+  written: WrittenFlow,
+): readonly string[] {
   const words = new Set(JSON.stringify(written).split(/[^\p{L}\p{N}_-]+/u));
   const unset = Object.keys(written.set ?? {}).filter((name) => !Object.hasOwn(set, name));
-  for (const name of Object.keys(set).filter((one) => !words.has(one))) {
+  const unused = Object.keys(set).filter((one) => !words.has(one));
+  for (const name of unused) {
     const meant = unset.find(
       (other) => distance(name.toLowerCase(), other.toLowerCase()) <= (other.length > 3 ? 1 : 0),
     );
@@ -78,4 +83,9 @@ export function refuseMisspeltValues(set: Readonly<Record<string, string>>, writ
         `The workflow does not use "${name}". Did you mean --set ${meant}? Otherwise declare "${name}" under "set:".`,
       );
   }
+  if (unset.length === 0) return [];
+  return unused.map(
+    (name) =>
+      `The workflow never mentions "${name}", and uses its default for ${unset.join(', ')}.${suggest(name, unset)}`,
+  );
 }
