@@ -228,7 +228,7 @@ export const settings: Readonly<Record<SettingName, Setting>> = {
     kind: 'list',
     fallback: [],
     about:
-      'message types and `context.action` values; the node holds a matching message until a person approves it (see ampmesh approvals)',
+      'messages that the node holds back until a person approves them; list message types or `context.action` values (see ampmesh approvals)',
   },
   modelSlots: {
     kind: 'list',
@@ -258,7 +258,7 @@ export const settings: Readonly<Record<SettingName, Setting>> = {
     fallback: 'owner',
     choices: ['owner', 'model', 'evidence'],
     about:
-      'a claim becomes a fact with two independent supporters; this sets what must differ between them, and owner means both the node and the LLM',
+      'a claim in the knowledge graph becomes a fact when two independent agents support it; this setting defines independent; with owner, the agents must use different nodes and different LLMs',
   },
   embedder: {
     kind: 'choice',
@@ -288,7 +288,7 @@ export const settings: Readonly<Record<SettingName, Setting>> = {
   keepEvents: {
     kind: 'count',
     fallback: 20_000,
-    about: 'how many events to keep, and how many messages to keep for ampmesh why',
+    about: 'number of events to keep; the same number of messages is kept for the command "ampmesh why"',
     must: beSome,
   },
   keepDeadLetters: {
@@ -305,13 +305,13 @@ export const settings: Readonly<Record<SettingName, Setting>> = {
   keepAgentsDays: {
     kind: 'count',
     fallback: 0,
-    about: 'remove an agent that holds its own private key after this many days offline; 0 never removes it',
+    about: 'days that an agent may stay offline before the node forgets it; 0 means no limit; applies only to agents that connect with their own key',
   },
   agentSilenceMs: {
     kind: 'count',
     fallback: 120_000,
     about:
-      'disconnect an agent that answers no ping for this many ms; the limit is ten times as long for agents that connect over loopback',
+      'disconnect an agent that has not answered pings for this many ms; agents on this machine get ten times as long',
     must: { be: '1000 or more', fits: (text) => Number(text) >= 1_000 },
   },
   logLevel: {
