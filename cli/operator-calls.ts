@@ -12,7 +12,7 @@ export type OperatorFlags = NodeChoice;
 export function withOperatorFlags(command: Command): Command {
   return addNodeFlags(
     command,
-    "access token; on the node's machine, the operator's token is used by default",
+    'access token; on the node\'s own machine, the default is the file "token" in the node\'s data folder',
   );
 }
 

@@ -66,7 +66,7 @@ export const settings: Readonly<Record<SettingName, Setting>> = {
   host: {
     kind: 'list',
     fallback: ['127.0.0.1', '::1'],
-    about: 'listen addresses for agents and HTTP',
+    about: 'IP addresses on which the node listens for agents and HTTP clients',
   },
   port: {
     kind: 'count',
@@ -78,7 +78,7 @@ export const settings: Readonly<Record<SettingName, Setting>> = {
     kind: 'text',
     fallback: '',
     about:
-      'PEM file with the TLS certificate chain for the agent and HTTP port; if this is set, other machines must use TLS',
+      'PEM file with the TLS certificate chain for the agent and HTTP port; once this is set, clients on other machines must use TLS',
     isPath: true,
   },
   tlsKey: {
@@ -91,14 +91,13 @@ export const settings: Readonly<Record<SettingName, Setting>> = {
     kind: 'list',
     fallback: ['/ip4/127.0.0.1/tcp/0', '/ip4/127.0.0.1/tcp/0/ws'],
     about:
-      'libp2p addresses (multiaddrs) on which to listen for other nodes; the default is loopback, or all interfaces with --join',
+      'libp2p addresses (multiaddrs) on which to listen for other nodes. With `--join`, the default changes from loopback to all interfaces',
     must: beMultiaddr,
   },
   announce: {
     kind: 'list',
     fallback: [],
-    about:
-      'libp2p addresses to advertise instead of the listen addresses, for a node behind a forwarded port',
+    about: 'libp2p addresses to advertise instead of those in `listen`, such as that of a forwarded port',
     must: beMultiaddr,
   },
   bootstrap: {
@@ -117,43 +116,43 @@ export const settings: Readonly<Record<SettingName, Setting>> = {
     kind: 'list',
     fallback: [],
     about:
-      'STUN servers as host:port, which let nodes behind NATs connect directly by WebRTC; needs the package @libp2p/webrtc',
+      'STUN servers, each as `host:port`. They let nodes behind NATs connect directly by WebRTC. You must install the package `@libp2p/webrtc`',
     must: { be: 'host:port', fits: (text) => /^[\w.-]+:\d+$/.test(text) },
   },
   swarmKey: {
     kind: 'text',
     fallback: '',
-    about: 'pre-shared key of a closed mesh, 64 hexadecimal digits',
+    about: 'secret that all nodes of a closed mesh share, written as 64 hexadecimal digits',
     isSecret: true,
     must: { be: '64 hexadecimal digits', fits: (text) => /^([0-9a-f]{64})?$/i.test(text) },
   },
   operators: {
     kind: 'list',
     fallback: [],
-    about: 'ids (DIDs) of the operator nodes; this node accepts the access tokens that those nodes issue',
+    about: 'ids (DIDs) of the nodes that administer the mesh and whose access tokens this node accepts',
   },
   keepers: {
     kind: 'list',
     fallback: [],
     about:
-      'ids (DIDs) of the nodes that may store jobs and queues as Raft voters; if empty, any node may store them',
+      'ids (DIDs) of the nodes that may store jobs and queues as Raft voters. If the list is empty, any node may store them',
   },
   neverKeeper: {
     kind: 'switch',
     fallback: false,
-    about: 'never store jobs and queues on this node; for laptops and other machines that come and go',
+    about: 'never store jobs and queues on this node; use this on a machine that is often offline',
   },
   workStore: {
     kind: 'text',
     fallback: '',
     about:
-      'URLs of NATS JetStream servers that store jobs and queues, such as nats://a:4222,nats://b:4222; if empty, the nodes store them with Raft',
+      'URLs of NATS JetStream servers that store jobs and queues, such as `nats://a:4222,nats://b:4222`. By default, the nodes store jobs and queues themselves, with Raft',
     isSecret: true,
   },
   workStoreCreds: {
     kind: 'text',
     fallback: '',
-    about: 'credentials file for the NATS servers in workStore',
+    about: 'credentials file for the NATS servers that the setting `workStore` names',
     isPath: true,
   },
   hosts: {
@@ -169,7 +168,7 @@ export const settings: Readonly<Record<SettingName, Setting>> = {
   webhooks: {
     kind: 'list',
     fallback: [],
-    about: 'allowed targets of A2A push notifications, as host or host:port',
+    about: 'hosts to which the node may send A2A push notifications, each as `host` or `host:port`',
   },
   otlpUrl: {
     kind: 'text',
@@ -179,7 +178,7 @@ export const settings: Readonly<Record<SettingName, Setting>> = {
   otlpHeaders: {
     kind: 'list',
     fallback: [],
-    about: 'HTTP headers for the collector, each as name=value',
+    about: 'HTTP headers to send to the OpenTelemetry collector, each as `name=value`',
     isSecret: true,
   },
   notifyUrl: {
@@ -191,13 +190,12 @@ export const settings: Readonly<Record<SettingName, Setting>> = {
   notifyCommand: {
     kind: 'text',
     fallback: '',
-    about:
-      "command to run when a request needs a person's approval; the command gets the notification on standard input",
+    about: "command to run when a request needs a person's approval; the details are on standard input",
   },
   agentFolder: {
     kind: 'text',
     fallback: '',
-    about: 'folder of agent files that the operator may edit and start in the web UI',
+    about: 'folder of agent files that users with the `operate` permission may edit and run in the web UI',
     isPath: true,
   },
   blobBytesMax: { kind: 'count', fallback: 2 * 2 ** 30, about: 'size limit for one file, in bytes' },
@@ -222,50 +220,53 @@ export const settings: Readonly<Record<SettingName, Setting>> = {
     kind: 'share',
     fallback: 0.2,
     about:
-      'an agent receives a broadcast only if the similarity to its capabilities is at least this value; an agent can set its own value',
+      "minimum similarity, from 0 to 1, between a broadcast request and an agent's capabilities. Below this value, the agent does not receive the request. An agent can set its own threshold",
   },
   gates: {
     kind: 'list',
     fallback: [],
     about:
-      'messages that the node holds back until a person approves them; list message types or `context.action` values (see ampmesh approvals)',
+      "kinds of message that need a person's approval (`ampmesh approvals`) before this node's agents may send them. Each item is a message type, such as `award`, or a value of the message field `context.action`, such as `deploy`",
   },
   modelSlots: {
     kind: 'list',
     fallback: ['4'],
-    about: 'how many calls may run at once on an LLM server: N for every server, or URL=N for one server',
+    about:
+      'maximum number of concurrent calls to each LLM server. For example, `8,http://127.0.0.1:11434=2` allows 2 calls to that server and 8 calls to each other server',
   },
   modelOrder: {
     kind: 'choice',
     fallback: 'priority',
     choices: ['priority', 'round-robin', 'fifo'],
-    about: 'scheduling order of waiting LLM calls',
+    about:
+      'order in which waiting LLM calls start. With `priority`, agents with a higher priority go first. With `round-robin`, agents take turns. With `fifo`, the oldest call goes first',
   },
   has: {
     kind: 'list',
     fallback: [],
-    about: 'resources that this machine offers to agents: gpu-memory=24GB, model=NAME, tool=NAME',
+    about:
+      'resources of this machine, such as `gpu-memory=24GB,model=qwen3,tool=ffmpeg`. An agent whose file lists `needs` connects only to a node that has those resources',
   },
   index: {
     kind: 'choice',
     fallback: 'auto',
     choices: ['auto', 'gossip', 'dht', 'both'],
     about:
-      "where agents' capabilities are published: to every node (gossip), in the Kademlia DHT, or both; auto switches to the DHT when the mesh is large",
+      "how the node publishes its agents' capabilities. `gossip` sends them to every node, and `dht` stores them in the Kademlia DHT. `auto` uses both methods in a small mesh, and only the DHT in a large mesh",
   },
   independence: {
     kind: 'choice',
     fallback: 'owner',
     choices: ['owner', 'model', 'evidence'],
     about:
-      'a claim in the knowledge graph becomes a fact when two independent agents support it; this setting defines independent; with owner, the agents must use different nodes and different LLMs',
+      'how two agents must differ so that their support turns a claim in the knowledge graph into a fact. `owner` requires different nodes and different LLMs. `model` requires only different LLMs. `evidence` requires that the agents cite different evidence',
   },
   embedder: {
     kind: 'choice',
     fallback: 'auto',
     choices: ['auto', 'multilingual', 'builtin', 'remote', 'transformers'],
     about:
-      'embedding model for semantic search; auto is an English model (23 MB) and multilingual covers 50 languages (480 MB); if the download fails, builtin is used',
+      'embedding model for semantic search. `auto` downloads an English model (23 MB), and `multilingual` downloads a model for 50 languages (480 MB). `builtin` needs no download, and is used if a download fails. `remote` calls the service at `embedderUrl`. `transformers` runs the model `embedderModel` on this machine',
   },
   embedderUrl: {
     kind: 'text',
@@ -275,20 +276,19 @@ export const settings: Readonly<Record<SettingName, Setting>> = {
   embedderModel: {
     kind: 'text',
     fallback: '',
-    about: 'name of the embedding model, if embedder is remote or transformers',
+    about: 'name of the embedding model to use when the setting `embedder` is `remote` or `transformers`',
   },
   embedderKey: { kind: 'text', fallback: '', about: 'API key of the embeddings service', isSecret: true },
   embedderModelsFolder: {
     kind: 'text',
     fallback: '',
-    about:
-      'folder with the files of the embedding model; if empty, the files are downloaded from the Hugging Face hub',
+    about: 'folder to load the embedding model from, instead of downloading the model from Hugging Face',
     isPath: true,
   },
   keepEvents: {
     kind: 'count',
     fallback: 20_000,
-    about: 'number of events to keep; the same number of messages is kept for the command "ampmesh why"',
+    about: 'number of events to keep, and also the number of messages to keep for `ampmesh why`',
     must: beSome,
   },
   keepDeadLetters: {
@@ -305,13 +305,14 @@ export const settings: Readonly<Record<SettingName, Setting>> = {
   keepAgentsDays: {
     kind: 'count',
     fallback: 0,
-    about: 'days that an agent may stay offline before the node forgets it; 0 means no limit; applies only to agents that connect with their own key',
+    about:
+      'number of days that an agent may stay offline before the node forgets it (0 means no limit). The limit applies only to agents that hold their own private key',
   },
   agentSilenceMs: {
     kind: 'count',
     fallback: 120_000,
     about:
-      'disconnect an agent that has not answered pings for this many ms; agents on this machine get ten times as long',
+      "how long the node waits for an agent to answer pings before it disconnects the agent, in ms. For agents on the node's own machine, the node waits ten times as long",
     must: { be: '1000 or more', fits: (text) => Number(text) >= 1_000 },
   },
   logLevel: {

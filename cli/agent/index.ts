@@ -26,7 +26,10 @@ export function addCareCommands(agent: Command): void {
     )
     .option('--url <url>', 'the model server (env: AMPMESH_MODEL_URLS, OLLAMA_HOST, OPENAI_BASE_URL)')
     .option('--model <name>', 'name of the model on the model server')
-    .option('--key <place>', 'source of the API key: env:NAME or file:PATH')
+    .option(
+      '--key <place>',
+      'where to read the API key: env:NAME for an environment variable, or file:PATH for a file',
+    )
     .action(async (names, flags) => (await import('./new-agent.ts')).writeNewAgents(names, flags));
   add(
     'check <file>',

@@ -57,7 +57,7 @@ export function addAgentCommand(program: Command): void {
       '[file...]',
       'an agent file (see docs/agents.md), a CrewAI agents.yaml, a Claude Code subagent file, or a simulator agent (a behaviour file) from `ampmesh sim new`',
     )
-    .summary('run an agent: an LLM agent file, a command, a coding agent or a simulator agent')
+    .summary('run an agent, which can be an LLM agent file, a command, a coding agent or a simulator agent')
     .addHelpText(
       'before',
       `Examples:
@@ -78,7 +78,10 @@ export function addAgentCommand(program: Command): void {
     .option('--token-file <file>', 'read the token from this file (env: AMPMESH_TOKEN_FILE)')
     .option('--name <name>', "agents are called <name>-<number> (default: the file's name)")
     .option('--count <n>', 'how many agents to run here', '1')
-    .option('--first <n>', "number in the first agent's name (default: the lowest unused number)")
+    .option(
+      '--first <n>',
+      'number to append to the name of the first agent; further agents count up from it (default: the lowest unused number)',
+    )
     .option('--of <n>', 'total number of agents on all machines (default: --count)')
     .option(
       '--set <name=value>',
@@ -88,7 +91,10 @@ export function addAgentCommand(program: Command): void {
     )
     .option('--url <url>', 'for a CrewAI or Claude Code file: the model server')
     .option('--model <name>', 'for a CrewAI or Claude Code file: the model name')
-    .option('--key <place>', 'source of the API key: env:NAME or file:PATH')
+    .option(
+      '--key <place>',
+      'where to read the API key: env:NAME for an environment variable, or file:PATH for a file',
+    )
     .option('--for <time>', 'stop after this time, like 30s or 2h (default: at Ctrl-C)')
     .option('--json', 'print the result as JSON instead of a timeline')
     .action(runCommand);

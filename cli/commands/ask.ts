@@ -103,7 +103,7 @@ Exit codes: 0 complete; 1 something is missing or could not be read, or an agent
     )
     .option(
       '--same-as <question>',
-      'reuse the cached answer to this earlier question, and treat the two questions as the same from now on',
+      'name an earlier question that means the same as this one; its cached answer is reused, now and in the future',
     )
     .option(
       '--as-me',

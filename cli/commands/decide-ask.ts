@@ -39,7 +39,7 @@ export function addDecideAskCommand(decisions: Command): void {
   decisions
     .command('ask <question>')
     .summary(
-      'let agents vote on a question; if the vote is undecided, they debate, and then a person is asked',
+      'let agents vote on a question; if the vote is undecided, the agents debate, and a person decides as a last resort',
     )
     .addHelpText(
       'before',
@@ -66,7 +66,7 @@ export function addDecideAskCommand(decisions: Command): void {
     )
     .option(
       '--byzantine',
-      'count the votes by BFT consensus; each node may have only one voter, and the option with the most votes wins',
+      'count the votes by BFT consensus. The option with the most votes wins. Each node may have only one voter',
     )
     .option('--ballot-seconds <seconds>', 'time limit for each round of voting', '10')
     .option('--phase-seconds <seconds>', 'time for each phase of a debate', '30')

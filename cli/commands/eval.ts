@@ -55,7 +55,7 @@ Each strategy is compared with the first one.
     )
     .option(
       '--strategy <names>',
-      'strategies to compare, separated by commas (default: "one,team"; "facts" is added if the questions have a facts field)',
+      'strategies to compare, separated by commas (default: "one,team"; if the cases file lists facts, the strategy "facts" also runs)',
     )
     .option('--limit <count>', 'use only this many questions from the start of the file')
     .option('--append <text>', 'add this to every question, such as "Answer in one short sentence."')

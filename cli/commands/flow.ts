@@ -78,7 +78,10 @@ export function addFlowCommand(program: Command): void {
   withValues('run <file>', 'start a workflow and follow its progress')
     .option('--attach <file>', 'a file to attach to the steps; may be repeated', several)
     .option('--detach', "print the run's id and exit")
-    .option('--yes', 'start without asking for confirmation, even if a step could bypass an approval')
+    .option(
+      '--yes',
+      'start without asking for confirmation, even if the workflow has a step that could run without its approval',
+    )
     .option('--id <id>', 'idempotency key: repeating the command does not start a second run')
     .option(...out)
     .action(runFlowFile);
@@ -148,7 +151,7 @@ export function addFlowCommand(program: Command): void {
   addPersonCommand(
     parent,
     'rules [file]',
-    'show the rules that apply to all workflows; an operator can set the rules from a file',
+    'show the rules that apply to all workflows; with a file, replace the rules (needs the operate permission)',
   ).action(showOrSetRules);
   parent
     .command('suggest <goal>')

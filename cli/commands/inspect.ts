@@ -145,7 +145,10 @@ export function addLookCommands(program: Command): void {
     '  ampmesh events\n  ampmesh events -f\n  ampmesh events --job <id> --shares',
   )
     .option('-f, --follow', 'keep printing new events')
-    .option('--job <id>', 'show only this job, by message id or space id')
+    .option(
+      '--job <id>',
+      'show only the events of one job; give the id of its request message or of its space',
+    )
     .option('--full', 'do not shorten messages')
     .option('--shares', 'show the percentage of the messages that each agent sent')
     .action(showEvents);

@@ -15,7 +15,7 @@ import { readEnd } from './token.ts';
 export function addMeshCommand(program: Command): void {
   const mesh = program
     .command('mesh')
-    .summary('manage the member nodes and the operators')
+    .summary('manage which nodes belong to the mesh and which nodes administer it')
     .addHelpText(
       'before',
       `Examples, at an operator node, such as the one that "ampmesh init" made:

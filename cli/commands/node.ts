@@ -34,11 +34,11 @@ export function addNodeCommand(program: Command): void {
     .option('--config <file>', 'YAML file with settings (env: AMPMESH_CONFIG)')
     .option(
       '--join <link>',
-      'join a mesh: give the join link, a file that contains the link, or - for stdin; the link and the other flags are saved for later starts',
+      'join a mesh. Give the join link, a file that contains the link, or - for stdin. The node saves the link and your other flags for later starts',
     )
     .option(
       '--remember',
-      'on a node that has joined a mesh: save the other flags of this command for later starts, except those that hold a secret',
+      'save the other flags of this command for later starts. Flags that hold a secret are not saved. The node must already have joined a mesh',
     );
   for (const name of settingNames) {
     const { kind, about } = settings[name];

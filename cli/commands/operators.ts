@@ -24,14 +24,16 @@ export function addOperatorCommands(mesh: Command): void {
     );
   const add = (name: string, summary: string) =>
     withOperatorFlags(operators.command(name, { isDefault: name === 'list' }).summary(summary));
-  add('list', 'list the operators and recovery keys').action(async (flags: OperatorFlags) => {
-    const members = await callAsOperator<MeshMembers>(flags, 'GET /members');
-    print(flags.json === true ? json(members) : operatorTable(members));
-  });
-  add('add <node>', 'make a node an operator').action((node: string, flags: OperatorFlags) =>
-    change(flags, { change: 'add-operator', node }),
+  add('list', 'list the nodes that administer the mesh (the operators), and the recovery keys').action(
+    async (flags: OperatorFlags) => {
+      const members = await callAsOperator<MeshMembers>(flags, 'GET /members');
+      print(flags.json === true ? json(members) : operatorTable(members));
+    },
   );
-  add('remove <node>', 'remove an operator or a recovery key, and revoke the tokens that it issued')
+  add('add <node>', 'make a node an operator, which may issue tokens and admit or remove nodes').action(
+    (node: string, flags: OperatorFlags) => change(flags, { change: 'add-operator', node }),
+  );
+  add('remove <node>', 'remove an operator node or a recovery key, and revoke the tokens that it issued')
     .option(
       '--keep-tokens',
       'do not revoke the tokens that this operator issued; never use this flag if the machine may have been stolen',
@@ -39,9 +41,11 @@ export function addOperatorCommands(mesh: Command): void {
     .action((node: string, flags: OperatorFlags & { readonly keepTokens?: boolean }) =>
       change(flags, { change: 'remove-operator', node, keepTokens: flags.keepTokens }),
     );
-  add('recover <key-file>', 'make this node an operator, with the recovery key from "ampmesh init"').action(
-    async (file: string, flags: OperatorFlags) =>
-      change(flags, { change: 'recover-operator', record: await signRecovery(file, flags) }),
+  add(
+    'recover <key-file>',
+    'use the recovery key that "ampmesh init" wrote to make this node an operator (a node that administers the mesh)',
+  ).action(async (file: string, flags: OperatorFlags) =>
+    change(flags, { change: 'recover-operator', record: await signRecovery(file, flags) }),
   );
 }
 

@@ -86,7 +86,7 @@ export function addQueueCommand(program: Command): void {
     .option('--after <id...>', 'start only after these tasks are done')
     .option(
       '--keys <key...>',
-      'names to lock while the task runs; other tasks that lock the same names must wait; locking "a" also locks "a/b"',
+      'names, such as file paths, that the task locks while it runs. Other tasks that need the same names must wait. Locking "a" also locks "a/b"',
     )
     .option('--tries <count>', "maximum attempts (default: the queue's setting)")
     .option('--timeout <time>', 'time limit for each attempt')
@@ -99,7 +99,7 @@ export function addQueueCommand(program: Command): void {
     .addOption(
       new Option(
         '--overlap <policy>',
-        'with --cron: what to do while the previous task is still running (default: allow)',
+        'with --cron: what to do if the next task is due before the previous one has ended (default: allow)',
       ).choices(scheduleOverlaps),
     )
     .option('--wait', 'wait for the tasks and print their results instead of their ids')
@@ -116,7 +116,7 @@ export function addQueueCommand(program: Command): void {
     )
     .option(
       '--acp <command>',
-      'command that starts a coding agent to work on a task board; give "board" as the queue name to use this repository\'s board',
+      'command that starts a coding agent for each task of a task board; the queue name "board" means this repository\'s board',
     )
     .option(
       '--setup <command>',
@@ -124,7 +124,7 @@ export function addQueueCommand(program: Command): void {
     )
     .option(
       '--timeout <time>',
-      "for a task board: time limit that applies separately to the setup and to the agent's work (default: 1h)",
+      'for a task board: time limit for the --setup command; the agent then gets the same amount of time for its work (default: 1h)',
     )
     .action(serveCommand);
   add('tasks <queue>', 'list the tasks of a queue', listTasks).addOption(
@@ -154,7 +154,7 @@ export function addQueueCommand(program: Command): void {
     );
   add(
     'purge <queue>',
-    'delete your tasks that have ended, and their results; --operator includes all users',
+    'delete your tasks that have ended, and their results; with --operator, delete those of all users',
     (asked) =>
       clearTasks(asked, asked.flags.state === undefined ? endedStates : [asked.flags.state], 'deleted'),
   ).addOption(new Option('--state <state>', 'delete only tasks in this state').choices(endedStates));

@@ -101,7 +101,7 @@ More: docs/task-board.md
     .option('--after <id...>', 'start only after the commits of these tasks have been merged')
     .option(
       '--paths <path...>',
-      "files or folders that no other task may reserve at the same time, relative to the repository's top folder",
+      'files or folders to reserve for this task, so that no other task gets them at the same time; give paths relative to the repository root',
     )
     .option(
       '--from <file>',

@@ -23,7 +23,7 @@ export function addPersonCommand(parent: Command, usage: string, summary: string
     .option('--token-file <file>', 'read the token from this file (env: AMPMESH_TOKEN_FILE)')
     .option(
       '--operator',
-      "act as the node's operator, to include other users' work; this reads the file \"token\" in the node's data folder",
+      'include other users\' work, by using the file "token" in the node\'s data folder, which grants every permission',
     )
     .option('--json', 'print one line of JSON for each item');
 }

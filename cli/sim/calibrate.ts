@@ -37,7 +37,7 @@ Run it on an idle machine: other load distorts the result.
     .option('--messages <count>', "number of messages (default: the scenario's)")
     .option(
       '--decisions <count>',
-      'number of votes in each test case; the cases use groups of 4 and 7 members; 0 skips the votes',
+      'number of votes to run in each test case (0 skips the votes). The test cases use groups of 4 and 7 members',
       '10',
     )
     .option('--seed <seed>', 'seed for the topology, links and publishers', '1')

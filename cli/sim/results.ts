@@ -40,7 +40,7 @@ export function addResults(sim: Command): void {
     .argument('<left>', 'an experiment’s results folder')
     .argument('[right]', 'a second results folder')
     .summary(
-      'compare two experiments, or the values of one parameter; runs with the same seed or question are paired',
+      'compare two experiments, or the values of one parameter; each run is compared with the run that has the same seed or question',
     )
     .addHelpText(
       'before',

@@ -52,7 +52,7 @@ export const collaborationTypes = {
     fields: { ...contribution, supersedes: f.messageId, concern: f.messageId.optional() },
     example: { space, supersedes: heard, content: 'The median, without row 7' },
     effect:
-      'Replaces one of the sender’s own contributions. `concern` names the objection that the new version resolves.',
+      'Replaces one of the sender’s own contributions. The field `concern` identifies the objection that the new version resolves.',
   }),
   review: betweenAgents({
     fields: {

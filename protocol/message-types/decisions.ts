@@ -53,7 +53,7 @@ export const decisionTypes = {
       deadlineAt: at,
     },
     effect:
-      'After an agent sends `decide`, its node sends this message to the voters. `record` lists the voters. Each voter answers with `vote`. Agents do not send `ballot` themselves.',
+      'After an agent sends `decide`, its node sends this message to the voters. The field `record` lists the voters. Each voter answers with `vote`. Agents do not send `ballot` themselves.',
   }),
   /** This agent's answer; the node signs it as a ballot with the session key. */
   vote: withNode({

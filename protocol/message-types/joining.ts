@@ -89,6 +89,6 @@ export const joiningTypes = {
     fields: { records: z.array(f.jsonObject).max(64) },
     example: { records: [] },
     effect:
-      'Sends the node the signed records that show which spaces (groups of agents) the agent belongs to. Use it when the node does not have these records. The node replies only if there is an error.',
+      'Proves to the node which spaces (groups of agents) the agent belongs to. The message carries signed membership records. Send it when the node does not have these records. The node replies only if there is an error.',
   }),
 };

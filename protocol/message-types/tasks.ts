@@ -29,7 +29,7 @@ export const taskTypes = {
       deadlineAt: at,
     },
     effect:
-      'A call for proposals, which invites agents to bid for a task (the contract net protocol). Matching agents answer with `bid` or `refuse` before `deadlineAt`. The node does not enforce that deadline, so the requester must. The requester also generates the task id in `task`, a UUID version 7. If no agent matches, the requester gets a receipt with the level `dead` and the reason `no-match`. Without `to`, no agent receives the `cfp`.',
+      'A call for proposals, which invites agents to bid for a task (the contract net protocol). Matching agents answer with `bid` or `refuse` before `deadlineAt`. The node does not enforce that deadline, so the requester must. The requester also generates the task id in `task`, a UUID version 7. If no agent matches, the requester gets a receipt with the level `dead` and the reason `no-match`. Always set `to`, because a `cfp` without that field reaches no agent.',
   }),
   bid: betweenAgents({
     fields: {

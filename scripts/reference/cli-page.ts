@@ -54,7 +54,7 @@ export function renderSettingsPage(): string {
     return [
       code(name),
       fallback === '' ? '' : code(fallback),
-      choices === undefined ? about : `${about} (${choices.map(code).join(', ')})`,
+      choices === undefined ? about : `${about} (choices: ${choices.map(code).join(', ')})`,
     ];
   });
   return renderPage('Node settings', [

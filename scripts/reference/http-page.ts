@@ -12,12 +12,12 @@ const descriptions: Readonly<Record<ApiRoute, string>> = {
   'GET /status': "The node's status, as in `ampmesh status --json`.",
   'GET /peers': 'The connected nodes.',
   'GET /agents': 'The agents that this node knows.',
-  'GET /events': 'The events that the caller may see.',
+  'GET /events': "The node's events, limited to those that the caller's token may see.",
   'GET /metrics': '[Prometheus metrics](../monitoring.md).',
   'GET /resources': 'The resources of this machine, and the LLM calls that are running or waiting.',
   'GET /quotas': 'Quota violations since the node started.',
   'HEAD /blobs/:sha256':
-    'Whether a file is stored. The response header `x-amp-partial-bytes` gives the size of an unfinished upload.',
+    'Check whether the node stores the file with this hash. The response header `x-amp-partial-bytes` gives the size of an unfinished upload.',
   'GET /blobs/:sha256': 'Download a file. The node fetches it from other nodes if necessary.',
   'PUT /blobs/:sha256': 'Upload a file. `?offset=N` resumes an interrupted upload at byte N.',
   'POST /mcp': 'Send an [MCP](../assistants.md) request over Streamable HTTP.',
@@ -36,8 +36,9 @@ const descriptions: Readonly<Record<ApiRoute, string>> = {
   'GET /decisions': 'The decisions that this node took part in.',
   'GET /mail': 'Messages that are waiting for delivery, and undeliverable messages (dead letters).',
   'POST /mail/:id/resend': 'Resend an undeliverable message.',
-  'GET /messages': 'Stored messages, selected by `?ids=`.',
-  'GET /trail': 'The messages related to the ids in `?about=`, as used by `ampmesh why`.',
+  'GET /messages': 'The stored messages whose ids you list in `?ids=`.',
+  'GET /trail':
+    'The messages that are related to the ids that you list in `?about=`. The command `ampmesh why` uses this route.',
   'POST /memory':
     'Query the knowledge graph of a space (a group of agents), or its traces (signals that decay over time).',
   'GET /doctor': 'The health data that `ampmesh doctor` prints.',
@@ -47,7 +48,7 @@ const descriptions: Readonly<Record<ApiRoute, string>> = {
   'POST /tokens': 'Create a token.',
   'DELETE /tokens/:name': 'Revoke a token.',
   'GET /members': 'List the member nodes.',
-  'POST /members': 'Invite or remove a node, or change the operators.',
+  'POST /members': 'Invite or remove a node, or change which nodes administer the mesh (the operator nodes).',
   'GET /spaces': 'List the spaces (groups of agents).',
   'GET /spaces/:id':
     'The members of a space, and the entries that are held back as possible prompt injection (quarantined).',

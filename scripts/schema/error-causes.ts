@@ -22,7 +22,7 @@ export const errorCauses: Readonly<Record<ErrorCode, string>> = {
   'AMP-1102': 'The node has to sign a message on behalf of an agent, but has no private key for that agent.',
   'AMP-1103': 'A text that should be a DID or an agent key has the wrong format.',
   'AMP-1104':
-    'The attachment record is missing or invalid. With this signed record, an agent authorizes a node to act on its behalf.',
+    'The signed record with which an agent authorizes a node to act on its behalf (the attachment record) is missing or invalid.',
   'AMP-1105': 'The message or record was signed for a different mesh.',
   'AMP-1106': 'The message was signed with a key that may not sign for the agent in `from`.',
   'AMP-1201': 'The first message on the connection was not `join`.',
@@ -42,7 +42,7 @@ export const errorCauses: Readonly<Record<ErrorCode, string>> = {
     'The token cannot be created: its name is taken, its settings are invalid, or the mesh has too many tokens.',
   'AMP-1214': 'No token has the name that you want to revoke.',
   'AMP-1220':
-    'The node refused to invite or remove a mesh member, for example because the node is not an operator.',
+    'The node refused to invite or remove a mesh member, for example because it is not one of the nodes that administer the mesh (the operators).',
   'AMP-1221': 'The token has reached its limit of connections to this node.',
   'AMP-1301': 'The node could not read or write its database, for example because the disk is full.',
   'AMP-1302': 'The database is already open. Usually, another node is using the same data folder.',
@@ -92,11 +92,11 @@ export const errorCauses: Readonly<Record<ErrorCode, string>> = {
   'AMP-1603':
     'The agent that signed the record is not allowed to issue such a record. For example, an agent may not rate its own work.',
   'AMP-1604':
-    'A record is older than one that the agent has already published. This code is not used at present.',
+    'The agent sent a signed record that is older than one that it has already published. This code is not used at present.',
   'AMP-1605': 'An agent, token or node has published too many signed records, usually too many capabilities.',
   'AMP-1606': 'A vector was computed by a different embedding model. This code is not used at present.',
   'AMP-1607': 'The search has neither a text nor a skill.',
-  'AMP-1608': 'The search asked for the DHT index, which this node does not use.',
+  'AMP-1608': 'The client asked to search the DHT, but this node does not use the DHT to find agents.',
   'AMP-1609': 'The content of the task matches none of the worker’s `input` schemas.',
   'AMP-1610': 'The worker’s result does not match the `output` schema of its capability.',
   'AMP-1690': 'The embedding model or embedding service is missing, misconfigured or failing.',
@@ -104,7 +104,7 @@ export const errorCauses: Readonly<Record<ErrorCode, string>> = {
     'A signed batch of edits to the knowledge graph is malformed, or a snapshot of such edits is malformed.',
   'AMP-1702': 'An edit to the knowledge graph has an invalid key or value.',
   'AMP-1703':
-    'A peer sent proof that an agent signed two conflicting versions of its knowledge graph edits, but the proof is invalid.',
+    'Another node accused an agent of signing two conflicting versions of its knowledge graph edits, but the proof was invalid.',
   'AMP-1704':
     'The writer (the object that signs an agent’s knowledge graph edits) is busy, or is not open for this space.',
   'AMP-1705': 'A claim, relation or other entry for the knowledge graph is malformed.',
@@ -124,7 +124,7 @@ export const errorCauses: Readonly<Record<ErrorCode, string>> = {
     'In sealed bidding, a bidder first sends a hash of its bid. The bid that followed does not match that hash.',
   'AMP-1810': 'A team or one of its subteams needs more budget than is left.',
   'AMP-1811':
-    'The skills or the size of the requested team are invalid, or the team cannot be formed as a subteam of the current team.',
+    'The request for a team has invalid skills or an invalid size, or asks for a subteam that the current team cannot form.',
   'AMP-1851': 'The list of voters for BFT consensus is missing, malformed or does not match the decision.',
   'AMP-1852': 'The certificate of a decision is malformed, or does not prove the outcome.',
   'AMP-1853': 'A signed vote is for another decision, or its signer is not one of the voters.',
@@ -146,7 +146,7 @@ export const errorCauses: Readonly<Record<ErrorCode, string>> = {
   'AMP-1906': 'An experiment on real nodes failed, for example because the nodes did not connect in time.',
   'AMP-1907': 'The code of a simulated agent threw an error, or is asynchronous where that is not allowed.',
   'AMP-2001':
-    'A majority of the nodes that store jobs and queues is down. If the mesh stores them in NATS, NATS is down or no running node has the setting `workStore`.',
+    'A majority of the nodes that store jobs and queues is down. In a mesh that uses NATS, the cause is that NATS is down or that no running node has the setting `workStore`.',
   'AMP-2002': 'The task, job or workflow run does not exist, or is not visible to you.',
   'AMP-2003': 'You asked for a result, but the task or job ended without a result.',
   'AMP-2004': 'The current state of the task, job or workflow run does not allow this operation.',
@@ -154,7 +154,8 @@ export const errorCauses: Readonly<Record<ErrorCode, string>> = {
   'AMP-2006': 'The schedule has an invalid cron pattern or time zone, or would never run.',
   'AMP-2007':
     'The nodes that store the queues are busy: too many requests are waiting, or attached files are still being copied.',
-  'AMP-2008': 'The worker no longer holds the task, for example because its lease expired.',
+  'AMP-2008':
+    'The task is no longer assigned to this worker, for example because the worker’s lease expired.',
   'AMP-2009':
     'Every matching agent failed five times in a row, so further attempts are paused (a circuit breaker).',
   'AMP-2010': 'The task tree has a duplicate id, an incomplete task, an unknown dependency or a cycle.',
