@@ -182,7 +182,7 @@ test.concurrent('the CLI shows a cached answer with its source, and picks anothe
   expect(readFileSync(join(out, 'answer.md'), 'utf8')).toMatch(/boaster knows[\s\S]*Remembered from/);
   for (const flags of [['--same-as', 'How do I tune a piano?'], []])
     expect((await run('ask', 'Piano sounds off', '--out', out, ...flags)).text).toContain('Remembered from');
-  expect((await run('rate', 'bad')).text).toContain('forgotten');
+  expect((await run('rate', 'bad')).text).toContain('removed from the cache');
   expect((await run('ask', 'How do I tune a piano?', '--out', out)).text).toContain('master knows');
 }, 90_000);
 

@@ -230,7 +230,7 @@ describe.runIf(hasChromium)('the web UI', { timeout: 180_000 }, () => {
     expect(await Promise.all(tries.map(statusWith))).toEqual([200, 401, 401, 401, 403]);
     const cost = await region('Model cost').textContent();
     await scene.node.stop();
-    await page.getByText('The node does not answer. This is how').waitFor();
+    await page.getByText('The node does not answer. This page shows').waitFor();
     await scene.mesh.restart(0, { port: Number(new URL(httpUrl).port) });
     await page.reload();
     expect(await region('Model cost').textContent()).toBe(cost);
