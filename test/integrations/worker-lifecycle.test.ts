@@ -48,7 +48,9 @@ test.each(['SIGHUP', 'SIGKILL'] as const)(
     await asker.queue(signal).add('x');
     await until(() => readOwn(signal) !== '');
     const [pid, out] = readOwn(signal).split(' ');
-    expect([read(`/proc/${pid}/cmdline`) !== '', existsSync(out!)]).toEqual([true, true]);
+    // A process has an empty command line during `exec`, just as it has after its death.
+    await until(() => read(`/proc/${pid}/cmdline`).startsWith('sleep'));
+    expect(existsSync(out!)).toBe(true);
     worker.child.kill(signal);
     await until(() => read(`/proc/${pid}/cmdline`) === '' && !existsSync(out!));
   },
