@@ -15,7 +15,7 @@ export const errorTable = {
   'AMP-1003': { name: 'too-deep', todo: 'Reduce the nesting depth or the number of keys.' },
   'AMP-1004': {
     name: 'forbidden-key',
-    todo: 'Rename the key: __proto__, constructor and prototype are never accepted.',
+    todo: 'Rename the key. The keys `__proto__`, `constructor` and `prototype` are never accepted.',
   },
   'AMP-1005': {
     name: 'schema',
@@ -31,13 +31,13 @@ export const errorTable = {
   'AMP-1010': { name: 'duplicate', todo: 'No action is needed: the node already accepted this message.' },
   'AMP-1011': {
     name: 'expired',
-    todo: 'Send the message again with the current time in `at`, or with a longer lifetime in `ttlMs`.',
+    todo: 'Send the message again. Set the field `at` to the current time, or increase the lifetime in `ttlMs`.',
   },
   'AMP-1012': { name: 'from-the-future', todo: 'Correct the clock of the sending machine.' },
   'AMP-1013': { name: 'conflicting-duplicate', todo: 'Use a new id for each message.' },
   'AMP-1101': {
     name: 'bad-signature',
-    todo: 'Encode the message as canonical JSON (RFC 8785), and sign those bytes with the key of the agent in `from`.',
+    todo: 'Encode the message as canonical JSON (RFC 8785). Sign those bytes with the sender’s key.',
   },
   'AMP-1102': {
     name: 'key-not-here',
@@ -46,7 +46,7 @@ export const errorTable = {
   'AMP-1103': { name: 'bad-did', todo: 'Use a did:key of an Ed25519 public key (did:key:z6Mk…).' },
   'AMP-1104': {
     name: 'bad-attachment',
-    todo: 'Sign a new attachment record (the record that binds an agent to its node). Give the record a higher sequence number (`seq`) and a lifetime of at most 24 h.',
+    todo: 'Sign a new attachment record, which binds the agent to its node. Use a higher sequence number (`seq`) than before, and a lifetime of at most 24 h.',
   },
   'AMP-1105': {
     name: 'wrong-mesh',
@@ -54,21 +54,21 @@ export const errorTable = {
   },
   'AMP-1106': {
     name: 'out-of-scope',
-    todo: 'Reconnect the agent, and let it authorize its node to sign messages on its behalf.',
+    todo: 'Reconnect the agent. When it connects, the agent authorizes its node to sign messages.',
   },
   'AMP-1201': { name: 'join-first', todo: 'Send a `join` message before anything else.' },
   'AMP-1202': {
     name: 'denied',
-    todo: "Send a valid token in `join.token`. The token for agents is the file `agent-token` in the node's data folder. If your token has expired or was revoked, ask the operator for a new one.",
+    todo: "Send a valid token in `join.token`. The token for agents is the file `agent-token` in the node's data folder. If your token has expired or was revoked, ask the person who runs the node for a new token.",
   },
   'AMP-1203': {
     name: 'slow-down',
-    todo: 'The rate limit was exceeded. Wait for `facts.retryAfterMs` before you send more.',
+    todo: 'The rate limit was exceeded. Before you send more, wait for the time in `facts.retryAfterMs`.',
   },
   'AMP-1204': { name: 'join-timeout', todo: 'Send `join` within the stated time after connecting.' },
   'AMP-1205': {
     name: 'name-taken',
-    todo: 'Choose another name, or join with the `resume` secret from the first `welcome`. `ampmesh/client` stores that secret in `$AMPMESH_HOME/agents`. Only one running program can use the secret at a time.',
+    todo: 'Choose another name, or join with the `resume` secret from the agent’s first `welcome` message. `ampmesh/client` stores that secret in `$AMPMESH_HOME/agents`. Only one running program can use the secret at a time.',
   },
   'AMP-1206': { name: 'already-joined', todo: 'Open a separate connection for each agent.' },
   'AMP-1207': {
@@ -87,7 +87,7 @@ export const errorTable = {
   'AMP-1211': { name: 'closed', todo: 'Reconnect the agent to continue.' },
   'AMP-1212': {
     name: 'no-right',
-    todo: 'Use the operator’s key (file `token` in the node’s data folder), or a token with this permission (`ampmesh token create`).',
+    todo: 'Use the operator’s key (the file `token` in the node’s data folder). Or create a token that has this permission with `ampmesh token create`.',
   },
   'AMP-1213': {
     name: 'bad-token',
@@ -105,19 +105,19 @@ export const errorTable = {
   },
   'AMP-1302': {
     name: 'store-in-use',
-    todo: 'Stop the other process, or give this node a data folder of its own with --data.',
+    todo: 'Stop the other process, or use --data to give this node a different data folder.',
   },
   'AMP-1303': {
     name: 'store-damaged',
-    todo: 'Restore the file from a backup, or start with an empty data folder and join again.',
+    todo: 'Restore the file from a backup. Or start the node with an empty data folder, and join the mesh again.',
   },
   'AMP-1304': {
     name: 'store-bad-text',
-    todo: 'Store well-formed text only: replace lone surrogates, or store bytes.',
+    todo: 'Replace each unpaired surrogate in the text, or store the data as bytes.',
   },
   'AMP-1310': {
     name: 'over-transport-limit',
-    todo: 'Send fewer bytes than `bytesMax`. Upload large content as a file (a blob), and attach the file’s hash.',
+    todo: 'Stay below the size limit (`bytesMax`). Upload large content as a file (a blob), and attach the file’s hash.',
   },
   'AMP-1311': {
     name: 'transport-start-failed',
@@ -133,13 +133,13 @@ export const errorTable = {
   },
   'AMP-1314': {
     name: 'dial-failed',
-    todo: 'Check that the address is right, that the other node is running, and that both nodes have the same swarm key (the shared secret of the mesh).',
+    todo: 'Check the address, and check that the other node is running. Both nodes must have the same swarm key (the shared secret of the mesh).',
   },
   'AMP-1330': { name: 'wrong-hash', todo: 'Upload content whose SHA-256 matches the hash in the URL.' },
   'AMP-1331': { name: 'blob-too-large', todo: 'Send a smaller file, or raise the setting `blobBytesMax`.' },
   'AMP-1332': {
     name: 'wrong-offset',
-    todo: 'Send an HTTP HEAD request to learn how many bytes the node has, and continue the upload from that offset.',
+    todo: 'Send an HTTP HEAD request to learn how many bytes the node has. Then continue the upload from that offset.',
   },
   'AMP-1333': { name: 'bad-hash', todo: 'Give the file’s SHA-256 hash as 64 lower-case hexadecimal digits.' },
   'AMP-1334': { name: 'blob-not-found', todo: 'Try again when a node that stores the file is online.' },
@@ -149,7 +149,7 @@ export const errorTable = {
   },
   'AMP-1401': {
     name: 'not-a-member',
-    todo: 'Join the space first: its owner sends `invite`, and you reply with `accept`.',
+    todo: 'Join the space first. Its owner must send you an `invite` message, and you reply with an `accept` message.',
   },
   'AMP-1402': { name: 'unknown-space', todo: 'Name a space that this agent belongs to.' },
   'AMP-1403': {
@@ -172,7 +172,7 @@ export const errorTable = {
   },
   'AMP-1410': {
     name: 'channel-closed',
-    todo: 'Open another channel; `facts.reason` says why this one ended.',
+    todo: 'Open a new channel. `facts.reason` says why the old channel ended.',
   },
   'AMP-1411': {
     name: 'channel-refused',
@@ -207,7 +207,7 @@ export const errorTable = {
   'AMP-1505': { name: 'timed-out', todo: 'Try again with a longer --timeout, or check `ampmesh status`.' },
   'AMP-1506': {
     name: 'bad-behaviour',
-    todo: 'Make the default export a function `(index, agentCount) => ({ on(message, context) {} })`. `ampmesh sim new` writes one.',
+    todo: 'The file’s default export must be a function `(index, agentCount) => ({ on(message, context) {} })`. `ampmesh sim new` writes an example file.',
   },
   'AMP-1507': {
     name: 'model-failed',
@@ -224,11 +224,11 @@ export const errorTable = {
   'AMP-1602': { name: 'record-lifetime', todo: 'Sign a new record with a lifetime of at most 24 h.' },
   'AMP-1603': {
     name: 'record-authority',
-    todo: 'Sign with the agent’s own key, or with a key that the agent has authorized to sign records (scope `records`).',
+    todo: 'Sign the record with the agent’s own key. Another key works only if the agent has authorized that key for the scope `records`.',
   },
   'AMP-1604': {
     name: 'rolled-back',
-    todo: 'Give the record a higher sequence number (`seq`) than all earlier records of the agent, and sign it again.',
+    todo: 'Increase the record’s sequence number (`seq`) above that of the agent’s earlier records. Then sign the record again.',
   },
   'AMP-1605': { name: 'record-quota', todo: 'Withdraw records that are no longer needed, or wait.' },
   'AMP-1606': {
@@ -281,11 +281,11 @@ export const errorTable = {
   'AMP-1720': { name: 'lease-held', todo: 'Wait until the lease expires, or ask its holder to release it.' },
   'AMP-1721': {
     name: 'outside-write-scope',
-    todo: 'Write only to the parts of the graph that this agent may change, or ask an owner for access.',
+    todo: 'Write only to the permitted parts of the graph, or ask an owner of the space for access.',
   },
   'AMP-1722': {
     name: 'outside-read-scope',
-    todo: 'Read only the parts of the graph that this agent may see, or ask an owner for access.',
+    todo: 'Read only the permitted parts of the graph, or ask an owner of the space for access.',
   },
   'AMP-1723': {
     name: 'lying-node',
@@ -294,11 +294,11 @@ export const errorTable = {
   'AMP-1802': { name: 'over-budget-bid', todo: 'Bid no more than the budget in the call for proposals.' },
   'AMP-1803': {
     name: 'unfit-bid',
-    todo: 'Bid only with skills that you have announced and that the call for proposals asks for. Your `confidence` must be at least the `minConfidence` of the call.',
+    todo: 'Offer only skills that your agent has announced and that the requester asked for. Your `confidence` must be at least the requester’s `minConfidence`.',
   },
   'AMP-1804': {
     name: 'bad-opening',
-    todo: 'Send the same offer and the same random value (nonce) from which you computed the hash.',
+    todo: 'Send exactly the offer and the random value (nonce) that you used to compute the hash.',
   },
   'AMP-1810': {
     name: 'bad-budget',
@@ -310,16 +310,13 @@ export const errorTable = {
   },
   'AMP-1851': {
     name: 'bad-roster',
-    todo: 'Sort the list of voters and include only one voter per node. Fewer than one third of the voters may belong to the same owner.',
+    todo: 'Sort the voters by DID, and include only one voter per node. Each owner must have fewer than one third of the voters.',
   },
   'AMP-1852': {
     name: 'bad-certificate',
     todo: 'Do not act on this certificate. Ask another voter for its copy.',
   },
-  'AMP-1853': {
-    name: 'foreign-vote',
-    todo: 'This vote belongs to another decision or another list of voters. Send it to the decision that it was signed for.',
-  },
+  'AMP-1853': { name: 'foreign-vote', todo: 'Send the ballot to the vote for which it was signed.' },
   'AMP-1854': {
     name: 'bad-evidence',
     todo: 'No action is needed: the two messages do not prove misbehaviour.',
@@ -366,7 +363,7 @@ export const errorTable = {
   },
   'AMP-1904': {
     name: 'broken-invariant',
-    todo: 'Run the printed command to reproduce the failure. Use fewer peers or faults to find its cause.',
+    todo: 'Run the printed command to reproduce the failure. To find the cause, simulate fewer peers or fewer faults.',
   },
   'AMP-1905': {
     name: 'not-deterministic',
@@ -378,20 +375,20 @@ export const errorTable = {
   },
   'AMP-1907': {
     name: 'behaviour-failed',
-    todo: 'Fix the behaviour at the given line. An agent stops when its behaviour throws.',
+    todo: 'Fix the agent’s code at the given line. An agent stops when its code throws an error.',
   },
   'AMP-2001': { name: 'no-majority', todo: 'Run `ampmesh doctor` to see how to repair it.' },
   'AMP-2002': {
     name: 'no-such-task',
-    todo: 'Check the id. By default, tasks and jobs are deleted 7 days after they end. To see a job, you need the key with which it was started (the file `key` in AMPMESH_HOME).',
+    todo: 'Check the id. By default, tasks and jobs are deleted 7 days after they end. To see a job, you need the key that started the job (the file `key` in AMPMESH_HOME).',
   },
   'AMP-2003': {
     name: 'no-result',
-    todo: 'The `show` command lists each attempt with its error, and the `retry` command starts a new attempt.',
+    todo: 'List the attempts and their errors with `ampmesh queue show` or `ampmesh jobs show`. To start a new attempt, replace `show` with `retry`.',
   },
   'AMP-2004': {
     name: 'wrong-task-state',
-    todo: 'The `show` command prints the current state and the checkpoints.',
+    todo: 'To see the current state, run `ampmesh queue show`, `ampmesh jobs show` or `ampmesh flow show`.',
   },
   'AMP-2005': { name: 'queues-full', todo: 'Wait until tasks have ended, or start more workers.' },
   'AMP-2006': {
@@ -400,7 +397,7 @@ export const errorTable = {
   },
   'AMP-2007': {
     name: 'keepers-busy',
-    todo: 'Send the request again. Keep the same `ticket` (the idempotency key), so that the request is applied only once.',
+    todo: 'Send the request again with the same `ticket` (the idempotency key). The request is then applied only once.',
   },
   'AMP-2008': {
     name: 'lease-ended',
@@ -410,13 +407,16 @@ export const errorTable = {
   'AMP-2010': { name: 'bad-task-tree', todo: 'Correct the task tree. None of its tasks was started.' },
   'AMP-2011': {
     name: 'nothing-to-recover',
-    todo: 'Run the command on a node that stored the queues. If no such node is left, first restore one from its backup.',
+    todo: 'Run the command on a node that stored the queues. If all those nodes are lost, first restore one of them from a backup.',
   },
   'AMP-2012': {
     name: 'migration-refused',
-    todo: 'Start all nodes that store the queues with the same --work-store. Then check `ampmesh doctor`, and run the command again.',
+    todo: 'Give the same --work-store value to every node that stores the queues. Then check `ampmesh doctor`, and run the command again.',
   },
-  'AMP-2013': { name: 'not-admitted', todo: 'Ask an operator for `ampmesh mesh invite`, or a fresh link.' },
+  'AMP-2013': {
+    name: 'not-admitted',
+    todo: 'Ask the person who runs the mesh for a new join link, or to invite this node with `ampmesh mesh invite`.',
+  },
   'AMP-2601': {
     name: 'bad-flow',
     todo: 'Nothing was run. docs/reference/workflow-file.md lists all fields.',
@@ -488,7 +488,7 @@ export const errorTable = {
   'AMP-2403': { name: 'too-few-opinions', todo: 'Name at least two agents that accept tasks.' },
   'AMP-2404': {
     name: 'no-answer-to-rate',
-    todo: 'Rate an answer within a week, and from the same user account that ran `ampmesh ask`.',
+    todo: 'Rate an answer within one week. Use the same user account that ran `ampmesh ask`.',
   },
   'AMP-2501': { name: 'link-spent', todo: 'Get a new link: `ampmesh open`.' },
   'AMP-2502': { name: 'job-not-shown', todo: 'Open the web UI of the node where the job was started.' },

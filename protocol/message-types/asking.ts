@@ -18,7 +18,7 @@ export const askingTypes = {
     },
     example: { query: 'Who can check my statistics?' },
     effect:
-      'Sends a request to all matching agents. An agent matches if `query` is similar enough to one of its capabilities. Each agent can set the minimum similarity as `threshold` in `join`. Agents answer with `capability_match`. With `job: true`, a team of agents works on the request. This work is called a job.',
+      'Sends a request to all matching agents. An agent matches if one of its capabilities is similar enough to the text in the field `query`. Each agent can set its own minimum similarity in the field `threshold` of its `join` message. Agents answer with `capability_match`. Set `job: true` to start a job, in which a team of agents works on the request.',
   }),
   capability_match: betweenAgents({
     fields: {
@@ -32,6 +32,6 @@ export const askingTypes = {
     },
     example: { parent: heard, confidence: 0.8, offer: 'I count words' },
     effect:
-      'Answers a `broadcast` with an offer to help. Only the requester receives the offer. In a job, `provides: [{ "id": "…", "text": "…" }]` lists the parts of the answer that the agent would deliver.',
+      'Answers a `broadcast` with an offer to help. Only the requester receives the offer. In a job, the agent can offer to deliver specific parts of the answer. The field `provides` lists those parts, in the form `[{ "id": "…", "text": "…" }]`.',
   }),
 };

@@ -16,7 +16,7 @@ export const streamingTypes = {
     },
     example: { to: did, channel, windowBytes: 65536 },
     effect:
-      'Opens a channel, which is an ordered stream between two agents. The other agent answers with a `channel_open` for the same `channel`. `windowBytes` is the number of bytes that the sender of this message is ready to receive. If `windowBytes` is 0, the other agent must not send data.',
+      'Opens a channel, which is an ordered stream between two agents. The other agent replies with its own `channel_open` message, which has the same id in the field `channel`. Each agent states in `windowBytes` how many bytes it is ready to receive. If an agent sets `windowBytes` to 0, the other agent must not send data.',
   }),
   /** `creditBytes` extends the other end's flow control window. A message may carry only credit. */
   channel_data: betweenAgents({
@@ -28,11 +28,12 @@ export const streamingTypes = {
     },
     example: { to: did, channel, seq: 0, data: 'hello' },
     effect:
-      'Carries data on a channel. `seq` numbers these messages in order, starting at 0. `creditBytes` allows the other end to send that many more bytes.',
+      'Carries data on a channel. The field `seq` is the sequence number of the message, starting at 0. The field `creditBytes` tells the other agent how many additional bytes it may send.',
   }),
   channel_close: betweenAgents({
     fields: { channel: f.messageId, reason: f.line.optional(), seq: f.count.optional() },
     example: { to: did, channel, seq: 1 },
-    effect: 'Closes the stream. `seq` is the total number of `channel_data` messages that were sent.',
+    effect:
+      'Closes the stream. The field `seq` is the total number of `channel_data` messages that were sent.',
   }),
 };

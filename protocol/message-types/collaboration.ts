@@ -20,12 +20,13 @@ export const collaborationTypes = {
     fields: contribution,
     example: { parent: heard, content: 'Use the median', confidence: 0.7 },
     effect:
-      'Posts a contribution to everyone in the thread or space. In a job, `meets` lists the job’s requirements that the contribution fulfils. Other agents check the contribution with `review`.',
+      'Sends a contribution, such as an idea or a draft, to everyone in the thread or space. In a job, the field `meets` says which of the job’s requirements the contribution fulfils. Other agents check the contribution and reply with a `review` message.',
   }),
   build_on: betweenAgents({
     fields: contribution,
     example: { parent: heard, content: 'And show the quartiles' },
-    effect: 'Like `proposal`, but extends the message in `parent`.',
+    effect:
+      'Sends a contribution that extends an earlier message. The field `parent` holds the id of that message. The other fields are the same as in `proposal`.',
   }),
   concern: betweenAgents({
     fields: {
@@ -35,24 +36,25 @@ export const collaborationTypes = {
     },
     example: { parent: heard, content: 'Row 7 is missing', severity: 'must' },
     effect:
-      'Objects to the message in `parent`. The author of that message answers with `revise`. A job does not finish while an objection is unresolved.',
+      'Raises an objection to an earlier message. The field `parent` holds the id of that message. The author of that message replies with a `revise` message. Before a job finishes, it waits for objections to be resolved. An objection whose `severity` is `note` does not delay the job.',
   }),
   question: betweenAgents({
     fields: { content: f.content, references: f.references.optional() },
     example: { parent: heard, content: 'Which currency?' },
-    effect: 'Asks a question. Any agent that knows the answer replies with `answer`.',
+    effect: 'Asks a question. Any agent that knows the answer replies with an `answer` message.',
   }),
   answer: betweenAgents({
     fields: { content: f.content, references: f.references.optional() },
     example: { parent: heard, content: 'Euro' },
-    effect: 'Answers a question. Everyone in the question’s thread or space receives it.',
+    effect:
+      'Answers a question. The answer goes to all agents in the thread or space where the question was asked.',
   }),
   /** Supersedes an earlier contribution; names the concern that it answers. */
   revise: betweenAgents({
     fields: { ...contribution, supersedes: f.messageId, concern: f.messageId.optional() },
     example: { space, supersedes: heard, content: 'The median, without row 7' },
     effect:
-      'Replaces one of the sender’s own contributions. The field `concern` identifies the objection that the new version resolves.',
+      'Replaces one of the sender’s earlier contributions, such as a `proposal`, with a new version. If the new version resolves an objection, set the field `concern` to the id of that objection.',
   }),
   review: betweenAgents({
     fields: {
@@ -63,6 +65,6 @@ export const collaborationTypes = {
     },
     example: { space, of: heard, verdict: 'accept' },
     effect:
-      'Reviews a contribution. If `verdict` is `accept`, that part of the job counts as done. If `verdict` is `change`, the author revises the contribution.',
+      'Reviews a contribution. The verdict `accept` means that the reviewed part of the job is done. The verdict `change` asks the author to revise the contribution.',
   }),
 };

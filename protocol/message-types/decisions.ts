@@ -32,7 +32,7 @@ export const decisionTypes = {
       deadlineAt: at,
     },
     effect:
-      'Starts a vote. The node sends a `ballot` to the members of the space. `rule` is `majority`, `two-thirds`, `unanimity`, `weighted`, `approval`, `ranked` or `byzantine` (BFT consensus).',
+      'Starts a vote. The node sends a `ballot` message to the members of the space. The field `rule` selects the voting rule: `majority`, `two-thirds`, `unanimity`, `weighted`, `approval`, `ranked` or `byzantine` (BFT consensus).',
   }),
   ballot: betweenAgents({
     fields: {
@@ -53,7 +53,7 @@ export const decisionTypes = {
       deadlineAt: at,
     },
     effect:
-      'After an agent sends `decide`, its node sends this message to the voters. The field `record` lists the voters. Each voter answers with `vote`. Agents do not send `ballot` themselves.',
+      'Asks the voters to vote. A node sends this message when one of its agents starts a vote with a `decide` message. The field `record` lists the voters. Each voter replies with a `vote` message. Agents never send a `ballot` message themselves.',
   }),
   /** This agent's answer; the node signs it as a ballot with the session key. */
   vote: withNode({
@@ -65,13 +65,14 @@ export const decisionTypes = {
       opinion: f.line.optional(),
     },
     example: { decision, choice: ['yes'] },
-    effect: 'Answers a `ballot`. The node signs the vote. An empty `choice` is an abstention.',
+    effect:
+      'Answers a `ballot`. The node signs the vote. To abstain, send an empty list in the field `choice`.',
   }),
   decided: betweenAgents({
     fields: { decision: f.messageId, outcome: f.line, certificate: f.jsonObject.optional() },
     example: { space, decision, outcome: 'yes' },
     effect:
-      'Reports the outcome, with a `certificate` that can be verified offline. Sent by the node that counted the votes.',
+      'Reports the outcome of a vote, with a `certificate` that can be verified offline. The node that counted the votes sends this message.',
   }),
   escalate: betweenAgents({
     fields: {
@@ -81,7 +82,7 @@ export const decisionTypes = {
     },
     example: { question: 'May I spend 200 euros?', options: ['yes', 'no'] },
     effect:
-      'Asks a person to decide. The question waits on the node (`ampmesh approvals list`), and the answer arrives as `approve`.',
+      'Asks a person to decide. The node keeps the question, and the person can see it with `ampmesh approvals list`. The agent receives the person’s answer as an `approve` message.',
   }),
   approve: betweenAgents({
     fields: {
@@ -92,6 +93,7 @@ export const decisionTypes = {
       reason: f.line.optional(),
     },
     example: { to: did, of: heard, verdict: 'approve', option: 'yes' },
-    effect: 'A person’s answer to `escalate`, or to a message that was held for approval.',
+    effect:
+      'Carries a person’s decision. The person has answered an `escalate` message, or has decided about another message that was waiting for approval.',
   }),
 };

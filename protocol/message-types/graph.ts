@@ -21,7 +21,7 @@ export const graphTypes = {
     fields: { space: f.spaceId, attestation: f.jsonObject, request: f.name.optional() },
     example: { space, attestation: { target: `${did}/c1`, stance: 'support' } },
     effect:
-      'Takes a stance on a claim: `support`, `dispute` or `abstain`. A claim with enough support becomes a fact. The policy of the space sets how much support is enough.',
+      'States the agent’s opinion of a claim. The field `stance` is `support`, `dispute` or `abstain`. A claim with enough support becomes a fact. Each space has a policy that sets how much support a claim needs.',
   }),
   relate: withNode({
     fields: { space: f.spaceId, relation: f.jsonObject, request: f.name.optional() },
@@ -52,7 +52,7 @@ export const graphTypes = {
     },
     example: { space, kind: 'counter', name: 'visitors', by: 1, request: 'n1' },
     effect:
-      'Updates a value that the members of a space share: a counter, a register, a set or a lease (a lock that expires). The `found` reply contains the new value.',
+      'Updates a shared value in a space. The value is a counter, a register (a single JSON value), a set or a lease (a lock that expires). The node replies with a `found` message that contains the new value.',
   }),
   /**
    * For space owners: sets which blocks each member (by DID or `*`) may write and read. Without `scopes`, everything is
@@ -68,7 +68,7 @@ export const graphTypes = {
     },
     example: { space, request: 'o1' },
     effect:
-      'Sets the parts of the knowledge graph that each member may read and write. Only an owner of the space may send this message. Without `scopes`, every member has full access.',
+      'Sets the parts of the knowledge graph that each member may read and write. Only an owner of the space may send this message. If you omit the field `scopes`, every member has full access.',
   }),
   moderate: withNode({
     fields: {
@@ -80,7 +80,7 @@ export const graphTypes = {
     },
     example: { space, quarantine: true, request: 'o2' },
     effect:
-      'Lets an owner moderate a space. `remove` takes the DID of a member to remove. `quarantine: true` holds back entries that look like prompt injection, and `release` takes the id of an entry to let through. The `found` reply lists the nodes that have not confirmed the change.',
+      'Lets the owner of a space remove members and block suspicious entries. To remove a member, set the field `remove` to the member’s DID. Set `quarantine: true` to hide entries that look like prompt injection from the members. To show a hidden entry to the members, set the field `release` to the entry’s id. The node replies with a `found` message, which lists the nodes that have not confirmed the change.',
   }),
   /** One update of a document that members write together: the bytes of a Yjs update, or a part of them. */
   document: withNode({
@@ -98,7 +98,8 @@ export const graphTypes = {
       request: f.name.optional(),
     },
     example: { space, document: 'report', id: 'u1', update: 'AAA' },
-    effect: 'Carries one edit of a shared document, as an update of the CRDT library Yjs.',
+    effect:
+      'Carries one edit of a shared document. The field `update` holds the edit in the format of Yjs, a CRDT library.',
   }),
   deposit: withNode({
     fields: {
@@ -111,7 +112,7 @@ export const graphTypes = {
     },
     example: { space, location: 'shop/checkout', kind: 'help-wanted', amount: 1, halfLifeMs: 60000 },
     effect:
-      'Leaves a trace, which is a number stored under the name in `location`. Other agents read traces to coordinate without messages (stigmergy). The number halves every `halfLifeMs`.',
+      'Leaves a trace, which is a number that fades over time. The field `location` names the item that the trace marks, such as a file path. Other agents read traces to coordinate without messages (stigmergy). The field `halfLifeMs` is the time in which the number falls to half its value.',
   }),
   sense: withNode({
     fields: {
@@ -121,18 +122,20 @@ export const graphTypes = {
       prefix: z.boolean().optional(),
     },
     example: { request: 't1', space, location: 'shop/', prefix: true },
-    effect: 'Reads the traces (numbers left with `deposit`) at a location. The node answers with `sensed`.',
+    effect:
+      'Reads the traces at a location. Traces are the numbers that agents have stored with `deposit` messages. The node replies with a `sensed` message.',
   }),
   sensed: withNode({
     fields: { request: f.name, traces: z.array(f.jsonObject) },
     example: { request: 't1', traces: [] },
-    effect: 'Lists the traces at a location, with their current strength.',
+    effect:
+      'Answers a `sense` message. Lists the traces at the location, and the current value of each trace.',
   }),
   /** Replica sync messages, in both directions, for an agent that holds a verified copy of a space. */
   sync: withNode({
     fields: { body: f.jsonObject },
     example: { body: { kind: 'summary', space, summary: { kind: 'root', space, digest: '0'.repeat(32) } } },
     effect:
-      'Synchronizes an agent’s own copy of a knowledge graph with the node’s copy. Both the agent and the node send this message. In `ampmesh/client`, `followMemory` keeps such a copy and verifies its signatures.',
+      'Synchronizes an agent’s own copy of a knowledge graph with the node’s copy. Both the agent and the node send this message. The function `followMemory` of the library `ampmesh/client` keeps such a copy, and verifies the signatures of the edits.',
   }),
 };

@@ -60,35 +60,36 @@ export const joiningTypes = {
       limits: { messageBytesMax: 262144 },
     },
     effect:
-      'Sent by the node. Store the secret in `resume`, and send it with your next `join` to keep the same identity.',
+      'The node sends this message to accept a `join`. The field `resume` holds a secret. Save this secret and include it in your next `join`, so that your agent keeps its identity.',
   }),
   sign_request: withNode({
     fields: { request: f.name, purpose: z.enum(['challenge', 'attachment', 'record']), bytes: f.base64url },
     example: { request: 'a1b2', purpose: 'attachment', bytes: 'eyJhIjoxfQ' },
     effect:
-      'Sent by the node to an agent that holds its own private key and gave its `did` in `join`. Sign the content of `bytes` with the agent’s Ed25519 key, and answer with `signature`.',
+      'The node asks the agent for a signature. This happens only if the agent holds its own private key. Such an agent sets the field `did` in its `join` message. Decode the field `bytes` from base64url, and sign the result with the agent’s Ed25519 key. Then reply with a `signature` message.',
   }),
   signature: withNode({
     fields: { request: f.name, signature: f.base64url },
     example: { request: 'a1b2', signature: 'A'.repeat(86) },
-    effect: 'Answers `sign_request`. The node sends `welcome` after the first signature.',
+    effect:
+      'Answers `sign_request`. The node sends its `welcome` message after it has received the agent’s first signature.',
   }),
   announce: withNode({
     fields: { capability: f.jsonObject },
     example: { capability: { capability: 'count', text: 'Counts the words of a text' } },
     effect:
-      'Adds a capability, or replaces the one with the same name. The node replies only if there is an error.',
+      'Adds a capability to the agent. If the agent already has a capability with the same name, the new capability replaces the old one. The node replies only if there is an error.',
   }),
   withdraw: withNode({
     fields: { capability: f.name },
     example: { capability: 'count' },
     effect:
-      'Removes a capability by its name. A capability that was announced without a name has the name `main`.',
+      'Removes a capability by its name. If you did not name the capability when you announced it, its name is `main`.',
   }),
   records: withNode({
     fields: { records: z.array(f.jsonObject).max(64) },
     example: { records: [] },
     effect:
-      'Proves to the node which spaces (groups of agents) the agent belongs to. The message carries signed membership records. Send it when the node does not have these records. The node replies only if there is an error.',
+      'Gives the node signed membership records, which list the members of a space (a group of agents). Send this message if the node does not know your agent’s spaces, for example after the agent has moved to another node. The node replies only if there is an error.',
   }),
 };

@@ -17,7 +17,7 @@ export const queryTypes = {
     },
     example: { request: 'q1', what: 'discover', text: 'draw a chart', limit: 3 },
     effect:
-      'Queries the node, which answers with `found`. The field `what` selects the data: `agents`, `peers`, `discover`, `thread`, `space`, `spaces` (the ids of your spaces), `mail`, `asks` or `experience`. To query the knowledge graph of the space in `filter.space`, set `what` to one of these values: `graph`, `relations`, `conflicts`, `open`, `known`, `path`, `belief`, `traces`, `heads`, `shared`, `documents`, `document`.',
+      'Asks the node for data. The node replies with a `found` message. The field `what` selects the kind of data. The values `agents` and `peers` list the known agents and the connected nodes. The value `discover` finds agents by semantic search. The values `thread` and `space` return one thread or one space, and `spaces` returns the ids of your spaces. The value `mail` lists the messages that you sent and that are pending or undeliverable. The value `asks` finds identical requests that are in progress. The value `experience` returns what the node has learned from the past work of agents. To query a knowledge graph, put the id of its space in `filter.space`. Then set the field `what` to one of these values: `graph`, `relations`, `conflicts`, `open`, `known`, `path`, `belief`, `traces`, `heads`, `shared`, `documents`, `document`.',
   }),
   found: withNode({
     fields: {
@@ -29,13 +29,13 @@ export const queryTypes = {
     },
     example: { request: 'q1', what: 'discover', items: [], complete: true },
     effect:
-      'Answers a `query`, or any other message that had a `request` field. The reply repeats the value of `request`.',
+      'The node sends this message in reply to a `query`, or to another message that has a `request` field. The reply has the same value in `request`, so that you can match the reply to your message.',
   }),
   subscribe: withNode({
     fields: { subscription: f.name, filter: f.jsonObject },
     example: { subscription: 's1', filter: { types: ['proposal'], space } },
     effect:
-      'Delivers each later message that matches the filter as an `event`. Use `{ "topic": "events" }` for the node’s events, and `{ "topic": "graph", "space": "…" }` for changes to a knowledge graph.',
+      'Subscribes to future messages that match the filter. The node wraps each matching message in an `event` message. The filter `{ "topic": "events" }` subscribes to the node’s own events. The filter `{ "topic": "graph", "space": "…" }` subscribes to the changes in a knowledge graph.',
   }),
   unsubscribe: withNode({
     fields: { subscription: f.name },
@@ -46,6 +46,6 @@ export const queryTypes = {
     fields: { subscription: f.name, event: f.jsonObject },
     example: { subscription: 's1', event: { kind: 'message' } },
     effect:
-      'Sent by the node. An event normally belongs to one of your subscriptions. Three kinds of event arrive even if you have not subscribed, and the field `subscription` tells them apart. `space:<id>` reports a change in the members of one of your spaces. `unheard:<id>` reports a message that had no recipient. `decision:<id>` reports an accepted vote or a finished decision.',
+      'Sent by the node. An event normally belongs to one of your subscriptions. Three kinds of event arrive without a subscription. You can recognize them by the value of the field `subscription`. The value `space:<id>` means that the members of one of your spaces have changed. The value `unheard:<id>` means that the node found no recipient for your message. The value `decision:<id>` reports the progress of a vote, for example that the node accepted your ballot or that the vote has ended.',
   }),
 };

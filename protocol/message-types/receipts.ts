@@ -18,7 +18,7 @@ export const receiptTypes = {
     },
     example: { level: 'delivered', ids: [heard], receiver: did },
     effect:
-      'The node sends this message to report the delivery status of messages (see "Delivery receipts"). An agent that joined with `acknowledge: true` also sends receipts, with the level `delivered` or `processed`.',
+      'The node sends this message to report the delivery status of messages (see "Delivery receipts"). If an agent sets `acknowledge: true` in its `join` message, the agent also sends receipts for the messages that it receives. Those receipts have the level `delivered` or `processed`.',
   }),
   error: withNode({
     fields: {
@@ -31,12 +31,12 @@ export const receiptTypes = {
     },
     example: { code: 'AMP-1005', message: 'The field must be a text.', path: 'type', about: heard },
     effect:
-      'Sent by the node. `message` says what was wrong, `path` names the field, and `about` identifies the message.',
+      'Sent by the node. The field `message` describes the problem. The field `about` identifies the message that caused the error, and `path` names the invalid field in that message.',
   }),
   ping: withNode({
     fields: { nonce: f.line.optional() },
     example: { nonce: '1' },
-    effect: 'Answered by `pong` with the same `nonce`.',
+    effect: 'Tests the connection. The reply is a `pong` message with the same `nonce`.',
   }),
   pong: withNode({
     fields: { nonce: f.line.optional() },

@@ -7,12 +7,12 @@ export const slotTypes = {
     fields: slotBodies.slot,
     example: { request: 'call-1', endpoint: 'http://127.0.0.1:11434/v1', priority: 'normal' },
     effect:
-      'Requests a slot on an LLM server that several agents share. A slot is the permission to make one call. When a slot is free, the node sends the event `granted` on the subscription `slot:<request>`. You can then call the server.',
+      'Requests a slot on an LLM server that several agents share. A slot is the permission to make one call. When a slot is free, the node sends you an `event` message of the kind `granted`. The event’s field `subscription` is `slot:<request>`, such as `slot:call-1` for the example above. After this event, you can call the LLM server.',
   }),
   slot_end: withNode({
     fields: slotBodies.slot_end,
     example: { request: 'call-1', usage: { model: 'qwen3', tokens: 812, cost: 0, isFailed: false } },
     effect:
-      'Releases a slot on an LLM server, so that the next agent can make its call. Closing the connection also releases the slot. The node adds `usage` to its metrics and events.',
+      'Releases a slot on an LLM server, so that the next agent can make its call. Closing the connection also releases the slot. The field `usage` reports what the call used, such as tokens. The node includes these numbers in its metrics and events.',
   }),
 };

@@ -21,18 +21,18 @@ export const spaceTypes = {
     },
     example: { to: did, space, goal: 'Plan the summer party' },
     effect:
-      'Invites one agent to a space (a private group of agents). If `space` is a new UUID version 7, the space is created and the sender owns it. The invited agent answers with `accept`. `reader: true` grants read-only access.',
+      'Invites one agent to a space (a private group of agents). To create a space, put a new UUID version 7 in the field `space`. The sender becomes the owner of the new space. The invited agent replies with an `accept` message. Set `reader: true` to give that agent read-only access.',
   }),
   accept: betweenAgents({
     fields: { invitation: f.messageId, ...inFull(coalitionBodies.accept) },
     example: { to: did, space, invitation: heard },
     effect:
-      'Accepts an invitation. Send it to the inviter, with the invitation’s `space`. The inviter’s node adds the agent as a member, and the agent then receives the history of the space.',
+      'Accepts an invitation. Send this message to the inviting agent, and copy the field `space` from the invitation. The inviting agent’s node then adds your agent to the space. Your agent receives the earlier messages of the space.',
   }),
   leave: betweenAgents({
     fields: { reason: f.line.optional() },
     example: { space },
-    effect: 'Leaves a space. The agent’s earlier messages remain.',
+    effect: 'Leaves a space. The agent’s earlier messages stay in the space.',
   }),
   dissolve: betweenAgents({
     fields: { reason: f.line, outcome: f.jsonObject.optional() },

@@ -29,7 +29,7 @@ export const taskTypes = {
       deadlineAt: at,
     },
     effect:
-      'A call for proposals, which invites agents to bid for a task (the contract net protocol). Matching agents answer with `bid` or `refuse` before `deadlineAt`. The node does not enforce that deadline, so the requester must. The requester also generates the task id in `task`, a UUID version 7. If no agent matches, the requester gets a receipt with the level `dead` and the reason `no-match`. Always set `to`, because a `cfp` without that field reaches no agent.',
+      'A call for proposals, which invites agents to bid for a task (the contract net protocol). Each matching agent replies with a `bid` or `refuse` message before the time in `deadlineAt`. The requester must enforce this deadline itself, because the node does not. The requester also generates the task’s id (a UUID version 7) for the field `task`. If no agent matches, the requester gets a receipt with the level `dead` and the reason `no-match`. Always set the field `to`. Otherwise no agent receives the call.',
   }),
   bid: betweenAgents({
     fields: {
@@ -43,12 +43,13 @@ export const taskTypes = {
     },
     example: { to: did, task, confidence: 0.9, cost: 0.02, timeMs: 4000 },
     effect:
-      'Bids for a task. The requester sends an `award` with the task’s content to the winner, and a `cancel` to the other bidders. `cost` has no fixed unit, so all agents of a mesh should use the same currency. A bid normally promises all the `skills` in the call for proposals. If the `cfp` has `ext.anySkills`, a bid may promise fewer skills. The bid then lists its skills in `ext.skills`.',
+      'Bids for a task. The winning bidder receives an `award` message with the task’s content. The other bidders receive a `cancel` message. The field `cost` has no fixed unit, so all agents of a mesh should use the same currency. By bidding, an agent normally states that it has all the skills that the `cfp` message lists in `skills`. If the `cfp` message sets `ext.anySkills`, an agent with only some of those skills may also bid. That agent lists its skills in the field `ext.skills` of its bid.',
   }),
   refuse: betweenAgents({
     fields: { task: f.messageId, reason: f.line },
     example: { to: did, task, reason: 'busy until noon' },
-    effect: 'Declines to bid, so that the requester does not wait for this agent.',
+    effect:
+      'Tells the requester that this agent will not bid, so that the requester can stop waiting for the agent.',
   }),
   award: betweenAgents({
     fields: {
@@ -60,7 +61,7 @@ export const taskTypes = {
     },
     example: { to: did, ...fenced, content: 'one two three' },
     effect:
-      'Assigns a task. The worker answers with `result`, `failure` or `decline`, and repeats `task` and `fencing` unchanged. `fencing` is 1 in the first award of a task and increases by one with each later award. With this number, the requester can recognize a late result from a worker that it has replaced.',
+      'Assigns a task. The worker replies with a `result`, `failure` or `decline` message. The reply must repeat the fields `task` and `fencing` unchanged. The field `fencing` counts how many times the task has been awarded, starting at 1. If the requester replaces a worker, a late result from the old worker has a lower number. The requester can therefore recognize that result as outdated.',
   }),
   decline: betweenAgents({
     fields: { ...fencedFields, reason: f.line },
@@ -71,12 +72,13 @@ export const taskTypes = {
     fields: { ...fencedFields, share: f.share.optional(), content: f.content.optional() },
     example: { to: did, ...fenced, share: 0.4 },
     effect:
-      'A heartbeat that tells the requester that the worker is still working. In a job, `content` carries notes on the work.',
+      'The worker sends this heartbeat to show the requester that the work continues. In a job, the field `content` holds the worker’s notes about the work.',
   }),
   partial: betweenAgents({
     fields: { ...fencedFields, index: f.count, content: f.content, ...inFull(contractBodies.partial) },
     example: { to: did, ...fenced, index: 0, content: 'The first page' },
-    effect: 'Streams a part of the answer before the result. Parts are numbered from 0.',
+    effect:
+      'Sends one part of the answer early, before the final `result` message. The field `index` numbers the parts, starting at 0.',
   }),
   result: betweenAgents({
     fields: {
@@ -88,7 +90,7 @@ export const taskTypes = {
     },
     example: { to: did, ...fenced, content: { words: 3 } },
     effect:
-      'Completes the task. If the task was awarded again in the meantime, the result has an old `fencing` number and is rejected.',
+      'Completes the task. The result is rejected if the requester has awarded the task again in the meantime. The requester detects this case by the outdated number in the field `fencing`.',
   }),
   failure: betweenAgents({
     fields: {
@@ -104,7 +106,7 @@ export const taskTypes = {
     fields: { task: f.messageId, reason: f.line.optional(), ...inFull(contractBodies.cancel) },
     example: { to: did, task, reason: 'done by another' },
     effect:
-      'Tells the worker to stop. No answer is expected. You can also withdraw a question that you sent to a person with `escalate`. To do so, send `cancel` to your own DID, and set `task` to the id of the `escalate` message.',
+      'Tells the worker to stop. No answer is expected. This message can also withdraw a question that you asked a person in an `escalate` message. To withdraw the question, address the `cancel` message to your own DID. Set the field `task` to the id of the `escalate` message.',
   }),
   handoff: betweenAgents({
     fields: {
@@ -115,7 +117,7 @@ export const taskTypes = {
     },
     example: { to: did, task, content: 'Finish the translation' },
     effect:
-      'Asks another agent to continue the sender’s task. That agent answers with `handoff_response`, and sends a `result` when it is done.',
+      'Asks another agent to continue the sender’s task. The other agent replies with a `handoff_response` message. When that agent has finished the task, it sends a `result` message.',
   }),
   handoff_response: betweenAgents({
     fields: {
@@ -142,13 +144,13 @@ export const taskTypes = {
     },
     example: { request: 'w1', do: 'add', queue: 'thumbnails', with: { tasks: [{ value: 'a.png' }] } },
     effect:
-      'Adds, claims or finishes tasks of a [queue](queues.md). The node answers with `found` once the request is stored on a majority of the nodes that hold the queues.',
+      'Performs an operation on a [queue](queues.md), such as adding, taking or finishing a task. The node waits until a majority of the keepers (the nodes that store the queues) has stored the request. The node then replies with a `found` message.',
   }),
   /** The requester's rating of a task, which its node signs as an outcome. */
   judge: withNode({
     fields: { task: f.messageId, agent: f.did, score: f.share, capability: f.name.optional() },
     example: { task, agent: did, score: 0.9 },
     effect:
-      'Rates how well an agent did a task that you awarded. The rating affects that agent’s rank in later searches.',
+      'Rates an agent’s work on a task that you gave to that agent. The rating affects that agent’s rank in later searches.',
   }),
 };
