@@ -1,4 +1,5 @@
 /** Reads and describes undirected graphs as edge lists, the format of NetworkX, igraph and SNAP. */
+import { CsvError, parse as parseCsv } from 'csv-parse/sync';
 import { extent } from 'd3-array';
 import { AmpError } from '../../protocol/errors.ts';
 import { decodeSavedText } from '../../protocol/text/index.ts';
@@ -26,21 +27,7 @@ export function parseEdgeList(
   } catch (error) {
     fail(`${path} cannot be read: ${error instanceof Error ? error.message : String(error)}`);
   }
-  const lines = text.split(/\r\n?|\n/);
-  const isBlank = (line: string) => /^[\s,;]*([#%]|$)/.test(line);
-  // NetworkX writes an edge's attributes in braces.
-  const bare = (lines.find((line) => !isBlank(line)) ?? '').replace(/"[^"]*"|\{.*/g, '');
-  const delimiter = ['\t', ';', ','].find((one) => bare.includes(one)) ?? ' ';
-  const cell = new RegExp(
-    `[${delimiter}] *(?:"((?:[^"]|"")*)" *?(?=[${delimiter}]|$)|([^${delimiter}]*))`,
-    'g',
-  );
-  const rows = lines.flatMap((line, at) => {
-    if (isBlank(line)) return [];
-    const found = [...`${delimiter}${delimiter === ' ' ? line.replaceAll('\t', ' ') : line}`.matchAll(cell)];
-    if (found.some(([, , plain]) => plain?.startsWith('"'))) fail(`${path}:${at + 1} has an unclosed quote`);
-    return [{ line: at + 1, cells: found.map(([, quoted, plain]) => quoted ?? plain!.trim()) }];
-  });
+  const rows = splitRows(text, (line) => fail(`${path}:${line} has an unclosed quote`));
   const [first = [], ...rest] = rows.map(({ cells }) => cells);
   const columns = findNamedColumns(first);
   const isHeader = columns !== undefined || isAboveNumbers(first, rest);
@@ -59,6 +46,41 @@ export function parseEdgeList(
   const areIndices = names.every((name) => isNumber(name) && Number(name) < agentCount);
   const indices = new Map(names.map((name, at) => [name, areIndices ? Number(name) : at]));
   return edges.map(([a, b]) => [indices.get(a!)!, indices.get(b!)!]);
+}
+
+/** Returns the cells of each line that is neither blank nor a comment. A quoted cell must end on its own line. */
+function splitRows(text: string, failAt: (line: number) => never) {
+  const lines = text
+    .split(/\r\n?|\n/)
+    .flatMap((content, at) => (/^[\s,;]*([#%]|$)/.test(content) ? [] : { line: at + 1, content }));
+  // NetworkX writes an edge's attributes in braces.
+  const bare = (lines[0]?.content ?? '').replace(/"[^"]*"|\{.*/g, '');
+  const delimiter = ['\t', ';', ','].find((one) => bare.includes(one)) ?? ' ';
+  const table = lines.map(({ content }) => content).join('\n');
+  const isSpaced = delimiter === ' ';
+  let records: (string | null)[][];
+  try {
+    records = parseCsv(isSpaced ? table.replaceAll('\t', ' ') : table, {
+      delimiter,
+      record_delimiter: '\n',
+      trim: true,
+      relax_quotes: true,
+      relax_column_count: true,
+      // Several spaces are one separator.
+      cast: isSpaced && ((cell, { quoting }) => (cell === '' && !quoting ? null : cell)),
+    });
+  } catch (error) {
+    if (!(error instanceof CsvError)) throw error;
+    return failAt(lines[Number(error.records)]!.line);
+  }
+  return records.map((record, at) => {
+    const { line, content } = lines[at]!;
+    const cells = record.filter((cell) => cell !== null);
+    // `relax_quotes` keeps the opening quote of a malformed cell. A valid cell needs three quotes to begin with one.
+    const isOpen = (cell: string) =>
+      cell.includes('\n') || (cell.startsWith('"') && !content.includes('"""'));
+    return cells.some(isOpen) ? failAt(line) : { line, cells };
+  });
 }
 
 function isNumber(name: string): boolean {

@@ -43,6 +43,10 @@ test.each([
   '# SNAP\n1\t2\r\n2\t3\r\n3\t2\r\n',
   '\ufeffSource;Target;Weight\r\n"Ann Lee";Bo;1,5\r\nBo;Cy;2\r\n;;\r\n',
   'source,target\n"Lee, Ann","Lee, Bo"\n"Lee, Bo", "Cy ""C"""\n',
+  'Ann,"Bo ""B"""\nBo "B",Cy\n',
+  '"Ann Lee"   "Bo Li" \n% a "comment\n"Bo Li"\tCy\n',
+  '"" "source" "target"\n"1" 0 1\n"2" 1 2\n',
+  'Id\tSource\tTarget\n\t"Ann" \tBo\n""\t"Bo"\t"Cy"\n',
   '  0   1\n1 \t2\n',
   'Weight,Source,Target\n1,0,1\n1,1,2\n',
   'Id;Target;Source\n7;Bo;Ann\n8;Cy;Bo\n',
@@ -54,5 +58,7 @@ test.each([
 test('a bad edge list is refused with its line', () => {
   expect(() => read('0 1\n2\n')).toThrow(/AMP-1903.*edges.txt:2/);
   expect(() => read('0,1\n"1,2\n')).toThrow(/edges.txt:2 has an unclosed quote/);
+  expect(() => read('# a\n0,1\n"1,2\n2",0\n')).toThrow(/edges.txt:3 has an unclosed quote/);
+  expect(() => read('0,1\n"1,"2",5\n')).toThrow(/edges.txt:2 has an unclosed quote/);
   expect(() => read('0 1\n2 3\n')).toThrow(/4 nodes, but `peers` is 3/);
 });
