@@ -1,4 +1,5 @@
 /** Means with 95 % confidence intervals, effect sizes and paired comparisons. */
+import { min } from 'd3-array';
 import { normalQuantile, studentQuantile } from './distributions.ts';
 import { deviationOf, fitLine, meanOf, quantileOf } from './statistics.ts';
 
@@ -39,6 +40,55 @@ export function describe(values: readonly number[], isBinary = false): Described
 function studentInterval(count: number, mean: number, deviation: number): Interval {
   const half = count < 2 ? 0 : (studentQuantile(0.975, count - 1) * deviation) / Math.sqrt(count);
   return { low: mean - half, high: mean + half };
+}
+
+export interface StandardError {
+  readonly error: number;
+  /** The degrees of freedom for Student's t. */
+  readonly degrees: number;
+  /** The error includes the variation between the columns. */
+  readonly isTwoWay: boolean;
+}
+
+/**
+ * The standard error of the mean of two or more values. If each value is the mean of a row of `cells`, rows and columns
+ * are crossed random factors. The variance is then V(rows) + V(columns) − V(residual), as in a two-way random-effects
+ * ANOVA, but at least the larger of the first two. Columns that some rows lack are ignored.
+ * @see Satterthwaite 1946 for the degrees of freedom
+ */
+export function standardErrorOf(
+  values: readonly number[],
+  cells: readonly (readonly number[])[] = [],
+): StandardError {
+  const rowCount = values.length;
+  const byRow = { error: deviationOf(values) / Math.sqrt(rowCount), degrees: rowCount - 1 };
+  const columnMeans = meanOfRows(cells);
+  const columnCount = columnMeans.length;
+  if (rowCount < 2 || columnCount < 2) return { ...byRow, isTwoWay: false };
+  const byColumn = { error: deviationOf(columnMeans) / Math.sqrt(columnCount), degrees: columnCount - 1 };
+  const residual =
+    meanOf(cells.map((row) => deviationOf(subtractRows(row, columnMeans)) ** 2)) /
+    byRow.degrees /
+    columnCount;
+  const larger = byColumn.error > byRow.error ? byColumn : byRow;
+  const variance = byRow.error ** 2 + byColumn.error ** 2 - residual;
+  if (variance <= larger.error ** 2) return { ...larger, isTwoWay: true };
+  const spread =
+    byRow.error ** 4 / byRow.degrees +
+    byColumn.error ** 4 / byColumn.degrees +
+    residual ** 2 / (byRow.degrees * byColumn.degrees);
+  return { error: Math.sqrt(variance), degrees: Math.max(1, variance ** 2 / spread), isTwoWay: true };
+}
+
+/** The mean of each column that all rows have. */
+export function meanOfRows(rows: readonly (readonly number[])[]): readonly number[] {
+  const length = min(rows, (row) => row.length) ?? 0;
+  return Array.from({ length }, (_, at) => meanOf(rows.map((row) => row[at]!)));
+}
+
+/** `row` minus `other`, in each column that both have. */
+export function subtractRows(row: readonly number[], other: readonly number[]): readonly number[] {
+  return row.slice(0, other.length).map((value, at) => differenceOf([other[at]!, value]));
 }
 
 /** The 95 % interval of a proportion (Wilson 1927). It stays within 0 and 1 and always has a width. */

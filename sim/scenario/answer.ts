@@ -1,13 +1,14 @@
 /** Summarizes an experiment in one sentence: its first metric and the effect of each parameter, with uncertainty. */
 
 import { studentQuantile } from '../../analysis/distributions.ts';
-import { describe } from '../../analysis/intervals.ts';
+import { describe, standardErrorOf, subtractRows } from '../../analysis/intervals.ts';
 import { meanOf } from '../../analysis/statistics.ts';
 import { type Comparison, pairsMin, showP } from './compare.ts';
 import { findFactors, findInteractions } from './contrasts.ts';
 import type { ScalarValue } from './located.ts';
 import type { FinishedRun } from './run-task.ts';
 import {
+  cellsOf,
   countCensored,
   type DescribedFigure,
   describeSample,
@@ -32,7 +33,8 @@ interface Effect {
 /** Describes the first metric. Returns an empty string if no run has it. */
 export function answerStudyQuestion(about: ScenarioAbout, all: readonly FinishedRun[]): string {
   const metric = about.metrics[0] ?? '';
-  const [runs, unit] = [observationsOf(all, metric), unitOf(all, metric)];
+  const unit = unitOf(all, metric);
+  const runs = observationsOf(all, metric, unit);
   const measured = findMeasured(runs);
   const read = (run: FinishedRun) => figureOf(run, metric, measured);
   const values = runs.flatMap((run) => read(run) ?? []);
@@ -42,8 +44,9 @@ export function answerStudyQuestion(about: ScenarioAbout, all: readonly Finished
   const cut = censored === 0 ? '' : `, censored in ${censored} of ${runs.length} runs,`;
   const name = `${meaning ? `${metric} (${meaning})` : metric}${cut}`;
   const varied = [...findFactors(runs).keys()];
+  const cells = runs.map((run) => cellsOf([run], metric));
   if (varied.length === 0)
-    return `${name} is ${showMean(describeSample(values, typeOf(about, all, metric), unit))}.`;
+    return `${name} is ${showMean(describeSample(values, typeOf(about, all, metric), unit, cells))}.`;
   const effects = varied
     .flatMap((parameter) => describeEffect(about, runs, parameter, read, unit) ?? [])
     .sort((a, b) => b.size - a.size)
@@ -74,7 +77,7 @@ function describeInteraction({ labels = {} }: ScenarioAbout, found: Comparison):
  * lowest and the highest mean are compared, with an interval that allows for this selection (Bonferroni).
  */
 function describeEffect(
-  { labels = {}, unusedParameters = [] }: ScenarioAbout,
+  { labels = {}, unusedParameters = [], metrics: [metric = ''] }: ScenarioAbout,
   runs: readonly FinishedRun[],
   parameter: string,
   read: (run: FinishedRun) => number | undefined,
@@ -92,11 +95,20 @@ function describeEffect(
   const rankOf = (level: ScalarValue) => (isOrdered ? Number(level) : meanAt(runs, level));
   const levels = given.filter((level) => !Number.isNaN(rankOf(level))).sort((a, b) => rankOf(a) - rankOf(b));
   const [first, last] = [levels[0]!, levels.at(-1)!];
-  const pairs = [...Map.groupBy(runs, ({ task }) => task.seed).values()]
-    .map((own) => [meanAt(own, first), meanAt(own, last)] as const)
-    .filter((pair) => pair.every(Number.isFinite));
+  const groups = [...Map.groupBy(runs, ({ task }) => task.seed).values()].filter((own) =>
+    [first, last].every((level) => Number.isFinite(meanAt(own, level))),
+  );
+  const pairs = groups.map((own) => [meanAt(own, first), meanAt(own, last)] as const);
   if (pairs.length === 0 || levels.length < 2) return undefined;
-  const { mean, deviation, count } = describe(pairs.map(([before, after]) => after - before));
+  const differences = pairs.map(([before, after]) => after - before);
+  const { mean, deviation, count } = describe(differences);
+  const cellsAt = (some: readonly FinishedRun[], level: ScalarValue) =>
+    cellsOf(
+      some.filter(({ task }) => task.point[parameter] === level),
+      metric,
+    );
+  const cells = groups.map((own) => subtractRows(cellsAt(own, last), cellsAt(own, first)));
+  const { error, degrees, isTwoWay } = standardErrorOf(differences, cells);
   const [before, after] = showApart(
     ...([0, 1].map((side) => meanOf(pairs.map((pair) => pair[side]!))) as [number, number]),
   );
@@ -113,10 +125,11 @@ function describeEffect(
     : `is highest with ${label} ${last}, at ${after}, and lowest with ${first}, at ${before}`;
   if (count < 2) return { size, words: `${moves} (one ${unit}, so there is no interval)` };
   const testCount = isOrdered ? 1 : (levels.length * (levels.length - 1)) / 2;
-  const half = (studentQuantile(1 - 0.025 / testCount, count - 1) * deviation) / Math.sqrt(count);
+  const half = studentQuantile(1 - 0.025 / testCount, degrees) * error;
   const digits = countDigitsApart(mean - half, mean + half);
   const kind = `${testCount > 1 ? 'Bonferroni-adjusted ' : ''}95 % interval`;
-  const range = `difference ${show(mean, digits)}, ${kind} ${show(mean - half, digits)} to ${show(mean + half, digits)}${unit === 'question' ? ', paired by question' : ''}`;
+  const paired = isTwoWay ? ', over questions and seeds' : unit === 'question' ? ', paired by question' : '';
+  const range = `difference ${show(mean, digits)}, ${kind} ${show(mean - half, digits)} to ${show(mean + half, digits)}${paired}`;
   if (size > half) return { size, words: `${moves} (${range})` };
   return {
     size,

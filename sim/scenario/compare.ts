@@ -4,13 +4,21 @@
  */
 
 import { studentQuantile, studentTails } from '../../analysis/distributions.ts';
-import { cliffsDelta, differenceOf, hedgesG, type Interval } from '../../analysis/intervals.ts';
-import { deviationOf, meanOf } from '../../analysis/statistics.ts';
+import {
+  cliffsDelta,
+  differenceOf,
+  hedgesG,
+  type Interval,
+  standardErrorOf,
+  subtractRows,
+} from '../../analysis/intervals.ts';
+import { meanOf } from '../../analysis/statistics.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { ScalarValue } from './located.ts';
 import { suggestKey } from './located.ts';
 import type { FinishedRun } from './run-task.ts';
 import {
+  cellsOf,
   countCensored,
   figureOf,
   findMeasured,
@@ -42,6 +50,8 @@ export interface Comparison {
   readonly cliffsDelta: number;
   /** The statistic of the paired t-test, whose degrees of freedom are the number of pairs minus one. */
   readonly t: number;
+  /** Replaces those degrees of freedom if the standard error includes both questions and seeds. */
+  readonly twoWayDegrees?: number;
   readonly unadjustedP: number;
   /** The p-value, corrected for all comparisons made together (Holm 1979). */
   readonly p: number;
@@ -114,6 +124,7 @@ export function contrastRuns(
         point: pairs[0]![0].task.point,
         otherPoint: pairs[0]![1].task.point,
         values,
+        cells: pairs.map(([a, b]) => subtractRows(cellsOf([b], metric), cellsOf([a], metric))),
         pairedBy,
         censoredCount: countCensored(pairs.flat(), metric),
       };
@@ -175,10 +186,12 @@ export interface Contrast extends Pick<Comparison, 'effectOf' | 'pairedBy'> {
   readonly otherPoint: Point;
   /** The left and right value of each pair. */
   readonly values: readonly (readonly [number, number])[];
+  /** The difference of each pair, split as by {@link cellsOf}. */
+  readonly cells: readonly (readonly number[])[];
 }
 
 function test(
-  { metric, point, otherPoint, values, effectOf, pairedBy }: Contrast,
+  { metric, point, otherPoint, values, cells, effectOf, pairedBy }: Contrast,
   testCount: number,
 ): Omit<Comparison, 'p' | 'isClear' | 'verdict'> {
   const leftValues = values.map(([left]) => left);
@@ -186,8 +199,8 @@ function test(
   const differences = values.map(differenceOf);
   const difference = meanOf(differences);
   const count = differences.length;
-  const error = deviationOf(differences) / Math.sqrt(count);
-  const half = studentQuantile(1 - level / 2, count - 1) * error;
+  const { error, degrees, isTwoWay } = standardErrorOf(differences, cells);
+  const half = studentQuantile(1 - level / 2, degrees) * error;
   return {
     metric,
     point,
@@ -202,10 +215,10 @@ function test(
     hedgesG: hedgesG(leftValues, rightValues),
     cliffsDelta: cliffsDelta(leftValues, rightValues),
     t: difference === 0 ? 0 : difference / error,
-    unadjustedP: error > 0 ? studentTails(difference / error, count - 1) : difference === 0 ? 1 : 0,
+    ...(isTwoWay && { twoWayDegrees: degrees }),
+    unadjustedP: error > 0 ? studentTails(difference / error, degrees) : difference === 0 ? 1 : 0,
     // The minimum detectable effect (Bloom 1995), at the significance level divided among all tests.
-    couldSee:
-      (studentQuantile(1 - level / testCount / 2, count - 1) + studentQuantile(power, count - 1)) * error,
+    couldSee: (studentQuantile(1 - level / testCount / 2, degrees) + studentQuantile(power, degrees)) * error,
   };
 }
 
@@ -267,7 +280,11 @@ function describeRange({ interval }: Pick<Comparison, 'interval'>, testCount: nu
 function describeTest(one: Omit<Comparison, 'verdict'>, testCount: number): string {
   const adjusted = testCount > 1 ? `, Holm-adjusted for ${testCount} tests ${showP(one.p)}` : '';
   const paired = one.pairedBy === 'question' ? 'paired by question, ' : '';
-  return `${paired}t(${one.pairCount - 1}) = ${show(one.t)}, ${showP(one.unadjustedP)}${adjusted}`;
+  const test =
+    one.twoWayDegrees === undefined
+      ? `${paired}t(${one.pairCount - 1})`
+      : `over questions and seeds, t(${show(one.twoWayDegrees)})`;
+  return `${test} = ${show(one.t)}, ${showP(one.unadjustedP)}${adjusted}`;
 }
 
 /** Describes the parameters that two grid points share, and those in which they differ. */

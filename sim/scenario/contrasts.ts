@@ -1,12 +1,21 @@
 /** Comparisons within one sweep, paired by seed: the levels of a factor, and whether its effect depends on another factor. */
 
+import { subtractRows } from '../../analysis/intervals.ts';
 import { meanOf } from '../../analysis/statistics.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { type Comparison, type Contrast, contrastRuns, testContrasts } from './compare.ts';
 import { resolveName } from './deprecated-names.ts';
 import type { ScalarValue } from './located.ts';
 import type { FinishedRun } from './run-task.ts';
-import { countCensored, figureOf, findMeasured, groupByPoint, observationsOf, unitOf } from './samples.ts';
+import {
+  cellsOf,
+  countCensored,
+  figureOf,
+  findMeasured,
+  groupByPoint,
+  observationsOf,
+  unitOf,
+} from './samples.ts';
 
 /** Two levels of a factor. */
 type Step = NonNullable<Comparison['effectOf']>;
@@ -69,7 +78,8 @@ function contrastEffects(runs: readonly FinishedRun[], metric: string, step: Ste
   const measured = findMeasured(runs);
   const isAt = ({ task }: FinishedRun, { factor, from, to }: Step) =>
     [from, to].includes(task.point[factor] ?? null);
-  const used = observationsOf(runs, metric).filter((run) => isAt(run, step) && isAt(run, other));
+  const pairedBy = unitOf(runs, metric);
+  const used = observationsOf(runs, metric, pairedBy).filter((run) => isAt(run, step) && isAt(run, other));
   const pointCount = groupByPoint(used).length;
   // Skip seeds with a missing run or value, which would weight the points unequally.
   const seeds = [...Map.groupBy(used, ({ task }) => task.seed).values()].filter(
@@ -79,10 +89,15 @@ function contrastEffects(runs: readonly FinishedRun[], metric: string, step: Ste
     meanOf(some.map((run) => figureOf(run, metric, measured) ?? Number.NaN));
   const effect = (some: readonly FinishedRun[]) =>
     mean(runsAt(some, step.factor, step.to)) - mean(runsAt(some, step.factor, step.from));
+  const effectCells = (some: readonly FinishedRun[]) =>
+    subtractRows(
+      cellsOf(runsAt(some, step.factor, step.to), metric),
+      cellsOf(runsAt(some, step.factor, step.from), metric),
+    );
   const { factor, from, to } = other;
   return {
     metric,
-    pairedBy: unitOf(runs, metric),
+    pairedBy,
     effectOf: step,
     point: { [factor]: from },
     otherPoint: { [factor]: to },
@@ -90,6 +105,9 @@ function contrastEffects(runs: readonly FinishedRun[], metric: string, step: Ste
     values: seeds
       .map((own) => [effect(runsAt(own, factor, from)), effect(runsAt(own, factor, to))] as const)
       .filter((pair) => pair.every(Number.isFinite)),
+    cells: seeds.map((own) =>
+      subtractRows(effectCells(runsAt(own, factor, to)), effectCells(runsAt(own, factor, from))),
+    ),
   };
 }
 

@@ -4,7 +4,7 @@ import type { PeersScenario } from '../peers/peers-scenario.ts';
 import { findFactors } from './contrasts.ts';
 import type { ExperimentRecord } from './results-folder.ts';
 import type { FinishedRun } from './run-task.ts';
-import { type DescribedFigure, groupByPoint, isKnown, typeOf, unitOf } from './samples.ts';
+import { cellsOf, type DescribedFigure, groupByPoint, isKnown, typeOf, unitOf } from './samples.ts';
 import type { ScenarioAbout } from './scenario-file.ts';
 import { describeLlms, describeSetup, joinWords } from './setup-sentences.ts';
 import type { Summary } from './summary.ts';
@@ -44,6 +44,10 @@ export function describeIntervals(
       'The 95 % confidence intervals of $ use Student’s t distribution.',
     ],
     [
+      list(({ isTwoWay }) => isTwoWay === true),
+      'Standard errors of $ treat questions and seeds as crossed random factors (two-way analysis of variance). The variance of a mean is the variance by question plus the variance by seed minus the residual variance, with Satterthwaite’s degrees of freedom. If the variance by question or by seed alone is larger, that variance and its degrees of freedom are used.',
+    ],
+    [
       list(({ method }, name) => method === 'student' && shares.includes(name)),
       'The intervals of $ are clipped to the range from 0 to 1.',
     ],
@@ -77,6 +81,9 @@ export function describeMethods(
   const hasCategories = [...findFactors(runs).values()].some(
     (levels) => levels.length > 2 && levels.some((level) => typeof level !== 'number'),
   );
+  const [metric = ''] = about.metrics;
+  const isTwoWay = groupByPoint(runs).every((group) => group.length > 1 && cellsOf(group, metric).length > 1);
+  const pairing = isTwoWay ? 'question and seed, with both as crossed random factors' : unitOf(runs, metric);
   const software = `the discrete-event simulator of ampmesh${version === undefined ? '' : ` ${version}`}`;
   const settings = listSettings(runs).map((one) => one.settings as Partial<PeersScenario>);
   const hasOwnCode = settings.some((one) => 'behaviour' in one || 'program' in one || 'agents' in one);
@@ -91,7 +98,7 @@ export function describeMethods(
     describeIntervals(about, summary, runs),
     ...(isTested
       ? [
-          `Effects of parameters were tested with t-tests paired by ${unitOf(runs, about.metrics[0] ?? '')}${hasCategories ? ', with Bonferroni’s adjustment when the lowest and highest of several categories are compared' : ''}.`,
+          `Effects of parameters were tested with t-tests paired by ${pairing}${hasCategories ? ', with Bonferroni’s adjustment when the lowest and highest of several categories are compared' : ''}.`,
         ]
       : []),
     ...(isTested && findFactors(runs).size > 1

@@ -1,9 +1,12 @@
 /** Tests the intervals, sentences and fits of a report on synthetic runs. */
 import { expect, test } from 'vitest';
+import { studentQuantile } from '../../analysis/distributions.ts';
 import { fitPowerLaw } from '../../analysis/intervals.ts';
+import { meanOf } from '../../analysis/statistics.ts';
+import { RandomStream } from '../clock/random.ts';
 import { answerStudyQuestion } from './answer.ts';
 import { openScenario } from './built-in.ts';
-import { compareLevels } from './contrasts.ts';
+import { compareLevels, findInteractions } from './contrasts.ts';
 import { describeIntervals } from './methods.ts';
 import type { RunResult } from './model.ts';
 import type { FinishedRun } from './run-task.ts';
@@ -111,6 +114,61 @@ test('a team whose accuracy depends on the seed alone gets an interval over the 
     .accuracy!;
   expect(count).toBe(6);
   expect(interval.high - interval.low).toBeGreaterThan(0.5);
+});
+
+/** One run, whose questions took these numbers of tokens. */
+function resultOf(tokens: readonly number[]): Partial<RunResult> {
+  const cases = tokens.map((y, i) => ({
+    question: `${i}?`,
+    answer: '',
+    end: '',
+    agents: [],
+    liars: [],
+    metrics: { y },
+  }));
+  return { cases, metrics: { y: meanOf(tokens) } };
+}
+
+test('intervals and tests include the variation between both questions and seeds', () => {
+  // V(question) = V(seed) = 3 and V(residual) = 1 / 9, so the variance is 53 / 9, with 3.852 degrees of freedom.
+  const table = [
+    [1, 2, 6],
+    [2, 7, 9],
+    [6, 9, 12],
+  ];
+  const runs = runsOf([0, 1], 3, (at, seed) => resultOf(table[seed]!.map((y) => at * y)));
+  const half = studentQuantile(0.975, 3.852) * Math.sqrt(53 / 9);
+  const interval = { low: expect.closeTo(6 - half, 2), high: expect.closeTo(6 + half, 2) };
+  const summary = summarise(about, runs);
+  expect(summary.points[1]!.metrics.y).toMatchObject({ interval });
+  expect(compareLevels(runs, 'x', ['y'])).toMatchObject([{ interval }]);
+  const crossed = runsOf([0, 1, 2, 3], 3, (at, seed) =>
+    resultOf(table[seed]!.map((y) => (at === 3 ? y : 0))),
+  ).map(({ task, result }) => ({
+    result,
+    task: { ...task, point: { a: Number(task.point.x) % 2, b: Number(task.point.x) >> 1 } },
+  }));
+  expect(findInteractions(crossed, 'y')).toMatchObject([{ interval }]);
+  expect(answerStudyQuestion(about, runs)).toContain('−0.84 to 13');
+  expect(answerStudyQuestion(about, runs.slice(3))).toContain('−0.84 to 13');
+  expect(describeIntervals(about, summary, runs)).toContain('crossed random factors');
+  const single = runs.slice(3, 4);
+  expect(describeIntervals(about, summarise(about, single), single)).not.toContain('crossed');
+});
+
+test('the interval over 10 questions and 10 seeds covers the true mean in 95 % of studies', () => {
+  const random = RandomStream.fromSeed(1);
+  const draw = () => random.unit() - 0.5;
+  const studies = Array.from({ length: 1_000 }, () => {
+    const questions = Array.from({ length: 10 }, draw);
+    const runs = runsOf([0], 10, () => {
+      const bySeed = draw();
+      return resultOf(questions.map((byQuestion) => byQuestion + bySeed + draw()));
+    });
+    const { low, high } = summarise(about, runs).points[0]!.metrics.y!.interval;
+    return Number(low <= 0 && high >= 0);
+  });
+  expect(Math.abs(meanOf(studies) - 0.95)).toBeLessThan(0.02);
 });
 
 test('a power law has the exponent and interval of a regression on the logarithms', () => {

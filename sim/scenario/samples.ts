@@ -1,5 +1,6 @@
 /** Reads a metric's sample from finished runs, infers its type, and chooses the confidence interval for it. */
-import { type Described, describe } from '../../analysis/intervals.ts';
+import { studentQuantile } from '../../analysis/distributions.ts';
+import { type Described, describe, meanOfRows, standardErrorOf } from '../../analysis/intervals.ts';
 import { meanOf } from '../../analysis/statistics.ts';
 import { readAliased } from './deprecated-names.ts';
 import type { AgentFigure } from './model.ts';
@@ -14,13 +15,15 @@ export interface DescribedFigure extends Described {
   readonly method: 'student' | 'wilson' | 'none';
   /** Set if the values are questions instead of runs. */
   readonly unit?: 'question';
+  /** Set if the interval includes the variation between both questions and seeds. */
+  readonly isTwoWay?: true;
   /** The number of runs whose value is only a lower bound, if there are any. */
   readonly censored?: number;
 }
 
 /**
- * A metric of each question varies both between questions and between seeds. Averaging over one hides its variation, so
- * the unit is whichever gives the larger standard error. Pass all runs that are compared with each other.
+ * Chooses whether a metric of each question is listed and paired by question or by seed: whichever varies more. Intervals
+ * and tests include both sources of variation, through {@link cellsOf}. Pass all runs that are compared with each other.
  */
 export function unitOf(runs: readonly FinishedRun[], metric: string): Unit {
   if (runs[0]?.result.cases?.[0]?.metrics[metric] === undefined) return 'seed';
@@ -34,7 +37,7 @@ export function unitOf(runs: readonly FinishedRun[], metric: string): Unit {
 
 /**
  * Returns the observations of a metric: the runs, or the questions averaged over the seeds. A question has the form of a
- * run whose seed is the number of the question.
+ * run whose seed is the number of the question, and whose cases are its answers under each seed.
  */
 export function observationsOf(
   runs: readonly FinishedRun[],
@@ -43,17 +46,28 @@ export function observationsOf(
 ): readonly FinishedRun[] {
   if (unit === 'seed') return runs;
   return groupByPoint(runs).flatMap((group) =>
-    group[0]!.result.cases!.map((one, at) => {
-      const value = meanOf(group.map(({ result }) => result.cases![at]!.metrics[metric]!));
-      const result = { metrics: { [metric]: value }, cases: [one], digest: '', eventCount: 0 };
+    group[0]!.result.cases!.map((_, at) => {
+      const cases = group.map(({ result }) => result.cases![at]!);
+      const value = meanOf(cases.map(({ metrics }) => metrics[metric]!));
+      const result = { metrics: { [metric]: value }, cases, digest: '', eventCount: 0 };
       return { task: { ...group[0]!.task, seed: at + 1 }, result };
     }),
   );
 }
 
+/**
+ * Splits the mean of some observations by the other factor: seeds by question, and questions by seed. The result is empty
+ * for a metric of the whole run.
+ */
+export function cellsOf(observations: readonly FinishedRun[], metric: string): readonly number[] {
+  return meanOfRows(
+    observations.map(({ result }) => result.cases?.flatMap(({ metrics }) => metrics[metric] ?? []) ?? []),
+  );
+}
+
 /** Returns a function that gives a metric's values in a subset of the runs. */
-export function sampleReader(runs: readonly FinishedRun[], metric: string) {
-  const [measured, unit] = [findMeasured(runs), unitOf(runs, metric)];
+export function sampleReader(runs: readonly FinishedRun[], metric: string, unit = unitOf(runs, metric)) {
+  const measured = findMeasured(runs);
   return (some: readonly FinishedRun[]): readonly number[] =>
     observationsOf(some, metric, unit).flatMap((run) => figureOf(run, metric, measured) ?? []);
 }
@@ -80,19 +94,26 @@ export function typeOf(about: ScenarioAbout, runs: readonly FinishedRun[], metri
   return type === 'binary' && isZeroOrOne ? 'binary' : 'share';
 }
 
-/** The interval of a share is clipped to 0 and 1. */
+/**
+ * The interval of a share is clipped to 0 and 1.
+ * @param cells the result of {@link cellsOf} for each value
+ */
 export function describeSample(
   values: readonly number[],
   type: MetricType,
   unit: Unit = 'seed',
+  cells: readonly (readonly number[])[] = [],
 ): DescribedFigure {
   const found = describe(values, type === 'binary');
-  const { low, high } = found.interval;
+  const { error, degrees, isTwoWay } = standardErrorOf(values, type === 'binary' ? [] : cells);
+  const half = isTwoWay ? studentQuantile(0.975, degrees) * error : 0;
+  const { low, high } = isTwoWay ? { low: found.mean - half, high: found.mean + half } : found.interval;
   return {
     ...found,
-    interval: type === 'number' ? found.interval : { low: Math.max(0, low), high: Math.min(1, high) },
+    interval: type === 'number' ? { low, high } : { low: Math.max(0, low), high: Math.min(1, high) },
     method: values.length < 2 ? 'none' : type === 'binary' ? 'wilson' : 'student',
     ...(unit === 'question' && { unit }),
+    ...(isTwoWay && { isTwoWay }),
   };
 }
 

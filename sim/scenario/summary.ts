@@ -13,12 +13,14 @@ import { addReleasedNames } from './deprecated-names.ts';
 import { resultFormat } from './run-store.ts';
 import type { FailedRun, FinishedRun } from './run-task.ts';
 import {
+  cellsOf,
   countCensored,
   type DescribedFigure,
   describeSample,
   figureOf,
   findMeasured,
   groupByPoint,
+  observationsOf,
   sampleReader,
   typeOf,
   unitOf,
@@ -65,17 +67,17 @@ export function summarise(
   runs: readonly FinishedRun[],
   failed: readonly FailedRun[] = [],
 ): Summary {
-  const readers = file.metrics.map((metric) => ({
-    metric,
-    read: sampleReader(runs, metric),
-    type: typeOf(file, runs, metric),
-  }));
+  const readers = file.metrics.map((metric) => {
+    const unit = unitOf(runs, metric);
+    return { metric, unit, read: sampleReader(runs, metric, unit), type: typeOf(file, runs, metric) };
+  });
   const points = groupByPoint(runs).map((group): PointSummary => {
     const degrees = group.flatMap(({ result }) => result.graph?.meanDegree ?? []);
-    const metrics = readers.flatMap(({ metric, read, type }) => {
+    const metrics = readers.flatMap(({ metric, unit, read, type }) => {
       const values = read(group);
       if (values.length === 0) return [];
-      const described = roundAll(describeSample(values, type, unitOf(runs, metric)));
+      const cells = observationsOf(group, metric, unit).map((one) => cellsOf([one], metric));
+      const described = roundAll(describeSample(values, type, unit, cells));
       const censored = countCensored(group, metric);
       return [[metric, censored === 0 ? described : { ...described, censored }] as const];
     });
