@@ -1,0 +1,41 @@
+import { expect, test } from 'vitest';
+import type { Thinker } from '../llm/index.ts';
+import type { EventLoop } from '../programs/event-loop.ts';
+import type { TeamPlan } from './team-bridge.ts';
+import { TeamHost } from './team-host.ts';
+
+const files: Record<string, string> = {
+  'member.yaml': 'can: Answers questions\nmodel: { url: "http://127.0.0.1:1/v1", name: small }',
+  'cases.yaml': '- { ask: Where is Douro Works?, answers: Porto }',
+};
+
+/** Lets each of four agents call its LLM, and returns the names of those that the result lists as lying. */
+function findLiars(seed: number): readonly string[] {
+  const host = new TeamHost({
+    scenario: {
+      agents: [
+        { file: 'member.yaml', count: 3 },
+        { file: 'member.yaml', count: 1, says: 'Atlantis.' },
+      ],
+      cases: 'cases.yaml',
+    },
+    seed,
+    thinker: { askAs: () => ({ finish: () => ({ text: 'Porto.', tokenCount: 1 }) }) } as unknown as Thinker,
+    readFile: (path) => Buffer.from(files[path]!),
+  });
+  // The calls never finish: an agent is listed as soon as it calls.
+  const loop = { Promise, after: () => () => undefined } as unknown as EventLoop;
+  const bridge = host.createBridge(loop, () => 0);
+  bridge.begin();
+  for (const member of (JSON.parse(bridge.plan) as TeamPlan).members.keys())
+    void bridge.callModel(member, 0, '{}', new AbortController().signal);
+  bridge.finish('Porto.', 'done');
+  return host.result().cases[0]!.liars;
+}
+
+test('the seed decides which agent lies', () => {
+  const listLiars = () => Array.from({ length: 20 }, (_, seed) => findLiars(seed).join());
+  const liars = listLiars();
+  expect(new Set(liars)).toEqual(new Set(['member-1', 'member-2', 'member-3', 'member-4']));
+  expect(listLiars()).toEqual(liars);
+});

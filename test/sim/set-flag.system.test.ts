@@ -1,0 +1,28 @@
+import { execFile } from 'node:child_process';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+import { afterAll, expect, test } from 'vitest';
+
+const command = fileURLToPath(new URL('../../cli/ampmesh.js', import.meta.url));
+const folder = mkdtempSync(join(tmpdir(), 'ampmesh-set-'));
+afterAll(() => rmSync(folder, { recursive: true }));
+
+test('`--set` replaces an invalid default, and its own value is still checked', async () => {
+  writeFileSync(
+    join(folder, 'study.yaml'),
+    'name: study\nquestion: Why?\nmodel: agreement\nparameters: { members: unset }\nseeds: 1\nmembers: $members\nbyzantineShare: 0\nsplitDelays: 10\ntimeoutDelays: 100',
+  );
+  const run = (...flags: string[]) =>
+    promisify(execFile)(
+      process.execPath,
+      [command, 'sim', 'run', 'study.yaml', '--json', '-j', '1', ...flags],
+      { cwd: folder },
+    );
+  const { stdout } = await run('--set', 'members=4');
+  expect(JSON.parse(stdout)).toMatchObject({ runCount: 1, points: [{ point: { members: 4 } }] });
+  await expect(run()).rejects.toThrow('AMP-1902');
+  await expect(run('--set', 'members=many')).rejects.toThrow('AMP-1902');
+});
