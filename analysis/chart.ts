@@ -37,8 +37,12 @@ export interface Scale {
 export const palette = { main: '#2563a8', accent: '#c2410c', grid: '#e2e6ea', faint: '#57606a' };
 /** Without the footer. */
 export const chartHeight = 380;
-/** Characters per line of the vertical axis title. */
+/** Characters per line of the vertical axis title, at the normal font size. */
 const sideCharsMax = 46;
+/** In pixels, at the normal font size. The margins have room for two lines of an axis title, and grow up to four. */
+const titleSizes = { font: 12, char: 6.5, row: 14, free: 28, max: 56 };
+/** The longest text of one SVG element. */
+const textCharsMax = 90;
 
 export function scaleOf({ min, max, isLog }: Omit<Axis, 'label' | 'ticks'>, from: number, to: number) {
   return (isLog === true ? scaleLog<number>() : scaleLinear<number>()).domain([min, max]).range([from, to]);
@@ -47,7 +51,10 @@ export function scaleOf({ min, max, isLog }: Omit<Axis, 'label' | 'ticks'>, from
 /** Returns a complete SVG document, which can also be embedded in HTML. */
 export function renderChart(chart: Chart): string {
   const { width = 720, footerHeight = 0, isCaptioned = false } = chart;
-  const [left, right, top, bottom] = [78, width - 24, isCaptioned ? 20 : 44, chartHeight - 62];
+  const yTitle = fitTitle(chart.y.label, sideCharsMax);
+  const [left, right] = [78 + yTitle.extraMargin, width - 24];
+  const xTitle = fitTitle(chart.x.label, (right - left + 48) / titleSizes.char);
+  const [top, bottom] = [isCaptioned ? 20 : 44, chartHeight - 62 - xTitle.extraMargin];
   const height = chartHeight + footerHeight;
   const scale: Scale = { x: scaleOf(chart.x, left, right), y: scaleOf(chart.y, bottom, top), bottom };
   const centred = `text-anchor="middle" fill="${palette.faint}"`;
@@ -66,28 +73,49 @@ export function renderChart(chart: Chart): string {
     ),
     chart.draw(scale),
     `<path d="M${left} ${top}V${bottom}H${right}" fill="none" stroke="${palette.faint}"/>`,
-    drawText((left + right) / 2, chartHeight - 10, chart.x.label, centred),
-    ...wrapText(chart.y.label, sideCharsMax)
-      .slice(0, 2)
-      .map((line, i) =>
-        drawText(
-          0,
-          0,
-          line,
-          `transform="translate(${14 + 14 * i} ${(top + bottom) / 2}) rotate(-90)" ${centred}`,
-        ),
+    ...xTitle.lines.map((line, i, { length }) =>
+      drawText(
+        (left + right) / 2,
+        chartHeight - 10 - xTitle.row * (length - 1 - i),
+        line,
+        centred + xTitle.style,
       ),
+    ),
+    ...yTitle.lines.map((line, i) =>
+      drawText(
+        0,
+        0,
+        line,
+        `transform="translate(${n(14 + yTitle.row * i)} ${n((top + bottom) / 2)}) rotate(-90)" ${centred}${yTitle.style}`,
+      ),
+    ),
     '</svg>\n',
   ].join('\n');
+}
+
+/** Wraps an axis title, and shrinks its font until all lines fit in the margin. */
+function fitTitle(text: string, charsMax: number) {
+  const { font, row, free, max } = titleSizes;
+  const wrapAt = (zoom: number) =>
+    wrapText(text, Math.max(1, Math.min(textCharsMax, Math.floor(charsMax / zoom))));
+  let zoom = 1;
+  while (wrapAt(zoom).length * row * zoom > max) zoom *= 0.9;
+  const lines = wrapAt(zoom);
+  return {
+    lines,
+    row: row * zoom,
+    extraMargin: Math.max(0, Math.ceil(lines.length * row * zoom) - free),
+    style: zoom === 1 ? '' : ` font-size="${n(font * zoom)}"`,
+  };
 }
 
 export function drawText(x: number, y: number, content: string, attributes = ''): string {
   return `<text x="${n(x)}" y="${n(y)}" ${attributes}>${escapeXml(content)}</text>`;
 }
 
-/** Breaks a text at spaces into lines of at most `charsMax` characters. */
+/** Breaks a text at spaces into lines of at most `charsMax` characters. A longer word is split. */
 export function wrapText(text: string, charsMax: number): readonly string[] {
-  return text.match(new RegExp(`\\S.{0,${charsMax - 1}}(?= |$)|\\S+`, 'g')) ?? [''];
+  return text.match(new RegExp(`\\S.{0,${charsMax - 1}}(?= |$)|\\S{1,${charsMax}}`, 'gu')) ?? [''];
 }
 
 /** Formats a coordinate with at most two decimals. */
@@ -107,7 +135,7 @@ export function escapeHtml(text: string): string {
 /** Escapes a title or label, removes control characters and cuts it at 90 characters. */
 export function escapeXml(raw: string): string {
   const cut = [...raw.replace(/[\p{Cc}\ufffe\uffff]/gu, ' ').toWellFormed()];
-  return escapeHtml(cut.length > 90 ? `${cut.slice(0, 89).join('')}…` : cut.join(''));
+  return escapeHtml(cut.length > textCharsMax ? `${cut.slice(0, textCharsMax - 1).join('')}…` : cut.join(''));
 }
 
 /** An axis with about `wanted` round ticks that covers the range. A logarithmic axis needs positive values. */
