@@ -25,7 +25,7 @@ type TeamScenario = FewAgents & {
   readonly learns?: boolean;
   readonly meanUpMs?: number;
   readonly meanDownMs?: number;
-  readonly kill?: 'nobody' | 'coordinator' | 'worker' | 'asker';
+  readonly kill?: 'nobody' | 'coordinator' | 'worker' | 'requester' | 'asker';
 };
 
 const skillNames = ['plan', 'store', 'serve', 'show', 'check', 'ship'] as const;
@@ -78,8 +78,8 @@ export const teamModel: ScenarioModel = {
       note: 'the mean time until a crashed agent restarts (default: `leaseMs`)',
     },
     kill: {
-      ...optional({ type: 'text', oneOf: ['nobody', 'coordinator', 'worker', 'asker'] }),
-      note: 'the agent that is killed once per job, at a random moment; `asker` means the requester',
+      ...optional({ type: 'text', oneOf: ['nobody', 'coordinator', 'worker', 'requester', 'asker'] }),
+      note: 'the agent that is killed once per job, at a random moment; `asker` is an older name for `requester`',
     },
   },
   metrics: {
@@ -308,6 +308,7 @@ class TeamRun {
   #planKill(job: number): void {
     const { kill = 'nobody', workMs, leaseMs } = this.#scenario;
     if (kill === 'nobody') return;
+    const isRequester = kill === 'requester' || kill === 'asker';
     const world = this.#world;
     const draw = this.#random.split('kill', job);
     // The work begins some round trips after the call; parts take workMs on average.
@@ -315,17 +316,16 @@ class TeamRun {
     world.kernel.schedule(atMs, () => {
       const open = [...this.#holders].filter(([task]) => !this.#accepted.has(task));
       const workers = open.map(([, holder]) => holder).filter((holder) => holder !== this.#leader);
-      const victim =
-        kill === 'asker'
-          ? 0
-          : kill === 'coordinator'
-            ? this.#leader
-            : (workers[draw.below(workers.length)] ?? -1);
-      if (victim < 0 || (kill !== 'asker' && open.length === 0)) return;
+      const victim = isRequester
+        ? 0
+        : kill === 'coordinator'
+          ? this.#leader
+          : (workers[draw.below(workers.length)] ?? -1);
+      if (victim < 0 || (!isRequester && open.length === 0)) return;
       this.#kill(victim);
       this.#victims.add(victim);
       // A killed requester must restart, because no other agent may accept results.
-      const awayMs = kill === 'asker' ? 4 * leaseMs : this.#timeoutMs();
+      const awayMs = isRequester ? 4 * leaseMs : this.#timeoutMs();
       world.kernel.schedule(world.nowMs + awayMs, () => world.restart(victim));
     });
   }
