@@ -24,7 +24,7 @@ export interface ExperimentRecord {
   /** The package version. Older results do not record it. */
   readonly version?: string;
   readonly about: ScenarioAbout;
-  /** The model's settings with default parameters. */
+  /** The model's settings with default parameters, or those of the first run if a default is invalid. */
   readonly settings: Readonly<Record<string, unknown>>;
   /** Keys of all its runs, in their order. */
   readonly runs: readonly string[];
@@ -57,9 +57,19 @@ export function describeExperiment(
     ...how,
     version: readProjectVersion(),
     about: { ...about, parameters, unusedParameters: file.unusedParameters, thresholds, metrics },
-    settings: resolveScenario(file, {}),
+    settings: resolveDefaults(file, tasks),
     runs: tasks.map(({ key }) => key),
   };
+}
+
+/** A default need not be valid if the grid replaces it. The settings of the tasks have already been checked. */
+function resolveDefaults(file: ScenarioFile, [first]: readonly RunTask[]): ExperimentRecord['settings'] {
+  try {
+    return resolveScenario(file, {});
+  } catch (error) {
+    if (error instanceof AmpError && first !== undefined) return first.settings;
+    throw error;
+  }
 }
 
 export function writeRecord(folder: string, record: ExperimentRecord): void {
