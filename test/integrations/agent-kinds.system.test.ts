@@ -29,14 +29,14 @@ const secretOf = (name: KindName) => `rule ${7_100 + names.indexOf(name)}`;
 const claims = new Map<KindName, string>();
 
 const reasons = {
-  a2a: 'A2A carries only tasks and messages. A remote agent can use the node’s [MCP endpoint](assistants.md#connect-over-http) for this.',
+  a2a: 'The A2A protocol carries only tasks and messages. For other operations, an A2A agent can call the node’s [MCP endpoint](assistants.md#connect-over-http).',
   recursion:
-    'A YAML agent can ask other agents only [within its current job](teams.md) and that job’s budget. It cannot start a new job, because jobs could then start each other without end.',
+    'A YAML agent can ask other agents only [as part of its current job](teams.md), using that job’s budget. To prevent endless chains of jobs, a YAML agent cannot start a new job.',
   worker:
-    'Each queue has its own format for tasks and results, so it needs a worker program. That program can forward each task to this agent.',
-  vote: '`ask` with the option `vote` lets LLM agents vote on an answer. For a vote on given options, run `ampmesh decisions ask`.',
+    'Each queue has its own format for tasks and results, so you must write a worker program for that format. Your worker can forward each task to an agent of any kind.',
+  vote: 'The operation `ask` has the option `vote`, but the LLM agents then vote on their own answers. To supply the choices yourself, run `ampmesh decisions ask`.',
   coalition:
-    'Only the TypeScript library can form a coalition. Other kinds of agents can get a team with `ask`.',
+    'Only the TypeScript library can form a coalition. Other kinds of agents can send a question with the operation `ask`, and the mesh forms a team to answer it.',
 };
 
 interface Row {
