@@ -12,7 +12,7 @@ export type OperatorFlags = NodeChoice;
 export function withOperatorFlags(command: Command): Command {
   return addNodeFlags(
     command,
-    'access token; on the node\'s own machine, the default is the file "token" in the node\'s data folder',
+    'access token. If the node runs on this machine, the default is the operator\'s key: the file "token" in the node\'s data folder',
   );
 }
 

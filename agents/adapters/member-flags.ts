@@ -25,39 +25,42 @@ export const memberWay: AgentWay = {
     run
       .option(
         '--can <text>',
-        'what the command or agent can do, in a sentence; may be repeated',
+        'one sentence that says what the command or agent can do. Repeat the flag for several capabilities',
         (one, all: string[] = []) => [...all, one],
       )
       .option(
         '--acp <command>',
         'command that starts a coding agent; the agent must support the Agent Client Protocol',
       )
-      .option('--repo <folder>', 'git repository to copy for the coding agent (default: the current one)')
+      .option(
+        '--repo <folder>',
+        'path of a git repository. The coding agent works in a copy of it (default: the current repository)',
+      )
       .option(
         '--trust-requester',
-        'when the coding agent asks for a permission, let a person at the node that sent the task approve it',
+        "let the requester of a task approve the coding agent's requests for permission. By default, only a person at the agent's own node can approve them",
       )
       .option('--a2a <url>', 'URL of an A2A agent or of its agent card')
       .option('--a2a-token-file <file>', 'file with the bearer token for the A2A agent')
       .option(
         '--threshold <share>',
-        `bid only if a request's similarity to the --can text is at least this value, from 0 to 1 (default: ${fitMin})`,
+        `minimum similarity between a request and the --can text, from 0 to 1. The agent bids only for requests that reach this value (default: ${fitMin})`,
       )
       .option(
         '--side-effects',
-        'declare that the program has side effects, such as payments; `ampmesh ask` then never runs it, and an interrupted task is never repeated',
+        'declare that the program has side effects, such as making a payment. The program then never runs for `ampmesh ask`. If a task is interrupted, the program does not run again for that task',
       )
       .option(
         '--pure',
-        'allow caching: the program has no side effects and always gives the same result for the same task',
+        "allow the program's results to be cached. Use this flag only if the program has no side effects and always gives the same result for the same task",
       )
       .option(
         '--vote',
-        'take part in votes; for each vote, the command or A2A agent runs once and answers with one of the options',
+        "allow the command or A2A agent to vote. It runs once for each vote, and must answer with one of that vote's options",
       )
       .option(
         '--mesh',
-        'give the command an HTTP API at $AMPMESH_MESH_URL, with which it can ask questions and use the knowledge graph, traces and queues',
+        'let the command call the mesh through an HTTP API at $AMPMESH_MESH_URL. The command can then ask questions and use the knowledge graph, traces and queues',
       )
       .addHelpText(
         'after',

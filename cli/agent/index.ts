@@ -14,17 +14,17 @@ export function addCareCommands(agent: Command): void {
 
   add(
     'new [name...]',
-    'write an agent file for an LLM; prompts for missing values',
+    'create the YAML file of an LLM agent. The command asks you for any missing values',
     'new',
     'new writer --can "Writes requirements" --url http://127.0.0.1:11434 --model qwen3',
   )
     .option(
       '--can <text>',
-      'what the agent can do, in a sentence; with several agent names, give the flag once for each name',
+      'one sentence that says what the agent can do. If you create several agents, give this flag once for each agent',
       collect,
       [],
     )
-    .option('--url <url>', 'the model server (env: AMPMESH_MODEL_URLS, OLLAMA_HOST, OPENAI_BASE_URL)')
+    .option('--url <url>', 'URL of the model server (env: AMPMESH_MODEL_URLS, OLLAMA_HOST, OPENAI_BASE_URL)')
     .option('--model <name>', 'name of the model on the model server')
     .option(
       '--key <place>',
@@ -38,30 +38,40 @@ export function addCareCommands(agent: Command): void {
   )
     .option('--json', 'print JSON')
     .action(async (file, flags) => (await import('./check-agent.ts')).checkAgent(file, flags));
-  add('pause <name>', 'pause an agent after its current call', 'pause writer').action((name) =>
-    setPaused(name, true),
-  );
+  add(
+    'pause <name>',
+    'pause an agent as soon as its current LLM call or tool call has finished',
+    'pause writer',
+  ).action((name) => setPaused(name, true));
   add('resume <name>', 'resume a paused agent', 'resume writer').action((name) => setPaused(name, false));
-  add('audit <name>', "verify and print an agent's audit log of LLM and tool calls", 'audit writer-0')
+  add(
+    'audit <name>',
+    "verify and print an agent's audit log, which records its LLM calls and tool calls",
+    'audit writer-0',
+  )
     .option('--json', 'print one line of JSON for each call')
     .action(async (name, flags) => (await import('./show-audit.ts')).showAudit(name, flags));
-  add('usage <name>', "show an agent's tokens, cost, time and errors", 'usage writer --by work')
+  add('usage <name>', "show an agent's LLM token usage, cost, time and errors", 'usage writer --by work')
     .addOption(
       new Option(
         '--by <what>',
-        'how to group the rows: by model or tool ("name"), by job or task ("work"), by requester ("asker") or by day',
+        'how to group the rows. "name" groups by model or tool. "work" groups by job or task. "asker" groups by requester',
       )
         .choices(['name', 'work', 'asker', 'day'])
         .default('name'),
     )
     .option('--json', 'print JSON')
     .action(async (name, flags) => (await import('./show-audit.ts')).showUsage(name, flags));
-  add('export <name>', 'write a stopped agent and its memory into one file', 'export writer --with-key')
+  add(
+    'export <name>',
+    'export an agent and its memory to one file. Stop the agent first',
+    'export writer --with-key',
+  )
     .option('--out <file>', 'output file (default: <name>.agent.json)')
     .option('--with-key', "include the agent's private key and audit log")
     .action(async (name, flags) => (await import('./move-agent.ts')).exportAgent(name, flags));
   add('import <file>', 'import an exported agent', 'import writer-0.agent.json')
-    .option('--name <name>', 'import it under this name')
+    .option('--name <name>', 'new name for the imported agent')
     .action(async (file, flags) => (await import('./move-agent.ts')).importAgent(file, flags));
 }
 

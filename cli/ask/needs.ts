@@ -7,7 +7,7 @@ const example = 'gpu-memory=16GB,model=qwen3,tool=ffmpeg,tag=eu,lang=de,load=0.5
 
 export const needsFlag = [
   '--needs <what>',
-  `use only agents that meet these requirements, such as ${example}`,
+  `use only agents that have these resources. Example: ${example}. "load" is the highest load that an agent may have, from 0 to 1`,
 ] as const;
 
 /** @throws AmpError AMP-1502 */

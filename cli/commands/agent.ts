@@ -55,9 +55,9 @@ export function addAgentCommand(program: Command): void {
     .command('run')
     .argument(
       '[file...]',
-      'an agent file (see docs/agents.md), a CrewAI agents.yaml, a Claude Code subagent file, or a simulator agent (a behaviour file) from `ampmesh sim new`',
+      "an ampmesh agent file (see docs/agents.md), CrewAI's agents.yaml, or a Claude Code subagent file. You can also give the agent code that `ampmesh sim new` wrote for the simulator",
     )
-    .summary('run an agent, which can be an LLM agent file, a command, a coding agent or a simulator agent')
+    .summary('run an LLM agent, a command, a coding agent or a simulator agent as an agent of the mesh')
     .addHelpText(
       'before',
       `Examples:
@@ -72,31 +72,37 @@ export function addAgentCommand(program: Command): void {
     )
     .option(
       '--node <name|url>',
-      'nodes to join, separated by commas; agents are spread across them (env: AMPMESH_NODE)',
+      'names or URLs of the nodes to connect to, separated by commas. The agents are spread across these nodes (env: AMPMESH_NODE)',
     )
     .option('--token <token>', 'access token (env: AMPMESH_TOKEN)')
-    .option('--token-file <file>', 'read the token from this file (env: AMPMESH_TOKEN_FILE)')
-    .option('--name <name>', "agents are called <name>-<number> (default: the file's name)")
-    .option('--count <n>', 'how many agents to run here', '1')
+    .option('--token-file <file>', 'read the access token from this file (env: AMPMESH_TOKEN_FILE)')
+    .option(
+      '--name <name>',
+      'base name of the agents. Each agent gets a number, so "writer" becomes "writer-0" (default: the file\'s name)',
+    )
+    .option('--count <n>', 'number of agents to run on this machine', '1')
     .option(
       '--first <n>',
-      'number to append to the name of the first agent; further agents count up from it (default: the lowest unused number)',
+      'number in the name of the first agent. For example, 2 gives "writer-2", "writer-3" and so on (default: the lowest unused number)',
     )
-    .option('--of <n>', 'total number of agents on all machines (default: --count)')
+    .option(
+      '--of <n>',
+      'total number of agents, if you run a simulator agent on several machines (default: the sum of --first and --count)',
+    )
     .option(
       '--set <name=value>',
-      'sets a parameter of a simulator agent, or fills a placeholder in a CrewAI file; may be repeated',
+      'set a parameter of a simulator agent, or fill a placeholder in a CrewAI file. You can repeat this flag',
       collect,
       [],
     )
-    .option('--url <url>', 'for a CrewAI or Claude Code file: the model server')
-    .option('--model <name>', 'for a CrewAI or Claude Code file: the model name')
+    .option('--url <url>', 'URL of the model server, for agents from a CrewAI or Claude Code file')
+    .option('--model <name>', 'name of the model, for agents from a CrewAI or Claude Code file')
     .option(
       '--key <place>',
       'where to read the API key: env:NAME for an environment variable, or file:PATH for a file',
     )
-    .option('--for <time>', 'stop after this time, like 30s or 2h (default: at Ctrl-C)')
-    .option('--json', 'print the result as JSON instead of a timeline')
+    .option('--for <time>', 'stop after this time, such as 30s or 2h (default: run until Ctrl-C)')
+    .option('--json', 'print the result as JSON, and do not print the timeline of events')
     .action(runCommand);
   for (const way of adapters) way.addFlags(run);
   addCareCommands(agent);

@@ -40,13 +40,15 @@ export function addApprovalsCommand(program: Command): void {
     .option('--all', 'include answered requests')
     .action(list);
   addNodeFlags(
-    approvals.command('show <id>').summary("show a request with its options and the agents' opinions"),
+    approvals
+      .command('show <id>')
+      .summary("show an approval request, its possible answers and the agents' opinions"),
   ).action(show);
   for (const verdict of ['approve', 'deny'] as const) {
     const command = addNodeFlags(approvals.command(`${verdict} <id>`).summary(`${verdict} a request`));
-    command.option('--reason <text>', 'reason to record');
+    command.option('--reason <text>', 'reason for your decision, which is stored with the decision');
     if (verdict === 'approve')
-      command.option('--option <text>', 'the option to choose, if the request has several');
+      command.option('--option <text>', 'the answer to choose, if the request offers several options');
     command.action((id: string, flags: ApprovalFlags) => answer(id, verdict, flags));
   }
 }

@@ -71,23 +71,38 @@ Exit codes: 0 complete; 1 something is missing or could not be read, or an agent
     )
     .option('--attach <file...>', 'files to attach to the request')
     .option('--out <folder>', 'folder for the answer and its files', 'ampmesh-out')
-    .option('--node <name|url>', 'nodes to connect to, separated by commas (env: AMPMESH_NODE)')
+    .option(
+      '--node <name|url>',
+      'names or URLs of the nodes to connect to, separated by commas (env: AMPMESH_NODE)',
+    )
     .option('--token <token>', 'access token (env: AMPMESH_TOKEN)')
-    .option('--token-file <file>', 'read the token from this file (env: AMPMESH_TOKEN_FILE)')
+    .option('--token-file <file>', 'read the access token from this file (env: AMPMESH_TOKEN_FILE)')
     .option(
       '--timeout <time>',
       'stop after this time and return the partial answer (default: 1h, or 1d with --detach)',
     )
     .option('--detach', 'run the job in the background on the mesh and print its id (see ampmesh jobs)')
-    .option('--priority <number>', 'with --detach: priority of the job; jobs with higher values start first')
-    .option('--agent <name>', 'ask only these agents, separated by commas (see ampmesh agents)')
+    .option(
+      '--priority <number>',
+      'priority of a job that you start with --detach. Jobs with a higher number start first',
+    )
+    .option(
+      '--agent <name>',
+      'ask only these agents. Give their names, separated by commas. "ampmesh agents" lists the names',
+    )
     .option(...needsFlag)
-    .option('--review', 'have each part of the answer reviewed by a second agent with the same skill')
-    .option('--continue', 'continue the conversation from the last answer in the --out folder')
-    .option('--vote <count>', 'let this many LLM agents answer independently and then vote')
+    .option(
+      '--review',
+      'let a second agent review each part of the answer. The reviewer has the same skill as the author of that part',
+    )
+    .option('--continue', 'ask a follow-up question about the last answer that was saved in the --out folder')
+    .option(
+      '--vote <count>',
+      'number of LLM agents that answer independently. A vote then chooses one of their answers',
+    )
     .option(
       '--byzantine',
-      'count the votes by Byzantine fault tolerant (BFT) consensus; each node may have only one voter',
+      'count the votes by Byzantine fault tolerant (BFT) consensus. Each voting agent must be on a different node',
     )
     .addOption(
       new Option(
@@ -99,18 +114,18 @@ Exit codes: 0 complete; 1 something is missing or could not be read, or an agent
     .option('--fresh', 'ignore cached answers')
     .option(
       '--max-age <time>',
-      'maximum age of a cached answer, such as 2h; answers from earlier days are never used (env: AMPMESH_MAX_AGE)',
+      'maximum age of a cached answer that may be reused, such as 2h. The cache never returns an answer from before today (env: AMPMESH_MAX_AGE)',
     )
     .option(
       '--same-as <question>',
-      'name an earlier question that means the same as this one; its cached answer is reused, now and in the future',
+      'text of an earlier question with the same meaning. From now on, your new question gets the cached answer to that earlier question',
     )
     .option(
       '--as-me',
-      'ask under your own identity (see ampmesh whoami), to include documents that are shared privately with you',
+      'also use documents that are shared privately with you. The command identifies you by the id that "ampmesh whoami" prints',
     )
     .option('--share', 'publish the question and the answer in the mesh-wide knowledge graph (the commons)')
-    .option('--json', 'print the result as JSON instead of a timeline')
+    .option('--json', 'print the result as JSON, and do not print the timeline of events')
     .action(runCommand);
 }
 

@@ -35,22 +35,25 @@ export function addBenchCommand(program: Command): void {
       'after',
       `\nBenchmarks:\n${names.map((name) => `  ${name.padEnd(16)} ${benches[name]!.about}`).join('\n')}\n`,
     )
-    .option('--data <folder>', 'folder with labelled test data, for the benchmarks discovery and documents')
+    .option(
+      '--data <folder>',
+      'folder with labelled test data for the benchmarks "discovery" and "documents"',
+    )
     .addOption(
       new Option(
         '--size <size>',
-        '"tiny" only checks that the benchmark runs; "large" adds the slow simulator cases',
+        'size of the workload. "tiny" only checks that the benchmark works. "large" adds the slow test cases of the simulator',
       )
         .choices(benchSizes)
         .default('normal'),
     )
     .option(
       '--examples [file]',
-      'for the benchmark "discovery": give agents example requests from this file (default: examples.jsonl in the data folder)',
+      'file with example requests that describe each agent in the benchmark "discovery" (default: examples.jsonl in the --data folder)',
     )
     .option(
       '--agent <file>',
-      'for the benchmark "documents": also measure the answers of `ask`; every document owner runs this agent file',
+      'agent file that each owner of documents runs in the benchmark "documents". With this flag, the benchmark also measures the answers of `ampmesh ask`',
     )
     .option('--json', 'print the result as JSON on the last line')
     .action(runBench);

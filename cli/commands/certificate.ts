@@ -18,9 +18,9 @@ const fileBytesMax = 1024 * 1024;
 export function addCertificateCommand(program: Command): void {
   program
     .command('certificate')
-    .summary("verify a certificate: the signed result of a vote or of a team's work")
+    .summary("verify a certificate, which is the signed result of a vote or of a team's work")
     .command('verify <file>')
-    .summary('check every signature and recount the votes, offline')
+    .summary('check every signature in a certificate and recount the votes. No running node is needed')
     .addHelpText(
       'before',
       `Examples:

@@ -28,7 +28,7 @@ export function addConfigCommand(program: Command): void {
       'Examples:\n  ampmesh config show --origin\n  ampmesh config show --config ampmesh.yaml --json\n',
     )
     .option('--config <file>', 'YAML file with settings (env: AMPMESH_CONFIG)')
-    .option('--origin', 'also show the source of each value')
+    .option('--origin', 'also show where each value was set, for example in the configuration file')
     .option('--json', 'print JSON')
     .action(async (flags: { config?: string; origin?: boolean; json?: boolean }) => {
       const { values, origins } = await settleNode({

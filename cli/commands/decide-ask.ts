@@ -39,7 +39,7 @@ export function addDecideAskCommand(decisions: Command): void {
   decisions
     .command('ask <question>')
     .summary(
-      'let agents vote on a question; if the vote is undecided, the agents debate, and a person decides as a last resort',
+      'let agents vote on a question. With --tier, you can add a debate and a final decision by a person',
     )
     .addHelpText(
       'before',
@@ -49,10 +49,10 @@ export function addDecideAskCommand(decisions: Command): void {
     … then, in another terminal: ampmesh approvals
 `,
     )
-    .requiredOption('--option <text...>', 'an option to vote on; give two or more')
+    .requiredOption('--option <text...>', 'a possible answer to the question. Give at least two answers')
     .requiredOption(
       '--who <text>',
-      'what the voters should be able to do, such as "releases software"; matched by semantic search',
+      'the capability that voters should have, such as "releases software". A semantic search finds agents with this capability',
     )
     .option('--count <number>', 'number of voters', '5')
     .option(
@@ -61,22 +61,22 @@ export function addDecideAskCommand(decisions: Command): void {
     )
     .option(
       '--tier <tier>',
-      'how to decide: "operational" is a majority vote; "tactical" is a two-thirds vote, followed by a debate if needed; "strategic" is a debate, after which a person decides',
+      'the decision procedure. With "operational", the agents hold one majority vote. With "tactical", an option needs two thirds of the votes. If no option wins, the agents debate and vote again. If that vote also fails, a person decides. With "strategic", the agents debate and then a person decides',
       'operational',
     )
     .option(
       '--byzantine',
-      'count the votes by BFT consensus. The option with the most votes wins. Each node may have only one voter',
+      'count the votes by BFT consensus. The option with the most votes wins. Each voting agent must be on a different node. This flag works only with --tier operational',
     )
     .option('--ballot-seconds <seconds>', 'time limit for each round of voting', '10')
     .option('--phase-seconds <seconds>', 'time for each phase of a debate', '30')
     .option(
       '--certificate <file>',
-      'write the certificate (the signed result) of the last round of voting to a file',
+      "write the vote's certificate (its signed result) to this file. If there were several rounds of voting, the certificate covers the last round",
     )
-    .option('--node <name|url>', 'node to connect to (env: AMPMESH_NODE)')
+    .option('--node <name|url>', 'name or URL of the node to connect to (env: AMPMESH_NODE)')
     .option('--token <token>', 'access token (env: AMPMESH_TOKEN)')
-    .option('--token-file <file>', 'read the token from this file (env: AMPMESH_TOKEN_FILE)')
+    .option('--token-file <file>', 'read the access token from this file (env: AMPMESH_TOKEN_FILE)')
     .option('--json', 'print the result as one line of JSON')
     .action((question: string, _flags: unknown, command: Command) =>
       runCommand(question, {

@@ -18,7 +18,7 @@ interface DecisionFlags extends NodeChoice {
 export function addDecideCommand(program: Command): void {
   const decisions = program
     .command('decisions [id]')
-    .summary("list a node's decisions, or start a vote")
+    .summary('list the votes that a node knows about and their results, or start a vote')
     .addHelpText(
       'before',
       `Examples:

@@ -69,15 +69,19 @@ export function addDemoCommand(program: Command): void {
   ampmesh demo latency          an incident: a team, a vote with a Byzantine voter, a killed worker, a killed voter
 `,
     )
-    .option('--once', 'exit after the jobs')
+    .option('--once', 'exit when the example jobs have finished')
     .option(
       '--sequential',
-      'run the web app job a second time with one agent at a time, and compare the durations',
+      'repeat the job that builds a web app, with only one agent working at a time. Then compare the durations of the two runs',
     )
     .option('--json', 'print the result as one line of JSON')
     .option('--nodes <count>', 'number of nodes to start', '5')
     .option('--out <folder>', 'folder for the results', 'ampmesh-out')
-    .option('--pace <factor>', "multiplier for the agents' simulated work times", '0.25')
+    .option(
+      '--pace <factor>',
+      'factor for the time that the demo agents spend on simulated work. A smaller factor makes the demo faster',
+      '0.25',
+    )
     .action(runDemo);
 }
 

@@ -48,7 +48,7 @@ export function addDoctorCommand(program: Command): void {
     )
     .option(
       '--peers <count>',
-      'wait up to a minute for this many other nodes to connect, and fail if they do not',
+      'number of other nodes that must be connected. The command waits up to a minute for them, and fails if too few connect',
     )
     .action(async (flags: OperatorFlags & { readonly peers?: string }) => {
       const peerCount = Number(flags.peers ?? 0);

@@ -50,16 +50,16 @@ export function addDocumentCommands(program: Command): void {
     )
     .option(
       '--name <name>',
-      'name under which the folder is shared; a number is appended, as in handbook-0 (default: the name of the folder)',
+      'name of the shared folder in the mesh. ampmesh appends a number, so "handbook" becomes "handbook-0" (default: the name of the folder)',
     )
     .option(
       '--with <dids>',
-      'let only these agents or people search; give their ids (see ampmesh whoami), separated by commas',
+      'let only these agents or people search the folder. Give their ids (DIDs), separated by commas. "ampmesh whoami" prints a person\'s id',
     )
     .addOption(
       new Option(
         '--summary <kind>',
-        'how the folder\'s topics are published: "words" sends keywords and embeddings, and "vectors" sends only embeddings',
+        'what the mesh learns about the folder\'s topics. "words" publishes keywords and embeddings. "vectors" publishes only embeddings',
       )
         .choices(['words', 'vectors', 'none'])
         .default('words'),
@@ -70,11 +70,14 @@ export function addDocumentCommands(program: Command): void {
     .summary('find passages in the documents of the whole mesh, without an LLM')
     .addHelpText('before', 'Examples:\n  ampmesh search "When can Acme cancel the contract?"\n')
     .option('--limit <count>', 'number of passages to print, at most 50', '10')
-    .option('--all', 'search every shared folder, not only those whose topics match best')
+    .option(
+      '--all',
+      'search every shared folder. By default, only the folders whose topics best match your text are searched',
+    )
     .option('--timeout <time>', 'how long to wait for the results from each shared folder', '5s')
     .option(
       '--as-me',
-      'search under your own identity (see ampmesh whoami), to include documents that are shared privately with you',
+      'also search documents that are shared privately with you. The command identifies you by the id that "ampmesh whoami" prints',
     )
     .action(search);
   program

@@ -32,7 +32,7 @@ interface EvalFlags {
 export function addEvalCommand(program: Command): void {
   program
     .command('eval <cases>')
-    .summary('compare the accuracy of a single LLM call, a vote and a team of agents')
+    .summary('compare the accuracy of three strategies: one LLM call, a vote, and a team of agents')
     .addHelpText(
       'before',
       `Examples:
@@ -46,21 +46,30 @@ is known to one of them), owners (an agent for each folder owner-* beside the ca
 Each strategy is compared with the first one.
 `,
     )
-    .option('--url <url>', 'an OpenAI-compatible model server')
-    .option('--model <name>', 'name of the model on the --url server')
-    .option('--agent <file>', 'use the model of this agent file instead of --url and --model')
+    .option('--url <url>', 'URL of an OpenAI-compatible model server')
+    .option('--model <name>', 'name of the model to use on the server that --url names')
+    .option(
+      '--agent <file>',
+      'use the LLM that this agent file specifies. You then do not need --url and --model',
+    )
     .option(
       '--temperature <number>',
       "sampling temperature (default: the value in the agent file, or the server's default)",
     )
     .option(
       '--strategy <names>',
-      'strategies to compare, separated by commas (default: "one,team"; if the cases file lists facts, the strategy "facts" also runs)',
+      'strategies to compare, separated by commas. The default is "one,team": one LLM call and a team. If the test cases contain facts, the default also includes the strategy "facts", which gives all of those facts to one LLM call',
     )
     .option('--limit <count>', 'use only this many questions from the start of the file')
-    .option('--append <text>', 'add this to every question, such as "Answer in one short sentence."')
-    .option('--record <file>', 'save LLM calls to this file, and reuse the calls that are already in it')
-    .option('--replay <file>', 'take the replies from a file that --record wrote, instead of calling an LLM')
+    .option('--append <text>', 'text to append to every question, such as "Answer in one short sentence."')
+    .option(
+      '--record <file>',
+      'save each LLM request and its reply to this file. If the file already contains a request, the saved reply is reused',
+    )
+    .option(
+      '--replay <file>',
+      'do not call an LLM. Read the replies from this file, which an earlier run with --record wrote',
+    )
     .option('--out <folder>', 'folder for answers.jsonl and eval.svg', 'ampmesh-eval')
     .option('--json', 'print JSON')
     .action(evaluate);

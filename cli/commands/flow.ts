@@ -55,7 +55,7 @@ export function addFlowCommand(program: Command): void {
   const withValues = (usage: string, summary: string) =>
     addPersonCommand(parent, usage, summary).option(
       '--set <name=value>',
-      'value for the placeholder {{name}}; may be repeated',
+      'fill the placeholder {{name}} in the workflow with this value. You can repeat this flag',
       several,
     );
   const out = ['--out <folder>', "folder for each step's output, files and certificates"] as const;
@@ -76,36 +76,50 @@ export function addFlowCommand(program: Command): void {
     });
 
   withValues('run <file>', 'start a workflow and follow its progress')
-    .option('--attach <file>', 'a file to attach to the steps; may be repeated', several)
-    .option('--detach', "print the run's id and exit")
+    .option(
+      '--attach <file>',
+      'file to attach to the steps of the workflow. You can repeat this flag',
+      several,
+    )
+    .option('--detach', 'start the run, print its id and exit without waiting')
     .option(
       '--yes',
-      'start without asking for confirmation, even if the workflow has a step that could run without its approval',
+      'do not ask for confirmation. By default, the command asks you to confirm when a step of the workflow would ignore the answer to an approval request',
     )
-    .option('--id <id>', 'idempotency key: repeating the command does not start a second run')
+    .option('--id <id>', 'idempotency key. If you repeat the command with the same key, no second run starts')
     .option(...out)
     .action(runFlowFile);
   withValues('check <file>', 'validate a workflow file without running it').action(checkFlowFile);
-  addPersonCommand(parent, 'list', 'list your runs').action((flags: FlowFlags) =>
+  addPersonCommand(parent, 'list', 'list your workflow runs').action((flags: FlowFlags) =>
     asPerson(flags, (agent, init) => list(openFlows(agent, init), flags)),
   );
-  aboutRun('show <run> [step]', 'show the steps of a run, or one step in full', ({ shown, word, flags }) => {
-    if (word !== undefined) return printFlowStep(shown, word, flags.json === true);
-    return flags.json === true ? print(json(shown)) : printFlow(shown);
-  });
-  aboutRun('follow <run>', "print a run's events and then its result", (about) =>
-    follow(about, about.shown.id),
+  aboutRun(
+    'show <run> [step]',
+    'show the steps of a workflow run, or the details of one step',
+    ({ shown, word, flags }) => {
+      if (word !== undefined) return printFlowStep(shown, word, flags.json === true);
+      return flags.json === true ? print(json(shown)) : printFlow(shown);
+    },
+  );
+  aboutRun(
+    'follow <run>',
+    'print the events of a workflow run as they happen, and then print the result',
+    (about) => follow(about, about.shown.id),
   )
     .alias('result')
     .option(...out);
-  aboutRun('approve <run> [question]', 'approve a step that waits for a person', (about) =>
-    answer(about, 'approve'),
+  aboutRun(
+    'approve <run> [question]',
+    "approve a workflow step that is waiting for a person's approval",
+    (about) => answer(about, 'approve'),
   )
-    .option('--option <text>', 'the option to choose')
-    .option('--reason <text>', 'reason to record');
-  aboutRun('deny <run> [question]', 'deny a step that waits for a person; the step fails', (about) =>
-    answer(about, 'deny'),
-  ).option('--reason <text>', 'reason to record');
+    .option('--option <text>', 'the answer to choose, if the step offers several options')
+    .option('--reason <text>', 'reason for your decision, which is stored with the decision');
+  aboutRun(
+    'deny <run> [question]',
+    "deny a workflow step that is waiting for a person's approval. The step then fails",
+    (about) => answer(about, 'deny'),
+  ).option('--reason <text>', 'reason for your decision, which is stored with the decision');
   aboutRun(
     'cancel <run>',
     'cancel a run and undo its finished steps',
@@ -134,13 +148,17 @@ export function addFlowCommand(program: Command): void {
     if (about.flags.detach === true) print(about.flags.json === true ? json({ id }) : id);
     else await follow(about, id);
   })
-    .option('--detach', "print the new run's id and exit")
-    .option('--set <name=value>', 'change a value; the steps that used the old value run again', several)
+    .option('--detach', 'start the new run, print its id and exit without waiting')
+    .option(
+      '--set <name=value>',
+      'give the placeholder {{name}} a new value. Steps that used the old value will run again',
+      several,
+    )
     .option('--repeat-effects', 'repeat steps even if their side effects may already have happened')
     .option(...out);
   aboutRun(
     'wake <run> [event]',
-    'trigger a recurring workflow now',
+    'run a recurring workflow now, without waiting for its next trigger',
     async ({ flows, shown: { id, order }, word, flags }) => {
       if (order.flow.on === undefined)
         throw new AmpError('AMP-1502', `${id} is not a recurring workflow, because it has no "on" field.`);
@@ -151,24 +169,35 @@ export function addFlowCommand(program: Command): void {
   addPersonCommand(
     parent,
     'rules [file]',
-    'show the rules that apply to all workflows; with a file, replace the rules (needs the operate permission)',
+    'show the rules that apply to all workflows. To replace the rules, give a file and use a token with the "operate" permission',
   ).action(showOrSetRules);
   parent
     .command('suggest <goal>')
     .summary('suggest a workflow pattern for a goal and estimate its cost')
     .option('--json', 'print JSON')
     .action(printSuggestion);
-  withValues('plan <goal>', 'write a workflow for a goal, by reusing a successful plan or by asking an LLM')
-    .option('--must <condition>', 'a constraint, such as "person before publish"; may be repeated', several)
-    .option('--by <who>', 'capability of the agent that should write the plan', 'Plans work in steps')
+  withValues(
+    'plan <goal>',
+    'create a workflow file for a goal. The command reuses a workflow that succeeded before, or asks an LLM to write a new one',
+  )
+    .option(
+      '--must <condition>',
+      'a condition that the workflow must meet. For example, "person before publish" requires a person\'s approval before the step named "publish". You can repeat this flag',
+      several,
+    )
+    .option(
+      '--by <who>',
+      'capability to search for when choosing the agent that writes the workflow',
+      'Plans work in steps',
+    )
     .option('--save <file>', 'file to write the workflow to', 'plan.yaml')
-    .option('--fresh', 'do not reuse an earlier plan')
+    .option('--fresh', 'always write a new workflow instead of reusing an earlier one')
     .option('--run', 'run the workflow after planning')
     .action(planFlowFile);
   parent
     .command('plans')
-    .summary('list earlier plans and their success rates')
-    .option('--json', 'print one line of JSON for each item')
+    .summary('list the saved workflows that "flow plan" can reuse, with their success rates')
+    .option('--json', 'print the output as JSON, with one item per line')
     .action(printPlans);
 }
 

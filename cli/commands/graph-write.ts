@@ -45,10 +45,10 @@ export function addGraphWriting(graph: Command): void {
       const { id } = await findEntity(agent, flags, said);
       await openMemory(agent, flags.space).attest(id, { stance, evidence: flags.evidence ?? [] });
       await showStanding(agent, flags, id);
-    }).option('--evidence <source...>', 'sources that back up your position');
+    }).option('--evidence <source...>', 'sources that show why the claim is true or false');
   add(
     'retract <entity>',
-    'retract your claim, and invalidate cached answers that used the claim',
+    'withdraw a claim that you made. Cached answers that relied on the claim become invalid',
     async (agent, flags, said) => {
       const { id } = await findEntity(agent, flags, said);
       await openMemory(agent, flags.space).retract(id);
@@ -57,14 +57,18 @@ export function addGraphWriting(graph: Command): void {
   );
   add(
     'settle <entity>',
-    'ask agents, in several rounds, how likely it is that a claim is true',
+    'let agents discuss a claim in several rounds, and estimate the probability that it is true',
     settle,
   ).option('--among <name...>', 'ask these agents (default: up to five agents whose skills match the claim)');
-  add('news', 'list the responses to your claims', async (agent, flags) => {
-    const lines = await openAwareness(agent, flags.space).news();
-    if (flags.json === true) print(json(lines));
-    else print(...(lines.length === 0 ? ['none'] : lines));
-  });
+  add(
+    'news',
+    'show how other agents have responded to your claims in the knowledge graph',
+    async (agent, flags) => {
+      const lines = await openAwareness(agent, flags.space).news();
+      if (flags.json === true) print(json(lines));
+      else print(...(lines.length === 0 ? ['none'] : lines));
+    },
+  );
 }
 
 /** Finds an entity by its full id or by the shortened id that tables show. */

@@ -44,34 +44,52 @@ export function addGraphCommand(program: Command): void {
   ampmesh graph export --space <id> --format graphml > space.graphml
 `,
     );
-  addMemoryFlags(graph.command('query [text]').summary('list graph entries by filter or by semantic search'))
+  addMemoryFlags(
+    graph
+      .command('query [text]')
+      .summary('list the entries of the knowledge graph that match filters or a search text'),
+  )
     .option(
       '--type <type>',
-      'list only entries of this type, such as fact, hypothesis, question, goal, need, solution or gap',
+      'list only entries of this type, such as "fact", "hypothesis", "question", "goal", "need", "solution" or "gap"',
     )
     .option(
       '--status <status>',
-      'list only entries with this status: hypothesis, fact, disputed, contested, retracted, open or closed',
+      'list only entries with this status: "hypothesis", "fact", "disputed", "contested", "retracted", "open" or "closed"',
     )
     .option('--subject <subject>', 'list only claims about this subject')
     .option('--limit <count>', 'maximum number of results', '50')
     .action(query);
-  addMemoryFlags(graph.command('known <problem>').summary('find similar problems that were solved'))
-    .option('--min <similarity>', 'minimum similarity, 0 to 1', '0.8')
+  addMemoryFlags(
+    graph
+      .command('known <problem>')
+      .summary('search the knowledge graph for solved problems that are similar to yours'),
+  )
+    .option(
+      '--min <similarity>',
+      'minimum similarity between your problem and a solved problem, from 0 to 1',
+      '0.8',
+    )
     .action(showKnown);
   addMemoryFlags(
-    graph.command('open').summary('list open questions, needs, goals, requirements and gaps'),
+    graph
+      .command('open')
+      .summary(
+        'list the unresolved entries of the types "question", "need", "goal", "requirement" and "gap"',
+      ),
   ).action(showOpen);
   addMemoryFlags(
     graph
       .command('show <entity>')
-      .summary('show an entry with the agents that support or dispute it, and any conflicting entries'),
+      .summary(
+        'show one entry of the graph, the agents that support or dispute it, and the entries that conflict with it',
+      ),
   ).action(show);
   addMemoryFlags(
     graph
       .command('history [entity]')
       .summary(
-        'list the edits to the graph, each with its time, its author and the signed batch that contains it',
+        'list the edits to the graph. Each line shows when an edit was made, who made it, and which signed batch of edits contains it',
       ),
   ).action(history);
   addMemoryFlags(graph.command('export').summary('export the whole graph'))

@@ -44,7 +44,7 @@ export function addInitCommand(program: Command): void {
     .option('--dir <folder>', 'folder for the configuration and the data', '.')
     .option(
       '--closed',
-      'generate a shared secret (the swarm key), so that only holders of the join link can connect. To require an invitation as well, run "ampmesh mesh close" later',
+      'accept connections only from nodes that have the join link. The link then contains a shared secret (the libp2p swarm key). To require an invitation for each new node as well, run "ampmesh mesh close" later',
     )
     .option(
       '--address <ip>',

@@ -91,13 +91,13 @@ export function addLookCommands(program: Command): void {
   addLook(
     program,
     'mail',
-    'list pending and undeliverable messages (dead letters)',
+    'list the messages that are waiting for delivery, and those that could not be delivered (dead letters)',
     '  ampmesh mail\n  ampmesh mail --resend <id>',
   )
-    .option('--resend <id>', 'resend this undeliverable message')
+    .option('--resend <id>', 'id of an undeliverable message to send again')
     .option(
       '--page <number>',
-      `page number, with ${mailPageLength} messages per page; --json prints all pages by default`,
+      `page number to print. Each page has ${mailPageLength} messages. With --json, the default is to print all pages`,
     )
     .action(async (flags: NodeChoice & { readonly resend?: string; readonly page?: string }) => {
       const node = firstNode(flags);
@@ -147,10 +147,10 @@ export function addLookCommands(program: Command): void {
     .option('-f, --follow', 'keep printing new events')
     .option(
       '--job <id>',
-      'show only the events of one job; give the id of its request message or of its space',
+      "show only the events of one job. Give the id of the message that started the job, or the id of the job's space",
     )
     .option('--full', 'do not shorten messages')
-    .option('--shares', 'show the percentage of the messages that each agent sent')
+    .option('--shares', 'show what percentage of all messages each agent sent')
     .action(showEvents);
   addLook(
     program,
@@ -162,7 +162,7 @@ export function addLookCommands(program: Command): void {
     .option('--limit <count>', 'maximum number of results', '10')
     .option(
       '--via <index>',
-      "index to search: gossip (this node's own copy) or dht (ask other nodes) (default: the node's index setting)",
+      'where to search. "gossip" searches this node\'s own list of agents. "dht" asks other nodes through the DHT (default: the node\'s setting "index")',
     )
     .option(...needsFlag)
     .action(discover);

@@ -26,7 +26,7 @@ interface JobsFlags extends PersonFlags {
 export function addJobsCommand(program: Command): void {
   const parent = program
     .command('jobs')
-    .summary('manage background jobs, which "ask --detach" starts')
+    .summary('manage the background jobs that you started with "ask --detach"')
     .addHelpText(
       'before',
       `Examples:
@@ -54,7 +54,7 @@ Jobs belong to the file "key" in AMPMESH_HOME (~/.ampmesh): copy it to see them 
     printJob(await jobs.show(id), flags),
   );
   add('follow', "print a job's events until it ends", follow);
-  add('result', 'wait for the answer and its files', fetchResult).option(
+  add('result', 'wait for a job to finish, and get its answer and files', fetchResult).option(
     '--out <folder>',
     'folder for the answer and its files',
     'ampmesh-out',
@@ -71,7 +71,7 @@ Jobs belong to the file "key" in AMPMESH_HOME (~/.ampmesh): copy it to see them 
       note('The job is running again from that checkpoint.', command('ampmesh', 'jobs', 'follow', id));
   }).requiredOption(
     '--to <number>',
-    'number of the checkpoint (saved state) to resume from; 0 restarts from the beginning',
+    'number of the checkpoint (saved state) to resume from. Give 0 to restart from the beginning',
   );
 }
 

@@ -30,12 +30,12 @@ export function addLandCommand(program: Command): void {
     .requiredOption('--test <command>', 'shell command that must succeed before a commit is merged')
     .option('--setup <command>', 'shell command that runs before each test, such as "npm ci"')
     .option('--branch <name>', 'local branch that receives the merged commits', 'integration')
-    .option('--timeout <time>', 'time limit for each run of a command', '30m')
+    .option('--timeout <time>', 'time limit for each run of the --test command or the --setup command', '30m')
     .option(
       '--once',
-      'exit when no task is waiting to be merged; the exit code is 1 if a task was rejected and reopened',
+      'exit when no more tasks are waiting to be merged. The exit code is 1 if the merge queue rejected a task',
     )
-    .option('--allow-failing-base', 'start even if the tests already fail before any task is merged')
+    .option('--allow-failing-base', 'start the merge queue even if the existing code already fails the tests')
     .action(land);
 }
 

@@ -25,10 +25,10 @@ export function addMaintenanceCommands(program: Command): void {
     program.command(name).summary(summary).addHelpText('before', `Examples:\n${examples}\n`);
   add(
     'link',
-    'print a join link for other machines',
+    'print the link that other machines use to join this mesh',
     '  ampmesh link > lab.link\n  ampmesh node --join lab.link      on the other machine',
   )
-    .option('--node <name|url>', 'a node on this machine (env: AMPMESH_NODE)')
+    .option('--node <name|url>', 'name or URL of a node that runs on this machine (env: AMPMESH_NODE)')
     .action(printLink);
   withOperatorFlags(
     add('backup <folder>', 'back up a running node into a new folder', '  ampmesh backup /backups/monday'),
@@ -37,10 +37,13 @@ export function addMaintenanceCommands(program: Command): void {
     .action(backUp);
   add(
     'restore <folder>',
-    'restore a data folder from a backup',
+    "restore a node's data folder from a backup",
     '  ampmesh restore /backups/monday\n  ampmesh restore /backups/monday --data ./node',
   )
-    .option('--data <folder>', 'an empty or new folder (default: the original location)')
+    .option(
+      '--data <folder>',
+      "folder to restore the data into. The folder must be empty or new (default: the node's original data folder)",
+    )
     .option('--json', 'print JSON')
     .action(restore);
   withOperatorFlags(
@@ -55,7 +58,7 @@ export function addMaintenanceCommands(program: Command): void {
   withOperatorFlags(
     add(
       'forget <agent>',
-      'remove an offline agent from its node and free its name',
+      'remove an offline agent from its node, so that another agent can use its name',
       '  ampmesh forget python-counter',
     ),
   ).action(async (agent: string, flags: OperatorFlags) => {

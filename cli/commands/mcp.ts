@@ -20,21 +20,30 @@ If no node is running, one is started and keeps running. More: docs/assistants.m
     )
     .showHelpAfterError('("mcp install" adds it to your assistants, "mcp install --undo" takes it out)')
     .option('--name <name>', "the assistant's name in the mesh (default: folder@machine)")
-    .option('--node <name|url>', 'nodes to join, separated by commas (env: AMPMESH_NODE)')
+    .option(
+      '--node <name|url>',
+      'names or URLs of the nodes to connect to, separated by commas (env: AMPMESH_NODE)',
+    )
     .option('--token <token>', 'access token (env: AMPMESH_TOKEN)')
-    .option('--token-file <file>', 'read the token from this file (env: AMPMESH_TOKEN_FILE)')
-    .option('--files <folder>', 'the only folder whose files may be attached (default: the current one)')
+    .option('--token-file <file>', 'read the access token from this file (env: AMPMESH_TOKEN_FILE)')
+    .option(
+      '--files <folder>',
+      'the assistant may attach files only from this folder (default: the current folder)',
+    )
     .action(async (flags: McpFlags) => (await import('../mcp/stdio.ts')).serveAssistant(flags));
   mcp
     .command('install')
     .summary('add ampmesh to the MCP settings of your assistants')
     .argument(
       '[assistant...]',
-      'claude, cursor, vscode, codex, gemini, qwen, opencode (default: every assistant whose settings are found)',
+      'one or more of: claude, cursor, vscode, codex, gemini, qwen, opencode (default: every assistant that has settings on this machine)',
     )
-    .option('--yes', 'write without asking')
+    .option('--yes', 'change the settings without asking for confirmation')
     .option('--undo', "remove ampmesh and its hooks from the assistants' settings")
-    .option('--no-hooks', 'do not install the hooks that tell the assistant about waiting messages and tasks')
+    .option(
+      '--no-hooks',
+      'do not install hooks. The hooks notify the assistant when messages or tasks are waiting for it',
+    )
     .option(
       '--home <folder>',
       "folder in which to look for the assistants' settings (default: your home folder)",
@@ -46,16 +55,24 @@ If no node is running, one is started and keeps running. More: docs/assistants.m
     });
   mcp
     .command('hook')
-    .summary('tell an assistant that messages or tasks are waiting; "mcp install" sets up this hook')
+    .summary(
+      'notify an assistant that messages or tasks are waiting. "mcp install" configures the assistant to run this command',
+    )
     .addArgument(
-      new Argument('<event>', 'the start of a session, or the end of a turn').choices(['start', 'end']),
+      new Argument(
+        '<event>',
+        'when the assistant runs the hook: "start" when a session starts, or "end" when the assistant has finished a reply',
+      ).choices(['start', 'end']),
     )
     .addOption(
       new Option('--format <format>', 'format of the output')
         .choices(['claude', 'cursor', 'text'])
         .default('text'),
     )
-    .option('--ampmesh-home <folder>', 'use this folder as AMPMESH_HOME')
+    .option(
+      '--ampmesh-home <folder>',
+      'folder in which ampmesh stores its data. This flag overrides the environment variable AMPMESH_HOME',
+    )
     .action(async (event: 'start' | 'end', _flags, hook: Command) => {
       const { runHook } = await import('../mcp/hook.ts');
       // Assistants read the exit code 2 as "block this turn", so an error must not end with it.

@@ -22,7 +22,7 @@ export function addMemoryFlags(command: Command): Command {
   return addNodeFlags(
     command.option(
       '--space <id>',
-      'id of the space (a group of agents with its own graph); "commons" is the space that all agents belong to',
+      'id of the space to use. A space is a group of agents with its own knowledge graph. All agents belong to the space "commons"',
       'commons',
     ),
   );

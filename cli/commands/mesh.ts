@@ -35,12 +35,12 @@ export function addMeshCommand(program: Command): void {
   );
   add(
     'remove <node>',
-    'remove a node from the mesh; from then on, new nodes can join only by invitation',
+    'remove a node from the mesh. This also makes the mesh invite-only, so new nodes need an invitation',
   ).action((node: string, flags: OperatorFlags) => change(flags, { change: 'remove', node }));
-  add('invite <node>', 'invite a node to the mesh; the node also needs the join link')
+  add('invite <node>', 'invite a node to the mesh. The invited node still needs the join link to connect')
     .option(
       '--until <when>',
-      'when the membership ends: a date, or a duration such as 12h or 30d; this flag also makes invitations mandatory for all new nodes',
+      "when the node's membership ends. Give a date, or a duration such as 12h or 30d. This flag also makes the mesh invite-only, so all new nodes need an invitation",
     )
     .action((node: string, flags: OperatorFlags & { readonly until?: string }) =>
       change(flags, {

@@ -34,11 +34,11 @@ export function addNodeCommand(program: Command): void {
     .option('--config <file>', 'YAML file with settings (env: AMPMESH_CONFIG)')
     .option(
       '--join <link>',
-      'join a mesh. Give the join link, a file that contains the link, or - for stdin. The node saves the link and your other flags for later starts',
+      'join a mesh. The value is the join link, a file that contains the link, or "-" to read the link from stdin. The node saves the link and your other flags, and reuses them when it restarts',
     )
     .option(
       '--remember',
-      'save the other flags of this command for later starts. Flags that hold a secret are not saved. The node must already have joined a mesh',
+      'save the other flags that you give, so that the node reuses them when it restarts. Flags that contain a secret are not saved. This flag works only on a node that has already joined a mesh',
     );
   for (const name of settingNames) {
     const { kind, about } = settings[name];

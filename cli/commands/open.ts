@@ -7,7 +7,7 @@ import { json, note, print } from '../screen.ts';
 export function addOpenCommand(program: Command): void {
   withOperatorFlags(program.command('open'))
     .summary("print a sign-in link for the node's web UI")
-    .option('--as <name>', 'your name in the mesh (default: the token\'s name, or "person")')
+    .option('--as <name>', 'your name in the mesh (default: the name of your access token, or else "person")')
     .addHelpText(
       'before',
       `Examples:

@@ -24,26 +24,31 @@ export function addOperatorCommands(mesh: Command): void {
     );
   const add = (name: string, summary: string) =>
     withOperatorFlags(operators.command(name, { isDefault: name === 'list' }).summary(summary));
-  add('list', 'list the nodes that administer the mesh (the operators), and the recovery keys').action(
-    async (flags: OperatorFlags) => {
-      const members = await callAsOperator<MeshMembers>(flags, 'GET /members');
-      print(flags.json === true ? json(members) : operatorTable(members));
-    },
-  );
-  add('add <node>', 'make a node an operator, which may issue tokens and admit or remove nodes').action(
-    (node: string, flags: OperatorFlags) => change(flags, { change: 'add-operator', node }),
-  );
-  add('remove <node>', 'remove an operator node or a recovery key, and revoke the tokens that it issued')
+  add(
+    'list',
+    'list the operator nodes, which administer the mesh. Also list the recovery keys, which can appoint a new operator node',
+  ).action(async (flags: OperatorFlags) => {
+    const members = await callAsOperator<MeshMembers>(flags, 'GET /members');
+    print(flags.json === true ? json(members) : operatorTable(members));
+  });
+  add(
+    'add <node>',
+    'turn a node into an operator node. An operator node may issue access tokens, and invite or remove other nodes',
+  ).action((node: string, flags: OperatorFlags) => change(flags, { change: 'add-operator', node }));
+  add(
+    'remove <node>',
+    'remove a node or a recovery key from the list of operators. The access tokens that it issued are revoked',
+  )
     .option(
       '--keep-tokens',
-      'do not revoke the tokens that this operator issued; never use this flag if the machine may have been stolen',
+      "do not revoke the access tokens that the removed node issued. Never use this flag if that node's machine may have been stolen",
     )
     .action((node: string, flags: OperatorFlags & { readonly keepTokens?: boolean }) =>
       change(flags, { change: 'remove-operator', node, keepTokens: flags.keepTokens }),
     );
   add(
     'recover <key-file>',
-    'use the recovery key that "ampmesh init" wrote to make this node an operator (a node that administers the mesh)',
+    'turn this node into an operator node, for example after you lost all operator nodes. Give the recovery key file that "ampmesh init" created',
   ).action(async (file: string, flags: OperatorFlags) =>
     change(flags, { change: 'recover-operator', record: await signRecovery(file, flags) }),
   );

@@ -69,26 +69,39 @@ export function addQueueCommand(program: Command): void {
       return asPerson(flags, (agent, init) => act({ agent, queue: agent.queue(name, init), id, flags }));
     });
   addPersonCommand(parent, 'list', 'list all queues').action(listQueues);
-  addPersonCommand(parent, 'add <queue> [values...]', 'add one task for each value')
-    .option('--from <file>', 'read one value per line from this file; - reads stdin')
-    .option('--files', 'treat the values as paths and attach each file, so that workers need no shared disk')
+  addPersonCommand(
+    parent,
+    'add <queue> [values...]',
+    'add tasks to a queue. Each value that you give becomes the input of one task',
+  )
+    .option('--from <file>', 'read the values from this file, one per line. Give "-" to read from stdin')
+    .option(
+      '--files',
+      'treat each value as a file path, and attach that file to its task. The workers then do not need a shared disk',
+    )
     .option('--parse', 'parse the values as JSON')
     .option('--attach <file...>', 'files to attach to every task')
-    .option('--id <id>', 'idempotency key; with --cron, the name of the schedule')
+    .option(
+      '--id <id>',
+      'idempotency key of the task. If you use --cron, this value is the name of the schedule instead',
+    )
     .option(
       '--unique',
-      "use each value as its task's idempotency key, so that repeating the command adds no duplicates",
+      "use each task's input value as its idempotency key. You can then repeat the command without adding duplicate tasks",
     )
     .option('--priority <number>', 'priority from -1000 to 1000; tasks with higher values start first')
     .option('--delay <time>', 'wait this long before the first attempt, such as 30s, 5m or 2h')
-    .option('--key <key>', 'tasks with the same key start in the order in which they were added')
+    .option(
+      '--key <key>',
+      'ordering key, such as a customer id. Tasks with the same key start in the order in which they were added',
+    )
     .option('--limit <count>', 'number of tasks with the same --key that may run at once (default: 1)')
-    .option('--after <id...>', 'start only after these tasks are done')
+    .option('--after <id...>', 'ids of other tasks that must be done before the new task starts')
     .option(
       '--keys <key...>',
-      'names, such as file paths, that the task locks while it runs. Other tasks that need the same names must wait. Locking "a" also locks "a/b"',
+      'names of resources to lock while the task runs, such as file paths. Other tasks that need one of these locks must wait. A lock on "src" also covers "src/app"',
     )
-    .option('--tries <count>', "maximum attempts (default: the queue's setting)")
+    .option('--tries <count>', "maximum number of attempts for each task (default: the queue's setting)")
     .option('--timeout <time>', 'time limit for each attempt')
     .option('--cron <pattern>', 'add the task on a schedule, such as "0 6 * * MON"')
     .option(
@@ -99,11 +112,14 @@ export function addQueueCommand(program: Command): void {
     .addOption(
       new Option(
         '--overlap <policy>',
-        'with --cron: what to do if the next task is due before the previous one has ended (default: allow)',
+        'what a --cron schedule does when a new task is due but the previous task has not ended. "allow" (the default) adds the new task anyway. "skip" does not add the new task. "replace" cancels the previous task if that task has not started',
       ).choices(scheduleOverlaps),
     )
-    .option('--wait', 'wait for the tasks and print their results instead of their ids')
-    .option('--out <folder>', 'with --wait: folder for result files', 'ampmesh-out')
+    .option(
+      '--wait',
+      'wait for the tasks to end, and print their results. By default, the command prints only the task ids',
+    )
+    .option('--out <folder>', 'folder in which --wait saves the files that the tasks return', 'ampmesh-out')
     .action(addTasks);
   addPersonCommand(parent, 'serve <queue> [program...]', 'run a program or a coding agent for each task')
     .description(
@@ -112,19 +128,19 @@ export function addQueueCommand(program: Command): void {
     .option('--concurrency <count>', 'number of tasks to run in parallel (default: 1)')
     .option(
       '--checkpoint <time>',
-      'how often to save the file $TASK_STATE, in which the program keeps its progress (default: 60s)',
+      'time between checkpoints. A checkpoint is a copy of the file $TASK_STATE, to which your program can write its progress (default: 60s)',
     )
     .option(
       '--acp <command>',
-      'command that starts a coding agent for each task of a task board; the queue name "board" means this repository\'s board',
+      'command that starts a coding agent. Use this flag with the queue name "board" to work on the task board of the current git repository',
     )
     .option(
       '--setup <command>',
-      "for a task board: shell command that prepares each task's copy of the repository",
+      'shell command that prepares a copy of the repository for each task, such as "npm ci". This flag applies only to a task board',
     )
     .option(
       '--timeout <time>',
-      'for a task board: time limit for the --setup command; the agent then gets the same amount of time for its work (default: 1h)',
+      "time limit for the coding agent's work on one task of a task board. The --setup command has a separate limit of the same length (default: 1h)",
     )
     .action(serveCommand);
   add('tasks <queue>', 'list the tasks of a queue', listTasks).addOption(
@@ -135,10 +151,10 @@ export function addQueueCommand(program: Command): void {
   );
   add(
     'result <queue> [id]',
-    "wait for a task's result; without an id, print all available results",
+    "wait for a task's result. If you give no task id, the command prints all results that are available",
     printResults,
   )
-    .option('--wait', 'without an id: wait for all tasks to end first')
+    .option('--wait', 'if you give no task id, wait until all tasks have ended before printing the results')
     .option('--out <folder>', 'folder for result files, with one subfolder for each task', 'ampmesh-out');
   add('cancel <queue> [id]', 'cancel a task, or dismiss a task that has failed permanently', (asked) =>
     asked.flags.all === true
@@ -149,12 +165,12 @@ export function addQueueCommand(program: Command): void {
     .addOption(
       new Option(
         '--all',
-        'cancel all your waiting and running tasks; with --operator, cancel those of all users',
+        'cancel all of your tasks that are waiting or running. Add --operator to cancel the tasks of all users',
       ).conflicts('dead'),
     );
   add(
     'purge <queue>',
-    'delete your tasks that have ended, and their results; with --operator, delete those of all users',
+    'delete your tasks that have ended, together with their results. Add --operator to include the tasks of all users',
     (asked) =>
       clearTasks(asked, asked.flags.state === undefined ? endedStates : [asked.flags.state], 'deleted'),
   ).addOption(new Option('--state <state>', 'delete only tasks in this state').choices(endedStates));
@@ -178,7 +194,7 @@ export function addQueueCommand(program: Command): void {
     printTask(await queue.rollback(id, readWhole('--to', flags.to)!), flags),
   ).requiredOption(
     '--to <number>',
-    'number of the checkpoint (saved state) to resume from; 0 restarts from the beginning',
+    'number of the checkpoint (saved state) to resume from. Give 0 to restart from the beginning',
   );
   add('unschedule <queue> <id>', 'remove a schedule', async ({ queue, id }) => {
     if (!(await queue.unschedule(id))) throw new AmpError('AMP-1502', `${queue.name} has no schedule ${id}.`);
@@ -189,11 +205,14 @@ export function addQueueCommand(program: Command): void {
       '--tries <count>',
       'number of attempts before a task fails permanently and becomes a dead letter (default: 3)',
     )
-    .option('--pause <time>', 'delay before the first retry; doubles after each failure (default: 1s)')
+    .option(
+      '--pause <time>',
+      'delay before the first retry. The delay doubles after each failure (default: 1s)',
+    )
     .option('--keep <time>', 'how long to keep tasks after they have ended (default: 7d)')
     .option(
       '--concurrency <count>',
-      'concurrency limit across all workers (default: 0, which means no limit)',
+      'maximum number of tasks that may run at once, on all workers together (default: 0, which means no limit)',
     )
     .option('--paused', 'pause the queue')
     .option('--no-paused', 'resume the queue');

@@ -6,7 +6,7 @@ import { json, note, print, table } from '../screen.ts';
 
 export function addQuotasCommand(program: Command): void {
   withOperatorFlags(program.command('quotas'))
-    .summary('list the quota violations since the node started')
+    .summary('list the clients that have exceeded a quota since the node started')
     .addHelpText(
       'before',
       'Examples:\n  ampmesh quotas      sorted by number of refusals; docs/trust.md lists the quotas\n',

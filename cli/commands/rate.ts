@@ -28,7 +28,7 @@ export function addRateCommands(program: Command): void {
     )
     .option(
       '--job <id>',
-      'rate this job instead of the last one; the id is in the file job.json next to the answer',
+      'id of the job to rate (default: your last job). The id is in the file job.json, in the folder of the answer',
     )
     .action(rate);
   addNodeFlags(program.command('trial <first> <second>').summary('compare two agents on the same jobs'))
@@ -41,7 +41,7 @@ cases.yaml is a list; a good answer contains the words in "expect" and none of t
   - { ask: "Which region sells most?", attach: sales.csv, expect: North, avoid: [South, sorry] }
 `,
     )
-    .requiredOption('--cases <file>', 'YAML or JSON file with the jobs')
+    .requiredOption('--cases <file>', 'YAML or JSON file with the test questions and the expected answers')
     .action(runTrial);
 }
 

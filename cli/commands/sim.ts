@@ -95,16 +95,18 @@ function addRuns(sim: Command): void {
 `;
   for (const [name, summary, isSweep] of [
     ['run', 'run a scenario with one set of parameters', false],
-    ['sweep', 'run a scenario over a grid of parameters', true],
+    ['sweep', 'run a scenario for every combination of parameter values', true],
   ] as const) {
     const command = sim
       .command(name)
-      .argument('<scenario>', 'a file, or the name of a built-in scenario')
+      .argument('<scenario>', 'a scenario file, or the name of a built-in scenario')
       .summary(summary)
       .addHelpText('before', examples)
       .option(
         '--set <key=values>',
-        'set a parameter to a value (3), a list (1,2,3) or a range (0..0.4 step 0.1); may be repeated',
+        isSweep
+          ? 'values to try for a parameter. Give one value (3), a list (1,2,3) or a range (0..0.4 step 0.1). You can repeat this flag'
+          : 'set a parameter of the scenario to one value, such as peers=10. You can repeat this flag',
         collect,
         [],
       )
@@ -117,15 +119,18 @@ function addRuns(sim: Command): void {
       )
       .option(
         '--out <folder>',
-        'folder for the results; runs that are already finished there are not repeated',
+        'folder for the results. If the folder already has the result of a run, that run is skipped',
       )
-      .option('--shard <i/n>', 'split the runs into n parts (shards), and run only part i')
+      .option(
+        '--shard <i/n>',
+        'run only one part (shard) of the experiment. For example, 2/3 runs the second of three parts',
+      )
       .option('--json', 'print the summary as one line of JSON')
       .action((scenario: string, flags: RunFlags) => runScenario(scenario, flags, isSweep));
     if (!isSweep)
       command.option(
         '--live',
-        'run on real nodes on this machine; works for gossip scenarios and for scenarios with your own agents',
+        'also run the scenario on real nodes on this machine, and compare the results. The scenario must simulate gossipsub or use your own agents',
       );
   }
 }

@@ -23,26 +23,30 @@ export function addSpaceCommand(program: Command): void {
     );
   const add = (name: string, summary: string) =>
     withOperatorFlags(space.command(name, { isDefault: name === 'list' }).summary(summary));
-  add('list', "list the spaces of this node's agents").action(list);
+  add('list', "list the spaces that this node's agents belong to").action(list);
   add(
     'show <space>',
-    "show a space's members, and the entries that are held back as possible prompt injection",
+    'show the members of a space. Also show the messages that are in quarantine because they look like prompt injection',
   ).action(show);
-  add('remove <space> <member>', 'remove a member, given its name, its DID or the end of its DID').action(
-    (id: string, remove: string, flags: OperatorFlags) =>
-      change(id, flags, { remove }, `${remove} is removed.`),
+  add(
+    'remove <space> <member>',
+    "remove a member from a space. Give the member's name, its DID, or the last characters of its DID",
+  ).action((id: string, remove: string, flags: OperatorFlags) =>
+    change(id, flags, { remove }, `${remove} is removed.`),
   );
   add(
     'quarantine <space>',
-    '"on" holds back entries that look like prompt injection; "off" releases all held entries',
+    'turn quarantine "on" or "off". Quarantine holds back messages that look like prompt injection. Turning it off releases all of those messages',
   )
     .addArgument(new Argument('<state>').choices(['on', 'off']))
     .action((id: string, state: string, flags: OperatorFlags) =>
       change(id, flags, { quarantine: state === 'on' }, `Quarantine is ${state}.`),
     );
-  add('release <space> <entry>', 'release one entry that was held back as possible prompt injection').action(
-    (id: string, release: string, flags: OperatorFlags) =>
-      change(id, flags, { release }, 'The entry is released.'),
+  add(
+    'release <space> <entry>',
+    'release one message from quarantine, so that the members of the space receive it',
+  ).action((id: string, release: string, flags: OperatorFlags) =>
+    change(id, flags, { release }, 'The entry is released.'),
   );
 }
 

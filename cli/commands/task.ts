@@ -55,7 +55,7 @@ const lockMs = 60_000;
 export function addTaskCommand(program: Command): void {
   const parent = program
     .command('task')
-    .summary("manage this git repository's task board, which coding agents work on")
+    .summary('manage the task board (the backlog for coding agents) of the current git repository')
     .addHelpText(
       'before',
       `Examples:
@@ -76,16 +76,16 @@ More: docs/task-board.md
   const addForHolder = (usage: string, summary: string, action: Action) =>
     add(usage, summary, action, true).option(
       '--fencing <number>',
-      'the number that `task take` printed for your reservation; the command fails if the task has been reserved again since then',
+      'the number that `task take` printed when you reserved the task. With this flag, the command fails if a newer reservation has replaced yours',
     );
   const keepCommits = [
     '--commit <revision>',
-    'branch or commit with your unfinished work, to store with the task',
+    'branch or commit that contains your unfinished work. The board stores this work with the task',
   ] as const;
 
   add(
     'list',
-    'list the tasks, and fetch the merged commits into the git ref ampmesh/board',
+    'list the tasks. The command also fetches the commits of merged tasks into your repository, as the git ref "ampmesh/board"',
     listTasks,
   ).addOption(
     new Option('--state <state>', 'list only tasks in this state').choices(
@@ -94,38 +94,45 @@ More: docs/task-board.md
   );
   add(
     'add [text...]',
-    "add one task for each text; the first call also uploads the repository's history to the mesh",
+    "add one task for each text that you give. On first use, the command also uploads the repository's git history to the mesh",
     addTasks,
   )
-    .option('--id <id>', 'a name for the task; if a task with this name exists, nothing is added')
-    .option('--after <id...>', 'start only after the commits of these tasks have been merged')
+    .option(
+      '--id <id>',
+      'id to give to the new task. If a task with this id already exists, the command adds nothing',
+    )
+    .option('--after <id...>', 'ids of other tasks that must be merged before the new task starts')
     .option(
       '--paths <path...>',
-      'files or folders to reserve for this task, so that no other task gets them at the same time; give paths relative to the repository root',
+      'files or folders to reserve for this task, relative to the repository root. Two tasks that reserve the same path never run at the same time',
     )
     .option(
       '--from <file>',
-      'read one task per line, as plain text or as JSON with the fields "text", "id", "after" and "paths"; - reads stdin',
+      'read the tasks from this file, one per line. A line is plain text, or a JSON object with the fields "text", "id", "after" and "paths". Give "-" to read from stdin',
     );
-  add('show <id>', 'show a task with its notes and its last log', async ({ board }, [id], flags) => {
-    const task = await showBoardTask(board, id!);
-    report(flags, task, describeTask(task));
-  });
+  add(
+    'show <id>',
+    'show a task, its notes and the log of its last test run',
+    async ({ board }, [id], flags) => {
+      const task = await showBoardTask(board, id!);
+      report(flags, task, describeTask(task));
+    },
+  );
   add(
     'take [id]',
-    'reserve a task and its files for yourself; exits with code 1 if no task is ready',
+    'reserve a task and its files for yourself. The exit code is 1 if no task is ready to start',
     takeTask,
     true,
   )
-    .option('--wait <time>', 'wait this long for a ready task')
+    .option('--wait <time>', 'maximum time to wait if no task is ready to start')
     .option(
       '--lease <time>',
-      'reserve the task for this long; the time restarts whenever you add a note',
+      'how long the task stays reserved for you. Each "task note" that you add renews the reservation',
       '2h',
     );
   addForHolder(
     'hand-in <id>',
-    'submit your commits for a task to the merge queue',
+    'submit the commits that you made for a task to the merge queue',
     async (session, [id], flags) => {
       const handedIn = await session.handIn(id!, readUpdate(flags));
       report(flags, handedIn, describeHandIn(handedIn));
@@ -133,7 +140,7 @@ More: docs/task-board.md
   ).option('--commit <revision>', 'the branch or commit to submit (default: HEAD)');
   add(
     'note <id> <text>',
-    "add a note, or answer a task's question",
+    'add a note to a task. If somebody asked a question with "task ask", your note is the answer',
     async (session, [id, text], flags) => {
       await session.note(id!, text!);
       report(flags, { id }, ['The note is stored.']);

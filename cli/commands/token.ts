@@ -36,8 +36,11 @@ Permissions: ask, join, watch, approve, operate; docs/permissions.md describes e
     );
   withOperatorFlags(token.command('create').summary('create a token and print it'))
     .requiredOption('--name <name>', 'name of the token')
-    .requiredOption('--may <rights>', 'permissions, separated by commas: ask, join, watch, approve, operate')
-    .requiredOption('--until <when>', 'expiry: a date, or a duration such as 12h or 30d')
+    .requiredOption(
+      '--may <rights>',
+      'permissions of the token, separated by commas. The permissions are "ask", "join", "watch", "approve" and "operate" (see docs/permissions.md)',
+    )
+    .requiredOption('--until <when>', 'when the token expires. Give a date, or a duration such as 12h or 30d')
     .action(create);
   withOperatorFlags(token.command('list', { isDefault: true }).summary('list the valid tokens')).action(list);
   withOperatorFlags(token.command('revoke <name>').summary('revoke a token')).action(revoke);

@@ -17,7 +17,9 @@ export function addTracesCommand(program: Command): void {
   const traces = addMemoryFlags(
     program
       .command('traces [location]')
-      .summary('list or leave traces, which are signals between agents that fade over time (stigmergy)'),
+      .summary(
+        'list or leave traces. A trace is a marker for other agents, and it fades over time (stigmergy)',
+      ),
   )
     .addHelpText(
       'before',
@@ -30,13 +32,17 @@ export function addTracesCommand(program: Command): void {
     .action(showTraces);
   traces
     .command('leave <location>')
-    .summary('leave a trace (a signal for other agents that fades over time)')
+    .summary('leave a trace at a location, which can be any name, such as a file path')
     .option(
       '--kind <kind>',
-      'label for the kind of trace; may contain lower-case letters, digits and "-"',
+      'label that says what the trace means. The label may contain lower-case letters, digits and "-"',
       'attention',
     )
-    .option('--amount <number>', 'strength to add; a negative number weakens the trace', '1')
+    .option(
+      '--amount <number>',
+      'amount to add to the strength of the trace. A negative number weakens the trace',
+      '1',
+    )
     .option(
       '--half-life <time>',
       'time in which the trace loses half of its strength, such as 30s, 2h or 7d',

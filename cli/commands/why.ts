@@ -127,18 +127,22 @@ interface WhyFlags {
 export function addWhyCommand(program: Command): void {
   program
     .command('why <message>')
-    .summary('show the messages that led to a result, or the sources of a sentence in the last answer')
+    .summary('show which messages led to a result, or show where a sentence of the last answer came from')
     .addHelpText(
       'before',
       'Examples:\n  ampmesh why 0197f6a0-…\n  ampmesh why <task, job or channel id> --json\n  ampmesh why "30 vacation days"\n',
     )
     .option(
       '--node <name|url>',
-      'nodes to query, separated by commas (env: AMPMESH_NODE; default: all local nodes)',
+      'names or URLs of the nodes to query, separated by commas (env: AMPMESH_NODE; default: all nodes on this machine)',
     )
     .option('--token <token>', 'access token (env: AMPMESH_TOKEN)')
-    .option('--token-file <file>', 'read the token from this file (env: AMPMESH_TOKEN_FILE)')
-    .option('--out <folder>', 'folder of the answer that contains the sentence', 'ampmesh-out')
+    .option('--token-file <file>', 'read the access token from this file (env: AMPMESH_TOKEN_FILE)')
+    .option(
+      '--out <folder>',
+      'folder in which "ampmesh ask" saved the answer that you want explained',
+      'ampmesh-out',
+    )
     .option('--full', 'do not shorten messages')
     .option('--json', 'print one line of JSON for each message')
     .action(showWhy);

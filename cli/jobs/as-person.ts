@@ -18,14 +18,17 @@ export function addPersonCommand(parent: Command, usage: string, summary: string
   return parent
     .command(usage, { isDefault: usage === 'list' })
     .summary(summary)
-    .option('--node <name|url>', 'nodes to connect to, separated by commas (env: AMPMESH_NODE)')
+    .option(
+      '--node <name|url>',
+      'names or URLs of the nodes to connect to, separated by commas (env: AMPMESH_NODE)',
+    )
     .option('--token <token>', 'access token (env: AMPMESH_TOKEN)')
-    .option('--token-file <file>', 'read the token from this file (env: AMPMESH_TOKEN_FILE)')
+    .option('--token-file <file>', 'read the access token from this file (env: AMPMESH_TOKEN_FILE)')
     .option(
       '--operator',
-      'include other users\' work, by using the file "token" in the node\'s data folder, which grants every permission',
+      'use the operator\'s key (the file "token" in the node\'s data folder). With this key, you can see and change the work of all users',
     )
-    .option('--json', 'print one line of JSON for each item');
+    .option('--json', 'print the output as JSON, with one item per line');
 }
 
 export async function asPerson(

@@ -20,13 +20,16 @@ interface KeeperFlags extends PersonFlags {
 }
 
 export function addKeepersCommand(parent: Command): void {
-  addPersonCommand(parent, 'keepers', 'list the nodes that store jobs and queues (the Raft voters)')
+  addPersonCommand(parent, 'keepers', 'list the keepers: the nodes that store jobs and queues with Raft')
     .option(
       '--recover',
-      "restart the queues from this node's copy; use this when a majority of the nodes that store them is permanently lost",
+      'restart the queues from the data that this node has. Use this flag when you have permanently lost a majority of the keepers',
     )
-    .option('--dry-run', 'with --recover: only show what would be kept and lost')
-    .option('--yes', 'with --recover: do not ask for confirmation')
+    .option(
+      '--dry-run',
+      'preview --recover without changing anything. The preview shows which data you would keep and which you would lose',
+    )
+    .option('--yes', 'run --recover without asking for confirmation')
     .action(async (flags: KeeperFlags) => {
       if (flags.dryRun === true && flags.recover !== true)
         throw new AmpError('AMP-1502', '--dry-run needs --recover.');
@@ -35,9 +38,9 @@ export function addKeepersCommand(parent: Command): void {
   addPersonCommand(
     parent,
     'migrate',
-    'move all jobs, queues and workflow runs between Raft and NATS JetStream',
+    'move all stored jobs, queues and workflow runs from Raft to NATS JetStream, or back',
   )
-    .addArgument(new Argument('<store>', 'the destination').choices(workStoreKinds))
+    .addArgument(new Argument('<store>', 'the storage system to move the data to').choices(workStoreKinds))
     .action(migrate);
 }
 

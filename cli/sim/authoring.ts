@@ -28,7 +28,7 @@ export function addAuthoring(sim: Command): void {
     });
   sim
     .command('new')
-    .argument('<name>', 'the name of the study')
+    .argument('<name>', 'name of the new scenario')
     .summary('write a starter scenario and the code for its agents')
     .addHelpText('before', 'Examples:\n  ampmesh sim new my-swarm && ampmesh sim sweep my-swarm.yaml\n')
     .action((name: string) => {
@@ -42,10 +42,12 @@ export function addAuthoring(sim: Command): void {
   sim
     .command('replay')
     .argument('<scenario>')
-    .summary('repeat a run with the same seed, and show the first event that differs, if any')
+    .summary(
+      'check that a run is deterministic, by repeating it with the same seed. If the runs differ, the command shows the first different event',
+    )
     .addHelpText('before', 'Examples:\n  ampmesh sim replay peers-faults --seed 7\n')
     .option('--seed <seed>', 'random seed of the run', '1')
-    .option('--set <key=value>', 'set a parameter; may be repeated', collect, [])
+    .option('--set <key=value>', 'set a parameter of the scenario. You can repeat this flag', collect, [])
     .option('--repeats <count>', 'number of runs to compare', '2')
     .action((scenario: string, flags: { seed: string; set: readonly string[]; repeats: string }) => {
       const outcome = replaySeed(
@@ -60,10 +62,12 @@ export function addAuthoring(sim: Command): void {
   sim
     .command('shrink')
     .argument('<scenario>')
-    .summary('simplify a failing run, by removing peers and faults for as long as it still fails')
+    .summary(
+      'find a smaller version of a failing run. The command keeps removing nodes and simulated faults while the failure still occurs',
+    )
     .addHelpText('before', 'Examples:\n  ampmesh sim shrink peers-faults --seed 7\n')
-    .option('--seed <seed>', 'the failing seed', '1')
-    .option('--set <key=value>', 'set a parameter; may be repeated', collect, [])
+    .option('--seed <seed>', 'random seed of the run that fails', '1')
+    .option('--set <key=value>', 'set a parameter of the scenario. You can repeat this flag', collect, [])
     .action((scenario: string, flags: { seed: string; set: readonly string[] }) => {
       const shrunk = shrinkSeed(openScenario(scenario), onePoint(flags.set), Number(flags.seed), progress);
       note('');

@@ -23,7 +23,7 @@ interface CalibrateFlags {
 export function addCalibrate(sim: Command): void {
   sim
     .command('calibrate')
-    .argument('[scenario]', 'a gossip scenario', 'calibrate-gossip')
+    .argument('[scenario]', 'a scenario that simulates gossipsub broadcasts', 'calibrate-gossip')
     .summary('compare a simulated run with the same run on real nodes')
     .addHelpText(
       'before',
@@ -33,14 +33,18 @@ export function addCalibrate(sim: Command): void {
 Run it on an idle machine: other load distorts the result.
 `,
     )
-    .option('--nodes <count>', "number of real nodes (default: the scenario's)")
-    .option('--messages <count>', "number of messages (default: the scenario's)")
+    .option('--nodes <count>', 'number of real nodes to start (default: the number in the scenario)')
+    .option('--messages <count>', 'number of messages to broadcast (default: the number in the scenario)')
     .option(
       '--decisions <count>',
-      'number of votes to run in each test case (0 skips the votes). The test cases use groups of 4 and 7 members',
+      'number of decisions to make by BFT consensus in each test case. The test cases use groups of 4 and 7 voters. Give 0 to skip these tests',
       '10',
     )
-    .option('--seed <seed>', 'seed for the topology, links and publishers', '1')
+    .option(
+      '--seed <seed>',
+      'random seed that determines the network topology, the links and which nodes publish messages',
+      '1',
+    )
     .option('--workers <count>', 'number of processes that host the nodes', '2')
     .option('--json', 'print JSON')
     .action(calibrate);

@@ -11,13 +11,15 @@ export function addReplicate(sim: Command): void {
   sim
     .command('replicate')
     .argument('[ids...]')
-    .summary('replicate published results and report PASS or FAIL')
+    .summary(
+      'reproduce results from research papers in the simulator, and report PASS or FAIL for each result',
+    )
     .addHelpText(
       'before',
       'Examples:\n  ampmesh sim replicate --list\n  ampmesh sim replicate --all\n  ampmesh sim replicate two-choices byzantine-third --json\n',
     )
-    .option('--list', 'list the replications and their sources')
-    .option('--all', 'run all replications')
+    .option('--list', 'list the results that can be reproduced, and the papers that they come from')
+    .option('--all', 'reproduce all of the results')
     .addOption(
       new Option('-j, --jobs <count>', 'number of worker threads').default(
         String(availableParallelism()),

@@ -15,7 +15,7 @@ import { conclude } from './conclude.ts';
 export function addResults(sim: Command): void {
   sim
     .command('merge')
-    .argument('<folders...>', 'the results folder of each part')
+    .argument('<folders...>', 'the result folders to merge, one for each shard')
     .summary('merge the results of an experiment that was split with --shard')
     .addHelpText('before', 'Examples:\n  ampmesh sim merge shard-1 shard-2 shard-3 --out all\n')
     .requiredOption('--out <folder>', 'folder for the merged results')
@@ -40,7 +40,7 @@ export function addResults(sim: Command): void {
     .argument('<left>', 'an experiment’s results folder')
     .argument('[right]', 'a second results folder')
     .summary(
-      'compare two experiments, or the values of one parameter; each run is compared with the run that has the same seed or question',
+      'compare two experiments, or compare the values of one parameter within an experiment. Runs are compared in pairs that have the same seed or the same test question',
     )
     .addHelpText(
       'before',
@@ -50,7 +50,10 @@ export function addResults(sim: Command): void {
 Name the metric that you care about. Testing more metrics at once raises the threshold for significance.
 `,
     )
-    .option('--by <parameter>', 'with one folder: the parameter whose values are compared')
+    .option(
+      '--by <parameter>',
+      'name of the parameter whose values you want to compare. Use this flag when you give only one folder',
+    )
     .option('--metric <name>', 'compare only this metric')
     .option('--json', 'print JSON')
     .action(compareFolders);

@@ -31,7 +31,7 @@ interface WatchFlags {
 export function addSimWatch(sim: Command): void {
   sim
     .command('watch')
-    .argument('<scenario>', 'a file, or the name of a built-in scenario')
+    .argument('<scenario>', 'a scenario file, or the name of a built-in scenario')
     .summary('watch and replay one run in a browser')
     .addHelpText(
       'before',
@@ -41,8 +41,12 @@ export function addSimWatch(sim: Command): void {
 `,
     )
     .option('--seed <seed>', 'random seed of the run', '1')
-    .option('--set <key=value>', 'set a parameter; may be repeated', collect, [])
-    .option('--port <port>', 'port on 127.0.0.1; 0 picks a free port', '0')
+    .option('--set <key=value>', 'set a parameter of the scenario. You can repeat this flag', collect, [])
+    .option(
+      '--port <port>',
+      'port of the local web server, which listens on 127.0.0.1. Give 0 to use any free port',
+      '0',
+    )
     .option('--out <file.html>', 'write the run as one HTML file and exit')
     .action(watch);
 }
