@@ -71,76 +71,73 @@ export const settings: Readonly<Record<SettingName, Setting>> = {
   port: {
     kind: 'count',
     fallback: 7700,
-    about: 'port for agents and HTTP; 0 picks a free port',
+    about: 'port for agents and HTTP clients. With 0, the node picks a free port',
     must: { be: 'at most 65535', fits: (text) => Number(text) <= 65_535 },
   },
   tlsCert: {
     kind: 'text',
     fallback: '',
     about:
-      'PEM file with the TLS certificate chain for the agent and HTTP port; once this is set, clients on other machines must use TLS',
+      'PEM file with the TLS certificate chain for agents and HTTP clients. With this setting, clients on other machines must use TLS',
     isPath: true,
   },
-  tlsKey: {
-    kind: 'text',
-    fallback: '',
-    about: 'PEM file with the private key of the TLS certificate',
-    isPath: true,
-  },
+  tlsKey: { kind: 'text', fallback: '', about: 'PEM file with the TLS private key', isPath: true },
   listen: {
     kind: 'list',
     fallback: ['/ip4/127.0.0.1/tcp/0', '/ip4/127.0.0.1/tcp/0/ws'],
     about:
-      'libp2p addresses (multiaddrs) on which to listen for other nodes. With `--join`, the default changes from loopback to all interfaces',
+      'addresses (libp2p multiaddrs) on which this node listens for other nodes. If the node joins a mesh with `--join`, it listens on all interfaces by default',
     must: beMultiaddr,
   },
   announce: {
     kind: 'list',
     fallback: [],
-    about: 'libp2p addresses to advertise instead of those in `listen`, such as that of a forwarded port',
+    about: 'libp2p addresses to advertise instead of the listen addresses, for example with port forwarding',
     must: beMultiaddr,
   },
   bootstrap: {
     kind: 'list',
     fallback: [],
-    about: 'libp2p addresses of the nodes to connect to first',
+    about: 'libp2p addresses of the nodes that this node connects to first',
     must: beMultiaddr,
   },
   mdns: { kind: 'switch', fallback: false, about: 'find nodes of this mesh on the local network' },
   relay: {
     kind: 'switch',
     fallback: false,
-    about: 'relay connections for nodes behind NAT; always on if the node listens beyond loopback',
+    about:
+      'forward traffic for nodes that are behind a NAT. The default changes to `true` if the node listens on a non-loopback address',
   },
   stun: {
     kind: 'list',
     fallback: [],
     about:
-      'STUN servers, each as `host:port`. They let nodes behind NATs connect directly by WebRTC. You must install the package `@libp2p/webrtc`',
+      'STUN servers (`host:port`), which let nodes behind NATs connect directly with WebRTC. This setting needs the package `@libp2p/webrtc`',
     must: { be: 'host:port', fits: (text) => /^[\w.-]+:\d+$/.test(text) },
   },
   swarmKey: {
     kind: 'text',
     fallback: '',
-    about: 'secret that all nodes of a closed mesh share, written as 64 hexadecimal digits',
+    about: 'secret that all nodes of a closed (private) mesh share. The secret has 64 hexadecimal digits',
     isSecret: true,
     must: { be: '64 hexadecimal digits', fits: (text) => /^([0-9a-f]{64})?$/i.test(text) },
   },
   operators: {
     kind: 'list',
     fallback: [],
-    about: 'ids (DIDs) of the nodes that administer the mesh and whose access tokens this node accepts',
+    about:
+      'ids (DIDs) of the operator nodes, which administer the mesh. This node accepts the access tokens that those nodes issue',
   },
   keepers: {
     kind: 'list',
     fallback: [],
     about:
-      'ids (DIDs) of the nodes that may store jobs and queues as Raft voters. If the list is empty, any node may store them',
+      'ids (DIDs) of the nodes that may become keepers, which store jobs and queues. If the list is empty, any node may become a keeper',
   },
   neverKeeper: {
     kind: 'switch',
     fallback: false,
-    about: 'never store jobs and queues on this node; use this on a machine that is often offline',
+    about: 'never store jobs and queues on this node. Use this setting on a machine that is often offline',
   },
   workStore: {
     kind: 'text',
@@ -152,18 +149,18 @@ export const settings: Readonly<Record<SettingName, Setting>> = {
   workStoreCreds: {
     kind: 'text',
     fallback: '',
-    about: 'credentials file for the NATS servers that the setting `workStore` names',
+    about: 'file with the credentials for the NATS servers in the setting `workStore`',
     isPath: true,
   },
   hosts: {
     kind: 'list',
     fallback: [],
-    about: 'host names under which agents may reach this node, in addition to loopback',
+    about: 'host names that agents may use to reach this node. Loopback addresses are always allowed',
   },
   origins: {
     kind: 'list',
     fallback: [],
-    about: 'origins of the web pages that may connect to this node, such as https://app.example.org',
+    about: 'origins of the web pages that may connect to this node, such as `https://app.example.org`',
   },
   webhooks: {
     kind: 'list',
@@ -173,7 +170,7 @@ export const settings: Readonly<Record<SettingName, Setting>> = {
   otlpUrl: {
     kind: 'text',
     fallback: '',
-    about: 'OpenTelemetry collector for traces, such as http://127.0.0.1:4318',
+    about: 'URL of the collector that receives OpenTelemetry traces, such as `http://127.0.0.1:4318`',
   },
   otlpHeaders: {
     kind: 'list',
@@ -190,12 +187,12 @@ export const settings: Readonly<Record<SettingName, Setting>> = {
   notifyCommand: {
     kind: 'text',
     fallback: '',
-    about: "command to run when a request needs a person's approval; the details are on standard input",
+    about: "command to run when a request needs a person's approval. The command gets the details on stdin",
   },
   agentFolder: {
     kind: 'text',
     fallback: '',
-    about: 'folder of agent files that users with the `operate` permission may edit and run in the web UI',
+    about: 'folder of agent files. Users with the `operate` permission can edit and run them in the web UI',
     isPath: true,
   },
   blobBytesMax: { kind: 'count', fallback: 2 * 2 ** 30, about: 'size limit for one file, in bytes' },
@@ -214,25 +211,25 @@ export const settings: Readonly<Record<SettingName, Setting>> = {
     kind: 'count',
     fallback: 250,
     about:
-      'longest time that a vote is expected to travel between nodes, in ms; the timeouts of BFT consensus are based on this value',
+      'longest time that you expect a ballot to take from one node to another, in ms. BFT consensus computes its timeouts from this value',
   },
   wakeThreshold: {
     kind: 'share',
     fallback: 0.2,
     about:
-      "minimum similarity, from 0 to 1, between a broadcast request and an agent's capabilities. Below this value, the agent does not receive the request. An agent can set its own threshold",
+      "similarity threshold for broadcast requests, from 0 to 1. An agent receives a request only if the request is at least this similar to the agent's capability. An agent can set its own threshold",
   },
   gates: {
     kind: 'list',
     fallback: [],
     about:
-      "kinds of message that need a person's approval (`ampmesh approvals`) before this node's agents may send them. Each item is a message type, such as `award`, or a value of the message field `context.action`, such as `deploy`",
+      "kinds of message that this node's agents may send only with a person's approval. You can list message types, such as `award`. You can also list actions, such as `deploy`. A message names its action in the field `context.action`. To approve a message, use `ampmesh approvals`",
   },
   modelSlots: {
     kind: 'list',
     fallback: ['4'],
     about:
-      'maximum number of concurrent calls to each LLM server. For example, `8,http://127.0.0.1:11434=2` allows 2 calls to that server and 8 calls to each other server',
+      'maximum number of concurrent calls to each LLM server. For example, `8,http://127.0.0.1:11434=2` sets a limit of 2 for the named server, and 8 for every other server',
   },
   modelOrder: {
     kind: 'choice',
@@ -245,28 +242,28 @@ export const settings: Readonly<Record<SettingName, Setting>> = {
     kind: 'list',
     fallback: [],
     about:
-      'resources of this machine, such as `gpu-memory=24GB,model=qwen3,tool=ffmpeg`. An agent whose file lists `needs` connects only to a node that has those resources',
+      'resources of this machine, such as `gpu-memory=24GB,model=qwen3,tool=ffmpeg`. If an agent file requires resources (field `needs`), the agent connects only to a node that has them',
   },
   index: {
     kind: 'choice',
     fallback: 'auto',
     choices: ['auto', 'gossip', 'dht', 'both'],
     about:
-      "how the node publishes its agents' capabilities. `gossip` sends them to every node, and `dht` stores them in the Kademlia DHT. `auto` uses both methods in a small mesh, and only the DHT in a large mesh",
+      'how the node publishes the capabilities of its agents. With `gossip`, the node sends the capabilities to every other node. With `dht`, the node stores the capabilities in the Kademlia DHT. With `both`, the node uses both methods. With `auto`, the node uses both methods in a small mesh, and only the DHT in a large mesh',
   },
   independence: {
     kind: 'choice',
     fallback: 'owner',
     choices: ['owner', 'model', 'evidence'],
     about:
-      'how two agents must differ so that their support turns a claim in the knowledge graph into a fact. `owner` requires different nodes and different LLMs. `model` requires only different LLMs. `evidence` requires that the agents cite different evidence',
+      'which supporters of a claim count as independent. A claim in the knowledge graph becomes a fact when enough independent agents support it. With the value `owner`, the agents must be on different nodes and use different LLMs. With `model`, different LLMs are enough. With `evidence`, the agents must cite different evidence',
   },
   embedder: {
     kind: 'choice',
     fallback: 'auto',
     choices: ['auto', 'multilingual', 'builtin', 'remote', 'transformers'],
     about:
-      'embedding model for semantic search. `auto` downloads an English model (23 MB), and `multilingual` downloads a model for 50 languages (480 MB). `builtin` needs no download, and is used if a download fails. `remote` calls the service at `embedderUrl`. `transformers` runs the model `embedderModel` on this machine',
+      'embedding model for semantic search. With `auto`, the node downloads a model for English (23 MB). With `multilingual`, the node downloads a model for 50 languages (480 MB). With `builtin`, the node uses a built-in method that needs no download. The node also uses the built-in method if a download fails. With `remote`, the node calls the service that you set in `embedderUrl`. With `transformers`, the node itself runs the model that you set in `embedderModel`',
   },
   embedderUrl: {
     kind: 'text',
@@ -276,7 +273,7 @@ export const settings: Readonly<Record<SettingName, Setting>> = {
   embedderModel: {
     kind: 'text',
     fallback: '',
-    about: 'name of the embedding model to use when the setting `embedder` is `remote` or `transformers`',
+    about: 'name of the embedding model. It is used only with `embedder: remote` or `embedder: transformers`',
   },
   embedderKey: { kind: 'text', fallback: '', about: 'API key of the embeddings service', isSecret: true },
   embedderModelsFolder: {
@@ -288,7 +285,7 @@ export const settings: Readonly<Record<SettingName, Setting>> = {
   keepEvents: {
     kind: 'count',
     fallback: 20_000,
-    about: 'number of events to keep, and also the number of messages to keep for `ampmesh why`',
+    about: 'number of events that the node keeps. It keeps the same number of messages for `ampmesh why`',
     must: beSome,
   },
   keepDeadLetters: {
@@ -300,25 +297,25 @@ export const settings: Readonly<Record<SettingName, Setting>> = {
   keepFilesDays: {
     kind: 'count',
     fallback: 0,
-    about: 'remove stored files after this many days; 0 keeps them forever',
+    about: 'number of days after which the node deletes a stored file. With 0, the node keeps files forever',
   },
   keepAgentsDays: {
     kind: 'count',
     fallback: 0,
     about:
-      'number of days that an agent may stay offline before the node forgets it (0 means no limit). The limit applies only to agents that hold their own private key',
+      "number of days after which the node deletes its data about an offline agent. With 0, the node keeps the data forever. This setting applies only to agents that hold their own private key. Normally, the node holds an agent's key",
   },
   agentSilenceMs: {
     kind: 'count',
     fallback: 120_000,
     about:
-      "how long the node waits for an agent to answer pings before it disconnects the agent, in ms. For agents on the node's own machine, the node waits ten times as long",
+      "the node disconnects an agent that answers no ping for this many milliseconds. For agents on the node's own machine, the node waits ten times as long",
     must: { be: '1000 or more', fits: (text) => Number(text) >= 1_000 },
   },
   logLevel: {
     kind: 'text',
     fallback: 'info',
-    about: 'trace, debug, info, warn, error or silent',
+    about: 'how much the node logs: trace, debug, info, warn, error or silent',
     must: {
       be: 'trace, debug, info, warn, error or silent',
       fits: (text) => /^(trace|debug|info|warn|error|fatal|silent)$/i.test(text),

@@ -1,8 +1,8 @@
 /** The permissions that `ampmesh token create --may` accepts, and the permissions of the node's built-in tokens. */
 
 export const rights = {
-  ask: 'ask questions, assign tasks, transfer files, and read and write in the spaces (groups of agents) that the client belongs to',
-  join: 'do everything that `ask` allows, and also announce capabilities, bid for tasks and accept tasks',
+  ask: 'ask questions, assign tasks and transfer files. The client can also read and write in every space that it belongs to',
+  join: 'announce capabilities, bid for tasks and accept tasks. This permission includes the permission `ask`',
   watch: 'read the status, connections and metrics of the node',
   approve: 'list and answer approval requests',
   operate: 'everything',

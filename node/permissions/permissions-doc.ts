@@ -45,11 +45,11 @@ function renderCommands(): string {
 
 const audiences = {
   everybody: 'every client',
-  workers: 'the sender, and clients with `join`',
+  workers: 'the sender, and clients that have the permission `join`',
   space: 'the members of the space in which the event happened',
   named: 'the agents named in the event',
   audience: 'the agents that are allowed to see the capability',
-  operator: 'the operator',
+  operator: 'only clients that have the permission `operate`',
 } as const;
 
 function renderEvents(): string {
@@ -59,7 +59,7 @@ function renderEvents(): string {
     );
     return `| ${kinds.join(', ')} | ${who} |`;
   });
-  return `### Event visibility\n\nThe operator receives all events.\n\n| \`event.kind\` | Visible to |\n|---|---|\n${rows.join('\n')}\n`;
+  return `### Event visibility\n\nA client with the permission \`operate\` receives all events. The table shows which other clients receive each kind of event.\n\n| \`event.kind\` | Visible to |\n|---|---|\n${rows.join('\n')}\n`;
 }
 
 /** Renders one table. Operations with identical permissions share a row, and node-only messages are omitted. */

@@ -4,88 +4,99 @@ import { type Descriptions, renderFieldTable } from './field-table.ts';
 import { renderPage } from './markdown.ts';
 
 const descriptions: Descriptions = {
-  name: "The agent's name. The default is the name of the agent file. ampmesh appends a number to the name, so `writer` becomes `writer-0`.",
+  name: "The agent's name, which defaults to the file name. ampmesh appends a number, so `writer` becomes `writer-0`.",
   can: 'What the agent can do, in one sentence. Semantic search compares each request with this sentence.',
   examples:
-    'Up to 16 typical requests. They help [semantic search](../semantic-search.md) to find the agent.',
+    'Up to 16 typical requests for this agent. These examples help [semantic search](../semantic-search.md) to find the agent.',
   instructions: 'The system prompt.',
   knowledge:
-    "A folder of [documents](../documents.md) to answer from. Give the folder's path, or a map with the fields below.",
+    "A folder of [documents](../documents.md) that the agent uses to answer questions. Give the folder's path, or a map with the fields below.",
   'knowledge.folder': 'Path of the folder.',
   'knowledge.share':
-    'What other agents get from the folder. With `passages`, they get the text that matches their search. With `answers`, they get only the answers that this agent writes.',
+    "With `passages`, other agents get the passages that match their search. With `answers`, other agents get only the answers that this agent's LLM writes.",
   'knowledge.with':
-    'The ids (DIDs) of the agents and people that may search the folder. By default, everybody in the mesh may search it.',
-  'knowledge.summary':
-    "How the folder's topics are published, so that searches find the folder. `words` publishes keywords and embeddings, and `vectors` publishes only embeddings. With `none`, no topics are published, and every search contacts this agent.",
-  provides: "Describes what the agent contributes to a team's answer. The default is the text of `can`.",
-  requires: 'Describes the results that the agent needs from other team members before it can start.',
+    'The ids (DIDs) of the agents and people that may search the folder. By default, everybody in the mesh may search the folder.',
+  'knowledge.summary': "What the agent publishes about the folder's topics (see below the table).",
+  provides:
+    "What the agent contributes to a team's answer, such as `a database schema`. The default is the text in the field `can`.",
+  requires: 'What the agent needs from other team members before it can start, such as `the data model`.',
   watch:
-    "Spaces (groups of agents) to watch. When a space's knowledge graph has an open question that matches the agent's capability, the agent answers it without being asked.",
+    'The spaces (groups of agents) in which the agent looks for questions to answer (see below the table).',
   model:
-    'The [LLM](../agent-models.md) to use. `auto` picks the first model of a local LLM server. Either `model` or `models` is required.',
-  'model.url': 'Base URL of an OpenAI-compatible server. Required unless `provider` is set.',
+    'The [LLM](../agent-models.md) to use. With `model: auto`, the agent uses the first model that an LLM server on this machine lists.',
+  'model.url': 'Base URL of an OpenAI-compatible server. You can omit the URL if you set `model.provider`.',
   'model.name': 'Name of the model on the LLM server.',
-  'model.provider': "Selects the provider's API. If `url` is not set, the provider's public URL is used.",
+  'model.provider':
+    "The provider whose API the agent calls: `openai`, `anthropic` or `google`. If you omit `model.url`, the agent uses the provider's public URL.",
   'model.key':
     'Where to read the API key: `env:NAME` for an environment variable, or `file:PATH` for a file.',
   'model.window': 'Context window, in tokens.',
   'model.images': 'Whether the model accepts images.',
-  'model.silence': 'Idle timeout: a call is aborted after this many seconds without output.',
-  'model.timeout': 'Total time limit of a call, in seconds.',
-  'model.price': 'Price per million input and output tokens, such as `{ in: 0.15, out: 0.60 }`.',
+  'model.silence':
+    'The idle timeout. The agent aborts an LLM call if the server sends no output for this many seconds.',
+  'model.timeout': 'Maximum duration of one LLM call, in seconds.',
+  'model.price':
+    'The price of one million input tokens (`in`) and of one million output tokens (`out`), such as `{ in: 0.15, out: 0.60 }`.',
   'model.upTo':
-    'For an agent with several models: the hardest request that this model should get, on a scale from 1 (easy) to 10 (hard).',
-  'model.api': 'Selects the Chat Completions API or the Responses API of an OpenAI-compatible server.',
+    'The highest request difficulty that this model handles well, from 1 (easy) to 10 (hard). An agent with several models uses this number to choose a model.',
+  'model.api': 'Which OpenAI API the agent calls: `chat` (Chat Completions) or `responses` (Responses).',
   'model.temperature': 'Sampling temperature.',
   'model.maxTokens': 'Maximum number of tokens in one answer.',
   'model.seed': 'Sampling seed.',
   'model.headers':
     "Extra HTTP headers. To read a header's value from an environment variable or a file, write `env:NAME` or `file:PATH`.",
-  'model.providerOptions': 'Extra options for the provider.',
+  'model.providerOptions': 'Extra options that the agent sends with each LLM call, such as `{ top_p: 0.9 }`.',
   'model.fallback': 'Other models to try when a call to this model fails.',
-  models: 'A list of models. Each entry has the same fields as `model`, except `fallback`.',
-  tools: 'A list of [tool sources](../agent-tools.md), or the path of an `.mcp.json` file.',
-  'tools.mcp': 'Command or URL of an MCP server.',
-  'tools.agent': 'Name or id (DID) of another agent that shares its tools. Give either `agent` or `mcp`.',
+  models:
+    'A list of several LLMs. Each entry has the same fields as `model`, except for the field `fallback`.',
+  tools:
+    'A list of MCP servers and other agents whose [tools](../agent-tools.md) this agent uses. You can also give the path of an `.mcp.json` file.',
+  'tools.mcp': 'The URL of an MCP server, or the command that starts the server.',
+  'tools.agent':
+    'The name or id (DID) of another agent that shares its tools. Use this field instead of `tools.mcp`.',
   'tools.key':
     "Where to read the MCP server's bearer token: `env:NAME` for an environment variable, or `file:PATH` for a file.",
   'tools.env': 'Environment variables for the command that starts the MCP server.',
   'tools.headers': 'Extra HTTP headers for a remote server.',
-  'tools.only': 'The tools that the agent may use. The default is all of them.',
-  'tools.may': 'With `read`, the agent may use only read-only tools.',
+  'tools.only': 'The names of the tools that the agent may use. By default, the agent may use all tools.',
+  'tools.may':
+    'With `read`, the agent may use only read-only tools. With `write`, the agent may also use tools that change data.',
   'tools.reads':
-    'The tools that count as read-only. By default, these are the tools that the MCP server marks with `readOnlyHint`.',
+    'The names of the read-only tools. By default, a tool is read-only if the MCP server marks it with `readOnlyHint`.',
   'tools.approve':
-    "Calls that need a person's approval: `writes` (the default), `all`, `none` or a list of tools.",
+    'Which tool calls a person must approve: `writes`, `all`, `none` or a list of tool names. The default is `writes`, which means the calls that change data.',
   'tools.price': 'Cost of one tool call.',
-  'tools.budget': 'Limits on the use of these tools in one job or task, such as `{ calls: 20, cost: 0.50 }`.',
-  'tools.timeout': 'Time limit of a call, in seconds.',
+  'tools.budget':
+    'Limits the use of these tools in one job or task. For example, `{ calls: 20, cost: 0.50 }` allows 20 calls and a total cost of 0.50.',
+  'tools.timeout': 'Time limit of one tool call, in seconds.',
   'tools.share':
-    'Lets other agents call these tools. Give `true` for all agents, or a list of agent ids (DIDs).',
-  code: 'Let the model call its tools from a sandboxed JavaScript program.',
-  search: 'Let the agent search the [documents](../documents.md) that others share.',
-  mesh: 'Gives the LLM tools for the [knowledge graph, traces and queues](../agent-kinds.md). Give `true` for all of these tools, or a list of tool names.',
-  divide: 'Let the agent [split its work into tasks](../jobs.md).',
-  checkpoints:
-    "Where the agent saves its progress. `own` (the default) uses the agent's disk. `shared` also saves it in the mesh, so that another agent can continue the work.",
-  memory: '`true` gives the agent [memory](../agent-memory.md) between requests.',
+    'Lets other agents call these tools. The value `true` allows every agent, and a list of ids (DIDs) allows only the listed agents.',
+  code: 'If `true`, the LLM can write a JavaScript program that calls the tools. The program runs in a sandbox.',
+  search: 'If `true`, the agent can search the [documents](../documents.md) that other agents share.',
+  mesh: 'Lets the LLM use the [knowledge graph, traces and queues](../agent-kinds.md) through built-in tools. Give `true` for all these tools, or a list of tool names.',
+  divide: 'If `true`, the agent can [split its work into subtasks](../jobs.md) for other agents.',
+  checkpoints: 'Where the agent saves its progress (see below the table).',
+  memory: 'If `true`, the agent [remembers](../agent-memory.md) information from earlier requests.',
   'memory.per':
-    'With `agent`, the agent has one memory for all requests. With `asker`, it has a separate memory for each requester.',
+    'With the value `agent`, all requesters share one memory. With the value `asker`, the agent keeps a separate memory for each requester.',
   'memory.skills':
-    'With `own`, the skills that the agent learns stay private. With `shared`, the agent shares them with the mesh.',
+    "A skill is a procedure that the agent has saved for reuse. The value `own` keeps the agent's skills private, and `shared` publishes the skills to the mesh.",
   'memory.shared':
-    'Named blocks of memory that the agent shares with a group of agents (a space), such as `{ name: style, space: commons, may: read }`.',
-  budget: 'Spending limits for each agent.',
+    'A list of named texts that the agent shares with the other agents in a space. An example entry is `{ name: style, space: commons, may: read }`.',
+  budget:
+    "The agent's spending limits. If you start several instances of the agent, each instance has its own budget.",
   'budget.tokens': 'Maximum number of LLM tokens.',
-  'budget.cost': 'Maximum cost. Only models and tools that have a `price` count toward this limit.',
+  'budget.cost':
+    'Maximum cost of LLM calls and tool calls. A model or tool that has no `price` field is treated as free.',
   'budget.per':
-    'When the limits reset. `day` (the default) resets them at midnight UTC, `job` resets them for each job or task, and `ever` never resets them.',
+    'When the budget resets: `day` (at midnight UTC), `job` (for each job or task) or `ever` (never). The default is `day`.',
   'budget.callsAtOnce': 'Maximum number of LLM calls that the agent makes at the same time.',
   'budget.steps': 'Maximum number of LLM calls for one answer.',
-  priority: "Priority of the agent's LLM calls when several agents wait for the same LLM server.",
+  priority:
+    'When several agents wait for the same LLM server, agents with a higher priority go first. The priorities are `urgent` (highest), `normal` and `idle` (lowest).',
   serve: 'Settings for [autoscaling](../autoscaling.md).',
-  needs: "Resources that the agent's node must have.",
+  needs:
+    'The resources that the agent requires. The agent connects only to a node that lists these resources in its setting `has`.',
   'needs.gpuMemory': 'GPU memory, such as `16GB`.',
   'needs.model': 'Names of the models that the node must have.',
   'needs.tools': 'Names of the programs that the node must have, such as `ffmpeg`.',
@@ -93,7 +104,11 @@ const descriptions: Descriptions = {
 
 export function renderAgentFilePage(): string {
   return renderPage('Agent file reference', [
-    'An agent file is YAML. [LLM agents](../agents.md) has examples. Where a field takes a list, you may also give a single value without the brackets.',
+    'An agent file is YAML. [LLM agents](../agents.md) has examples. If a field takes a list and you have only one item, you may omit the brackets. A dot in a field name shows nesting: `model.url` is the field `url` inside `model`.',
     renderFieldTable(agentFields, descriptions),
+    'Every agent file needs either the field `model` or the field `models`.',
+    'An agent publishes the topics of its folder, so that a search can find the folder. With `knowledge.summary: words`, the agent publishes keywords and embeddings. With the value `vectors`, the agent publishes only embeddings. With the value `none`, the agent publishes no topics, so every search must contact the agent.',
+    "The agent watches the knowledge graph of each space that you list in the field `watch`. If somebody adds a question that matches the agent's capability, the agent answers the question automatically.",
+    'By default (`checkpoints: own`), the agent saves its progress on its own disk. With `checkpoints: shared`, the agent also saves its progress in the mesh, so that another agent can continue the work.',
   ]);
 }

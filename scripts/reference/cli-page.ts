@@ -47,19 +47,27 @@ function renderCommand(command: Command, parent: string): string[] {
   ];
 }
 
+/** A description of more than two sentences is given in full in a paragraph below the table. */
 export function renderSettingsPage(): string {
+  const notes: string[] = [];
   const rows = settingNames.map((name) => {
-    const { about, choices } = settings[name];
+    const { about } = settings[name];
+    const text = `${about.replace(/^(?!libp2p)./, (first) => first.toUpperCase())}.`;
+    const [summary, ...details] = text.split(/(?<=\.) /);
+    const isLong = details.length > 1;
+    if (isLong) notes.push(`**${code(name)}.** ${text}`);
     const fallback = describeDefault(name);
     return [
       code(name),
       fallback === '' ? '' : code(fallback),
-      choices === undefined ? about : `${about} (choices: ${choices.map(code).join(', ')})`,
+      isLong ? `${summary} See below the table.` : text,
     ];
   });
   return renderPage('Node settings', [
-    `Each setting is a key of the YAML configuration file, a flag of \`ampmesh node\` and an environment variable. For example, \`keepEvents\` is also \`--${toFlag('keepEvents')}\` and \`${toVariable('keepEvents')}\`. To read a value from a file, append \`_FILE\` to the name of the variable and set the variable to the file's path.`,
-    'A flag overrides an environment variable, and an environment variable overrides the configuration file. If none of them sets a value, the node uses the value that it saved with `--join` or `--remember`, or else the default. `ampmesh config show --origin` prints each value with its source. Separate the items of a list with commas.',
+    `You can give each setting in three ways: in the YAML configuration file, as a flag of \`ampmesh node\`, or as an environment variable. For example, the setting \`keepEvents\` has the flag \`--${toFlag('keepEvents')}\` and the variable \`${toVariable('keepEvents')}\`. Separate the items of a list with commas.`,
+    `An environment variable can also point to a file that contains the value. Append \`_FILE\` to the variable's name, as in \`${toVariable('swarmKey')}_FILE=./secret.txt\`.`,
+    'A flag overrides an environment variable, and an environment variable overrides the configuration file. A node also saves settings when you start it with `--join` or `--remember`. These saved settings override only the defaults. `ampmesh config show --origin` prints each value and shows where the value came from.',
     renderTable(['Setting', 'Default', 'Description'], rows),
+    ...notes,
   ]);
 }

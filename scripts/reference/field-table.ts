@@ -13,7 +13,8 @@ interface Field {
 }
 
 /**
- * Renders one row for each field. Nested fields are listed if any of them has a description.
+ * Renders one row for each field. Nested fields are listed if any of them has a description. A field's choices
+ * are appended unless its description names them all.
  * @throws Error if the schema and the descriptions name different fields.
  */
 export function renderFieldTable(schema: z.ZodType, descriptions: Descriptions): string {
@@ -28,7 +29,8 @@ export function renderFieldTable(schema: z.ZodType, descriptions: Descriptions):
     const text = descriptions[path];
     if (!text) return [];
     const isShown = typeof fallback !== 'object' && fallback !== undefined;
-    const values = choices.length > 0 ? ` One of ${choices.map(code).join(', ')}.` : '';
+    const areNamed = choices.every((choice) => text.includes(`${String(choice)}\``));
+    const values = areNamed ? '' : ` The allowed values are ${choices.map(code).join(', ')}.`;
     return [[code(path), isRequired ? 'required' : isShown ? code(fallback) : '', text + values]];
   });
   return renderTable(['Field', 'Default', 'Description'], rows);

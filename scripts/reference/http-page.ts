@@ -8,52 +8,61 @@ type ApiRoute = Exclude<Route, `${string} /page/${string}`>;
 const descriptions: Readonly<Record<ApiRoute, string>> = {
   'GET /': 'The [web UI](../web-ui.md).',
   'GET /livez': 'Liveness probe.',
-  'GET /readyz': 'Readiness probe: 200 or 503. `?verbose` lists each check.',
-  'GET /status': "The node's status, as in `ampmesh status --json`.",
+  'GET /readyz':
+    'Readiness probe, which returns 200 if the node is ready and 503 otherwise. Add `?verbose` to see the result of each check.',
+  'GET /status': "The node's status, which `ampmesh status --json` also prints.",
   'GET /peers': 'The connected nodes.',
   'GET /agents': 'The agents that this node knows.',
-  'GET /events': "The node's events, limited to those that the caller's token may see.",
+  'GET /events': "The node's events. The caller gets only the events that its token is allowed to see.",
   'GET /metrics': '[Prometheus metrics](../monitoring.md).',
-  'GET /resources': 'The resources of this machine, and the LLM calls that are running or waiting.',
-  'GET /quotas': 'Quota violations since the node started.',
+  'GET /resources':
+    "The resources of the node's machine, such as GPU memory. The response also shows the running and waiting LLM calls.",
+  'GET /quotas':
+    'The clients that have reached a [quota](../trust.md#quotas-and-rate-limits) since the node started.',
   'HEAD /blobs/:sha256':
-    'Check whether the node stores the file with this hash. The response header `x-amp-partial-bytes` gives the size of an unfinished upload.',
-  'GET /blobs/:sha256': 'Download a file. The node fetches it from other nodes if necessary.',
+    'Check whether the node stores the file with this hash. After an interrupted upload, the response header `x-amp-partial-bytes` says how many bytes have arrived.',
+  'GET /blobs/:sha256':
+    'Download a file. If the node does not have the file, it fetches the file from other nodes.',
   'PUT /blobs/:sha256': 'Upload a file. `?offset=N` resumes an interrupted upload at byte N.',
   'POST /mcp': 'Send an [MCP](../assistants.md) request over Streamable HTTP.',
   'GET /mcp': 'Open the event stream of an MCP session.',
   'DELETE /mcp': 'End an MCP session.',
   'GET /.well-known/agent-card.json': 'The [A2A](../a2a.md) agent card.',
-  'GET /v1/models': 'List the mesh and its online agents as [OpenAI models](../openai-api.md).',
-  'GET /v1/models/*name': 'Describe one model from that list.',
-  'POST /v1/chat/completions': "Ask the mesh or one agent, in the format of OpenAI's Chat Completions API.",
+  'GET /v1/models':
+    'List the models of the [OpenAI-compatible API](../openai-api.md). The mesh and each online agent appear as models.',
+  'GET /v1/models/*name': 'Describe one of the models that `GET /v1/models` lists.',
+  'POST /v1/chat/completions':
+    "Send a question to the mesh or to one agent. The request has the format of OpenAI's Chat Completions API.",
   'POST /a2a': 'A2A over JSON-RPC.',
   'GET /a2a/*path': 'A2A over REST.',
   'POST /a2a/*path': 'A2A over REST.',
   'DELETE /a2a/*path': 'A2A over REST.',
-  'GET /approvals': 'Requests for approval.',
+  'GET /approvals': "List the requests for a person's approval.",
   'POST /approvals/:id': 'Approve or deny a request.',
-  'GET /decisions': 'The decisions that this node took part in.',
-  'GET /mail': 'Messages that are waiting for delivery, and undeliverable messages (dead letters).',
+  'GET /decisions': 'List the votes that this node took part in.',
+  'GET /mail':
+    'List the messages that are waiting for delivery, and the messages that could not be delivered (dead letters).',
   'POST /mail/:id/resend': 'Resend an undeliverable message.',
-  'GET /messages': 'The stored messages whose ids you list in `?ids=`.',
+  'GET /messages':
+    'Get stored messages by id. List the ids in the query parameter `ids`, separated by commas.',
   'GET /trail':
-    'The messages that are related to the ids that you list in `?about=`. The command `ampmesh why` uses this route.',
-  'POST /memory':
-    'Query the knowledge graph of a space (a group of agents), or its traces (signals that decay over time).',
+    'Get the history of related messages that `ampmesh why` shows. List the ids of messages or tasks in the query parameter `about`.',
+  'POST /memory': 'Query the knowledge graph or the traces (markers that fade over time) of one space.',
   'GET /doctor': 'The health data that `ampmesh doctor` prints.',
-  'POST /upkeep': 'Run a maintenance task, such as `{ "chore": "reload" }`.',
-  'POST /dial': 'Connect to another node: `{ "address": "<multiaddr>" }`.',
+  'POST /upkeep':
+    'Run a maintenance task. For example, the body `{ "chore": "reload" }` makes the node read its configuration file again.',
+  'POST /dial': 'Connect this node to another node. The request body is `{ "address": "<multiaddr>" }`.',
   'GET /tokens': 'List the tokens.',
   'POST /tokens': 'Create a token.',
   'DELETE /tokens/:name': 'Revoke a token.',
-  'GET /members': 'List the member nodes.',
-  'POST /members': 'Invite or remove a node, or change which nodes administer the mesh (the operator nodes).',
+  'GET /members': 'List the nodes that belong to the mesh.',
+  'POST /members':
+    'Invite a node to the mesh, or remove a node. This route also changes which nodes are operator nodes.',
   'GET /spaces': 'List the spaces (groups of agents).',
   'GET /spaces/:id':
-    'The members of a space, and the entries that are held back as possible prompt injection (quarantined).',
+    "List a space's members and its quarantined messages. A quarantined message is held back because it may contain prompt injection.",
   'POST /spaces/:id':
-    'Remove a member from a space, turn quarantine on or off, or release a quarantined entry.',
+    "Remove a member from a space. This route also turns the space's [quarantine](../trust.md#prompt-injection) on or off, and releases quarantined messages.",
 };
 
 export function renderHttpPage(): string {
@@ -62,7 +71,7 @@ export function renderHttpPage(): string {
     return [code(route), right === 'everybody' ? 'none' : code(right), text];
   });
   return renderPage('HTTP API reference', [
-    'A node serves HTTP on the same port as the agent WebSocket, 7700 by default. Send a token as `Authorization: Bearer TOKEN`. [Permissions](../permissions.md) explains how to create a token. Routes under `/page/` serve the web UI and are not listed.',
+    'A node uses one port for both HTTP and the WebSocket connections of agents. The default port is 7700. Send your access token in the header `Authorization: Bearer TOKEN`. To create a token, see [tokens and permissions](../permissions.md). The table omits the routes under `/page/`, which serve the web UI.',
     renderTable(['Route', 'Permission', 'Description'], rows),
   ]);
 }

@@ -19,7 +19,10 @@ test('a field table shows defaults, choices and nested fields', () => {
   });
   expect(
     renderFieldTable(schema, { id: 'An id.', retry: false, 'retry.mode': 'Speed.' }).split('\n').slice(2),
-  ).toEqual(['| `id` | required | An id. |', '| `retry.mode` | `fast` | Speed. One of `fast`, `slow`. |']);
+  ).toEqual([
+    '| `id` | required | An id. |',
+    '| `retry.mode` | `fast` | Speed. The allowed values are `fast`, `slow`. |',
+  ]);
 });
 
 test('a field without a description fails, and so does a description without a field', () => {

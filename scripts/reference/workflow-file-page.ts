@@ -5,93 +5,112 @@ import { renderPage } from './markdown.ts';
 
 const file: Descriptions = {
   name: 'Name of the workflow. The default is the file name.',
-  goal: 'What the workflow achieves. If you state a goal, `ampmesh flow plan` can reuse the workflow for a similar goal.',
-  set: 'Default values for `{{name}}` placeholders.',
-  steps: 'A map from step names to steps. Either `steps` or `loop` is required.',
-  result: 'The text that the workflow returns. The default is the output of the last step that completed.',
-  must: 'Constraints that the steps must meet. For example, `person before publish` requires that an approval step (`person`) comes before the step named `publish`.',
+  goal: 'What the workflow achieves. If you set this field, `ampmesh flow plan` can reuse the workflow when you later ask for a similar goal.',
+  set: 'Default values for placeholders. For example, `set: { city: Oslo }` gives the placeholder `{{city}}` the value "Oslo".',
+  steps:
+    "The workflow's steps, each under its own name. Every workflow needs either the field `steps` or the field `loop`.",
+  result:
+    'The text that the workflow returns. By default, the workflow returns the output of the last completed step.',
+  must: 'Constraints that the steps must meet. For example, `person before publish` means that an approval step must come before the step named `publish`.',
   rules:
-    '[Rules](../workflow-loops.md) for this workflow. The mesh-wide rules (`ampmesh flow rules`) apply as well.',
+    '[Rules](../workflow-loops.md) that restrict this workflow. The rules for the whole mesh, which you set with `ampmesh flow rules`, also apply.',
   'rules.never': 'Actions that the workflow must never take, such as `delete backups`.',
   'rules.person': "Actions that need a person's approval.",
   'rules.budget':
-    'Limits on `cost`, `tokens` and `tasks` for one run. In a recurring workflow, the limits apply to each repetition (round).',
-  'rules.daily': 'Limits on `cost`, `tokens` and `tasks` for one day of a recurring workflow.',
-  on: 'Triggers of a recurring workflow.',
-  'on.cron': 'Run at the times of this cron pattern.',
+    'Limits for one run, in the fields `cost`, `tokens` and `tasks`. If the workflow is recurring, the limits apply to each repetition separately.',
+  'rules.daily': 'Limits for one day of a recurring workflow, in the fields `cost`, `tokens` and `tasks`.',
+  on: 'Makes the workflow recurring. The fields below define when the workflow runs.',
+  'on.cron': 'The workflow runs on this cron schedule, such as `0 3 * * *`.',
   'on.timezone': 'Time zone of the cron pattern.',
-  'on.every': 'Run at this interval, such as `1h`.',
+  'on.every': 'The workflow runs at this interval, such as `1h`.',
   'on.memory':
-    'A text that describes a topic. The workflow runs when a statement on that topic changes in the mesh-wide knowledge graph.',
-  'on.queue': 'Run when a task is added to this queue, or when a task in this queue fails permanently.',
+    'A description of a topic. The workflow runs when a statement about this topic changes in the knowledge graph that the whole mesh shares.',
+  'on.queue':
+    'The name of a queue. The workflow runs when the queue gets a new task, or when one of its tasks fails permanently.',
   'on.files':
-    'Run when these files change. This trigger works only while `flow run` or `flow follow` is running in the folder with the files.',
+    'The workflow runs when one of these files changes. For this trigger, keep `ampmesh flow run` or `ampmesh flow follow` running in the folder that has the files.',
   loop: 'A control loop that finds problems and fixes them.',
   'loop.look':
-    'The question that agents answer with a list of problems, such as "What is wrong with our servers?".',
+    'A question that asks agents for a list of problems. An example is "What is wrong with our servers?".',
   'loop.who': 'The agents that answer the question in the field `loop.look`.',
-  'loop.actions': 'A map from names to steps. The loop can run these steps to fix a problem.',
-  'loop.most': 'Maximum number of problems to handle in one pass (round) of the loop.',
-  'loop.tries': 'How many times the loop tries to fix a problem before it hands the problem to a person.',
-  tell: 'Sends the reports of a recurring workflow to an agent. `who` selects the agent, and `ask` tells the agent what to do with a report.',
+  'loop.actions': 'The steps that the loop can run to fix a problem, each under its own name.',
+  'loop.most': 'Maximum number of problems that the loop handles in one iteration.',
+  'loop.tries':
+    'How many times the loop tries to fix a problem. If the problem remains, the loop reports it to a person.',
+  tell: 'The agent that receives the reports of a recurring workflow, and its task. An example is `{ who: Sends mail, ask: Send this to the team }`.',
 };
 
 const common: Descriptions = {
   after: 'The steps that this step waits for.',
-  if: 'The step runs only if all these conditions are true. For example, `triage is billing` is true if the step `triage` answered "billing".',
-  with: 'The input values and step outputs that the agent receives. By default, the agent receives all values and the outputs of all earlier steps.',
-  does: "Names the step's side effect, such as `publish`. By default, a step with a side effect is not retried. Once such a step has started, only its `timeout` can stop it.",
-  optional: 'Continue the workflow if this step fails.',
-  tries: 'Maximum number of attempts for each task. The default is 3, or 1 for a step with a side effect.',
-  timeout: 'Time limit for each task. The default is `10m`. A `person` step has no time limit by default.',
+  if: 'The step runs only if all these conditions are true. For example, the condition `triage is billing` is true if the step named `triage` answered "billing".',
+  with: "Selects which workflow values and step outputs are sent to this step's agent. By default, the agent receives all values and the outputs of all earlier steps.",
+  does: 'Declares that the step has a side effect, and gives the effect a name, such as `publish` (see below the table).',
+  optional: 'If `true`, the workflow continues even if this step fails.',
+  tries:
+    'Maximum number of attempts for each task of the step. The default is 3 attempts, or 1 attempt if the step has a side effect.',
+  timeout:
+    'Time limit for each task of the step. The default is `10m`, but an approval step (type `person`) has no default limit.',
 };
 
 const steps: Readonly<Record<StepKind, Descriptions>> = {
   ask: {
     ask: 'The text of the task.',
-    who: 'The agent to ask: a description of its capability, its name or its id (DID). To ask several agents, give `{ count, who }` or a list.',
+    who: 'The agent that gets the task (see below the table).',
     options: 'The allowed answers.',
-    each: 'Runs the task once for each item. Give a list, or the name of a value or step that holds a list. `{{item}}` in the task stands for the current item.',
-    merge:
-      'How to combine the answers of several agents. `all` returns a list, and `vote` picks the most frequent answer. `confidence` is a vote in which each answer is weighted by the confidence that its agent states. With `synthesis`, an agent writes one combined answer.',
-    by: 'With `merge: synthesis`, the agent that combines the answers into one.',
-    quorum: 'Finish the step once this many agents have answered.',
-    undo: "A task that reverses this step if the run later fails or is cancelled. Give the task's text, or `{ ask, who }` to send the task to another agent.",
+    each: 'A list of items. The step runs one task for each item (see below the table).',
+    merge: 'How to combine the answers of several agents (see below the table).',
+    by: 'The agent that writes the combined answer, if the step has `merge: synthesis`.',
+    quorum: 'The step finishes as soon as this many agents have answered.',
+    undo: 'A task that reverses this step if the workflow later fails or is cancelled (see below the table).',
   },
   review: {
     review: 'The step whose output is reviewed.',
     by: 'The agents that review the output.',
     for: 'What the reviewers should check.',
     until:
-      'How many reviewers must accept the output: all of them (`accepted`), or more than half (`majority`).',
-    rounds: 'Maximum number of review rounds. The step fails if the output is still not accepted.',
+      'With the value `accepted`, all reviewers must accept the output. With the value `majority`, more than half of the reviewers must accept it.',
+    rounds:
+      'Maximum number of review rounds. The step fails if the reviewers have not accepted the output after the last round.',
   },
   supervise: {
     supervise: 'The goal that the supervisor and its team should achieve.',
     who: 'The agent that acts as the supervisor and assigns work to the team.',
-    team: "A map from names to the supervisor's workers. A worker can have a team of its own, up to three levels deep.",
+    team: "The supervisor's workers, such as `{ design: Designs user interfaces }`. A worker can supervise a team of its own, and teams can be nested up to three levels deep.",
     rounds: 'How many times the supervisor may assign work to the team.',
   },
   chat: {
     chat: 'The topic that the agents discuss.',
-    among: 'A map from names to the agents that take part.',
+    among: 'A name and a capability for each participant, such as `{ critic: Criticises ideas }`.',
     speaker:
-      'How the next speaker is chosen. The default, `turn`, picks the participant that has been silent longest. [Workflows](../workflows.md) explains the other values.',
-    by: 'The agent that chooses the next speaker, if `speaker` is `model` or `moderator`.',
+      'How the [next speaker](../workflows.md#chat) is chosen. By default, the participant that has been silent longest speaks next.',
+    by: 'The agent that chooses the next speaker. This field applies only with `speaker: model` or `speaker: moderator`.',
     until:
-      'With `agreement`, the chat ends when all participants agree. If the chat reaches its `rounds` or `time` limit before they agree, the step fails.',
+      'With `until: agreement`, the chat ends when all participants agree. The step fails if the chat runs out of rounds or time before they agree.',
     rounds: 'Maximum number of turns for each participant.',
     time: 'Time limit for the chat. The limit is checked between turns.',
     word: 'The chat ends when a participant writes this word.',
   },
   handoff: {
     handoff: 'The request that one of the agents should handle.',
-    among: 'A map from names to agents. The first agent gets the request, and can hand it to another agent.',
+    among:
+      'A name and a capability for each agent. The first agent gets the request, and can pass the request to another of these agents.',
   },
-  team: { team: 'A request for a self-organizing team, as with `ampmesh ask`.' },
+  team: {
+    team: 'The text of a request. Agents bid for the request and form a team, as they do for `ampmesh ask`.',
+  },
   person: { person: 'The question for a person.', options: 'The allowed answers.' },
-  end: { end: 'End the workflow successfully with this text.' },
-  fail: { fail: 'Fail the workflow with this text.' },
+  end: { end: 'The step ends the workflow successfully, and this text is the result.' },
+  fail: { fail: 'The step makes the workflow fail, and this text is the reason.' },
+};
+
+/** Paragraphs that follow the table of a kind of step. */
+const notes: Readonly<Partial<Record<StepKind, readonly string[]>>> = {
+  ask: [
+    "In the field `who`, describe the capability that the agent needs. You can also give an agent's name or id (DID). To ask several agents, give a list, or a map such as `{ count: 2, who: Reviews code }`.",
+    'In the field `each`, write the list of items directly, or give the name of a value or step that contains the list. In the text of the task, the placeholder `{{item}}` stands for the current item.',
+    'With `merge: all`, the step returns a list of all answers. With `merge: vote`, the step returns the most frequent answer. `merge: confidence` is a weighted vote: each agent states its confidence, and more confident answers count more. With `merge: synthesis`, one agent writes a combined answer.',
+    'In the field `undo`, give the text of the task that reverses the step. This task goes to the agent that did the step. To choose another agent, write `undo: { ask: TEXT, who: AGENT }`.',
+  ],
 };
 
 function hide(descriptions: Descriptions): Descriptions {
@@ -100,13 +119,15 @@ function hide(descriptions: Descriptions): Descriptions {
 
 export function renderWorkflowFilePage(): string {
   return renderPage('Workflow file reference', [
-    'A workflow file is YAML. [Workflows](../workflows.md) has examples. Where a field takes a list, you may also give a single value without the brackets.',
+    'A workflow file is YAML. [Workflows](../workflows.md) has examples. If a field takes a list and you have only one item, you may omit the brackets. A dot in a field name shows nesting: `on.cron` is the field `cron` inside `on`.',
     renderFieldTable(flowForm, file),
     '## Fields of every step',
     renderFieldTable(stepForms.end, { ...hide(steps.end), ...common }),
+    "By default, a step with a side effect is not retried. After such a step has started, cancelling the workflow does not stop the step. Only the step's `timeout` can stop it.",
     ...stepKinds.flatMap((kind) => [
       `## The \`${kind}\` step`,
       renderFieldTable(stepForms[kind], { ...steps[kind], ...hide(common) }),
+      ...(notes[kind] ?? []),
     ]),
   ]);
 }
