@@ -16,6 +16,7 @@ import type { RunTask } from '../../sim/scenario/run-task.ts';
 import type { RunnerInit } from '../../sim/scenario/runner.ts';
 import { resolveScenario, type ScenarioFile } from '../../sim/scenario/scenario-file.ts';
 import { describePoint } from '../../sim/scenario/summary.ts';
+import { expandGrid, type Point } from '../../sim/scenario/sweep.ts';
 import { exitCodes } from '../exit.ts';
 import { json, note, print, progress } from '../screen.ts';
 import { addAuthoring } from '../sim/authoring.ts';
@@ -168,7 +169,7 @@ async function runScenario(scenario: string, flags: RunFlags, isSweep: boolean):
     seeds,
     code,
     // User code always runs in a worker thread, which can be terminated if it hangs.
-    workerCount: Number(flags.jobs) > 1 || hasOwnCode(file) ? Number(flags.jobs) : 0,
+    workerCount: Number(flags.jobs) > 1 || hasOwnCode(file, expandGrid(grid)[0]!) ? Number(flags.jobs) : 0,
     callModel: ['languageModels', 'agents'].some((key) => file.tree.entries.has(key))
       ? createModelCaller(file.path)
       : undefined,
@@ -195,8 +196,8 @@ async function runScenario(scenario: string, flags: RunFlags, isSweep: boolean):
   conclude(results, folder, summary, flags.json === true);
 }
 
-function hasOwnCode(file: ScenarioFile): boolean {
-  return file.model.program?.(resolveScenario(file, {})) !== undefined;
+function hasOwnCode(file: ScenarioFile, point: Point): boolean {
+  return file.model.program?.(resolveScenario(file, point)) !== undefined;
 }
 
 /** Warns that the stored runs cannot be reused. */

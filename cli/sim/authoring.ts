@@ -51,7 +51,7 @@ export function addAuthoring(sim: Command): void {
     .option('--repeats <count>', 'number of runs to compare', '2')
     .action((scenario: string, flags: { seed: string; set: readonly string[]; repeats: string }) => {
       const outcome = replaySeed(
-        openScenario(scenario),
+        openScenario(scenario, { isOverridden: true }),
         onePoint(flags.set),
         Number(flags.seed),
         Number(flags.repeats),
@@ -69,7 +69,8 @@ export function addAuthoring(sim: Command): void {
     .option('--seed <seed>', 'random seed of the run that fails', '1')
     .option('--set <key=value>', 'set a parameter of the scenario. You can repeat this flag', collect, [])
     .action((scenario: string, flags: { seed: string; set: readonly string[] }) => {
-      const shrunk = shrinkSeed(openScenario(scenario), onePoint(flags.set), Number(flags.seed), progress);
+      const file = openScenario(scenario, { isOverridden: true });
+      const shrunk = shrinkSeed(file, onePoint(flags.set), Number(flags.seed), progress);
       note('');
       print(block(shrunk.failure));
       print(json(shrunk.settings, 2));

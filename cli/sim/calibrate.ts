@@ -81,7 +81,7 @@ async function calibrate(scenario: string, flags: CalibrateFlags): Promise<void>
 
 /** A gossip scenario at one point. @throws AmpError AMP-1903 for another model. */
 export function planLive(scenario: string, point: Point, seed: number): LivePlan {
-  const file = openScenario(scenario);
+  const file = openScenario(scenario, { isOverridden: true });
   if (file.model !== gossipModel)
     throw new AmpError(
       'AMP-1903',

@@ -29,7 +29,7 @@ export interface RunLiveInit {
 
 /** @throws AmpError AMP-1903 for what real nodes cannot do or cannot be watched doing. */
 export async function runLive(scenario: string, { point, seeds, isJson }: RunLiveInit): Promise<void> {
-  const file = openScenario(scenario);
+  const file = openScenario(scenario, { isOverridden: true });
   const numbers = parseSeeds(seeds ?? file.seeds);
   if (file.model === peersModel) return runBoth(file, { point, seeds: numbers, isJson });
   const plans = numbers.map((seed) => planLive(scenario, point, seed));

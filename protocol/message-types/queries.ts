@@ -17,7 +17,7 @@ export const queryTypes = {
     },
     example: { request: 'q1', what: 'discover', text: 'draw a chart', limit: 3 },
     effect:
-      'Asks the node for data. The node replies with a `found` message. The field `what` selects the kind of data. The values `agents` and `peers` list the known agents and the connected nodes. The value `discover` finds agents by semantic search. The values `thread` and `space` return one thread or one space, and `spaces` returns the ids of your spaces. The value `mail` lists the messages that you sent and that are pending or undeliverable. The value `asks` finds identical requests that are in progress. The value `experience` returns what the node has learned from the past work of agents. To query a knowledge graph, put the id of its space in `filter.space`. Then set the field `what` to one of these values: `graph`, `relations`, `conflicts`, `open`, `known`, `path`, `belief`, `traces`, `heads`, `shared`, `documents`, `document`.',
+      'Asks the node for data. The node replies with a `found` message. The field `what` selects the kind of data. The section [Query kinds](#query-kinds) lists its values.',
   }),
   found: withNode({
     fields: {

@@ -60,7 +60,7 @@ const steps: Readonly<Record<StepKind, Descriptions>> = {
     each: 'A list of items. The step runs one task for each item (see below the table).',
     merge: 'How to combine the answers of several agents (see below the table).',
     by: 'The agent that writes the combined answer, if the step has `merge: synthesis`.',
-    quorum: 'The step finishes as soon as this many agents have answered.',
+    quorum: 'The step succeeds only if it gets at least this many answers.',
     undo: 'A task that reverses this step if the workflow later fails or is cancelled (see below the table).',
   },
   review: {

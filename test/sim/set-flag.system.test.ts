@@ -13,7 +13,7 @@ afterAll(() => rmSync(folder, { recursive: true }));
 test('`--set` replaces an invalid default, and its own value is still checked', async () => {
   writeFileSync(
     join(folder, 'study.yaml'),
-    'name: study\nquestion: Why?\nmodel: agreement\nparameters: { members: unset }\nseeds: 1\nmembers: $members\nbyzantineShare: 0\nsplitDelays: 10\ntimeoutDelays: 100',
+    'name: study\nquestion: Why?\nmodel: peers\nparameters: { members: unset }\nseeds: 1\npeers: $members\nworkload: { questionsPerSecond: 1 }\nphases: { bootMs: 2000, runMs: 2000, settleMs: 10000 }',
   );
   const run = (...flags: string[]) =>
     promisify(execFile)(
