@@ -10,6 +10,7 @@ import { oneLine } from '../../protocol/fence.ts';
 import { exitCodes } from '../exit.ts';
 import { addPersonCommand, type PersonFlags, readSpanMs } from '../jobs/as-person.ts';
 import { connectWorker, ensureNode } from '../jobs/connect-worker.ts';
+import { watchQueueRequests } from '../jobs/queue-notices.ts';
 import { openPersonKey } from '../person-key.ts';
 import { json, note, print } from '../screen.ts';
 
@@ -48,7 +49,8 @@ async function land(flags: LandFlags): Promise<void> {
   const localBranch = await openLocalBranch(repository, flags.branch);
   await ensureNode(flags);
   const agent = await connectWorker(flags);
-  const board = new Board(name, { agent: async () => agent, owner: await openPersonKey() });
+  const { onWarning } = watchQueueRequests(agent, flags);
+  const board = new Board(name, { agent: async () => agent, owner: await openPersonKey(), onWarning });
   const stop = new AbortController();
   for (const signal of ['SIGINT', 'SIGTERM'])
     process.on(signal, () => (stop.signal.aborted ? agent.close() : stop.abort()));

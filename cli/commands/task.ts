@@ -34,6 +34,7 @@ import { findNodes } from '../find-nodes.ts';
 import { readTaskLines } from '../jobs/add-tasks.ts';
 import { addPersonCommand, type PersonFlags, readSpanMs, readWhole } from '../jobs/as-person.ts';
 import { ensureNode } from '../jobs/connect-worker.ts';
+import { watchQueueRequests } from '../jobs/queue-notices.ts';
 import { openPersonKey } from '../person-key.ts';
 import { block, json, note, print, table } from '../screen.ts';
 
@@ -203,7 +204,9 @@ async function withSession(
       transient: true,
       reachMs: 5_000,
     });
-    const connection = { agent: async () => agent!, owner: await openPersonKey(), timeoutMs: 20_000 };
+    const { onWarning } = watchQueueRequests(agent, flags);
+    const owner = await openPersonKey();
+    const connection = { agent: async () => agent!, owner, timeoutMs: 20_000, onWarning };
     await act(await openBoardSession('.', connection, (problem) => note(reasonOf(problem))));
   } finally {
     agent?.close();

@@ -6,7 +6,7 @@ import { durationUnitsMs, parseDurationMs } from '../../protocol/duration.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { findNodes, type NodeChoice } from '../find-nodes.ts';
 import { openPersonKey } from '../person-key.ts';
-import { note } from '../screen.ts';
+import { watchQueueRequests } from './queue-notices.ts';
 
 export interface PersonFlags extends NodeChoice {
   readonly json?: boolean;
@@ -44,11 +44,7 @@ export async function asPerson(
     transient: true,
     reachMs: 5_000,
   });
-  let hasWarned = false;
-  function onWarning(warning: string): void {
-    if (!hasWarned) note(`Warning: ${warning}`);
-    hasWarned = true;
-  }
+  const { onWarning } = watchQueueRequests(agent, flags);
   try {
     await act(agent, { owner, timeoutMs: 20_000, onWarning });
   } finally {
