@@ -83,4 +83,8 @@ function printMembers({ nodes, invitedOnly }: MeshMembers): void {
       ? 'The mesh is invite-only: a new node needs the join link and "ampmesh mesh invite DID".'
       : 'Anyone with the join link may join.',
   );
+  if (nodes.some(({ name, state }) => name === undefined && state === 'asks to join'))
+    print(
+      'A node that asks to join has no name until it is invited. To identify it, compare its DID with "ampmesh status" on that machine.',
+    );
 }
