@@ -39,18 +39,24 @@ test('SIGTERM lets a running task finish once, and leaves a later task to the ne
   expect(readOwn('payments')).toBe('pay-first\npay-second');
 });
 
-test.each(['SIGHUP', 'SIGKILL'] as const)(
-  'after %s of a queue worker, its processes and folders are gone',
-  async (signal) => {
+test.each([
+  { signal: 'SIGHUP', word: '{}', isWarned: false },
+  { signal: 'SIGKILL', word: '--input={}', isWarned: true },
+] as const)(
+  'after $signal of a queue worker, its processes and folders are gone',
+  async ({ signal, word, isWarned }) => {
     // The worker writes the task to stdin only after it has registered the process with its watchdog.
     const script = `read -r task; trap '' TERM; sleep 120 & echo $! $TASK_OUT > ${signal}; wait`;
-    const worker = launch([...ampmesh, 'queue', 'serve', signal, '--', 'sh', '-c', script]);
+    const worker = launch([...ampmesh, 'queue', 'serve', signal, '--', 'sh', '-c', script, word]);
     await asker.queue(signal).add('x');
     await until(() => readOwn(signal) !== '');
     const [pid, out] = readOwn(signal).split(' ');
     // A process has an empty command line during `exec`, just as it has after its death.
     await until(() => read(`/proc/${pid}/cmdline`).startsWith('sleep'));
     expect(existsSync(out!)).toBe(true);
+    // The warning about a {} inside an argument comes before this line.
+    await until(() => worker.said.stderr.includes('Serving'));
+    expect(worker.said.stderr.includes('Warning: {}')).toBe(isWarned);
     worker.child.kill(signal);
     await until(() => read(`/proc/${pid}/cmdline`) === '' && !existsSync(out!));
   },

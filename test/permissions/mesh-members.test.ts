@@ -1,6 +1,10 @@
 /** An operator removes and invites real nodes of a closed mesh, by command. */
+import { execFile } from 'node:child_process';
+import { promisify } from 'node:util';
 import { afterEach, expect, test, vi } from 'vitest';
 import type { RunningNode } from '../../node/start-node.ts';
+import { createRepository } from '../board/repositories.ts';
+import { bin } from '../harness/command.ts';
 import { type NodesInProcess, nodesInProcess, until } from '../harness/nodes.ts';
 import { runCommand } from './scene.ts';
 
@@ -43,9 +47,12 @@ test('a removed node loses all connections, and the link admits a new key only w
     code: 1,
     text: expect.not.stringContaining('No fault'),
   });
-  expect(await say('mesh', 'members')).toMatch(new RegExp(`${again.did.slice(-8)}.*asks to join`));
+  const waiting = await say('mesh', 'members');
+  expect(waiting).toMatch(new RegExp(`${again.did.slice(-8)}.*asks to join`));
+  expect(waiting).toContain('no name until it is invited');
   await say('mesh', 'invite', again.did.slice(-8), '--until', '1h');
   await until(() => meets(hub, again) && meets(service, again));
+  expect(await say('mesh', 'members')).not.toContain('no name');
   await say('mesh', 'invite', 'again', '--until', new Date(Date.now() + 1_000).toISOString());
   await until(() => !meets(hub, again) && !meets(service, again));
   expect(await say('mesh', 'members')).toMatch(/again.*invitation ended/);
@@ -71,6 +78,7 @@ test('a revocation names unreachable nodes, and a node that was off catches up',
   ]);
   expect(revoked).toMatch(/"depot" is unreachable[\s\S]*"loner" refused the change/);
   expect(revoked).not.toContain('laptop');
+  expect((await runCommand(laptop, 'token', 'list')).text).toMatch(/ci.*revoked/);
   expect(await removal.json()).toMatchObject({
     unheard: [
       { did: service.did, why: 'silent' },
@@ -82,6 +90,7 @@ test('a revocation names unreachable nodes, and a node that was off catches up',
   await until(() => laptop.peer.ignoredCounts.has('tokens AMP-1603'));
   const back = await mesh.restart(1);
   await until(async () => meets(laptop, back) && (await runCommand({ ...back, token }, 'agents')).code === 5);
+  expect((await runCommand(back, 'token', 'list')).text).toMatch(/ci.*revoked/);
 });
 
 test('a node that cannot reach its mesh warns that only it holds a task', async () => {
@@ -89,6 +98,30 @@ test('a node that cannot reach its mesh warns that only it holds a task', async 
   const gone = await mesh.start();
   const bootstrap = gone.transport.addresses();
   await gone.stop();
-  const added = await runCommand(await mesh.start({ bootstrap }), 'queue', 'add', 'q', '1');
-  expect(added).toMatchObject({ code: 0, text: expect.stringContaining('only this node holds') });
+  const node = await mesh.start({ bootstrap });
+  const warned = { code: 0, text: expect.stringContaining('only this node holds') };
+  expect(await runCommand(node, 'queue', 'add', 'q', '1')).toMatchObject(warned);
+  const [known, unknown] = [
+    await runCommand(node, 'queue', 'set', 'q'),
+    await runCommand(node, 'queue', 'set', 'typo'),
+  ];
+  expect([known, unknown]).toMatchObject([warned, warned]);
+  expect(known.text).not.toContain('There is no queue');
+  expect(unknown.text).toContain('Warning: There is no queue "typo"');
+
+  // The board commands work on the repository of their working directory, so they need their own process.
+  const cwd = createRepository(mesh.folder);
+  const env = {
+    PATH: process.env.PATH,
+    HOME: mesh.folder,
+    AMPMESH_NODE: node.agentUrl,
+    AMPMESH_TOKEN: node.agentToken,
+  };
+  for (const args of [
+    ['task', 'add', 'Fix it'],
+    ['land', '--once', '--test', 'true'],
+  ]) {
+    const { stderr } = await promisify(execFile)(process.execPath, [bin, ...args], { cwd, env });
+    expect(stderr.match(/only this node holds/g), args[0]).toHaveLength(1);
+  }
 });
