@@ -7,7 +7,7 @@ import type { ScoredExcerpt } from '../../client/documents/index.ts';
 import { type Extracted, tooLargeReason, type UnreadFile } from '../../client/documents/index.ts';
 import { quantizeDense } from '../../discovery/embed/index.ts';
 import { extractDocument } from './extract/extract-document.ts';
-import { extractionLimits } from './extract/extracted.ts';
+import { extractionLimits, extractionVersion } from './extract/extracted.ts';
 import { type ListedFile, listFolder } from './list-folder.ts';
 import type { PassageIndex } from './passage-index.ts';
 import { scoreInSpace } from './score-passage.ts';
@@ -66,7 +66,7 @@ export class FolderIndex {
   }
 
   async search(query: string, limit: number): Promise<readonly ScoredExcerpt[]> {
-    // The stored index may hold files that were deleted or ignored since.
+    // The stored index may hold files that were deleted or ignored since, or hidden content that an older version read.
     if (!this.#hasRead)
       await Promise.race([this.#firstRead.promise, sleep(queryMs, undefined, { ref: false })]);
     if (!this.#hasRead) throw new Error('it is still reading its documents');
@@ -113,15 +113,19 @@ export class FolderIndex {
     const stamps = index.stamps();
     const present = new Set(files.map(({ file }) => file));
     const removed = [...stamps.keys()].filter((file) => !present.has(file));
-    const changed = files.filter(({ file, stamp }) => stamps.get(file) !== stamp);
+    const changed = files
+      .map((listed) => ({ ...listed, stamp: `${extractionVersion} ${listed.stamp}` }))
+      .filter(({ file, stamp }) => stamps.get(file) !== stamp);
     for (const file of removed) index.remove(file);
     for (const [at, listed] of changed.entries()) {
       if (this.#stopped.signal.aborted) return false;
       index.put(listed.file, listed.stamp, await extractListed(listed));
       onProgress('reading', at + 1, changed.length);
     }
-    this.unread = [...unread, ...index.unread()];
-    for (const { file, reason } of this.unread) this.#report(`${file} ${reason}.`);
+    const notices = [...unread, ...index.unread()];
+    // Only the owner learns that a file has hidden content.
+    this.unread = notices.filter((notice) => !('isHidden' in notice));
+    for (const { file, reason } of notices) this.#report(`${file} ${reason}.`);
     if (this.#hasRead && removed.length + changed.length === 0) return isWatched;
     this.#hasRead = true;
     this.#firstRead.resolve();
@@ -209,7 +213,7 @@ async function extractListed({ file, path, bytes }: ListedFile): Promise<Extract
   if (bytes > extractionLimits.fileBytesMax) return unreadable(tooLargeReason);
   // The file may have been replaced by a link or a pipe since it was listed.
   return readFile(path, { flag: constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK }).then(
-    (content) => extractDocument(file, content),
+    (content) => extractDocument(file, content, { skipsHidden: true }),
     (error: NodeJS.ErrnoException) => unreadable(`cannot be read (${error.code})`),
   );
 }

@@ -69,6 +69,8 @@ export function mayUseDocuments({ audience }: DocumentSource, asker: string): bo
   return audience === undefined || audience.includes(asker);
 }
 
+const spreadsheetName = /\.(xls[xmb]?|ods)$/i;
+
 /** Formats a passage's source, for example `legal-0: contracts/acme.pdf, page 3`. */
 export function citePassage(passage: Omit<Excerpt, 'text'> & { readonly name?: string }): string {
   const { name, file, page, heading, line } = passage;
@@ -76,7 +78,7 @@ export function citePassage(passage: Omit<Excerpt, 'text'> & { readonly name?: s
     oneLine(file, 200),
     ...(page === undefined ? [] : [`page ${page}`]),
     ...(heading === undefined ? [] : [`“${oneLine(heading, 80)}”`]),
-    ...(line === undefined ? [] : [`line ${line}`]),
+    ...(line === undefined ? [] : [`${spreadsheetName.test(file) ? 'from row' : 'line'} ${line}`]),
   ].join(', ');
   return name === undefined ? place : `${oneLine(name, 64)}: ${place}`;
 }

@@ -3,6 +3,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { extractDocument } from '../../agents/documents/extract/extract-document.ts';
 import { splitPassages } from '../../agents/documents/extract/split-passages.ts';
+import { citePassage } from '../../client/documents/index.ts';
 import { writePdf, writeZip } from './sample-files.ts';
 
 const read = (name: string, content: string | Buffer) => extractDocument(name, Buffer.from(content));
@@ -77,6 +78,16 @@ test.each(['xlsx', 'ods', 'xls'] as const)(
     });
   },
 );
+
+test.each(['xlsx', 'xls'] as const)('%s is cited by row, and keeps its percentages', async (bookType) => {
+  const book = utils.book_new();
+  const sheet = utils.aoa_to_sheet([[], ['Discount', { t: 'n', v: 0.15, z: '0%' }, 0.15]]);
+  utils.book_append_sheet(book, sheet, 'Terms');
+  const { excerpts } = await read(`a.${bookType}`, write(book, { type: 'buffer', bookType }));
+  expect(excerpts.map((one) => [citePassage(one), one.text])).toEqual([
+    [`a.${bookType}, “Terms”, from row 2`, 'Discount | 15% | 0.15'],
+  ]);
+});
 
 test('a PDF keeps its pages and names the scanned ones', async () => {
   expect(await read('a.pdf', writePdf([long, undefined, 'Signed in Oslo on the third of May.']))).toEqual({

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { extname } from 'node:path';
 import { Worker } from 'node:worker_threads';
 import { type Extracted, tooLargeReason } from '../../../client/documents/index.ts';
-import { extractionLimits, showMebibytes } from './extracted.ts';
+import { type ExtractRequest, extractionLimits, showMebibytes } from './extracted.ts';
 
 const { fileBytesMax, timeMsMax, memoryBytesMax } = extractionLimits;
 /** The worker thread exits after this idle time, which frees its memory. */
@@ -16,11 +16,15 @@ let idleTimer: NodeJS.Timeout | undefined;
 let queue: Promise<unknown> = Promise.resolve();
 
 /** The passages of a file. Never rejects: what cannot be read is named in `unread`. */
-export function extractDocument(name: string, bytes: Uint8Array): Promise<Extracted> {
+export function extractDocument(
+  name: string,
+  bytes: Uint8Array,
+  { skipsHidden }: Pick<ExtractRequest, 'skipsHidden'> = {},
+): Promise<Extracted> {
   const unreadable = (reason: string) => ({ excerpts: [], unread: [{ file: name, reason }] });
   if (bytes.length > fileBytesMax) return Promise.resolve(unreadable(tooLargeReason));
   const extracted = queue
-    .then(() => extractOnThread(name, bytes))
+    .then(() => extractOnThread({ name, bytes, skipsHidden }))
     .catch((error: Error) => {
       endWorker();
       return unreadable(`could not be read: ${String(error.cause ?? error.message)}`);
@@ -29,7 +33,7 @@ export function extractDocument(name: string, bytes: Uint8Array): Promise<Extrac
   return extracted;
 }
 
-async function extractOnThread(name: string, bytes: Uint8Array): Promise<Extracted> {
+async function extractOnThread(request: ExtractRequest): Promise<Extracted> {
   clearTimeout(idleTimer);
   const program = new URL(`./extract-worker${extname(import.meta.url)}`, import.meta.url);
   worker ??= new Worker(program, { env: {}, execArgv: [] });
@@ -41,7 +45,7 @@ async function extractOnThread(name: string, bytes: Uint8Array): Promise<Extract
       limit.abort(`it needs more than ${showMebibytes(memoryBytesMax)} of memory`);
   }, memoryCheckMs);
   try {
-    worker.postMessage({ name, bytes });
+    worker.postMessage(request);
     const [extracted] = await once(worker, 'message', { signal: limit.signal });
     worker.unref();
     idleTimer = setTimeout(endWorker, idleMs).unref();

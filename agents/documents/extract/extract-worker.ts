@@ -1,7 +1,8 @@
 /** The thread behind `extractDocument`. */
 import { parentPort } from 'node:worker_threads';
+import type { ExtractRequest } from './extracted.ts';
 import { readFile } from './read-file.ts';
 
-parentPort!.on('message', async ({ name, bytes }: { name: string; bytes: Uint8Array }) =>
-  parentPort!.postMessage(await readFile(name, bytes)),
+parentPort!.on('message', async (request: ExtractRequest) =>
+  parentPort!.postMessage(await readFile(request)),
 );

@@ -1,8 +1,26 @@
 /** The limits of extraction, and what its readers return. */
-import { type Excerpt, fileBytesMax } from '../../../client/documents/index.ts';
+import { type Excerpt, fileBytesMax, type UnreadFile } from '../../../client/documents/index.ts';
 
 /** A paragraph, table row or similar unit of a document. */
 export type TextBlock = Omit<Excerpt, 'file'>;
+
+/** Collects the names of the hidden parts of a file that a reader skips. Without it, a reader also reads those parts. */
+export type Skipped = Set<string> | undefined;
+
+/** Tells the owner of a file what was skipped on purpose. Unlike other unread content, that is not a failure. */
+export interface HiddenNotice extends UnreadFile {
+  readonly isHidden: true;
+}
+
+export interface ExtractRequest {
+  readonly name: string;
+  readonly bytes: Uint8Array;
+  /** Leaves out what the author hid, and adds a {@link HiddenNotice} to `unread`. */
+  readonly skipsHidden?: boolean | undefined;
+}
+
+/** Increase it when stored indexes must read their files again. */
+export const extractionVersion = 2;
 
 const mebibyte = 2 ** 20;
 export const extractionLimits = {

@@ -2,7 +2,15 @@
 import type { Excerpt, Extracted, UnreadFile } from '../../../client/documents/index.ts';
 import { decodeText } from '../../../protocol/text/index.ts';
 import { inflateZipEntry, listZipEntries, type ZipEntry } from '../../files/zip.ts';
-import { extractionLimits, showMebibytes, type TextBlock, Unreadable } from './extracted.ts';
+import {
+  type ExtractRequest,
+  extractionLimits,
+  type HiddenNotice,
+  type Skipped,
+  showMebibytes,
+  type TextBlock,
+  Unreadable,
+} from './extracted.ts';
 import { html, readMarkup } from './read-markup.ts';
 import { readOffice, readSpreadsheet } from './read-office.ts';
 import { readRows, readText } from './read-text.ts';
@@ -11,18 +19,25 @@ import { splitPassages } from './split-passages.ts';
 const { unpackedBytesMax, archiveEntriesMax, archiveDepthMax } = extractionLimits;
 const unpackedTooLarge = `unpacks to more than the limit of ${showMebibytes(unpackedBytesMax)}`;
 const hiddenEntry = /(^|\/)(\.|__MACOSX)|\/$/;
-const listedPagesMax = 20;
+const listedMax = 20;
 
 /** Never throws: what cannot be read is named in `unread`. Entries of an archive are called `archive.zip/entry`. */
-export async function readFile(name: string, content: Uint8Array): Promise<Extracted> {
+export async function readFile({ name, bytes: content, skipsHidden }: ExtractRequest): Promise<Extracted> {
   const excerpts: Excerpt[] = [];
-  const unread: UnreadFile[] = [];
+  const unread: (UnreadFile | HiddenNotice)[] = [];
   const left = { bytes: unpackedBytesMax as number, entries: archiveEntriesMax as number };
 
   async function add(file: string, open: () => Buffer, depth: number): Promise<void> {
+    const skipped = skipsHidden === true ? new Set<string>() : undefined;
     try {
-      for (const passage of splitPassages(await readBlocks(file, open(), depth)))
+      for (const passage of splitPassages(await readBlocks(file, open(), depth, skipped)))
         excerpts.push({ file, ...passage });
+      if (skipped?.size)
+        unread.push({
+          file,
+          reason: `has hidden content that is not shared: ${listSome([...skipped])}`,
+          isHidden: true,
+        });
     } catch (error) {
       const { message, code } = error as NodeJS.ErrnoException;
       const damaged = `is damaged or encrypted (${message.slice(0, 200)})`;
@@ -32,13 +47,18 @@ export async function readFile(name: string, content: Uint8Array): Promise<Extra
     }
   }
 
-  async function readBlocks(file: string, bytes: Buffer, depth: number): Promise<readonly TextBlock[]> {
+  async function readBlocks(
+    file: string,
+    bytes: Buffer,
+    depth: number,
+    skipped: Skipped,
+  ): Promise<readonly TextBlock[]> {
     const head = bytes.toString('latin1', 0, 1_024);
-    if (head.startsWith('PK\x03\x04')) return readZip(file, bytes, depth);
+    if (head.startsWith('PK\x03\x04')) return readZip(file, bytes, depth, skipped);
     if (head.startsWith('%PDF-') || (/\.pdf$/i.test(file) && head.includes('%PDF-')))
       return readPages(file, bytes);
     const isOldOffice = head.startsWith('\xd0\xcf\x11\xe0');
-    if (isOldOffice && /\.xls$/i.test(file)) return readSpreadsheet(bytes);
+    if (isOldOffice && /\.xls$/i.test(file)) return readSpreadsheet(bytes, skipped);
     if (isOldOffice || head.startsWith('{\\rtf'))
       throw new Unreadable(
         'is encrypted or in an old Office format; save it as .docx or PDF without a password',
@@ -56,13 +76,20 @@ export async function readFile(name: string, content: Uint8Array): Promise<Extra
     const { blocks, unreadPages } = await (await import('./read-pdf.ts')).readPdf(bytes);
     if (blocks.every(({ text }) => text === ''))
       throw new Unreadable('has no text layer; if it is a scan, run OCR on it first');
-    const listed = `${unreadPages.slice(0, listedPagesMax).join(', ')}${unreadPages.length > listedPagesMax ? ', …' : ''}`;
     if (unreadPages.length > 0)
-      unread.push({ file, reason: `has scanned or damaged pages that were not read: ${listed}` });
+      unread.push({
+        file,
+        reason: `has scanned or damaged pages that were not read: ${listSome(unreadPages)}`,
+      });
     return blocks;
   }
 
-  async function readZip(file: string, bytes: Buffer, depth: number): Promise<readonly TextBlock[]> {
+  async function readZip(
+    file: string,
+    bytes: Buffer,
+    depth: number,
+    skipped: Skipped,
+  ): Promise<readonly TextBlock[]> {
     const entries = listZipEntries(bytes);
     if (entries.reduce((sum, entry) => sum + entry.bytes, 0) > left.bytes)
       throw new Unreadable(unpackedTooLarge);
@@ -74,8 +101,10 @@ export async function readFile(name: string, content: Uint8Array): Promise<Extra
     const office = readOffice(
       bytes,
       new Map(entries.map((entry) => [entry.name, () => inflate(entry).toString()])),
+      skipped,
     );
-    if (office?.length === 0) throw new Unreadable('has no text; if it holds scans, run OCR on it first');
+    if (office?.length === 0 && !skipped?.size)
+      throw new Unreadable('has no text; if it holds scans, run OCR on it first');
     if (office !== undefined) return office;
     if (depth >= archiveDepthMax)
       throw new Unreadable(`is nested deeper than the limit of ${archiveDepthMax} archives`);
@@ -90,4 +119,8 @@ export async function readFile(name: string, content: Uint8Array): Promise<Extra
 
   await add(name, () => Buffer.from(content.buffer, content.byteOffset, content.length), 0);
   return { excerpts, unread };
+}
+
+function listSome(items: readonly (string | number)[]): string {
+  return `${items.slice(0, listedMax).join(', ')}${items.length > listedMax ? ', …' : ''}`;
 }

@@ -1,6 +1,6 @@
 /** Word, PowerPoint, OpenDocument and spreadsheets. */
 import { recordsOf, sheetLibrary } from '../../builtin/work/table/spreadsheet.ts';
-import { type TextBlock, Unreadable } from './extracted.ts';
+import { type Skipped, type TextBlock, Unreadable } from './extracted.ts';
 import { openDocument, readMarkup, slide, word } from './read-markup.ts';
 import { readRows } from './read-text.ts';
 
@@ -11,38 +11,49 @@ const usualPage = { lines: 40, lineChars: 80 } as const;
 export type OfficeParts = ReadonlyMap<string, () => string>;
 
 /** `undefined` for a zip archive that is not an office document. */
-export function readOffice(bytes: Uint8Array, parts: OfficeParts): readonly TextBlock[] | undefined {
+export function readOffice(
+  bytes: Uint8Array,
+  parts: OfficeParts,
+  skipped: Skipped,
+): readonly TextBlock[] | undefined {
   const part = (name: string) => parts.get(name)?.() ?? '';
-  if (parts.has('word/document.xml')) return readWord(part);
-  if (parts.has('ppt/presentation.xml')) return readSlides(part);
+  if (parts.has('word/document.xml')) return readWord(part, skipped);
+  if (parts.has('ppt/presentation.xml')) return readSlides(part, skipped);
   if (
     parts.has('xl/workbook.xml') ||
     parts.has('xl/workbook.bin') ||
     /opendocument\.spreadsheet/.test(part('mimetype'))
   ) {
     // Unpacking each part first applies the size limit, which the spreadsheet library lacks.
-    for (const read of parts.values()) read();
-    return readSpreadsheet(bytes);
+    for (const [name, read] of parts) if (name !== 'content.xml') read();
+    const content = part('content.xml');
+    return readSpreadsheet(bytes, skipped, markHiddenSheets(content));
   }
   if (!part('mimetype').includes('opendocument')) return undefined;
   if (part('META-INF/manifest.xml').includes('encryption-data')) throw new Unreadable('is encrypted');
   const pageCount = /meta:page-count="(\d+)"/.exec(part('meta.xml'))?.[1];
-  return keepReliablePages(readMarkup(part('content.xml'), openDocument), pageCount);
+  const content = part('content.xml');
+  const dialect = openDocument(findHiddenStyles(part('styles.xml') + content));
+  return keepReliablePages(readMarkup(content, dialect, skipped), pageCount);
 }
 
-function readWord(part: (name: string) => string): readonly TextBlock[] {
-  const styles = part('word/styles.xml').matchAll(
-    /w:styleId="([^"]+)"[^>]*>\s*<w:name w:val="(?:heading \d|title)"/gi,
+function readWord(part: (name: string) => string, skipped: Skipped): readonly TextBlock[] {
+  const styles = part('word/styles.xml');
+  const style = /w:styleId="([^"]+)".*?<\/w:style>/gs;
+  const dialect = word(
+    findStyles(styles, style, /<w:name w:val="(heading \d|title)"/i),
+    findStyles(styles, style, /<w:vanish( w:val="(1|true|on)")?\s*\/>/),
   );
-  const dialect = word(new Set([...styles].map((match) => match[1]!)));
   const pageCount = /<Pages>(\d+)</.exec(part('docProps/app.xml'))?.[1];
   const body = part('word/document.xml');
   // Only Word records where its pages ended. Other programs leave just the breaks that the author typed.
   const marked = body.includes(`<${dialect.pageBreak}`)
     ? body
     : body.replaceAll(/<w:br w:type="page"\s*\/>/g, `<${dialect.pageBreak}/>`);
-  const notes = ['footnotes', 'endnotes'].flatMap((name) => readMarkup(part(`word/${name}.xml`), dialect));
-  const blocks = readMarkup(marked, dialect);
+  const notes = ['footnotes', 'endnotes'].flatMap((name) =>
+    readMarkup(part(`word/${name}.xml`), dialect, skipped),
+  );
+  const blocks = readMarkup(marked, dialect, skipped);
   const isCountable = pageCount === undefined && !/<w:(drawing|pict)\b/.test(body) && fitsTypedPages(blocks);
   return [
     ...(isCountable ? blocks : keepReliablePages(blocks, pageCount)),
@@ -66,22 +77,72 @@ function keepReliablePages(
   return blocks.at(-1)?.page === Number(pageCount) ? blocks : blocks.map(({ page: _, ...block }) => block);
 }
 
-function readSlides(part: (name: string) => string): readonly TextBlock[] {
+function readSlides(part: (name: string) => string, skipped: Skipped): readonly TextBlock[] {
   const relations = part('ppt/_rels/presentation.xml.rels').match(/<Relationship [^>]*>/g) ?? [];
   const targets = new Map(
     relations.map((one) => [/ Id="([^"]+)"/.exec(one)?.[1], /slides\/[^"/]+\.xml/.exec(one)?.[0]]),
   );
-  return [...part('ppt/presentation.xml').matchAll(/<p:sldId [^>]*r:id="([^"]+)"/g)].flatMap(([, id], at) =>
-    readMarkup(part(`ppt/${targets.get(id)}`), slide).map((block) => ({ ...block, page: at + 1 })),
+  return [...part('ppt/presentation.xml').matchAll(/<p:sldId [^>]*r:id="([^"]+)"/g)].flatMap(([, id], at) => {
+    const markup = part(`ppt/${targets.get(id)}`);
+    if (skipped === undefined || !/<p:sld\s[^>]*\bshow="(0|false)"/.test(markup))
+      return readMarkup(markup, slide, skipped).map((block) => ({ ...block, page: at + 1 }));
+    skipped.add(`slide ${at + 1}`);
+    return [];
+  });
+}
+
+/** The names of the OpenDocument styles that hide a sheet, a slide or text. */
+function findHiddenStyles(xml: string): ReadonlySet<string> {
+  const hiding = /(table:display="false"|presentation:visibility="hidden"|text:display="none")/;
+  return findStyles(xml, /<style:style [^>]*?style:name="([^"]+)"[^>]*(?<!\/)>.*?<\/style:style>/gs, hiding);
+}
+
+function findStyles(xml: string, style: RegExp, property: RegExp): ReadonlySet<string> {
+  return new Set([...xml.matchAll(style)].filter(([all]) => property.test(all)).map(([, name]) => name!));
+}
+
+/** The spreadsheet library does not report which sheets of an OpenDocument file are hidden. */
+function markHiddenSheets(content: string): readonly boolean[] {
+  const styles = findHiddenStyles(content);
+  return [...content.matchAll(/<table:table\s[^>]*>/g)].map(([tag]) =>
+    styles.has(/table:style-name="([^"]+)"/.exec(tag)?.[1] ?? ''),
   );
 }
 
-export function readSpreadsheet(bytes: Uint8Array): readonly TextBlock[] {
-  const book = sheetLibrary().read(bytes, { dense: true, cellFormula: false, cellHTML: false, cellNF: true });
-  return book.SheetNames.flatMap((name) => {
-    const rows = recordsOf(book.Sheets[name]!, book).map((cells) =>
-      cells.slice(0, cells.findLastIndex((cell) => cell !== '') + 1).join(' | '),
-    );
+/** `hiddenSheets` marks further sheets as hidden, by position. */
+export function readSpreadsheet(
+  bytes: Uint8Array,
+  skipped: Skipped,
+  hiddenSheets: readonly boolean[] = [],
+): readonly TextBlock[] {
+  // The library reports hidden rows and columns only together with the styles.
+  const cellStyles = skipped !== undefined;
+  const book = sheetLibrary().read(bytes, {
+    dense: true,
+    cellFormula: false,
+    cellHTML: false,
+    cellNF: true,
+    cellStyles,
+  });
+  return book.SheetNames.flatMap((name, at) => {
+    const sheet = book.Sheets[name]!;
+    if (skipped !== undefined && (book.Workbook?.Sheets?.[at]?.Hidden || hiddenSheets[at])) {
+      skipped.add(`sheet “${name}”`);
+      return [];
+    }
+    const rows = recordsOf(sheet, book).map((texts, row) => {
+      const cells = texts.flatMap((text, column) => {
+        const isRowHidden = sheet['!rows']?.[row]?.hidden;
+        if (skipped !== undefined && (isRowHidden || sheet['!cols']?.[column]?.hidden)) {
+          if (text !== '') skipped.add(`${isRowHidden ? 'rows' : 'columns'} of “${name}”`);
+          return [];
+        }
+        // A cell that shows 15% holds 0.15.
+        const cell = sheet['!data']?.[row]?.[column];
+        return cell?.t === 'n' && cell.w?.includes('%') ? cell.w : text;
+      });
+      return cells.slice(0, cells.findLastIndex((cell) => cell !== '') + 1).join(' | ');
+    });
     return readRows(rows, name);
   });
 }
