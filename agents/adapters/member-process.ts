@@ -84,7 +84,7 @@ interface CommandInit extends ProcessInit {
 }
 
 /**
- * Runs a command to its end and returns its output as text. Output that is not Unicode is also saved unchanged, as the file
+ * Runs a command to its end and returns its output as text. Output that is not UTF-8 is also saved unchanged, as the file
  * `stdout` in `out`.
  * @throws Error when it fails or prints too much; `cause` is the system's error code when it could not be started.
  */
@@ -110,10 +110,9 @@ export async function runCommand(
   const printed = Buffer.concat(chunks);
   const exact = decodeUtf8(printed);
   if (exact !== undefined) return exact.replace(/^\ufeff/, '');
-  const decoded = decodeText(printed);
-  if (decoded?.encoding.startsWith('utf-16') && /^(fffe|feff)/.test(printed.toString('hex', 0, 2)))
-    return decoded.text;
   const name = createFileNames(out).place('stdout');
   await writeFile(join(out, name), printed, { flag: 'wx' });
-  return decoded?.text ?? `The output is binary. Its ${bytes} bytes are in the file ${name} of ${outName}.`;
+  return (
+    decodeText(printed)?.text || `The output is binary. Its ${bytes} bytes are in the result file "${name}".`
+  );
 }

@@ -32,7 +32,8 @@ export async function saveResultFiles(agent: Agent, task: TaskShown, out: string
   if ((result?.files ?? []).length === 0) return [];
   const said = typeof input.value === 'string' ? input.value : (task.label ?? id);
   const mark = hash('sha256', `${id} ${addedAt} ${fencing}`).slice(0, 10);
-  const own = `${queue}/${basename(said).slice(0, 60).toWellFormed()}-${mark}`;
+  // In a file's name, a backslash separates folders.
+  const own = `${queue}/${basename(said).replaceAll('\\', '_').slice(0, 60).toWellFormed()}-${mark}`;
   const files = result!.files!.map((file) => ({ ...file, name: `${own}/${file.name}` }));
   await mkdir(out, { recursive: true });
   const draft = await mkdtemp(join(out, '.fetching-'));

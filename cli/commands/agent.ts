@@ -53,6 +53,7 @@ export function addAgentCommand(program: Command): void {
     );
   const run = agent
     .command('run')
+    .showHelpAfterError('(to run a program, put -- before it; add --help for examples)')
     .argument(
       '[file...]',
       "an ampmesh agent file (see docs/agents.md), CrewAI's agents.yaml, or a Claude Code subagent file. You can also give the agent code that `ampmesh sim new` wrote for the simulator",

@@ -125,6 +125,9 @@ export function addQueueCommand(program: Command): void {
     .description(
       "The task's value is passed on stdin, and replaces an argument {}. The program's output is the result, and a non-zero exit code fails the attempt. Put -- before the program.",
     )
+    .showHelpAfterError(
+      '(put -- before the program, as in "queue serve NAME -- tr -d x"; add --help for examples)',
+    )
     .option('--concurrency <count>', 'number of tasks to run in parallel (default: 1)')
     .option(
       '--checkpoint <time>',
