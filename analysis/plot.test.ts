@@ -20,3 +20,37 @@ test.each([
       }
     }
 });
+
+/** The interval bars of a plot, as x, lower y and upper y in pixels. */
+function findBars(svg: string): number[][] {
+  return [...svg.matchAll(/d="M([\d.]+),([\d.]+)L[\d.]+,([\d.]+)"/g)].map((bar) => bar.slice(1).map(Number));
+}
+const names = { title: '', xName: '', yName: '' };
+
+test('series stand side by side in a category, but at their true position on a numeric axis', () => {
+  const lines = ['a', 'b'].map((name) => ({ name, points: [{ x: 0, y: 1 }] }));
+  const countPlaces = (more: object) =>
+    new Set(findBars(drawPlot({ ...names, lines, ...more })).map(([x]) => x)).size;
+  expect([{}, { isScatter: true }, { labels: ['one'] }].map(countPlaces)).toEqual([1, 1, 2]);
+});
+
+test('a logarithmic axis covers the intervals, and marks those that reach 0', () => {
+  const draw = (low: number) =>
+    drawPlot({
+      ...names,
+      isLogLog: true,
+      lines: [
+        {
+          name: '',
+          points: [
+            { x: 1, y: 400, low, high: 800 },
+            { x: 2, y: 400, low: 200, high: 400 },
+          ],
+        },
+      ],
+    });
+  const [whole, half] = findBars(draw(50)).map(([, bottom, top]) => bottom! - top!);
+  expect(whole! / half!).toBeCloseTo(4, 2);
+  expect(draw(50)).not.toContain('clipped');
+  expect(draw(0)).toMatch(/class="clipped".*continues below the axis/s);
+});

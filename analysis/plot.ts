@@ -70,18 +70,18 @@ const legendSizes = { char: 6.6, row: 18, key: 44, margin: 12 };
 
 /** Returns a complete SVG document. */
 export function drawPlot(init: PlotInit, width = widths.wide): string {
-  const points = init.lines.flatMap(({ points, samples = [], traces = [] }) =>
-    [points, samples, ...traces].flat(),
+  const points = init.lines.flatMap(({ points, samples = [], traces = [], fit = [] }) =>
+    [points, samples, fit, ...traces].flat(),
   );
   const { isLogLog = false } = init;
-  const [lowest = 0] = extent(points, ({ y }) => y);
+  const [lowest = 0] = extent(points, ({ y, low = y }) => (isLogLog && low > 0 ? low : y));
   const yMin = isLogLog ? lowest : lowest < 0 ? Number.NEGATIVE_INFINITY : 0;
   const clip = (y: number) => Math.min(init.yMax ?? Number.POSITIVE_INFINITY, Math.max(yMin, y));
   const [min = 0, max = 1] = extent([
     isLogLog ? lowest : 0,
     ...points.flatMap(({ y, low = y, high = y }) => [y, clip(low), clip(high)]),
   ]);
-  const legend = drawLegend(init.lines, width);
+  const legend = drawLegend(init, width);
   return renderChart({
     title: init.title,
     description: `${init.yName} by ${init.xName}`,
@@ -129,10 +129,10 @@ function drawLine(
   const line = lines[index]!;
   const { points, samples = [], traces = [], fit } = line;
   const { colour, stroke, mark } = styleOf(index);
-  // Points of different lines stand side by side, so that no interval hides another.
-  // On log-log axes they stay in place, because readers compare slopes.
-  const shift =
-    isCurve(line) || isLogLog ? 0 : (index - (lines.length - 1) / 2) * Math.min(6, 36 / lines.length);
+  // Within a category, points stand side by side, so that no interval hides another.
+  // On a numeric axis, a shifted point would show a wrong value.
+  const isSpread = labels !== undefined && !isCurve(line);
+  const shift = isSpread ? (index - (lines.length - 1) / 2) * Math.min(6, 36 / lines.length) : 0;
   const at = (x: number, y: number) => `${n(scale.x(x) + shift)},${n(scale.y(y))}`;
   const join = (some: readonly PlotPoint[], style: string) =>
     `<polyline points="${some.map(({ x, y }) => at(x, y)).join(' ')}" fill="none" ${style}/>`;
@@ -141,7 +141,7 @@ function drawLine(
     // Dots are spread sideways by the golden ratio, so that equal values stay visible.
     ...samples.map(
       ({ x, y }, i) =>
-        `<circle cx="${n(scale.x(x) + shift + (isLogLog ? 0 : 16) * (((i * 0.618) % 1) - 0.5))}" cy="${n(scale.y(y))}" r="2" fill="${colour}" opacity="0.35"/>`,
+        `<circle cx="${n(scale.x(x) + shift + (isSpread ? 16 : 0) * (((i * 0.618) % 1) - 0.5))}" cy="${n(scale.y(y))}" r="2" fill="${colour}" opacity="0.35"/>`,
     ),
   ].join('\n');
   const path =
@@ -154,10 +154,16 @@ function drawLine(
   // Many curves take turns to show a point with its interval.
   const every = Math.max(lines.length, Math.ceil(points.length / 5));
   const shown = points.filter((_, i) => !isCurve(line) || (points.length - 1 - i) % every === index);
-  const marks = shown.map(
-    ({ x, y, low = y, high = y, isCensored }) =>
-      `<path d="M${at(x, clip(low))}L${at(x, clip(high))}" stroke="${colour}"/>${mark(at(x, y))}${isCensored ? drawArrow(at(x, y), colour) : ''}`,
-  );
+  const marks = shown.map(({ x, y, low = y, high = y, isCensored }) => {
+    const isClipped = isLogLog === true && low <= 0;
+    const end = isClipped ? `${n(scale.x(x))},${scale.bottom}` : at(x, clip(low));
+    return [
+      `<path d="M${end}L${at(x, clip(high))}" stroke="${colour}"/>`,
+      mark(at(x, y)),
+      isCensored ? drawArrow(at(x, y), colour) : '',
+      isClipped ? drawClipMark(end, colour) : '',
+    ].join('');
+  });
   return [singles, fit !== undefined || (labels === undefined && !isScatter) ? path : '', ...marks].join(
     '\n',
   );
@@ -167,8 +173,13 @@ function drawArrow(at: string, colour: string): string {
   return `<path class="censored" d="M${at}v-14m-4 5l4-5l4 5" fill="none" stroke="${colour}" stroke-width="2"/>`;
 }
 
+/** An arrow that points down, for an interval that a logarithmic axis cannot show in full. */
+function drawClipMark(at: string, colour: string): string {
+  return `<path class="clipped" d="M${at}m0-14v14m-4-5l4 5l4-5" fill="none" stroke="${colour}"/>`;
+}
+
 /** Uses as many columns as the longest name allows, and wraps names that do not fit. */
-function drawLegend(lines: readonly PlotLine[], width: number): { svg: string; height: number } {
+function drawLegend({ lines, isLogLog }: PlotInit, width: number): { svg: string; height: number } {
   const { char, row, key, margin } = legendSizes;
   const available = width - 2 * margin;
   const names =
@@ -187,12 +198,24 @@ function drawLegend(lines: readonly PlotLine[], width: number): { svg: string; h
     return `<path d="M${n(x)},${y}h24" ${stroke}/>${hasMarkers ? mark(`${n(x + 12)},${y}`) : ''}${texts.join('')}`;
   });
   const height = Math.ceil(names.length / columnCount) * entryHeight;
-  if (!lines.some(({ points }) => points.some(({ isCensored }) => isCensored)))
-    return { svg: entries.join('\n'), height };
-  const y = chartHeight + height + 15;
-  const arrow = drawArrow(`${margin + 12},${y}`, '#555555');
-  const text = drawText(margin + 30, y - 3, 'lower bound: some runs ended too early (censored)');
-  return { svg: [...entries, arrow, text].join('\n'), height: height + row + 4 };
+  const points = lines.flatMap((line) => line.points);
+  const keys = [
+    {
+      isUsed: points.some(({ isCensored }) => isCensored),
+      draw: drawArrow,
+      text: 'lower bound: some runs ended too early (censored)',
+    },
+    {
+      isUsed: isLogLog === true && points.some(({ y, low = y }) => low <= 0),
+      draw: drawClipMark,
+      text: 'the interval continues below the axis',
+    },
+  ].filter(({ isUsed }) => isUsed);
+  const notes = keys.flatMap(({ draw, text }, i) => {
+    const y = chartHeight + height + 15 + i * (row + 4);
+    return [draw(`${margin + 12},${y}`, '#555555'), drawText(margin + 30, y - 3, text)];
+  });
+  return { svg: [...entries, ...notes].join('\n'), height: height + keys.length * (row + 4) };
 }
 
 /** After all colours are used, they repeat with dashes. */
