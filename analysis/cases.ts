@@ -1,5 +1,5 @@
 /** Questions with known answers, and their scoring, for `ampmesh eval`, `ampmesh trial` and the simulator. */
-import { readFileSync, statSync } from 'node:fs';
+import { existsSync, readFileSync, statSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { parse } from 'yaml';
 import * as z from 'zod';
@@ -82,7 +82,11 @@ export function parseCases(
     const form = isJson
       ? 'have lines like {"question": …, "answers": […]}'
       : 'be a list of "- { ask: …, expect: … }"';
-    throw new AmpError('AMP-1502', `${file} must ${form}: ${place}${what.slice(0, 300)}`, { file }, cause);
+    const problem =
+      isJson || /\.(ya?ml|json)$/i.test(file) || !existsSync(file)
+        ? `must ${form}: ${place}${what.slice(0, 300)}`
+        : `is not in a supported format. Use a YAML file with a list of "- { ask: …, expect: … }", a JSON Lines file (.jsonl), or a folder that contains questions.jsonl.`;
+    throw new AmpError('AMP-1502', `${file} ${problem}`, { file }, cause);
   }
   return cases;
 }
