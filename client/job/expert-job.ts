@@ -233,7 +233,7 @@ export function workOnJob(run: JobRun): () => void {
   }
 
   function nameOf(id: string): string {
-    return space.view().requirements.some((one) => one.id === id) ? `"${id}"` : 'a subtask or an objection';
+    return space.view().requirements.some((one) => one.id === id) ? `"${id}"` : 'an assigned task';
   }
 
   /**
