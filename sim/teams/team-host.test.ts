@@ -10,7 +10,7 @@ const files: Record<string, string> = {
 };
 
 /** Lets each of four agents call its LLM, and returns the names of those that the result lists as lying. */
-function findLiars(seed: number): readonly string[] {
+function findLyingAgents(seed: number): readonly string[] {
   const host = new TeamHost({
     scenario: {
       agents: [
@@ -34,8 +34,28 @@ function findLiars(seed: number): readonly string[] {
 }
 
 test('the seed decides which agent lies', () => {
-  const liars = [1, 2, 3, 4].map(findLiars);
-  expect(liars.map(({ length }) => length)).toEqual([1, 1, 1, 1]);
-  expect(new Set(liars.flat()).size).toBeGreaterThan(1);
-  expect(findLiars(1)).toEqual(liars[0]);
+  const lyingAgents = [1, 2, 3, 4].map(findLyingAgents);
+  expect(lyingAgents.map(({ length }) => length)).toEqual([1, 1, 1, 1]);
+  expect(new Set(lyingAgents.flat()).size).toBeGreaterThan(1);
+  expect(findLyingAgents(1)).toEqual(lyingAgents[0]);
+});
+
+test('a lying agent calls its LLM only for structured output, and only those calls count', async () => {
+  const host = new TeamHost({
+    scenario: { agents: [{ file: 'member.yaml', says: 'Atlantis.' }], cases: 'cases.yaml' },
+    seed: 1,
+    thinker: { askAs: () => ({ finish: () => ({ text: '{}', tokenCount: 7 }) }) } as unknown as Thinker,
+    readFile: (path) => Buffer.from(files[path]!),
+  });
+  const after = (_: number, action: () => void) => {
+    queueMicrotask(action);
+    return () => undefined;
+  };
+  const bridge = host.createBridge({ Promise, after } as unknown as EventLoop, () => 0);
+  const call = async (request: string) =>
+    JSON.parse(await bridge.callModel(0, 0, request, new AbortController().signal)).text;
+  bridge.begin();
+  expect([await call('{}'), await call('{"schema":{}}')]).toEqual(['Atlantis.', '{}']);
+  bridge.finish('Atlantis.', 'done');
+  expect(host.result().metrics).toMatchObject({ calls: 1, tokens: 7 });
 });

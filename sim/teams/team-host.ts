@@ -34,7 +34,7 @@ export class TeamHost {
   readonly #members: readonly Member[];
   readonly #cases: readonly EvalCase[];
   readonly #answers: (Omit<CaseResult, 'question' | 'metrics'> & { readonly usage: Usage })[] = [];
-  /** The members that have called their LLM for the current question. */
+  /** The members that have worked on the current question. */
   #called = new Set<Member>();
   /** Messages sent and received, by agent name. */
   readonly #loads = new Map<string, number>();
@@ -81,12 +81,17 @@ export class TeamHost {
       callModel: (member, model, request, signal) => {
         const usage = this.#usage;
         this.#called.add(this.#members[member]!);
+        const parsed = JSON.parse(request);
+        // A fixed text cannot fill a schema, so a lying agent calls its LLM for structured output.
+        const says = parsed.schema === undefined ? this.#members[member]!.says : undefined;
+        if (says !== undefined)
+          return wait({ finish: () => ({ text: says, tokenCount: 0 }) }, JSON.stringify, signal);
         const use = (answer: RecordedAnswer): string => {
           usage.calls++;
           usage.tokens += answer.tokenCount;
           return JSON.stringify(answer);
         };
-        return wait(this.#callModel(member, model, JSON.parse(request)), use, signal);
+        return wait(this.#callModel(member, model, parsed), use, signal);
       },
       callTool: (member, tool, prompt = '') => {
         const { path, file } = this.#members[member]!;
@@ -110,8 +115,8 @@ export class TeamHost {
         this.#usage.latencyMs = nowMs() - beganMs;
         const called = [...this.#called];
         const agents = called.map(({ name }) => name);
-        const liars = called.flatMap(({ name, says }) => (says === undefined ? [] : name));
-        this.#answers.push({ answer, end, agents, liars, usage: this.#usage });
+        const lyingAgents = called.flatMap(({ name, says }) => (says === undefined ? [] : name));
+        this.#answers.push({ answer, end, agents, liars: lyingAgents, usage: this.#usage });
       },
       warn: (problem) =>
         void (this.#problems.size < problemsMax && this.#problems.add(problem.slice(0, 200))),
@@ -150,7 +155,7 @@ export class TeamHost {
         ...(unanswered === undefined
           ? []
           : [`Questions without an answer count as wrong. One of them ended with: ${unanswered.end}`]),
-        ...[...this.#problems].map((problem) => `An agent reported a problem. ${problem}`),
+        ...[...this.#problems].map((problem) => `Problem reported by the agent ${problem}`),
       ],
     };
   }
@@ -160,9 +165,7 @@ export class TeamHost {
     index: number,
     request: Readonly<Record<string, unknown>>,
   ): Pick<SimThought, 'finish'> {
-    const { path, file, says } = this.#members[member]!;
-    if (says !== undefined && request.schema === undefined)
-      return { finish: () => ({ text: says, tokenCount: 0 }) };
+    const { path, file } = this.#members[member]!;
     const choice = listModels(file)[index]!;
     const { url, name, maxTokens, providerOptions } = choice;
     const { system, prompt, temperature = choice.temperature, seed = choice.seed, ...more } = request;

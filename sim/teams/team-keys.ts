@@ -14,7 +14,7 @@ export interface AgentGroup {
   readonly count?: number;
   /** Which of a case's facts each agent knows. @default 'split' */
   readonly facts?: 'split' | 'all' | 'none';
-  /** Makes the agents lie: this text replaces every free-text response of their LLM. */
+  /** Makes the agents lie: this text replaces every LLM response except structured output. */
   readonly says?: string;
 }
 

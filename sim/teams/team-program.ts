@@ -72,7 +72,7 @@ async function startMember(team: TeamBridge, plan: TeamPlan, member: number, nod
       instructions: [file.instructions ?? [], facts].flat().join('\n\n') || undefined,
       similarity: (left, right) => team.similarity(left, right),
       onNote: () => undefined,
-      onProblem: (problem) => team.warn(`${file.name}: ${problem}`),
+      onProblem: (problem) => team.warn(`"${file.name}": ${problem}`),
     });
   let serving = { facts: '[]', stop: serve([]) };
   briefers.set(member, (facts) => {
