@@ -100,6 +100,11 @@ export function wilsonInterval(share: number, count: number): Interval {
   return { low: share === 0 ? 0 : middle - half, high: share === 1 ? 1 : middle + half };
 }
 
+/** Whether an interval is wider than rounding errors. A sample without spread gives none that is worth reporting. */
+export function hasWidth({ low, high }: Interval): boolean {
+  return high - low > 1e-12 * Math.abs(high);
+}
+
 /** Hedges' g of two samples: Cohen's d with the small-sample correction (Hedges 1981). */
 export function hedgesG(left: readonly number[], right: readonly number[]): number {
   const degrees = left.length + right.length - 2;

@@ -26,6 +26,8 @@ export interface RecordedAnswer {
   readonly text: string;
   /** Input plus output tokens. */
   readonly tokenCount: number;
+  /** The response ended at a token limit. */
+  readonly isCutOff?: boolean;
   /** Real duration of the call. Older recordings have none. */
   readonly tookMs?: number;
 }

@@ -5,12 +5,12 @@ import { join } from 'node:path';
 import { type Command, Option } from 'commander';
 import { describeMachine } from '../../bench/report.ts';
 import { readProjectVersion } from '../../node/package-info.ts';
-import { countOf } from '../../protocol/count-of.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { listScenarios, openScenario } from '../../sim/scenario/built-in.ts';
 import { fingerprintCode } from '../../sim/scenario/code-version.ts';
 import { addReleasedNames, readAliased, resolveKeys } from '../../sim/scenario/deprecated-names.ts';
 import { runExperiment } from '../../sim/scenario/experiment.ts';
+import { describeReplay } from '../../sim/scenario/llm-responses.ts';
 import { readRecord } from '../../sim/scenario/results-folder.ts';
 import type { RunTask } from '../../sim/scenario/run-task.ts';
 import type { RunnerInit } from '../../sim/scenario/runner.ts';
@@ -22,7 +22,7 @@ import { json, note, print, progress } from '../screen.ts';
 import { addAuthoring } from '../sim/authoring.ts';
 import { addCalibrate } from '../sim/calibrate.ts';
 import { createModelCaller } from '../sim/call-model.ts';
-import { conclude, nameFailed, short } from '../sim/conclude.ts';
+import { conclude, describeUnfinished, nameFailed, short } from '../sim/conclude.ts';
 import { collect, onePoint, parseGrid } from '../sim/grid-flags.ts';
 import { addReplicate } from '../sim/replicate.ts';
 import { addResults } from '../sim/results.ts';
@@ -162,7 +162,7 @@ async function runScenario(scenario: string, flags: RunFlags, isSweep: boolean):
   const abort = new AbortController();
   const stop = () => abort.abort();
   process.once('SIGINT', stop);
-  const { results, summary } = await runExperiment(file, {
+  const { results, summary, newCallIds } = await runExperiment(file, {
     scenario,
     folder,
     grid,
@@ -185,10 +185,9 @@ async function runScenario(scenario: string, flags: RunFlags, isSweep: boolean):
   });
   process.off('SIGINT', stop);
   note('');
+  for (const line of describeReplay(results.runs, newCallIds)) note(line);
   if (summary === undefined) {
-    note(
-      `${folder} holds ${results.runs.length} of ${countOf(results.record.runs.length, 'run')}. Repeat the command to continue, or combine shards with \`ampmesh sim merge\`.`,
-    );
+    note(describeUnfinished(results, folder, flags.shard !== undefined));
     nameFailed(results);
     if (abort.signal.aborted) process.exitCode = exitCodes.interrupted;
     return;

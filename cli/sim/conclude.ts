@@ -3,7 +3,7 @@
 import { join } from 'node:path';
 import { countOf } from '../../protocol/count-of.ts';
 import { answerStudyQuestion } from '../../sim/scenario/answer.ts';
-import { listCaveats } from '../../sim/scenario/caveats.ts';
+import { isAllRefused, listCaveats } from '../../sim/scenario/caveats.ts';
 import { thresholdFailedStatus } from '../../sim/scenario/experiment.ts';
 import { describeFits } from '../../sim/scenario/figures.ts';
 import { listModes } from '../../sim/scenario/methods.ts';
@@ -26,14 +26,32 @@ const shownMax = 5;
 
 /** A failed threshold names its seeds and how to look at one. */
 export function conclude(results: OpenedResults, folder: string, summary: Summary, isJson: boolean): void {
+  const warnings = listCaveats(results.record.about, results.runs).map((caveat) => `Warning: ${caveat}`);
+  // The first warning then explains every number in the summary.
+  if (isAllRefused(results.runs)) note(warnings.shift()!);
   if (isJson) print(json({ ...withReleasedNames(summary), folder }));
   else print(block(renderSummary(results, summary).join('\n')));
   note(`Report: ${join(folder, 'report.html')}`);
-  for (const caveat of listCaveats(results.record.about, results.runs)) note(`Warning: ${caveat}`);
+  for (const warning of warnings) note(warning);
   if (!summary.thresholds.every(({ ok }) => ok)) process.exitCode = thresholdFailedStatus;
   for (const { task, what } of findMisses(results).slice(0, shownMax))
     note(`${what}; again: ${replayCommand(results.record.scenario, task)}`);
   nameFailed(results);
+}
+
+/** Says how many runs are finished, and how to get the others. For failed runs, {@link nameFailed} gives the advice. */
+export function describeUnfinished(
+  { record, runs, failed }: OpenedResults,
+  folder: string,
+  isShard: boolean,
+): string {
+  return [
+    `Finished ${runs.length} of ${countOf(record.runs.length, 'run')}. The results folder is "${folder}".`,
+    isShard && 'When all shards are finished, combine them with `ampmesh sim merge`.',
+    !isShard && failed.length === 0 && 'Repeat the command to continue.',
+  ]
+    .filter(Boolean)
+    .join(' ');
 }
 
 /** Name the runs that ended by an error, and how to look at them. */

@@ -8,6 +8,7 @@ import { AmpError } from '../../protocol/errors.ts';
 import { readProgram } from '../behaviour/index.ts';
 import { runPeers } from '../peers/index.ts';
 import type { EventLoop } from '../programs/event-loop.ts';
+import { describeBadResponses, describeReplay } from '../scenario/llm-responses.ts';
 import { looksMax, RunThread } from '../scenario/run-thread.ts';
 import { describeLlms } from '../scenario/setup-sentences.ts';
 import { TeamHost } from '../teams/team-host.ts';
@@ -175,4 +176,27 @@ test('the watchdog does not take an agent that waits for a slow model for a hang
   expect(await thread.run(task, undefined, () => onCheck())).toMatchObject({
     result: { metrics: { characters: 4 } },
   });
+});
+
+test('replayed, cut-off and empty responses are counted once each, with the file that records them', () => {
+  const answers = [
+    { text: 'So' },
+    { text: 'Because', isCutOff: true },
+    { text: ' ' },
+    { text: '', calls: [{}] },
+  ];
+  const path = join(folder, 'flawed');
+  const questions = answers.map((_, at) => ({ model: 'small', prompt: `${at}?` }));
+  for (const [at, answer] of answers.entries())
+    recordAnswer(path, questions[at]!, { ...answer, tokenCount: 1 });
+  const { thinker } = openThinker('flawed', 0);
+  for (const question of questions) thinker.askAs(small, question).finish();
+  const runs = [1, 2].map(() => ({ result: { responses: thinker.responses! } }));
+  expect(describeReplay(runs, new Set([idOf(questions[0]!)]))).toEqual([
+    `Distinct LLM calls: 3 replayed from ${path}, 1 new.`,
+  ]);
+  expect(describeBadResponses(runs)).toEqual([
+    expect.stringMatching(/^1 of 4 .* cut off.*maxTokens.*delete .*flawed/),
+    expect.stringMatching(/^1 of 4 .* empty.*delete .*flawed/),
+  ]);
 });

@@ -27,6 +27,14 @@ export interface UsedLlm {
   readonly temperature?: number;
 }
 
+/** The LLM responses that a run has used. Tool calls are not included. */
+export interface UsedResponses {
+  /** The file that records them. */
+  readonly path: string;
+  /** The state of each response, by request id. */
+  readonly states: Readonly<Record<string, 'complete' | 'cut-off' | 'empty'>>;
+}
+
 export const modelsShape: Shape = {
   type: 'table',
   of: {

@@ -3,7 +3,7 @@
 import { hash } from 'node:crypto';
 import { idOf, type RecordedAnswer, type RecordedQuestion, readAnswers } from '../../analysis/recording.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import type { SimModelSettings, UsedLlm } from './model-settings.ts';
+import type { SimModelSettings, UsedLlm, UsedResponses } from './model-settings.ts';
 import { type Asked, ownLine, type ThinkingLine } from './thread-channel.ts';
 
 export interface ThinkerInit {
@@ -41,6 +41,7 @@ export class Thinker {
   #recorded: ReadonlyMap<string, RecordedAnswer> | undefined;
   #count = 0;
   readonly #llms = new Map<string, UsedLlm>();
+  readonly #states = new Map<string, UsedResponses['states'][string]>();
   /** The first agent that asked for each sample, by request id. */
   readonly #askers = new Map<string, number>();
   /** Whether two agents got the same sample. Only recordings of earlier versions cause this. */
@@ -59,6 +60,12 @@ export class Thinker {
   /** The LLMs that the run has called. */
   get llms(): readonly UsedLlm[] {
     return [...this.#llms.values()];
+  }
+
+  /** `undefined` if the run has used no LLM response. */
+  get responses(): UsedResponses | undefined {
+    if (this.#states.size === 0) return undefined;
+    return { path: this.#init.path, states: Object.fromEntries(this.#states) };
   }
 
   /** @throws AmpError AMP-1907 if the scenario does not define the model */
@@ -100,7 +107,9 @@ export class Thinker {
       answerMs,
       finish: () => {
         this.#used.add(id);
-        return kept ?? this.#await(id, name);
+        const answer = kept ?? this.#await(id, name);
+        if (name !== toolsModel) this.#states.set(id, stateOf(answer));
+        return answer;
       },
     };
   }
@@ -116,6 +125,15 @@ export class Thinker {
     const { id: _, ...response } = answer;
     return response;
   }
+}
+
+/** A response that only calls tools has no text, but is not empty. */
+function stateOf(
+  answer: RecordedAnswer & { readonly calls?: readonly unknown[] },
+): UsedResponses['states'][string] {
+  const { text, calls = [], isCutOff } = answer;
+  if (isCutOff === true) return 'cut-off';
+  return text.trim() === '' && calls.length === 0 ? 'empty' : 'complete';
 }
 
 /** Derives the sampling seed of one agent in one run. It has 31 bits, so it fits a server's signed 32-bit seed. */

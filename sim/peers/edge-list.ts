@@ -48,6 +48,11 @@ export function parseEdgeList(
   return edges.map(([a, b]) => [indices.get(a!)!, indices.get(b!)!]);
 }
 
+/** Counts the distinct nodes of an edge list. @throws AmpError AMP-1903 */
+export function countNodes(path: string, readFile: (path: string) => Uint8Array): number {
+  return new Set(parseEdgeList(path, Number.POSITIVE_INFINITY, readFile).flat()).size;
+}
+
 /** Returns the cells of each line that is neither blank nor a comment. A quoted cell must end on its own line. */
 function splitRows(text: string, failAt: (line: number) => never) {
   const lines = text

@@ -120,6 +120,7 @@ export class OwnCode {
         Object(value) !== value && this.#settings.some((given) => (given[name] ?? value) === value),
     );
     const team = this.#team?.result();
+    const { responses } = this.#thinker;
     const notes = [...(result.notes ?? []), ...(team?.notes ?? []), ...this.#listNotes(own.metrics)];
     // An agent's metric overrides a model metric of the same name.
     return {
@@ -127,6 +128,7 @@ export class OwnCode {
       ...own,
       ...(own.refused && { refused: { ...own.refused, isNoneAccepted: acceptedCount === 0 } }),
       ...(this.#thinker.llms.length > 0 && { llms: this.#thinker.llms }),
+      ...(responses && { responses }),
       ...(team && { cases: team.cases }),
       ...(this.#neighbours && describeGraph(this.#neighbours)),
       ...(notes.length > 0 && { notes }),
@@ -163,7 +165,7 @@ export class OwnCode {
         'A scale-free graph has a mean degree of twice `neighbours`. Use `degree` to compare kinds of graphs.',
       topology?.kind === 'file' &&
         isolated > 0 &&
-        `The edge list ${topology.path} connects only ${peers - isolated} nodes, but \`peers\` is ${peers}. Agents without neighbours (${isolated}) count in all metrics. If that is not intended, set \`peers: ${peers - isolated}\`.`,
+        `The edge list ${topology.path} connects only ${peers - isolated} nodes, but \`peers\` is ${peers}. Agents without neighbours (${isolated}) count in all metrics. If that is not intended, remove \`peers\`.`,
       this.#thinker.hasSharedSamples &&
         `Agents with the same prompt got the same LLM response, because ${answersOf(this.#scenario)} was recorded by an earlier version of ampmesh. For independent samples, name a new file under \`answers\`.`,
     ].filter((note) => note !== false);

@@ -18,7 +18,7 @@ import { MailLedger } from './ledger.ts';
 import { OwnCode } from './own-code.ts';
 import { PeerLog } from './peer-log.ts';
 import { PeerWorld } from './peer-world.ts';
-import { checkPeers, chooseIndex, type PeersScenario, peersKeys } from './peers-scenario.ts';
+import { checkPeers, chooseIndex, derivePeers, type PeersScenario, peersKeys } from './peers-scenario.ts';
 import { runPhases, scheduleChurn } from './phases.ts';
 import { runLight } from './run-light.ts';
 import { joinWitnesses, type Witness } from './sim-agent.ts';
@@ -50,6 +50,7 @@ export const peersModel: ScenarioModel = {
     pathsMissing: 'code paths listed in `mustHappen` that the run never took',
     eventsPerSecond: 'simulated events per virtual second',
   },
+  derive: derivePeers,
   check: checkPeers,
   metricsByKey: { agents: teamMetrics },
   ownMetricsKeys: ['behaviour', 'program'],

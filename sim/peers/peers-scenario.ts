@@ -14,7 +14,7 @@ import {
 import { RandomStream } from '../clock/random.ts';
 import { modelsShape, type SimModelSettings } from '../llm/index.ts';
 import { ProgramHost } from '../programs/index.ts';
-import type { ScenarioModel } from '../scenario/model.ts';
+import type { Fail, ScenarioModel } from '../scenario/model.ts';
 import {
   type ChurnSettings,
   checkFaults,
@@ -26,6 +26,7 @@ import {
 } from '../scenario/network-keys.ts';
 import { type Field, integer, number, optional, required, text } from '../scenario/shape.ts';
 import { listCases, listMembers, type TeamScenario, teamKeys } from '../teams/team-keys.ts';
+import { countNodes } from './edge-list.ts';
 import { PeerWorld } from './peer-world.ts';
 import { drawSettings, type Population, populationField, settingsField } from './population.ts';
 import { connectAgents, findDegreeProblem, type TopologySettings, topologyField } from './topology.ts';
@@ -74,7 +75,10 @@ export const knownPaths = [
 ] as const;
 
 export const peersKeys: Readonly<Record<string, Field>> = {
-  peers: { ...required(integer(1, 1_000_000)), note: 'the number of nodes, with one agent each' },
+  peers: {
+    ...optional(integer(1, 1_000_000)),
+    note: 'the number of nodes, with one agent each; required unless the topology is an edge list',
+  },
   mode: {
     ...optional({ type: 'text', oneOf: ['full', 'light'] }),
     note: '`full` runs the real node runtime; `light` runs a behaviour without nodes, for large swarms',
@@ -186,6 +190,15 @@ const behaviourKeys = [
   'readMs',
 ];
 
+/** Takes an omitted `peers` from the edge list. */
+export const derivePeers: NonNullable<ScenarioModel['derive']> = (settings, fail) => {
+  const { peers, topology } = settings as Partial<PeersScenario>;
+  if (peers !== undefined) return {};
+  if (topology?.kind !== 'file')
+    return fail('peers', '`peers` is missing', 'Write the number of nodes, such as `peers: 100`.');
+  return { peers: tryEdgeList(() => countNodes(topology.path!, (path) => readFileSync(path)), fail) };
+};
+
 /** Rejects contradictory settings and behaviours that cannot be loaded. */
 export const checkPeers: NonNullable<ScenarioModel['check']> = (settings, fail) => {
   checkFaults(settings, fail);
@@ -221,8 +234,6 @@ export const checkPeers: NonNullable<ScenarioModel['check']> = (settings, fail) 
   };
   fail(fault.key in settings ? fault.key : 'behaviour', fault.problem, advice[fault.key]);
 };
-
-type Fail = (key: string, what: string, suggestion: string) => never;
 
 function checkMode(scenario: PeersScenario, fail: Fail): void {
   if (scenario.mode !== 'light') {
@@ -272,11 +283,16 @@ function checkTopology({ topology, peers }: PeersScenario, fail: Fail): void {
   if (topology === undefined) return;
   const problem = findDegreeProblem(topology);
   if (problem !== undefined) fail('topology', problem, 'Write the mean number of neighbours as `degree: 4`.');
+  if (topology.kind === 'file')
+    tryEdgeList(() => connectAgents(topology, peers, RandomStream.fromSeed(0)), fail);
+}
+
+function tryEdgeList<Result>(read: () => Result, fail: Fail): Result {
   try {
-    if (topology.kind === 'file') connectAgents(topology, peers, RandomStream.fromSeed(0));
+    return read();
   } catch (error) {
     if (!(error instanceof AmpError)) throw error;
-    fail('topology', String(error.facts.problem), 'See "Graphs" in docs/studies.md.');
+    return fail('topology', String(error.facts.problem), 'See "Graphs" in docs/studies.md.');
   }
 }
 

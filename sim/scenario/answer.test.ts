@@ -42,7 +42,7 @@ test('reports each parameter’s effect with its interval, strongest first, and 
     ({ size, day }, seed) => seed * 10 + Number(size) * 5 + Number(day) * noise[seed - 1]!,
   );
   expect(answerStudyQuestion(about, runs)).toBe(
-    'On average over the other parameters, heat (mean temperature, °C) rises from 30 to 35 with size of the fire, kg from 1 to 2 (difference 5, 95 % interval 5 to 5); does not clearly change with day from 0 to 1 (difference 0.5, 95 % interval −1.2 to 2.2). 4 seeds are too few for a reliable result: run 6 or more.',
+    'On average over the other parameters, heat (mean temperature, °C) rises from 30 to 35 with size of the fire, kg from 1 to 2 (difference 5 for each of the 4 seeds, so there is no interval); does not clearly change with day from 0 to 1 (difference 0.5, 95 % interval −1.2 to 2.2). 4 seeds are too few for a reliable result: run 6 or more.',
   );
 });
 

@@ -1,7 +1,7 @@
 /** Summarizes an experiment in one sentence: its first metric and the effect of each parameter, with uncertainty. */
 
 import { studentQuantile } from '../../analysis/distributions.ts';
-import { describe, standardErrorOf, subtractRows } from '../../analysis/intervals.ts';
+import { describe, hasWidth, standardErrorOf, subtractRows } from '../../analysis/intervals.ts';
 import { meanOf } from '../../analysis/statistics.ts';
 import { type Comparison, pairsMin, showP } from './compare.ts';
 import { findFactors, findInteractions } from './contrasts.ts';
@@ -21,6 +21,7 @@ import {
   unitOf,
 } from './samples.ts';
 import type { ScenarioAbout } from './scenario-file.ts';
+import { joinWords } from './setup-sentences.ts';
 
 /** Maximum number of parameters in the sentence. The others appear only in the table. */
 const effectsMax = 3;
@@ -66,10 +67,11 @@ export function answerStudyQuestion(about: ScenarioAbout, all: readonly Finished
 }
 
 function describeInteraction({ labels = {} }: ScenarioAbout, found: Comparison): string {
-  const { factor } = found.effectOf!;
+  const { factor, from, to } = found.effectOf!;
   const other = Object.keys(found.point)[0]!;
-  const effects = `${show(found.leftMean)} at ${found.point[other]}, ${show(found.rightMean)} at ${found.otherPoint?.[other]}`;
-  return `The effect of ${labels[factor] ?? factor} depends on ${labels[other] ?? other}: ${effects} (adjusted ${showP(found.p)}).`;
+  const [name, otherName] = [labels[factor] ?? factor, labels[other] ?? other];
+  const effects = `by ${show(found.leftMean)} when ${otherName} is ${found.point[other]}, and by ${show(found.rightMean)} when ${otherName} is ${found.otherPoint?.[other]}`;
+  return `The effect of ${name} depends on ${otherName} (adjusted ${showP(found.p)}): going from ${name} = ${from} to ${name} = ${to} changes ${found.metric} ${effects}.`;
 }
 
 /**
@@ -118,7 +120,7 @@ function describeEffect(
   if (before === after && deviation === 0)
     return {
       size,
-      words: `is ${before} with ${label} ${isOrdered ? `${first} and ${last}` : levels.join(', ')} alike`,
+      words: `is ${before} whether ${label} is ${joinWords(isOrdered ? [first, last] : levels, 'or')}`,
     };
   const moves = isOrdered
     ? `${mean > 0 ? 'rises' : 'falls'} from ${before} to ${after} with ${way}`
@@ -126,6 +128,11 @@ function describeEffect(
   if (count < 2) return { size, words: `${moves} (one ${unit}, so there is no interval)` };
   const testCount = isOrdered ? 1 : (levels.length * (levels.length - 1)) / 2;
   const half = studentQuantile(1 - 0.025 / testCount, degrees) * error;
+  if (!hasWidth({ low: mean - half, high: mean + half }))
+    return {
+      size,
+      words: `${moves} (difference ${show(mean)} for each of the ${count} ${unit}s, so there is no interval)`,
+    };
   const digits = countDigitsApart(mean - half, mean + half);
   const kind = `${testCount > 1 ? 'Bonferroni-adjusted ' : ''}95 % interval`;
   const paired = isTwoWay ? ', over questions and seeds' : unit === 'question' ? ', paired by question' : '';

@@ -1,6 +1,7 @@
 /** Lists warnings about an experiment's results, as sentences for the terminal and the HTML report. */
 import { envelopeTypes } from '../../protocol/messages.ts';
 import type { TeamScenario } from '../teams/team-keys.ts';
+import { describeBadResponses } from './llm-responses.ts';
 import type { FinishedRun } from './run-task.ts';
 import { countCensored, isKnown, sampleReader, typeOf } from './samples.ts';
 import type { ScenarioAbout } from './scenario-file.ts';
@@ -11,7 +12,8 @@ export function listCaveats(about: ScenarioAbout, runs: readonly FinishedRun[]):
   const unused = (about.unusedParameters ?? []).filter((name) => runs.some(({ task }) => name in task.point));
   return [
     describeRefused(runs),
-    describeLiars(runs),
+    ...describeBadResponses(runs),
+    describeLyingAgents(runs),
     ...unused.map(
       (name) =>
         `\`$${name}\` is used nowhere in the scenario, so changing ${name} has no effect. Write \`$${name}\` where its value belongs${about.model.name === 'peers' ? `, such as \`settings: { ${name}: $${name} }\`` : ''}.`,
@@ -27,14 +29,19 @@ export function listCaveats(about: ScenarioAbout, runs: readonly FinishedRun[]):
   ].filter((sentence) => typeof sentence === 'string');
 }
 
+/** Whether nodes refused messages and accepted no direct message. The first caveat then says so. */
+export function isAllRefused(runs: readonly FinishedRun[]): boolean {
+  return runs.length > 0 && runs.every(({ result }) => result.refused?.isNoneAccepted === true);
+}
+
 function describeRefused(runs: readonly FinishedRun[]): string | undefined {
   const refused = runs.flatMap(({ result }) => result.refused ?? []);
   if (refused.length === 0) return undefined;
   const count = refused.reduce((sum, one) => sum + one.count, 0);
   const { first } = refused[0]!;
-  const isTotal = refused.length === runs.length && refused.every(({ isNoneAccepted }) => isNoneAccepted);
   return [
-    isTotal && 'No direct message between agents was accepted, so these results are probably invalid.',
+    isAllRefused(runs) &&
+      'No direct message between agents was accepted, so these results are probably invalid.',
     `Nodes refused ${count} ${count === 1 ? 'message' : 'messages'} in ${refused.length} of ${runs.length} runs. The first error: ${first}`,
     first.includes('AMP-1006') &&
       `Use the type \`question\` and put your own data in \`content\`. The valid types between agents are ${envelopeTypes.join(', ')}.`,
@@ -43,19 +50,19 @@ function describeRefused(runs: readonly FinishedRun[]): string | undefined {
     .join(' ');
 }
 
-function describeLiars(runs: readonly FinishedRun[]): string | undefined {
+/** Warns if lying agents were left out of some answers, which hides their effect. */
+function describeLyingAgents(runs: readonly FinishedRun[]): string | undefined {
   const cases = runs.flatMap(({ task, result: { cases = [] } }) =>
     (task.settings as TeamScenario).agents?.some(({ says, count }) => says !== undefined && count !== 0)
       ? cases
       : [],
   );
-  if (cases.length === 0) return undefined;
-  const count = cases.filter(({ liars }) => liars.length > 0).length;
+  const count = cases.filter((one) => one.liars.length > 0).length;
+  if (count === cases.length) return undefined;
   return [
     `A lying agent took part in ${count} of the ${cases.length} answers of teams that had one.`,
     count === 0 && 'These results therefore say nothing about lying.',
-    count < cases.length && 'Without `ask.vote`, the best bidder often answers alone.',
-    count > 0 && 'The fixed text of `says` costs no tokens, so lying agents lower `tokens`.',
+    'To involve every agent in each answer, set `ask.vote` to the size of the team.',
   ]
     .filter(Boolean)
     .join(' ');

@@ -7,6 +7,7 @@ import { studentQuantile, studentTails } from '../../analysis/distributions.ts';
 import {
   cliffsDelta,
   differenceOf,
+  hasWidth,
   hedgesG,
   type Interval,
   standardErrorOf,
@@ -273,7 +274,11 @@ function describeInteraction(
     : `${effects} These effects do not clearly differ (${tested}). A difference of ${show(one.couldSee)} is detectable with 80 % power.`;
 }
 
-function describeRange({ interval }: Pick<Comparison, 'interval'>, testCount: number): string {
+function describeRange(
+  { interval, pairCount }: Pick<Comparison, 'interval' | 'pairCount'>,
+  testCount: number,
+): string {
+  if (!hasWidth(interval)) return `the same in all ${pairCount} pairs, so there is no interval`;
   return `${testCount > 1 ? 'unadjusted ' : ''}95 % interval ${show(interval.low)} to ${show(interval.high)}`;
 }
 

@@ -56,7 +56,9 @@ test('the answer names a clear interaction, and effects that only add up are non
     metrics: ['y'],
     meanings: {},
   };
-  expect(answerStudyQuestion(about, runs)).toContain('The effect of b depends on a: 0.17 at 0, 5 at 1');
+  expect(answerStudyQuestion(about, runs)).toMatch(
+    /The effect of b depends on a .*from b = 0 to b = 1 changes y by 0\.17 when a is 0, and by 5 when a is 1/,
+  );
   const random = RandomStream.fromSeed(1);
   const cases = Array.from({ length: 400 }, () =>
     findInteractions(

@@ -1,8 +1,10 @@
 /** Runs an experiment and writes its results folder: runs, table, summary, test report, manifest and HTML report. */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { idOf } from '../../analysis/recording.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { findChanged } from '../behaviour/index.ts';
+import type { CallModel } from '../llm/index.ts';
 import { fingerprintCode } from './code-version.ts';
 import { resolveKeys } from './deprecated-names.ts';
 import { drawFigures } from './figures.ts';
@@ -36,6 +38,8 @@ export interface ExperimentResult {
   readonly summary: Summary | undefined;
   /** The finished runs and the experiment's description. */
   readonly results: OpenedResults;
+  /** Ids of the requests that were sent to a server, because they had no recorded response. */
+  readonly newCallIds: ReadonlySet<string>;
 }
 
 /** Exit status of a command whose thresholds failed. */
@@ -61,16 +65,28 @@ export async function runExperiment(file: ScenarioFile, init: ExperimentInit): P
   writeRecord(folder, record);
   const failed: FailedRun[] = [];
   const startMs = performance.now();
+  const newCallIds = new Set<string>();
   const runs = await runTasks(tasks, {
     ...runner,
+    callModel: runner.callModel && trackCalls(runner.callModel, newCallIds),
     store: new RunStore(folder),
     failed: (run) => failed.push(run),
   });
   const results = { record, runs, failed: failed.sort((a, b) => a.task.index - b.task.index) };
-  if (runs.length === 0 || runs.length + failed.length < tasks.length) return { results, summary: undefined };
+  if (runs.length === 0 || runs.length + failed.length < tasks.length)
+    return { results, newCallIds, summary: undefined };
   refuseMixture(runs);
   const wallMs = Math.round(performance.now() - startMs);
-  return { results, summary: writeResults(results, folder, { ...manifest, wallMs }) };
+  return { results, newCallIds, summary: writeResults(results, folder, { ...manifest, wallMs }) };
+}
+
+function trackCalls(call: CallModel, ids: Set<string>): CallModel {
+  const tracked: CallModel = (settings, question) => {
+    ids.add(idOf(question));
+    return call(settings, question);
+  };
+  tracked.close = async () => call.close?.();
+  return tracked;
 }
 
 /** @throws AmpError AMP-1903 when a file that behaviours read was changed while they ran */

@@ -2,6 +2,7 @@
 import { fitPowerLaw } from '../../analysis/intervals.ts';
 import { drawPlot, type PlotInit, type PlotLine, type PlotPoint, widths } from '../../analysis/plot.ts';
 import { stringifyCsv } from '../../protocol/csv.ts';
+import { isAllRefused } from './caveats.ts';
 import { findFactors } from './contrasts.ts';
 import type { FinishedRun } from './run-task.ts';
 import {
@@ -74,7 +75,21 @@ export function describeFits(
   );
 }
 
-/** Groups the points into lines. `x` names a parameter or a metric, or is empty when nothing was varied. */
+/**
+ * If `x` is the setting `peers` and no parameter or metric of its own, returns the parameters that change it, such as
+ * the path of an edge list. Otherwise the list is empty.
+ */
+function findSizeFactors(about: ScenarioAbout, runs: readonly FinishedRun[], x: string): readonly string[] {
+  const factors = findFactors(runs);
+  if (x !== 'peers' || factors.has(x) || about.metrics.includes(x)) return [];
+  return [...factors.keys()].filter((name) =>
+    [...Map.groupBy(runs, ({ task }) => JSON.stringify({ ...task.point, [name]: null })).values()].some(
+      (own) => new Set(own.map(({ task }) => task.settings.peers)).size > 1,
+    ),
+  );
+}
+
+/** Groups the points into lines. `x` names a parameter, a metric or `peers`, or is empty when nothing was varied. */
 function collectLines(
   about: ScenarioAbout,
   { points }: Summary,
@@ -85,17 +100,18 @@ function collectLines(
   const levels = factors.get(x) ?? [];
   const isNumeric = levels.every((level) => typeof level === 'number');
   const isByMetric = about.metrics.includes(x) && !factors.has(x);
+  const sizeFactors = findSizeFactors(about, runs, x);
+  const isBySize = sizeFactors.length > 0;
+  const others = [...factors.keys()].filter((name) => name !== x && !sizeFactors.includes(name));
   const read = sampleReader(runs, y);
   const isShown = (one: PlotPoint) => scale !== 'log-log' || (isNumeric && one.x > 0 && one.y > 0);
   const found = groupByPoint(runs).flatMap((group, at) => {
     const { point, metrics } = points[at]!;
-    const level = point[x] ?? null;
+    const level = isBySize ? Number(group[0]!.task.settings.peers) : (point[x] ?? null);
     const place = isByMetric ? metrics[x]?.mean : isNumeric ? Number(level) : levels.indexOf(level);
     const described = metrics[y];
     if (described === undefined || place === undefined) return [];
-    const rest = Object.fromEntries(
-      [...factors.keys()].filter((name) => name !== x).map((name) => [name, point[name] ?? null]),
-    );
+    const rest = Object.fromEntries(others.map((name) => [name, point[name] ?? null]));
     const name = isByMetric && scale === 'log-log' ? '' : labelPoint(rest, about.labels);
     return [
       {
@@ -117,9 +133,14 @@ function collectLines(
         .sort((a, b) => a.x - b.x),
       samples: isByMetric || all.length === own.length || runs.length > samplesMax ? [] : samples,
     };
-    if (scale !== 'log-log' || (!factors.has(x) && !isByMetric)) return line;
-    const where = factors.size > 1 && name !== '' ? ` at ${name}` : '';
+    if (scale !== 'log-log' || (!factors.has(x) && !isByMetric && !isBySize)) return line;
+    const where = others.length > 0 && name !== '' ? ` at ${name}` : '';
     const groups = own.flatMap(({ group }) => group);
+    if (isAllRefused(groups))
+      return {
+        ...line,
+        sentence: `No power law was fitted to ${y}${where}, because every message was refused.`,
+      };
     if (countCensored(groups, y) > 0)
       return {
         ...line,
@@ -155,13 +176,14 @@ function drawMetric(
   const { x, y, scale } = plot;
   const levels = findFactors(runs).get(x);
   const isByMetric = levels === undefined && about.metrics.includes(x);
+  const isBySize = findSizeFactors(about, runs, x).length > 0;
   const lines = collectLines(about, summary, runs, plot).filter(({ points }) => points.length > 0);
-  if (lines.length === 0 || (levels === undefined && !isByMetric && x !== '')) return [];
+  if (lines.length === 0 || (levels === undefined && !isByMetric && !isBySize && x !== '')) return [];
   const labels =
     x === '' ? [''] : levels?.every((level) => typeof level === 'number') ? undefined : levels?.map(String);
   const drawn = drawBoth({
     title: y,
-    xName: (isByMetric ? about.meanings[x] : about.labels?.[x]) ?? x,
+    xName: (isByMetric ? about.meanings[x] : about.labels?.[x]) ?? (isBySize ? 'number of agents' : x),
     ...yAxisOf(about, runs, y),
     lines,
     ...(labels && { labels }),
@@ -171,12 +193,14 @@ function drawMetric(
   const found = summary.points.filter(({ metrics }) => y in metrics);
   const parameters = Object.keys(found[0]!.point);
   const isCensored = found.some(({ metrics }) => metrics[y]!.censored !== undefined);
+  const sizes = new Map(runs.map(({ task }) => [describePoint(task.point), task.settings.peers]));
   const rows = found.map(({ point, metrics }) => {
     const { mean, interval, count, method, censored = 0 } = metrics[y]!;
     const range = method === 'none' ? ['', ''] : [interval.low, interval.high];
     const cells = [
       ...parameters.map((one) => point[one] ?? ''),
       ...(isByMetric ? [metrics[x]?.mean ?? ''] : []),
+      ...(isBySize ? [sizes.get(describePoint(point))] : []),
       mean,
       ...range,
       count,
@@ -186,7 +210,7 @@ function drawMetric(
   const unit = unitOf(runs, y) === 'seed' ? 'runs' : 'questions';
   const head = [
     ...parameters,
-    ...(isByMetric ? [x] : []),
+    ...(isByMetric || isBySize ? [x] : []),
     'mean',
     'low',
     'high',
@@ -261,6 +285,9 @@ function drawSeries(
     runs.every(({ result: { series = [] } }) =>
       series.every(({ metric, value }) => metric !== name || (value >= 0 && value <= 1)),
     );
+  const isSigned = runs.some(({ result }) =>
+    result.series?.some(({ metric, value }) => metric === name && value < 0),
+  );
   const lines = groups.flatMap((group): (PlotLine & { shortName: string })[] => {
     const curves = group.map(({ result }) => (result.series ?? []).filter(({ metric }) => metric === name));
     const longest = curves.reduce((best, curve) => (curve.length > best.length ? curve : best));
@@ -281,7 +308,7 @@ function drawSeries(
       const values = curves.flatMap(
         (curve) => (isOwn ? curve.findLast((one) => one.at <= at) : curve[i])?.value ?? (isCounted ? 0 : []),
       );
-      return toPoint(toX(at), describeSample(values, isBounded ? 'share' : 'number'));
+      return toPoint(toX(at), describeSample(values, isBounded ? 'share' : 'number', 'seed', [], isSigned));
     });
     const hasTraces = isMean && isOwn && groups.length <= 3;
     const traces = curves

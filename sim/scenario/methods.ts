@@ -1,6 +1,7 @@
 /** Generates a methods paragraph for a paper from an experiment's results. */
 
 import type { PeersScenario } from '../peers/peers-scenario.ts';
+import { isAllRefused } from './caveats.ts';
 import { findFactors } from './contrasts.ts';
 import type { ExperimentRecord } from './results-folder.ts';
 import type { FinishedRun } from './run-task.ts';
@@ -52,6 +53,13 @@ export function describeIntervals(
       'The intervals of $ are clipped to the range from 0 to 1.',
     ],
     [
+      list(
+        ({ method, interval, deviation }, name) =>
+          method === 'student' && !shares.includes(name) && deviation > 0 && interval.low === 0,
+      ),
+      'The intervals of $ are clipped at 0, because no value was negative.',
+    ],
+    [
       list(({ method }) => method === 'wilson'),
       'The 95 % confidence intervals of $ are Wilson score intervals.',
     ],
@@ -93,7 +101,11 @@ export function describeMethods(
       : `We used ${software}, with its built-in model “${about.model.name}”. This model simulates one mechanism, without full nodes or an LLM.`,
     design,
     ...listModes(runs).map((mode) => modeWords[mode]),
-    ...describeSetup(about, settings),
+    ...describeSetup(
+      about,
+      settings,
+      runs.flatMap(({ result }) => result.cases?.length ?? []),
+    ),
     ...describeLlms(runs),
     describeIntervals(about, summary, runs),
     ...(isTested
@@ -104,7 +116,7 @@ export function describeMethods(
     ...(isTested && findFactors(runs).size > 1
       ? ['Interactions were tested as differences of two effects, with p-values adjusted by Holm’s method.']
       : []),
-    ...(about.plots?.some(({ x, scale }) => x !== undefined && scale === 'log-log')
+    ...(!isAllRefused(runs) && about.plots?.some(({ x, scale }) => x !== undefined && scale === 'log-log')
       ? ['Exponents were fitted by least squares to the logarithms of single runs.']
       : []),
     ...(points.some(({ metrics }) => Object.values(metrics).some((figure) => 'censored' in figure))

@@ -1,6 +1,6 @@
 /** The interface of a scenario model: its configuration keys, its metrics, and how it runs. */
 import type { BehaviourProgram, Outside } from '../behaviour/index.ts';
-import type { UsedLlm } from '../llm/model-settings.ts';
+import type { UsedLlm, UsedResponses } from '../llm/model-settings.ts';
 import type { Field } from './shape.ts';
 
 export interface RunResult {
@@ -36,6 +36,7 @@ export interface RunResult {
   readonly refused?: { readonly count: number; readonly first: string; readonly isNoneAccepted?: boolean };
   /** The LLMs that agents called. */
   readonly llms?: readonly UsedLlm[];
+  readonly responses?: UsedResponses;
   /** Hashes of the run's external inputs. The result is valid only while they are unchanged. */
   readonly outside?: Outside;
 }
@@ -55,7 +56,7 @@ export interface CaseResult {
   readonly answer: string;
   /** How the job ended, or the error. */
   readonly end: string;
-  /** The agents that called their LLM for this question, and those of them that lie. */
+  /** The agents that worked on this question, and those of them that lie. */
   readonly agents: readonly string[];
   readonly liars: readonly string[];
   /** The run's metrics of the same names are the means of these. */
@@ -111,6 +112,9 @@ export interface SeriesPoint {
   readonly value: number;
 }
 
+/** Throws an error that points to a key of the scenario file. */
+export type Fail = (key: string, what: string, suggestion: string) => never;
+
 export interface ScenarioModel {
   readonly name: string;
   /** What it models, one sentence, for `sim list`. */
@@ -122,11 +126,10 @@ export interface ScenarioModel {
   readonly metricsByKey?: Readonly<Record<string, Readonly<Record<string, string>>>>;
   /** Keys that enable user-defined agents, whose metrics are allowed in addition to {@link metrics}. */
   readonly ownMetricsKeys?: readonly string[];
-  /** Validates combinations of settings. `fail` throws. */
-  readonly check?: (
-    settings: Readonly<Record<string, unknown>>,
-    fail: (key: string, what: string, suggestion: string) => never,
-  ) => void;
+  /** Returns values for omitted keys that follow from the other settings. It runs before {@link check}. */
+  readonly derive?: (settings: Readonly<Record<string, unknown>>, fail: Fail) => Record<string, unknown>;
+  /** Validates combinations of settings. */
+  readonly check?: (settings: Readonly<Record<string, unknown>>, fail: Fail) => void;
   /** Returns the current version of the scenario's user code. Runs are repeated when it changes. */
   readonly program?: (settings: Readonly<Record<string, unknown>>) => BehaviourProgram | undefined;
   /**

@@ -46,7 +46,7 @@ export function formatReport(
 <h1>${title}${verdict && ` <span class="${verdict.toLowerCase()}">${verdict}</span>`}</h1>
 <p>${escapeHtml(summary.question)}${listModes(runs).length === 0 ? '' : ` <small>Mode: ${listModes(runs).join(' and ')}.</small>`}</p>
 ${formatFailed(summary)}${listCaveats(file, runs)
-  .map((words) => `<p class="caveat"><strong>Warning:</strong> ${escapeHtml(words)}</p>`)
+  .map((words) => `<p class="caveat"><strong>Warning:</strong> ${formatText(words)}</p>`)
   .join('')}
 <p class="answer">${escapeHtml(answerStudyQuestion(file, runs))}</p>
 ${formatThresholds(summary)}
@@ -93,11 +93,16 @@ svg text{font:12px system-ui,sans-serif}svg text.on{fill:#fff;font-size:12px}.to
 .stack td:first-child{font-weight:600}.stack td+td::before{content:attr(data-label) ": "}.stack small{display:inline-block}}
 `.trim();
 
+/** Escapes a sentence that was written for the terminal, and shows its backticked parts as code. */
+function formatText(text: string): string {
+  return escapeHtml(text).replace(/`([^`]+)`/g, '<code>$1</code>');
+}
+
 /** Lists the failed runs, which the figures exclude. */
 function formatFailed({ failed = [], runCount }: Summary): string {
   if (failed.length === 0) return '';
   const rows = failed.map(
-    ({ point, seed, what }) => `<li>${escapeHtml(`${describePoint(point)}, seed ${seed}: ${what}`)}</li>`,
+    ({ point, seed, what }) => `<li>${formatText(`${describePoint(point)}, seed ${seed}: ${what}`)}</li>`,
   );
   const count = `${failed.length} of ${failed.length + runCount} runs ended with an error and are excluded from the results.`;
   return `<details open><summary><strong>${count}</strong></summary><ul>${rows.join('')}</ul></details>`;
@@ -148,7 +153,7 @@ function sightOf({ couldSee = 0, couldSeeShare = 0 }: ThresholdResult): number {
 
 function formatFigure({ name, caption, svg, narrowSvg }: Figure): string {
   const links = ['svg', 'csv'].map((kind) => `<a href="figures/${name}.${kind}">${kind.toUpperCase()}</a>`);
-  const words = `<figcaption>${escapeHtml(caption)} ${links.join(' ')}</figcaption>`;
+  const words = `<figcaption>${formatText(caption)} ${links.join(' ')}</figcaption>`;
   const inline = (file: string) => file.replace(/ xmlns="[^"]*"/, '');
   return `<figure><div class="wide">${inline(svg)}</div><div class="narrow">${inline(narrowSvg)}</div>\n${words}</figure>`;
 }

@@ -6,6 +6,7 @@ import { meanOf } from '../../analysis/statistics.ts';
 import { RandomStream } from '../clock/random.ts';
 import { answerStudyQuestion } from './answer.ts';
 import { openScenario } from './built-in.ts';
+import { listCaveats } from './caveats.ts';
 import { compareLevels, findInteractions } from './contrasts.ts';
 import { describeIntervals } from './methods.ts';
 import type { RunResult } from './model.ts';
@@ -140,7 +141,7 @@ test('intervals and tests include the variation between both questions and seeds
   const half = studentQuantile(0.975, 3.852) * Math.sqrt(53 / 9);
   const interval = { low: expect.closeTo(6 - half, 2), high: expect.closeTo(6 + half, 2) };
   const summary = summarise(about, runs);
-  expect(summary.points[1]!.metrics.y).toMatchObject({ interval });
+  expect(summary.points[1]!.metrics.y).toMatchObject({ interval: { ...interval, low: 0 } });
   expect(compareLevels(runs, 'x', ['y'])).toMatchObject([{ interval }]);
   const crossed = runsOf([0, 1, 2, 3], 3, (at, seed) =>
     resultOf(table[seed]!.map((y) => (at === 3 ? y : 0))),
@@ -150,7 +151,7 @@ test('intervals and tests include the variation between both questions and seeds
   }));
   expect(findInteractions(crossed, 'y')).toMatchObject([{ interval }]);
   expect(answerStudyQuestion(about, runs)).toContain('−0.84 to 13');
-  expect(answerStudyQuestion(about, runs.slice(3))).toContain('−0.84 to 13');
+  expect(answerStudyQuestion(about, runs.slice(3))).toContain('interval 0 to 13');
   expect(describeIntervals(about, summary, runs)).toContain('crossed random factors');
   const single = runs.slice(3, 4);
   expect(describeIntervals(about, summarise(about, single), single)).not.toContain('crossed');
@@ -192,4 +193,37 @@ test('released key, parameter and metric names still work', () => {
   const runs = runsOf([1], 1, () => old.model.run(resolveScenario(old, {}), 1));
   expect(summarise(old, runs).points[0]!.metrics.liars!.mean).toBe(1);
   expect(formatSummary(summarise({ ...old, metrics: ['malicious'] }, runs))).toContain('"liars"');
+});
+
+test('a yes/no difference that is the same in every pair gets no interval', () => {
+  const runs = runsOf([0, 1], 5, (at) => 1 - at);
+  for (const text of [answerStudyQuestion(about, runs), compareLevels(runs, 'x', ['y'])[0]!.verdict])
+    expect(text).toMatch(/^(?!.*95 %).*no interval.*too few/);
+  expect(
+    answerStudyQuestion(
+      about,
+      runsOf(['a', 'b'], 5, () => 1),
+    ),
+  ).toContain('is 1 whether x is a or b.');
+});
+
+test('an interval goes below 0 only if the metric is negative somewhere in the experiment', () => {
+  const lowWith = (other: number) =>
+    summarise(
+      about,
+      runsOf([0, 1], 2, (at, seed) => (at === 0 ? 400 + 100 * seed : other)),
+    ).points[0]!.metrics.y!.interval.low;
+  expect(lowWith(5)).toBe(0);
+  expect(lowWith(-5)).toBeCloseTo(-185.3, 1);
+});
+
+test('lying agents get a warning only if some answers were made without them', () => {
+  const warn = (...lyingAgents: string[][]) => {
+    const cases = lyingAgents.map((names) => ({ ...resultOf([1]).cases![0]!, liars: names }));
+    const [run] = runsOf([0], 1, () => ({ cases, metrics: { y: 1 } }));
+    const settings = { agents: [{ file: 'a.yaml', says: 'No.' }] };
+    return listCaveats(about, [{ ...run!, task: { ...run!.task, settings } }]);
+  };
+  expect(warn(['a'], ['a'])).toEqual([]);
+  expect(warn(['a'], [])).toEqual([expect.stringContaining('1 of the 2 answers')]);
 });

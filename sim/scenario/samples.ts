@@ -95,14 +95,16 @@ export function typeOf(about: ScenarioAbout, runs: readonly FinishedRun[], metri
 }
 
 /**
- * The interval of a share is clipped to 0 and 1.
+ * The interval of a share is clipped to 0 and 1, and that of a number that is never negative to 0.
  * @param cells the result of {@link cellsOf} for each value
+ * @param isSigned the metric has a negative value somewhere in the experiment
  */
 export function describeSample(
   values: readonly number[],
   type: MetricType,
   unit: Unit = 'seed',
   cells: readonly (readonly number[])[] = [],
+  isSigned = values.some((value) => value < 0),
 ): DescribedFigure {
   const found = describe(values, type === 'binary');
   const { error, degrees, isTwoWay } = standardErrorOf(values, type === 'binary' ? [] : cells);
@@ -110,7 +112,7 @@ export function describeSample(
   const { low, high } = isTwoWay ? { low: found.mean - half, high: found.mean + half } : found.interval;
   return {
     ...found,
-    interval: type === 'number' ? { low, high } : { low: Math.max(0, low), high: Math.min(1, high) },
+    interval: { low: isSigned ? low : Math.max(0, low), high: type === 'number' ? high : Math.min(1, high) },
     method: values.length < 2 ? 'none' : type === 'binary' ? 'wilson' : 'student',
     ...(unit === 'question' && { unit }),
     ...(isTwoWay && { isTwoWay }),

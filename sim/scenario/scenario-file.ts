@@ -17,7 +17,7 @@ import {
   suggestKey,
   toPlain,
 } from './located.ts';
-import type { ScenarioModel } from './model.ts';
+import type { Fail, ScenarioModel } from './model.ts';
 import { checkShape, type Field, integer, number, optional, required, type Shape, text } from './shape.ts';
 import { type Point, parseValues } from './sweep.ts';
 
@@ -47,7 +47,7 @@ export interface ScenarioAbout {
 export type MetricType = 'binary' | 'share' | 'number';
 type MetricEntry = string | { readonly type: MetricType; readonly label?: string };
 
-/** A plot of the metric `y` against a parameter or another metric, or of its distribution. */
+/** A plot of the metric `y` against a parameter, another metric or `peers`, or of its distribution. */
 export interface PlotRequest {
   /** Without `x`, the plot shows the cumulative distribution of `y`. */
   readonly x?: string;
@@ -253,10 +253,12 @@ export function resolveScenario(file: ScenarioFile, given: Point): Readonly<Reco
   const plain = toPlain(settings) as Record<string, unknown>;
   for (const [key, { defaults }] of Object.entries(file.model.keys))
     if (defaults !== undefined) plain[key] = { ...defaults, ...(plain[key] as object | undefined) };
-  file.model.check?.(plain, (key, what, suggestion) => {
+  const fail: Fail = (key, what, suggestion) => {
     const at = file.tree.entries.get(key)?.keyAt ?? file.tree.at;
     throw scenarioError(at, what, suggestion);
-  });
+  };
+  Object.assign(plain, file.model.derive?.(plain, fail));
+  file.model.check?.(plain, fail);
   return plain;
 }
 
@@ -345,7 +347,7 @@ function checkNames(file: ScenarioFile, metrics: readonly string[], hasOwnMetric
   checkAll(
     'plots',
     plots.map(({ x, y }) => x ?? y),
-    [...file.metrics, ...Object.keys(file.parameters)],
+    [...file.metrics, ...Object.keys(file.parameters), ...('peers' in file.model.keys ? ['peers'] : [])],
     'parameter or metric',
   );
   const wanted = file.thresholds.map((threshold) => threshold.metric);

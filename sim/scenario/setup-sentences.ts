@@ -25,10 +25,20 @@ const percent = (share: unknown) => `${Number((100 * Number(share ?? 0)).toPreci
 const seconds = (ms: unknown) => `${Number(ms) / 1_000} s`;
 const fileName = (path: string | undefined) => path && basename(path);
 
-export function describeSetup(about: ScenarioAbout, all: Settings): readonly string[] {
+/** @param questionCounts the number of questions in each run of a team */
+export function describeSetup(
+  about: ScenarioAbout,
+  all: Settings,
+  questionCounts: readonly number[],
+): readonly string[] {
   const sentences =
     about.model.name === 'peers'
-      ? [...describeAgents(all), describeGraph(all), ...describeNetwork(all), ...describePhases(all)]
+      ? [
+          ...describeAgents(all, questionCounts),
+          describeGraph(all),
+          ...describeNetwork(all),
+          ...describePhases(all),
+        ]
       : [describeFixed('The fixed parameters', all), ...describeNetwork(all)];
   return sentences.filter((sentence) => typeof sentence === 'string');
 }
@@ -53,8 +63,8 @@ function describeFixed(subject: string, all: readonly object[]): string | false 
   return fixed.length > 0 && `${subject} were ${joinWords(fixed)}.`;
 }
 
-function describeAgents(all: Settings): readonly (string | false)[] {
-  if (all[0]?.agents !== undefined) return describeTeam(all);
+function describeAgents(all: Settings, questionCounts: readonly number[]): readonly (string | false)[] {
+  if (all[0]?.agents !== undefined) return describeTeam(all, questionCounts);
   const code = either(all, ({ behaviour, program }) => fileName(behaviour ?? program));
   const populations = either(all, ({ population }) =>
     typeof population === 'object'
@@ -76,7 +86,7 @@ function describeAgents(all: Settings): readonly (string | false)[] {
   ];
 }
 
-function describeTeam(all: Settings): readonly (string | false)[] {
+function describeTeam(all: Settings, questionCounts: readonly number[]): readonly (string | false)[] {
   const groups = all.flatMap(({ agents = [] }) => agents);
   const size = either(
     all,
@@ -88,13 +98,14 @@ function describeTeam(all: Settings): readonly (string | false)[] {
   const voters = either(all, ({ ask: { vote = 0 } = {} }) =>
     vote > 1 ? `a vote of ${vote} agents` : 'the team’s lead agent',
   );
+  const questions = `${joinWords(questionCounts, 'or')} ${questionCounts.every((count) => count === 1) ? 'question' : 'questions'}`;
   return [
     `A team of ${size} agents, defined in ${joinWords(groups.map(({ file }) => fileName(file)))}, ran on ${either(all, ({ peers }) => peers)} nodes.`,
     ...scripted.map(
       ([says, own]) =>
-        `Of these agents, ${either(own, ({ count = 'a group' }) => count)} always responded “${says}” instead of calling the LLM for free text.`,
+        `Of these agents, ${either(own, ({ count = 'a group' }) => count)} always gave the fixed answer “${says}”, which costs no LLM call and no tokens.`,
     ),
-    `The team was asked questions from ${either(all, ({ cases }) => fileName(cases))} one after the other, and ${voters} decided each answer.`,
+    `The team was asked ${questions} from ${either(all, ({ cases }) => fileName(cases))} one after the other, and ${voters} decided each answer.`,
   ];
 }
 

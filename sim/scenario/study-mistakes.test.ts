@@ -3,6 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
+import { parseCases } from '../../analysis/cases.ts';
 import { drawPlot } from '../../analysis/plot.ts';
 import { openScenario } from './built-in.ts';
 import { runExperiment } from './experiment.ts';
@@ -11,7 +12,7 @@ const folder = mkdtempSync(join(tmpdir(), 'ampmesh-mistakes-'));
 afterAll(() => rmSync(folder, { recursive: true }));
 
 /** Runs ten agents that perform `start` once all have joined. The scenario has no `network`. */
-async function study(name: string, start: string, keys = '', observe = '') {
+async function study(name: string, start: string, keys = '', observe = '', peers = 'peers: 10') {
   const path = join(folder, name);
   writeFileSync(
     `${path}.ts`,
@@ -20,7 +21,7 @@ export function observe({ totalOf, timeUntil }) { ${observe} }`,
   );
   writeFileSync(
     `${path}.yaml`,
-    `name: ${name}\nquestion: Why?\nmodel: peers\nmode: light\npeers: 10\nseeds: 1..3\nbehaviour: ${path}.ts
+    `name: ${name}\nquestion: Why?\nmodel: peers\nmode: light\n${peers}\nseeds: 1..3\nbehaviour: ${path}.ts
 phases: { bootMs: 100, runMs: 1000, settleMs: 0 }\nmetrics: [informed, deliveredShare]\n${keys}`,
   );
   const { summary } = await runExperiment(openScenario(`${path}.yaml`), {
@@ -39,7 +40,9 @@ test('an unused parameter and a short edge list get warnings, not a null result'
     "c.measure('informed', 0.5)",
     `parameters: { p: 0, other: 0 }\nsweep: { p: [0.1, 0.5] }\ntopology: { kind: file, path: ${join(folder, 'edges.csv')} }`,
   );
-  expect(report).toMatch(/`\$p` is used nowhere.*only 4 nodes, but `peers` is 10.*not tested against p/s);
+  expect(report).toMatch(
+    /<code>\$p<\/code> is used nowhere.*only 4 nodes, but <code>peers<\/code> is 10.*not tested against p/s,
+  );
   expect(report).not.toContain('$other');
 });
 
@@ -101,4 +104,34 @@ test('no exponent is fitted to censored runs', async () => {
 test('the axis of values that are never negative begins at 0', () => {
   const lines = [{ name: '', points: [{ x: 1, y: 0.1, low: -0.1, high: 0.9 }] }];
   expect(drawPlot({ title: '', xName: '', yName: '', lines })).not.toMatch(/>−\d/);
+});
+
+test('no exponent is fitted and no longer run is advised if every message was refused', async () => {
+  const keys =
+    'parameters: { n: 1 }\nsweep: { n: [1, 2, 3] }\nplots: [{ x: n, y: informed, scale: log-log }]';
+  const send = "c.send({ type: 'question', to: c.neighbours()[0], content: 1 });";
+  for (const isReached of [true, false]) {
+    const { report } = await study(`number-${isReached}`, send, keys, `timeUntil('informed', ${isReached})`);
+    expect(report).toContain('because every message was refused');
+    expect(report).not.toMatch(/scales as|fitted exponent|Exponents were|runMs/);
+  }
+});
+
+test('edge lists of different sizes set `peers`, which can be the x axis of a fit', async () => {
+  const paths = [2, 4, 8].map((size) => {
+    const path = join(folder, `star-${size}.csv`);
+    writeFileSync(path, Array.from({ length: size - 1 }, (_, at) => `1,${at + 2}\n`).join(''));
+    return path;
+  });
+  const keys = `parameters: { edges: ${paths[0]}, k: 1 }\nsweep: { edges: [${paths}], k: [1, 2] }
+topology: { kind: file, path: $edges }\nplots: [{ x: peers, y: informed, scale: log-log }]`;
+  const { report, read } = await study('sizes', "c.count('informed')", keys, '', '');
+  for (const k of [1, 2]) expect(report).toContain(`informed at k=${k} scales as peers^1.00`);
+  expect(read('figures/informed-by-peers-log-log.csv')).toMatch(/^edges,k,peers,mean.*star-8\.csv,2,8,8,/s);
+  await expect(study('no-size', '', '', '', '')).rejects.toThrow('`peers` is missing');
+});
+
+test('questions in a CSV file get an error that lists the supported formats', () => {
+  writeFileSync(join(folder, 'questions.csv'), 'ask,answers\nWhy?,So\n');
+  expect(() => parseCases(join(folder, 'questions.csv'))).toThrow(/AMP-1502.*YAML.*JSON Lines/);
 });

@@ -69,15 +69,17 @@ export function summarise(
 ): Summary {
   const readers = file.metrics.map((metric) => {
     const unit = unitOf(runs, metric);
-    return { metric, unit, read: sampleReader(runs, metric, unit), type: typeOf(file, runs, metric) };
+    const read = sampleReader(runs, metric, unit);
+    const isSigned = read(runs).some((value) => value < 0);
+    return { metric, unit, read, isSigned, type: typeOf(file, runs, metric) };
   });
   const points = groupByPoint(runs).map((group): PointSummary => {
     const degrees = group.flatMap(({ result }) => result.graph?.meanDegree ?? []);
-    const metrics = readers.flatMap(({ metric, unit, read, type }) => {
+    const metrics = readers.flatMap(({ metric, unit, read, isSigned, type }) => {
       const values = read(group);
       if (values.length === 0) return [];
       const cells = observationsOf(group, metric, unit).map((one) => cellsOf([one], metric));
-      const described = roundAll(describeSample(values, type, unit, cells));
+      const described = roundAll(describeSample(values, type, unit, cells, isSigned));
       const censored = countCensored(group, metric);
       return [[metric, censored === 0 ? described : { ...described, censored }] as const];
     });

@@ -17,9 +17,11 @@ const folder = mkdtempSync(join(tmpdir(), 'ampmesh-teams-'));
 afterAll(() => rmSync(folder, { recursive: true }));
 const write = (name: string, content: string) => writeFileSync(join(folder, name), content);
 
-async function sweep(out: string): Promise<Summary> {
+async function sweep(out: string, calls: RegExp): Promise<Summary> {
   const words = [locate('cli/ampmesh.js'), 'sim', 'sweep', 'team.yaml', '--json', '-j', '1', '--out', out];
-  return JSON.parse((await promisify(execFile)(process.execPath, words, { cwd: folder })).stdout);
+  const { stdout, stderr } = await promisify(execFile)(process.execPath, words, { cwd: folder });
+  expect(stderr).toMatch(calls);
+  return JSON.parse(stdout);
 }
 
 /** Answers from its instructions if they name the city. Otherwise it reads a file with a tool. */
@@ -76,7 +78,9 @@ cases: cases.yaml
 ask: { vote: 3, callMs: recorded }
 phases: { bootMs: 100, runMs: 600000, settleMs: 0 }`,
   );
-  const first = await sweep('first').finally(() => server.close());
+  const first = await sweep('first', / 0 replayed from cases\.answers\.jsonl, [1-9]\d* new/).finally(() =>
+    server.close(),
+  );
   expect(first.points.map(({ metrics }) => metrics.accuracy!.mean)).toEqual([1, 0]);
   expect(readFileSync(join(folder, 'cases.answers.jsonl'), 'utf8')).toContain('"tool":"read_text_file"');
   expect(readFileSync(join(folder, 'first/figures/accuracy-by-tokens.svg'), 'utf8')).toContain(
@@ -84,9 +88,9 @@ phases: { bootMs: 100, runMs: 600000, settleMs: 0 }`,
   );
   const answers = readFileSync(join(folder, 'first/answers.jsonl'), 'utf8').trim().split('\n');
   expect(answers.map((line) => JSON.parse(line).liars.length)).toEqual([1, 1, 2, 2]);
-  expect(readFileSync(join(folder, 'first/report.html'), 'utf8')).toContain(
-    'took part in 4 of the 4 answers',
+  expect(readFileSync(join(folder, 'first/report.html'), 'utf8')).toMatch(
+    /^(?!.*took part in).*was asked 2 questions/s,
   );
   rmSync(join(folder, 'notes'), { recursive: true });
-  expect({ ...(await sweep('second')), folder: 'first' }).toEqual(first);
+  expect({ ...(await sweep('second', / [1-9]\d* replayed from .*, 0 new/)), folder: 'first' }).toEqual(first);
 });
