@@ -6,6 +6,8 @@ export const topicMark = 'amp/topic';
 export const needsMark = 'amp/needs';
 /** On a job request: the id of the detached job that it recruits a team for. */
 export const detachedMark = 'amp/detached';
+/** On a `cancel` that withdraws an approval request: `{ verdict, by }`, if a person answered it elsewhere. */
+export const answeredMark = 'amp/answered';
 
 /** Topic names reserved by the node. */
 export const nodeTopics: readonly unknown[] = ['messages', 'events', 'graph', 'document'];

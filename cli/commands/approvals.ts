@@ -4,6 +4,7 @@ import { stringify } from 'yaml';
 import type { NodeAccess } from '../../node/local/local-nodes.ts';
 import { readView, request } from '../../node/local/node-client.ts';
 import type { PendingApproval } from '../../node/runtime/decisions/index.ts';
+import { summariseAnswer } from '../../protocol/decisions/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { Envelope } from '../../protocol/messages.ts';
 import { printableLine } from '../../protocol/printable.ts';
@@ -69,7 +70,7 @@ async function list(flags: ApprovalFlags): Promise<void> {
       ...field('question', question),
       ...field('touches', describeTarget(one)),
       ...field('options', options.join(', ')),
-      ...field('answer', given === undefined ? '' : `${given.verdict} ${given.option ?? ''}`),
+      ...field('answer', given === undefined ? '' : summariseAnswer(given)),
     );
   }
 }
@@ -97,7 +98,8 @@ async function show(id: string, flags: ApprovalFlags): Promise<void> {
     else if (one.opinions !== undefined)
       print('opinions', block(JSON.stringify(one.opinions, null, 2), quoted));
   }
-  if (one.answer !== undefined) field('answer', JSON.stringify(one.answer));
+  if (one.answer !== undefined)
+    field('answer', one.answer.isWithdrawn ? summariseAnswer(one.answer) : JSON.stringify(one.answer));
 }
 
 /** Names the requesting agent. Agents choose their own names, so the end of the DID is appended. */

@@ -7,6 +7,7 @@
  * machine.step({ type: 'ballot-received', atMs, ballot });
  * ```
  */
+export { type ApprovalAnswer, summariseAnswer, withdrawnPrefix } from './approval-answer.ts';
 export { type BallotEffect, type BallotInput, BallotMachine, ballotBucket } from './ballot-machine.ts';
 export {
   convergenceDefault,

@@ -3,6 +3,7 @@ import { QueueLink } from '../../client/queue/index.ts';
 import type { IntegrationHost } from '../../node/http/integrations.ts';
 import { authorize, hasRight, maySeeEvent, type Route, rightNames } from '../../node/permissions/index.ts';
 import type { MeshEvent } from '../../node/runtime/core/index.ts';
+import { summariseAnswer } from '../../protocol/decisions/index.ts';
 import type { QueueStats } from '../../protocol/queue/index.ts';
 import type { Attention, ShownJob, ShownNode, ShownNow } from '../../web/api-types.ts';
 import type { JobViews } from './jobs.ts';
@@ -173,13 +174,7 @@ export function openNow(
         : {
             at: answer.at,
             job: jobOf(work),
-            how: [
-              `${answer.verdict === 'approve' ? 'Approved' : 'Denied'}${answer.by ? ` by ${answer.by}` : ''}`,
-              answer.option,
-              answer.reason,
-            ]
-              .filter(Boolean)
-              .join(': '),
+            how: summariseAnswer(answer),
             text,
           },
     );

@@ -200,6 +200,11 @@ describe('the backbone', () => {
       approvals.answer(open!.id, { verdict: 'approve' });
       expect((await flows.result(id)).end).toBe('complete');
       expect(tasksOf(worker)).toEqual(['a', 'b', 'undo did b', 'b']);
+      expect(approvals.list().map(({ answer }) => answer)).toMatchObject([
+        { verdict: 'approve' },
+        { isWithdrawn: true, reason: 'withdrawn: replaced by a newer request' },
+        { verdict: 'deny', isReported: true, reason: 'not today' },
+      ]);
     },
   );
 

@@ -4,6 +4,7 @@
  */
 import { AmpError } from '../../../protocol/errors.ts';
 import { oneLine } from '../../../protocol/fence.ts';
+import { answeredMark } from '../../../protocol/own-marks.ts';
 import type { TaskNote } from '../../../protocol/queue/task-record.ts';
 import { sendOrReport, sleep } from '../../connection/index.ts';
 import { openApprovals } from '../../decisions/index.ts';
@@ -39,11 +40,12 @@ export async function awaitPerson(
   const key = `${run.key}/${asked.id}`;
   const known = journal.find('decided', key);
   if (known !== undefined) return known;
-  const withdraw = (task: string) => sendOrReport(agent, { type: 'cancel', to: agent.did, task });
+  const withdraw = (task: string, why: ReturnType<typeof explainWithdrawal>) =>
+    sendOrReport(agent, { type: 'cancel', to: agent.did, task, ...why });
 
   async function escalate(id: string): Promise<void> {
     for (const { message, node } of journal.list('asked', key))
-      if (node === agent.node) await withdraw(message);
+      if (node === agent.node) await withdraw(message, { reason: 'replaced by a newer request' });
     const { question, options } = journal.add('asked', key, { ...asked, message: id, node: agent.node });
     await journal.kept();
     const shown = [...run.scope]
@@ -93,8 +95,21 @@ export async function awaitPerson(
     await Promise.allSettled(waits);
     approvals.stop();
     const last = journal.find('asked', key);
-    if (last !== undefined && !run.lost.aborted) await withdraw(last.message);
+    if (last !== undefined && !run.lost.aborted)
+      await withdraw(last.message, explainWithdrawal(journal.find('decided', key)));
   }
+}
+
+/** Returns the fields of a `cancel` message that tell the approval queue how the question ended. */
+function explainWithdrawal(decision: FlowDecision | undefined): {
+  reason?: string;
+  ext?: Record<string, unknown>;
+} {
+  if (decision === undefined) return {};
+  const { isApproved, text, by, name } = decision;
+  const answered = { verdict: isApproved ? 'approve' : 'deny', by: oneLine(name ?? by, 100) };
+  // A timeout has no author, and is not a person's denial.
+  return { ...(text && { reason: oneLine(text, 1_000) }), ...(by && { ext: { [answeredMark]: answered } }) };
 }
 
 /**

@@ -1,14 +1,18 @@
 /** The human approval queue: escalated questions, undecided votes, and messages held at an approval gate. */
+import * as z from 'zod';
 import type { Did, MessageId } from '../../../protocol/brand.ts';
 import {
   type Approval,
+  type ApprovalAnswer,
   type DecisionRecord,
   decisionDomains,
   type Escalation,
+  withdrawnPrefix,
 } from '../../../protocol/decisions/index.ts';
 import { accept, type Checked, refuse } from '../../../protocol/errors.ts';
 import { createMessageId } from '../../../protocol/message-id.ts';
-import type { Draft, Envelope } from '../../../protocol/messages.ts';
+import type { Draft, Envelope, EnvelopeOf } from '../../../protocol/messages.ts';
+import { answeredMark } from '../../../protocol/own-marks.ts';
 import { signObject } from '../../../protocol/signing.ts';
 import type { PeerCore, SealedEnvelope } from '../core/index.ts';
 import { describeMessage } from '../core/index.ts';
@@ -21,7 +25,9 @@ const approvalsMax = 500;
 /** Limit per agent or issued token, so that one client cannot fill the queue. A heuristic value. */
 const waitingPerAgentMax = 100;
 
-const withdrawn = 'withdrawn: the work that asked has ended, and nothing was done';
+/** Earlier releases stored this reason for every withdrawal, even if the action was approved elsewhere and ran. */
+const legacyReason = 'withdrawn: the work that asked has ended, and nothing was done';
+const reportedSchema = z.object({ verdict: z.enum(['approve', 'deny']), by: z.string().max(100).optional() });
 
 /** One request for human approval. */
 export interface PendingApproval {
@@ -45,17 +51,6 @@ export interface PendingApproval {
   /** For a message held at a gate: the signed message text. */
   readonly held?: string;
   readonly answer?: ApprovalAnswer;
-}
-
-export interface ApprovalAnswer {
-  readonly verdict: 'approve' | 'deny';
-  readonly option?: string;
-  readonly reason?: string;
-  /** Who answered: the name entered in the web UI, followed by the token's name. */
-  readonly by?: string;
-  readonly at: number;
-  /** For a decision: the signed approval, which can be verified offline. */
-  readonly approval?: Approval;
 }
 
 export interface HeldListener {
@@ -85,8 +80,8 @@ export interface ApprovalService {
   queue(envelope: Envelope): void;
   /** Queues a decision that a local agent opened and that ended without a result. */
   queueDecision(asker: LocalAgent, decision: DecisionRecord, escalation: Escalation): void;
-  /** Marks a request as denied because its agent stopped waiting, so that nobody approves an action that cannot run. */
-  withdraw(agent: Did, id: string): void;
+  /** Closes a request whose agent stopped waiting, so that nobody gives an answer that has no effect. */
+  withdraw(cancel: EnvelopeOf<'cancel'>): void;
   /** Newest first. */
   list(): readonly PendingApproval[];
   /** Records a person's answer and sends the requesting agent a signed `approve` message. */
@@ -99,7 +94,7 @@ export function createApprovalService(
 ): ApprovalService {
   const waiting = new Map<string, PendingApproval>();
   for (const row of core.store.scan(approvalBucket, '', '', Number.MAX_SAFE_INTEGER))
-    waiting.set(row.key, JSON.parse(row.value as string) as PendingApproval);
+    waiting.set(row.key, readApproval(row.value as string));
 
   function tokenOf(agent: Did): string | undefined {
     const access = local.get(agent)?.link?.access;
@@ -156,10 +151,16 @@ export function createApprovalService(
     });
   }
 
-  function withdraw(agent: Did, id: string): void {
-    const one = waiting.get(id);
-    if (one?.from !== agent || one.answer !== undefined) return;
-    keep({ ...one, answer: { verdict: 'deny', reason: withdrawn, at: core.clock.nowMs() } });
+  function withdraw({ from, task, reason, ext }: EnvelopeOf<'cancel'>): void {
+    const one = waiting.get(task);
+    if (one?.from !== from || one.answer !== undefined) return;
+    const at = core.clock.nowMs();
+    const reported = reportedSchema.safeParse(ext?.[answeredMark]).data;
+    // A held message or a decision can only be answered at this node.
+    if (reported === undefined || (one.held ?? one.decisionHash) !== undefined)
+      return keep({ ...one, answer: withdrawalAt(at, reason) });
+    const { verdict, by } = reported;
+    keep({ ...one, answer: { verdict, ...(by && { by }), ...(reason && { reason }), at, isReported: true } });
   }
 
   function hold(agent: LocalAgent, { envelope, text }: SealedEnvelope): boolean {
@@ -213,7 +214,7 @@ export function createApprovalService(
   function answer(id: string, given: Parameters<ApprovalService['answer']>[1]): Checked<PendingApproval> {
     const one = waiting.get(id);
     if (one === undefined) return refuse('AMP-1859', `No approval request has the id ${id}.`, 'id');
-    if (one.answer?.reason === withdrawn) return refuse('AMP-1859', `${id} was ${withdrawn}.`, 'id');
+    if (one.answer?.isWithdrawn) return refuse('AMP-1859', `${id} was ${one.answer.reason}.`, 'id');
     if (one.answer !== undefined) return refuse('AMP-1859', `${id} was answered already.`, 'id');
     const { verdict, option, reason } = given;
     if (option !== undefined && !one.options.includes(option))
@@ -266,6 +267,15 @@ export function createApprovalService(
   }
 
   return { admit, hold, queue, queueDecision, withdraw, list: () => [...waiting.values()].reverse(), answer };
+}
+
+function withdrawalAt(at: number, why = 'the requester no longer waits for an answer here'): ApprovalAnswer {
+  return { verdict: 'deny', reason: withdrawnPrefix + why, at, isWithdrawn: true };
+}
+
+function readApproval(text: string): PendingApproval {
+  const one = JSON.parse(text) as PendingApproval;
+  return one.answer?.reason === legacyReason ? { ...one, answer: withdrawalAt(one.answer.at) } : one;
 }
 
 function withoutGaps(facts: Readonly<Record<string, unknown>>): Readonly<Record<string, unknown>> {

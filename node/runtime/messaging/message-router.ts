@@ -61,7 +61,7 @@ export class MessageRouter {
       if (space === undefined) return;
     }
     if (envelope.type === 'cancel' && envelope.to === agent.did)
-      this.#parts.deciding.approvals.withdraw(agent.did, envelope.task);
+      this.#parts.deciding.approvals.withdraw(envelope);
     if (typeof envelope.to === 'string') return this.#sendTo(agent, message, [envelope.to as Did]);
     if (typeof envelope.to === 'object' && 'capability' in envelope.to)
       return this.#sendToCapable(agent, message, envelope.to, needs.value);

@@ -2,6 +2,7 @@
 import { h } from 'preact';
 import type { Known } from '../../../client/graph/index.ts';
 import { sumSpent } from '../../../node/observability/job-note.ts';
+import { describeAnswer } from '../../../protocol/decisions/approval-answer.ts';
 import type { ShownAgents, ShownNow } from '../../api-types.ts';
 import { claimPlace, drawClaim, statusBadge, useClaims, useMemory, useNames } from '../claims.ts';
 import {
@@ -17,7 +18,7 @@ import { usePolled } from '../parts/node-calls.ts';
 import { badge, card, div, li, pageLink, para, small, tonedCard, ul } from '../parts/tags.ts';
 import { useFirst } from '../parts/widgets.ts';
 import type { JobMoment } from './job-snapshot.ts';
-import { nameIn } from './steps.ts';
+import { answerLabels, nameIn } from './steps.ts';
 
 const holdUpsMax = 3;
 
@@ -142,8 +143,9 @@ function AwayAgents() {
 export function drawDecisions({ story }: JobMoment, atMs: number) {
   const rows = story.approvals.flatMap(({ question, answer }) => {
     if (answer === undefined || answer.at > atMs) return [];
-    const facts = [answer.by && `by ${answer.by}`, momentText(answer.at), answer.option, answer.reason];
-    const verdict = answer.verdict === 'approve' ? badge('good', 'Approved') : badge('fault', 'Denied');
+    const { outcome, who, why } = describeAnswer(answer);
+    const facts = [who.trim(), momentText(answer.at), why];
+    const verdict = badge(answerLabels[outcome].tone, outcome);
     return li(
       '',
       div('row', verdict, facts.filter(Boolean).join(' · ')),

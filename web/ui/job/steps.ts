@@ -2,12 +2,19 @@
 import { readableText } from '../../../client/answer/index.ts';
 import type { JobNote } from '../../../node/observability/job-note.ts';
 import type { Did } from '../../../protocol/brand.ts';
+import { describeAnswer } from '../../../protocol/decisions/approval-answer.ts';
 import { speakerOf } from '../../../protocol/job/job-notes.ts';
 import type { Envelope } from '../../../protocol/messages.ts';
 import type { JobStory } from '../../api-types.ts';
 import { inPercent } from '../parts/format.ts';
 import type { Tone } from '../parts/tags.ts';
 import { doingOf } from './blockers.ts';
+
+export const answerLabels = {
+  Approved: { verb: 'gets approval', tone: 'good' },
+  Denied: { verb: 'is denied', tone: 'fault' },
+  Withdrawn: { verb: 'withdraws its request', tone: 'plain' },
+} as const;
 
 export interface JobStep {
   readonly id: string;
@@ -66,13 +73,9 @@ export function listSteps(story: JobStory): readonly JobStep[] {
         question,
       ]);
     if (answer === undefined) continue;
-    const [verb, tone] =
-      answer.verdict === 'approve' ? (['gets approval', 'good'] as const) : (['is denied', 'fault'] as const);
-    add({ id: `answer ${id}`, at: answer.at, agent, causes: [id] }, [
-      answer.by ? `${verb} by ${answer.by}` : verb,
-      tone,
-      answer.reason,
-    ]);
+    const { outcome, who, why } = describeAnswer(answer);
+    const { verb, tone } = answerLabels[outcome];
+    add({ id: `answer ${id}`, at: answer.at, agent, causes: [id] }, [verb + who, tone, why]);
   }
   return steps.sort((a, b) => a.at - b.at);
 }
