@@ -1,7 +1,13 @@
 /** `ampmesh flow`: runs workflows defined in YAML. */
 import type { Command } from 'commander';
 import type { Agent } from '../../client/connection/index.ts';
-import { type FlowShown, type Flows, openFlows } from '../../client/workflow/index.ts';
+import {
+  describeFlowState,
+  describeListedRun,
+  type FlowShown,
+  type Flows,
+  openFlows,
+} from '../../client/workflow/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { TaskRecord } from '../../protocol/queue/task-record.ts';
 import { exitCodes } from '../exit.ts';
@@ -19,13 +25,7 @@ import {
 } from '../workflows/file-commands.ts';
 import { deliverFlow, followFlow } from '../workflows/follow-flow.ts';
 import { readSetFlags } from '../workflows/read-flow-file.ts';
-import {
-  describeFlowQuestion,
-  describeFlowRun,
-  describeFlowState,
-  printFlow,
-  printFlowStep,
-} from '../workflows/show-flow.ts';
+import { describeFlowQuestion, printFlow, printFlowStep } from '../workflows/show-flow.ts';
 
 interface AboutRun {
   readonly agent: Agent;
@@ -230,16 +230,7 @@ async function list(flows: Flows, flags: FlowFlags): Promise<void> {
 
 async function describeRuns(flows: Flows, tasks: readonly TaskRecord[]) {
   const runs = [];
-  for (const { id, label = '', addedAt, reason } of tasks) {
-    // The order of a run that its carrier gave up may be unreadable.
-    const shown = reason === undefined ? await flows.show(id) : undefined;
-    runs.push({
-      id,
-      addedAt,
-      flow: shown ? describeFlowRun(shown) : label,
-      state: shown ? describeFlowState(shown) : `failed: ${reason}`,
-    });
-  }
+  for (const task of tasks) runs.push(await describeListedRun(flows, task));
   return runs;
 }
 

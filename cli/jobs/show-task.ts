@@ -1,23 +1,11 @@
 /** Formats tasks and jobs for the terminal. */
+import { describeTaskState, showMoment } from '../../client/queue/index.ts';
 import type { TaskPayload } from '../../protocol/queue/requests.ts';
 import type { TaskRecord, TaskShown } from '../../protocol/queue/task-record.ts';
 import { json, note, print, table } from '../screen.ts';
 import { type PersonFlags, showSpan } from './as-person.ts';
 
-/** Formats a timestamp in the local time zone. */
-export function showMoment(atMs: number): string {
-  return new Date(atMs).toLocaleString('sv');
-}
-
-export function describeTaskState(task: TaskRecord): string {
-  const { state, isDegraded, lease, dueAt, reason, blockedBy, question } = task;
-  if (lease !== undefined) return `working at ${lease.name}`;
-  if (state === 'waiting' && blockedBy !== undefined) return `waiting for ${blockedBy.join(', ')}`;
-  if (state === 'waiting' && question !== undefined) return `waiting for an answer: ${question}`;
-  if (state === 'waiting' && dueAt > Date.now() + 1_000) return `waiting until ${showMoment(dueAt)}`;
-  if (isDegraded === true) return 'done, degraded: a part is missing';
-  return reason === undefined ? state : `${state}: ${reason}`;
-}
+export { describeTaskState, showMoment };
 
 /** A terminal wraps a long reason. In a pipe a task stays one line, with the reason's beginning and end. */
 function shortenState(state: string): string {

@@ -8,7 +8,13 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { saveFile } from '../../agents/files/fetch-file.ts';
 import { createFileNames } from '../../agents/files/file-names.ts';
 import type { Agent } from '../../client/connection/index.ts';
-import { type FlowShown, type Flows, listEffects, outputText } from '../../client/workflow/index.ts';
+import {
+  describeFlowState,
+  type FlowShown,
+  type Flows,
+  listEffects,
+  outputText,
+} from '../../client/workflow/index.ts';
 import { countOf } from '../../protocol/count-of.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { oneLine } from '../../protocol/fence.ts';
@@ -16,13 +22,7 @@ import { exitCodes } from '../exit.ts';
 import { showSpan } from '../jobs/as-person.ts';
 import { block, command, json, type Line, note, print } from '../screen.ts';
 import { recordRun } from './past-runs.ts';
-import {
-  describeFlowCost,
-  describeFlowEntry,
-  describeFlowQuestion,
-  describeFlowState,
-  flowMargin,
-} from './show-flow.ts';
+import { describeFlowCost, describeFlowEntry, describeFlowQuestion, flowMargin } from './show-flow.ts';
 
 /** The run is polled, because a queue notifies clients only of a task's end, not of its checkpoints and questions. */
 const lookMs = { working: 250, resting: 1_000 } as const;

@@ -1,9 +1,16 @@
 /** Formats workflow runs for the terminal. */
-import { type FlowCost, type FlowEntry, type FlowShown, outputText } from '../../client/workflow/index.ts';
+import {
+  describeFlowRun,
+  describeFlowState,
+  type FlowCost,
+  type FlowEntry,
+  type FlowShown,
+  outputText,
+} from '../../client/workflow/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { printableLine } from '../../protocol/printable.ts';
 import { suggest } from '../../protocol/suggest.ts';
-import { describeTaskState, showMoment } from '../jobs/show-task.ts';
+import { showMoment } from '../jobs/show-task.ts';
 import { block, command, json, type Line, print, table } from '../screen.ts';
 
 /** The prefix of each line that an agent wrote. */
@@ -17,30 +24,6 @@ export function describeFlowCost({ tasks, tokens, cost }: FlowCost): string {
     cost > 0 && `cost ${Number(cost.toFixed(6))}`,
   ];
   return parts.filter(Boolean).join(', ');
-}
-
-export function describeFlowState({ end, questions, standing, task, entries }: FlowShown): string {
-  if (end !== undefined) return end;
-  const halted = entries.find((one) => one.type === 'halted');
-  const waits = questions[0] && `waits for a person: ${printableLine(questions[0].question, 100)}`;
-  if (
-    halted !== undefined &&
-    halted.end !== 'complete' &&
-    (standing === undefined || standing.current?.isTelling === false)
-  )
-    return `${halted.end}, and its undo ${waits ?? 'is running'}`;
-  if (waits !== undefined) return waits;
-  const left = standing?.gaps.filter((gap) => gap.left !== undefined).length ?? 0;
-  if (standing === undefined || standing.current !== undefined) return describeTaskState(task);
-  return `rests${standing.nextAt ? ` until ${showMoment(standing.nextAt)}` : ''}${left > 0 ? `; left to a person: ${left}` : ''}`;
-}
-
-/** The workflow's name and the input values that distinguish this run. */
-export function describeFlowRun({ task, order }: FlowShown): string {
-  const values = Object.entries(order.set ?? {}).map(
-    ([name, value]) => `${name}=${printableLine(outputText(value), 30)}`,
-  );
-  return printableLine([task.label, ...values].join(' '), 100);
 }
 
 /** A line of the timeline; none for bookkeeping. */

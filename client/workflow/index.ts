@@ -25,6 +25,7 @@ export {
 } from './definition/flow-fields.ts';
 export { fillIn, listPlaceholders, outputText } from './definition/placeholders.ts';
 export { hasEffect, isStrictStep, listSought } from './definition/step-references.ts';
+export { describeFlowRun, describeFlowState, describeListedRun } from './describe-run.ts';
 export type { FlowReport, StepReport } from './flow-report.ts';
 export { carryFlows } from './flow-runner.ts';
 export { followRules, readMeshRules, setMeshRules } from './mesh-rules.ts';

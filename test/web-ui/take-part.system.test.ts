@@ -144,6 +144,7 @@ describe.runIf(hasChromium)('a person at the web UI', { timeout: 180_000 }, () =
     };
     await openFlows(asker).start({ name: 'Month end', steps });
     await go('Jobs');
+    await region('Workflow runs').getByText('waits for a person').waitFor();
     await page.getByRole('link', { name: 'Month end' }).click();
     await region('Steps').getByText('All is booked.').waitFor();
     await inspect('flow');

@@ -30,11 +30,17 @@ const tones: Readonly<Record<string, Tone>> = {
   done: 'good',
   complete: 'good',
   working: 'busy',
+  'waits for a person': 'warning',
   running: 'busy',
   failed: 'fault',
   'not undone': 'fault',
 };
 const stateBadge = (state: string) => badge(tones[state] ?? 'plain', state);
+/** A badge does not wrap, so the details of a run's state, such as its question, follow the badge. */
+function drawRunState(state: string) {
+  const [, name = state, details] = /^(.*?)(?:[:,;] | (?=at |until ))(.*)$/s.exec(state) ?? [];
+  return [stateBadge(name), small(details)];
+}
 const spentText = ({ tasks, cost }: ShownRun['spent']) =>
   `${counted(tasks, 'task')}${cost > 0 ? `, cost ${costText(cost)}` : ''}`;
 
@@ -42,9 +48,9 @@ export function FlowsCard() {
   const { value = [], error } = usePolled<ListedRuns>('page/flows', 5_000);
   const [runs, more] = useFirst(value, 5);
   if (runs.length === 0 && error === undefined) return null;
-  const rows = runs.map(({ id, label, addedAt, endedAt }) => [
-    pageLink(`flows/${encodeURIComponent(id)}`, label),
-    stateBadge(endedAt === undefined ? 'running' : 'ended'),
+  const rows = runs.map(({ id, label, flow, state, addedAt }) => [
+    pageLink(`flows/${encodeURIComponent(id)}`, flow || label),
+    drawRunState(state),
     momentText(addedAt),
   ]);
   return card('Workflow runs', failure(error), rowsTable(['Workflow', 'State', 'Started'], rows), more);
@@ -71,10 +77,10 @@ export function FlowRunView({ id }: { readonly id: string }) {
     div(
       '',
       pageLink('jobs', '← Jobs'),
-      h1('', run.label),
+      h1('', run.flow || run.label),
       para(
         'row',
-        stateBadge(run.end ?? 'running'),
+        drawRunState(run.state),
         small(`Started ${momentText(run.addedAt)} · ${spentText(run.spent)}`),
         run.reason,
       ),

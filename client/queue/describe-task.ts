@@ -1,0 +1,17 @@
+/** The state of a task in words, for the command line and the web UI. */
+import type { TaskRecord } from '../../protocol/queue/task-record.ts';
+
+/** Formats a timestamp in the local time zone. */
+export function showMoment(atMs: number): string {
+  return new Date(atMs).toLocaleString('sv');
+}
+
+export function describeTaskState(task: TaskRecord): string {
+  const { state, isDegraded, lease, dueAt, reason, blockedBy, question } = task;
+  if (lease !== undefined) return `working at ${lease.name}`;
+  if (state === 'waiting' && blockedBy !== undefined) return `waiting for ${blockedBy.join(', ')}`;
+  if (state === 'waiting' && question !== undefined) return `waiting for an answer: ${question}`;
+  if (state === 'waiting' && dueAt > Date.now() + 1_000) return `waiting until ${showMoment(dueAt)}`;
+  if (isDegraded === true) return 'done, degraded: a part is missing';
+  return reason === undefined ? state : `${state}: ${reason}`;
+}
