@@ -9,7 +9,7 @@ import { teamAnswer } from '../../protocol/job/team.ts';
 import type { Requirement } from '../../protocol/messages.ts';
 import { baseCommitMark, detachedMark, needing } from '../../protocol/own-marks.ts';
 import type { Agent, FoundAgent } from '../connection/index.ts';
-import { makeId } from '../connection/index.ts';
+import { makeId, sendOrReport } from '../connection/index.ts';
 import { findOwners, notFound } from '../documents/index.ts';
 import { connectSpace, inviteTo, type Space, teamContext } from '../space/index.ts';
 import type { AskInit, JobResult } from './ask-types.ts';
@@ -100,6 +100,15 @@ export async function runJob(
     },
   });
   const { offers } = gathered;
+  // A job without a space has no `dissolve` message, so this message tells the requester's node that the job ended.
+  let isEndOwed = resumed === undefined;
+  async function reportEnd(reason: 'no-team' | 'asker' | 'moved'): Promise<void> {
+    if (!isEndOwed || !agent.isUp) return;
+    isEndOwed = false;
+    await sendOrReport(agent, { type: 'cancel', to: agent.did, task: id, thread: id, reason });
+  }
+  const onAbort = () => void reportEnd('asker');
+  init.signal?.addEventListener('abort', onAbort);
   try {
     hooks.onAsked?.(id);
     if (resumed === undefined) {
@@ -122,7 +131,10 @@ export async function runJob(
         await gathered.untilReady({ isReopened: true });
       }
     }
-    if ((await hooks.givesWay?.(id)) === true) return undefined;
+    if ((await hooks.givesWay?.(id)) === true) {
+      await reportEnd('moved');
+      return undefined;
+    }
     if (offers.size === 0) throw await nobodyOffered(agent, init, gathered);
     const made = [...offers.values()];
     const team = await chooseTeam(agent, init, made, resumed?.space.view());
@@ -137,6 +149,7 @@ export async function runJob(
     for (const offer of first) asked.add(offer.agent);
     const requirements = mergeRequirements(first);
     const space = resumed?.space ?? (await openSpace(agent, init, { id, team, inherited }));
+    isEndOwed = false;
     const stopServing = budget.serve(space.id);
     if (resumed !== undefined) await budget.recount(space, resumed.spentOutside);
     init.onSpace?.(space);
@@ -224,6 +237,8 @@ export async function runJob(
     }
   } finally {
     gathered.stop();
+    init.signal?.removeEventListener('abort', onAbort);
+    await reportEnd('no-team');
   }
 }
 

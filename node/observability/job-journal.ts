@@ -190,6 +190,9 @@ export class JobJournal {
     const { space, at, id, to } = message;
     if (message.type === 'dissolve' && space === head.space)
       this.end(head, { at, how: message.reason.slice(0, 40) });
+    const isSeeking = head.isAskedHere && head.space === undefined && head.end === undefined;
+    if (isSeeking && message.type === 'cancel' && message.task === head.id)
+      this.end(head, { at, how: message.reason?.slice(0, 40) ?? 'no-team' });
     if (message.type !== 'invite' || typeof to !== 'string' || space === undefined) return;
     if (head.space === undefined && this.find(space) === undefined) {
       head.space = space;

@@ -2,20 +2,24 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { ask } from '../../client/index.ts';
+import { openIntegrations } from '../../server/integrations.ts';
 import { runDetachedWork } from '../../server/job-runner.ts';
 import { until } from '../harness/nodes.ts';
 import { openWorkshop, type Workshop } from '../models/workshop.ts';
 import { isLong } from '../tiers.ts';
+import { callRoute } from '../web-ui/scene.ts';
 
 vi.setConfig({ testTimeout: 120_000 });
 let shop: Workshop;
 let stopCarrying: () => Promise<void>;
 const flow = (...words: string[]) => shop.ampmesh(['flow', ...words], { node: 0 });
 const write = (name: string, text: string) => writeFileSync(join(shop.folder, name), text);
+const readPage = async (name: string) => (await callRoute(shop.mesh.nodes[0]!, `/page/${name}`)).json();
 const long = test.runIf(isLong);
 
 beforeAll(async () => {
-  shop = await openWorkshop([{}]);
+  shop = await openWorkshop([{ openIntegrations }]);
   stopCarrying = runDetachedWork(shop.mesh.nodes[0]!);
   const model = shop.model('plausible');
   await shop.start('writer', { can: 'Writes about software', model });
@@ -38,12 +42,27 @@ test('release.yaml is written, revised, approved and only then published', async
   const published = () => shop.server.calls.filter(({ prompt }) => prompt.text.includes('Publish it'));
   expect(run.said.stderr).toContain('Publish 1.4?');
   expect(published()).toEqual([]);
+  expect
+    .soft(await readPage('flows'))
+    .toMatchObject([{ flow: 'release version=1.4', state: expect.stringMatching(/^waits for a person/) }]);
   expect((await flow('approve', 'release').ended).stdout).toBe('approved: Publish 1.4?\n');
   expect(await run.ended).toMatchObject({ exitCode: 0, stdout: expect.stringContaining('Publish it') });
   expect(published().map(({ prompt }) => prompt.text)).toEqual([
     expect.stringMatching(/notes for 1\.4.*upgrades/),
   ]);
   expect(run.said.stderr).toMatch(/complete after .*; 7 tasks, [\d,]+ tokens/);
+  expect.soft(await readPage('flows')).toMatchObject([{ label: 'release', state: 'complete' }]);
+  expect((await readPage('now')).answered).toMatchObject([{ how: expect.stringMatching(/^Approved by /) }]);
+});
+
+test('the web UI shows the end of a job as soon as its requester gives up', async () => {
+  const asker = await shop.mesh.attach(0, 'asker');
+  const init = { query: 'Knit socks', needs: { tags: ['wool'] }, firstOfferMs: 1, deadlineMs: 1_000 };
+  await expect(ask(asker, init)).rejects.toMatchObject({ code: 'AMP-1406' });
+  const stop = new AbortController();
+  asker.on('sent', ({ type }) => type === 'broadcast' && stop.abort());
+  await expect(ask(asker, { ...init, signal: stop.signal })).rejects.toThrow();
+  expect(await readPage('jobs')).toMatchObject([{ end: { how: 'asker' } }, { end: { how: 'no-team' } }]);
 });
 
 long("a step's certificate holds, and a changed one does not", async () => {
