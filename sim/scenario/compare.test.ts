@@ -104,3 +104,8 @@ test('votes correlate as much as the scenario says', () => {
   const { right } = votesModel.run(settings, 1).metrics;
   expect(right).toBeCloseTo(competence ** 2 + correlation * competence * (1 - competence), 2);
 });
+
+test('yes/no results that all differ the same way get the p-value of a sign test', () => {
+  const [found] = compareExperiments(runsOf(draw(6, () => 0)), runsOf(draw(6, () => 1)), ['x']);
+  expect(found).toMatchObject({ p: 2 / 64, isClear: true, verdict: expect.stringContaining('sign test') });
+});

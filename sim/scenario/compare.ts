@@ -202,6 +202,8 @@ function test(
   const count = differences.length;
   const { error, degrees, isTwoWay } = standardErrorOf(differences, cells);
   const half = studentQuantile(1 - level / 2, degrees) * error;
+  // Without variance there is no t-test. Yes/no results can all differ the same way by chance, so they get a sign test.
+  const constantP = values.flat().every((value) => value === 0 || value === 1) ? 2 ** (1 - count) : 0;
   return {
     metric,
     point,
@@ -217,7 +219,7 @@ function test(
     cliffsDelta: cliffsDelta(leftValues, rightValues),
     t: difference === 0 ? 0 : difference / error,
     ...(isTwoWay && { twoWayDegrees: degrees }),
-    unadjustedP: error > 0 ? studentTails(difference / error, degrees) : difference === 0 ? 1 : 0,
+    unadjustedP: error > 0 ? studentTails(difference / error, degrees) : difference === 0 ? 1 : constantP,
     // The minimum detectable effect (Bloom 1995), at the significance level divided among all tests.
     couldSee: (studentQuantile(1 - level / testCount / 2, degrees) + studentQuantile(power, degrees)) * error,
   };
@@ -284,6 +286,8 @@ function describeRange(
 
 function describeTest(one: Omit<Comparison, 'verdict'>, testCount: number): string {
   const adjusted = testCount > 1 ? `, Holm-adjusted for ${testCount} tests ${showP(one.p)}` : '';
+  if (!Number.isFinite(one.t) && one.unadjustedP > 0)
+    return `sign test, ${showP(one.unadjustedP)}${adjusted}`;
   const paired = one.pairedBy === 'question' ? 'paired by question, ' : '';
   const test =
     one.twoWayDegrees === undefined
