@@ -109,3 +109,9 @@ test('yes/no results that all differ the same way get the p-value of a sign test
   const [found] = compareExperiments(runsOf(draw(6, () => 0)), runsOf(draw(6, () => 1)), ['x']);
   expect(found).toMatchObject({ p: 2 / 64, isClear: true, verdict: expect.stringContaining('sign test') });
 });
+
+test('a sign test that the correction makes unclear asks for more pairs', () => {
+  const runs = (x: number) => runsOf(Array(6).fill({ x, y: x }));
+  const [found] = compareExperiments(runs(0), runs(1), ['x', 'y']);
+  expect(found).toMatchObject({ isClear: false, verdict: expect.stringContaining('needs more seeds') });
+});

@@ -249,8 +249,7 @@ function describeVerdict(one: Omit<Comparison, 'verdict'>, testCount: number): s
   if (interval.low === 0 && interval.high === 0)
     return `${metric}${where} is the same in all ${pairCount} pairs (${sides}).`;
   const tested = `${found}, ${describeTest(one, testCount)}`;
-  if (!one.isClear)
-    return `No clear difference in ${metric}${where} (${tested}); a difference of ${show(one.couldSee)} is detectable with 80 % power.`;
+  if (!one.isClear) return `No clear difference in ${metric}${where} (${tested}); a ${describePower(one)}`;
   const size = Math.abs(one.cliffsDelta);
   const word = size < 0.147 ? 'negligible' : size < 0.33 ? 'small' : size < 0.474 ? 'medium' : 'large';
   const direction = difference > 0 ? 'higher' : 'lower';
@@ -273,7 +272,14 @@ function describeInteraction(
   const tested = `${found}, ${describeTest(one, testCount)}`;
   return one.isClear
     ? `${effects} So the effect of ${factor} depends on ${Object.keys(point)[0]} (${tested}).`
-    : `${effects} These effects do not clearly differ (${tested}). A difference of ${show(one.couldSee)} is detectable with 80 % power.`;
+    : `${effects} These effects do not clearly differ (${tested}). A ${describePower(one)}`;
+}
+
+/** The end of a sentence after "a", about what the test could have found. */
+function describePower({ couldSee, pairedBy }: Pick<Comparison, 'couldSee' | 'pairedBy'>): string {
+  return couldSee > 0
+    ? `difference of ${show(couldSee)} is detectable with 80 % power.`
+    : `clear result needs more ${pairedBy}s.`;
 }
 
 function describeRange(

@@ -34,6 +34,10 @@ type MetricPlot = { readonly x: string; readonly y: string; readonly scale?: Plo
 /** Limits of the single observations in one plot. */
 const [samplesMax, tracesMax] = [2_000, 60];
 
+const fitNote =
+  'A dashed line is fitted to single runs. It follows their geometric mean, which can lie below the plotted mean.';
+const lyingNote = 'A lying agent gives its fixed answer without an LLM call, so it lowers the token count.';
+
 export function drawFigures(
   about: ScenarioAbout,
   summary: Summary,
@@ -62,17 +66,22 @@ export function drawFigures(
   ];
 }
 
-/** The fitted exponents of the scenario's log-log plots, one sentence each. */
+/** The fitted exponents of the scenario's log-log plots, and the plots that cannot be drawn, one sentence each. */
 export function describeFits(
   about: ScenarioAbout,
   summary: Summary,
   runs: readonly FinishedRun[],
 ): readonly string[] {
-  return (about.plots ?? []).flatMap(({ x, ...plot }) =>
-    x === undefined
-      ? []
-      : collectLines(about, summary, runs, { x, ...plot }).flatMap(({ sentence }) => sentence ?? []),
-  );
+  return (about.plots ?? []).flatMap(({ x, ...plot }) => {
+    if (x === undefined) return [];
+    if (!isAxis(about, runs, x))
+      return `The plot of ${plot.y} against ${x} is left out, because ${x} was not varied.`;
+    return collectLines(about, summary, runs, { x, ...plot }).flatMap(({ sentence }) => sentence ?? []);
+  });
+}
+
+function isAxis(about: ScenarioAbout, runs: readonly FinishedRun[], x: string): boolean {
+  return findFactors(runs).has(x) || about.metrics.includes(x) || findSizeFactors(about, runs, x).length > 0;
 }
 
 /**
@@ -133,7 +142,7 @@ function collectLines(
         .sort((a, b) => a.x - b.x),
       samples: isByMetric || all.length === own.length || runs.length > samplesMax ? [] : samples,
     };
-    if (scale !== 'log-log' || (!factors.has(x) && !isByMetric && !isBySize)) return line;
+    if (scale !== 'log-log' || !isAxis(about, runs, x)) return line;
     const where = others.length > 0 && name !== '' ? ` at ${name}` : '';
     const groups = own.flatMap(({ group }) => group);
     if (isAllRefused(groups))
@@ -153,13 +162,22 @@ function collectLines(
     const leftOut = all.length - samples.length;
     const caveat = leftOut > 0 ? `; ${leftOut} values that are not positive were left out` : '';
     const [value, low, high] = [exponent, interval.low, interval.high].map((one) => one.toFixed(2));
+    const ofMeans = fitPowerLaw(line.points)?.exponent.toFixed(2) ?? value;
+    const rival =
+      Number(ofMeans) < Number(low) || Number(ofMeans) > Number(high)
+        ? ` That is the fit to single runs; the means scale as ${x}^${ofMeans}.`
+        : '';
     return {
       ...line,
       name: [name, `fitted exponent ${value} (${low} to ${high})`].filter(Boolean).join(': '),
       fit: line.points.map((point) => ({ x: point.x, y: factor * point.x ** exponent })),
-      sentence: `${y}${where} scales as ${x}^${value} (95 % interval ${low} to ${high}${caveat}).`,
+      sentence: `${y}${where} scales as ${x}^${value} (95 % interval ${low} to ${high}${caveat}).${rival}`,
     };
   });
+}
+
+function hasLyingAgents(runs: readonly FinishedRun[]): boolean {
+  return runs.some(({ result }) => result.cases?.some(({ liars }) => liars.length > 0));
 }
 
 function toPoint(x: number, { mean, interval, method, censored }: DescribedFigure): PlotPoint {
@@ -178,7 +196,7 @@ function drawMetric(
   const isByMetric = levels === undefined && about.metrics.includes(x);
   const isBySize = findSizeFactors(about, runs, x).length > 0;
   const lines = collectLines(about, summary, runs, plot).filter(({ points }) => points.length > 0);
-  if (lines.length === 0 || (levels === undefined && !isByMetric && !isBySize && x !== '')) return [];
+  if (lines.length === 0 || (x !== '' && !isAxis(about, runs, x))) return [];
   const labels =
     x === '' ? [''] : levels?.every((level) => typeof level === 'number') ? undefined : levels?.map(String);
   const drawn = drawBoth({
@@ -220,6 +238,8 @@ function drawMetric(
   const caption = [
     `${y}${isByMetric ? ` against ${x}` : ''}: ${found.every(({ metrics }) => metrics[y]!.method === 'none') ? 'one value for each setting' : `means over the ${unit} with 95 % intervals`}.`,
     ...(lines.some(({ samples = [] }) => samples.length > 0) ? [`Faint dots are single ${unit}.`] : []),
+    ...(lines.some(({ fit }) => fit !== undefined) ? [fitNote] : []),
+    ...([x, y].includes('tokens') && hasLyingAgents(runs) ? [lyingNote] : []),
     ...lines.flatMap(({ sentence }) => sentence ?? []),
   ].join(' ');
   return [{ name: fileNameOf(name), caption, ...drawn, csv: stringifyCsv([head, ...rows], '\n') }];

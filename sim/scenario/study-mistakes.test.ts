@@ -7,6 +7,8 @@ import { parseCases } from '../../analysis/cases.ts';
 import { drawPlot } from '../../analysis/plot.ts';
 import { openScenario } from './built-in.ts';
 import { runExperiment } from './experiment.ts';
+import { describeFits } from './figures.ts';
+import { summarise } from './summary.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-mistakes-'));
 afterAll(() => rmSync(folder, { recursive: true }));
@@ -24,13 +26,14 @@ export function observe({ totalOf, timeUntil }) { ${observe} }`,
     `name: ${name}\nquestion: Why?\nmodel: peers\nmode: light\n${peers}\nseeds: 1..3\nbehaviour: ${path}.ts
 phases: { bootMs: 100, runMs: 1000, settleMs: 0 }\nmetrics: [informed, deliveredShare]\n${keys}`,
   );
-  const { summary } = await runExperiment(openScenario(`${path}.yaml`), {
+  const { summary, results } = await runExperiment(openScenario(`${path}.yaml`), {
     folder: path,
     workerCount: 0,
     code: 'c0de',
   });
   const read = (file: string) => readFileSync(join(path, file), 'utf8');
-  return { summary: summary!, report: read('report.html'), read };
+  const fits = describeFits(results.record.about, summary!, results.runs);
+  return { summary: summary!, fits, report: read('report.html'), read };
 }
 
 test('an unused parameter and a short edge list get warnings, not a null result', async () => {
@@ -134,4 +137,24 @@ topology: { kind: file, path: $edges }\nplots: [{ x: peers, y: informed, scale: 
 test('questions in a CSV file get an error that lists the supported formats', () => {
   writeFileSync(join(folder, 'questions.csv'), 'ask,answers\nWhy?,So\n');
   expect(() => parseCases(join(folder, 'questions.csv'))).toThrow(/AMP-1502.*YAML.*JSON Lines/);
+});
+
+test('a plot against a parameter with one value is reported as left out', async () => {
+  const keys = 'parameters: { size: 10 }\nplots: [{ x: size, y: informed }]';
+  const { fits } = await study('one-size', "c.count('informed')", keys, '', 'peers: $size');
+  expect(fits).toEqual([expect.stringMatching(/against size is left out/)]);
+});
+
+test('a fit to single runs also names the exponent of the means, if that is clearly another', () => {
+  const plots = [{ x: 'size', y: 'informed', scale: 'log-log' as const }];
+  const about = { ...openScenario('peers-faults'), metrics: ['informed'], thresholds: [], plots };
+  // Half of the runs stay at 1, like outbreaks that die out.
+  const runs = [10, 100, 1_000].flatMap((size) =>
+    Array.from({ length: 100 }, (_, seed) => ({
+      task: { index: 0, model: 'none', point: { size }, seed, settings: {}, key: '' },
+      result: { metrics: { informed: seed % 2 === 0 ? 1 : 2 * size - 1 }, digest: '', eventCount: 0 },
+    })),
+  );
+  const [fit] = describeFits(about, summarise(about, runs), runs);
+  expect(fit).toMatch(/scales as size\^0\.5\d .*the means scale as size\^1\.00/);
 });
