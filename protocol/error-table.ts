@@ -384,7 +384,7 @@ export const errorTable = {
   },
   'AMP-2003': {
     name: 'no-result',
-    todo: 'List the attempts and their errors with `ampmesh queue show` or `ampmesh jobs show`. To start a new attempt, replace `show` with `retry`.',
+    todo: 'List the attempts and their errors with `ampmesh queue show QUEUE ID`, or for a job with `ampmesh jobs show ID`. To start a new attempt, replace `show` with `retry`.',
   },
   'AMP-2004': {
     name: 'wrong-task-state',

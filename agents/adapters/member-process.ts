@@ -69,6 +69,7 @@ export function startMemberProcess([program, ...args]: readonly string[], { sign
     stderr: child.stderr,
     failure,
     stop,
+    hasComplained: () => complaint.trim() !== '',
     startCode: () => startCode,
     exitCode: () => child.exitCode,
   };
@@ -106,8 +107,12 @@ export async function runCommand(
   const failure = await running.failure;
   if (bytes > bytesMax)
     throw new Error(`it printed more than ${bytesMax / 2 ** 20} MiB: write files to ${outName} instead`);
-  if (failure !== undefined) throw new Error(failure, { cause: running.startCode() });
   const printed = Buffer.concat(chunks);
+  if (failure !== undefined) {
+    // Many test runners report their failures on stdout.
+    const tail = running.hasComplained() ? '' : printed.subarray(-complaintCharsMax).toString().trim();
+    throw new Error(tail === '' ? failure : `${failure}: ${tail}`, { cause: running.startCode() });
+  }
   const exact = decodeUtf8(printed);
   if (exact !== undefined) return exact.replace(/^\ufeff/, '');
   const name = createFileNames(out).place('stdout');

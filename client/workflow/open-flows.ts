@@ -97,7 +97,7 @@ export function openFlows(agent: Agent, init: QueueInit = {}): Flows {
       ? `To replace it, run \`ampmesh flow cancel ${added}\` and start this one again${id === undefined ? '. To run both, give this one an --id' : ' with another --id, or with none'}`
       : 'An id is used only once: start this one with another --id, or with none';
     const state = isActive(stored)
-      ? 'is running with another version of this workflow'
+      ? 'is running with other steps, values or files'
       : isSame
         ? 'has ended'
         : 'had other steps, values or files, and has ended';

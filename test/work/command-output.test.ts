@@ -25,6 +25,14 @@ test.each([
   expect(readFileSync(join(out, 'stdout'), 'hex')).toBe(hex);
 });
 
+test.each([
+  ['echo 2 tests failed; exit 1', 'it ended with exit code 1: 2 tests failed'],
+  ['echo progress; echo no disk >&2; exit 1', 'it ended with exit code 1: no disk'],
+])('a failure quotes stderr, or else stdout: %s', async (script, message) => {
+  const init = { line: '', out: createFolder(), outName: '$TASK_OUT', signal: new AbortController().signal };
+  await expect(runCommand(['sh', '-c', script], init)).rejects.toMatchObject({ message });
+});
+
 test("backslashes in a task's value make no subfolders", async () => {
   const out = createFolder();
   const agent = { blobs: { get: async () => Buffer.from('x') } } as unknown as Agent;
