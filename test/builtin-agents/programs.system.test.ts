@@ -30,7 +30,7 @@ function startProgram(args: readonly string[], env: Record<string, string> = {})
     child.stdout.once('data', (chunk: Buffer) =>
       resolve({ child, told: JSON.parse(chunk.toString().split('\n')[0]!) as Program['told'] }),
     );
-    child.once('exit', (code) => reject(new Error(`ended with ${code}: ${errors}`)));
+    child.once('close', (code) => reject(new Error(`ended with ${code}: ${errors}`)));
   });
 }
 

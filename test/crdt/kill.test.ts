@@ -58,7 +58,7 @@ function runAndKill(file: string, lineCount: number): Promise<string[]> {
       if (text.split('\n').length > lineCount) child.kill('SIGKILL');
     });
     child.on('error', reject);
-    child.on('exit', (_, signal) => {
+    child.on('close', (_, signal) => {
       if (signal === 'SIGKILL') resolve(text.split('\n').slice(0, -1));
       else reject(new Error(`the writer ended by itself:\n${text.slice(-500)}`));
     });

@@ -131,7 +131,7 @@ test('a payment that a kill interrupts is not repeated with --side-effects, and 
     steps: { pay: { ask: 'Transfer', who: killed.did, undo: 'Revoke', with: [] } },
   });
   const failed = expect(running).rejects.toThrow('The outcome is unknown');
-  await until(() => existsSync(log));
+  await until(() => existsSync(log) && readFileSync(log, 'utf8') !== '');
   killed.child.kill('SIGKILL');
   await killed.ended;
   await startWorker('bank', ...flags);

@@ -32,6 +32,7 @@ case $task in
 esac`;
 const git = (args: string, input = '') =>
   String(execFileSync('git', args.split(' '), { cwd: repo, env: home, input }));
+const read = (path: string) => (existsSync(path) ? readFileSync(path, 'utf8').trim() : '');
 const startScript = () =>
   launch([
     ...ampmesh,
@@ -134,7 +135,7 @@ test('cancelling a job stops its coding agent and withdraws its approval', async
   await until(() => countOpen() === 1);
   await jobs.cancel(id);
   const mark = join(mesh.folder, 'session-cancelled');
-  await until(() => countOpen() === 0 && existsSync(mark) && !existsSync(`/proc/${readFileSync(mark)}/cwd`));
+  await until(() => countOpen() === 0 && read(mark) !== '' && !existsSync(`/proc/${read(mark)}/cwd`));
 }, 60_000);
 
 test('a task stays text, a failure has its reason, and a cancelled script ends with what it started', async () => {
@@ -143,9 +144,10 @@ test('a task stays text, a failure has its reason, and a cancelled script ends w
   await expect(requestTask(asker, shell, 'too hard for the script')).rejects.toThrow('exit code 3: no idea');
   const stop = new AbortController();
   const hanging = requestTask(asker, shell, 'hang up', { signal: stop.signal });
-  const read = (path: string) => (existsSync(path) ? readFileSync(path, 'utf8').trim() : '');
   const sleeper = () => read(join(mesh.folder, 'sleeper'));
   await until(() => sleeper() !== '');
+  // A process has an empty command line during `exec`, just as it has after its death.
+  await until(() => read(`/proc/${sleeper()}/cmdline`).startsWith('sleep'));
   stop.abort();
   await expect(hanging).rejects.toThrow();
   await until(() => read(`/proc/${sleeper()}/cmdline`) === '');

@@ -174,8 +174,11 @@ describe.runIf(hasChromium)('the web UI', { timeout: 180_000 }, () => {
       { node: 'berlin', waiting: [{ text: expect.stringContaining('buy_market_data') }] },
     ]);
     const mail = join(scene.mesh.folder, 'mail');
+    // The shell creates the file before `cat` writes to it.
     await until(() => existsSync(mail));
-    expect(readFileSync(mail, 'utf8')).toContain('{"region":"North","euros":40}');
+    await expect
+      .poll(() => readFileSync(mail, 'utf8'), { timeout: 30_000 })
+      .toContain('{"region":"North","euros":40}');
   });
 
   test('a deliverable runs in place, and cannot approve', async () => {
