@@ -53,6 +53,8 @@ function describeRefused(runs: readonly FinishedRun[]): string | undefined {
 /** Warns if lying agents were left out of some answers, which hides their effect. */
 function describeLyingAgents(runs: readonly FinishedRun[]): string | undefined {
   const cases = runs.flatMap(({ task, result: { cases = [] } }) =>
+    // Only teams have cases. In other models, `agents` is a number.
+    cases.length > 0 &&
     (task.settings as TeamScenario).agents?.some(({ says, count }) => says !== undefined && count !== 0)
       ? cases
       : [],

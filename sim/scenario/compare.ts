@@ -203,7 +203,11 @@ function test(
   const { error, degrees, isTwoWay } = standardErrorOf(differences, cells);
   const half = studentQuantile(1 - level / 2, degrees) * error;
   // Without variance there is no t-test. Yes/no results can all differ the same way by chance, so they get a sign test.
-  const constantP = values.flat().every((value) => value === 0 || value === 1) ? 2 ** (1 - count) : 0;
+  const constantP = values
+    .flat()
+    .every((value) => value === 0 || value === 1 || (value === -1 && effectOf !== undefined))
+    ? 2 ** (1 - count)
+    : 0;
   return {
     metric,
     point,

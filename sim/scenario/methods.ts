@@ -124,7 +124,7 @@ export function describeMethods(
           'If an event had not occurred when a run ended, its time is right-censored and counts as the duration of the run, so the reported means are lower bounds.',
         ]
       : []),
-    `The scenario’s settings are listed in the file resolved.json${settings.some((one) => 'agents' in one) ? ', and the agents’ settings in the agent files that it names' : ''}. The checksum of the results is ${digest.slice(0, 16)}, and an exact repetition gives the same checksum.`,
+    `The scenario’s settings are listed in the file resolved.json${settings.some((one) => Array.isArray(one.agents)) ? ', and the agents’ settings in the agent files that it names' : ''}. The checksum of the results is ${digest.slice(0, 16)}, and an exact repetition gives the same checksum.`,
     `The code that produced the results has the hash ${code}, which covers the simulator${hasOwnCode ? ' together with the agents’ code of this study' : ''}.`,
     ...(about.source === undefined ? [] : [`Source of the model: ${about.source}.`]),
   ]

@@ -12,6 +12,9 @@ import { fingerprintCode, hashSources } from './code-version.ts';
 import { compareExperiments } from './compare.ts';
 import { resolveName } from './deprecated-names.ts';
 import { runExperiment } from './experiment.ts';
+import { drawFigures } from './figures.ts';
+import { formatReport } from './report.ts';
+import { describeExperiment } from './results-folder.ts';
 import { RunStore } from './run-store.ts';
 import { planRuns } from './run-task.ts';
 import { collectRuns, runTasks } from './runner.ts';
@@ -187,7 +190,7 @@ suite('the built-in scenarios', () => {
     for (const file of files) expect(file.question).toMatch(/\?$/);
   });
 
-  it('yield finite figures for every metric of their model', { timeout: 120_000 }, async () => {
+  it('yield finite figures for every metric of their model, and a report', { timeout: 120_000 }, async () => {
     // The system tier runs `peers-faults`, which takes longer than all the others together.
     for (const file of listScenarios().filter(({ name }) => name !== 'peers-faults')) {
       const grid = Object.fromEntries(
@@ -201,6 +204,14 @@ suite('the built-in scenarios', () => {
       );
       expect(names).toEqual(Object.keys(file.model.metrics));
       for (const value of Object.values(run!.result.metrics)) expect(Number.isFinite(value)).toBe(true);
+      const record = describeExperiment(file, [task!], {
+        scenario: file.name,
+        grid,
+        seeds: '1',
+        code: 'c0de',
+      });
+      const summary = summarise(file, [run!]);
+      expect(formatReport(record, summary, [run!], drawFigures(file, summary, [run!]))).toContain('</html>');
     }
   });
 
