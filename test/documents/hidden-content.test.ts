@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type BookType, utils, write } from '@e965/xlsx';
+import { type BookType, CFB, utils, write } from '@e965/xlsx';
 import { expect, onTestFinished, test } from 'vitest';
 import { attachmentReader } from '../../agents/documents/attachment-reader.ts';
 import { FolderIndex } from '../../agents/documents/folder-index.ts';
@@ -53,6 +53,22 @@ test.each(['xlsx', 'xlsb', 'xls'] as const)('hidden parts of %s are named and no
   const { passages, warnings } = await share(`a.${type}`, writeBook(type));
   expect(passages).toMatchObject([{ heading: 'Orders', line: 2, text: 'public | end' }]);
   expect(warnings).toEqual([expect.stringMatching(/columns of “Orders”, sheet “Salaries”, sheet “Keys”/)]);
+});
+
+test('a formatted empty cell in the last row adds no rows', async () => {
+  const sheet = utils.aoa_to_sheet([['public']], { dense: true });
+  const zip = CFB.read(write({ SheetNames: ['A'], Sheets: { A: sheet } }, { type: 'buffer' }), {
+    type: 'buffer',
+  });
+  const part = CFB.find(zip, 'sheet1.xml');
+  const lastRow = '<row r="1048576"><c r="CV1048576" s="0"/></row></sheetData>';
+  part.content = Buffer.from(
+    String(Buffer.from(part.content))
+      .replace('ref="A1"', 'ref="A1:CV1048576"')
+      .replace('</sheetData>', lastRow),
+  );
+  const { passages } = await share('a.xlsx', CFB.write(zip, { type: 'buffer', fileType: 'zip' }));
+  expect(passages).toMatchObject([{ text: 'public' }]);
 });
 
 test('an index from an earlier version loses its hidden content', async () => {
@@ -118,7 +134,7 @@ test.each([
   [
     'spreadsheet',
     'table:display="false"',
-    `<table:table table:name="A">${cell('public')}</table:table><table:table table:name="B" table:style-name="h">${cell('secret')}</table:table>`,
+    `<table:table table:name="Empty"/><table:table table:name="A">${cell('public')}</table:table><table:table table:name="B" table:style-name="h">${cell('secret')}</table:table>`,
   ],
 ])('hidden parts of an OpenDocument %s are not shared', async (kind, property, body) => {
   const styles = `<style:style style:name="plain"/><style:style style:name="h"><style:text-properties ${property}/></style:style>`;

@@ -39,10 +39,9 @@ export function readOffice(
 
 function readWord(part: (name: string) => string, skipped: Skipped): readonly TextBlock[] {
   const styles = part('word/styles.xml');
-  const style = /w:styleId="([^"]+)".*?<\/w:style>/gs;
   const dialect = word(
-    findStyles(styles, style, /<w:name w:val="(heading \d|title)"/i),
-    findStyles(styles, style, /<w:vanish( w:val="(1|true|on)")?\s*\/>/),
+    findStyles(styles, 'w:style', /<w:name w:val="(heading \d|title)"/i),
+    findStyles(styles, 'w:style', /<w:vanish( w:val="(1|true|on)")?\s*\/>/),
   );
   const pageCount = /<Pages>(\d+)</.exec(part('docProps/app.xml'))?.[1];
   const body = part('word/document.xml');
@@ -78,35 +77,44 @@ function keepReliablePages(
 }
 
 function readSlides(part: (name: string) => string, skipped: Skipped): readonly TextBlock[] {
-  const relations = part('ppt/_rels/presentation.xml.rels').match(/<Relationship [^>]*>/g) ?? [];
+  const relations = part('ppt/_rels/presentation.xml.rels').match(/<Relationship [^<>]*>/g) ?? [];
   const targets = new Map(
     relations.map((one) => [/ Id="([^"]+)"/.exec(one)?.[1], /slides\/[^"/]+\.xml/.exec(one)?.[0]]),
   );
-  return [...part('ppt/presentation.xml').matchAll(/<p:sldId [^>]*r:id="([^"]+)"/g)].flatMap(([, id], at) => {
-    const markup = part(`ppt/${targets.get(id)}`);
-    if (skipped === undefined || !/<p:sld\s[^>]*\bshow="(0|false)"/.test(markup))
-      return readMarkup(markup, slide, skipped).map((block) => ({ ...block, page: at + 1 }));
-    skipped.add(`slide ${at + 1}`);
-    return [];
-  });
+  return [...part('ppt/presentation.xml').matchAll(/<p:sldId [^<>]*r:id="([^"]+)"/g)].flatMap(
+    ([, id], at) => {
+      const markup = part(`ppt/${targets.get(id)}`);
+      if (skipped === undefined || !/<p:sld\s[^<>]*\bshow="(0|false)"/.test(markup))
+        return readMarkup(markup, slide, skipped).map((block) => ({ ...block, page: at + 1 }));
+      skipped.add(`slide ${at + 1}`);
+      return [];
+    },
+  );
 }
 
 /** The names of the OpenDocument styles that hide a sheet, a slide or text. */
 function findHiddenStyles(xml: string): ReadonlySet<string> {
   const hiding = /(table:display="false"|presentation:visibility="hidden"|text:display="none")/;
-  return findStyles(xml, /<style:style [^>]*?style:name="([^"]+)"[^>]*(?<!\/)>.*?<\/style:style>/gs, hiding);
+  return findStyles(xml, 'style:style', hiding);
 }
 
-function findStyles(xml: string, style: RegExp, property: RegExp): ReadonlySet<string> {
-  return new Set([...xml.matchAll(style)].filter(([all]) => property.test(all)).map(([, name]) => name!));
+/** Returns the names of the style elements that contain `property`. Splitting first keeps the time linear. */
+function findStyles(xml: string, element: string, property: RegExp): ReadonlySet<string> {
+  const names = xml.split(new RegExp(`<${element}(?=\\s)`)).flatMap((piece) => {
+    const end = piece.indexOf(`</${element}>`);
+    const style = piece.slice(0, Math.max(0, end));
+    return (property.test(style) && /\s(?:w:styleId|style:name)="([^"]+)"/.exec(style)?.[1]) || [];
+  });
+  return new Set(names);
 }
 
 /** The spreadsheet library does not report which sheets of an OpenDocument file are hidden. */
 function markHiddenSheets(content: string): readonly boolean[] {
   const styles = findHiddenStyles(content);
-  return [...content.matchAll(/<table:table\s[^>]*>/g)].map(([tag]) =>
-    styles.has(/table:style-name="([^"]+)"/.exec(tag)?.[1] ?? ''),
-  );
+  // The library leaves out a sheet whose element closes itself.
+  return (content.match(/<table:table\s[^<>]*>/g) ?? [])
+    .filter((tag) => !tag.endsWith('/>'))
+    .map((tag) => styles.has(/table:style-name="([^"]+)"/.exec(tag)?.[1] ?? ''));
 }
 
 /** `hiddenSheets` marks further sheets as hidden, by position. */
@@ -130,6 +138,9 @@ export function readSpreadsheet(
       skipped.add(`sheet “${name}”`);
       return [];
     }
+    // With the styles, the library also returns formatted empty cells, which may reach the last row of the sheet.
+    const data = sheet['!data'] ?? [];
+    data.length = data.findLastIndex((cells) => cells?.some((cell) => cell?.v !== undefined)) + 1;
     const rows = recordsOf(sheet, book).map((texts, row) => {
       const cells = texts.flatMap((text, column) => {
         const isRowHidden = sheet['!rows']?.[row]?.hidden;
