@@ -107,7 +107,8 @@ export async function runJob(
     isEndOwed = false;
     await sendOrReport(agent, { type: 'cancel', to: agent.did, task: id, thread: id, reason });
   }
-  const onAbort = () => void reportEnd('asker');
+  // With offers, the team still forms, and its end is reported as usual.
+  const onAbort = () => void (offers.size === 0 && reportEnd('asker'));
   init.signal?.addEventListener('abort', onAbort);
   try {
     hooks.onAsked?.(id);
@@ -238,7 +239,7 @@ export async function runJob(
   } finally {
     gathered.stop();
     init.signal?.removeEventListener('abort', onAbort);
-    await reportEnd('no-team');
+    await reportEnd(init.signal?.aborted === true ? 'asker' : 'no-team');
   }
 }
 

@@ -57,7 +57,7 @@ test('release.yaml is written, revised, approved and only then published', async
 
 test('the web UI shows the end of a job as soon as its requester gives up', async () => {
   const asker = await shop.mesh.attach(0, 'asker');
-  const init = { query: 'Knit socks', needs: { tags: ['wool'] }, firstOfferMs: 1, deadlineMs: 1_000 };
+  const init = { query: 'Knit socks', needs: { tags: ['wool'] }, firstOfferMs: 1, deadlineMs: 60_000 };
   await expect(ask(asker, init)).rejects.toMatchObject({ code: 'AMP-1406' });
   const stop = new AbortController();
   asker.on('sent', ({ type }) => type === 'broadcast' && stop.abort());
