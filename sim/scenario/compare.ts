@@ -279,7 +279,7 @@ function describeInteraction(
     : `${effects} These effects do not clearly differ (${tested}). A ${describePower(one)}`;
 }
 
-/** The end of a sentence after "a", about what the test could have found. */
+/** Describes the smallest detectable difference. The caller puts the article "a" or "A" before the text. */
 function describePower({ couldSee, pairedBy }: Pick<Comparison, 'couldSee' | 'pairedBy'>): string {
   return couldSee > 0
     ? `difference of ${show(couldSee)} is detectable with 80 % power.`
