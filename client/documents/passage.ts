@@ -13,6 +13,14 @@ export interface Excerpt {
   readonly heading?: string | undefined;
   /** The first line in a text file, or the first row in a sheet, starting at 1. */
   readonly line?: number | undefined;
+  /** The headings above `heading`, the outermost first. */
+  readonly parentHeadings?: readonly string[] | undefined;
+  /** The document's title. */
+  readonly title?: string | undefined;
+  /** The document's date as `YYYY-MM-DD`: from its metadata, or else the day on which the file last changed. */
+  readonly date?: string | undefined;
+  /** The text comes from OCR, and may contain misread characters. */
+  readonly isRecognised?: boolean | undefined;
   readonly text: string;
 }
 
@@ -61,6 +69,10 @@ export const excerptSchema = z.object({
   page: position,
   heading: z.string().max(1_000).optional(),
   line: position,
+  parentHeadings: z.array(z.string().max(1_000)).max(8).optional(),
+  title: z.string().max(1_000).optional(),
+  date: z.string().max(32).optional(),
+  isRecognised: z.boolean().optional(),
   text: z.string().max(8_000),
   score: z.number().min(0).max(1),
 });
