@@ -69,7 +69,7 @@ export const excerptSchema = z.object({
   page: position,
   heading: z.string().max(1_000).optional(),
   line: position,
-  parentHeadings: z.array(z.string().max(1_000)).max(8).optional(),
+  parentHeadings: z.array(z.string().max(1_000)).max(8).readonly().optional(),
   title: z.string().max(1_000).optional(),
   date: z.string().max(32).optional(),
   isRecognised: z.boolean().optional(),
