@@ -19,7 +19,7 @@ export {
 export type { Did, MessageId, NodeId, SpaceId } from '../protocol/brand.ts';
 export { AmpError } from '../protocol/errors.ts';
 export { type ForeignText, fenceRule, fenceText } from '../protocol/fence.ts';
-export type { Turn } from '../protocol/job/team.ts';
+export type { Turn } from '../protocol/job/messages.ts';
 export { needing, type ResourceNeeds } from '../protocol/own-marks.ts';
 export { printable, printableLine } from '../protocol/printable.ts';
 export type {

@@ -3,8 +3,9 @@
 import { firstParagraph } from '../client/answer/index.ts';
 import { printableLine, readableText, readableTitle, type Space } from '../client/index.ts';
 import { speakerOf } from '../protocol/job/job-notes.ts';
+import { readJobMessage } from '../protocol/job/messages.ts';
 import { runningIntentions } from '../protocol/job/roles.ts';
-import { planWords, readNote } from '../protocol/job/team.ts';
+import { planWords } from '../protocol/job/team.ts';
 import type { Envelope } from '../protocol/messages.ts';
 
 export interface JobTimelineInit {
@@ -90,7 +91,7 @@ function describeEntry(entry: Envelope, space: Space): string | undefined {
 }
 
 function describeNote(entry: Envelope, space: Space): string | undefined {
-  const { isLead, plan, award, verdict } = readNote(entry) ?? {};
+  const { isLead, plan, award, verdict } = readJobMessage(entry).team ?? {};
   const { bids = [], plan: known } = space.view().team ?? {};
   if (isLead === true) return 'leads';
   if (plan !== undefined)

@@ -2,9 +2,11 @@
  * Detects broadcast requests that an agent of the served folder could meet, and notifies the requester while that agent
  * starts.
  */
+
 import type { Agent, DeliveredOf } from '../../client/connection/index.ts';
 import { fitMin } from '../../client/work/index.ts';
 import { createWordSimilarity } from '../../node/adapters/embedders/open-words.ts';
+import { type JobMessage, jobMessage } from '../../protocol/job/messages.ts';
 import { needsMark, type ResourceNeeds } from '../../protocol/own-marks.ts';
 import type { KindPool } from './agent-pool.ts';
 
@@ -139,9 +141,9 @@ export class UnmetNeeds {
       });
   }
 
-  #say({ from, id }: Call, judging: object): void {
+  #say({ from, id }: Call, judging: JobMessage['judging']): void {
     this.#init.agent
-      .send({ type: 'progress', to: from, thread: id, task: id, fencing: 0, content: { judging } })
+      .send({ ...jobMessage(id, { judging }), to: from, thread: id })
       .catch(this.#init.onProblem);
   }
 }

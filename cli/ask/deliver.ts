@@ -7,7 +7,7 @@ import { dirname, join, posix, resolve, sep } from 'node:path';
 import { createFileNames, type FileNames } from '../../agents/files/file-names.ts';
 import { type Agent, composeAnswer, type JobAnswer, type JobResult } from '../../client/index.ts';
 import type { Contribution } from '../../protocol/job/job-view.ts';
-import type { Turn } from '../../protocol/job/team.ts';
+import type { Turn } from '../../protocol/job/messages.ts';
 import type { FileReference } from '../../protocol/messages.ts';
 import { writeAnswerPage } from './answer-page.ts';
 import { keepEarlier } from './earlier-result.ts';

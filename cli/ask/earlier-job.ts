@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { isAbsolute, join, normalize } from 'node:path';
 import * as z from 'zod';
 import { AmpError } from '../../protocol/errors.ts';
-import { conversationSchema, type Turn } from '../../protocol/job/team.ts';
+import { conversationSchema, type Turn } from '../../protocol/job/messages.ts';
 import { patchFileName } from '../../protocol/own-marks.ts';
 
 const sourceSchema = z.object({

@@ -7,7 +7,7 @@ import { type Command, Option } from 'commander';
 import { findBaseCommit } from '../../agents/git/index.ts';
 import { checkTeamOptions } from '../../client/job/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { type ItemKind, itemKinds } from '../../protocol/job/team.ts';
+import { type ItemKind, itemKinds } from '../../protocol/job/messages.ts';
 import { answersKeptMs } from '../answer-cache/answer-files.ts';
 import { describeRemembered } from '../answer-cache/cached-ask.ts';
 import { chooseWording } from '../answer-cache/own-wordings.ts';

@@ -4,7 +4,8 @@
  */
 import type { Did } from '../../protocol/brand.ts';
 import type { Contribution, JobView } from '../../protocol/job/job-view.ts';
-import { type Turn, teamAnswer } from '../../protocol/job/team.ts';
+import type { Turn } from '../../protocol/job/messages.ts';
+import { teamAnswer } from '../../protocol/job/team.ts';
 import { readableText, readableTitle } from './readable.ts';
 import { type OfferFacts, type RankedPart, rankParts } from './relevance.ts';
 import { describeGrounds, describeUnusedPassages } from './team-report.ts';

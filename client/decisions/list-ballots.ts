@@ -1,6 +1,6 @@
 /** Reads the voters' choices from a certificate. */
 import type { Did } from '../../protocol/brand.ts';
-import type { PollVerdict } from '../../protocol/job/team.ts';
+import type { PollVerdict } from '../../protocol/job/messages.ts';
 
 /** A certificate of BFT consensus holds the ballots inside the value that was agreed. */
 export function listBallots(value: unknown): PollVerdict['ballots'] {

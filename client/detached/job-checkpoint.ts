@@ -1,7 +1,9 @@
 /**
  * The checkpoint of a detached job, and the two ways to resume from it: rejoin the team's space, or start a new one.
  */
+
 import type { Contribution } from '../../protocol/job/job-view.ts';
+import { jobMessage } from '../../protocol/job/messages.ts';
 import { listCurrent } from '../../protocol/job/roles.ts';
 import type { JsonObject } from '../../protocol/json.ts';
 import { asSigned, longReferenceOf } from '../../protocol/long-content/index.ts';
@@ -115,8 +117,7 @@ export async function bringAlong(space: Space, from: JobCheckpoint): Promise<voi
 }
 
 async function postSaved(space: Space, states: readonly SavedPart[]): Promise<void> {
-  for (const saved of states)
-    await space.post({ type: 'progress', task: space.id, fencing: 0, content: { saved } });
+  for (const saved of states) await space.post(jobMessage(space.id, { saved }));
 }
 
 /** The requirements for a new team: those already met, and those promised by agents that did not offer again. */

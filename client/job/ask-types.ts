@@ -3,8 +3,8 @@
 import type { Did } from '../../protocol/brand.ts';
 import type { JobEnd, Unmet } from '../../protocol/job/job-over.ts';
 import type { Contribution, JobView } from '../../protocol/job/job-view.ts';
+import type { ItemKind, Turn } from '../../protocol/job/messages.ts';
 import type { ContextScore } from '../../protocol/job/roles.ts';
-import type { ItemKind, Turn } from '../../protocol/job/team.ts';
 import type { FileReference } from '../../protocol/messages.ts';
 import type { ResourceNeeds } from '../../protocol/own-marks.ts';
 import type { Space } from '../space/index.ts';

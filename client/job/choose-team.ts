@@ -14,7 +14,7 @@ import {
   type TeamBid,
   type TeamBrief,
   teamSizeMax,
-} from '../../protocol/job/team.ts';
+} from '../../protocol/job/messages.ts';
 import { type Agent, type FoundAgent, sha256 } from '../connection/index.ts';
 import {
   citePassage,

@@ -2,7 +2,7 @@
 
 import type { Did } from '../../protocol/brand.ts';
 import type { Contribution, JobConcern, JobView } from '../../protocol/job/job-view.ts';
-import type { OwnBid } from '../../protocol/job/team.ts';
+import type { OwnBid } from '../../protocol/job/messages.ts';
 import type { FileReference, Requirement } from '../../protocol/messages.ts';
 import type { Agent, AgentStore } from '../connection/index.ts';
 import type { ContextInbox, InboxInit, Space } from '../space/index.ts';

@@ -4,7 +4,8 @@
  */
 import type { Did } from '../../protocol/brand.ts';
 import type { AmpError } from '../../protocol/errors.ts';
-import { type OwnBid, ownBidSchema, teamAnswer } from '../../protocol/job/team.ts';
+import { type OwnBid, ownBidSchema } from '../../protocol/job/messages.ts';
+import { teamAnswer } from '../../protocol/job/team.ts';
 import type { FileReference, Requirement } from '../../protocol/messages.ts';
 import { coderMark } from '../../protocol/own-marks.ts';
 import type { Agent, Delivered, DeliveredOf } from '../connection/index.ts';

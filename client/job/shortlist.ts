@@ -3,7 +3,7 @@
  * The request therefore names the best matches of discovery. Other LLM agents bid only if their private knowledge fits.
  */
 import type { Did } from '../../protocol/brand.ts';
-import { teamSizeMax } from '../../protocol/job/team.ts';
+import { teamSizeMax } from '../../protocol/job/messages.ts';
 import type { Agent } from '../connection/index.ts';
 import { fitMin } from '../work/index.ts';
 import type { AskInit } from './ask-types.ts';

@@ -2,7 +2,9 @@
  * Decides whether a request fits an agent that has no judgement of its own, by comparing it with the agent's
  * capabilities.
  */
+
 import { listSubrequests } from '../../protocol/attention/index.ts';
+import { jobMessage } from '../../protocol/job/messages.ts';
 import { coderMark, readBaseCommit } from '../../protocol/own-marks.ts';
 import { type Agent, type Delivered, type DeliveredOf, sendOrReport } from '../connection/index.ts';
 
@@ -58,14 +60,7 @@ export function offerAsCoder(agent: Agent, min: number, coder: CoderState): () =
     if (!(await isForAgent(agent, asked, min, false)) && !(await fitsEarlier())) return;
     const trouble = await coder.findObstacle(readBaseCommit(asked));
     if (trouble !== undefined)
-      return agent.send({
-        type: 'progress',
-        to,
-        thread,
-        task: id,
-        fencing: 0,
-        content: { judging: { forMs: 0, trouble } },
-      });
+      return agent.send({ ...jobMessage(id, { judging: { forMs: 0, trouble } }), to, thread });
     return sendOffer(agent, asked, {
       ext: { [coderMark]: true },
       ...(coder.isBusy() && { confidence: busyConfidence }),

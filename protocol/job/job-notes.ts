@@ -2,8 +2,10 @@
  * Parses a job's coordination notes, which are `progress` entries of its space: intentions, blockers, confirmations and
  * abandoned items. Also parses the requester's team settings.
  */
+
 import type { Did } from '../brand.ts';
 import type { Envelope, EnvelopeOf } from '../messages.ts';
+import { type JobMessage, readJobMessage } from './messages.ts';
 
 /** A member's announcement that it is working on something, valid until a given time. */
 export interface Intention {
@@ -71,10 +73,7 @@ export const intentionMsMax = 30_000;
 const namesMax = 64;
 const reasonLengthMax = 500;
 
-/**
- * Lists the intentions among the entries. Each is a `progress` entry with the content `{ intention: { about, untilMs }
- * }`. It may give `forMs` instead, which counts from the entry's timestamp and so tolerates a delayed sender.
- */
+/** Lists the intentions. `forMs` counts from the entry's timestamp, and so tolerates a delayed sender. */
 export function listIntentions(ordered: readonly Envelope[]): readonly Intention[] {
   return ordered
     .map((entry) => readIntentions.get(entry) ?? readIntention(entry))
@@ -85,51 +84,52 @@ export function listIntentions(ordered: readonly Envelope[]): readonly Intention
 const readIntentions = new WeakMap<Envelope, Intention>();
 
 function readIntention(entry: Envelope): Intention | undefined {
-  if (entry.type !== 'progress' || typeof entry.content !== 'object') return undefined;
-  const said = entry.content.intention as { about?: unknown; untilMs?: unknown; forMs?: unknown } | undefined;
-  const endMs = typeof said?.forMs === 'number' ? entry.at + said.forMs : said?.untilMs;
-  if (typeof endMs !== 'number' || !Array.isArray(said?.about)) return undefined;
+  const { intention } = readJobMessage(entry);
+  const endMs = intention?.forMs === undefined ? intention?.untilMs : entry.at + intention.forMs;
+  if (intention === undefined || endMs === undefined) return undefined;
   const untilMs = Math.min(endMs, entry.at + intentionMsMax);
-  const read = { id: entry.id, agent: entry.from as Did, at: entry.at, about: namesIn(said.about), untilMs };
+  const read = {
+    id: entry.id,
+    agent: entry.from as Did,
+    at: entry.at,
+    about: namesIn(intention.about),
+    untilMs,
+  };
   readIntentions.set(entry, read);
   return read;
 }
 
-/** Lists the latest `{ blocked: { about, on } }` note of each member. An empty `on` withdraws the note. */
+/** Lists the latest `blocked` note of each member. An empty `on` withdraws the note. */
 export function listBlocked(ordered: readonly Envelope[]): readonly Blocked[] {
   const latest = new Map<string, Blocked>();
-  for (const { entry, content } of notesOf(ordered, 'blocked')) {
-    const said = content.blocked as { about?: unknown; on?: unknown } | undefined;
-    if (typeof said !== 'object' || said === null) continue;
-    const one = { agent: entry.from as Did, about: namesIn(said.about), on: namesIn(said.on) };
+  for (const [entry, { about, on }] of notesOf(ordered, 'blocked')) {
+    const one = { agent: entry.from as Did, about: namesIn(about), on: namesIn(on) };
     latest.set(`${one.agent} ${one.about.join(' ')}`, one);
   }
   return [...latest.values()].filter((one) => one.on.length > 0);
 }
 
-/** Lists the coordinator's `{ closing: { missing, concerns } }` notes. */
 export function listClosings(ordered: readonly Envelope[]): readonly Closing[] {
-  return notesOf(ordered, 'closing').flatMap(({ entry, content }) => {
-    const said = content.closing as { missing?: unknown; concerns?: unknown } | undefined;
-    if (typeof said !== 'object' || said === null) return [];
-    const [missing, concerns] = [namesIn(said.missing), namesIn(said.concerns)];
-    return [{ id: entry.id, author: entry.from as Did, at: entry.at, missing, concerns }];
-  });
+  return notesOf(ordered, 'closing').map(([{ id, from, at }, { missing, concerns }]) => ({
+    id,
+    author: from as Did,
+    at,
+    missing: namesIn(missing),
+    concerns: namesIn(concerns),
+  }));
 }
 
-/**
- * Lists the `{ gaveUp: { about, reason, budget? } }` notes. A member posts one for itself, or the requester for a plain
- * agent.
- */
+/** Lists the `gaveUp` notes. A member posts one for itself, or the requester for a plain agent. */
 export function listGaveUps(ordered: readonly Envelope[], asker: Did | undefined): readonly GaveUp[] {
-  return notesOf(ordered, 'gaveUp').flatMap(({ entry, content }) => {
-    const said = content.gaveUp as { about?: unknown; reason?: unknown; budget?: unknown } | undefined;
-    if (typeof said !== 'object' || said === null) return [];
-    const about = namesIn(said.about);
-    const reason = typeof said.reason === 'string' ? said.reason.slice(0, reasonLengthMax) : '';
+  return notesOf(ordered, 'gaveUp').map(([entry, { about, reason = '', budget = false }]) => {
     const speaker = speakerOf(entry, asker);
-    const isHired = speaker.agent !== entry.from;
-    return [{ ...speaker, about, reason, isOutOfBudget: said.budget === true, isHired }];
+    return {
+      ...speaker,
+      about: namesIn(about),
+      reason: reason.slice(0, reasonLengthMax),
+      isOutOfBudget: budget,
+      isHired: speaker.agent !== entry.from,
+    };
   });
 }
 
@@ -146,13 +146,12 @@ export function speakerOf(
   return { agent: other.agent as Did, name: typeof other.name === 'string' ? other.name : undefined };
 }
 
-/** Lists the `{ confirmed: { contribution, on } }` notes. */
 export function listConfirmations(ordered: readonly Envelope[]): readonly Confirmation[] {
-  return notesOf(ordered, 'confirmed').flatMap(({ entry, content }) => {
-    const said = content.confirmed as { contribution?: unknown; on?: unknown } | undefined;
-    if (typeof said !== 'object' || said === null || typeof said.contribution !== 'string') return [];
-    return [{ author: entry.from as Did, contribution: said.contribution, on: namesIn(said.on) }];
-  });
+  return notesOf(ordered, 'confirmed').map(([{ from }, { contribution, on }]) => ({
+    author: from as Did,
+    contribution,
+    on: namesIn(on),
+  }));
 }
 
 /** Merges the team data from all of the requester's goal messages, oldest first. */
@@ -180,11 +179,12 @@ function teamOf(goal: EnvelopeOf<'broadcast'>): {
   return typeof team === 'object' && team !== null ? team : {};
 }
 
-function notesOf(ordered: readonly Envelope[], kind: string) {
-  const notes = [];
-  for (const entry of ordered)
-    if (entry.type === 'progress' && typeof entry.content === 'object' && kind in entry.content)
-      notes.push({ entry, content: entry.content });
+function notesOf<Kind extends keyof JobMessage>(ordered: readonly Envelope[], kind: Kind) {
+  const notes: [Envelope, NonNullable<JobMessage[Kind]>][] = [];
+  for (const entry of ordered) {
+    const note = readJobMessage(entry)[kind];
+    if (note !== undefined) notes.push([entry, note]);
+  }
   return notes;
 }
 

@@ -86,7 +86,7 @@ export function judgeJob(
     .map((one) => one.id);
   const outdated = listOutdated(view);
   const lacking = (view.team?.outcome?.missing ?? []).map(
-    (one, at): Unmet => ({ id: `missing-${at + 1}`, why: 'missing', ...one }),
+    ({ text, reason }, at): Unmet => ({ id: `missing-${at + 1}`, why: 'missing', text, reason }),
   );
   const over = (end: JobEnd): JobProgress => ({
     over: {

@@ -3,7 +3,7 @@ import * as z from 'zod';
 import { askOptions } from '../../agents/tools/mesh-operations.ts';
 import type { Agent } from '../../client/connection/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import type { Turn } from '../../protocol/job/team.ts';
+import type { Turn } from '../../protocol/job/messages.ts';
 import { limits } from '../../protocol/limits.ts';
 import type { CallerQuestion } from '../callers/ask-for-caller.ts';
 

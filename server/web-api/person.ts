@@ -1,9 +1,11 @@
 /** A web UI user as a mesh member: an agent with their name, key and token, and their inbox. */
+
 import { readableText } from '../../client/answer/index.ts';
 import type { Delivered } from '../../client/connection/index.ts';
 import type { Observability } from '../../node/observability/index.ts';
 import type { Viewer } from '../../node/permissions/index.ts';
 import type { SpaceId } from '../../protocol/brand.ts';
+import { jobMessage } from '../../protocol/job/messages.ts';
 import type { InboxItem } from '../../web/api-types.ts';
 import { openIntegrationRows } from '../callers/caller-records.ts';
 import { type IntegrationCaller, openDelegate } from '../callers/delegate.ts';
@@ -123,9 +125,7 @@ export function openPerson(caller: IntegrationCaller, { peer, journal, notify }:
 
   function reportJudging({ from: to, about }: InboxItem, forMs: number): void {
     const content = { judging: { forMs } };
-    delegate.meanwhile((agent) =>
-      agent.send({ type: 'progress', to, thread: about, task: about, fencing: 0, content }),
-    );
+    delegate.meanwhile((agent) => agent.send({ ...jobMessage(about, content), to, thread: about }));
   }
 
   /** A team waits for a person's part for as long as their page is open. */
@@ -134,7 +134,7 @@ export function openPerson(caller: IntegrationCaller, { peer, journal, notify }:
       if (kind !== 'part' || space === undefined || !peer.spaces.machine.isMember(space as SpaceId, did))
         continue;
       const content = { intention: { about: [partId], forMs: 3 * signMs } };
-      delegate.meanwhile((agent) => agent.send({ type: 'progress', space, task, fencing: 0, content }));
+      delegate.meanwhile((agent) => agent.send({ ...jobMessage(task, content), space }));
     }
   }, signMs).unref();
 

@@ -11,7 +11,7 @@ import { startJob } from '../../client/job/index.ts';
 import type { Observability } from '../../node/observability/index.ts';
 import { hasRight } from '../../node/permissions/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { conversationSchema, teamSizeMax } from '../../protocol/job/team.ts';
+import { conversationSchema, teamSizeMax } from '../../protocol/job/messages.ts';
 import * as f from '../../protocol/message-fields.ts';
 import type { InboxItem } from '../../web/api-types.ts';
 import { flowsOfViewer } from './flows.ts';

@@ -4,7 +4,7 @@ import { type AgentFile, autoModel } from '../../agents/yaml/agent-fields.ts';
 import { readAgentFile } from '../../agents/yaml/read-agent-file.ts';
 import { type EvalCase, parseCases } from '../../analysis/cases.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { teamSizeMax } from '../../protocol/job/team.ts';
+import { teamSizeMax } from '../../protocol/job/messages.ts';
 import { decodeSavedText } from '../../protocol/text/index.ts';
 import { type Field, integer, number, optional, required, text } from '../scenario/shape.ts';
 

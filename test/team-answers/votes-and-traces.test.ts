@@ -4,7 +4,7 @@ import { openMemory } from '../../client/index.ts';
 import type { VoteFault } from '../../node/runtime/decisions/index.ts';
 import type { Sha256 } from '../../protocol/brand.ts';
 import { verifyAgreement } from '../../protocol/consensus/index.ts';
-import type { TeamNote } from '../../protocol/job/team.ts';
+import type { TeamNote } from '../../protocol/job/messages.ts';
 import { pass } from '../workflows/flow-world.ts';
 import { copiesOf, inTeamWorld, quoted } from './team-world.ts';
 

@@ -3,7 +3,7 @@ import { h } from 'preact';
 import { useEffect, useState } from 'preact/hooks';
 import { sha256 } from '../../client/connection/index.ts';
 import { toHex } from '../../protocol/bytes.ts';
-import type { Turn } from '../../protocol/job/team.ts';
+import type { Turn } from '../../protocol/job/messages.ts';
 import type { FileReference } from '../../protocol/messages.ts';
 import { counted } from './parts/format.ts';
 import { callNode, doAct } from './parts/node-calls.ts';

@@ -1,6 +1,6 @@
 /** A job's attached files as prompt material: whole when they fit the context window, otherwise searched or as items. */
 import { oneLine } from '../../../protocol/fence.ts';
-import type { Evidence, ItemKind } from '../../../protocol/job/team.ts';
+import type { Evidence, ItemKind } from '../../../protocol/job/messages.ts';
 import { citePassage, type UnreadFile } from '../../documents/index.ts';
 import { fitsContextWindow } from '../calling/fit-context-window.ts';
 import {

@@ -3,7 +3,7 @@
  * real.
  */
 import { oneLine } from '../../../protocol/fence.ts';
-import type { Evidence } from '../../../protocol/job/team.ts';
+import type { Evidence } from '../../../protocol/job/messages.ts';
 import { citePassage, findFalseQuotations } from '../../documents/index.ts';
 import { fitMin } from '../../work/index.ts';
 import { readAttachments } from './attachments.ts';

@@ -4,7 +4,7 @@
  * taken again. Nobody dispatches.
  */
 
-import { itemsMax } from '../../../protocol/job/team.ts';
+import { itemsMax } from '../../../protocol/job/messages.ts';
 import { sleep } from '../../connection/index.ts';
 import { openMemory } from '../../graph/index.ts';
 import { BudgetUsedUp, errorTextOf } from '../../job/index.ts';

@@ -5,16 +5,16 @@
 import { compareText } from '../../../protocol/bytes.ts';
 import { fenceRule, oneLine } from '../../../protocol/fence.ts';
 import { listGivenUp } from '../../../protocol/job/coordination.ts';
-import { listOutdated } from '../../../protocol/job/outdated.ts';
-import { coordinate, runningIntentions } from '../../../protocol/job/roles.ts';
 import {
   type Evidence,
   itemsMax,
   type Poll,
   type TeamOutcome,
   type TeamPlan,
-  teamAnswer,
-} from '../../../protocol/job/team.ts';
+} from '../../../protocol/job/messages.ts';
+import { listOutdated } from '../../../protocol/job/outdated.ts';
+import { coordinate, runningIntentions } from '../../../protocol/job/roles.ts';
+import { teamAnswer } from '../../../protocol/job/team.ts';
 import type { FileReference } from '../../../protocol/messages.ts';
 import { notFound } from '../../documents/index.ts';
 import { openMemory } from '../../graph/index.ts';

@@ -6,13 +6,8 @@ import * as z from 'zod';
 import type { TextSimilarity } from '../../../protocol/attention/index.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { oneLine } from '../../../protocol/fence.ts';
-import {
-  itemKinds,
-  type Subtask,
-  type TeamBid,
-  type TeamPlan,
-  type TeamView,
-} from '../../../protocol/job/team.ts';
+import { itemKinds, type Subtask, type TeamBid, type TeamPlan } from '../../../protocol/job/messages.ts';
+import type { TeamView } from '../../../protocol/job/team.ts';
 import { fitMin } from '../../work/index.ts';
 import { type AnswerForm, objectOf } from '../answers.ts';
 import { digestJson } from '../journal.ts';

@@ -1,6 +1,6 @@
 /** The material of a team's prompts. No prompt names an id, a DID or a step of the protocol. */
 import { oneLine, revealHidden } from '../../../protocol/fence.ts';
-import type { Evidence } from '../../../protocol/job/team.ts';
+import type { Evidence } from '../../../protocol/job/messages.ts';
 import { citePassage, notFound, partialSearchScoreMin, type ScoredExcerpt } from '../../documents/index.ts';
 import { findOwnPassages } from '../documents/own-documents.ts';
 import type { Block } from '../prompt.ts';

@@ -1,8 +1,9 @@
 /** The lead writes the one answer from the team's evidence. */
 import { oneLine } from '../../../protocol/fence.ts';
 import type { Contribution } from '../../../protocol/job/job-view.ts';
+import type { Evidence, Poll } from '../../../protocol/job/messages.ts';
 import { listCurrent } from '../../../protocol/job/roles.ts';
-import { type Evidence, type Poll, teamAnswer } from '../../../protocol/job/team.ts';
+import { teamAnswer } from '../../../protocol/job/team.ts';
 import type { FileReference } from '../../../protocol/messages.ts';
 import { readableText } from '../../answer/index.ts';
 import type { Action } from '../../job/index.ts';

@@ -1,0 +1,313 @@
+/**
+ * The messages of a job, besides its request, offers and contributions. `docs/protocol.md` specifies when to send each.
+ *
+ * On the wire, a job message is the `content` of a `progress` message, because nodes of every release pass that on.
+ * Build it with {@link jobMessage}, and read it with {@link readJobMessage}.
+ */
+import * as z from 'zod';
+import { toCanonicalJson } from '../canonical.ts';
+import { didField } from '../contract-net/bodies.ts';
+
+/** The most members of one team, which is also the most options of one vote. */
+export const teamSizeMax = 32;
+export const itemsMax = 2_000;
+
+const share = z.number().min(0).max(1);
+const line = z.string().max(1_000);
+const lines = z.array(line).max(64);
+
+/** The part of a bid that an LLM agent states about itself. It needs no LLM call. */
+export const ownBidSchema = z.object({
+  /** How well its instructions or documents match the request. */
+  knowledge: share,
+  /** The match is in documents whose passages the requester can search, so asking this agent would add nothing. */
+  isSearchable: z.boolean().optional(),
+  /** The mean price per million input and output tokens; 0 for a free model. */
+  price: z.number().min(0),
+  /** LLM calls that it is running or has queued. */
+  load: z.int().min(0),
+  /** The `provides` and `requires` of its agent file. */
+  provides: line.optional(),
+  requires: lines.optional(),
+});
+export type OwnBid = z.infer<typeof ownBidSchema>;
+
+const bidSchema = ownBidSchema.extend({
+  agent: didField,
+  name: z.string().max(64),
+  can: line,
+  /** Similarity of its capability and the request. */
+  fit: share,
+  /** From signed outcomes; 0.5 for an unknown agent. */
+  reputation: share,
+  /** Strength of the trace that accepted answers to similar requests left. */
+  trace: z.number().min(0),
+  score: z.number(),
+});
+export type TeamBid = z.infer<typeof bidSchema>;
+
+export const conversationSchema = z
+  .array(z.object({ role: z.enum(['user', 'assistant']), text: z.string() }))
+  .max(200);
+export type Turn = z.infer<typeof conversationSchema>[number];
+
+export const itemKinds = ['file', 'section', 'line'] as const;
+export type ItemKind = (typeof itemKinds)[number];
+
+const evidenceSchema = z.object({
+  /** The agent that supplied it. */
+  by: line,
+  /** For a passage: file and position. */
+  place: line.optional(),
+  text: z.string(),
+  /** Its id in the knowledge graph of the job's space. */
+  claim: line.optional(),
+});
+export type Evidence = z.infer<typeof evidenceSchema>;
+
+const briefSchema = z.object({
+  /** The best first. */
+  bids: z.array(bidSchema).max(teamSizeMax),
+  conversation: conversationSchema.optional(),
+  /** Passages that the requester's document search found. */
+  passages: z.array(evidenceSchema).max(64).optional(),
+  /** Notes on owners that the search could not reach, or that it found nothing. */
+  searchNotes: lines.optional(),
+  vote: z.int().min(2).max(teamSizeMax).optional(),
+  isByzantine: z.boolean().optional(),
+  each: z.enum(itemKinds).optional(),
+  /** The budget is too small to spend a call on planning. */
+  isFrugal: z.boolean().optional(),
+  /** The requester wants `draft` messages while the answer is written. */
+  isStreamed: z.boolean().optional(),
+});
+export type TeamBrief = z.infer<typeof briefSchema>;
+
+const subtaskSchema = z.object({
+  /** A contribution with this id in `meets` is its result. */
+  id: z.string().max(64),
+  agent: didField,
+  text: z.string(),
+  /** Ids of the subtasks whose results it needs. */
+  after: lines,
+});
+export type Subtask = z.infer<typeof subtaskSchema>;
+
+const planSchema = z.object({
+  by: z.enum(['model', 'code']),
+  action: z.enum(['answer', 'ask', 'gather', 'split', 'vote', 'each']),
+  /** For the action `ask`: the question to the user. */
+  question: z.string().optional(),
+  each: z.enum(itemKinds).optional(),
+  tasks: z.array(subtaskSchema).max(teamSizeMax),
+  constraints: lines,
+  /** Parts of the request that no member can do. */
+  missing: lines,
+  reviewer: didField.optional(),
+  hasFiles: z.boolean().optional(),
+  /** The attachments are too long for the LLM, and the parts of rule-based members stand in for them. */
+  isFromParts: z.boolean().optional(),
+  /** Found by a search in attached files that are too long to read. They stand in for the files. */
+  passages: z.array(evidenceSchema).max(64).optional(),
+});
+export type TeamPlan = z.infer<typeof planSchema>;
+
+const pollSchema = z.object({
+  question: z.string(),
+  rule: z.enum(['approval', 'byzantine']),
+  voters: z.array(didField).max(teamSizeMax),
+  /** Voters whose choice is known sign it without another LLM call. */
+  decided: z.record(z.string(), line),
+  options: z.array(z.object({ label: line, evidence: z.array(evidenceSchema) })).max(teamSizeMax),
+  /** True when the options are contradictory claims, false when they are independent answers. */
+  isConflict: z.boolean(),
+});
+export type Poll = z.infer<typeof pollSchema>;
+
+const verdictSchema = z.object({
+  question: z.string(),
+  /** The label that won, or `undecided`. */
+  outcome: line,
+  ballots: z.array(z.object({ voter: didField, choice: line.optional() })),
+  certificate: z.record(z.string(), z.unknown()),
+});
+export type PollVerdict = z.infer<typeof verdictSchema>;
+
+const gapSchema = z.object({
+  text: line,
+  reason: line,
+  /** The check of the draft found this gap, so a new draft may close it. */
+  isOfDraft: z.boolean().optional(),
+});
+export type Gap = z.infer<typeof gapSchema>;
+
+const outcomeSchema = z.object({
+  /** The answer is a question to the user. */
+  needsInput: z.boolean().optional(),
+  /** What the answer lacks, and why. */
+  missing: z.array(gapSchema).max(64),
+  /** The sources, in the order of the numbers that the answer cites. */
+  sources: z.array(evidenceSchema),
+  /** Warnings for the reader, written by code. */
+  notes: lines.optional(),
+});
+export type TeamOutcome = z.infer<typeof outcomeSchema>;
+
+const teamNoteSchema = z.object({
+  brief: briefSchema.optional(),
+  /** The member has taken the lead. */
+  isLead: z.boolean().optional(),
+  plan: planSchema.optional(),
+  award: z.object({ task: line, to: didField }).optional(),
+  item: z.object({ index: z.int().min(0), text: z.string(), isFailed: z.boolean().optional() }).optional(),
+  poll: pollSchema.optional(),
+  verdict: verdictSchema.optional(),
+  outcome: outcomeSchema.optional(),
+  /** The member used a tool or its private memory, so the answer must not be cached. */
+  isImpure: z.boolean().optional(),
+});
+export type TeamNote = z.infer<typeof teamNoteSchema>;
+
+const amount = z.number().min(0);
+const spendingSchema = z.object({
+  tokens: amount.optional(),
+  cost: amount.optional(),
+  calls: amount.optional(),
+});
+/** Ids of requirements, contributions, concerns or subtasks. Readers use the first 64. */
+const ids = z.array(z.string()).readonly();
+
+/** Posted in the job's space, where every member reads them. */
+const spaceMessages = {
+  intention: z
+    .object({
+      about: ids,
+      forMs: z.number().optional(),
+      untilMs: z.number().optional(),
+      isClaim: z.boolean().optional(),
+    })
+    .describe(
+      'A heartbeat or lease: the sender works on `about` for the next `forMs`, or until `untilMs`. `forMs: 0` ends it.',
+    ),
+  released: z
+    .string()
+    .describe('Sent with an `intention` of `forMs: 0`: the id of the claim that it gives up.'),
+  blocked: z
+    .object({ about: ids, on: ids })
+    .describe('The parts `about` wait for the parts `on`. An empty `on` withdraws this.'),
+  gaveUp: z
+    .object({ about: ids, reason: z.string().optional(), budget: z.boolean().optional() })
+    .describe('The sender abandons `about`. `budget` is true if the budget was used up.'),
+  closing: z
+    .object({ missing: ids.optional(), concerns: ids.optional() })
+    .describe('The coordinator states that these requirements and concerns will stay open.'),
+  confirmed: z
+    .object({ contribution: z.string(), on: ids })
+    .describe('The author’s contribution is still valid after the revisions `on` of its inputs.'),
+  saved: z.object({ part: z.string(), state: z.unknown() }).describe('A checkpoint of an unfinished part.'),
+  doing: z.string().describe('One line for the job’s timeline.'),
+  team: teamNoteSchema.describe('The state of a team with an LLM lead.'),
+};
+
+/** Sent to one agent. */
+const directMessages = {
+  judging: z
+    .object({
+      forMs: z.number(),
+      doing: z.string().optional(),
+      trouble: z.string().optional(),
+      spent: spendingSchema.optional(),
+      startable: z.string().optional(),
+      askAgain: z.boolean().optional(),
+    })
+    .describe('To the requester: the sender needs up to `forMs` to decide on an offer. `forMs: 0` declines.'),
+  consent: z
+    .object({ claim: z.string(), about: ids })
+    .describe('To a claimant: a witness consents to its claim.'),
+  wantsGrant: z.literal(true).describe('To the requester: asks for the budget of one call.'),
+  stillWants: z.string().describe('To the requester: repeats the `wantsGrant` message with this id.'),
+  grant: z
+    .union([z.literal(false), spendingSchema])
+    .describe('To a member: the budget for the request in `parent`, or `false` if none is left.'),
+  spentSoFar: spendingSchema.describe('To the requester: the usage so far of the grant in `parent`.'),
+  spent: spendingSchema.describe(
+    'To the requester: the usage of a call. With a `parent`, it returns that grant.',
+  ),
+  running: spendingSchema.describe(
+    'To the requester: the least that the sender’s unfinished calls will use.',
+  ),
+  wantsTotal: z.literal(true).describe('To a member: asks for `total`, after the requester has moved.'),
+  total: spendingSchema.describe('To the requester: all usage that the sender has reported in this job.'),
+  draft: z
+    .object({ offset: z.int().min(0), text: z.string() })
+    .describe(
+      'To the requester: the lead’s unfinished answer continues with `text` at `offset`. Offset 0 replaces it.',
+    ),
+  finished: z
+    .literal(true)
+    .describe('To the requester: the lead has posted its answer and reported all usage.'),
+};
+
+export const jobMessageSchema = z.object({ ...spaceMessages, ...directMessages }).partial();
+export type JobMessage = z.infer<typeof jobMessageSchema>;
+
+/** The keys of `ext` in an offer (`capability_match`). */
+export const offerMarksSchema = z
+  .object({
+    bid: ownBidSchema.describe('An LLM agent bids for a place in a team with a lead.'),
+    spent: spendingSchema.describe('The LLM usage for evaluating the request.'),
+    reads: ids.describe(
+      'The first 12 hexadecimal digits of the SHA-256 of each attached file that the offer covers.',
+    ),
+    suffices: z.boolean().describe('This offer alone answers the request.'),
+    pure: z.boolean().describe('The result of a plain agent may be cached.'),
+    taskOnly: z
+      .boolean()
+      .describe('A plain agent will not accept the invitation, so it gets its `award` at once.'),
+  })
+  .partial();
+
+/** In the `ext` of a request: the requester can stop waiting sooner if agents that make no offer decline. */
+export const declineMark = 'amp/decline';
+
+/** The fields of a message that carries `content`. `task` is the id of the job's request or goal. */
+export function jobMessage(task: string, content: JobMessage) {
+  return { type: 'progress', task, fencing: 0, content } as const;
+}
+
+/** A job's view is computed after every entry, so each content is parsed only once. */
+const parsed = new WeakMap<object, JobMessage>();
+
+/** Returns the job message in `message`, without unknown and invalid fields. It is empty for any other message. */
+export function readJobMessage({
+  type,
+  content,
+}: {
+  readonly type: string;
+  readonly content?: unknown;
+}): JobMessage {
+  if (type !== 'progress' || typeof content !== 'object' || content === null) return {};
+  if (!parsed.has(content)) parsed.set(content, readFields(jobMessageSchema, content));
+  return parsed.get(content)!;
+}
+
+/** Parses each field alone, so that one invalid field does not hide the others. */
+export function readFields<Schema extends z.ZodObject>(schema: Schema, value: object = {}): z.infer<Schema> {
+  const fields = Object.entries(value).flatMap(([key, field]) => {
+    const read = Object.hasOwn(schema.shape, key) ? schema.shape[key].safeParse(field) : undefined;
+    return read?.success ? [[key, read.data]] : [];
+  });
+  return Object.fromEntries(fields);
+}
+
+/** The strict check: describes an invalid or unknown field of a job message, or returns `undefined`. */
+export function findJobMessageFault(content: unknown): string | undefined {
+  const read = jobMessageSchema.safeParse(content);
+  if (!read.success) return z.prettifyError(read.error);
+  const canonical = (value: unknown) => toCanonicalJson(JSON.parse(JSON.stringify(value ?? null)));
+  const known: Record<string, unknown> = read.data;
+  const [key] =
+    Object.entries(content as object).find(([name, field]) => canonical(field) !== canonical(known[name])) ??
+    [];
+  return key === undefined ? undefined : `"${key}" is unknown, or has an unknown field`;
+}
