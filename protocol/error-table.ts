@@ -213,6 +213,10 @@ export const errorTable = {
     name: 'model-failed',
     todo: 'Check that the model server is running, and check `url`, `name` and `key` under `model` in the agent file.',
   },
+  'AMP-1508': {
+    name: 'no-extras',
+    todo: 'Restore the folder `extras/`, or install the published package, which includes it.',
+  },
   'AMP-1590': {
     name: 'bad-bench-data',
     todo: 'Correct the row; test/data/agent-search/README.md describes the format.',

@@ -5,6 +5,7 @@
 import { copyFileSync, cpSync, globSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { extraModules } from '../node/load-extra.ts';
 import { bundlePage } from '../web/bundle-page.ts';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
@@ -12,16 +13,18 @@ const root = fileURLToPath(new URL('..', import.meta.url));
 /** Entry points that run as separate processes or workers. */
 const programs = [
   'cli/main.ts',
-  'cli/demo/byzantine-node.ts',
+  'extras/demo/byzantine-node.ts',
   'agents/tools/sandbox-worker.ts',
   'agents/documents/extract/extract-worker.ts',
   'agents/autoscaler/managed-agent.ts',
-  'bench/ws-*.ts',
-  'bench/swarm-run.ts',
+  'extras/bench/ws-*.ts',
+  'extras/bench/swarm-run.ts',
   'node/adapters/embedders/sentence-server.ts',
   'node/adapters/signing/signing-worker.ts',
-  'sim/{scenario,replications}/*-worker.ts',
-  'agents/builtin/{,incident/}*.ts',
+  'sim/scenario/*-worker.ts',
+  'extras/sim/replications/*-worker.ts',
+  ...extraModules.map((name) => `extras/${name}.ts`),
+  'extras/agents/{,incident/}*.ts',
 ];
 
 /** Loaded only when chosen, from the user's own installation. */
@@ -121,7 +124,8 @@ function linkSodium(folder: string): void {
 
 /** Put into `dist` in `folder` what commands read beside themselves. The schemas are found from outside too, and lie at the root. */
 export function copyAssets(folder: string): void {
-  for (const assets of ['agents/builtin', 'examples', 'sim', 'test/data/agent-search'])
+  const folders = ['extras/{agents,bench,sim}', 'examples', 'sim', 'test/data/agent-search'];
+  for (const assets of globSync(folders, { cwd: root }))
     cpSync(join(root, assets), join(folder, 'dist', assets), {
       recursive: true,
       filter: (path) =>

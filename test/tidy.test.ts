@@ -1,11 +1,11 @@
 /** Guards of the layer: which folder may import which, and where clocks and chance may be touched. */
-import { readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, test } from 'vitest';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
-const folders = [
+const allFolders = [
   'protocol',
   'analysis',
   'crdt',
@@ -17,11 +17,12 @@ const folders = [
   'server',
   'web',
   'cli',
-  'bench',
+  'extras',
   'scripts',
   'examples',
   'test',
 ];
+const folders = allFolders.filter((folder) => existsSync(join(root, folder)));
 
 function listSources(folder: string): string[] {
   return readdirSync(join(root, folder), { withFileTypes: true }).flatMap((entry) => {
@@ -35,7 +36,7 @@ const sources = folders
   .flatMap(listSources)
   .map((path) => ({ path, text: readFileSync(join(root, path), 'utf8') }));
 const isTest = (path: string): boolean =>
-  path.endsWith('.test.ts') || path.startsWith('test/') || path.includes('/testing/');
+  path.endsWith('.test.ts') || /^(extras\/)?test\//.test(path) || path.includes('/testing/');
 
 /** The project's own files that a file imports, as paths from the root. */
 function importsOf({ path, text }: { path: string; text: string }): string[] {
@@ -65,6 +66,13 @@ describe('imports point one way', () => {
       .filter(({ target }) => ![folder, ...allowed].some((one) => target.startsWith(`${one}/`)))
       .filter(({ from, target }) => !isException(from, target));
     expect(wrong).toEqual([]);
+  });
+
+  test('nothing outside extras imports from it, not even a test', () => {
+    const wrong = sources
+      .filter(({ path }) => !path.startsWith('extras/'))
+      .filter((source) => importsOf(source).some((target) => target.startsWith('extras/')));
+    expect(wrong.map(({ path }) => path)).toEqual([]);
   });
 
   test('only the live mode of the simulator reaches real adapters', () => {
@@ -109,7 +117,7 @@ describe('imports point one way', () => {
 
 /** The live mode runs real nodes, and simulated teams read real agent files. */
 function isException(from: string, target: string): boolean {
-  if (from.startsWith('sim/') && target === 'node/package-info.ts') return true;
+  if (from.startsWith('sim/') && ['node/package-info.ts', 'node/load-extra.ts'].includes(target)) return true;
   if (from.startsWith('sim/teams/') && target.startsWith('agents/yaml/')) return true;
   return from.startsWith('sim/live/') && target.startsWith('node/');
 }
@@ -191,17 +199,17 @@ describe('state machines are deterministic', () => {
 describe('untrusted text is escaped', () => {
   /** They speak to the process that started them. */
   const ownProcesses = [
-    'bench/swarm-run.ts',
-    'bench/ws-driver.ts',
-    'bench/ws-relay.ts',
-    'cli/demo/byzantine-node.ts',
+    'extras/bench/swarm-run.ts',
+    'extras/bench/ws-driver.ts',
+    'extras/bench/ws-relay.ts',
+    'extras/demo/byzantine-node.ts',
     'node/adapters/measure-transport.ts',
   ];
 
   test('commands print only through cli/screen.ts', () => {
     const wrong = sources
       .filter(
-        ({ path }) => !path.startsWith('examples/') && !path.startsWith('agents/builtin/') && !isTest(path),
+        ({ path }) => !path.startsWith('examples/') && !path.startsWith('extras/agents/') && !isTest(path),
       )
       .filter(({ path }) => path !== 'cli/screen.ts' && !ownProcesses.includes(path))
       .filter(({ text }) =>

@@ -6,8 +6,8 @@ import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { folderOfAgents } from '../../agents/host/agent-home.ts';
-import { commandFlags } from '../../bench/spawn-node.ts';
 import { listLocalNodes } from '../../node/local/local-nodes.ts';
+import { commandFlags } from '../../node/local/spawn-node.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { note } from '../screen.ts';
 

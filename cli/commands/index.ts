@@ -1,5 +1,6 @@
 /** The table of command modules. */
 import type { Command } from 'commander';
+import { loadExtraCommand } from '../extra-command.ts';
 
 export interface CommandModule {
   /** The commands that the module adds to the program. */
@@ -10,7 +11,7 @@ export interface CommandModule {
 /** The modules by `--help` heading. Only the called command's module is loaded, so a node starts without the simulator. */
 export const commandGroups: Readonly<Record<string, readonly CommandModule[]>> = {
   'Ask and search': [
-    { names: ['demo'], load: async () => (await import('./demo.ts')).addDemoCommand },
+    { names: ['demo'], load: () => loadExtraCommand('demo', 'demo/command') },
     { names: ['ask'], load: async () => (await import('./ask.ts')).addAskCommand },
     {
       names: ['share', 'search', 'whoami'],
@@ -65,7 +66,7 @@ export const commandGroups: Readonly<Record<string, readonly CommandModule[]>> =
   ],
   'Research and tools': [
     { names: ['sim'], load: async () => (await import('./sim.ts')).addSimCommand },
-    { names: ['bench'], load: async () => (await import('./bench.ts')).addBenchCommand },
+    { names: ['bench'], load: () => loadExtraCommand('bench', 'bench/command') },
     { names: ['completion'], load: async () => (await import('./completion.ts')).addCompletionCommand },
   ],
 };

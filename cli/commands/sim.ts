@@ -3,7 +3,7 @@
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { type Command, Option } from 'commander';
-import { describeMachine } from '../../bench/report.ts';
+import { describeMachine } from '../../analysis/machine.ts';
 import { readProjectVersion } from '../../node/package-info.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { listScenarios, openScenario } from '../../sim/scenario/built-in.ts';
@@ -18,13 +18,13 @@ import { resolveScenario, type ScenarioFile } from '../../sim/scenario/scenario-
 import { describePoint } from '../../sim/scenario/summary.ts';
 import { expandGrid, type Point } from '../../sim/scenario/sweep.ts';
 import { exitCodes } from '../exit.ts';
+import { loadExtraCommand } from '../extra-command.ts';
 import { json, note, print, progress } from '../screen.ts';
 import { addAuthoring } from '../sim/authoring.ts';
 import { addCalibrate } from '../sim/calibrate.ts';
 import { createModelCaller } from '../sim/call-model.ts';
 import { conclude, describeUnfinished, nameFailed, short } from '../sim/conclude.ts';
 import { collect, onePoint, parseGrid } from '../sim/grid-flags.ts';
-import { addReplicate } from '../sim/replicate.ts';
 import { addResults } from '../sim/results.ts';
 import { refuseWithLive, runLive } from '../sim/run-live.ts';
 import { addSimWatch } from '../sim/watch/watch.ts';
@@ -38,6 +38,8 @@ interface RunFlags {
   readonly shard?: string;
   readonly live?: boolean;
 }
+
+const addReplicate = await loadExtraCommand('replicate', 'sim/replications/command');
 
 export function addSimCommand(program: Command): void {
   const sim = program

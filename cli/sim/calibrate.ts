@@ -1,7 +1,7 @@
 /** `ampmesh sim calibrate`: real nodes beside the model, on the same links. */
 
 import type { Command } from 'commander';
-import { describeMachine } from '../../bench/report.ts';
+import { describeMachine } from '../../analysis/machine.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { LivePlan } from '../../sim/live/live-plan.ts';
 import { openScenario } from '../../sim/scenario/built-in.ts';

@@ -2,7 +2,7 @@
 import { cpSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Command } from 'commander';
-import { describeMachine } from '../../bench/report.ts';
+import { describeMachine } from '../../analysis/machine.ts';
 import { readProjectVersion } from '../../node/package-info.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { compareExperiments } from '../../sim/scenario/compare.ts';

@@ -17,7 +17,7 @@ export const trustDefaults = {
   /**
    * The share of trust that returns to the trusted set at each step (EigenTrust's `a`). Ratings are sparse here, so
    * with a small share a colluding ring with one lucky success would trap the trust that flows in. Measured
-   * (`bench/reputation.ts`, false praise): the share of capable picks is 0.93 with 0.5, and 0.69 with 0.15.
+   * (`extras/bench/reputation.ts`, false praise): the share of capable picks is 0.93 with 0.5, and 0.69 with 0.15.
    */
   returnShare: 0.5,
   /** Steps until the change is below `changeMin`; 0.5⁵⁰ is 10⁻¹⁵. */

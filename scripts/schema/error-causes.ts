@@ -92,6 +92,8 @@ export const errorCauses: Readonly<Record<ErrorCode, string>> = {
     'The simulator could not load the behaviour file, which holds the code of the simulated agents.',
   'AMP-1507':
     'A call to an LLM failed. If you are replaying recorded LLM calls, this call may be missing from the recording.',
+  'AMP-1508':
+    'A demo, a benchmark or a built-in scenario was requested, but the folder `extras/` was deleted.',
   'AMP-1590':
     'The benchmark for agent search cannot read one of its data files, or found an invalid row in that file.',
   'AMP-1601': 'A signed record, such as a capability or a task outcome, is malformed.',

@@ -31,7 +31,7 @@ function expectSame(on: string, expected: object, more: Partial<PeersScenario> =
 }
 
 test('the naming game ends at the same time in both modes, and `until` stops both', () => {
-  const behaviour = fileURLToPath(new URL('../studies/naming-game.ts', import.meta.url));
+  const behaviour = fileURLToPath(new URL('../../extras/sim/studies/naming-game.ts', import.meta.url));
   const phases = { bootMs: 500, runMs: 10_000_000, settleMs: 0 };
   const [light, full] = ['light', 'full'].map((mode) =>
     peersModel.run({ ...base, peers: 12, mode, behaviour, phases, until: 'consensusMs' }, 3),

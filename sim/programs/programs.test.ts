@@ -38,7 +38,7 @@ const open = (own: object) =>
   openScenario(write(JSON.stringify({ name: 'p', question: '?', model: 'peers', ...base, ...own }), 'yaml'));
 
 test('experts finish a job, the same way for the same seed and another way for another', () => {
-  const program = join(import.meta.dirname, '../studies/team.ts');
+  const program = join(import.meta.dirname, '../../extras/sim/studies/team.ts');
   const [first, again, other] = [1, 1, 2].map((seed) => run({ program }, seed));
   expect(first!.metrics).toMatchObject({ missing: 0, attempts: 2 });
   expect(again).toEqual(first);

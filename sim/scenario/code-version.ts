@@ -3,7 +3,7 @@
  * a metric: the sources, the dependency versions, and the scenario's behaviour with its imports.
  */
 import { createHash } from 'node:crypto';
-import { readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { readPackageInfo } from '../../node/package-info.ts';
@@ -11,7 +11,7 @@ import { resolveScenario, type ScenarioFile } from './scenario-file.ts';
 import { expandGrid } from './sweep.ts';
 
 /** The source folders whose code runs in a simulation. */
-const folders = ['protocol', 'analysis', 'crdt', 'discovery', 'node/runtime', 'sim'];
+const folders = ['protocol', 'analysis', 'crdt', 'discovery', 'node/runtime', 'sim', 'extras/sim/models'];
 
 /**
  * Returns a 16-digit hexadecimal fingerprint of an experiment's code. A published package is identified by its version
@@ -22,7 +22,13 @@ export function fingerprintCode(file: ScenarioFile, grid: ScenarioFile['sweep'])
   const own = fileURLToPath(import.meta.url);
   const { root, version, dependencies } = readPackageInfo();
   hash.update(JSON.stringify({ version, dependencies }));
-  if (own.endsWith('.ts')) hash.update(hashSources(root, folders));
+  if (own.endsWith('.ts'))
+    hash.update(
+      hashSources(
+        root,
+        folders.filter((one) => existsSync(join(root, one))),
+      ),
+    );
   const programs = expandGrid(grid).flatMap(
     (point) => file.model.program?.(resolveScenario(file, point)) ?? [],
   );

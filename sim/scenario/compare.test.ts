@@ -3,7 +3,6 @@ import { expect, test } from 'vitest';
 import { studentTails } from '../../analysis/distributions.ts';
 import { isLong } from '../../test/tiers.ts';
 import { RandomStream } from '../clock/random.ts';
-import { votesModel } from '../models/index.ts';
 import { compareExperiments } from './compare.ts';
 import type { FinishedRun } from './run-task.ts';
 
@@ -95,14 +94,6 @@ test('p-values match another library’s', () => {
     [10, 29, 6.599862576e-11],
   ] as const)
     expect(studentTails(t, degrees) / p).toBeCloseTo(1, 8);
-});
-
-test('votes correlate as much as the scenario says', () => {
-  const [competence, correlation] = [0.6, 0.36];
-  const settings = { voters: 2, options: 2, competence, correlation, elections: 40_000, rule: 'majority' };
-  // Of two voters a majority is both: E(XY) = p² + correlation · p(1 − p).
-  const { right } = votesModel.run(settings, 1).metrics;
-  expect(right).toBeCloseTo(competence ** 2 + correlation * competence * (1 - competence), 2);
 });
 
 test('yes/no results that all differ the same way get the p-value of a sign test', () => {

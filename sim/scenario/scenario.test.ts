@@ -6,7 +6,7 @@ import { afterAll, expect, it, describe as suite } from 'vitest';
 import { studentQuantile } from '../../analysis/distributions.ts';
 import { cliffsDelta, describe, hedgesG } from '../../analysis/intervals.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { bootstrapMean } from '../replications/bootstrap.ts';
+import { bootstrapMean } from './bootstrap.ts';
 import { builtInModels, listScenarios, openScenario } from './built-in.ts';
 import { fingerprintCode, hashSources } from './code-version.ts';
 import { compareExperiments } from './compare.ts';

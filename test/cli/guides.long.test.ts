@@ -8,7 +8,7 @@ import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } f
 import { tmpdir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { findFreePorts } from '../../bench/spawn-nats.ts';
+import { findFreePorts } from '../../node/local/spawn-nats.ts';
 import { writePdf } from '../documents/sample-files.ts';
 import { bin } from '../harness/command.ts';
 import { fromRoot } from '../integrations/integration-mesh.ts';
@@ -31,7 +31,7 @@ interface Guide {
 const ollama = 'http://127.0.0.1:11434';
 const llmAgent = (can: string, more = '') =>
   `can: ${can}\nmodel: { url: ${ollama}/v1, name: qwen3 }\n${more}`;
-const dataAgents = `node ${fromRoot('agents/builtin/many.ts')} answer outliers`;
+const dataAgents = `node ${fromRoot('extras/agents/many.ts')} answer outliers`;
 const writer = { 'writer.yaml': llmAgent('Writes requirements', 'memory: true') };
 const contract = 'Acme can cancel the contract with ninety days of notice.';
 

@@ -4,7 +4,7 @@ import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import type { NodeProcess } from '../../bench/spawn-node.ts';
+import type { NodeProcess } from '../../node/local/spawn-node.ts';
 import { writeJoinLink } from '../../server/join-link.ts';
 import { spawnNode } from '../harness/command.ts';
 

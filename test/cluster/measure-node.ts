@@ -1,6 +1,6 @@
 /** Memory after a full collection, disk and processor time of a node that was started with `probeFlags`. */
 import { existsSync, globSync, readFileSync, rmSync, statSync } from 'node:fs';
-import type { NodeProcess } from '../../bench/spawn-node.ts';
+import type { NodeProcess } from '../../node/local/spawn-node.ts';
 import { until } from '../harness/nodes.ts';
 
 export type Figure = 'liveBytes' | 'residentBytes' | 'diskBytes' | 'processorMs';

@@ -1,5 +1,5 @@
 /** A little of all that agents do: tasks, messages, broadcasts, searches, claims, files, and a visitor who comes and goes. */
-import type { NodeProcess } from '../../bench/spawn-node.ts';
+
 import {
   type Agent,
   type AgentKey,
@@ -10,6 +10,7 @@ import {
   requestTask,
   serveTasks,
 } from '../../client/index.ts';
+import type { NodeProcess } from '../../node/local/spawn-node.ts';
 import { until, untilKnown } from '../harness/nodes.ts';
 
 export interface MixedLoad {

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
-import { type NodeProcess, spawnNode } from '../../bench/spawn-node.ts';
+import { type NodeProcess, spawnNode } from '../../node/local/spawn-node.ts';
 import { buildCommand } from '../../scripts/build-command.ts';
 import { isLong } from '../tiers.ts';
 import { type Figure, measureNode, probeFlags } from './measure-node.ts';

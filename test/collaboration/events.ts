@@ -1,5 +1,5 @@
 /** What a node in a process of its own noted in its event log. */
-import type { NodeProcess } from '../../bench/spawn-node.ts';
+import type { NodeProcess } from '../../node/local/spawn-node.ts';
 import type { MeshEvent } from '../../node/runtime/core/events.ts';
 
 export interface MeshEventFacts {

@@ -2,7 +2,7 @@
 import { createCipheriv, createHash } from 'node:crypto';
 import { Readable } from 'node:stream';
 import { afterEach, expect, test } from 'vitest';
-import type { NodeProcess } from '../../bench/spawn-node.ts';
+import type { NodeProcess } from '../../node/local/spawn-node.ts';
 import { type NodesAsProcesses, nodesAsProcesses, until, untilKnown } from '../harness/nodes.ts';
 import { isLong } from '../tiers.ts';
 import { type MeshEventOf, readEvents } from './events.ts';

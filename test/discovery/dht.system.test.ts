@@ -4,7 +4,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { Agent } from '../../client/index.ts';
 import { openWordVectors } from '../../node/adapters/embedders/index.ts';
 import { createRandom } from '../../sim/clock/random.ts';
-import { makeCapabilityText, makeQuestion } from '../../sim/models/discovery/capability-texts.ts';
+import { makeCapabilityText, makeQuestion } from '../../sim/discovery/capability-texts.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';
 import { isLong } from '../tiers.ts';
 import { discover } from './discover.ts';

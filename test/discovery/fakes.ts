@@ -7,7 +7,7 @@ import {
 } from '../../discovery/capability-record.ts';
 import type { VectorSource } from '../../discovery/vector-source.ts';
 import type { Verified } from '../../protocol/signing.ts';
-import { createStandInKeys, draftOf, hashParts } from '../../sim/models/discovery/stand-ins.ts';
+import { createStandInKeys, draftOf, hashParts } from '../../sim/discovery/stand-ins.ts';
 
 export {
   createStandInKeys,
@@ -17,7 +17,7 @@ export {
   hashParts,
   hourMs,
   standInDid,
-} from '../../sim/models/discovery/stand-ins.ts';
+} from '../../sim/discovery/stand-ins.ts';
 
 /** Each word is a direction drawn from its hash: texts that share words are similar. */
 export function createWordVectors(dimensions = 64): VectorSource {

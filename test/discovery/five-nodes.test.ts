@@ -1,8 +1,8 @@
 /** Discovery on five real nodes, one of which is killed. `gossip-index.test.ts` checks the lease in virtual time. */
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { NodeProcess } from '../../bench/spawn-node.ts';
 import { type Agent, connectAgent, createAgentKey } from '../../client/index.ts';
+import type { NodeProcess } from '../../node/local/spawn-node.ts';
 import { spawnNode } from '../harness/command.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';
 import { discover } from './discover.ts';

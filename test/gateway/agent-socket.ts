@@ -1,7 +1,7 @@
 /** A bare WebSocket agent that sends exactly what a test specifies, and a raw TCP client for handshakes. */
 import { connect } from 'node:net';
 import { WebSocket } from 'ws';
-import type { NodeProcess } from '../../bench/spawn-node.ts';
+import type { NodeProcess } from '../../node/local/spawn-node.ts';
 
 export type Message = Record<string, unknown> & { readonly type: string };
 

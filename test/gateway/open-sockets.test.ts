@@ -3,7 +3,7 @@ import { existsSync, mkdtempSync, readdirSync, readFileSync, readlinkSync, rmSyn
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import type { NodeProcess } from '../../bench/spawn-node.ts';
+import type { NodeProcess } from '../../node/local/spawn-node.ts';
 import { spawnNode } from '../harness/command.ts';
 import { type AgentSocket, joinAgent } from './agent-socket.ts';
 

@@ -3,7 +3,6 @@ import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import type { NodeProcess } from '../../bench/spawn-node.ts';
 import {
   type Agent,
   type AgentInit,
@@ -11,6 +10,7 @@ import {
   createAgentKey,
   createMemoryStore,
 } from '../../client/index.ts';
+import type { NodeProcess } from '../../node/local/spawn-node.ts';
 import type { AmpError } from '../../protocol/errors.ts';
 import { spawnNode } from '../harness/command.ts';
 

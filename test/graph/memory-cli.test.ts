@@ -3,9 +3,9 @@ import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
-import { commandFlags } from '../../bench/spawn-node.ts';
 import { main } from '../../cli/main.ts';
 import { type Agent, openMemory } from '../../client/index.ts';
+import { commandFlags } from '../../node/local/spawn-node.ts';
 import { bin as command } from '../harness/command.ts';
 import { type NodesAsProcesses, nodesAsProcesses } from '../harness/nodes.ts';
 

@@ -2,7 +2,6 @@
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import type { NodeProcess, SpawnNodeInit } from '../../bench/spawn-node.ts';
 import {
   type Agent,
   type AgentInit,
@@ -10,6 +9,7 @@ import {
   connectAgent,
   createAgentKey,
 } from '../../client/index.ts';
+import type { NodeProcess, SpawnNodeInit } from '../../node/local/spawn-node.ts';
 import type { NodeInit } from '../../node/node-init.ts';
 import type { RunningNode } from '../../node/start-node.ts';
 import { spawnNode } from './command.ts';

@@ -7,7 +7,7 @@ import { fork } from 'node:child_process';
 import { loadavg } from 'node:os';
 import { setTimeout as pause } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
-import type { NodeProcess } from '../../bench/spawn-node.ts';
+import type { NodeProcess } from '../../node/local/spawn-node.ts';
 import type { QuotaHit } from '../../node/quotas/index.ts';
 import { type AgentSocket, joinAgent } from '../gateway/agent-socket.ts';
 import { nodesAsProcesses, until } from '../harness/nodes.ts';

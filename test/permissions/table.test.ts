@@ -4,8 +4,8 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { NodeProcess } from '../../bench/spawn-node.ts';
 import { commandModules } from '../../cli/commands/index.ts';
+import type { NodeProcess } from '../../node/local/spawn-node.ts';
 import {
   commands,
   mayRole,

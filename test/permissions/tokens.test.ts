@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { commandFlags, type NodeProcess } from '../../bench/spawn-node.ts';
+import { commandFlags, type NodeProcess } from '../../node/local/spawn-node.ts';
 import { joinAgent } from '../gateway/agent-socket.ts';
 import { bin as script, spawnNode } from '../harness/command.ts';
 import { until } from '../harness/nodes.ts';

@@ -2,7 +2,7 @@
  * A standalone team member: `node team-agent.ts --name ann --skills "parse tables,draw charts" --quality 0.9`. It bids,
  * works on an item for `--work-ms`, and prints each event as a line of JSON. `--inner SKILL` forms a nested team for
  * that skill within each item. `--hungry N` uses N tokens per tenth of the work. For node options, see
- * `agents/builtin/start-agent.ts`.
+ * `extras/agents/start-agent.ts`.
  */
 
 import { parseArgs } from 'node:util';

@@ -1,8 +1,8 @@
 /** The two stores for jobs and queues, for tests that run on both. */
 import { join } from 'node:path';
-import { findNatsVersion, type NatsCluster, spawnNats } from '../../bench/spawn-nats.ts';
 import type { Agent } from '../../client/index.ts';
 import { QueueLink } from '../../client/queue/index.ts';
+import { findNatsVersion, type NatsCluster, spawnNats } from '../../node/local/spawn-nats.ts';
 import type { WorkStoreKind } from '../../protocol/raft/index.ts';
 import { until } from '../harness/nodes.ts';
 import { reportMissing } from '../tiers.ts';

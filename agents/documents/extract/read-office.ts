@@ -1,5 +1,5 @@
 /** Word, PowerPoint, OpenDocument and spreadsheets. */
-import { recordsOf, sheetLibrary } from '../../builtin/work/table/spreadsheet.ts';
+import { recordsOf, sheetLibrary } from '../../files/spreadsheet.ts';
 import { type Skipped, type TextBlock, Unreadable } from './extracted.ts';
 import { openDocument, readMarkup, slide, word } from './read-markup.ts';
 import { readRows } from './read-text.ts';

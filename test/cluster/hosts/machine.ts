@@ -6,8 +6,8 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
-import { commandFlags } from '../../../bench/spawn-node.ts';
 import type { Did } from '../../../client/index.ts';
+import { commandFlags } from '../../../node/local/spawn-node.ts';
 import type { AgentCalls, AgentReport } from './host-agent.ts';
 import type { Namespace } from './network.ts';
 

@@ -1,0 +1,89 @@
+/** A NATS JetStream cluster on loopback, for benchmarks and tests. It needs `nats-server` on the path. */
+import { type ChildProcess, execFile, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { type AddressInfo, createServer } from 'node:net';
+import { join } from 'node:path';
+import { createInterface } from 'node:readline';
+import { promisify } from 'node:util';
+import { AmpError } from '../../protocol/errors.ts';
+
+export interface NatsCluster {
+  /** The value for `--work-store`. */
+  readonly url: string;
+  readonly version: string;
+  /** Whether the servers fsync before they acknowledge, which NATS can do from 2.10 on. */
+  readonly isSynced: boolean;
+  /** `kill -9`. */
+  kill(at: number): Promise<void>;
+  /** Starts a killed server again, with its data unless `isWiped`. */
+  restart(at: number, init?: { readonly isWiped?: boolean }): Promise<void>;
+  stop(): Promise<void>;
+}
+
+/** Returns the version of `nats-server`, or `undefined` if it is not installed. */
+export function findNatsVersion(): Promise<string | undefined> {
+  return promisify(execFile)('nats-server', ['--version']).then(
+    ({ stdout }) => /\d+\.\d+\.\d+/.exec(stdout)?.[0],
+    () => undefined,
+  );
+}
+
+/** `config` holds more lines for each server's configuration file. */
+export async function spawnNats(folder: string, { serverCount = 3, config = '' } = {}): Promise<NatsCluster> {
+  const version = await findNatsVersion();
+  if (version === undefined) throw new AmpError('AMP-1503', 'nats-server is not installed.');
+  const isSynced = !/^2\.\d\./.test(version);
+  const ports = await findFreePorts(2 * serverCount);
+  const routes = ports.slice(serverCount).map((port) => `"nats://127.0.0.1:${port}"`);
+  const servers: ChildProcess[] = [];
+  mkdirSync(folder, { recursive: true });
+
+  async function restart(at: number, { isWiped = false } = {}): Promise<void> {
+    const [data, file] = [join(folder, `nats-${at}`), join(folder, `nats-${at}.conf`)];
+    if (isWiped) rmSync(data, { recursive: true, force: true });
+    const lines = [
+      `server_name: nats-${at}`,
+      `listen: "127.0.0.1:${ports[at]}"`,
+      `jetstream { store_dir: ${JSON.stringify(data)}${isSynced ? ', sync_interval: always' : ''} }`,
+      serverCount === 1
+        ? ''
+        : `cluster { name: ampmesh, listen: "127.0.0.1:${ports[serverCount + at]}", routes: [${routes}] }`,
+      config,
+    ];
+    writeFileSync(file, lines.join('\n'));
+    const server = spawn('nats-server', ['--config', file], { stdio: ['ignore', 'ignore', 'pipe'] });
+    servers[at] = server;
+    let lastLine = '';
+    await new Promise<void>((resolve, reject) => {
+      server.once('close', () => reject(new AmpError('AMP-1503', `nats-server ended: ${lastLine}`)));
+      createInterface({ input: server.stderr }).on('line', (line) => {
+        lastLine = line;
+        if (line.includes('Server is ready')) resolve();
+      });
+    });
+  }
+
+  async function kill(at: number): Promise<void> {
+    if (servers[at]!.kill('SIGKILL')) await once(servers[at]!, 'exit');
+  }
+
+  const all = ports.slice(0, serverCount);
+  await Promise.all(all.map((_, at) => restart(at)));
+  return {
+    url: all.map((port) => `nats://127.0.0.1:${port}`).join(),
+    version,
+    isSynced,
+    kill,
+    restart,
+    stop: async () => void (await Promise.all(all.map((_, at) => kill(at)))),
+  };
+}
+
+export async function findFreePorts(count: number): Promise<readonly number[]> {
+  const servers = Array.from({ length: count }, () => createServer().listen(0, '127.0.0.1'));
+  await Promise.all(servers.map((server) => once(server, 'listening')));
+  const ports = servers.map((server) => (server.address() as AddressInfo).port);
+  await Promise.all(servers.map((server) => once(server.close(), 'close')));
+  return ports;
+}
