@@ -24,7 +24,7 @@ test('Markdown keeps headings and lines, and a comment in code is no heading', a
 test('HTML loses scripts and keeps headings, entities and table rows', async () => {
   const page = '<script>steal()</script><h2>Caf&eacute; <b>menu</b></h2><table><tr><td><p>Tea<td>3 €</table>';
   expect((await read('a.html', page)).excerpts).toEqual([
-    { file: 'a.html', heading: 'Café menu', text: 'Café menu\nTea | 3 €' },
+    { file: 'a.html', title: 'Café menu', heading: 'Café menu', text: 'Café menu\nTea | 3 €' },
   ]);
 });
 
@@ -42,10 +42,11 @@ test('Word files leave out deleted text, and give pages only where the count is 
     file: 'a.docx',
     page: 2,
     heading: 'Term',
+    title: 'Term',
     text: 'Five years',
   });
   expect((await read('a.docx', file(9))).excerpts).toEqual([
-    { file: 'a.docx', heading: 'Term', text: 'Term\nFive years' },
+    { file: 'a.docx', title: 'Term', heading: 'Term', text: 'Term\nFive years' },
   ]);
 });
 

@@ -1,8 +1,33 @@
 /** The limits of extraction, and what its readers return. */
 import { type Excerpt, fileBytesMax, type UnreadFile } from '../../../client/documents/index.ts';
 
-/** A paragraph, table row or similar unit of a document. */
-export type TextBlock = Omit<Excerpt, 'file'>;
+/** A paragraph, a heading or a row of a table. */
+export interface TextBlock extends Pick<Excerpt, 'text' | 'page' | 'line' | 'isRecognised'> {
+  /** Makes the block a heading. 1 is the outermost level. */
+  readonly level?: number | undefined;
+  /** The heading is cited, but is not text of the document, such as the name of a sheet. */
+  readonly isLabel?: boolean | undefined;
+}
+
+export interface Table {
+  /** The rows that name the columns. Every passage of the table repeats them. */
+  readonly header: readonly TextBlock[];
+  readonly rows: readonly TextBlock[];
+  /** The table began on the previous page. */
+  readonly isContinued?: boolean | undefined;
+}
+
+export type Block = TextBlock | Table;
+
+/** What a reader returns. */
+export interface Content {
+  readonly blocks: readonly Block[];
+  /** A title that is known to be right, such as the subject of an e-mail. */
+  readonly title?: string | undefined;
+  /** Titles from metadata, the best first. They are often left over from a template. */
+  readonly titleCandidates?: readonly (string | undefined)[];
+  readonly date?: Date | undefined;
+}
 
 /** Collects the names of the hidden parts of a file that a reader skips. Without it, a reader also reads those parts. */
 export type Skipped = Set<string> | undefined;
@@ -20,7 +45,7 @@ export interface ExtractRequest {
 }
 
 /** Increase it when stored indexes must read their files again. */
-export const extractionVersion = 2;
+export const extractionVersion = 3;
 
 const mebibyte = 2 ** 20;
 export const extractionLimits = {

@@ -3,18 +3,19 @@ import type { Excerpt, Extracted, UnreadFile } from '../../../client/documents/i
 import { decodeText } from '../../../protocol/text/index.ts';
 import { inflateZipEntry, listZipEntries, type ZipEntry } from '../../files/zip.ts';
 import {
+  type Block,
+  type Content,
   type ExtractRequest,
   extractionLimits,
   type HiddenNotice,
   type Skipped,
   showMebibytes,
-  type TextBlock,
   Unreadable,
 } from './extracted.ts';
 import { html, readMarkup } from './read-markup.ts';
 import { readOffice, readSpreadsheet } from './read-office.ts';
 import { readRows, readText } from './read-text.ts';
-import { splitPassages } from './split-passages.ts';
+import { describePassages } from './split-passages.ts';
 
 const { unpackedBytesMax, archiveEntriesMax, archiveDepthMax } = extractionLimits;
 const unpackedTooLarge = `unpacks to more than the limit of ${showMebibytes(unpackedBytesMax)}`;
@@ -30,7 +31,8 @@ export async function readFile({ name, bytes: content, skipsHidden }: ExtractReq
   async function add(file: string, open: () => Buffer, depth: number): Promise<void> {
     const skipped = skipsHidden === true ? new Set<string>() : undefined;
     try {
-      for (const passage of splitPassages(await readBlocks(file, open(), depth, skipped)))
+      const found = await readBlocks(file, open(), depth, skipped);
+      for (const passage of describePassages('blocks' in found ? found : { blocks: found }))
         excerpts.push({ file, ...passage });
       if (skipped?.size)
         unread.push({
@@ -52,7 +54,7 @@ export async function readFile({ name, bytes: content, skipsHidden }: ExtractReq
     bytes: Buffer,
     depth: number,
     skipped: Skipped,
-  ): Promise<readonly TextBlock[]> {
+  ): Promise<readonly Block[] | Content> {
     const head = bytes.toString('latin1', 0, 1_024);
     if (head.startsWith('PK\x03\x04')) return readZip(file, bytes, depth, skipped);
     if (head.startsWith('%PDF-') || (/\.pdf$/i.test(file) && head.includes('%PDF-')))
@@ -72,16 +74,16 @@ export async function readFile({ name, bytes: content, skipsHidden }: ExtractReq
     return readText(text, /\.(md|mdx|markdown)$/i.test(file));
   }
 
-  async function readPages(file: string, bytes: Buffer): Promise<readonly TextBlock[]> {
-    const { blocks, unreadPages } = await (await import('./read-pdf.ts')).readPdf(bytes);
-    if (blocks.every(({ text }) => text === ''))
+  async function readPages(file: string, bytes: Buffer): Promise<readonly Block[] | Content> {
+    const { unreadPages, ...content } = await (await import('./pdf/read-pdf.ts')).readPdf(bytes);
+    if (content.blocks.length === 0)
       throw new Unreadable('has no text layer; if it is a scan, run OCR on it first');
     if (unreadPages.length > 0)
       unread.push({
         file,
         reason: `has scanned or damaged pages that were not read: ${listSome(unreadPages)}`,
       });
-    return blocks;
+    return content;
   }
 
   async function readZip(
@@ -89,7 +91,7 @@ export async function readFile({ name, bytes: content, skipsHidden }: ExtractReq
     bytes: Buffer,
     depth: number,
     skipped: Skipped,
-  ): Promise<readonly TextBlock[]> {
+  ): Promise<readonly Block[] | Content> {
     const entries = listZipEntries(bytes);
     if (entries.reduce((sum, entry) => sum + entry.bytes, 0) > left.bytes)
       throw new Unreadable(unpackedTooLarge);

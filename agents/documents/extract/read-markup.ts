@@ -88,15 +88,13 @@ export function readMarkup(markup: string, dialect: Dialect, skipped?: Skipped):
   const parents: string[] = [];
   const blocks: TextBlock[] = [];
   let [text, page, hiddenDepth, rowDepth, isHeading] = ['', 1, 0, 0, false];
-  let heading: string | undefined;
   let hasRowBreak = false;
 
   function flush(): void {
     const clean = text.replaceAll(/\s+/g, ' ').trim();
     text = '';
     if (clean === '') return;
-    if (isHeading) heading = clean;
-    blocks.push({ page, heading, text: clean });
+    blocks.push({ page, level: isHeading ? 1 : undefined, text: clean });
   }
 
   const parser = new Parser(

@@ -1,6 +1,6 @@
 /** Word, PowerPoint, OpenDocument and spreadsheets. */
 import { recordsOf, sheetLibrary } from '../../files/spreadsheet.ts';
-import { type Skipped, type TextBlock, Unreadable } from './extracted.ts';
+import { type Block, type Skipped, type TextBlock, Unreadable } from './extracted.ts';
 import { openDocument, readMarkup, slide, word } from './read-markup.ts';
 import { readRows } from './read-text.ts';
 
@@ -15,7 +15,7 @@ export function readOffice(
   bytes: Uint8Array,
   parts: OfficeParts,
   skipped: Skipped,
-): readonly TextBlock[] | undefined {
+): readonly Block[] | undefined {
   const part = (name: string) => parts.get(name)?.() ?? '';
   if (parts.has('word/document.xml')) return readWord(part, skipped);
   if (parts.has('ppt/presentation.xml')) return readSlides(part, skipped);
@@ -122,7 +122,7 @@ export function readSpreadsheet(
   bytes: Uint8Array,
   skipped: Skipped,
   hiddenSheets: readonly boolean[] = [],
-): readonly TextBlock[] {
+): readonly Block[] {
   // The library reports hidden rows and columns only together with the styles.
   const cellStyles = skipped !== undefined;
   const book = sheetLibrary().read(bytes, {
@@ -154,6 +154,6 @@ export function readSpreadsheet(
       });
       return cells.slice(0, cells.findLastIndex((cell) => cell !== '') + 1).join(' | ');
     });
-    return readRows(rows, name);
+    return [{ text: name, level: 1, isLabel: true }, ...readRows(rows)];
   });
 }

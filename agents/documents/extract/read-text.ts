@@ -1,43 +1,31 @@
 /** Plain text, source code, Markdown and tables. Blocks keep their line numbers. */
-import type { TextBlock } from './extracted.ts';
+import type { Block } from './extracted.ts';
 
 /** A longer line is treated as a paragraph, because word processors save text without blank lines. */
 const wrappedCharsMax = 200;
-/** Rows of a table are grouped up to this size, and each group repeats the header. */
-const rowGroupChars = 600;
 
-export function readText(text: string, isMarkdown: boolean): readonly TextBlock[] {
-  const blocks: TextBlock[] = [];
+export function readText(text: string, isMarkdown: boolean): readonly Block[] {
+  const blocks: Block[] = [];
   let lines: string[] = [];
-  let heading: string | undefined;
   let isInCode = false;
   const flush = (nextLine: number) => {
-    if (lines.length > 0) blocks.push({ heading, line: nextLine - lines.length, text: lines.join('\n') });
+    if (lines.length > 0) blocks.push({ line: nextLine - lines.length, text: lines.join('\n') });
     lines = [];
   };
   const all = [...text.split(/\r\n?|\n/), ''];
   for (const [at, line] of all.entries()) {
     if (/^ {0,3}(```|~~~)/.test(line)) isInCode = !isInCode;
-    const title = isMarkdown && !isInCode ? /^#{1,6}\s+(\S.*)/.exec(line)?.[1] : undefined;
-    if (title !== undefined || line.trim() === '') flush(at + 1);
-    if (title !== undefined) heading = title.trim();
-    if (line.trim() !== '') lines.push(line);
+    const level = isMarkdown && !isInCode ? /^(#{1,6})\s+\S/.exec(line)?.[1]?.length : undefined;
+    if (level !== undefined || line.trim() === '') flush(at + 1);
+    if (level !== undefined) blocks.push({ line: at + 1, level, text: line });
+    else if (line.trim() !== '') lines.push(line);
     if (line.length > wrappedCharsMax) flush(at + 2);
   }
   return blocks;
 }
 
 /** The first row that is not empty counts as the header. */
-export function readRows(rows: readonly string[], heading?: string): readonly TextBlock[] {
-  const headerAt = rows.findIndex((row) => row.trim() !== '');
-  if (headerAt < 0) return [];
-  const blocks = [{ heading, line: headerAt + 1, text: rows[headerAt]! }];
-  const header = rows[headerAt]!.slice(0, rowGroupChars / 2);
-  for (const [at, row] of rows.entries()) {
-    if (at <= headerAt || row.trim() === '') continue;
-    const last = blocks.at(-1)!;
-    if (last.text.length < rowGroupChars) last.text += `\n${row}`;
-    else blocks.push({ heading, line: at + 1, text: `${header}\n${row}` });
-  }
-  return blocks;
+export function readRows(lines: readonly string[]): readonly Block[] {
+  const rows = lines.map((text, at) => ({ text, line: at + 1 })).filter(({ text }) => text.trim() !== '');
+  return [{ header: rows.slice(0, 1), rows: rows.slice(1) }];
 }

@@ -1,0 +1,25 @@
+/** Writes formatting that carries meaning as plain text. */
+
+const plain = '0123456789+-−–=(), ';
+const scripts = { super: '⁰¹²³⁴⁵⁶⁷⁸⁹⁺⁻⁻⁻⁼⁽⁾, ', sub: '₀₁₂₃₄₅₆₇₈₉₊₋₋₋₌₍₎, ' } as const;
+export type Script = keyof typeof scripts;
+
+/** Raised or lowered text in a form that cannot merge with a number before it: `10³`, `H₂O`, `2^(n+1)`, `1st`. */
+export function writeScript(text: string, script: Script | undefined): string {
+  if (script === undefined || !/\d/.test(text)) return text;
+  const mapped = Array.from(text, (character) => scripts[script][plain.indexOf(character)]);
+  if (!mapped.includes(undefined)) return mapped.join('');
+  return /^\s*\[.*\]\s*$/.test(text) ? text : `${script === 'super' ? '^' : '_'}(${text.trim()})`;
+}
+
+/** Empty cells keep their place, so that every value stays in its column. */
+export const writeRow = (cells: readonly string[]) =>
+  cells.map((cell) => cell.replaceAll(/\s+/g, ' ').trim().replaceAll('|', '\\|')).join(' | ');
+
+export const writeCheckbox = (isChecked: boolean) => (isChecked ? '☒' : '☐');
+
+/** A number with its sign, currency or percent sign, or a dash in its place. */
+export const isNumeric = (text: string) => /^[^\p{L}]*[\d—–][^\p{L}]*$/u.test(text.slice(0, 60));
+
+/** A number that is not a year, because years often name columns. */
+export const isAmount = (text: string) => isNumeric(text) && !/^(19|20)\d\d\D{0,4}$/.test(text);

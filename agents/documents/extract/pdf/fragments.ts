@@ -1,0 +1,150 @@
+/** Joins the positioned pieces of a PDF page into fragments: lines of a paragraph, or lines of a table cell. */
+import { isNumeric, writeScript } from '../notation.ts';
+
+/** Text on one baseline. `y` grows downwards, and `size` is the font size, the unit of most distances here. */
+export interface Fragment {
+  readonly text: string;
+  readonly left: number;
+  readonly right: number;
+  readonly y: number;
+  readonly size: number;
+  /** Empty if the fragment uses several fonts. */
+  readonly font: string;
+}
+
+/** A wider gap separates cells. Justified text rarely stretches a space so far. */
+const cellGap = 0.95;
+const numberGap = 0.45;
+const wordGap = 0.13;
+const rightToLeft = /[\p{sc=Arabic}\p{sc=Hebrew}\p{sc=Syriac}\p{sc=Thaana}]/u;
+const currency = /^\p{Sc}$/u;
+/** A bullet, or the number of a list item, clause or footnote. */
+const marker = /^([^\p{L}\d\p{Sc}—–]|\(?(\d{1,2}|\p{L}|[ivx]{1,4})[.)]|\d{1,2}(\.\d{1,2})+\.|[⁽⁾⁰¹²³⁴-⁹]+)$/u;
+
+export const gapBetween = (a: Pick<Fragment, 'left' | 'right'>, b: Pick<Fragment, 'left' | 'right'>) =>
+  Math.max(a.left, b.left) - Math.min(a.right, b.right);
+
+export const isOnSameLine = (a: Fragment, b: Fragment) =>
+  Math.abs(a.y - b.y) < 0.55 * Math.min(Math.max(a.size, b.size), 1.6 * Math.min(a.size, b.size));
+
+/** Both lists are in the order of drawing. */
+export function joinPieces(pieces: readonly Fragment[]): Fragment[] {
+  const groups: { readonly pieces: Fragment[]; box: Fragment }[] = [];
+  for (const piece of placeScripts(pieces.flatMap(splitCurrency))) {
+    const group = groups.at(-1);
+    const last = group?.pieces.at(-1);
+    if (group === undefined || last === undefined || !continues(group.box, last, piece)) {
+      groups.push({ pieces: [piece], box: piece });
+      continue;
+    }
+    // Some programs draw text twice to make it bold.
+    if (last.text === piece.text && Math.abs(last.left - piece.left) < 0.1 * piece.size) continue;
+    group.pieces.push(piece);
+    group.box = cover(group.box, piece, '');
+  }
+  return groups.map(({ pieces: parts, box }) => ({ ...box, text: writePieces(parts, box) }));
+}
+
+/** Attaches currency signs, percent signs and list markers, which stand apart from their text. */
+export function attachSigns(fragments: readonly Fragment[]): Fragment[] {
+  const joined: Fragment[] = [];
+  for (const next of fragments) {
+    const last = joined.at(-1);
+    if (last === undefined || !isOnSameLine(last, next) || next.left < last.left) {
+      joined.push(next);
+      continue;
+    }
+    const gap = gapBetween(last, next) / next.size;
+    const isFirst = joined.length === 1 || !isOnSameLine(joined.at(-2)!, last);
+    const isSign =
+      (currency.test(last.text) && isNumeric(next.text)) ||
+      (/^[%)]+$/.test(next.text) && isNumeric(last.text) && gap < 2);
+    if (isSign) joined[joined.length - 1] = cover(last, next, last.text + next.text);
+    else if (isFirst && gap < 4 && marker.test(last.text) && !isNumeric(next.text))
+      joined[joined.length - 1] = { ...cover(last, next, `${last.text} ${next.text}`), font: next.font };
+    else joined.push(next);
+  }
+  return joined;
+}
+
+/** PDF.js joins a number with the currency sign of the next column. */
+function splitCurrency(piece: Fragment): Fragment[] {
+  const [, number, sign] = /^([\d.,()]*[)%]) (\p{Sc}) ?$/u.exec(piece.text) ?? [];
+  if (number === undefined || sign === undefined) return [piece];
+  return [
+    { ...piece, text: number, right: piece.right - 0.9 * piece.size },
+    { ...piece, text: sign, left: piece.right - 0.55 * piece.size },
+  ];
+}
+
+/** Browsers draw superscripts after the rest of the page. This moves each one behind the piece that it touches. */
+function placeScripts(pieces: readonly Fragment[]): readonly Fragment[] {
+  const byEnd = Map.groupBy(pieces, ({ right }) => Math.round(right / 4));
+  const byStart = Map.groupBy(pieces, ({ left }) => Math.round(left / 4));
+  const hosts = new Map<Fragment, Fragment>();
+  for (const [at, piece] of pieces.entries()) {
+    const before = pieces[at - 1];
+    if (piece.text.length > 12 || before === undefined) continue;
+    if (isOnSameLine(before, piece) && gapBetween(before, piece) < piece.size && !hosts.has(before)) continue;
+    const findHost = (index: typeof byEnd, x: number) =>
+      [0, -1, 1]
+        .flatMap((step) => index.get(Math.round(x / 4) + step)?.slice(0, 200) ?? [])
+        .find((one) => piece.size < 0.9 * one.size && isOnSameLine(one, piece) && !hosts.has(one));
+    const host = findHost(byEnd, piece.left) ?? findHost(byStart, piece.right);
+    if (host !== undefined) hosts.set(piece, host);
+  }
+  const guests = Map.groupBy(hosts.keys(), (piece) => hosts.get(piece));
+  const expand = (piece: Fragment): Fragment[] =>
+    guests.has(piece)
+      ? [piece, ...guests.get(piece)!.flatMap(expand)].sort((a, b) => a.left - b.left)
+      : [piece];
+  return pieces.filter((piece) => !hosts.has(piece)).flatMap(expand);
+}
+
+function continues(box: Fragment, last: Fragment, piece: Fragment): boolean {
+  if (!isOnSameLine(box, piece)) return false;
+  const gap = gapBetween(box, piece) / Math.max(box.size, piece.size);
+  const [before, after] = [last.text.trim(), piece.text.trim()];
+  if (currency.test(after) && /^[^\p{L}]*[\d%)—]$/u.test(before)) return gap < wordGap;
+  if (isNumeric(before) && isNumeric(after)) return gap < numberGap;
+  return gap < cellGap;
+}
+
+function cover(a: Fragment, b: Fragment, text: string): Fragment {
+  const { y, size } = b.size > 1.1 * a.size ? b : a;
+  const font = a.font === b.font || !/\p{L}/u.test(b.text) ? a.font : '';
+  return { text, y, size, font, left: Math.min(a.left, b.left), right: Math.max(a.right, b.right) };
+}
+
+function writePieces(pieces: readonly Fragment[], box: Fragment): string {
+  const ordered = pieces.some(({ text }) => rightToLeft.test(text)) ? orderBidirectional(pieces) : pieces;
+  let [text, run] = ['', ''];
+  let runScript: 'super' | 'sub' | undefined;
+  for (const [at, piece] of ordered.entries()) {
+    const rise = (box.y - piece.y) / box.size;
+    const isSmall = piece.size < 0.9 * box.size;
+    const script = rise > (isSmall ? 0.15 : 0.3) ? 'super' : isSmall && rise < -0.08 ? 'sub' : undefined;
+    const space = at > 0 && gapBetween(ordered[at - 1]!, piece) > wordGap * box.size ? ' ' : '';
+    if (script === runScript) run += space + piece.text;
+    else [text, run, runScript] = [text + writeScript(run, runScript) + space, piece.text, script];
+  }
+  return (text + writeScript(run, runScript)).replaceAll(/\s+/g, ' ').trim();
+}
+
+/** PDF.js puts each piece into reading order, but not the pieces of a line. */
+function orderBidirectional(pieces: readonly Fragment[]): readonly Fragment[] {
+  const isReversed = ({ text }: Fragment) => rightToLeft.test(text) && /\p{L}|\p{M}/u.test(text);
+  const count = (some: readonly Fragment[]) => some.reduce((sum, { text }) => sum + text.length, 0);
+  const isLineReversed = count(pieces.filter(isReversed)) * 3 > count(pieces);
+  const visual = pieces.toSorted((a, b) => a.left + a.right - b.left - b.right);
+  const isEmbedded = (piece: Fragment | undefined) =>
+    piece !== undefined && isReversed(piece) !== isLineReversed && /[\p{L}\p{N}]/u.test(piece.text);
+  const runs: Fragment[][] = [];
+  const line = isLineReversed ? visual.toReversed() : visual;
+  for (const [at, piece] of line.entries()) {
+    const isInside = isEmbedded(piece) || (isEmbedded(line[at + 1]) && !/\p{L}/u.test(piece.text));
+    if (isInside && isEmbedded(runs.at(-1)?.at(-1))) runs.at(-1)!.unshift(piece);
+    else runs.push([piece]);
+  }
+  return runs.flat();
+}

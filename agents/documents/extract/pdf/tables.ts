@@ -1,0 +1,212 @@
+/** Finds tables in the rows of a page, and gives each cell its column. It uses only the positions of text. */
+import { isAmount, isNumeric } from '../notation.ts';
+import { type Fragment, gapBetween } from './fragments.ts';
+import type { Row } from './rows.ts';
+
+interface Column {
+  left: number;
+  right: number;
+  /** The rows that have a cell in it. */
+  readonly rows: Set<number>;
+  hasAmount: boolean;
+}
+
+export interface Grid {
+  readonly columns: readonly Column[];
+  readonly header: readonly (readonly string[])[];
+  readonly body: readonly (readonly string[])[];
+  readonly isContinued: boolean;
+}
+
+/** In font sizes. */
+const rowGapMax = 4;
+/** Rows in a sequence that have only a label, such as "Operating expenses:". */
+const labelRowsMax = 4;
+const headerRowsMax = 5;
+const columnsMax = 64;
+
+/** Replaces the rows of each table by a grid. `previous` is a table that ended the page before. */
+export function findTables(rows: readonly Row[], previous: Grid | undefined): (Row | Grid)[] {
+  const found: (Row | Grid)[] = [];
+  for (let at = 0; at < rows.length; ) {
+    const end = findEnd(rows, at);
+    const run = rows.slice(at, end);
+    const isAtTop = found.length <= 2 && found.every((one) => 'cells' in one);
+    const continued = previous !== undefined && isAtTop ? continueGrid(run, previous) : undefined;
+    const isTable = run.filter(({ cells }) => cells.length > 1).length > 1;
+    const columns = isTable && continued === undefined ? findColumns(run) : [];
+    if (columns.length > 1 && columns.length <= columnsMax) {
+      // A heading that spans several columns may be alone in its row.
+      for (let above = found.at(-1); run.length < end - at + 3; above = found.at(-1)) {
+        if (above === undefined || !('cells' in above) || run[0]!.top - above.bottom > 2.2 * above.size)
+          break;
+        if (above.cells[0]!.left < columns[1]!.left - 2 * above.size) break;
+        run.unshift(above);
+        found.pop();
+      }
+      found.push(buildGrid(run, columns));
+    } else if (continued !== undefined) found.push(continued);
+    else for (const row of run) found.push(row);
+    at = end;
+  }
+  return found;
+}
+
+/** The end of the table that begins at `start`, or `start + 1`. */
+function findEnd(rows: readonly Row[], start: number): number {
+  let end = start + 1;
+  if (rows[start]!.cells.length < 2) return end;
+  let hasAmounts = rows[start]!.cells.slice(1).some(({ text }) => isAmount(text));
+  for (let at = end; at < rows.length && at - end <= labelRowsMax; at++) {
+    const [row, above, lastFull] = [rows[at]!, rows[at - 1]!, rows[end - 1]!];
+    const gap = (row.top - above.bottom) / row.size;
+    if (gap > rowGapMax) break;
+    const [first] = row.cells as [Fragment];
+    if (row.cells.length > 1) {
+      const isValues = row.cells.slice(1).some(({ text }) => isAmount(text));
+      // After a distance, a row without values is the header of the next table.
+      const isNames = row.cells.length > 2 || first.left > lastFull.cells[0]!.right;
+      if (!isValues && (hasAmounts ? isNames && (gap > 2.4 || at > end) : at > end && end === start + 1))
+        break;
+      hasAmounts ||= isValues;
+      end = at + 1;
+      continue;
+    }
+    const crossed = lastFull.cells.filter((cell) => gapBetween(cell, first) < 0);
+    const isInFirstColumn = first.left < lastFull.cells[0]!.right;
+    if (crossed.length > 1 && (isInFirstColumn || hasAmounts)) break;
+    const isWrapped = at === end && gap < 1.5 && crossed.length === 1 && !isInFirstColumn;
+    if (isWrapped) end = at + 1;
+  }
+  return end;
+}
+
+/** The fullest rows define the columns, so that a cell that spans columns does not join them. */
+function findColumns(rows: readonly Row[]): Column[] {
+  const columns: Column[] = [];
+  const fullestFirst = [...rows.entries()].sort(
+    ([a, one], [b, other]) => other.cells.length - one.cells.length || b - a,
+  );
+  for (const [at, { cells }] of fullestFirst)
+    for (const cell of cells) {
+      if (columns.length > columnsMax) return columns;
+      const [column, another] = columns.filter((one) => gapBetween(one, cell) < 0);
+      const { left, right } = cell;
+      const hasAmount = isAmount(cell.text);
+      if (column === undefined) columns.push({ left, right, rows: new Set([at]), hasAmount });
+      else if (another === undefined) widen(column, { left, right, rows: new Set([at]), hasAmount });
+    }
+  columns.sort((a, b) => a.left - b.left);
+  // A centred name may miss the right-aligned values below it.
+  const isOnlyName = (column: Column) => !column.hasAmount && [...column.rows].every((row) => row < 3);
+  for (;;) {
+    const [pair] = columns
+      .slice(1)
+      .map((right, at) => ({ at, left: columns[at]!, right }))
+      .filter(({ left, right }) => ![...left.rows].some((row) => right.rows.has(row)))
+      .filter(
+        ({ left, right, at }) => isOnlyName(left) !== isOnlyName(right) || (at === 0 && !right.hasAmount),
+      )
+      .sort((a, b) => gapBetween(a.left, a.right) - gapBetween(b.left, b.right));
+    if (pair === undefined) return columns;
+    widen(pair.left, pair.right);
+    columns.splice(pair.at + 1, 1);
+  }
+}
+
+function widen(column: Column, other: Column): void {
+  column.left = Math.min(column.left, other.left);
+  column.right = Math.max(column.right, other.right);
+  column.hasAmount ||= other.hasAmount;
+  for (const row of other.rows) column.rows.add(row);
+}
+
+function buildGrid(rows: readonly Row[], columns: readonly Column[]): Grid {
+  const placed = rows.map((row) => placeCells(row, columns));
+  const isBody = (cells: readonly string[]) =>
+    cells.slice(1).some(isAmount) || cells.slice(1).every((cell) => cell === '');
+  const bodyAt = placed.findIndex(isBody);
+  const stackedCount = Math.max(
+    1,
+    placed.findIndex(([label]) => label !== ''),
+  );
+  const hasValues = placed.some((cells) => cells.slice(1).some(isAmount));
+  const isPlain = !hasValues || bodyAt > headerRowsMax || bodyAt < 0;
+  const count = Math.min(isPlain ? stackedCount : bodyAt, headerRowsMax, rows.length - 1);
+  const names = rows.slice(0, count).map((row, at) => spreadNames(row, columns, at < count - 1));
+  // Rows with labels of their own may be data, so they stay apart.
+  const isOneHeader = names.filter(([label]) => label !== '').length <= 1;
+  const joined = columns.map((_, at) =>
+    names
+      .map((cells) => cells[at])
+      .filter(Boolean)
+      .join('\n'),
+  );
+  const header = count > 0 && isOneHeader ? [joined] : names;
+  return { columns, header, body: joinWrapped(rows.slice(count), placed.slice(count)), isContinued: false };
+}
+
+/** The rows as the rest of `previous`, if they fit its columns and have no header of their own. */
+function continueGrid(rows: readonly Row[], previous: Grid): Grid | undefined {
+  const { columns, header } = previous;
+  const fits = ({ cells }: Row) =>
+    cells.every((cell) => columns.filter((column) => gapBetween(column, cell) < 0).length === 1);
+  if (rows[0]!.cells.length < 2 || !rows.every(fits)) return undefined;
+  const placed = rows.map((row) => placeCells(row, columns));
+  const first = placed[0]!;
+  const isHeaderAgain = header.some((names) => names.join().replaceAll('\n', ' ') === first.join());
+  const hasAmounts = columns.slice(1).some(({ hasAmount }) => hasAmount);
+  if (!isHeaderAgain && hasAmounts && !first.slice(1).some(isAmount)) return undefined;
+  const from = isHeaderAgain ? 1 : 0;
+  return { columns, header, body: joinWrapped(rows.slice(from), placed.slice(from)), isContinued: true };
+}
+
+function placeCells({ cells }: Row, columns: readonly Column[]): string[] {
+  const texts = columns.map(() => '');
+  for (const cell of cells) {
+    const gaps = columns.map((column) => gapBetween(column, cell));
+    const first = gaps.findIndex((gap) => gap < 0);
+    let at = first < 0 || isNumeric(cell.text) ? gaps.indexOf(Math.min(...gaps)) : first;
+    if (texts[at] !== '' && (gaps[at + 1] ?? 0) < 0) at += 1;
+    // Two numbers in one cell must not look like one.
+    texts[at] += texts[at] === '' ? cell.text : `${isNumeric(cell.text) ? ';' : ''} ${cell.text}`;
+  }
+  return texts;
+}
+
+/** A name that is centred over several columns belongs to each of them. */
+function spreadNames(row: Row, columns: readonly Column[], isUpper: boolean): string[] {
+  const texts = placeCells(row, columns);
+  const middle = ({ left, right }: Pick<Column, 'left' | 'right'>) => (left + right) / 2;
+  const names = row.cells.filter((cell) => cell.left > columns[0]!.right);
+  if (!isUpper || names.length === 0) return texts;
+  const nearest = columns.map((column, at) => {
+    const distances = names.map((name) => Math.abs(middle(name) - middle(column)));
+    return at === 0 ? undefined : names[distances.indexOf(Math.min(...distances))];
+  });
+  for (const name of names) {
+    let [from, to] = [nearest.indexOf(name), nearest.lastIndexOf(name)];
+    const offset = () => (columns[from]!.left + columns[to]!.right) / 2 - middle(name);
+    while (from >= 0 && from < to && Math.abs(offset()) > 2 * name.size) offset() > 0 ? to-- : from++;
+    const own = texts.indexOf(name.text, Math.max(0, from));
+    if (from >= 0 && own >= from && own <= to) texts.fill(name.text, from, to + 1);
+  }
+  return texts;
+}
+
+/** Joins the lines of cells that were drawn as rows of their own. */
+function joinWrapped(rows: readonly Row[], placed: readonly string[][]): string[][] {
+  const body: string[][] = [];
+  for (const [at, cells] of placed.entries()) {
+    const above = body.at(-1);
+    const isClose = at > 0 && rows[at]!.top - rows[at - 1]!.bottom < 1.45 * rows[at]!.size;
+    const isRest = (cell: string, column: number) =>
+      cell === '' ||
+      (column > 0 && !isNumeric(cell) && above?.[column] !== '' && !isNumeric(above![column]!));
+    const isLabelRest = () =>
+      above!.slice(1).every((cell) => cell === '') && !above![0]!.endsWith(':') && /^\p{Ll}/u.test(cells[0]!);
+    if (above === undefined || !isClose || !(cells.every(isRest) || isLabelRest())) body.push([...cells]);
+    else for (const [column, cell] of cells.entries()) above[column] = `${above[column]}\n${cell}`.trim();
+  }
+  return body;
+}
