@@ -1,7 +1,7 @@
 /** One agent's work on the board of its own repository. The MCP tools and `ampmesh task` both use this. */
 import { AmpError } from '../../protocol/errors.ts';
 import { queueLimits } from '../../protocol/queue/requests.ts';
-import { git, listChangedPaths, listCommits, tryGit } from '../git/index.ts';
+import { findLfsStore, git, listChangedPaths, listCommits, tryGit } from '../git/index.ts';
 import {
   Board,
   type BoardConnection,
@@ -137,7 +137,8 @@ export async function openBoardSession(
         'AMP-1502',
         `${revision} has no commit that the board lacks. Commit your work, and name its branch if it is not checked out here.`,
       );
-    await saveWork(board, lease, { repository, base, commit });
+    const lfsStores = [await findLfsStore(repository)];
+    await saveWork(board, lease, { repository, base, commit, lfsStores, workTree: repository });
     await leaveTraces(board, await listChangedPaths(repository, base, commit)).catch(onProblem);
     return { commit, commits, mergeQueue: branch.mergeQueue };
   }
@@ -194,7 +195,8 @@ export async function openBoardSession(
       const saved = await save(lease, commit);
       await lease.end('release', { stage: stages.land });
       const isHead = saved.commit === (await tryGit(folder, ['rev-parse', 'HEAD']));
-      const hasUncommitted = isHead && (await git(repository, ['status', '--porcelain'])) !== '';
+      const hasUncommitted =
+        isHead && (await git(repository, ['status', '--porcelain', '--ignore-submodules=none'])) !== '';
       return { id, ...saved, hasUncommitted };
     },
     /** Frees the task and its paths. With a question, the task stays blocked until somebody adds a note. */

@@ -1,4 +1,5 @@
 /** A headless worker for a board. Each task gets its own copy at the board's commit, and its changes are handed in as commits. */
+import { existsSync } from 'node:fs';
 import { readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -11,15 +12,19 @@ import {
   createMirror,
   createWorkingCopy,
   GitError,
+  git,
   isAncestor,
   listChangedPaths,
+  listNewGitlinks,
   readIdentity,
+  type Snapshot,
   type WorkingCopy,
 } from '../git/index.ts';
-import { type Board, keyOfPath, stages } from './board.ts';
+import { type Board, findBoard, keyOfPath, stages } from './board.ts';
 import { describeContent, describeRecentEdits } from './describe-board.ts';
 import { leaveTraces, listFreshPaths } from './file-traces.ts';
 import { listConflicts } from './integrate.ts';
+import { keepFolder } from './kept-work.ts';
 import { isTemporary } from './merge-queue.ts';
 import { runCheck } from './run-check.ts';
 import { saveWork } from './saved-work.ts';
@@ -62,8 +67,9 @@ export async function serveBoard(board: Board, init: BoardWorkerInit): Promise<v
   const drain = AbortSignal.any([init.drain, init.signal, broken.signal]);
   const failedIds = new Set<string>();
   let mirror: Promise<string> | undefined;
-  const openMirror = (commit: string) =>
-    (mirror ??= createMirror(join(createTaskFolder(), 'board.git'), commit));
+  const openMirror = (commit: string) => (mirror ??= createMirror(join(createTaskFolder(), 'board'), commit));
+  const here = await findBoard('.').catch(() => undefined);
+  const clone = here?.name === board.name ? here.repository : undefined;
 
   async function serveOne(): Promise<void> {
     const freshPaths = await listFreshPaths(board);
@@ -79,7 +85,7 @@ export async function serveBoard(board: Board, init: BoardWorkerInit): Promise<v
       const task = await prepareTask(board, lease.id, freshPaths, openMirror);
       const repository = await openMirror(task.base);
       init.note(`${task.id} started: ${task.title}`);
-      init.note(`${task.id} ${await doTask(board, lease, task, { ...init, repository, folder })}`);
+      init.note(`${task.id} ${await doTask(board, lease, task, { ...init, repository, clone, folder })}`);
       failedIds.clear();
     } catch (error) {
       if (init.signal.aborted) return;
@@ -113,20 +119,31 @@ async function doTask(
   board: Board,
   lease: TaskLease,
   task: TakenTask,
-  init: BoardWorkerInit & { readonly repository: string; readonly folder: string },
+  init: BoardWorkerInit & {
+    readonly repository: string;
+    readonly clone: string | undefined;
+    readonly folder: string;
+  },
 ): Promise<string> {
-  const { repository: source, folder, name: workerName, setup, timeoutMs } = init;
+  const { repository: source, clone, folder, name: workerName, setup, timeoutMs } = init;
   const { base } = task;
   const signal = AbortSignal.any([init.signal, lease.signal]);
   const identity = await readIdentity('.', workerName);
-  const copy = await createWorkingCopy({ source, commit: base, folder, identity, workerName, signal });
+  const copy = await createWorkingCopy({ source, clone, commit: base, folder, identity, workerName, signal });
+  await copy.checkOutLfs();
   if (setup !== undefined) {
-    const failure = await runCheck(setup, { cwd: copy.path, signal, timeoutMs });
+    const failure = await runCheck(setup, {
+      cwd: copy.path,
+      signal,
+      timeoutMs,
+      env: await copy.lendRemote(),
+    });
     if (failure !== undefined) throw new Error(`${failure.reason}: ${failure.log.slice(-300)}`);
     await copy.ignoreUntracked();
   }
   const clean = await copy.snapshot();
   const conflicts = await applyEarlierWork(copy, task);
+  if (conflicts !== undefined) await copy.checkOutLfs();
   const traced = new Set<string>();
   const trace = (paths: readonly string[]) =>
     leaveTraces(
@@ -146,28 +163,91 @@ async function doTask(
       signal.throwIfAborted();
       throw timeout.aborted ? new Error(`it took longer than ${timeoutMs / 1_000} s`) : error;
     });
-  const { head: last, tree } = await copy.snapshot();
-  // An agent may have amended or reset the base commit. Its files then count as uncommitted changes.
-  const head = (await isAncestor(copy.reader, base, last)) ? last : base;
-  if (tree === clean.tree) {
-    const question = oneLine(
-      `No file was changed. ${said.trim().slice(-900).toWellFormed()}`,
-      queueLimits.noteLengthMax,
-    );
-    await lease.end('release', { question });
-    return `waits for a note ("ampmesh task note ${task.id} TEXT"): ${question}`;
+  let commit: string | undefined;
+  try {
+    commit = await commitWork(copy, task, clean, conflicts);
+    if (commit !== undefined) {
+      const { reader: repository, lfsStores, path: workTree } = copy;
+      await saveWork(board, lease, { repository, base, commit, lfsStores, workTree });
+      await trace(await listChangedPaths(repository, base, commit));
+    }
+  } catch (error) {
+    const kept = await keepWork(copy, task.id, true);
+    init.note(`${task.id} ${kept}`);
+    if (!(error instanceof AmpError) || isTemporary(error)) throw error;
+    // Another try would most likely end in the same way.
+    return ask(lease, `${kept} ${error.what}`);
   }
+  const kept = await keepWork(copy, task.id, await hasOtherCommits(copy));
+  if (kept !== '') {
+    init.note(`${task.id} ${kept}`);
+    await board.call('tell', {
+      id: task.id,
+      about: 'kept-work',
+      text: oneLine(kept, queueLimits.noteLengthMax),
+    });
+  }
+  if (commit === undefined)
+    return ask(lease, `No file was changed. ${said.trim().slice(-900).toWellFormed()}`);
+  await lease.end('release', { stage: stages.land });
+  return 'handed in';
+}
+
+/** Gives the task back, blocked until somebody answers. */
+async function ask(lease: TaskLease, text: string): Promise<string> {
+  const question = oneLine(text, queueLimits.noteLengthMax);
+  await lease.end('release', { question });
+  return `waits for a note ("ampmesh task note ${lease.id} TEXT"): ${question}`;
+}
+
+/** Keeps the histories of nested repositories, and with `keepsCopy` the whole copy. Returns where they are, if anywhere. */
+async function keepWork(copy: WorkingCopy, id: string, keepsCopy: boolean): Promise<string> {
+  const places = [];
+  if (keepsCopy) places.push(`Work that was not handed in is kept in ${await keepFolder(copy.path, id)}.`);
+  if (existsSync(copy.nestedFolder))
+    places.push(
+      `The .git folders of nested repositories are kept in ${await keepFolder(copy.nestedFolder, id)}.`,
+    );
+  return places.join(' ');
+}
+
+/** True if the agent left a stash, or commits on a branch that is not checked out. */
+async function hasOtherCommits({ path }: WorkingCopy): Promise<boolean> {
+  return (
+    (await git(path, ['--git-dir=.git', 'for-each-ref', '--no-merged=HEAD', 'refs/heads', 'refs/stash'])) !==
+    ''
+  );
+}
+
+/**
+ * Returns a commit with all of the agent's changes, or `undefined` if it made none.
+ * @throws GitError for changes that no commit can hold
+ */
+async function commitWork(
+  copy: WorkingCopy,
+  task: TakenTask,
+  clean: Snapshot,
+  conflicts: readonly string[] | undefined,
+): Promise<string | undefined> {
+  const { base } = task;
+  const { head: last, tree, editedSubmodules } = await copy.snapshot();
+  for (const [path, state] of editedSubmodules)
+    if (clean.editedSubmodules.get(path) !== state)
+      throw new GitError(
+        `Nothing was handed in: the submodule ${path} was changed. Commit and push that change in the submodule's own repository.`,
+      );
+  if (tree === clean.tree) return undefined;
   for (const file of conflicts ?? [])
     if (/^<{7} /m.test(await readFile(join(copy.path, file), 'latin1').catch(() => '')))
       throw new Error(`${file} still has conflict markers`);
-  const isCommitted = tree === (await copy.read(['rev-parse', `${head}^{tree}`]));
-  const commit = isCommitted
-    ? head
-    : await commitTree(copy, task, { head, tree, hasEarlier: conflicts !== undefined });
-  await saveWork(board, lease, { repository: copy.reader, base, commit });
-  await trace(await listChangedPaths(copy.reader, base, commit));
-  await lease.end('release', { stage: stages.land });
-  return 'handed in';
+  // An agent may have amended or reset the base commit, or committed a link to a nested repository. Its files then count
+  // as uncommitted changes.
+  const isUsable =
+    (await isAncestor(copy.reader, base, last)) &&
+    (await listNewGitlinks(copy.reader, base, last)).every(({ isSubmodule }) => isSubmodule);
+  const head = isUsable ? last : base;
+  if (tree === (await copy.read(['rev-parse', `${head}^{tree}`]))) return head;
+  return commitTree(copy, task, { head, tree, hasEarlier: conflicts !== undefined });
 }
 
 /**

@@ -2,7 +2,8 @@
  * A board's current commit and its history, stored in the mesh as git bundles. They are the checkpoint of the only task in
  * the queue `BOARD.branch`. The lease on that task admits one merge queue at a time, and fences every change of the commit.
  */
-import { rm, stat } from 'node:fs/promises';
+import { existsSync } from 'node:fs';
+import { mkdir, rm, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import * as z from 'zod';
 import { AmpError } from '../../protocol/errors.ts';
@@ -10,7 +11,17 @@ import type { FileReference } from '../../protocol/messages.ts';
 import { createTaskFolder } from '../adapters/watchdog.ts';
 import { upload } from '../files/attachments.ts';
 import { saveFile } from '../files/fetch-file.ts';
-import { commitPattern, createBundle, git, hasCommit, readBundle } from '../git/index.ts';
+import {
+  appendLfsContent,
+  commitPattern,
+  createBundle,
+  findGitFolder,
+  findMissingContent,
+  git,
+  hasCommit,
+  isPartialClone,
+  readBundle,
+} from '../git/index.ts';
 import { Board, stages } from './board.ts';
 
 export const commitSchema = z.string().regex(commitPattern);
@@ -32,6 +43,9 @@ export interface Branch extends z.infer<typeof branchSchema> {
 export const branchTaskId = 'branch';
 /** Resolves as `ampmesh/board` in git commands. */
 const boardRef = 'refs/ampmesh/board';
+
+/** Ends the name of a bundle that has Git LFS content. */
+const lfsSuffix = '.lfs.bundle';
 
 /** Spares a claim the git processes while the board has not moved. */
 const lastFetched = new WeakMap<Board, string>();
@@ -93,11 +107,21 @@ export async function extendBranch(
   branch: Branch,
   repository: string,
   commit: string,
+  lfsStores: readonly string[],
 ): Promise<Branch> {
   const links = [...branch.links];
   let count = 1;
   while (links.length > 1 && links.at(-1)!.count <= count) count += links.pop()!.count;
-  const bundle = await uploadBundle(board, repository, commit, links.at(-1)!.commit);
+  const base = links.at(-1)!.commit;
+  // The bundles that are replaced may hold the only copy of LFS content, for example after `git lfs prune`.
+  for (const [at, file] of branch.bundles.entries())
+    if (
+      at >= links.length &&
+      file.name?.endsWith(lfsSuffix) &&
+      (await findMissingContent({ repository, base, commit, lfsStores }))
+    )
+      await downloadBundle(board, repository, { file, commit: branch.links[at]!.commit, isStrict: true });
+  const bundle = await uploadBundle(board, repository, commit, base, lfsStores);
   const bundles = [...branch.bundles.slice(0, links.length), bundle];
   return { ...branch, commit, links: [...links, { commit, count }], bundles };
 }
@@ -111,25 +135,40 @@ export async function fetchBranch(
   if (lastFetched.get(board) === `${commit} ${repository}`) return;
   let missingFrom = links.length;
   while (missingFrom > 0 && !(await hasCommit(repository, links[missingFrom - 1]!.commit))) missingFrom -= 1;
-  for (let at = missingFrom; at < links.length; at += 1)
-    await downloadBundle(board, repository, {
-      file: bundles[at]!,
-      commit: links[at]!.commit,
-      isStrict: at > 0,
-    });
+  const isPartial = await isPartialClone(repository);
+  for (const [at, file] of bundles.entries()) {
+    const download = () =>
+      downloadBundle(board, repository, { file, commit: links[at]!.commit, isStrict: at > 0 });
+    if (isPartial || file.name?.endsWith(lfsSuffix)) {
+      // Here a repository can have a commit without its files, so an empty file records each bundle that was read.
+      const folder = join(await findGitFolder(repository), 'ampmesh-bundles');
+      if (at < missingFrom && existsSync(join(folder, file.sha256))) continue;
+      await download();
+      await mkdir(folder, { recursive: true });
+      await writeFile(join(folder, file.sha256), '');
+    } else if (at >= missingFrom) await download();
+  }
   await git(repository, ['update-ref', boardRef, commit]);
   lastFetched.set(board, `${commit} ${repository}`);
 }
 
+/** With `base`, the bundle includes the new LFS content from `lfsStores`. Older content stays on the LFS server. */
 export function uploadBundle(
   board: Board,
   repository: string,
   tip: string,
   base?: string,
+  lfsStores: readonly string[] = [],
 ): Promise<FileReference> {
   return withTemporaryFile(async (path) => {
     await createBundle(repository, path, tip, base);
-    const file = { path, name: `${tip.slice(0, 12)}.bundle`, bytes: (await stat(path)).size };
+    const hasLfs =
+      base !== undefined && (await appendLfsContent(path, { repository, base, commit: tip, lfsStores }));
+    const file = {
+      path,
+      name: `${tip.slice(0, 12)}${hasLfs ? lfsSuffix : '.bundle'}`,
+      bytes: (await stat(path)).size,
+    };
     return upload(await board.connection.agent(), file);
   });
 }

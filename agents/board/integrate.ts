@@ -1,5 +1,11 @@
 /** Puts handed-in commits on top of the board's commit in a disposable copy, and tests each resulting commit. */
-import { findRootCommit, isAncestor, listCommits, type WorkingCopy } from '../git/index.ts';
+import {
+  findMissingContent,
+  findRootCommit,
+  isAncestor,
+  listCommits,
+  type WorkingCopy,
+} from '../git/index.ts';
 import { nameOfBoard } from './board.ts';
 import { type CheckFailure, runCheck } from './run-check.ts';
 
@@ -32,6 +38,13 @@ export async function integrate(copy: WorkingCopy, init: IntegrateInit): Promise
   if (handedIn.length > commitsMax)
     return { reason: `it has ${handedIn.length} commits, and the limit is ${commitsMax}`, log: '' };
   if (handedIn.length === 0) return { commit: base };
+  const missing = await findMissingContent({
+    repository: copy.path,
+    base,
+    commit: tip,
+    lfsStores: copy.lfsStores,
+  });
+  if (missing !== undefined) return { reason: missing, log: '' };
   let commit = tip;
   if (!(await isAncestor(copy.path, base, tip))) {
     // A rebase would drop merge commits together with their conflict resolutions.
@@ -58,16 +71,17 @@ export async function integrate(copy: WorkingCopy, init: IntegrateInit): Promise
   return { commit };
 }
 
-/** Ignored files, such as installed packages, stay from one commit of a task to the next. */
+/** Starts from the commit's files alone, because a build result of an earlier commit could let a broken one pass. */
 export async function testCommit(
   copy: WorkingCopy,
   commit: string,
   { setup, test, timeoutMs, signal }: Checks & { readonly signal: AbortSignal },
 ): Promise<CheckFailure | undefined> {
-  await copy.run(['checkout', '--quiet', '--force', '--detach', commit]);
-  await copy.run(['clean', '--quiet', '-ffd']);
+  await copy.resetTo(commit);
   const init = { cwd: copy.path, signal, timeoutMs };
-  return (setup === undefined ? undefined : await runCheck(setup, init)) ?? runCheck(test, init);
+  const failure =
+    setup === undefined ? undefined : await runCheck(setup, { ...init, env: await copy.lendRemote() });
+  return failure ?? runCheck(test, init);
 }
 
 export async function listConflicts(copy: WorkingCopy): Promise<string[]> {

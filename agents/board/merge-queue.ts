@@ -11,6 +11,7 @@ import { AmpError } from '../../protocol/errors.ts';
 import { createTaskFolder } from '../adapters/watchdog.ts';
 import {
   createWorkingCopy,
+  findLfsStore,
   findRootCommit,
   GitError,
   listChangedPaths,
@@ -184,7 +185,13 @@ class MergeQueue {
         if (!('commit' in made)) return made;
         if (made.commit === before.commit) return { reason: addsNothing, log: '' };
         const unclosed = [...before.unclosed, { id, handedIn: work.commit, commit: made.commit }];
-        const next = await extendBranch(this.#board, { ...before, unclosed }, copy.path, made.commit);
+        const next = await extendBranch(
+          this.#board,
+          { ...before, unclosed },
+          copy.path,
+          made.commit,
+          copy.lfsStores,
+        );
         // A task that was cancelled during its tests must not land.
         await lease.renew();
         branch = await this.#store(lock, next);
@@ -219,7 +226,10 @@ class MergeQueue {
         : { reason: 'they have another root commit' };
     const next = failure
       ? branch
-      : await this.#store(lock, await extendBranch(this.#board, branch, repository, commit));
+      : await this.#store(
+          lock,
+          await extendBranch(this.#board, branch, repository, commit, [await findLfsStore(repository)]),
+        );
     this.#offered = commit;
     await this.#follow(next);
     this.#notice(

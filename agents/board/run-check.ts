@@ -18,11 +18,18 @@ export async function runCheck(
     cwd,
     signal,
     timeoutMs,
-  }: { readonly cwd: string; readonly signal: AbortSignal; readonly timeoutMs: number },
+    env = {},
+  }: {
+    readonly cwd: string;
+    readonly signal: AbortSignal;
+    readonly timeoutMs: number;
+    readonly env?: Readonly<Record<string, string>>;
+  },
 ): Promise<CheckFailure | undefined> {
   const timeout = AbortSignal.timeout(timeoutMs);
   const running = startMemberProcess([command], {
     cwd,
+    env,
     shell: true,
     signal: AbortSignal.any([signal, timeout]),
   });

@@ -2,6 +2,7 @@
 import * as z from 'zod';
 import type { FileReference } from '../../protocol/messages.ts';
 import type { TaskShown } from '../../protocol/queue/task-record.ts';
+import { type CommitRange, checkObjects, findMissingContent, GitError } from '../git/index.ts';
 import type { Board } from './board.ts';
 import { commitSchema, uploadBundle } from './branch.ts';
 import type { TaskLease } from './task-lease.ts';
@@ -24,15 +25,14 @@ export async function readSavedWork(board: Board, { saved }: TaskShown): Promise
   return work && { ...work, file };
 }
 
-/** Stores the commits from `base`, a commit of the board, to `commit`. */
-export async function saveWork(
-  board: Board,
-  lease: TaskLease,
-  {
-    repository,
-    base,
-    commit,
-  }: { readonly repository: string; readonly base: string; readonly commit: string },
-): Promise<void> {
-  await lease.checkpoint({ commit }, [await uploadBundle(board, repository, commit, base)]);
+/**
+ * Stores the commits from `base`, a commit of the board, to `commit`, with their Git LFS content.
+ * @throws GitError if they refer to work that the board cannot carry
+ */
+export async function saveWork(board: Board, lease: TaskLease, range: CommitRange): Promise<void> {
+  const { repository, base, commit, lfsStores } = range;
+  await checkObjects(repository, [commit, `^${base}`]);
+  const missing = await findMissingContent(range);
+  if (missing !== undefined) throw new GitError(`Nothing was handed in: ${missing}.`);
+  await lease.checkpoint({ commit }, [await uploadBundle(board, repository, commit, base, lfsStores)]);
 }

@@ -4,10 +4,41 @@ import { GitError, git, tryGit } from './run-git.ts';
 /** A full SHA-1 or SHA-256 id. Ids from other agents must match it before they reach a command line. */
 export const commitPattern = /^[0-9a-f]{40}([0-9a-f]{24})?$/;
 
-/** The top folder of the working tree that contains `folder`, or `undefined` if there is none with a commit. */
+/**
+ * The top folder of the working tree that contains `folder`, or `undefined` if there is none with a commit.
+ * @throws GitError for a repository that git does not trust
+ */
 export async function findRepository(folder: string): Promise<string | undefined> {
-  const lines = await tryGit(folder, ['rev-parse', '--show-toplevel', '--verify', 'HEAD']);
-  return lines?.slice(0, lines.lastIndexOf('\n'));
+  try {
+    const lines = await git(folder, ['rev-parse', '--show-toplevel', '--verify', 'HEAD']);
+    return lines.slice(0, lines.lastIndexOf('\n'));
+  } catch (error) {
+    if (!(error instanceof GitError) || typeof error.facts.status !== 'number') throw error;
+    // Git's advice contains this command in every language.
+    const [command] = /git config --global --add safe\.directory .*/.exec(error.what) ?? [];
+    if (command === undefined) return undefined;
+    throw new GitError(`The git repository belongs to another user. If you trust it, run: ${command}`);
+  }
+}
+
+/** The `.git` folder that all working trees of a repository share. */
+export function findGitFolder(repository: string): Promise<string> {
+  return git(repository, ['rev-parse', '--path-format=absolute', '--git-common-dir']);
+}
+
+export async function isPartialClone(repository: string): Promise<boolean> {
+  const keys = '^(remote\\..*\\.promisor|extensions\\.partialclone)$';
+  return (await tryGit(repository, ['config', '--get-regexp', keys])) !== undefined;
+}
+
+/** @throws GitError if `repository` is a partial clone that lacks objects of `revisions`, which are arguments of `git rev-list` */
+export async function checkObjects(repository: string, revisions: readonly string[]): Promise<void> {
+  if (!(await isPartialClone(repository))) return;
+  if ((await git(repository, ['rev-list', '--objects', '--quiet', '--missing=print', ...revisions])) === '')
+    return;
+  throw new GitError(
+    `${repository} is a partial clone, and lacks files of its history. Run "git fetch --refetch --no-filter" there, or clone it without --filter.`,
+  );
 }
 
 /** The commit that `folder` has checked out. Requests carry it. Returns `undefined` without a repository, or without git. */

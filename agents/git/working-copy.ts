@@ -1,12 +1,25 @@
 /** A disposable checkout of one commit. It borrows the objects of a source repository and has no remote to push to. */
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { git } from './run-git.ts';
+import {
+  appendFileSync,
+  createReadStream,
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  writeFileSync,
+} from 'node:fs';
+import { readdir, rm } from 'node:fs/promises';
+import { join, resolve } from 'node:path';
+import { findLfsObject, findLfsStore, storeLfsObject } from './lfs.ts';
+import { checkObjects, findGitFolder } from './repository.ts';
+import { git, tryGit } from './run-git.ts';
+import { takeSnapshot } from './snapshot.ts';
 
 export interface WorkingCopyInit {
   /** The repository that has `commit`. It is only read. */
   readonly source: string;
   readonly commit: string;
+  /** The user's clone, which supplies tags, Git LFS content and the URL of `origin`. @default source */
+  readonly clone?: string | undefined;
   /** An empty folder, which the caller removes afterwards. */
   readonly folder: string;
   /** The result of `readIdentity`. */
@@ -18,6 +31,12 @@ export interface WorkingCopyInit {
 
 export type WorkingCopy = Awaited<ReturnType<typeof createWorkingCopy>>;
 
+const lfsFilter = `[filter "lfs"]
+clean = git-lfs clean -- %f
+smudge = git-lfs smudge -- %f
+process = git-lfs filter-process
+required = true
+`;
 const workerFile = '.git/ampmesh-worker';
 
 /** The name of the worker that made this working copy, if one did. A file is used because some assistants clear the environment. */
@@ -31,44 +50,77 @@ export function markWorkerFolder(folder: string, workerName: string): void {
   writeFileSync(join(folder, workerFile), workerName);
 }
 
-/** Creates an empty bare repository for commits with ids like `commit`. */
+/** Creates an empty repository for commits with ids like `commit`. It is not bare, because `safe.bareRepository` may forbid that. */
 export async function createMirror(path: string, commit: string): Promise<string> {
-  await initRepository(path, commit, ['--bare']);
+  mkdirSync(path, { recursive: true });
+  await git(path, [
+    'init',
+    '--quiet',
+    '--template=',
+    `--object-format=${commit.length === 64 ? 'sha256' : 'sha1'}`,
+  ]);
   return path;
 }
 
-async function initRepository(path: string, commit: string, flags: readonly string[]): Promise<void> {
-  mkdirSync(path, { recursive: true });
-  const format = `--object-format=${commit.length === 64 ? 'sha256' : 'sha1'}`;
-  await git(path, ['init', '--quiet', '--template=', format, ...flags]);
-}
-
 export async function createWorkingCopy(init: WorkingCopyInit) {
-  const { source, commit, folder, identity, signal } = init;
+  const { source, clone = source, commit, folder, identity, signal } = init;
   const path = join(folder, 'work');
   // An agent that may only edit files could make git run commands by editing `.git/config`. So its changes are read
   // through a second repository, outside its folder.
-  const reader = join(folder, 'reader.git');
+  const reader = join(folder, 'reader');
+  const nestedFolder = join(folder, 'nested');
   const run = (args: readonly string[], input = '') => git(path, args, { env: identity, signal, input });
   const read = (args: readonly string[], input = '', env = {}) =>
-    git(path, [`--git-dir=${reader}`, `--work-tree=${path}`, ...args], {
+    git(path, [`--git-dir=${join(reader, '.git')}`, `--work-tree=${path}`, ...args], {
       env: { ...identity, ...env },
       signal,
       input,
     });
 
   function writeToBoth(name: string, content: string, readerContent = content): void {
-    writeFileSync(join(path, '.git', name), content);
-    writeFileSync(join(reader, name), readerContent);
+    appendFileSync(join(path, '.git', name), content);
+    appendFileSync(join(reader, '.git', name), readerContent);
   }
 
-  await initRepository(path, commit, []);
+  /** Replaces LFS pointers with their content, as far as this machine has it. */
+  async function checkOutLfs(): Promise<void> {
+    if (!lfsStores.some((store) => existsSync(store))) return;
+    const flags = ['--cached', '--text', '-z', '--no-color', '--no-line-number', '--no-column', '-E'];
+    const found = await tryGit(path, [
+      'grep',
+      ...flags,
+      '^oid sha256:[0-9a-f]{64}$',
+      '--',
+      ':(attr:filter=lfs)',
+    ]);
+    let input = '';
+    for (const [, name, oid] of (found ?? '').matchAll(/([^\0]+)\0oid sha256:(\w+)\n?/g)) {
+      const content = findLfsObject(lfsStores, oid!);
+      if (content === undefined) continue;
+      if (!content.startsWith(lfsStore)) await storeLfsObject(lfsStore, oid!, createReadStream(content));
+      await rm(join(path, name!), { force: true });
+      input += `${name}\0`;
+    }
+    const env = { GIT_LFS_SKIP_SMUDGE: '0' };
+    if (input !== '') await git(path, ['checkout-index', '--index', '-z', '--stdin'], { env, input, signal });
+  }
+
+  await checkObjects(source, ['--no-walk', commit]);
+  await createMirror(path, commit);
   await createMirror(reader, commit);
-  const locate = (name: string) => git(source, ['rev-parse', '--path-format=absolute', '--git-path', name]);
-  const objects = `${await locate('objects')}\n`;
+  const lenders = [...new Set([source, clone])];
+  const gitFolders = await Promise.all(lenders.map(findGitFolder));
+  const lfsStore = await findLfsStore(path);
+  const lfsStores = [lfsStore, await findLfsStore(reader), ...(await Promise.all(lenders.map(findLfsStore)))];
+  const objects = gitFolders.map((one) => `${join(one, 'objects')}\n`).join('');
   writeToBoth('objects/info/alternates', objects, `${objects}${join(path, '.git/objects')}\n`);
-  const shallow = await locate('shallow');
+  const shallow = join(gitFolders[0]!, 'shallow');
   if (existsSync(shallow)) writeToBoth('shallow', readFileSync(shallow, 'utf8'));
+  const tags = await git(clone, ['for-each-ref', '--format=%(objectname) %(refname)', 'refs/tags']);
+  if (tags !== '') writeFileSync(join(path, '.git/packed-refs'), `${tags}\n`);
+  // `git lfs install --local` configures only the clone.
+  if (await tryGit(clone, ['config', '--local', '--get', 'filter.lfs.process']))
+    writeToBoth('config', lfsFilter);
   await run(['checkout', '--quiet', '-b', 'task', commit]);
   if (init.workerName !== undefined) {
     markWorkerFolder(path, init.workerName);
@@ -78,8 +130,42 @@ export async function createWorkingCopy(init: WorkingCopyInit) {
 
   return {
     path,
-    /** A bare repository with all objects of the copy and of its snapshots. */
+    /** A repository with all objects of the copy and of its snapshots. */
     reader,
+    /** The folders that may hold the LFS content of the copy and of its snapshots. */
+    lfsStores,
+    /** Exists once a snapshot has moved the `.git` folder of a nested repository there. */
+    nestedFolder,
+    checkOutLfs,
+    /** Leaves exactly the files of a commit: no ignored file, and no content of a submodule. */
+    async resetTo(target: string): Promise<void> {
+      for (const name of await readdir(path))
+        await rm(join(path, name === '.git' ? '.git/index' : name), { recursive: true, force: true });
+      await run(['checkout', '--quiet', '--force', '--no-recurse-submodules', '--detach', target]);
+      await checkOutLfs();
+    },
+    /**
+     * Environment variables that let one command fetch from the clone's remote, as Git LFS and relative submodule URLs
+     * require. The URL may contain a password, so it is not written to the copy.
+     */
+    async lendRemote(): Promise<Record<string, string>> {
+      const names = (await git(clone, ['remote'])).split('\n');
+      const name = names.includes('origin') ? 'origin' : names[0];
+      const url = (await tryGit(clone, ['config', '--get', `remote.${name}.url`])) ?? clone;
+      const lfsUrl = await tryGit(clone, ['config', '--get', 'lfs.url']);
+      const settings = Object.entries({
+        'remote.origin.url': url.includes(':') ? url : resolve(clone, url),
+        ...(lfsUrl && { 'lfs.url': lfsUrl }),
+      });
+      const first = Number(process.env.GIT_CONFIG_COUNT ?? 0);
+      return Object.fromEntries([
+        ['GIT_CONFIG_COUNT', String(first + settings.length)],
+        ...settings.flatMap(([key, value], at) => [
+          [`GIT_CONFIG_KEY_${first + at}`, key],
+          [`GIT_CONFIG_VALUE_${first + at}`, value],
+        ]),
+      ]);
+    },
     /** Runs git in the copy. Use it only before an agent has worked there. */
     run,
     /** Runs git on the copy's files through `reader`. */
@@ -99,16 +185,9 @@ export async function createWorkingCopy(init: WorkingCopyInit) {
         .split('\0')
         .filter(Boolean)
         .map((name) => `/${name.replaceAll(/[\\*?[ ]/g, '\\$&').replaceAll(/[\r\n]/g, '?')}\n`);
-      for (const repository of [join(path, '.git'), reader])
-        mkdirSync(join(repository, 'info'), { recursive: true });
+      for (const repository of [path, reader]) mkdirSync(join(repository, '.git/info'), { recursive: true });
       writeToBoth('info/exclude', patterns.join(''));
     },
-    /** The copy's last commit, and a tree of its files, committed or not. */
-    async snapshot(): Promise<{ readonly head: string; readonly tree: string }> {
-      const head = await git(path, ['--git-dir=.git', 'rev-parse', '--verify', 'HEAD^{commit}']);
-      await read(['read-tree', head]);
-      await read(['add', '--all']);
-      return { head, tree: await read(['write-tree']) };
-    },
+    snapshot: () => takeSnapshot({ path, base: commit, reader, nestedFolder, signal }),
   };
 }

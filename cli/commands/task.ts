@@ -17,7 +17,8 @@ import {
   openBoardSession,
   showBoardTask,
 } from '../../agents/board/index.ts';
-import { git } from '../../agents/git/index.ts';
+import { parseTaskList } from '../../agents/board/task-list.ts';
+import { findGitFolder } from '../../agents/git/index.ts';
 import { keepKey } from '../../agents/host/agent-home.ts';
 import {
   type Agent,
@@ -31,7 +32,7 @@ import { oneLine } from '../../protocol/fence.ts';
 import { openWhenFree } from '../../server/mcp/assistant-home.ts';
 import { exitCodes } from '../exit.ts';
 import { findNodes } from '../find-nodes.ts';
-import { readTaskLines } from '../jobs/add-tasks.ts';
+import { readTaskText } from '../jobs/add-tasks.ts';
 import { addPersonCommand, type PersonFlags, readSpanMs, readWhole } from '../jobs/as-person.ts';
 import { ensureNode } from '../jobs/connect-worker.ts';
 import { watchQueueRequests } from '../jobs/queue-notices.ts';
@@ -109,7 +110,7 @@ More: docs/task-board.md
     )
     .option(
       '--from <file>',
-      'read the tasks from this file, one per line. A line is plain text, or a JSON object with the fields "text", "id", "after" and "paths". Give "-" to read from stdin',
+      'read the tasks from this file: one per open item of a Markdown list, or else one per line. A line is plain text, or a JSON object with the fields "text", "id", "after" and "paths". Give "-" to read from stdin',
     );
   add(
     'show <id>',
@@ -188,7 +189,7 @@ async function withSession(
 ): Promise<void> {
   const { repository } = await findBoard('.');
   await ensureNode(flags);
-  const clone = await git(repository, ['rev-parse', '--path-format=absolute', '--git-common-dir']);
+  const clone = await findGitFolder(repository);
   const homeName = `task-${createHash('sha256').update(clone).digest('hex').slice(0, 12)}`;
   const home = isHolder ? await openWhenFree(homeName, Date.now() + lockMs) : undefined;
   if (isHolder && home === undefined)
@@ -247,10 +248,20 @@ async function listTasks(session: BoardSession, _args: readonly string[], flags:
 
 async function addTasks(session: BoardSession, texts: readonly string[], flags: TaskFlags): Promise<void> {
   const { id, after, paths, from } = flags;
-  const lines = from === undefined ? [] : await readTaskLines(from);
-  if (texts.length + lines.length === 0)
-    throw new AmpError('AMP-1502', 'Give the text of a task, or --from FILE.');
-  const given = [...texts.map((text) => ({ text })), ...lines.map(readLine)];
+  const list =
+    from === undefined ? { tasks: [], skipped: [] } : parseTaskList(await readTaskText(from), from);
+  if (list.skipped.length > 0) {
+    const examples = list.skipped.slice(0, 5).map((part) => `"${oneLine(part, 40)}"`);
+    note(
+      `Skipped ${list.skipped.length} of the parts of ${from}, which are not open list items: ${examples.join(', ')}`,
+    );
+  }
+  const given = [...texts.map((text) => ({ text })), ...list.tasks];
+  if (given.length === 0)
+    throw new AmpError(
+      'AMP-1502',
+      from === undefined ? 'Give the text of a task, or --from FILE.' : `${from} has no open task.`,
+    );
   const tasks = given.map((task, at) => {
     const { data, error } = newTaskSchema.safeParse({ id, after, paths, ...task });
     if (data !== undefined) return data;
@@ -266,14 +277,6 @@ async function addTasks(session: BoardSession, texts: readonly string[], flags: 
     if (!task.isNew && flags.json !== true) note(`${task.id} exists already and is unchanged.`);
   }
   note(...describeUnseen(unseenCount));
-}
-
-function readLine(line: string): object {
-  try {
-    return line.trimStart().startsWith('{') ? JSON.parse(line) : { text: line };
-  } catch (cause) {
-    throw new AmpError('AMP-1502', `Nothing was added: ${oneLine(line, 80)} is not valid JSON.`, {}, cause);
-  }
 }
 
 async function takeTask(session: BoardSession, [id]: readonly string[], flags: TaskFlags): Promise<void> {

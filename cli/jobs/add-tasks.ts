@@ -218,13 +218,16 @@ export async function printEnded(
 }
 
 export async function readTaskLines(file: string): Promise<readonly string[]> {
+  return (await readTaskText(file)).split(/\r\n?|\n/).filter((line) => line.trim() !== '');
+}
+
+export async function readTaskText(file: string): Promise<string> {
   try {
     const bytes = await buffer(file === '-' ? process.stdin : createReadStream(file));
     const decoded = decodeText(bytes);
     if (decoded === null) throw new Error('it holds binary data');
     for (const guess of decoded.notes) note(`${file}: ${guess}`);
-    const lines = decoded.text.split(/\r\n?|\n/);
-    return lines.filter((line) => line.trim() !== '');
+    return decoded.text;
   } catch (cause) {
     throw new AmpError(
       'AMP-1502',
