@@ -44,6 +44,8 @@ export const branchTaskId = 'branch';
 /** Resolves as `ampmesh/board` in git commands. */
 const boardRef = 'refs/ampmesh/board';
 
+/** Larger bundles stay separate, because with LFS content their sum could exceed a node's limit for one file. */
+const mergedBytesMax = 2 ** 28;
 /** Ends the name of a bundle that has Git LFS content. */
 const lfsSuffix = '.lfs.bundle';
 
@@ -111,7 +113,12 @@ export async function extendBranch(
 ): Promise<Branch> {
   const links = [...branch.links];
   let count = 1;
-  while (links.length > 1 && links.at(-1)!.count <= count) count += links.pop()!.count;
+  let bytes = 0;
+  while (links.length > 1 && links.at(-1)!.count <= count) {
+    bytes += branch.bundles[links.length - 1]!.bytes;
+    if (bytes > mergedBytesMax) break;
+    count += links.pop()!.count;
+  }
   const base = links.at(-1)!.commit;
   // The bundles that are replaced may hold the only copy of LFS content, for example after `git lfs prune`.
   for (const [at, file] of branch.bundles.entries())

@@ -68,7 +68,7 @@ function containsCheckbox(token: Token): boolean {
 /** Uses the tokens, so that a comment inside code stays. */
 function removeComments(text: string, tokens: Token[]): string {
   let rest = text;
-  walkTokens(tokens, ({ type, raw }) => {
+  void walkTokens(tokens, ({ type, raw }) => {
     if (type === 'html')
       for (const [comment] of raw.matchAll(/<!--.*?(?:-->|$)/gs)) rest = rest.replace(comment, '');
   });
