@@ -76,6 +76,8 @@ async function createSuperproject() {
 }
 
 test('LFS content reaches the tests, later tasks on other machines, and the remote', async () => {
+  await sh(mesh.folder, 'git lfs install --skip-repo');
+  onTestFinished(() => useGitConfig());
   const home = createRepository(mesh.folder);
   const [other, remote] = [cloneRepository(home), mkdtempSync(join(mesh.folder, 'remote-'))];
   await sh(home, `${trackLfs}; ${commit('Use LFS')}; git init -q --bare "${remote}"`);
