@@ -7,7 +7,7 @@ import type { NodeId } from '../../protocol/brand.ts';
 import type { Clock, Rng } from '../../protocol/ports.ts';
 import { planRetryMs } from './dial-plan.ts';
 import { encodeFrames, FrameReader } from './frame-reader.ts';
-import { spareWindowUpdates } from './small-packets.ts';
+import { spareWindowUpdates } from './libp2p-patches/small-packets.ts';
 import { TokenBucket } from './token-bucket.ts';
 
 /** Maximum size of a direct message, which is a batch of envelopes and records. Files use the blob protocol. */

@@ -10,7 +10,7 @@ import { compareBytes, toHex } from '../../protocol/bytes.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { Clock, Directory, DirectoryEvent, RecordValidator } from '../../protocol/ports.ts';
 import { findClosest as lookUp } from './closest-lookup.ts';
-import { askForCloser, listClosestPeers } from './kad-routing.ts';
+import { askForCloser, listClosestPeers } from './libp2p-patches/kad-routing.ts';
 import type { Libp2pTransport } from './libp2p-transport-types.ts';
 import { toNodeId } from './node-id.ts';
 import { askHolder, recordKeyBytes, serveRecordRequest } from './record-protocol.ts';

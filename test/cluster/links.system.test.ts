@@ -12,7 +12,7 @@ import {
   createSystemClock,
   type Libp2pTransportInit,
 } from '../../node/adapters/index.ts';
-import { askForCloser } from '../../node/adapters/kad-routing.ts';
+import { askForCloser } from '../../node/adapters/libp2p-patches/kad-routing.ts';
 import type { NodeId } from '../../protocol/brand.ts';
 import { utf8 } from '../../protocol/bytes.ts';
 import type { Clock, TransportEvent } from '../../protocol/ports.ts';

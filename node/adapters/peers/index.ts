@@ -2,4 +2,3 @@
 export { createLinkManager, type Links } from './link-manager.ts';
 export { type Problem, problemKinds } from './link-problems.ts';
 export type { NeighbourFacts, NodeCard } from './neighbours.ts';
-export { cachePeerStore } from './peer-store-cache.ts';

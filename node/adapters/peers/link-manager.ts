@@ -6,7 +6,7 @@ import type { MeshLibp2p } from '../libp2p-node.ts';
 import { toNodeId } from '../node-id.ts';
 import { watchConnections } from './connection-watch.ts';
 import { createKnownPeers } from './known-peers.ts';
-import { gatherWrites } from './libp2p-inside.ts';
+import { gatherWrites } from '../libp2p-patches/libp2p-inside.ts';
 import { findLinkProblems, type Problem } from './link-problems.ts';
 import { type NeighbourFacts, Neighbours, type NeighboursInit, type NodeCard } from './neighbours.ts';
 import { createPeerDialer, type PeerDialerInit, type WantedPeer } from './peer-dialer.ts';

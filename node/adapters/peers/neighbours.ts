@@ -19,7 +19,7 @@ import {
   type HelloQuestion,
   neighboursListedMax,
 } from './hello-protocol.ts';
-import { componentsOf } from './libp2p-inside.ts';
+import { componentsOf } from '../libp2p-patches/libp2p-inside.ts';
 import type { PeerDialer } from './peer-dialer.ts';
 
 /** Interval for querying the next neighbour, and for retrying those with clock skew or no reply. */

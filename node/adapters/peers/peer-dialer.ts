@@ -11,7 +11,7 @@ import type { MeshLibp2p } from '../libp2p-node.ts';
 import { toNodeId, toPeerId } from '../node-id.ts';
 import { addressesMax, isRelayed, nodeInAddress, orderAddresses, withoutName } from './addresses.ts';
 import type { KnownPeers } from './known-peers.ts';
-import { componentsOf } from './libp2p-inside.ts';
+import { componentsOf } from '../libp2p-patches/libp2p-inside.ts';
 import { type DialState, type Race, raceAddresses } from './race-addresses.ts';
 
 /** Initial dials of known peers are spread over this time, to avoid a thundering herd when a whole mesh restarts. */

@@ -8,7 +8,7 @@ import { multiaddr } from '@multiformats/multiaddr';
 import type { Clock } from '../../../protocol/ports.ts';
 import type { MeshLibp2p } from '../libp2p-node.ts';
 import { addressesMax, ipOf, isRelayed } from './addresses.ts';
-import { componentsOf } from './libp2p-inside.ts';
+import { componentsOf } from '../libp2p-patches/libp2p-inside.ts';
 
 /**
  * Delay before the next address starts: the RFC's 250 ms, or longer before using a relay or once an address has

@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto';
 import { type ICryptoInterface, noise } from '@chainsafe/libp2p-noise';
 import { defaultCrypto } from '@chainsafe/libp2p-noise/crypto';
 import type { Ed25519PublicKey, MessageStream, Stream } from '@libp2p/interface';
-import { findSodium } from './sodium.ts';
+import { findSodium } from '../sodium.ts';
 
 const tagBytes = 16;
 const keyBytes = 32;

@@ -1,6 +1,6 @@
 /** Adapts kad-dht's routing table and FIND_NODE requests, so that a lookup costs only the nodes that it asks. */
 import type { PeerId, PeerInfo } from '@libp2p/interface';
-import type { MeshLibp2p } from './libp2p-node.ts';
+import type { MeshLibp2p } from '../libp2p-node.ts';
 
 /** Internals of the kad-dht class that its public interface omits. */
 interface KadInside {

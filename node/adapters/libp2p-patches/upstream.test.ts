@@ -1,0 +1,221 @@
+/**
+ * The upstream behaviour that each patch works around, shown on unpatched libp2p nodes. If a test fails after an upgrade,
+ * check whether its patch can be removed.
+ */
+import crypto from 'node:crypto';
+import { noise } from '@chainsafe/libp2p-noise';
+import { generateKeyPair } from '@libp2p/crypto/keys';
+import { gossipsub, TopicValidatorResult } from '@libp2p/gossipsub';
+import { identify } from '@libp2p/identify';
+import type { Connection, PeerId, PeerInfo, Stream } from '@libp2p/interface';
+import { kadDHT } from '@libp2p/kad-dht';
+import { peerIdFromPrivateKey } from '@libp2p/peer-id';
+import { ping } from '@libp2p/ping';
+import { tcp } from '@libp2p/tcp';
+import { yamux } from '@libp2p/yamux';
+import { createLibp2p } from 'libp2p';
+import { afterEach, describe, expect, test, vi } from 'vitest';
+import { untilReal as until } from '../../../test/contracts/world.ts';
+import { createBoundedDatastore } from '../bounded-datastore.ts';
+import type { GossipStreams } from './gossip-streams.ts';
+import { insideOf } from './libp2p-inside.ts';
+
+interface GossipInside extends GossipStreams {
+  readonly heartbeatTicks: number;
+  readonly opts: object;
+  readonly seenCache: { readonly size: number };
+  readonly mesh: Map<string, Set<string>>;
+  readonly mcache: { getGossipIDs(topics: Set<string>): Map<string, Uint8Array[]> };
+  sendRpc(peer: string, packet: { messages: readonly unknown[] }): boolean;
+  handleControlMessage(peer: string, control: object): Promise<void>;
+  handleIHave(peer: string, offers: object[]): { messageIDs: Uint8Array[] }[];
+  selectPeersToForward(topic: string): Set<string>;
+}
+
+interface KadInside {
+  onPeerConnect(peer: PeerInfo): Promise<void>;
+  readonly routingTable: { readonly size: number };
+}
+
+const topic = 'upstream';
+const running: { stop(): void | Promise<void> }[] = [];
+
+afterEach(async () => {
+  vi.restoreAllMocks();
+  await Promise.all(running.splice(0).map((node) => node.stop()));
+});
+
+async function startStockNode() {
+  const datastore = createBoundedDatastore();
+  const libp2p = await createLibp2p({
+    addresses: { listen: ['/ip4/127.0.0.1/tcp/0'] },
+    datastore,
+    transports: [tcp()],
+    connectionEncrypters: [noise()],
+    streamMuxers: [yamux()],
+    services: {
+      identify: identify(),
+      ping: ping(),
+      // The history must outlast a test on a busy machine.
+      pubsub: gossipsub({ heartbeatInterval: 50, mcacheLength: 600, mcacheGossip: 600 }),
+      dht: kadDHT({ clientMode: false, peerInfoMapper: (info) => info }),
+    },
+  });
+  running.push(libp2p);
+  const { pubsub } = libp2p.services;
+  pubsub.subscribe(topic);
+  const gossip = pubsub as unknown as GossipInside;
+  const dht = libp2p.services.dht as unknown as KadInside;
+  return { libp2p, datastore, pubsub, gossip, dht, id: libp2p.peerId.toString() };
+}
+
+async function connectStockNodes() {
+  const [a, b] = await Promise.all([startStockNode(), startStockNode()]);
+  const connection = await a.libp2p.dial(b.libp2p.getMultiaddrs());
+  await until('both are in the gossip mesh', () => [a, b].every((one) => one.gossip.mesh.get(topic)?.size));
+  return { a, b, connection };
+}
+
+async function passHeartbeats(gossip: GossipInside): Promise<void> {
+  const target = gossip.heartbeatTicks + 5;
+  await until('five heartbeats have passed', () => gossip.heartbeatTicks >= target);
+}
+
+const makePeerId = async (): Promise<PeerId> => peerIdFromPrivateKey(await generateKeyPair('Ed25519'));
+
+describe('gossip-answers.ts', () => {
+  test('gossipsub answers an IWANT with one packet, however large', async () => {
+    const { a, b } = await connectStockNodes();
+    for (let at = 0; at < 6; at++) await a.pubsub.publish(topic, new Uint8Array(900_000));
+    const messageIDs = a.gossip.mcache.getGossipIDs(new Set([topic])).get(topic);
+    const send = vi.spyOn(a.gossip, 'sendRpc').mockReturnValue(true);
+    // Another peer asks, because this one has already sent IDONTWANT for these messages.
+    await a.gossip.handleControlMessage(`${b.id}-other`, { iwant: [{ messageIDs }] });
+    expect(send.mock.calls.map(([, packet]) => packet.messages.length)).toEqual([6]);
+  });
+
+  test('gossipsub requests offered messages from every peer that offers them, in one list', async () => {
+    const { gossip } = await startStockNode();
+    const messageIDs = Array.from({ length: 250 }, (_, at) => Uint8Array.of(at));
+    for (const peer of ['one', 'other']) {
+      const wanted = gossip.handleIHave(peer, [{ topicID: topic, messageIDs }]);
+      expect(wanted.map((list) => list.messageIDs.length)).toEqual([250]);
+    }
+  });
+});
+
+test('gossip-arrivals.ts: gossipsub caches the id of a message before a validator can drop it', async () => {
+  const { a, b } = await connectStockNodes();
+  const cachedCount = Promise.withResolvers<number>();
+  b.pubsub.topicValidators.set(topic, () => {
+    cachedCount.resolve(b.gossip.seenCache.size);
+    return TopicValidatorResult.Ignore;
+  });
+  await a.pubsub.publish(topic, Uint8Array.of(1));
+  expect(await cachedCount.promise).toBe(1);
+});
+
+describe('gossip-streams.ts', () => {
+  test('gossipsub does not reopen a stream that broke while its connection stayed open', async () => {
+    const { a, b, connection } = await connectStockNodes();
+    a.gossip.streamsOutbound.get(b.id)!.rawStream.abort(new Error('broken on purpose'));
+    await passHeartbeats(a.gossip);
+    expect(connection.status).toBe('open');
+    expect(a.gossip.streamsOutbound.get(b.id)?.rawStream.writeStatus).not.toBe('writable');
+  });
+
+  test('gossipsub opens no stream while another peer does not answer', async () => {
+    const { libp2p, gossip } = await startStockNode();
+    const newStream = vi.fn(() => Promise.withResolvers<Stream>().promise);
+    const silent = { status: 'open', direction: 'outbound', remoteAddr: libp2p.getMultiaddrs()[0], newStream };
+    for (const peer of [await makePeerId(), await makePeerId()])
+      gossip.onPeerConnected(peer, silent as unknown as Connection);
+    await passHeartbeats(gossip);
+    expect(newStream).toHaveBeenCalledTimes(1);
+  });
+});
+
+test('lazy-gossip.ts: gossipsub forwards to all mesh peers, and has no option for lazy push', async () => {
+  const { a, b } = await connectStockNodes();
+  expect([...a.gossip.selectPeersToForward(topic)]).toEqual([b.id]);
+  // Dlazy concerns only peers outside the mesh.
+  expect(Object.keys(a.gossip.opts).filter((name) => /lazy|choke|announce/i.test(name))).toEqual(['Dlazy']);
+});
+
+test('kad-routing.ts: kad-dht dials a peer that it merely learns of, and keeps it after it stops', async () => {
+  const [a, b] = await Promise.all([startStockNode(), startStockNode()]);
+  const peer = { id: b.libp2p.peerId, multiaddrs: b.libp2p.getMultiaddrs() };
+  await a.libp2p.peerStore.merge(peer.id, peer);
+  await a.dht.onPeerConnect(peer);
+  await until('it is in the routing table', () => a.dht.routingTable.size === 1);
+  expect(a.libp2p.getConnections(peer.id)).not.toEqual([]);
+  await b.libp2p.stop();
+  await until('it is disconnected', () => a.libp2p.getConnections(peer.id).length === 0);
+  await passHeartbeats(a.gossip);
+  expect(a.dht.routingTable.size).toBe(1);
+});
+
+describe('small-packets.ts', () => {
+  test('libp2p imports a public key into OpenSSL for every signature', async () => {
+    const key = await generateKeyPair('Ed25519');
+    const data = Uint8Array.of(1);
+    const signature = await key.sign(data);
+    const importKey = vi.spyOn(crypto, 'createPublicKey');
+    for (let at = 0; at < 3; at++) await key.publicKey.verify(data, signature);
+    expect(importKey).toHaveBeenCalledTimes(3);
+  });
+
+  test('Noise throws and catches an error at the end of a packet', async () => {
+    const { a, b, connection } = await connectStockNodes();
+    const { muxer } = connection as unknown as {
+      muxer: { maConn: { decoder: { lengthDecoder(bytes: unknown): number } } };
+    };
+    const decode = vi.spyOn(muxer.maConn.decoder, 'lengthDecoder');
+    await a.libp2p.services.ping.ping(b.libp2p.peerId);
+    expect(decode.mock.results.map(({ type }) => type)).toContain('throw');
+  });
+
+  test('Yamux sends a window update for a frame of one byte', async () => {
+    const { b, connection } = await connectStockNodes();
+    const accepted = Promise.withResolvers<Stream & { sendFrame(header: object): void }>();
+    await b.libp2p.handle('/bytes', (stream) => accepted.resolve(stream as never));
+    const stream = await connection.newStream('/bytes');
+    const receiver = await accepted.promise;
+    const sendFrame = vi.spyOn(receiver, 'sendFrame');
+    let receivedCount = 0;
+    receiver.addEventListener('message', () => receivedCount++);
+    for (let count = 1; count <= 5; count++) {
+      stream.send(Uint8Array.of(count));
+      await until('the byte has arrived', () => receivedCount === count);
+    }
+    expect(sendFrame.mock.calls.length).toBeGreaterThanOrEqual(5);
+  });
+});
+
+describe('libp2p-inside.ts', () => {
+  test('libp2p writes each frame to the socket separately', async () => {
+    const { b, connection } = await connectStockNodes();
+    await b.libp2p.handle('/bytes', () => undefined);
+    const stream = await connection.newStream('/bytes');
+    const socket = insideOf(connection).maConn.socket!;
+    const write = vi.spyOn(socket, 'write');
+    for (let at = 0; at < 3; at++) stream.send(Uint8Array.of(at));
+    expect(write.mock.calls.length).toBeGreaterThanOrEqual(3);
+    expect(socket.writableCorked).toBe(0);
+  });
+
+  test('the public objects offer no upgrader, transport manager or multiplexer ping', async () => {
+    const { a, connection } = await connectStockNodes();
+    expect(['upgrader', 'transportManager'].filter((name) => name in a.libp2p)).toEqual([]);
+    expect('ping' in connection).toBe(false);
+  });
+});
+
+test('peer-store-cache.ts: the peer store reads its datastore for every lookup', async () => {
+  const { libp2p, datastore } = await startStockNode();
+  const peer = await makePeerId();
+  await libp2p.peerStore.merge(peer, { multiaddrs: libp2p.getMultiaddrs().map((one) => one.decapsulateCode(421)) });
+  const read = vi.spyOn(datastore, 'get');
+  for (let at = 0; at < 3; at++) await libp2p.peerStore.getInfo(peer);
+  expect(read.mock.calls.length).toBeGreaterThanOrEqual(3);
+});
