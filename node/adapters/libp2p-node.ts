@@ -19,8 +19,8 @@ import type { NodeId } from '../../protocol/brand.ts';
 import { toHex, utf8 } from '../../protocol/bytes.ts';
 import { createBoundedDatastore } from './bounded-datastore.ts';
 import { gossipOptions } from './gossip-settings.ts';
-import { parseNodeId, toNodeId } from './node-id.ts';
 import { leanNoise, verifyWithSodium } from './libp2p-patches/small-packets.ts';
+import { parseNodeId, toNodeId } from './node-id.ts';
 import { loadWebRtc } from './webrtc.ts';
 
 /** Maximum number of unread bytes that a peer can make this node buffer for one stream. */

@@ -12,15 +12,16 @@ import { compareText } from '../../protocol/bytes.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { Clock, GossipVerdict, TransportEvent } from '../../protocol/ports.ts';
 import { createDirectLanes, directBytesMax } from './direct-lanes.ts';
-import { limitGossipAnswers } from './libp2p-patches/gossip-answers.ts';
-import { limitGossipArrivals } from './libp2p-patches/gossip-arrivals.ts';
 import { createGossipGate } from './gossip-gate.ts';
 import { publishBytesMax, relayedScore } from './gossip-settings.ts';
+import { planLags } from './lags.ts';
+import { createNode } from './libp2p-node.ts';
+import { limitGossipAnswers } from './libp2p-patches/gossip-answers.ts';
+import { limitGossipArrivals } from './libp2p-patches/gossip-arrivals.ts';
 import { type GossipStreams, monitorGossipStreams } from './libp2p-patches/gossip-streams.ts';
 import { routeByConnections } from './libp2p-patches/kad-routing.ts';
-import { planLags } from './lags.ts';
 import { gossipLazily } from './libp2p-patches/lazy-gossip.ts';
-import { createNode } from './libp2p-node.ts';
+import { cachePeerStore } from './libp2p-patches/peer-store-cache.ts';
 import { checkLength, checkSwarmKey, dialing, peerIdOf } from './libp2p-refusals.ts';
 import type {
   ConnectionFacts,
@@ -29,7 +30,6 @@ import type {
   Libp2pTransportInit,
 } from './libp2p-transport-types.ts';
 import { toNodeId } from './node-id.ts';
-import { cachePeerStore } from './libp2p-patches/peer-store-cache.ts';
 import { createLinkManager } from './peers/index.ts';
 import { createPublishQueue } from './publish-queue.ts';
 

@@ -9,9 +9,9 @@ import { createSimClock, createSimDisk, createSimRng } from '../../sim/shell/ind
 import { createBoundedDatastore } from './bounded-datastore.ts';
 import { type DialCandidate, planDials, planRetryMs } from './dial-plan.ts';
 import { encodeFrames, FrameReader } from './frame-reader.ts';
+import { createGossipGate } from './gossip-gate.ts';
 import { cutByBytes } from './libp2p-patches/gossip-answers.ts';
 import { limitGossipArrivals } from './libp2p-patches/gossip-arrivals.ts';
-import { createGossipGate } from './gossip-gate.ts';
 import { toNodeId, toPeerId } from './node-id.ts';
 import { createKnownPeers } from './peers/known-peers.ts';
 import { createPublishQueue } from './publish-queue.ts';

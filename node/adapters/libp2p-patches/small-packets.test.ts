@@ -1,7 +1,7 @@
 import { nodeCrypto } from '@chainsafe/libp2p-noise/crypto';
 import { describe, expect, it } from 'vitest';
-import { createNoiseCrypto } from './small-packets.ts';
 import { findSodium } from '../sodium.ts';
+import { createNoiseCrypto } from './small-packets.ts';
 
 const counting = (length: number) => Uint8Array.from({ length }, (_, at) => at);
 const hex = (bytes: { subarray(): Uint8Array }) => Buffer.from(bytes.subarray()).toString('hex');

@@ -127,7 +127,12 @@ describe('gossip-streams.ts', () => {
   test('gossipsub opens no stream while another peer does not answer', async () => {
     const { libp2p, gossip } = await startStockNode();
     const newStream = vi.fn(() => Promise.withResolvers<Stream>().promise);
-    const silent = { status: 'open', direction: 'outbound', remoteAddr: libp2p.getMultiaddrs()[0], newStream };
+    const silent = {
+      status: 'open',
+      direction: 'outbound',
+      remoteAddr: libp2p.getMultiaddrs()[0],
+      newStream,
+    };
     for (const peer of [await makePeerId(), await makePeerId()])
       gossip.onPeerConnected(peer, silent as unknown as Connection);
     await passHeartbeats(gossip);
@@ -214,7 +219,9 @@ describe('libp2p-inside.ts', () => {
 test('peer-store-cache.ts: the peer store reads its datastore for every lookup', async () => {
   const { libp2p, datastore } = await startStockNode();
   const peer = await makePeerId();
-  await libp2p.peerStore.merge(peer, { multiaddrs: libp2p.getMultiaddrs().map((one) => one.decapsulateCode(421)) });
+  await libp2p.peerStore.merge(peer, {
+    multiaddrs: libp2p.getMultiaddrs().map((one) => one.decapsulateCode(421)),
+  });
   const read = vi.spyOn(datastore, 'get');
   for (let at = 0; at < 3; at++) await libp2p.peerStore.getInfo(peer);
   expect(read.mock.calls.length).toBeGreaterThanOrEqual(3);

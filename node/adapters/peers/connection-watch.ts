@@ -7,9 +7,9 @@ import type { Connection, Stream } from '@libp2p/interface';
 import { PING_PROTOCOL } from '@libp2p/ping';
 import type { NodeId } from '../../../protocol/brand.ts';
 import type { MeshLibp2p } from '../libp2p-node.ts';
-import { toNodeId } from '../node-id.ts';
-import { spareWindowUpdates } from '../libp2p-patches/small-packets.ts';
 import { gossipPartnersOf, insideOf } from '../libp2p-patches/libp2p-inside.ts';
+import { spareWindowUpdates } from '../libp2p-patches/small-packets.ts';
+import { toNodeId } from '../node-id.ts';
 
 /**
  * Idle timeout, counted in one-second checks so that pauses of this process do not count. Heuristic: half of the 30 s

@@ -9,6 +9,7 @@ import type { NodeId } from '../../../protocol/brand.ts';
 import { isDid } from '../../../protocol/did.ts';
 import type { Clock, Rng } from '../../../protocol/ports.ts';
 import type { MeshLibp2p } from '../libp2p-node.ts';
+import { componentsOf } from '../libp2p-patches/libp2p-inside.ts';
 import { toNodeId } from '../node-id.ts';
 import { addressesMax, isLoopback, isRelayed, withoutName } from './addresses.ts';
 import {
@@ -19,7 +20,6 @@ import {
   type HelloQuestion,
   neighboursListedMax,
 } from './hello-protocol.ts';
-import { componentsOf } from '../libp2p-patches/libp2p-inside.ts';
 import type { PeerDialer } from './peer-dialer.ts';
 
 /** Interval for querying the next neighbour, and for retrying those with clock skew or no reply. */

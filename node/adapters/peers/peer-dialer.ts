@@ -8,10 +8,10 @@ import type { NodeId } from '../../../protocol/brand.ts';
 import type { Clock, Rng } from '../../../protocol/ports.ts';
 import { planDials, planRetryMs } from '../dial-plan.ts';
 import type { MeshLibp2p } from '../libp2p-node.ts';
+import { componentsOf } from '../libp2p-patches/libp2p-inside.ts';
 import { toNodeId, toPeerId } from '../node-id.ts';
 import { addressesMax, isRelayed, nodeInAddress, orderAddresses, withoutName } from './addresses.ts';
 import type { KnownPeers } from './known-peers.ts';
-import { componentsOf } from '../libp2p-patches/libp2p-inside.ts';
 import { type DialState, type Race, raceAddresses } from './race-addresses.ts';
 
 /** Initial dials of known peers are spread over this time, to avoid a thundering herd when a whole mesh restarts. */

@@ -7,8 +7,8 @@ import type { Connection, Upgrader } from '@libp2p/interface';
 import { multiaddr } from '@multiformats/multiaddr';
 import type { Clock } from '../../../protocol/ports.ts';
 import type { MeshLibp2p } from '../libp2p-node.ts';
-import { addressesMax, ipOf, isRelayed } from './addresses.ts';
 import { componentsOf } from '../libp2p-patches/libp2p-inside.ts';
+import { addressesMax, ipOf, isRelayed } from './addresses.ts';
 
 /**
  * Delay before the next address starts: the RFC's 250 ms, or longer before using a relay or once an address has
