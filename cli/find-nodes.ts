@@ -5,14 +5,13 @@ import {
   accessOf,
   type CommandSpeaker,
   isAlive,
-  isOneMesh,
-  type LocalNode,
   listLocalNodes,
   type NodeAccess,
   readTokenFile,
 } from '../node/local/local-nodes.ts';
 import { listStarting } from '../node/local/starting-nodes.ts';
 import { AmpError } from '../protocol/errors.ts';
+import { describeNode, type LocalNode, nodesOfProject, originOf } from '../protocol/local-node.ts';
 import { note, noteOnce } from './screen.ts';
 
 export interface NodeChoice {
@@ -44,8 +43,8 @@ export function findNodes(
     readTokenFile(environment.AMPMESH_TOKEN_FILE);
   if (named === undefined) {
     if (running.length === 0) throw new AmpError('AMP-1503', 'No node is running on this machine.');
-    const own = nodesOfProject(running, process.cwd());
-    if (choice.json !== true) noteOnce(`Node ${describe(own[0]!)}`);
+    const own = nodesOfProject(running, process.cwd(), { existsSync, dirname, join }, '--node');
+    if (choice.json !== true) noteOnce(`Node ${describeNode(own[0]!)}`);
     const mayMove = speaker === 'agent' && token === undefined;
     // Omit the nodes' join links, which are secret.
     const foundAmong = running
@@ -60,30 +59,6 @@ export function findNodes(
       `Not running on this machine: ${all.filter((one) => !up.includes(one)).join(', ')}. Continuing with ${up.join(', ')}.`,
     );
   return (up.length > 0 ? up : all).map((one) => toAccess(one, running, speaker, token));
-}
-
-/**
- * Returns the nodes of the nearest project folder at or above `here`. Outside any project, it returns this machine's
- * only mesh. @throws AmpError AMP-1503 if that is ambiguous, or if the project's node is not running.
- */
-export function nodesOfProject(running: readonly LocalNode[], here: string): readonly LocalNode[] {
-  const fail = (what: string): never => {
-    throw new AmpError('AMP-1503', `${what} Choose one with --node: ${running.map(describe).join('; ')}.`);
-  };
-  const near = running.filter((node) => node.folder === here);
-  if (near.length > 0) {
-    const named = [...new Set([...near, ...running])].filter(({ mesh }) => mesh === near[0]!.mesh);
-    return isOneMesh(named) ? named : named.filter((node) => near.includes(node));
-  }
-  // Nodes of the first release do not record their project folder.
-  if (existsSync(join(here, 'ampmesh.yaml')) && running.every((node) => node.folder !== undefined))
-    return fail(
-      `The node of ${join(here, 'ampmesh.yaml')} is not running. Only nodes of other projects are running.`,
-    );
-  if (dirname(here) !== here) return nodesOfProject(running, dirname(here));
-  return isOneMesh(running)
-    ? running
-    : fail('Nodes of several projects are running, and none was started in this folder.');
 }
 
 /**
@@ -103,10 +78,6 @@ function waitForStartingNode(named: string | undefined): void {
   while (process.uptime() * 1_000 < graceMs && isMissing() && !isStarting()) pause();
   if (mustWait()) note('A node is starting; waiting for it.');
   while (mustWait()) pause();
-}
-
-function describe({ name, mesh, httpUrl }: LocalNode): string {
-  return `"${name}" of mesh "${mesh}" at ${httpUrl}`;
 }
 
 function toAccess(
@@ -136,11 +107,4 @@ function toAccess(
     name: host!,
     token: token ?? '',
   };
-}
-
-/** Returns the origin of a node's address. The path, and `ws` instead of `http`, do not distinguish nodes. */
-function originOf(address: string): string | undefined {
-  const url = URL.parse(address.replace(/^ws/, 'http'));
-  if (url === null || !url.protocol.startsWith('http')) return undefined;
-  return url.origin.replace('//localhost', '//127.0.0.1');
 }

@@ -2,10 +2,12 @@
  * The client: join the mesh as an agent, from Node or from a browser, without libp2p.
  *
  * @example
- * const agent = await connectAgent({ nodes: [{ url, token }], name: 'summariser', key: await createAgentKey(),
- *   capabilities: [{ text: 'Summarises long texts' }] });
- * agent.on('message', (message) => console.log(message.type));
- * const id = await agent.broadcast('Who can check my statistics?');
+ * const agent = await connectAgent(); // the node on this machine
+ * const result = await ask(agent, { query: 'How many days of leave do I get?' });
+ * console.log(composeAnswer(result).text);
+ * agent.close();
+ *
+ * @module ampmesh/client
  */
 export {
   type Behaviour,

@@ -7,5 +7,6 @@
  * console.log(node.httpUrl);
  */
 export { attachmentReader } from '../agents/documents/attachment-reader.ts';
+export { type LlmSettings, openLlm } from '../agents/yaml/open-llm.ts';
 export type { NodeSettings } from './settings.ts';
 export { type CompleteNode, type NodeListeners, type NodeOptions, startNode } from './start-node.ts';

@@ -18,13 +18,13 @@ import { lastFileOf, pauseFileOf } from '../host/agent-home.ts';
 import type { AgentKind } from '../host/agent-kind.ts';
 import { openAuditLog } from '../host/audit-log.ts';
 import { placeAgents } from '../host/place-agents.ts';
-import { findTrouble, openModel } from '../providers/open-model.ts';
+import { findTrouble } from '../providers/open-model.ts';
 import { openFileTools } from '../tools/file-tools.ts';
 import { createMeshTools } from '../tools/mesh-operations.ts';
 import { runInSandbox } from '../tools/sandbox.ts';
-import type { ModelChoice } from './agent-fields.ts';
 import { resolveModel } from './local-model.ts';
-import { listModels, openSecrets, readAgentFile, readSaved, type Secrets } from './read-agent-file.ts';
+import { openChoice, readCredentials } from './open-llm.ts';
+import { listModels, openSecrets, readAgentFile, readSaved } from './read-agent-file.ts';
 
 /**
  * Check the file, and start the servers of its tools.
@@ -46,14 +46,7 @@ export async function openModelKind(
   const models: ModelOption[] = [];
   for (const choice of listModels(file)) {
     const { key, headers } = readCredentials(choice, secrets);
-    // The current models of these two providers all accept images.
-    const { images = choice.provider === 'anthropic' || choice.provider === 'google' } = choice;
-    models.push({
-      ...choice,
-      images,
-      endpoint: choice.url,
-      call: await openModel({ ...choice, headers }, key),
-    });
+    models.push(await openChoice(choice, secrets));
     void findTrouble({ ...choice, headers }, key).then((trouble) => trouble !== undefined && warn(trouble));
     if (file.budget.cost !== undefined && choice.price === undefined)
       warn(
@@ -113,14 +106,6 @@ export async function openModelKind(
     },
     close: tools.close,
   };
-}
-
-/** Resolves the `env:` and `file:` references of a model. */
-export function readCredentials({ key, headers = {} }: ModelChoice, secrets: Secrets) {
-  const resolved = Object.entries(headers).map(
-    ([name, value]) => [name, secrets.read(value) ?? value] as const,
-  );
-  return { key: secrets.read(key), headers: Object.fromEntries(resolved) };
 }
 
 function announceTools(agent: Agent, tools: readonly AgentTool[]): void {

@@ -1,7 +1,7 @@
 /** `ampmesh agent check`: tests each model of an agent file, and says what to change. */
 import { checkModel, type Finding } from '../../agents/providers/check-model.ts';
-import { readCredentials } from '../../agents/yaml/llm-agent-kind.ts';
 import { resolveModel } from '../../agents/yaml/local-model.ts';
+import { readCredentials } from '../../agents/yaml/open-llm.ts';
 import { listModels, openSecrets, readAgentFile, readSaved } from '../../agents/yaml/read-agent-file.ts';
 import { exitCodes } from '../exit.ts';
 import { json, note, print } from '../screen.ts';

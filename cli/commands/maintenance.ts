@@ -4,9 +4,10 @@ import { cpSync, existsSync, fchmodSync, fstatSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import type { Command } from 'commander';
 import { folderOfAgents } from '../../agents/host/agent-home.ts';
-import { type LocalNode, listLocalNodes } from '../../node/local/local-nodes.ts';
+import { listLocalNodes } from '../../node/local/local-nodes.ts';
 import { countOf } from '../../protocol/count-of.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import type { LocalNode } from '../../protocol/local-node.ts';
 import { chooseLinkAddresses, readJoinLink, writeJoinLink } from '../../server/join-link.ts';
 import {
   readBackupList,

@@ -45,6 +45,7 @@ export interface CapabilityAnnouncement {
 }
 
 export interface AgentInit {
+  /** The nodes to attach to. With a `key`, the agent fails over between them. */
   readonly nodes: readonly NodeAddress[];
   readonly name: string;
   /** The agent's own key; without one the node hosts the agent and holds its key. */

@@ -28,7 +28,7 @@ import { within } from './wait.ts';
 const seenMax = 4_096;
 const answerTimeoutMs = 15_000;
 
-export async function connectAgent(init: AgentInit): Promise<Agent> {
+export async function openAgent(init: AgentInit): Promise<Agent> {
   const listeners = new Map<keyof AgentEvents, Set<(...facts: never[]) => void>>();
   const outbox = createOutbox();
   const order = createSenderOrder();

@@ -2,7 +2,6 @@
 
 export { sha256 } from '@noble/hashes/sha2.js';
 export { makeId } from '../make-id.ts';
-export { connectAgent } from './agent.ts';
 export { type AgentKey, createAgentKey, readAgentKey } from './agent-key.ts';
 export {
   type AgentStore,
@@ -22,6 +21,7 @@ export type {
   Saying,
 } from './agent-types.ts';
 export type { BlobClient } from './blobs.ts';
+export { connectAgent } from './connect-agent.ts';
 export type { NodeAddress } from './connection.ts';
 export { hashing, type OwnEffect, reasonOf, runMachine, type TeamContent } from './machine-shell.ts';
 export { type OwnTopic, openTopic } from './own-topics.ts';

@@ -3,6 +3,7 @@
  * `$AMPMESH_HOME/agents`; in a browser, only if a store is given.
  */
 import type { AgentStore } from './agent-store.ts';
+import { findHomeFolder, isAlive } from './find-local-nodes.ts';
 
 export interface ResumeSecrets {
   /** Returns the secret for the node at this address. */
@@ -55,7 +56,7 @@ function openFiles(): SecretStore | undefined {
   const host = typeof process === 'undefined' ? undefined : process;
   const fs = host?.getBuiltinModule?.('node:fs');
   if (host === undefined || fs === undefined) return undefined;
-  const home = host.env.AMPMESH_HOME ?? `${host.getBuiltinModule('node:os').homedir()}/.ampmesh`;
+  const home = findHomeFolder();
   const fileOf = (place: string, ending: string) => `${home}/agents/${place}.${ending}`;
   const locks = new Set<string>();
   const read = (file: string) => (fs.existsSync(file) ? fs.readFileSync(file, 'utf8').trim() : undefined);
@@ -90,12 +91,4 @@ function openFiles(): SecretStore | undefined {
       locks.clear();
     },
   };
-}
-
-function isAlive(pid: number): boolean {
-  try {
-    return process.kill(pid, 0);
-  } catch (error) {
-    return error instanceof Error && 'code' in error && error.code === 'EPERM';
-  }
 }

@@ -10,8 +10,8 @@ import type { Did } from '../../protocol/brand.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { isEdgeType } from '../../protocol/messages.ts';
 import { makeId } from '../make-id.ts';
-import { connectAgent } from './agent.ts';
 import type { AgentInit } from './agent-types.ts';
+import { connectAgent } from './connect-agent.ts';
 
 export interface RunBehaviourInit extends Omit<AgentInit, 'key' | 'capabilities' | 'hear'> {
   readonly behaviour: Behaviour;

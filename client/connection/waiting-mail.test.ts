@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';
 import { expect, onTestFinished, test } from 'vitest';
 import { WebSocketServer } from 'ws';
-import { connectAgent } from './agent.ts';
+import { connectAgent } from './connect-agent.ts';
 
 test('a message that arrives together with the welcome reaches a listener that is added after connecting', async () => {
   const server = new WebSocketServer({ host: '127.0.0.1', port: 0 });

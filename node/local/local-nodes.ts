@@ -6,28 +6,9 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { AmpError } from '../../protocol/errors.ts';
+import { isOneMesh, type LocalNode, type MeshMark } from '../../protocol/local-node.ts';
 import { homeFolder } from './home-folder.ts';
 import { markStarted } from './starting-nodes.ts';
-
-export interface LocalNode {
-  readonly name: string;
-  readonly pid: number;
-  readonly mesh: string;
-  readonly agentUrl: string;
-  readonly httpUrl: string;
-  /** The operator's key. */
-  readonly tokenFile: string;
-  /** The file with the token for agents. Nodes of an older release have none. */
-  readonly agentTokenFile?: string;
-  readonly startedAtMs: number;
-  /** The node's project folder: that of its settings file, or else its working directory. */
-  readonly folder?: string;
-  readonly config?: string | undefined;
-  /** Whether it was started without another node to connect to. */
-  readonly isFirst?: boolean;
-  /** The link with which other nodes join. */
-  readonly link?: string;
-}
 
 function folder(): string {
   return homeFolder('running');
@@ -94,16 +75,6 @@ export interface NodeAccess {
   readonly keyFile?: string;
   /** The local nodes with this mesh name when it was found. They decide whether another node may substitute for it. */
   readonly foundAmong?: readonly MeshMark[] | undefined;
-}
-
-type MeshMark = Pick<LocalNode, 'mesh' | 'folder' | 'isFirst'>;
-
-/** Whether the nodes form one mesh. Two projects may use the same mesh name, but each then has its own first node. */
-export function isOneMesh(nodes: readonly MeshMark[]): boolean {
-  return (
-    new Set(nodes.map(({ mesh }) => mesh)).size === 1 &&
-    new Set(nodes.filter((one) => one.isFirst).map((one) => one.folder)).size <= 1
-  );
 }
 
 /** Looks up a local node's current address. If it is not running, another node of its mesh may substitute. */

@@ -1,0 +1,87 @@
+/** Finds this machine's nodes as the command line does. It loads Node.js modules at run time, so browsers can import it. */
+import { AmpError } from '../../protocol/errors.ts';
+import { type LocalNode, nodesOfProject, originOf } from '../../protocol/local-node.ts';
+import { decodeSavedText } from '../../protocol/text/index.ts';
+
+interface FoundNode {
+  readonly url: string;
+  readonly token: string;
+}
+
+/**
+ * Returns the nodes that `AMPMESH_NODE` names, or else those of the current project, each with its token for agents.
+ * @throws AmpError AMP-1503 if there is none, and AMP-1502 in a browser or if a token cannot be read.
+ */
+export function findLocalNodes(): readonly FoundNode[] {
+  const fs = globalThis.process?.getBuiltinModule?.('node:fs');
+  if (fs === undefined)
+    throw new AmpError('AMP-1502', 'Outside Node.js, `connectAgent` needs `nodes: [{ url, token }]`.');
+  const { AMPMESH_NODE: named, AMPMESH_TOKEN, AMPMESH_TOKEN_FILE } = process.env;
+  const token = AMPMESH_TOKEN ?? (AMPMESH_TOKEN_FILE ? readToken(AMPMESH_TOKEN_FILE) : undefined);
+  const running = listRunning();
+  const toAddress = (node: LocalNode): FoundNode => ({
+    url: node.agentUrl,
+    token: token ?? readToken(node.agentTokenFile ?? node.tokenFile),
+  });
+  if (!named) {
+    if (running.length === 0) throw new AmpError('AMP-1503', 'No node is running on this machine.');
+    const folders = { ...process.getBuiltinModule('node:path'), existsSync: fs.existsSync };
+    return nodesOfProject(running, process.cwd(), folders, 'AMPMESH_NODE').map(toAddress);
+  }
+  const found = named.split(',').flatMap((entry) => {
+    const origin = originOf(entry.trim());
+    const local = running.find(
+      (node) => node.name === entry.trim() || (origin !== undefined && originOf(node.httpUrl) === origin),
+    );
+    if (local !== undefined) return toAddress(local);
+    return origin === undefined
+      ? []
+      : {
+          url: `${entry.trim().replace(/^http/, 'ws').split('/', 3).join('/')}/amp/mesh`,
+          token: token ?? '',
+        };
+  });
+  if (found.length > 0) return found;
+  throw new AmpError(
+    'AMP-1503',
+    `AMPMESH_NODE is "${named}", which is neither a running node's name nor an address.`,
+  );
+}
+
+/** `$AMPMESH_HOME`, which defaults to `~/.ampmesh`. Call it only in Node.js. */
+export function findHomeFolder(): string {
+  return process.env.AMPMESH_HOME ?? `${process.getBuiltinModule('node:os').homedir()}/.ampmesh`;
+}
+
+export function isAlive(pid: number): boolean {
+  try {
+    return process.kill(pid, 0);
+  } catch (error) {
+    return error instanceof Error && 'code' in error && error.code === 'EPERM';
+  }
+}
+
+/** The nodes whose process lives, the oldest first. */
+function listRunning(): readonly LocalNode[] {
+  const fs = process.getBuiltinModule('node:fs');
+  const folder = `${findHomeFolder()}/running`;
+  return (fs.existsSync(folder) ? fs.readdirSync(folder) : [])
+    .flatMap((name) => {
+      try {
+        const node = JSON.parse(fs.readFileSync(`${folder}/${name}`, 'utf8')) as LocalNode;
+        return isAlive(node.pid) ? node : [];
+      } catch {
+        // The node has just stopped, or died while it wrote the file.
+        return [];
+      }
+    })
+    .sort((a, b) => a.startedAtMs - b.startedAtMs);
+}
+
+function readToken(file: string): string {
+  try {
+    return decodeSavedText(process.getBuiltinModule('node:fs').readFileSync(file)).trim();
+  } catch (cause) {
+    throw new AmpError('AMP-1502', `The token file ${file} cannot be read.`, { file }, cause);
+  }
+}
