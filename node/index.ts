@@ -5,6 +5,8 @@
  *   const store = fromStore(openSqliteStore({ file: 'agent.sqlite' })); // durable agent state
  *   const similarity = createSimilarity();
  *   similarity('book a flight', 'Finds cheap airfares'); // 0 to 1
+ *
+ * @module ampmesh/node
  */
 export { createSimilarity } from '../discovery/embed/index.ts';
 export { openSynonyms } from './adapters/embedders/open-synonyms.ts';

@@ -5,6 +5,8 @@
  * @example
  * const node = await startNode({ data: './node-data' });
  * console.log(node.httpUrl);
+ *
+ * @module ampmesh/server
  */
 export { attachmentReader } from '../agents/documents/attachment-reader.ts';
 export { type LlmSettings, openLlm } from '../agents/yaml/open-llm.ts';

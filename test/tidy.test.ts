@@ -236,7 +236,9 @@ describe('the project does not mention its development environment', () => {
 
 describe('the manual', () => {
   const list = (folder: string): readonly string[] =>
-    readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' }).map((path) => join(folder, path));
+    readdirSync(join(root, folder), { recursive: true, encoding: 'utf8' })
+      .filter((path) => !path.includes('node_modules'))
+      .map((path) => join(folder, path));
   const paths = [
     'README.md',
     'CONTRIBUTING.md',

@@ -25,6 +25,7 @@ export const commandGroups: Readonly<Record<string, readonly CommandModule[]>> =
   Agents: [
     { names: ['agent'], load: async () => (await import('./agent.ts')).addAgentCommand },
     { names: ['mcp'], load: async () => (await import('./mcp.ts')).addMcpCommand },
+    { names: ['conformance'], load: async () => (await import('./conformance.ts')).addConformanceCommand },
   ],
   'Background work': [
     { names: ['jobs'], load: async () => (await import('./jobs.ts')).addJobsCommand },

@@ -15,6 +15,7 @@ interface Flags {
   readonly size: BenchSize;
   readonly data?: string;
   readonly agent?: string;
+  readonly release?: string;
   readonly examples?: string | true;
 }
 
@@ -55,6 +56,10 @@ export function addCommand(program: Command): void {
       '--agent <file>',
       'agent file that each owner of documents runs in the benchmark "documents". With this flag, the benchmark also measures the answers of `ampmesh ask`',
     )
+    .option(
+      '--release <folder>',
+      'clone or installed package of another release, which the benchmark "ask" measures in the same run',
+    )
     .option('--json', 'print the result as JSON on the last line')
     .action(runBench);
 }
@@ -69,6 +74,7 @@ async function runBench(name: string, flags: Flags): Promise<void> {
     size: flags.size,
     data: flags.data,
     agent: flags.agent,
+    release: flags.release,
     examples: flags.examples,
     progress: (line) => note(line),
   };

@@ -19,6 +19,8 @@ export interface BenchFlags {
   readonly examples?: string | true | undefined;
   /** An agent file whose LLM answers the questions, for `documents`. */
   readonly agent?: string | undefined;
+  /** The folder of another release to compare with, for `ask`. */
+  readonly release?: string | undefined;
   /** One line of progress for people. */
   readonly progress?: ((line: string) => void) | undefined;
 }
@@ -35,6 +37,14 @@ function ifTiny<Options>({ size }: BenchFlags, options: Options): Partial<Option
 }
 
 export const benches: Readonly<Record<string, Bench>> = {
+  ask: {
+    about: 'latency of a lookup on three nodes with an instant mock LLM, against another release',
+    run: async (flags) =>
+      (await import('./ask.ts')).runAskBench({
+        ...flags,
+        ...ifTiny(flags, { lookupCount: 2, warmUpCount: 1 }),
+      }),
+  },
   ws: {
     about: 'messages per second between two agents of one node, against a bare signing relay',
     run: async (flags) =>

@@ -72,7 +72,7 @@ export const taskTypes = {
     fields: { ...fencedFields, share: f.share.optional(), content: f.content.optional() },
     example: { to: did, ...fenced, share: 0.4 },
     effect:
-      'The worker sends this heartbeat to show the requester that the work continues. In a job, the field `content` holds the worker’s notes about the work.',
+      'The worker sends this heartbeat to show the requester that the work continues. With `fencing: 0`, the field `content` holds a [job message](#job-messages).',
   }),
   partial: betweenAgents({
     fields: { ...fencedFields, index: f.count, content: f.content, ...inFull(contractBodies.partial) },

@@ -2,15 +2,13 @@
 import { type ErrorCode, errorTable } from '../../protocol/errors.ts';
 import { exampleOf, messageTopics, messageTypes } from '../../protocol/message-types/index.ts';
 import { errorCauses } from './error-causes.ts';
+import { renderJobTables } from './job-tables.ts';
 
 type Type = keyof typeof messageTypes;
 
 /** The generated sections of `docs/protocol.md`, by marker name. */
 export function renderPageParts(): ReadonlyMap<string, string> {
-  return new Map([
-    ['messages', renderMessages()],
-    ['errors', renderErrors()],
-  ]);
+  return new Map([['messages', renderMessages()], ...renderJobTables(), ['errors', renderErrors()]]);
 }
 
 /** Replaces the generated sections of a document, between `<!-- name -->` and `<!-- /name -->`. */

@@ -1,6 +1,7 @@
 /** The published forms of the one schema source: JSON Schema 2020-12 and an AsyncAPI 3 document. */
 import * as z from 'zod';
 import { errorTable } from '../../protocol/errors.ts';
+import { jobMessageSchema, offerMarksSchema } from '../../protocol/job/messages.ts';
 import { exampleOf } from '../../protocol/message-types/index.ts';
 import {
   draftSchemas,
@@ -60,6 +61,7 @@ export function renderSchemas(): ReadonlyMap<string, string> {
     ['envelopes.json', render(bundle('Signed messages between agents', envelopes))],
     ['edge.json', render(bundle('Messages between an agent and its node', edge))],
     ['records.json', render(bundle('Records that carry evidence', records))],
+    ['jobs.json', render(describeJobs())],
     ['errors.json', render(errorTable)],
     ['asyncapi.json', render(describeSocket(envelopes, edge))],
   ]);
@@ -86,6 +88,15 @@ function bundle(title: string, definitions: Record<string, JsonSchema>): JsonSch
     title,
     oneOf: Object.keys(definitions).map((name) => ({ $ref: `#/$defs/${name}` })),
     $defs: definitions,
+  };
+}
+
+function describeJobs(): JsonSchema {
+  return {
+    $schema: 'https://json-schema.org/draft/2020-12/schema',
+    title: 'The content of a job message. `offerExt` is the `ext` of an offer for a job',
+    $ref: '#/$defs/jobMessage',
+    $defs: { jobMessage: toSchema(jobMessageSchema), offerExt: toOpenSchema(offerMarksSchema) },
   };
 }
 

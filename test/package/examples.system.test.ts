@@ -61,7 +61,7 @@ test('llm-agent.ts answers with the LLM that it found', async () => {
 
 test('search.ts cites a passage of a shared folder, and exits', async () => {
   children.push(spawn(process.execPath, [bin, 'share', example('team/handbook')], { cwd: folder }));
-  await until(async () => /handbook: .+\.md/.test(await run(example('search.ts'), 'days of leave')));
+  await until(async () => /handbook-0: leave\.md/.test(await run(example('search.ts'), 'days of leave')));
 });
 
 test('a named agent keeps its identity, and an agent without a name gets a new one', async () => {

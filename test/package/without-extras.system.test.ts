@@ -52,7 +52,7 @@ test('node, share, search and ask work', async () => {
 test('a user’s own simulation works', async () => {
   await run(command, 'sim', 'new', 'my-swarm');
   expect(await run(command, 'sim', 'run', 'my-swarm.yaml', '--set', 'peers=5', '--seeds', '1..1')).toContain(
-    '1 run',
+    'reached 5',
   );
 });
 

@@ -1,0 +1,83 @@
+/** `ampmesh conformance -- COMMAND`: tests an agent in any language against the rules of `docs/protocol.md`. */
+import type { Command } from 'commander';
+import { parseDurationMs } from '../../protocol/duration.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import { rules } from '../conformance/rules.ts';
+import type { ConformanceReport } from '../conformance/run-conformance.ts';
+import { exitCodes } from '../exit.ts';
+import { block, json, note, print } from '../screen.ts';
+
+interface Flags {
+  readonly request?: string;
+  readonly plain?: boolean;
+  readonly timeout: string;
+  readonly trace?: boolean;
+  readonly json?: boolean;
+}
+
+const timeoutMsMax = 3_600_000;
+
+export function addConformanceCommand(program: Command): void {
+  program
+    .command('conformance')
+    .argument('<command...>', 'the command that starts your agent, after "--"')
+    .summary('test your own agent against the protocol, and name the rule that it breaks')
+    .addHelpText(
+      'before',
+      `Examples:
+  ampmesh conformance -- go run ./member              a team member
+  ampmesh conformance --plain -- python3 worker.py    a worker that only takes tasks
+The agent gets the address of a private node in AMPMESH_NODE, and its token in AMPMESH_TOKEN.
+The exit code is 99 if the agent breaks a rule. The rules are in docs/protocol.md.
+`,
+    )
+    .option(
+      '--request <text>',
+      'a request that the agent offers to work on (default: the text of its first capability)',
+    )
+    .option('--plain', 'test a plain worker, which does not join the space of a team')
+    .option('--timeout <time>', 'how long to wait for each expected message', '30s')
+    .option('--trace', 'print every frame between the agent and its node on stderr')
+    .option('--json', 'print the result as JSON')
+    .action(testAgent);
+}
+
+async function testAgent(command: readonly string[], flags: Flags): Promise<void> {
+  const timeoutMs = parseDurationMs(flags.timeout, 's') ?? 0;
+  if (timeoutMs < 1_000 || timeoutMs > timeoutMsMax)
+    throw new AmpError('AMP-1502', `--timeout must be a time from 1s to 1h, not "${flags.timeout}".`);
+  const { runConformance } = await import('../conformance/run-conformance.ts');
+  const interrupt = new AbortController();
+  for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => interrupt.abort());
+  try {
+    const report = await runConformance({
+      ...{
+        command,
+        timeoutMs,
+        request: flags.request,
+        isPlain: flags.plain === true,
+        signal: interrupt.signal,
+      },
+      onPass: (id) => flags.json === true || print(`ok    ${id}  ${rules[id].text}`),
+      onFrame: (from, frame) =>
+        flags.trace === true && note(`${from === 'agent' ? '→' : '←'} ${JSON.stringify(frame)}`),
+    });
+    print(flags.json === true ? json(report) : block(describeEnd(report)));
+    if (!report.ok) process.exitCode = exitCodes.threshold;
+  } catch (error) {
+    if (!interrupt.signal.aborted) throw error;
+    process.exitCode = exitCodes.interrupted;
+  }
+}
+
+function describeEnd({ role, passed, broken, untested, output }: ConformanceReport): string {
+  if (broken === undefined) return `\nThe agent passes all ${passed.length} rules for the role "${role}".`;
+  return [
+    `FAIL  ${broken.rule}  ${broken.text}`,
+    `          ${broken.detail}`,
+    ...(output.trim() === '' ? [] : ['', 'The agent’s last output:', output.trimEnd()]),
+    '',
+    `The agent breaks rule ${broken.rule} of docs/protocol.md. --trace shows all frames.`,
+    ...(untested.length === 0 ? [] : [`Not tested: ${untested.join(', ')}.`]),
+  ].join('\n');
+}

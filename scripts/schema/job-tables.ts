@@ -1,0 +1,60 @@
+/** The tables of the section "Jobs" in `docs/protocol.md`, from the schemas and from the conformance kit's rules. */
+import * as z from 'zod';
+import { rules } from '../../cli/conformance/rules.ts';
+import { jobMessageSchema, offerMarksSchema } from '../../protocol/job/messages.ts';
+
+type Schema = z.core.JSONSchema.JSONSchema;
+
+const propertiesOf = (schema: Schema) => Object.entries(schema.properties ?? {}) as [string, Schema][];
+const fieldsOf = (schema: z.ZodType) => propertiesOf(z.toJSONSchema(schema, { unrepresentable: 'any' }));
+
+export function renderJobTables(): readonly (readonly [string, string])[] {
+  const kinds = fieldsOf(jobMessageSchema);
+  const team = propertiesOf(kinds.find(([name]) => name === 'team')![1]);
+  const describe = ([name, schema]: [string, Schema]) => [
+    `\`${name}\``,
+    name === 'team' ? 'see below' : `\`${renderShape(schema)}\``,
+    schema.description ?? '',
+  ];
+  return [
+    [
+      'rules',
+      renderTable(
+        ['Rule', 'For', 'Duty'],
+        Object.entries(rules).map(([id, { of, text }]) => [id, of, text]),
+      ),
+    ],
+    [
+      'offer-fields',
+      renderTable(['Field of `ext`', 'Value', 'Meaning'], fieldsOf(offerMarksSchema).map(describe)),
+    ],
+    ['job-messages', renderTable(['Kind', 'Value', 'Meaning'], kinds.map(describe))],
+    [
+      'team-fields',
+      renderTable(
+        ['Field of `team`', 'Value'],
+        team.map(([name, one]) => [`\`${name}\``, `\`${renderShape(one)}\``]),
+      ),
+    ],
+  ];
+}
+
+/** A schema in TypeScript's notation. The type `string` is left out, because it is the most frequent. */
+function renderShape(schema: Schema): string {
+  const choices = schema.enum ?? (schema.const === undefined ? undefined : [schema.const]);
+  if (choices !== undefined) return choices.map((one) => JSON.stringify(one)).join(' | ');
+  if (schema.anyOf !== undefined) return schema.anyOf.map(renderShape).join(' | ');
+  if (schema.type === 'array') return `${renderShape(schema.items as Schema)}[]`;
+  if (schema.properties === undefined) return String(schema.type ?? 'any');
+  const fields = propertiesOf(schema).map(([name, field]) => {
+    const shape = renderShape(field);
+    return `${name}${schema.required?.includes(name) ? '' : '?'}${shape === 'string' ? '' : `: ${shape}`}`;
+  });
+  return `{${fields.join(', ')}}`;
+}
+
+function renderTable(head: readonly string[], rows: readonly (readonly string[])[]): string {
+  const line = (cells: readonly string[]) =>
+    `| ${cells.map((cell) => cell.replaceAll('|', '\\|')).join(' | ')} |\n`;
+  return `${line(head)}|${'---|'.repeat(head.length)}\n${rows.map(line).join('')}`;
+}
