@@ -90,7 +90,9 @@ export class Observer {
     });
   }
 
-  #checkSent({ type, fencing, content }: Frame): void {
+  #checkSent({ type, id, fencing, content }: Frame): void {
+    // After a lost connection, an agent may send a message again.
+    if (id !== undefined && this.frames.agent.slice(0, -1).some((one) => one.id === id)) return;
     if (type === 'capability_match' && --this.#offersAllowed < 0)
       this.fail('J2', 'It sent a `capability_match` although no request was open.');
     const fault = type === 'progress' && fencing === 0 ? findJobMessageFault(content) : undefined;
