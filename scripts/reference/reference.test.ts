@@ -9,7 +9,9 @@ test('the reference pages match the source; run "npm run schema" after a change'
     name,
     readFileSync(new URL(name, referenceFolder), 'utf8'),
   ]);
-  expect(Object.fromEntries(stored)).toEqual(await renderReference());
+  // The folder also holds pages that are not generated.
+  const generated = stored.filter(([, text]) => text!.startsWith('<!-- Generated'));
+  expect(Object.fromEntries(generated)).toEqual(await renderReference());
 }, 60_000);
 
 test('a field table shows defaults, choices and nested fields', () => {
