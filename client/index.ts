@@ -50,7 +50,6 @@ export {
 } from './answer/index.ts';
 export {
   type AnswerStore,
-  askOrRecall,
   type BeliefInit,
   type BeliefResult,
   type GivenClaim,
@@ -63,6 +62,7 @@ export {
   runBeliefRounds,
   type SimilarAnswer,
 } from './answer-cache/index.ts';
+export { ask, askOrRecall, type JobHandle, startJob } from './ask/index.ts';
 export type { BlobClient, NodeAddress } from './connection/index.ts';
 export {
   type Agent,
@@ -180,15 +180,12 @@ export type {
 } from './job/index.ts';
 export {
   type Action,
-  ask,
   type Expert,
   type ExpertInit,
   type Intent,
-  type JobHandle,
   type Offer,
   runExpert,
   type Situation,
-  startJob,
   type Verdict,
   withCheckpoints,
 } from './job/index.ts';

@@ -148,6 +148,7 @@ const modules: Record<string, readonly string[]> = {
     'answer',
     'job',
     'answer-cache',
+    'ask',
     'detached',
     'workflow',
     'llm',

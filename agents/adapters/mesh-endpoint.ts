@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import express, { type NextFunction, type Request, type Response } from 'express';
 import * as z from 'zod';
 import { composeAnswer } from '../../client/answer/index.ts';
-import { askOrRecall } from '../../client/answer-cache/index.ts';
+import { askOrRecall } from '../../client/ask/index.ts';
 import { type Agent, reasonOf } from '../../client/connection/index.ts';
 import { searchDocuments } from '../../client/documents/index.ts';
 import { AmpError } from '../../protocol/errors.ts';

@@ -6,9 +6,10 @@
  */
 
 export { type AnswerAuthor, listMakers } from './answer-authors.ts';
-export { askOrRecall, keepAnswer, type RecalledResult, recallAnswer } from './ask-or-recall.ts';
 export { type BeliefInit, type BeliefResult, type Opinion, runBeliefRounds } from './belief-rounds.ts';
 export { type AnswerStore, pruneAnswers, type Remembered } from './cached-answers.ts';
 export type { RecallInit, SimilarAnswer } from './find-earlier.ts';
 export type { GivenClaim } from './known-claims.ts';
 export { type RatedJob, rateAnswer } from './rate-answer.ts';
+export { keepAnswer, type RecalledResult, recallAnswer } from './recall-answer.ts';
+export { recordJob } from './record-job.ts';

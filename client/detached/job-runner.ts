@@ -2,13 +2,22 @@
  * The job runner. It leases a detached job from the queue, acts as its requester, and checkpoints the team's work. If
  * it fails, the next runner resumes with the same key.
  */
+
 import { AmpError } from '../../protocol/errors.ts';
 import { detachedMark } from '../../protocol/own-marks.ts';
 import { printableLine } from '../../protocol/printable.ts';
 import { jobsQueue, queueLimits } from '../../protocol/queue/requests.ts';
 import type { Members } from '../../protocol/records.ts';
+import { retrieve } from '../ask/index.ts';
 import { type Agent, type AgentKey, createAgentKey, readAgentKey } from '../connection/index.ts';
-import { errorTextOf, type JobResult, type JobSpending, type RunningJob, runJob } from '../job/index.ts';
+import {
+  type AskInit,
+  errorTextOf,
+  type JobResult,
+  type JobSpending,
+  type RunningJob,
+  runJob,
+} from '../job/index.ts';
 import { openQueue, type QueuedTask, type QueueWorker } from '../queue/index.ts';
 import type { Space } from '../space/index.ts';
 import { bringAlong, type JobCheckpoint, listOwed, readWorkOf, rejoinSpace } from './job-checkpoint.ts';
@@ -145,39 +154,37 @@ async function carry(task: JobTask, init: CarryJobsInit, teller: Teller): Promis
     signal.throwIfAborted();
     if (space !== undefined && from !== undefined)
       showToNode(asker, task, from).catch((error: unknown) => say('asker', errorTextOf(error)));
-    const result = await runJob(
-      asker,
-      {
-        query,
-        files,
-        review,
-        needs,
-        ...{ conversation, vote, isByzantine, each, baseCommit },
-        ...offerTimes,
-        ...(offerWindowMs && { offerWindowMs }),
-        ...(only && { only }),
-        ...(context && { context }),
-        ...(budget && { budget }),
-        deadlineMs: Math.max(1_000, deadlineAtMs - Date.now()),
-        isPrivate: true,
-        isWatched: (only ?? needs) === undefined,
-        signal: dissolve.signal,
-        onOffer: ({ name, offer }) => say(name, `offers: ${offer}`),
-        onJudging: (name, doing) => doing !== undefined && say(name, doing),
-        onProblem: (problem) => say('asker', errorTextOf(problem)),
+    const request: AskInit = {
+      query,
+      files,
+      review,
+      needs,
+      ...{ conversation, vote, isByzantine, each, baseCommit },
+      ...offerTimes,
+      ...(offerWindowMs && { offerWindowMs }),
+      ...(only && { only }),
+      ...(context && { context }),
+      ...(budget && { budget }),
+      deadlineMs: Math.max(1_000, deadlineAtMs - Date.now()),
+      isPrivate: true,
+      isWatched: (only ?? needs) === undefined,
+      signal: dissolve.signal,
+      onOffer: ({ name, offer }) => say(name, `offers: ${offer}`),
+      onJudging: (name, doing) => doing !== undefined && say(name, doing),
+      onProblem: (problem) => say('asker', errorTextOf(problem)),
+    };
+    const result = await runJob(asker, request, {
+      retrieve: retrieve(asker, request),
+      detached: task.id,
+      spent: teller.spentBefore,
+      resumed: space &&
+        from && { id: from.ask, space, offers: from.offers, spentOutside: from.spentOutside ?? [] },
+      inherited: from && {
+        owed: (offers) => listOwed(from, offers),
+        bring: (into) => bringAlong(into, from),
       },
-      {
-        detached: task.id,
-        spent: teller.spentBefore,
-        resumed: space &&
-          from && { id: from.ask, space, offers: from.offers, spentOutside: from.spentOutside ?? [] },
-        inherited: from && {
-          owed: (offers) => listOwed(from, offers),
-          bring: (into) => bringAlong(into, from),
-        },
-        onRunning: keepSaving,
-      },
-    );
+      onRunning: keepSaving,
+    });
     await save();
     return result!;
   } finally {

@@ -1,28 +1,37 @@
-/** Jobs run by open teams: the requester's side and the expert's side. */
-
-export { askDeadlineMs, type RunningJob, runJob } from './ask.ts';
-export type { AskInit, JobResult, JoinedJob } from './ask-types.ts';
-export type { OpenWork, VolunteerInit } from './attention.ts';
-export { createCalls } from './calls.ts';
-export { checkTeamOptions } from './choose-team.ts';
-export { ask } from './equal-asks.ts';
-export { runExpert, type StopServing } from './expert.ts';
+/**
+ * Jobs run by open teams. `requester/` runs one job, `member/` has what every member needs, and `experts/` runs agents
+ * that follow rules. `client/ask/` wraps the requester, and `client/llm/team/` has the members that call an LLM.
+ */
+export type { JobOffer } from '../../protocol/job/offer.ts';
+export type { OpenWork, VolunteerInit } from './experts/attention.ts';
+export type { Expert, ExpertInit, Situation } from './experts/expert-types.ts';
+export { runExpert } from './experts/run-expert.ts';
+export { createCalls } from './member/calls.ts';
+export { BudgetUsedUp } from './member/member-budget.ts';
 export type {
   Action,
-  Expert,
-  ExpertInit,
+  Bidder,
+  GrantedCall,
   Intent,
+  Membership,
   Offer,
-  Seat,
-  Situation,
   Verdict,
-} from './expert-types.ts';
-export type { JobOffer } from './gather-offers.ts';
-export { isDeclined } from './hire.ts';
-export type { JobSpending } from './job-budget.ts';
-export { BudgetUsedUp } from './member-budget.ts';
-export { keepProven } from './proven-offers.ts';
+} from './member/member-types.ts';
+export { findSavedParts, listSavedParts, type SavedPart, withCheckpoints } from './member/saved-parts.ts';
+export { type StopServing, serveJobs } from './member/serve-jobs.ts';
+export { watchAsker } from './member/watch-asker.ts';
+export {
+  type AskInit,
+  askDeadlineMs,
+  type JobResult,
+  type JoinedJob,
+  searchText,
+} from './requester/ask-types.ts';
+export { checkTeamOptions, type Retrieve, type Retrieved } from './requester/choose-team.ts';
+export { describeResult } from './requester/describe-result.ts';
+export { isDeclined } from './requester/hire.ts';
+export type { JobSpending } from './requester/job-budget.ts';
+export { keepProven } from './requester/proven-offers.ts';
+export { type JobHooks, type RunningJob, runJob } from './requester/run-job.ts';
 export { errorTextOf, withRetries } from './retry.ts';
-export { findSavedParts, listSavedParts, type SavedPart, withCheckpoints } from './saved-parts.ts';
 export { addSpending, type Spending } from './spending.ts';
-export { type JobHandle, startJob } from './start-job.ts';

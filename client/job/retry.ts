@@ -2,7 +2,7 @@
 
 import { AmpError } from '../../protocol/errors.ts';
 import { sleep } from '../connection/index.ts';
-import { BudgetUsedUp } from './member-budget.ts';
+import { BudgetUsedUp } from './member/member-budget.ts';
 
 export interface Tries {
   /** Records a failure. Returns the delay before the next attempt in ms, or `undefined` if no attempts are left. */

@@ -1,14 +1,13 @@
 /**
- * Limits the bids in a large mesh. Every LLM agent hears every request, and a thousand bids would flood the requester.
+ * Decides whose offers a requester waits for. In a small mesh it knows every agent. In a large mesh it limits the bids. Every LLM agent hears every request, and a thousand bids would flood the requester.
  * The request therefore names the best matches of discovery. Other LLM agents bid only if their private knowledge fits.
  */
 import type { Did } from '../../protocol/brand.ts';
 import { teamSizeMax } from '../../protocol/job/messages.ts';
-import type { Agent } from '../connection/index.ts';
+import type { Agent, AttachedAgent } from '../connection/index.ts';
 import { fitMin } from '../work/index.ts';
-import type { AskInit } from './ask-types.ts';
-import { searchText } from './choose-team.ts';
-import type { Offer } from './expert-types.ts';
+import type { Offer } from './member/member-types.ts';
+import { type AskInit, searchText } from './requester/ask-types.ts';
 
 const shortlistMark = 'amp/shortlist';
 /** A node lists at most this many agents, so a full list means a large mesh. */
@@ -18,13 +17,27 @@ const [candidatesMin, spareCount] = [8, 4];
 /** The end of a DID identifies an agent well enough: a collision only allows one more bid. */
 const suffixOf = (did: Did): string => did.slice(-10);
 
-/** Returns the fields for the request's `ext`, or `undefined` if all agents may bid. */
-export async function draftShortlist(
-  agent: Agent,
-  init: AskInit,
-): Promise<Record<string, string[]> | undefined> {
+/** With more agents, their replies would cost more than the shorter wait saves. */
+const expectedMax = 32;
+
+export interface Audience {
+  /** Fields for the request's `ext`. Without them, all agents may bid. */
+  readonly shortlist?: Record<string, string[]>;
+  /** Every agent that could offer. */
+  readonly expected?: readonly Did[];
+}
+
+export async function findAudience(agent: Agent, init: AskInit): Promise<Audience> {
   try {
-    if ((await agent.listAgents()).length < largeMeshMin) return undefined;
+    const { items, explain } = await agent.query('agents', undefined, { limit: largeMeshMin });
+    if (items.length < largeMeshMin) {
+      const able = (items as readonly AttachedAgent[]).filter(
+        ({ did, isOnline, capabilities }) => did !== agent.did && isOnline && capabilities.length > 0,
+      );
+      return explain?.knowsAll === true && able.length <= expectedMax
+        ? { expected: able.map(({ did }) => did) }
+        : {};
+    }
     const limit =
       (init.each === undefined ? Math.max(candidatesMin, init.vote ?? 0) : teamSizeMax) + spareCount;
     const found = await agent.discover([searchText(init)], {
@@ -33,10 +46,10 @@ export async function draftShortlist(
       ...(init.needs && { needs: init.needs }),
     });
     const names = found.flatMap(({ hits }) => hits.map((hit) => suffixOf(hit.agent)));
-    return names.length === 0 ? undefined : { [shortlistMark]: names };
+    return names.length === 0 ? {} : { shortlist: { [shortlistMark]: names } };
   } catch (problem) {
     init.onProblem?.(problem);
-    return undefined;
+    return {};
   }
 }
 

@@ -27,6 +27,8 @@ export interface Thought {
   readonly step: string;
   readonly blocks: readonly Block[];
   readonly onText?: (piece: string) => void;
+  /** The text that `onText` has received is not part of the answer, because another call starts from the beginning. */
+  readonly onRestart?: () => void;
   /** Replaces the agent's role and instructions, for a call that does not need them. */
   readonly system?: string;
   /** Offered in addition to the agent's own tools. */
@@ -146,9 +148,15 @@ export function createAgentLoop(parts: AgentLoopComponents): AgentLoop {
       await parts.untilResumed(callContext);
       const isLast = turns.length + 1 >= parts.stepsMax;
       const blocks = isLast && tools.length > 0 ? [...opening.blocks, lastCall] : opening.blocks;
+      // After a turn without tool calls, the model continues a text that was cut off.
+      const onStart = turns.at(-1)?.calls.length === 0 ? undefined : thought.onRestart;
       const call = () =>
-        callModel(thought, { blocks, tools, turns, complexity, onText: thought.onText }, callContext);
-      const said = await call().catch((error: unknown) => {
+        callModel(
+          thought,
+          { blocks, tools, turns, complexity, onText: thought.onText, onStart },
+          callContext,
+        );
+      const reply = await call().catch((error: unknown) => {
         // A server whose model supports no tools refuses the request. The additional tools are optional.
         const isRefused =
           error instanceof AmpError && error.code === 'AMP-1507' && error.facts.isFinal === true;
@@ -156,14 +164,14 @@ export function createAgentLoop(parts: AgentLoopComponents): AgentLoop {
         tools = [];
         return call();
       });
-      const { text, calls: wanted = [], record } = said;
+      const { text, calls: wanted = [], record } = reply;
       const isText = wanted.length === 0 || tools.length === 0;
       const begun = turns.filter((turn) => turn.calls.length === 0).map((turn) => turn.text);
-      const mayGoOn = said.canGoOn && !isLast && begun.length < continuationsMax;
-      if (isText && !(said.isCutOff === true && mayGoOn)) {
+      const mayGoOn = reply.canGoOn && !isLast && begun.length < continuationsMax;
+      if (isText && !(reply.isCutOff === true && mayGoOn)) {
         const answer =
-          `${[...begun, text].join('').trim()}${said.isCutOff === true ? cutOff : ''}`.toWellFormed();
-        if (said.isCutOff === true)
+          `${[...begun, text].join('').trim()}${reply.isCutOff === true ? cutOff : ''}`.toWellFormed();
+        if (reply.isCutOff === true)
           callContext.onDoing?.('delivers a text that was cut off at a length limit');
         journal.save(key, { ...progress, turns: [], answer });
         journal.save(keyOf(callContext, 'credit'), { record, skill: opening.skill });

@@ -1,6 +1,8 @@
 /** The call context of a job: the requester's budget, the OpenTelemetry trace, and progress that the team can read. */
+
 import { oneLine } from '../../protocol/fence.ts';
-import { addSpending, type Intent, type Situation, type Spending } from '../job/index.ts';
+import { jobMessage } from '../../protocol/job/messages.ts';
+import { addSpending, type GrantedCall, type Intent, type Spending } from '../job/index.ts';
 import type { CallContext } from './call-context.ts';
 import { digestJson, type Rows } from './journal.ts';
 
@@ -23,20 +25,20 @@ export function rememberTrace({ ask, asker, query }: Intent, journal: Rows): voi
 }
 
 export function callContextForJob(
-  situation: Situation,
+  granted: GrantedCall,
   journal: Rows,
   onNote?: (line: string) => void,
 ): JobCallContext {
-  const { view, space, signal, budget = {} } = situation;
+  const { view, space, signal, budget = {} } = granted;
   const { asker = '', goalId: task = '', goal } = view;
   let spent: Spending = {};
-  let told = { doing: '', atMs: Date.now() };
+  let reported = { doing: '', atMs: Date.now() };
   let tail = '';
 
   function reportToTeam(doing: string): void {
-    told = { doing, atMs: Date.now() };
+    reported = { doing, atMs: Date.now() };
     // Progress that is not taken is not missed; the node's refusal reaches the agent's `error` listeners.
-    space?.post({ type: 'progress', task, fencing: 0, content: { doing } }).catch(() => undefined);
+    space?.post(jobMessage(task, { doing })).catch(() => undefined);
   }
 
   return {
@@ -47,23 +49,23 @@ export function callContextForJob(
     job: { files: view.files },
     trace: journal.load(traceKey(asker, goal)),
     signal,
-    beginCall: situation.beginCall,
+    beginCall: granted.beginCall,
     left() {
       const leftOf = (kind: keyof Spending) => (budget[kind] ?? Infinity) - (spent[kind] ?? 0);
       return { tokens: leftOf('tokens'), cost: leftOf('cost'), calls: leftOf('calls') };
     },
     spend(used) {
       spent = addSpending(spent, used);
-      situation.spend(used);
+      granted.spend(used);
     },
     onDoing(doing) {
-      if (doing === told.doing) return;
+      if (doing === reported.doing) return;
       onNote?.(doing);
       reportToTeam(oneLine(doing, 300));
     },
     onText(piece) {
       tail = (tail + piece).slice(-100);
-      if (Date.now() - told.atMs >= progressMs) reportToTeam(`writes: …${oneLine(tail, 100)}`);
+      if (Date.now() - reported.atMs >= progressMs) reportToTeam(`writes: …${oneLine(tail, 100)}`);
     },
   };
 }

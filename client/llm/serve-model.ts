@@ -1,15 +1,15 @@
 /** A complete LLM agent: it works in jobs, serves tasks, votes, and learns from its ratings. */
 import type { Agent } from '../connection/index.ts';
 import { onBallot, onDebate } from '../decisions/index.ts';
-import { type Expert, errorTextOf, runExpert, type StopServing } from '../job/index.ts';
+import { type Expert, errorTextOf, type StopServing, serveJobs } from '../job/index.ts';
 import { serveWork } from '../work/index.ts';
 import { assembleAgentLoop, type ModelAgentInit } from './assemble-agent-loop.ts';
 import { windowTokensDefault } from './calling/fit-context-window.ts';
 import { waitingMsMax } from './calling/model-calls.ts';
 import { withholdPassages } from './documents/withhold-passages.ts';
 import type { Model } from './model.ts';
-import { createLlmExpert } from './model-expert.ts';
 import { argueByModel, createModelWorker, voteByModel } from './model-work.ts';
+import { createTeamRole } from './team/join-team.ts';
 import { isTeamQuestion } from './team/votes.ts';
 import { watchSpace } from './watch-space.ts';
 
@@ -27,10 +27,11 @@ export function serveModel(agent: Agent, given: ModelAgentInit): StopServing {
         agentLoop.reanchor();
     }),
   ];
-  const expert = runExpert(agent, createLlmExpert(agentLoop, init), { ...init, callMs: waitingMsMax });
+  const role = createTeamRole(agentLoop, init);
+  const jobs = serveJobs(agent, { bidders: [role], join: role.join }, { ...init, callMs: waitingMsMax });
   const work = serveWork(agent, createModelWorker({ agent, agentLoop, callTool }, init), init);
   endings.push(
-    expert,
+    jobs,
     work.stop,
     onDebate(
       agent,
@@ -62,7 +63,7 @@ export function serveModel(agent: Agent, given: ModelAgentInit): StopServing {
     for (const end of endings.splice(0)) end();
   };
   return Object.assign(stopAll, {
-    drain: async () => void (await Promise.all([expert.drain(), work.drain()])),
+    drain: async () => void (await Promise.all([jobs.drain(), work.drain()])),
   });
 }
 
@@ -82,5 +83,5 @@ export function createModelExpert(
     models: [{ name: 'model', call: model, window: windowTokens }],
     budget: { callsAtOnce: Infinity },
   };
-  return createLlmExpert(assembleAgentLoop(agent, init).agentLoop, init);
+  return { ...createTeamRole(assembleAgentLoop(agent, init).agentLoop, init), contribute: () => [] };
 }

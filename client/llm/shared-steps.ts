@@ -3,7 +3,7 @@
  * they reach the model as quoted text, never as its own turns, and no tool is called because of them.
  */
 import * as z from 'zod';
-import { type Situation, withCheckpoints } from '../job/index.ts';
+import { type GrantedCall, withCheckpoints } from '../job/index.ts';
 import type { JobCallContext } from './job-call-context.ts';
 import { type Block, clipToTokens } from './prompt.ts';
 
@@ -28,10 +28,10 @@ const goOn =
  * what was saved earlier.
  */
 export function withSharedSteps(
-  { situation, part, callContext }: { situation: Situation; part: string; callContext: JobCallContext },
+  { granted, part, callContext }: { granted: GrantedCall; part: string; callContext: JobCallContext },
   write: (callContext: JobCallContext, earlier: readonly Block[]) => Promise<string>,
 ): Promise<string> {
-  return withCheckpoints<unknown, string>(situation, part, (kept) => {
+  return withCheckpoints<unknown, string>(granted, part, (kept) => {
     const before = savedSchema.safeParse(kept.state).data;
     const saved = { format: 1, steps: before?.steps.slice(-stepsMax) ?? [], draft: '' };
     const earlier = [

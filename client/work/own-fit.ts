@@ -144,6 +144,7 @@ function sendOffer(
     confidence: plainConfidence,
     offer,
     ...terms,
+    ext: { ...terms.ext, taskOnly: true },
   });
 }
 

@@ -37,6 +37,13 @@ export function findFormFault({ content, attachments }: ContributedForm): string
   return isExcuse(content) ? 'It declines instead of answering.' : undefined;
 }
 
+/** The review of a contribution's form, which any agent can post without domain knowledge. */
+export function checkForm({ id, fault }: { readonly id: string; readonly fault: string | undefined }) {
+  const verdict =
+    fault === undefined ? ({ verdict: 'accept' } as const) : ({ verdict: 'change', content: fault } as const);
+  return { type: 'review', of: id, parent: id, ...verdict } as const;
+}
+
 function isExcuse(content: ContributedForm['content']): boolean {
   const texts = typeof content === 'string' ? [content] : Object.values(content);
   const prose = texts.filter((one): one is string => typeof one === 'string' && one.includes(' '));

@@ -26,7 +26,9 @@ export type JobEnd = (typeof jobEnds)[number];
 
 export interface JobOverInit {
   /** Quiet time after the last entry before a complete job ends. @default 1,000 */
-  readonly quietMs?: number;
+  readonly quietMs?: number | undefined;
+  /** No further entry is expected, so a complete job ends without a quiet period. */
+  readonly isFinal?: boolean;
   /**
    * How long an author has to revise or confirm a part whose inputs were revised, ms. It allows for one retry and for
    * fetching files on a busy mesh. @default 5,000
@@ -36,7 +38,7 @@ export interface JobOverInit {
    * Idle timeout in ms: an unfinished job ends after this long without entries or announced work. It also limits agents
    * that send no heartbeats. @default 60,000
    */
-  readonly silenceMs?: number;
+  readonly silenceMs?: number | undefined;
   /** Integer Unix ms. */
   readonly deadlineAtMs: number;
   /** Requirements that no agent offered to meet. The job does not wait for them and reports them as missing. */
@@ -105,7 +107,7 @@ export function judgeJob(
   const reworked = new Set([integrate, ...view.contributions.map((one) => one.id)]);
   const running = runningIntentions(view, nowMs).filter((one) => one.about.some((id) => reworked.has(id)));
   const quietAtMs = Math.max(
-    view.lastEntryAt + quietMs,
+    init.isFinal === true ? 0 : view.lastEntryAt + quietMs,
     reviewDueAtMs(view),
     ...running.map((one) => one.untilMs),
     ...outdated.map((one) => one.sinceMs + Math.max(quietMs, outdatedMs)),

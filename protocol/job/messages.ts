@@ -170,9 +170,9 @@ export type TeamNote = z.infer<typeof teamNoteSchema>;
 
 const amount = z.number().min(0);
 const spendingSchema = z.object({
-  tokens: amount.optional(),
-  cost: amount.optional(),
-  calls: amount.optional(),
+  tokens: amount.exactOptional(),
+  cost: amount.exactOptional(),
+  calls: amount.exactOptional(),
 });
 /** Ids of requirements, contributions, concerns or subtasks. Readers use the first 64. */
 const ids = z.array(z.string()).readonly();

@@ -66,8 +66,8 @@ class Bidder:
             return
         skill, thread = await self.choose(asked["query"], self._skills), str(asked.get("thread", asked["id"]))
         offer: Message = {"confidence": skill.confidence, "offer": skill.text}
-        if skill.is_pure:
-            offer["ext"] = {"pure": True}
+        marks = {"pure": skill.is_pure, "taskOnly": not skill.is_for_teams}
+        offer["ext"] = {name: True for name, is_set in marks.items() if is_set}
         if skill.is_for_teams:
             remember(self.offered, thread, skill)
             offer["provides"] = [{"id": self._name, "text": skill.text[:500]}]

@@ -6,9 +6,10 @@
 import { setTimeout as pause } from 'node:timers/promises';
 import { composeAnswer, continueConversation } from '../../client/answer/index.ts';
 import { keepAnswer, listMakers, recallAnswer } from '../../client/answer-cache/index.ts';
+import { startJob } from '../../client/ask/index.ts';
 import type { Agent } from '../../client/connection/index.ts';
 import { type JobLine, openJobs } from '../../client/detached/index.ts';
-import { type AskInit, type JobResult, startJob } from '../../client/job/index.ts';
+import type { AskInit, JobResult } from '../../client/job/index.ts';
 import { AmpError, type ErrorCode } from '../../protocol/errors.ts';
 import type { FileReference } from '../../protocol/messages.ts';
 import { patchFileName } from '../../protocol/own-marks.ts';

@@ -4,10 +4,9 @@
 import * as z from 'zod';
 import { castVote } from '../../agents/adapters/ballots.ts';
 import { mediaTypeOfName } from '../../agents/files/attachments.ts';
-import { askOrRecall } from '../../client/answer-cache/index.ts';
+import { askOrRecall, startJob } from '../../client/ask/index.ts';
 import { type Agent, reasonOf, type Saying } from '../../client/connection/index.ts';
 import { openMemory } from '../../client/graph/index.ts';
-import { startJob } from '../../client/job/index.ts';
 import type { Observability } from '../../node/observability/index.ts';
 import { hasRight } from '../../node/permissions/index.ts';
 import { AmpError } from '../../protocol/errors.ts';

@@ -43,6 +43,8 @@ export interface WantedCall extends PromptContent {
   /** A limit on the answer for this call, besides that of the budget. */
   readonly answerTokensMax?: number | undefined;
   readonly onText?: ((piece: string) => void) | undefined;
+  /** Called before each attempt, with this model or another. */
+  readonly onStart?: (() => void) | undefined;
 }
 
 export interface ModelCalls {
@@ -152,6 +154,7 @@ export function createModelCalls(parts: ModelCallsComponents): ModelCalls {
     let answer: ModelAnswer | undefined;
     let isFailed = true;
     try {
+      wanted.onStart?.();
       answer = await model.call({
         system,
         tools,

@@ -24,9 +24,9 @@ const readSectionsMax = 4;
 const opened = new WeakMap<Member, Promise<readonly Attachment[]>>();
 
 function openAttachments(member: Member): Promise<readonly Attachment[]> {
-  const { seat, init } = member;
-  const { files } = seat.space.view();
-  const all = opened.get(member) ?? Promise.all(files.map((file) => readAttachment(file, seat.read, init)));
+  const { job, init } = member;
+  const { files } = job.space.view();
+  const all = opened.get(member) ?? Promise.all(files.map((file) => readAttachment(file, job.read, init)));
   // The goal, which lists the files, may not have arrived yet; and a failed download is tried again.
   if (files.length > 0) opened.set(member, all);
   all.catch(() => opened.delete(member));
@@ -54,7 +54,7 @@ export async function searchLongFiles(member: Member): Promise<Evidence[] | unde
   const tokenCount = all.reduce((sum, { block }) => sum + countTokens(block?.text ?? ''), 0);
   if (tokenCount <= readSectionsMax * sectionTokens || all.some(({ block }) => block?.image))
     return undefined;
-  const found = await searchAttachments(all, member.seat.space.view().goal, member.init);
+  const found = await searchAttachments(all, member.job.space.view().goal, member.init);
   const evidence = found.map((one) => ({ by: 'attached', place: citePassage(one), text: one.text }));
   return evidence.length === 0 ? undefined : evidence;
 }
@@ -62,7 +62,7 @@ export async function searchLongFiles(member: Member): Promise<Evidence[] | unde
 /** Every member computes the same list. A file that is longer than a section is always divided. */
 export async function listItems(member: Member, kind: ItemKind): Promise<readonly QuotedText[]> {
   const blocks = await readAttachments(member);
-  return member.seat.space.view().files.flatMap((file, at) => {
+  return member.job.space.view().files.flatMap((file, at) => {
     const block = blocks[at]!;
     if (typeof block === 'string') return [];
     const name = oneLine(file.name, 100);

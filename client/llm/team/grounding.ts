@@ -17,7 +17,7 @@ import { findFurtherPassages } from './prompts.ts';
 export function isNotFound(member: Member, evidence: readonly Evidence[]): boolean {
   const { bids, conversation, vote } = teamOf(member);
   const { documents, tools = [], search, memory } = member.init;
-  const { files, context } = member.seat.space.view();
+  const { files, context } = member.job.space.view();
   const hasOtherMeans = tools.length + files.length + evidence.length > 0 || search === true;
   return (
     documents !== undefined &&
@@ -29,16 +29,18 @@ export function isNotFound(member: Member, evidence: readonly Evidence[]): boole
 
 /** Adds the lead's own passages to the sources, and a warning for each quotation that no source contains. */
 export async function groundAnswer(member: Member, text: string, given: readonly Evidence[]) {
-  const { seat, init } = member;
-  const { goal } = seat.space.view();
+  const { job, init } = member;
+  const { goal } = job.space.view();
   const own = await findFurtherPassages(member, goal);
   const sources = [
     ...given,
-    ...own.map((passage) => ({
-      by: seat.agent.name,
-      place: citePassage(passage),
-      text: init.documents?.share === 'passages' ? passage.text : '',
-    })),
+    ...own
+      .map((passage) => ({
+        by: job.agent.name,
+        place: citePassage(passage),
+        text: init.documents?.share === 'passages' ? passage.text : '',
+      }))
+      .filter(({ by, place }) => !given.some((one) => one.by === by && one.place === place)),
   ];
   const files = (await readAttachments(member)).filter((block) => typeof block !== 'string');
   // An image holds text that code cannot see.

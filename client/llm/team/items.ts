@@ -51,16 +51,16 @@ export function chooseItem(
 
 /** Works on items until each has a result. An item that failed is tried once more, by another member. */
 export async function workOnItems(member: Member): Promise<void> {
-  const { seat, self } = member;
-  await untilSpace(member, seat.signal, () => teamOf(member).plan?.each !== undefined);
-  const graph = openMemory(seat.agent, seat.space.id);
+  const { job, self } = member;
+  await untilSpace(member, job.signal, () => teamOf(member).plan?.each !== undefined);
+  const graph = openMemory(job.agent, job.space.id);
   const { bids, plan } = teamOf(member);
   const place =
     Math.max(
       0,
       bids.findIndex(({ agent }) => agent === self),
     ) / Math.max(1, bids.length);
-  const release = seat.hold([itemsWork]);
+  const release = job.hold([itemsWork]);
   try {
     const items = (await listItems(member, plan!.each!)).slice(0, itemsMax);
     let previous: number | undefined;
@@ -71,13 +71,13 @@ export async function workOnItems(member: Member): Promise<void> {
       const taken = new Set(traces.filter(({ amount }) => amount >= takenMin).map((trace) => trace.location));
       const isFree = items.map((_, at) => !closed.has(at) && !taken.has(`${location}${at}`));
       const index = chooseItem(isFree, previous, place);
-      if (index === undefined) await sleep(senseAgainMs, seat.signal);
+      if (index === undefined) await sleep(senseAgainMs, job.signal);
       else failures = (await workOnItem(member, index, items[index]!)) ? 0 : failures + 1;
       previous = index ?? previous;
     }
     throw new Error('its LLM failed on two items in a row');
   } catch (error) {
-    if (!seat.signal.aborted) await seat.giveUp([itemsWork], error);
+    if (!job.signal.aborted) await job.giveUp([itemsWork], error);
   } finally {
     release();
   }
@@ -93,12 +93,12 @@ function listClosed(member: Member): ReadonlySet<number> {
 }
 
 async function workOnItem(member: Member, index: number, item: QuotedText): Promise<boolean> {
-  const { seat, loop } = member;
-  const graph = openMemory(seat.agent, seat.space.id);
+  const { job, loop } = member;
+  const graph = openMemory(job.agent, job.space.id);
   const leaveTrace = (amount: number) =>
     graph
       .deposit({ location: `${location}${index}`, kind: 'taken', amount, halfLifeMs })
-      .catch(seat.onProblem);
+      .catch(job.onProblem);
   const blocks = [
     ...describeBackground(member),
     item,
@@ -110,13 +110,13 @@ async function workOnItem(member: Member, index: number, item: QuotedText): Prom
   void leaveTrace(1.2);
   const timer = setInterval(() => leaveTrace(0.6), halfLifeMs);
   try {
-    const text = await think(member, seat.signal, (context) =>
+    const text = await think(member, job.signal, (context) =>
       loop.write({ step: `item ${index}`, blocks }, context),
     );
     await postNote(member, { item: { index, text } });
     return true;
   } catch (error) {
-    if (seat.signal.aborted || error instanceof BudgetUsedUp) throw error;
+    if (job.signal.aborted || error instanceof BudgetUsedUp) throw error;
     await postNote(member, { item: { index, text: errorTextOf(error), isFailed: true } });
     return false;
   } finally {

@@ -5,25 +5,15 @@
 import { compareText } from '../../../protocol/bytes.ts';
 import { fenceRule, oneLine } from '../../../protocol/fence.ts';
 import { listGivenUp } from '../../../protocol/job/coordination.ts';
-import {
-  type Evidence,
-  itemsMax,
-  type Poll,
-  type TeamOutcome,
-  type TeamPlan,
-} from '../../../protocol/job/messages.ts';
+import { itemsMax, type Poll, type TeamPlan } from '../../../protocol/job/messages.ts';
 import { listOutdated } from '../../../protocol/job/outdated.ts';
 import { coordinate, runningIntentions } from '../../../protocol/job/roles.ts';
 import { teamAnswer } from '../../../protocol/job/team.ts';
-import type { FileReference } from '../../../protocol/messages.ts';
 import { notFound } from '../../documents/index.ts';
 import { openMemory } from '../../graph/index.ts';
 import { errorTextOf } from '../../job/index.ts';
-import { truncationNote } from '../../work/index.ts';
 import { textOf } from '../job-prompt.ts';
-import { digestJson } from '../journal.ts';
 import { findPart } from '../part-order.ts';
-import type { Block } from '../prompt.ts';
 import {
   describeAttachments,
   fitsWindow,
@@ -32,7 +22,8 @@ import {
   readAttachments,
   searchLongFiles,
 } from './attachments.ts';
-import { groundAnswer, isNotFound } from './grounding.ts';
+import { type Draft, finishAnswer, gap, reopenDraft } from './finish-answer.ts';
+import { isNotFound } from './grounding.ts';
 import { itemsWork, nothingFound } from './items.ts';
 import {
   contextOf,
@@ -43,39 +34,26 @@ import {
   report,
   teamOf,
   untilSpace,
-  writeText,
 } from './member.ts';
 import { describeChoices, describeRoster, planByCode, planForm, planWithoutLlm } from './plan.ts';
 import { describeBackground, describeEvidence, userWords } from './prompts.ts';
-import { awardSubtask, recordClaim, runSubtasks } from './subtasks.ts';
-import { listTeamTools } from './team-tools.ts';
+import { recordClaim, runSubtasks } from './subtasks.ts';
 import { holdVote, pollAnswers, pollConflict } from './votes.ts';
-import { describeAnswerTask, listEvidence, readConflict, readMissing, toAnswer } from './write-answer.ts';
-
-type Gap = TeamOutcome['missing'][number];
-
-interface Draft {
-  readonly text: string;
-  readonly sources: readonly Evidence[];
-  readonly gaps: readonly Gap[];
-  readonly files?: readonly FileReference[];
-}
+import { describeAnswerTask, listEvidence, readConflict, writeAnswer } from './write-answer.ts';
 
 /** How often the answer is rewritten because a part that it rests on was revised. */
 const rewritesMax = 2;
 /** The lead stops waiting for a part whose author has sent no heartbeat for this long. */
 const silenceMs = 60_000;
-const searchedNote =
-  'The attached files were searched, and only the passages under Sources were read. To read every page, ask with `--each section`.';
 
 /** Leads until the job ends or `signal` aborts. On a failure it gives up, and the next bidder takes over. */
 export async function leadJob(member: Member, signal: AbortSignal): Promise<void> {
-  const { seat } = member;
-  const release = seat.hold([teamAnswer.id]);
+  const { job } = member;
+  const release = job.hold([teamAnswer.id]);
   try {
     if (findResult(member, teamAnswer.id) === undefined) await answerRequest(member, signal);
   } catch (error) {
-    if (!signal.aborted) await seat.giveUp([teamAnswer.id], error);
+    if (!signal.aborted) await job.giveUp([teamAnswer.id], error);
     return;
   } finally {
     release();
@@ -96,9 +74,17 @@ async function answerRequest(member: Member, signal: AbortSignal): Promise<void>
     files.every((block) => typeof block === 'string') &&
     listEvidence(member).every(({ place }) => place !== undefined)
   )
-    return postWithoutLlm(member, 'None of the attached files could be read.', unread);
+    return finishAnswer(
+      member,
+      { text: 'None of the attached files could be read.', sources: [], gaps: unread },
+      signal,
+    );
   if (isNotFound(member, listEvidence(member)))
-    return postWithoutLlm(member, notFound, [gap('An answer from the documents', 'not found')]);
+    return finishAnswer(
+      member,
+      { text: notFound, sources: [], gaps: [gap('An answer from the documents', 'not found')] },
+      signal,
+    );
   const plan = teamOf(member).plan ?? (await makePlan(member, signal));
   const draft =
     plan.action === 'ask'
@@ -108,33 +94,12 @@ async function answerRequest(member: Member, signal: AbortSignal): Promise<void>
         : plan.action === 'each'
           ? await answerFromItems(member, plan, signal)
           : await answerFromEvidence(member, plan, signal);
-  const { text, missing: unanswered } = plan.by === 'model' ? readMissing(draft.text) : { text: draft.text };
-  const admitted = unanswered === undefined ? [] : [gap(unanswered, 'the team did not find it')];
-  const { sources, warnings } = await groundAnswer(member, text, draft.sources);
-  const notes = [...warnings, ...(plan.passages === undefined ? [] : [searchedNote])];
-  const isTruncated = [text, ...draft.sources.map((one) => one.text)].some((one) =>
-    one.includes(truncationNote),
-  );
-  const truncated = isTruncated
-    ? [gap('The end of a text', 'an LLM reached its length limit or its budget')]
-    : [];
-  const missing = [...draft.gaps, ...admitted, ...truncated, ...unread].slice(0, 64);
-  const answer = await toAnswer(member, text, draft.files);
-  signal.throwIfAborted();
-  await postNote(member, {
-    outcome: { missing, sources, notes, needsInput: plan.action === 'ask' },
-  });
-  await member.seat.post([answer]);
-}
-
-async function postWithoutLlm(member: Member, text: string, missing: readonly Gap[]): Promise<void> {
-  await postNote(member, { outcome: { missing: missing.slice(0, 64), sources: [] } });
-  await member.seat.post([await toAnswer(member, text)]);
+  await finishAnswer(member, { ...draft, gaps: [...draft.gaps, ...unread] }, signal);
 }
 
 /** Rule-based and plain agents make their parts first. A member supplies what they require, if its file `provides` it. */
 async function untilPartsDone(member: Member, signal: AbortSignal): Promise<void> {
-  const { space } = member.seat;
+  const { space } = member.job;
   const wanted = space
     .view()
     .requirements.filter(({ id, state }) => state === 'open' && !space.view().providers.has(id));
@@ -143,7 +108,7 @@ async function untilPartsDone(member: Member, signal: AbortSignal): Promise<void
     const maker = teamOf(member).bids.find(({ provides }) => provides !== undefined && isSame(provides));
     return maker === undefined ? [] : [{ id, agent: maker.agent, text, after: [] }];
   });
-  await runSubtasks(member, 'split', tasks, signal).finally(member.seat.hold(tasks.map(({ id }) => id)));
+  await runSubtasks(member, 'split', tasks, signal).finally(member.job.hold(tasks.map(({ id }) => id)));
   await untilSpace(member, signal, () => {
     const view = space.view();
     const givenUp = listGivenUp(view);
@@ -166,8 +131,8 @@ async function untilPartsDone(member: Member, signal: AbortSignal): Promise<void
 }
 
 async function makePlan(member: Member, signal: AbortSignal): Promise<TeamPlan> {
-  const { seat, self, loop, similarity } = member;
-  const { goal: request, files } = seat.space.view();
+  const { job, self, loop, similarity } = member;
+  const { goal: request, files } = job.space.view();
   const facts = {
     request,
     self,
@@ -188,8 +153,8 @@ async function makePlan(member: Member, signal: AbortSignal): Promise<TeamPlan> 
   let plan =
     planWithoutLlm(facts) ??
     // One try only: a plan made by code is better than waiting for a failing model twice.
-    (await seat
-      .run(signal, (situation) => loop.fill(planForm(facts), thought, contextOf(member, situation)))
+    (await job
+      .run(signal, (granted) => loop.fill(planForm(facts), thought, contextOf(member, granted)))
       .catch((error: unknown) => {
         signal.throwIfAborted();
         member.init.onNote?.(
@@ -199,7 +164,7 @@ async function makePlan(member: Member, signal: AbortSignal): Promise<TeamPlan> 
       }));
   const isTooLong =
     files.length > 0 && !(await fitsWindow(member, [...(await readAttachments(member)), request]));
-  const hasParts = seat.space.view().requirements.some(({ state }) => state === 'met');
+  const hasParts = job.space.view().requirements.some(({ state }) => state === 'met');
   if (isTooLong && hasParts && plan.action !== 'each') plan = { ...plan, isFromParts: true };
   else if (isTooLong && plan.action !== 'ask' && plan.action !== 'each' && facts.team.vote === undefined) {
     const passages = plan.action === 'split' ? undefined : await searchLongFiles(member);
@@ -225,15 +190,11 @@ async function answerFromEvidence(member: Member, plan: TeamPlan, signal: AbortS
     ...[...failures].map(([task, reason]) => gap(task.text, reason)),
   ];
   const evidence = listEvidence(member);
-  const blocks = await describeAnswerTask(
-    member,
-    evidence,
-    gaps.map(({ text }) => text),
-  );
+  const blocks = await describeAnswerTask(member, evidence, gaps);
   if (blocks.length > 1 && !(await fitsWindow(member, blocks)))
     gaps.push(gap('Reading all of the material', 'it exceeds the context window of the lead’s LLM'));
-  const own = (text: string) => ({ by: member.seat.agent.name, text, claim: `${member.self}/own` });
-  const { text, sides } = readConflict(await write(member, blocks, signal), evidence, own);
+  const own = (text: string) => ({ by: member.job.agent.name, text, claim: `${member.self}/own` });
+  const { text, sides } = readConflict(await writeAnswer(member, blocks, signal), evidence, own);
   // Answers to `ask_agent` follow the sources that the draft was given.
   const sources = [
     ...evidence,
@@ -248,8 +209,7 @@ async function answerFromEvidence(member: Member, plan: TeamPlan, signal: AbortS
     { label: 'the team’s vote', text: winner },
     'The sources conflict. Follow the team’s vote.',
   ];
-  const final = await write(member, [...ruling, ...blocks], signal);
-  return { text: readConflict(final, evidence, own).text, sources, gaps };
+  return { text: await writeAnswer(member, [...ruling, ...blocks], signal), sources, gaps };
 }
 
 /** Jurors cannot see the lead's own notes, so its draft is the evidence for a side that it chose from them. */
@@ -264,14 +224,14 @@ function withReasoning(sides: Poll['options'], draft: string): Poll['options'] {
 
 /** Records the contradiction in the knowledge graph, and resolves with the side that wins the vote. */
 async function settleConflict(member: Member, sides: Poll['options'], signal: AbortSignal) {
-  const { seat, self } = member;
-  const graph = openMemory(seat.agent, seat.space.id);
+  const { job, self } = member;
+  const graph = openMemory(job.agent, job.space.id);
   const own = sides.flatMap(({ evidence }) => evidence).find(({ claim }) => claim === `${self}/own`);
-  if (own !== undefined) await recordClaim(member, 'own', own.text, seat.space.view().goal);
+  if (own !== undefined) await recordClaim(member, 'own', own.text, job.space.view().goal);
   const [first = [], ...others] = sides.map(({ evidence }) => evidence.flatMap(({ claim }) => claim ?? []));
   if (first[0] !== undefined)
     await Promise.all(others.flat().map((claim) => graph.relate('contradicts', first[0]!, claim))).catch(
-      seat.onProblem,
+      job.onProblem,
     );
   const { verdict } = teamOf(member);
   const isSettled = sides.some(({ label }) => label === verdict?.outcome);
@@ -309,7 +269,7 @@ async function answerByVote(member: Member, plan: TeamPlan, signal: AbortSignal)
       : []),
   ];
   if (
-    member.seat.space.view().files.length > 0 &&
+    member.job.space.view().files.length > 0 &&
     !(await fitsWindow(member, await describeAttachments(member)))
   )
     gaps.push(gap('Reading all of the files', 'they exceed the context window'));
@@ -322,7 +282,7 @@ async function answerByVote(member: Member, plan: TeamPlan, signal: AbortSignal)
 }
 
 async function answerFromItems(member: Member, plan: TeamPlan, signal: AbortSignal): Promise<Draft> {
-  const { seat, self } = member;
+  const { job, self } = member;
   const all = await listItems(member, plan.each ?? 'section');
   const items = all.slice(0, itemsMax);
   await report(member, `lets the team work on ${items.length} items`);
@@ -332,10 +292,10 @@ async function answerFromItems(member: Member, plan: TeamPlan, signal: AbortSign
       ({ index }) => index,
     );
   const isWorking = () =>
-    runningIntentions(seat.space.view(), Date.now()).some(({ about }) => about.includes(itemsWork));
-  const hasBegun = () => seat.space.view().intentions.some(({ about }) => about.includes(itemsWork));
+    runningIntentions(job.space.view(), Date.now()).some(({ about }) => about.includes(itemsWork));
+  const hasBegun = () => job.space.view().intentions.some(({ about }) => about.includes(itemsWork));
   const hasGivenUp = () =>
-    seat.space.view().gaveUps.some(({ agent, about }) => agent === self && about.includes(itemsWork));
+    job.space.view().gaveUps.some(({ agent, about }) => agent === self && about.includes(itemsWork));
   await untilSpace(
     member,
     signal,
@@ -348,7 +308,7 @@ async function answerFromItems(member: Member, plan: TeamPlan, signal: AbortSign
   });
   const failure =
     teamOf(member).items.findLast(({ isFailed }) => isFailed)?.text ??
-    seat.space.view().gaveUps.at(-1)?.reason;
+    job.space.view().gaveUps.at(-1)?.reason;
   const left = all.filter((_, at) => !done.has(at)).map(({ label }) => label);
   const reason =
     all.length > itemsMax ? `one job has at most ${itemsMax} items` : (failure ?? 'no member is left');
@@ -360,17 +320,13 @@ async function answerFromItems(member: Member, plan: TeamPlan, signal: AbortSign
     .map(({ place, by, text }) => `${JSON.stringify({ item: place, result: text, by })}\n`)
     .join('');
   const files = [
-    await seat.agent.blobs.put('results.jsonl', 'application/jsonl', new TextEncoder().encode(table)),
+    await job.agent.blobs.put('results.jsonl', 'application/jsonl', new TextEncoder().encode(table)),
   ];
   const sources = results.filter(({ text }) => text.replaceAll(/\W/g, '') !== nothingFound);
-  const blocks = await describeAnswerTask(
-    member,
-    sources,
-    gaps.map(({ text }) => text),
-  );
+  const blocks = await describeAnswerTask(member, sources, gaps);
   // Sections are parts of one answer. Other items are the answer, and an LLM would only drop some of them.
   if (plan.each === 'section' && results.length > 0 && (await fitsWindow(member, blocks)))
-    return { text: await write(member, blocks, signal), sources, gaps, files };
+    return { text: await writeAnswer(member, blocks, signal), sources, gaps, files };
   const list = sources.map(({ place, text }) => `- ${place}: ${text.replaceAll('\n', '\n  ')}`);
   return {
     text: [`${results.length} of ${all.length} items are done.`, '', ...list].join('\n'),
@@ -381,47 +337,25 @@ async function answerFromItems(member: Member, plan: TeamPlan, signal: AbortSign
 }
 
 async function rewriteWhenOutdated(member: Member, signal: AbortSignal): Promise<void> {
-  const { seat, self } = member;
+  const { job, self } = member;
   const findOutdated = () => {
     const answer = findResult(member, teamAnswer.id);
-    const isOutdated = listOutdated(seat.space.view()).some(
-      ({ contribution }) => contribution === answer?.id,
-    );
+    const isOutdated = listOutdated(job.space.view()).some(({ contribution }) => contribution === answer?.id);
     return isOutdated && answer?.author === self ? answer : undefined;
   };
   await untilSpace(member, signal, () => findOutdated() !== undefined);
   const { id } = findOutdated()!;
-  const release = seat.hold([id]);
+  const release = job.hold([id]);
   try {
     await untilPartsDone(member, signal);
-    const sources = [...listEvidence(member)];
-    const { missing = [] } = teamOf(member).outcome ?? {};
-    const blocks = await describeAnswerTask(
+    const draft = { ...reopenDraft(member), sources: listEvidence(member) };
+    const text = await writeAnswer(
       member,
-      sources,
-      missing.map(({ text }) => text),
+      await describeAnswerTask(member, draft.sources, draft.gaps),
+      signal,
     );
-    const { text } = readConflict(await write(member, blocks, signal), [], (said) => ({
-      by: '',
-      text: said,
-    }));
-    await postNote(member, { outcome: { missing, sources } });
-    await seat.post([{ ...(await toAnswer(member, text)), type: 'revise', supersedes: id }]);
+    await finishAnswer(member, { ...draft, text, revision: { type: 'revise', supersedes: id } }, signal);
   } finally {
     release();
   }
-}
-
-function write(member: Member, blocks: readonly Block[], signal: AbortSignal): Promise<string> {
-  const tools = listTeamTools(member, 0, awardSubtask);
-  return writeText(member, signal, {
-    step: `answer ${digestJson(blocks)}`,
-    part: teamAnswer.id,
-    blocks,
-    tools,
-  });
-}
-
-function gap(text: string, reason: string): Gap {
-  return { text: oneLine(text, 500), reason: oneLine(reason, 500) };
 }

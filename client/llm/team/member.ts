@@ -1,4 +1,4 @@
-/** The state and helpers that an LLM member uses in one job: its seat, its LLM calls and the team's view. */
+/** The state and helpers that an LLM member uses in one job: its membership, its LLM calls and the team's view. */
 
 import type { TextSimilarity } from '../../../protocol/attention/index.ts';
 import type { Did } from '../../../protocol/brand.ts';
@@ -8,7 +8,7 @@ import type { TeamNote } from '../../../protocol/job/messages.ts';
 import { listCurrent } from '../../../protocol/job/roles.ts';
 import type { TeamView } from '../../../protocol/job/team.ts';
 import { waitFor } from '../../connection/index.ts';
-import { BudgetUsedUp, type Seat, type Situation, withRetries } from '../../job/index.ts';
+import { BudgetUsedUp, type GrantedCall, type Membership, withRetries } from '../../job/index.ts';
 import type { AgentLoop, Thought } from '../agent-loop.ts';
 import type { ModelAgentInit } from '../assemble-agent-loop.ts';
 import { callContextForJob, type JobCallContext } from '../job-call-context.ts';
@@ -16,7 +16,7 @@ import type { Block } from '../prompt.ts';
 import { withSharedSteps } from '../shared-steps.ts';
 
 export interface Member {
-  readonly seat: Seat;
+  readonly job: Membership;
   readonly self: Did;
   readonly loop: AgentLoop;
   readonly init: ModelAgentInit;
@@ -28,26 +28,26 @@ export interface Member {
 /** A grant is half of what is left, so two more cover most of the budget. */
 const furtherGrantsMax = 2;
 
-export function teamOf({ seat }: Member): TeamView {
-  return seat.space.view().team ?? { bids: [], leads: [], awards: [], items: [] };
+export function teamOf({ job }: Member): TeamView {
+  return job.space.view().team ?? { bids: [], leads: [], awards: [], items: [] };
 }
 
 export function nameOf(member: Member, did: string): string {
   return teamOf(member).bids.find((bid) => bid.agent === did)?.name ?? 'a member';
 }
 
-export function findResult({ seat }: Member, id: string): Contribution | undefined {
-  return listCurrent(seat.space.view()).find((one) => one.meets.includes(id));
+export function findResult({ job }: Member, id: string): Contribution | undefined {
+  return listCurrent(job.space.view()).find((one) => one.meets.includes(id));
 }
 
-export async function postNote({ seat }: Member, team: TeamNote): Promise<void> {
-  await seat.space.post({ type: 'progress', task: seat.space.id, fencing: 0, content: { team } });
+export async function postNote({ job }: Member, team: TeamNote): Promise<void> {
+  await job.postNote({ team });
 }
 
 /** Adds a line to the job's timeline. */
-export async function report({ seat, init }: Member, doing: string): Promise<void> {
+export async function report({ job, init }: Member, doing: string): Promise<void> {
   init.onNote?.(doing);
-  await seat.space.post({ type: 'progress', task: seat.space.id, fencing: 0, content: { doing } });
+  await job.postNote({ doing });
 }
 
 /**
@@ -57,14 +57,14 @@ export async function report({ seat, init }: Member, doing: string): Promise<voi
 export async function think<T>(
   member: Member,
   signal: AbortSignal,
-  call: (context: JobCallContext, situation: Situation) => Promise<T>,
+  call: (context: JobCallContext, granted: GrantedCall) => Promise<T>,
 ): Promise<T> {
   for (let grantCount = 0; ; grantCount += 1) {
     try {
       return await withRetries(
         signal,
-        () => member.seat.run(signal, (situation) => call(contextOf(member, situation), situation)),
-        member.seat.onProblem,
+        () => member.job.run(signal, (granted) => call(contextOf(member, granted), granted)),
+        member.job.onProblem,
       );
     } catch (error) {
       if (!(error instanceof AmpError && error.facts.isAskers === true)) throw error;
@@ -82,20 +82,30 @@ export function writeText(
   { part, blocks, ...thought }: Thought & { readonly part: string },
 ): Promise<string> {
   const { loop, init } = member;
-  return think(member, signal, async (context, situation) => {
+  return think(member, signal, async (context, granted) => {
     const write = (one = context, earlier: readonly Block[] = []) =>
-      loop.write({ ...thought, blocks: [...earlier, ...blocks], onText: one.onText }, one);
+      loop.write(
+        {
+          ...thought,
+          blocks: [...earlier, ...blocks],
+          onText(piece) {
+            one.onText(piece);
+            thought.onText?.(piece);
+          },
+        },
+        one,
+      );
     const text = await (init.checkpoints === 'shared'
-      ? withSharedSteps({ situation, part, callContext: context }, write)
+      ? withSharedSteps({ granted, part, callContext: context }, write)
       : write());
     loop.remember(text, context);
     return text;
   });
 }
 
-export function contextOf(member: Member, situation: Situation): JobCallContext {
+export function contextOf(member: Member, granted: GrantedCall): JobCallContext {
   return {
-    ...callContextForJob(situation, member.loop.journal, member.init.onNote),
+    ...callContextForJob(granted, member.loop.journal, member.init.onNote),
     async onImpure() {
       if (teamOf(member).isImpure !== true) await postNote(member, { isImpure: true });
     },
@@ -105,17 +115,17 @@ export function contextOf(member: Member, situation: Situation): JobCallContext 
 /**
  * Resolves once `holds` is true. It is checked after each change of the space, and when an announcement expires.
  */
-export function untilSpace({ seat }: Member, signal: AbortSignal, holds: () => boolean): Promise<void> {
+export function untilSpace({ job }: Member, signal: AbortSignal, holds: () => boolean): Promise<void> {
   return waitFor({ signal }, (resolve) => {
     let timer: ReturnType<typeof setTimeout> | undefined;
     function check(): void {
       clearTimeout(timer);
       if (holds()) return resolve();
       const nowMs = Date.now();
-      const next = seat.space.view().intentions.find((one) => one.untilMs > nowMs);
+      const next = job.space.view().intentions.find((one) => one.untilMs > nowMs);
       if (next !== undefined) timer = setTimeout(check, next.untilMs - nowMs + 1);
     }
-    const stop = seat.space.onChange(check);
+    const stop = job.space.onChange(check);
     check();
     return [stop, () => clearTimeout(timer)];
   });

@@ -10,13 +10,13 @@ export const fileRule =
   'Put each file that you make whole into one code block, with its path after the language: ```js src/app.js';
 
 /** The user's own words. They are never cut. */
-export function userWords({ seat }: Member): string {
-  return revealHidden(seat.space.view().goal);
+export function userWords({ job }: Member): string {
+  return revealHidden(job.space.view().goal);
 }
 
 /** Earlier turns, and claims that the requester passed on. */
 export function describeBackground(member: Member): readonly Block[] {
-  const { known } = member.seat.space.view().context;
+  const { known } = member.job.space.view().context;
   const turns = (teamOf(member).conversation ?? []).map(({ role, text }) => ({
     label: role === 'user' ? 'the user wrote earlier' : 'you answered earlier',
     text: role === 'user' ? text : withoutCitations(text),
@@ -54,9 +54,9 @@ export async function describeOwnDocuments(member: Member, query: string): Promi
 
 /** Own passages for `query`, unless the requester's search has already ranked them against those of all owners. */
 export async function findFurtherPassages(member: Member, query: string): Promise<readonly ScoredExcerpt[]> {
-  const { goal, asker = '' } = member.seat.space.view();
+  const { goal, asker = '' } = member.job.space.view();
   const { passages = [], searchNotes } = teamOf(member);
-  if (query === goal && passages.some(({ by }) => by === member.seat.agent.name)) return [];
+  if (query === goal && passages.some(({ by }) => by === member.job.agent.name)) return [];
   const found = await findOwnPassages(member.init.documents, query, asker);
   const isRejected = query === goal && searchNotes?.includes(notFound) === true;
   if (isRejected && found.every(({ score }) => score < partialSearchScoreMin)) return [];

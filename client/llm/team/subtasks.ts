@@ -10,7 +10,7 @@ import type { Subtask } from '../../../protocol/job/messages.ts';
 import { runningIntentions } from '../../../protocol/job/roles.ts';
 import { teamAnswer } from '../../../protocol/job/team.ts';
 import { openMemory } from '../../graph/index.ts';
-import { BudgetUsedUp, errorTextOf, type Situation } from '../../job/index.ts';
+import { BudgetUsedUp, errorTextOf, type GrantedCall } from '../../job/index.ts';
 import { callForProposals, serveContracts } from '../../work/index.ts';
 import { lineAfter, signalWords, textOf } from '../job-prompt.ts';
 import { sameMeaningMin } from '../part-order.ts';
@@ -65,13 +65,13 @@ export function isSubtask(content: unknown): boolean {
 
 /** Bids for the subtasks of this job and does them, until the returned function is called. */
 export function serveSubtasks(member: Member): () => void {
-  const { seat, self, init, similarity } = member;
+  const { job, self, init, similarity } = member;
   const readOrder = (content: unknown) => orderSchema.safeParse(Object(content).subtask).data;
-  return serveContracts(seat.agent, {
+  return serveContracts(job.agent, {
     consider({ content, deadlineAt, endsAt }, from) {
       const order = readOrder(content);
-      if (order?.space !== seat.space.id) return undefined;
-      if (!seat.space.members().includes(from)) return { refuse: 'not a member of this job' };
+      if (order?.space !== job.space.id) return undefined;
+      if (!job.space.members().includes(from)) return { refuse: 'not a member of this job' };
       const quality = order.task.agent === self ? 1 : 0.1 + similarity(init.can, order.task.text) / 2;
       // The requester's budget pays through grants, not through the contract.
       const cost = { tokens: 1, moneyMicros: 1, timeMs: endsAt - deadlineAt };
@@ -83,10 +83,10 @@ export function serveSubtasks(member: Member): () => void {
 
 /** Has a subtask done, unless its result exists. @throws Error why no member did it */
 export async function awardSubtask(member: Member, order: Order, signal: AbortSignal): Promise<string> {
-  const { seat, self } = member;
+  const { job, self } = member;
   const { id } = order.task;
   const isRunning = () =>
-    runningIntentions(seat.space.view(), Date.now()).some(
+    runningIntentions(job.space.view(), Date.now()).some(
       (one) => one.agent !== self && one.about.includes(id),
     );
   // An earlier lead may have awarded it.
@@ -98,10 +98,10 @@ export async function awardSubtask(member: Member, order: Order, signal: AbortSi
 }
 
 async function contract(member: Member, order: Order, signal: AbortSignal): Promise<void> {
-  const { seat, self } = member;
+  const { job, self } = member;
   const { task } = order;
   const candidates = listCandidates(member, order);
-  const reasons = () => seat.space.view().gaveUps.filter((one) => one.about.includes(task.id));
+  const reasons = () => job.space.view().gaveUps.filter((one) => one.about.includes(task.id));
   const award = (to: Did) => postNote(member, { award: { task: task.id, to } });
   if (task.agent === self) {
     await award(self);
@@ -122,11 +122,11 @@ async function contract(member: Member, order: Order, signal: AbortSignal): Prom
       const told = reasons().map((one) => `${nameOf(member, one.agent)}: ${one.reason}`);
       throw new Error(told.join('; ') || `${nameOf(member, task.agent)} does not answer`);
     }
-    const outcome = await callForProposals(seat.agent, {
-      ...{ to, skills: [], bidMs, leaseMs, endMs, isClosedEarly: true, signal: seat.signal },
-      content: { subtask: { ...order, space: seat.space.id } },
+    const outcome = await callForProposals(job.agent, {
+      ...{ to, skills: [], bidMs, leaseMs, endMs, isClosedEarly: true, signal: job.signal },
+      content: { subtask: { ...order, space: job.space.id } },
       onEvent(event) {
-        if (event.kind === 'awarded') award(event.to).catch(seat.onProblem);
+        if (event.kind === 'awarded') award(event.to).catch(job.onProblem);
       },
     });
     if (outcome.kind === 'result') return;
@@ -153,23 +153,23 @@ function doSubtask(member: Member, order: Order): Promise<string> {
 }
 
 async function makeResult(member: Member, order: Order): Promise<string> {
-  const { seat } = member;
+  const { job } = member;
   const { id, text: task } = order.task;
-  const release = seat.hold([id]);
+  const release = job.hold([id]);
   try {
     // The contract may overtake the entries that it refers to.
-    await untilSpace(member, seat.signal, () => teamOf(member).plan !== undefined || !id.startsWith('task-'));
-    await untilSpace(member, seat.signal, () => order.task.after.every((one) => findResult(member, one)));
+    await untilSpace(member, job.signal, () => teamOf(member).plan !== undefined || !id.startsWith('task-'));
+    await untilSpace(member, job.signal, () => order.task.after.every((one) => findResult(member, one)));
     const text = (await quoteNotes(member, order)) ?? (await writeResult(member, order));
     const refusal = lineAfter(signalWords.cannot, text);
     if (refusal !== undefined) throw new Error(`says that it cannot do it: ${refusal}`);
     const references = order.task.after.flatMap((one) => findResult(member, one)?.id ?? []);
     const type = references.length === 0 ? 'proposal' : 'build_on';
     if (text !== noNotes) await recordClaim(member, id, text, task);
-    await seat.post([{ type, content: text, meets: [id], references, cacheable: true }]);
+    await job.post([{ type, content: text, meets: [id], references, cacheable: true }]);
     return text;
   } catch (error) {
-    if (!seat.signal.aborted) await seat.giveUp([id], error);
+    if (!job.signal.aborted) await job.giveUp([id], error);
     throw new Error(errorTextOf(error), { cause: error });
   } finally {
     release();
@@ -183,40 +183,35 @@ async function quoteNotes(member: Member, { kind, task }: Order): Promise<string
   if (kind !== 'gather' || teamOf(member).plan?.by !== 'code' || instructions === '' || hasMore)
     return undefined;
   const { form, blocks } = chooseNotes(splitNotes(instructions), task.text, member.similarity);
-  const choose = (situation: Situation) =>
-    member.loop.fill(form, { step: `notes ${task.id}`, blocks }, contextOf(member, situation));
+  const choose = (granted: GrantedCall) =>
+    member.loop.fill(form, { step: `notes ${task.id}`, blocks }, contextOf(member, granted));
   // After a failure the ordinary call follows, which reports its own errors.
-  return member.seat.run(member.seat.signal, choose).catch(() => undefined);
+  return member.job.run(member.job.signal, choose).catch(() => undefined);
 }
 
 async function writeResult(member: Member, order: Order): Promise<string> {
   const blocks = await describeSubtask(member, order);
   const tools = listTeamTools(member, order.depth, awardSubtask);
-  return writeText(member, member.seat.signal, { step: order.task.id, part: order.task.id, blocks, tools });
+  return writeText(member, member.job.signal, { step: order.task.id, part: order.task.id, blocks, tools });
 }
 
 /** Writes a finding to the knowledge graph of the job's space, where only the team and the requester can read it. */
-export async function recordClaim(
-  { seat }: Member,
-  id: string,
-  text: string,
-  subject: string,
-): Promise<void> {
-  await openMemory(seat.agent, seat.space.id)
+export async function recordClaim({ job }: Member, id: string, text: string, subject: string): Promise<void> {
+  await openMemory(job.agent, job.space.id)
     .claim({
       id,
       type: 'hypothesis',
       text: text.slice(0, claimCharsMax).toWellFormed(),
       subject: oneLine(subject, 200),
       tags: ['finding'],
-      evidence: [seat.agent.name],
+      evidence: [job.agent.name],
     })
-    .catch(seat.onProblem);
+    .catch(job.onProblem);
 }
 
 async function describeSubtask(member: Member, { kind, task }: Order): Promise<readonly Block[]> {
   const { plan, passages = [] } = teamOf(member);
-  const parts = member.seat.space
+  const parts = member.job.space
     .view()
     .requirements.filter(({ id }) => id !== teamAnswer.id && findResult(member, id));
   const earlier = [...parts.map(({ id }) => id), ...task.after].map((id) => {

@@ -70,8 +70,8 @@ function createAskTool(member: Member, depth: number, award: AwardSubtask): Agen
 }
 
 /** Commands, Python agents and other workers answer as they answer any task. */
-async function askOutside({ seat }: Member, capability: string, question: string, context: CallContext) {
-  const { content } = await getDone(seat.agent, { capability }, question, {
+async function askOutside({ job }: Member, capability: string, question: string, context: CallContext) {
+  const { content } = await getDone(job.agent, { capability }, question, {
     tries: 1,
     deadlineMs: outsideMs,
     signal: context.signal,
@@ -83,7 +83,7 @@ async function askOutside({ seat }: Member, capability: string, question: string
 }
 
 function createGraphTool(member: Member): AgentTool {
-  const { agent, space } = member.seat;
+  const { agent, space } = member.job;
   return defineTool(
     {
       name: 'search_graph',

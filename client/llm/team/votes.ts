@@ -24,8 +24,8 @@ export function isTeamQuestion(question: string): boolean {
   return question.startsWith(questionPrefix);
 }
 
-function questionOf({ seat }: Member): string {
-  return `${questionPrefix}${seat.space.id}) ${oneLine(seat.space.view().goal, 500)}`;
+function questionOf({ job }: Member): string {
+  return `${questionPrefix}${job.space.id}) ${oneLine(job.space.view().goal, 500)}`;
 }
 
 interface Stated {
@@ -39,7 +39,7 @@ interface Stated {
  */
 export function pollAnswers(member: Member, answers: readonly Stated[]): Poll {
   const lastLine = ({ evidence }: Stated) => oneLine(evidence.text.trim().split('\n').at(-1)!, 200);
-  const groups = groupAnswers(member.seat.space.view().goal, answers, lastLine);
+  const groups = groupAnswers(member.job.space.view().goal, answers, lastLine);
   const options = groups.map((group) => ({
     label: lastLine(group[0]!) || '…',
     evidence: group.map(({ evidence }) => evidence),
@@ -80,7 +80,7 @@ function headOf(member: Member): Pick<Poll, 'question' | 'rule'> {
 
 /** Holds the vote and posts its certificate. A voter that goes away is not waited for: the others vote again. */
 export async function holdVote(member: Member, wanted: Poll, signal: AbortSignal): Promise<PollVerdict> {
-  const { agent, space } = member.seat;
+  const { agent, space } = member.job;
   const online = (await agent.listAgents(wanted.voters)).filter((one) => one.isOnline).map((one) => one.did);
   const voters = wanted.voters.filter((did) => online.includes(did) && space.members().includes(did));
   const poll = { ...wanted, voters };
@@ -113,14 +113,14 @@ export async function holdVote(member: Member, wanted: Poll, signal: AbortSignal
 
 /** Votes in this job's polls until the returned function is called. */
 export function serveVotes(member: Member): () => void {
-  const { seat } = member;
-  const accepts = (question: string) => question.startsWith(`${questionPrefix}${seat.space.id})`);
-  return onBallot(seat.agent, (question) => castBallot(member, question), seat.onProblem, accepts);
+  const { job } = member;
+  const accepts = (question: string) => question.startsWith(`${questionPrefix}${job.space.id})`);
+  return onBallot(job.agent, (question) => castBallot(member, question), job.onProblem, accepts);
 }
 
 async function castBallot(member: Member, { rule, options }: Question): Promise<Answer> {
-  const { seat, self, loop } = member;
-  await untilSpace(member, seat.signal, () => teamOf(member).poll?.voters.includes(self) === true);
+  const { job, self, loop } = member;
+  await untilSpace(member, job.signal, () => teamOf(member).poll?.voters.includes(self) === true);
   const poll = teamOf(member).poll!;
   // The options are in the order of their support.
   if (rule === 'tie') return poll.options.find(({ label }) => options.includes(label))?.label;
@@ -134,23 +134,23 @@ async function castBallot(member: Member, { rule, options }: Question): Promise<
     'Weigh the evidence, and choose the one option that is right. Prefer current and specific sources.',
   ];
   const known = poll.decided[self];
-  const own = poll.options.find(({ evidence }) => evidence.some(({ by }) => by === seat.agent.name));
+  const own = poll.options.find(({ evidence }) => evidence.some(({ by }) => by === job.agent.name));
   const { choice, opinion } =
     known !== undefined
       ? { choice: [known], opinion: '' }
-      : await think(member, seat.signal, (context) =>
+      : await think(member, job.signal, (context) =>
           loop.fill(singleBallotForm(options), { step: `ballot ${options.join('|')}`, blocks }, context),
         ).catch((error: unknown) => {
-          seat.onProblem(error);
+          job.onProblem(error);
           return { choice: own === undefined ? [] : [own.label], opinion: '' };
         });
-  if (poll.isConflict && choice.length > 0) await attest(member, poll, choice[0]!).catch(seat.onProblem);
+  if (poll.isConflict && choice.length > 0) await attest(member, poll, choice[0]!).catch(job.onProblem);
   return { choice: choice.slice(0, 1), ...(opinion !== '' && { opinion }) };
 }
 
 /** Supports the claims of the chosen side in the knowledge graph, disputes the others, and votes on their conflicts. */
-async function attest({ seat, self }: Member, poll: Poll, chosen: string): Promise<void> {
-  const graph = openMemory(seat.agent, seat.space.id);
+async function attest({ job, self }: Member, poll: Poll, chosen: string): Promise<void> {
+  const graph = openMemory(job.agent, job.space.id);
   const claimsOf = (isChosen: boolean) =>
     poll.options
       .filter(({ label }) => (label === chosen) === isChosen)

@@ -1,16 +1,17 @@
 /** The lead writes the one answer from the team's evidence. */
 import { oneLine } from '../../../protocol/fence.ts';
 import type { Contribution } from '../../../protocol/job/job-view.ts';
-import type { Evidence, Poll } from '../../../protocol/job/messages.ts';
+import type { Evidence, Gap, Poll } from '../../../protocol/job/messages.ts';
 import { listCurrent } from '../../../protocol/job/roles.ts';
 import { teamAnswer } from '../../../protocol/job/team.ts';
 import type { FileReference } from '../../../protocol/messages.ts';
 import { readableText } from '../../answer/index.ts';
 import type { Action } from '../../job/index.ts';
+import { digestJson } from '../journal.ts';
 import type { Block } from '../prompt.ts';
 import { describeAttachments } from './attachments.ts';
 import { extractFiles } from './files.ts';
-import { type Member, teamOf } from './member.ts';
+import { type Member, teamOf, writeText } from './member.ts';
 import { noNotes } from './notes.ts';
 import {
   describeBackground,
@@ -20,9 +21,13 @@ import {
   fileRule,
   userWords,
 } from './prompts.ts';
+import { createDraftSender } from './send-draft.ts';
+import { awardSubtask } from './subtasks.ts';
+import { listTeamTools } from './team-tools.ts';
 
 const conflictWord = 'CONFLICT';
 const conflictRule = `If sources contradict each other on a fact that the answer depends on, follow the best one, and end with one line that lists each side with its sources, your choice first; "you" is your own knowledge. Example: ${conflictWord}: 12 km [2][you] | 15 km [1]`;
+const conflictLine = new RegExp(`^\\W*${conflictWord}\\W*:(.*)$`, 'm');
 const missingWord = 'MISSING';
 const missingRule = `If you cannot answer the request or a part of it, say so, and end with one line: ${missingWord}: what is missing`;
 /** Instructions up to this length are cheap enough to repeat after the question. */
@@ -47,7 +52,7 @@ function listResults(member: Member) {
   const ids = teamOf(member).plan?.tasks.map(({ id }) => id) ?? [];
   const placeOf = ({ meets }: Contribution) =>
     ids.includes(meets[0]!) ? ids.indexOf(meets[0]!) : ids.length;
-  return listCurrent(member.seat.space.view())
+  return listCurrent(member.job.space.view())
     .filter(({ meets, fault }) => meets.length > 0 && !meets.includes(teamAnswer.id) && fault === undefined)
     .toSorted((a, b) => placeOf(a) - placeOf(b));
 }
@@ -59,7 +64,7 @@ function listResults(member: Member) {
 export async function describeAnswerTask(
   member: Member,
   evidence: readonly Evidence[],
-  gaps: readonly string[],
+  gaps: readonly Gap[],
 ): Promise<readonly Block[]> {
   const { plan } = teamOf(member);
   const isPlanned = plan?.by === 'model' && plan.action !== 'answer';
@@ -75,7 +80,7 @@ export async function describeAnswerTask(
     ...(isPlanned && evidence.length > 0 && plan.action !== 'each' ? [conflictRule] : []),
     ...(isPlanned && gaps.length === 0 && plan.action !== 'each' ? [missingRule] : []),
   ];
-  const own = await describeOwnDocuments(member, member.seat.space.view().goal);
+  const own = await describeOwnDocuments(member, member.job.space.view().goal);
   const { instructions = '' } = member.init;
   // After a long passage, a small model no longer follows its system prompt.
   const hasPassages = own.length > 0 || evidence.some(({ place }) => place !== undefined);
@@ -88,21 +93,41 @@ export async function describeAnswerTask(
     ...describeConstraints(member),
     ...(gaps.length === 0
       ? []
-      : [{ label: 'not done; tell the user, and do not do it yourself', text: gaps.join('\n') }]),
+      : [
+          {
+            label: 'not done; tell the user, and do not do it yourself',
+            text: gaps.map(({ text }) => text).join('\n'),
+          },
+        ]),
     ...(isLookup ? [] : [rules.join('\n'), 'The user’s request:']),
     userWords(member),
     ...(isRepeated ? [instructions] : []),
   ];
 }
 
+/** Has the LLM write a draft, which the requester may watch. */
+export function writeAnswer(member: Member, blocks: readonly Block[], signal: AbortSignal): Promise<string> {
+  const sender = teamOf(member).isStreamed
+    ? createDraftSender(member, [conflictWord, missingWord])
+    : undefined;
+  return writeText(member, signal, {
+    step: `answer ${digestJson(blocks)}`,
+    part: teamAnswer.id,
+    blocks,
+    tools: listTeamTools(member, 0, awardSubtask),
+    ...(sender && { onText: sender.add, onRestart: sender.restart }),
+  });
+}
+
 /** Separates the line in which the lead reports what it could not answer. */
 export function readMissing(draft: string): { readonly text: string; readonly missing?: string } {
-  const line = new RegExp(`\\n\\W*${missingWord}\\W*:(.+)\\s*$`).exec(`\n${draft}`);
+  const line = new RegExp(`^[^\\w\\n]*${missingWord}\\W*:(.+)$`, 'm').exec(draft);
   if (line === null) return { text: draft };
-  return {
-    text: `\n${draft}`.slice(0, line.index).trim() || draft,
-    missing: line[1]!.replaceAll('*', '').trim(),
-  };
+  return { text: draft.replace(line[0], '').trim() || draft, missing: line[1]!.replaceAll('*', '').trim() };
+}
+
+export function withoutConflict(draft: string): string {
+  return draft.replace(conflictLine, '').trim() || draft;
 }
 
 /** Separates the line that reports a conflict. `own` stands for the lead's own knowledge. */
@@ -111,7 +136,7 @@ export function readConflict(
   evidence: readonly Evidence[],
   own: (text: string) => Evidence,
 ): { readonly text: string; readonly sides: Poll['options'] } {
-  const line = new RegExp(`^\\W*${conflictWord}\\W*:(.*)$`, 'm').exec(draft);
+  const line = conflictLine.exec(draft);
   if (line === null) return { text: draft, sides: [] };
   const text = draft.replace(line[0], '').trim();
   const citation = /\[([^\]]*)\]/g;
@@ -137,7 +162,7 @@ export async function toAnswer(
   draft: string,
   extra: readonly FileReference[] = [],
 ): Promise<Action> {
-  const { agent } = member.seat;
+  const { agent } = member.job;
   const results = listResults(member);
   const isSplit = teamOf(member).plan?.action === 'split';
   const parts = isSplit

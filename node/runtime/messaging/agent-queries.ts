@@ -41,6 +41,8 @@ export function answerQuery(
     case 'agents':
       return accept({
         items: listAgents(components, agent.did).filter(isNamed(query.filter?.agents)).slice(0, limit),
+        // In a large mesh, agents of other nodes are found only through the DHT.
+        explain: { knowsAll: !components.capabilities.isDhtNeeded },
       });
     case 'peers':
       return accept({ items: components.core.transport.peers() });

@@ -5,7 +5,7 @@ import { json } from 'node:stream/consumers';
 import { Client, StreamableHTTPClientTransport } from '@modelcontextprotocol/client';
 import { answerInvitation, isVoteInvitation } from '../../../agents/adapters/ballots.ts';
 import { meshOperations } from '../../../agents/tools/mesh-operations.ts';
-import { askOrRecall } from '../../../client/answer-cache/index.ts';
+import { askOrRecall } from '../../../client/ask/index.ts';
 import { makeId } from '../../../client/connection/index.ts';
 import {
   type Agent,

@@ -1,0 +1,62 @@
+/** The cache stage: looks a request up before its job, and stores the answer afterwards. `client/answer-cache/` has the rules. */
+import { AmpError } from '../../protocol/errors.ts';
+import {
+  keepAnswer,
+  listMakers,
+  type RecalledResult,
+  type RecallInit,
+  recallAnswer,
+  recordJob,
+} from '../answer-cache/index.ts';
+import type { Agent } from '../connection/index.ts';
+import type { AskInit, JobResult } from '../job/index.ts';
+
+/** @throws AmpError AMP-2402 if a private request is to be shared */
+export async function readCache(agent: Agent, init: RecallInit) {
+  if (init.isShared === true && init.isPrivate === true)
+    throw new AmpError('AMP-2402', 'A private request cannot be shared.');
+  const report = (problem: unknown) => void init.onProblem?.(problem);
+  const { earlier, doubt, similar = [], makers = [], restsOn, given } = await recallAnswer(agent, init);
+  const isStored = earlier === undefined && (init.answers ?? init.isShared);
+  const before = isStored ? await listMakers(agent).catch(report) : undefined;
+  const at = Date.now();
+  return {
+    /** The cached answer, if no job is needed. */
+    earlier,
+    /** The request with the known claims that concern it. */
+    request: { ...init, ...given },
+    /** The agents that answered a similar question. */
+    makers,
+
+    /** Runs a job, and records it in the knowledge graph of its space. */
+    async record(request: AskInit, run: (request: AskInit) => Promise<JobResult>): Promise<JobResult> {
+      let finish: ReturnType<typeof recordJob> | undefined;
+      let result: JobResult | undefined;
+      try {
+        result = await run({
+          ...request,
+          onSpace(space) {
+            // A requester that joined as a reader records nothing.
+            if (space.view().asker === agent.did)
+              finish = recordJob(agent, space, given.context ? restsOn : []);
+            request.onSpace?.(space);
+          },
+        });
+        return result;
+      } finally {
+        await finish?.(result).catch(report);
+      }
+    },
+
+    /** Stores the answer if it may be reused. An error gets the answers to similar questions as the fact `similar`. */
+    async write(answered: Promise<JobResult>): Promise<RecalledResult> {
+      const result = await answered.catch((error: unknown) => {
+        if (!(error instanceof AmpError) || similar.length === 0) throw error;
+        throw new AmpError(error.code, error.what, { ...error.facts, similar }, error);
+      });
+      const notRemembered =
+        (await keepAnswer(agent, init, { result, restsOn, at, before }).catch(report)) ?? doubt;
+      return { ...result, ...(notRemembered && { notRemembered }), similar };
+    },
+  };
+}

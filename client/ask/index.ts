@@ -1,0 +1,8 @@
+/**
+ * Asks the mesh. `ask.ts` lists the stages, and each stage has the file of its name.
+ *
+ * @example console.log(composeAnswer(await ask(agent, { query: 'When can Acme cancel?' })).text);
+ */
+export { ask, askOrRecall } from './ask.ts';
+export { retrieve } from './retrieve.ts';
+export { type JobHandle, startJob } from './start-job.ts';

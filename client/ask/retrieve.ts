@@ -1,0 +1,64 @@
+/** The retrieval stage: searches the shared documents for the passages from which an LLM lead starts. */
+import type { Evidence } from '../../protocol/job/messages.ts';
+import type { Agent } from '../connection/index.ts';
+import {
+  citePassage,
+  describeGaps,
+  hasRelevantPassage,
+  relevantScoreMin,
+  searchDocuments,
+  selectEvidence,
+} from '../documents/index.ts';
+import { type AskInit, type Retrieve, type Retrieved, searchText } from '../job/index.ts';
+
+/**
+ * A passage with a second fact ranks low, so the search returns many more than the team gets. It also widens unless one
+ * passage covers nearly all of the question.
+ */
+const candidatePassages = { limit: 50, ownerLimit: 15, scoreWanted: 0.75 } as const;
+
+/** The search starts with the first call. A job without LLM bids makes none, so its request reaches no owner. */
+export function retrieve(agent: Agent, init: AskInit): Retrieve {
+  let found: Promise<Retrieved> | undefined;
+  return () => (found ??= search(agent, init));
+}
+
+async function search(agent: Agent, init: AskInit): Promise<Retrieved> {
+  // A follow-up may change the topic, and the earlier requests would then outweigh it in one combined search.
+  const texts =
+    init.each === undefined ? [searchText({ ...init, conversation: undefined }), searchText(init)] : [];
+  const found = await Promise.all([...new Set(texts)].map((text) => findPassages(agent, init, text)));
+  const all = found.flatMap((one) => one.passages);
+  const passages = all.filter(
+    (one, at) => at === all.findIndex(({ by, text }) => by === one.by && text === one.text),
+  );
+  const notes = (found.find((one) => one.passages.length > 0) ?? found[0])?.notes ?? [];
+  return { passages, notes };
+}
+
+/** The requester searches, so that the owners' permissions apply to the requester. */
+async function findPassages(
+  agent: Agent,
+  init: AskInit,
+  text: string,
+): Promise<{ passages: Evidence[]; notes: readonly string[] }> {
+  const limits = { ...candidatePassages, signal: init.signal };
+  const result = await searchDocuments(agent, text, limits).catch((problem: unknown) => {
+    init.onProblem?.(problem);
+    return undefined;
+  });
+  if (result === undefined) return { passages: [], notes: ['The search of the shared documents failed.'] };
+  const allowed = result.passages.filter((passage) => init.only?.includes(passage.agent) ?? true);
+  // Owners that share answers only are asked as members. A request with files is about those files.
+  const isAboutDocuments = result.owners + result.unanswered.length > 0 && (init.files ?? []).length === 0;
+  const isWithheld = result.answersOnly.some(({ score }) => score >= relevantScoreMin);
+  const gaps = isAboutDocuments && !isWithheld ? describeGaps(result) : [];
+  const passages = selectEvidence(hasRelevantPassage(result) ? allowed : [], text).map(
+    ({ name, ...passage }) => ({
+      by: name,
+      place: citePassage(passage),
+      text: passage.text,
+    }),
+  );
+  return { passages, notes: gaps.slice(0, 16) };
+}

@@ -1,0 +1,78 @@
+/**
+ * An LLM agent as a member of a job's team. It bids without an LLM call. In the job it leads while it holds the
+ * coordinator lease (`lead.ts`), and otherwise does what the lead's plan asks of it.
+ */
+import { wordSimilarity } from '../../../protocol/attention/index.ts';
+import { oneLine } from '../../../protocol/fence.ts';
+import { teamAnswer } from '../../../protocol/job/team.ts';
+import { mayUseDocuments, relevantScoreMin } from '../../documents/index.ts';
+import type { Intent, Membership, Offer } from '../../job/index.ts';
+import { plainConfidence } from '../../work/index.ts';
+import type { AgentLoop } from '../agent-loop.ts';
+import type { ModelAgentInit } from '../assemble-agent-loop.ts';
+import { canRead } from '../documents/read-attachment.ts';
+import { rememberTrace } from '../job-call-context.ts';
+import { workOnItems } from './items.ts';
+import { leadJob } from './lead.ts';
+import type { Member } from './member.ts';
+import { splitNotes } from './notes.ts';
+import { knowledgeMin } from './plan.ts';
+import { serveReviews } from './reviews.ts';
+import { serveSubtasks } from './subtasks.ts';
+import { serveVotes } from './votes.ts';
+
+/** Returns the agent's two steps: `judge` makes its bid, and `join` starts its work in a job. */
+export function createTeamRole(loop: AgentLoop, init: ModelAgentInit) {
+  const { can, provides, requires = [], instructions = '', similarity = wordSimilarity, documents } = init;
+  const notes = splitNotes(instructions);
+  const prices = init.models.map(({ price }) => (price === undefined ? 0 : (price.in + price.out) / 2));
+
+  async function judge(intent: Intent): Promise<Offer | undefined> {
+    if (init.isPaused?.()) return undefined;
+    rememberTrace(intent, loop.journal);
+    const bid = {
+      ...(await scoreKnowledge(intent)),
+      price: Math.min(...prices),
+      load: loop.load(),
+      ...(provides !== undefined && { provides: oneLine(provides, 300) }),
+      ...(requires.length > 0 && { requires: requires.slice(0, 8).map((one) => oneLine(one, 100)) }),
+    };
+    const confidence = Math.max(plainConfidence, Math.min(1, intent.similarity), bid.knowledge);
+    return {
+      confidence,
+      offer: can,
+      provides: [teamAnswer],
+      reads: intent.files.filter((file) => canRead(file, init)),
+      bid,
+    };
+  }
+
+  /** Rounded, because an exact score would let a requester probe private text word by word. */
+  async function scoreKnowledge({ query, context, asker }: Intent) {
+    const text = `${typeof context.earlier === 'string' ? context.earlier : ''} ${query}`
+      .trim()
+      .slice(0, 1_000);
+    const mayUse = documents !== undefined && mayUseDocuments(documents, asker);
+    const retrieved = mayUse ? ((await documents.search(text, { limit: 1 }))[0]?.score ?? 0) : 0;
+    const inDocuments = retrieved < relevantScoreMin ? 0 : retrieved;
+    const inNotes = Math.max(0, ...notes.map((note) => similarity(text, note)));
+    const knowledge = Math.min(1, Math.round(Math.max(inDocuments, inNotes) * 20) / 20);
+    const isSearchable = documents?.share === 'passages' && inDocuments > 0 && inNotes < knowledgeMin.best;
+    return { knowledge, ...(isSearchable && { isSearchable }) };
+  }
+
+  function join(job: Membership): void {
+    const member: Member = { job, self: job.agent.did, loop, init, similarity, running: new Map() };
+    const endings = [serveSubtasks(member), serveVotes(member)];
+    job.signal.addEventListener('abort', () => {
+      for (const end of endings) end();
+    });
+    job.onLease(async (signal) => {
+      if (job.space.view().team !== undefined) await leadJob(member, signal);
+    });
+    serveReviews(member);
+    workOnItems(member).catch(job.onProblem);
+  }
+
+  return { judge, join };
+}
