@@ -10,7 +10,7 @@ import type { Offer } from './member/member-types.ts';
 import { type AskInit, searchText } from './requester/ask-types.ts';
 
 const shortlistMark = 'amp/shortlist';
-/** A node lists at most this many agents, so a full list means a large mesh. */
+/** By default a node lists at most this many agents, so a full list means a large mesh. */
 const largeMeshMin = 100;
 /** Enough for a team of eight if a few agents are absent. */
 const [candidatesMin, spareCount] = [8, 4];
@@ -29,7 +29,7 @@ export interface Audience {
 
 export async function findAudience(agent: Agent, init: AskInit): Promise<Audience> {
   try {
-    const { items, explain } = await agent.query('agents', undefined, { limit: largeMeshMin });
+    const { items, explain } = await agent.query('agents');
     if (items.length < largeMeshMin) {
       const able = (items as readonly AttachedAgent[]).filter(
         ({ did, isOnline, capabilities }) => did !== agent.did && isOnline && capabilities.length > 0,

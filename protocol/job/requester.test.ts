@@ -1,6 +1,6 @@
 /**
  * Replays the transcripts in `testdata/` against the requester, without timers. A line that starts at the margin is an
- * input with its time in ms, and the indented lines below it are its effects. `vitest run -u` rewrites the effects.
+ * input with its time in ms, and the indented lines below it are its effects. `vitest run FILE --update` rewrites the effects.
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
@@ -21,7 +21,9 @@ test.each(readdirSync(folder))('%s', async (name) => {
   const replay = createReplay();
   const played = lines
     .filter((line) => !line.startsWith(' '))
-    .flatMap((line) => (line === '' || line.startsWith('#') ? [line] : [line, ...replay(line).map((one) => `        ${one}`)]));
+    .flatMap((line) =>
+      line === '' || line.startsWith('#') ? [line] : [line, ...replay(line).map((one) => `        ${one}`)],
+    );
   await expect(`${played.join('\n')}\n`).toMatchFileSnapshot(fileURLToPath(file));
 });
 
@@ -39,9 +41,19 @@ function createReplay(): (line: string) => readonly string[] {
   let members: readonly Did[] = [];
   const entries: Envelope[] = [];
 
-  function toInputs(atMs: number, command: string, from: Did, fields: Record<string, never>): RequesterInput[] {
+  function toInputs(
+    atMs: number,
+    command: string,
+    from: Did,
+    fields: Record<string, never>,
+  ): RequesterInput[] {
     const post = (author: Did, entry: object): RequesterInput => {
-      entries.push({ id: `entry-${String(entries.length).padStart(2, '0')}`, from: author, at: atMs, ...entry } as Envelope);
+      entries.push({
+        id: `entry-${String(entries.length).padStart(2, '0')}`,
+        from: author,
+        at: atMs,
+        ...entry,
+      } as unknown as Envelope);
       return { type: 'space-changed', atMs, view: viewJob(entries), members };
     };
     switch (command) {
@@ -49,7 +61,12 @@ function createReplay(): (line: string) => readonly string[] {
         machine = new RequesterMachine({ self, deadlineAtMs: 3_600_000, ...fields });
         return [{ type: 'request-sent', atMs }];
       case 'offer': {
-        const message = { from, name: from, confidence: 0.8, ...fields } as unknown as EnvelopeOf<'capability_match'>;
+        const message = {
+          from,
+          name: from,
+          confidence: 0.8,
+          ...fields,
+        } as unknown as EnvelopeOf<'capability_match'>;
         return [{ type: 'offer', atMs, offer: readOffer(message) }];
       }
       case 'message':
@@ -59,8 +76,15 @@ function createReplay(): (line: string) => readonly string[] {
         const considered = [...machine.bidding.offers.keys()];
         members = [self, ...Object.values<Did[]>(providers).flat()];
         const requirements = [...Object.keys(providers), ...open].map((id) => ({ id, text: id }));
-        const goal = post(self, { type: 'broadcast', query: '', requirements, context: { team: { providers } } });
-        return [goal, { type: 'team-formed', atMs, considered, hiring }];
+        const goal = post(self, {
+          type: 'broadcast',
+          query: '',
+          requirements,
+          context: { team: { providers } },
+        });
+        return machine.phase === 'forming'
+          ? [goal, { type: 'team-formed', atMs, considered, hiring }]
+          : [goal];
       }
       case 'note':
         return [post(from, jobMessage('goal', fields))];
@@ -72,7 +96,10 @@ function createReplay(): (line: string) => readonly string[] {
       case 'cancel':
         return [{ type: 'cancelled', atMs }];
       default:
-        expect([command, atMs], 'a timer fires when the machine has asked for it').toEqual(['timer', dueAtMs]);
+        expect([command, atMs], 'a timer fires when the machine has asked for it').toEqual([
+          'timer',
+          dueAtMs,
+        ]);
         return [{ type: 'timer-fired', atMs, timer: requesterTimer }];
     }
   }
@@ -98,7 +125,11 @@ function describeEffect(effect: RequesterEffect): string {
     case 'keep-open':
       return `keep-open ${effect.about.join(' ')}`;
     case 'end':
-      return [`end ${effect.over.end}`, ...effect.over.unmet.map(({ id }) => `unmet: ${id}`), ...effect.troubles].join('; ');
+      return [
+        `end ${effect.over.end}`,
+        ...effect.over.unmet.map(({ id }) => `unmet: ${id}`),
+        ...effect.troubles,
+      ].join('; ');
     default:
       return effect.type;
   }

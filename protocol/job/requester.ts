@@ -209,7 +209,8 @@ export class RequesterMachine implements Machine<RequesterInput, RequesterEffect
     const isBidder = (did: Did) => did === this.#init.self || providers.get(teamAnswer.id)?.includes(did);
     return (
       !isReviewRequired &&
-      team.plan?.reviewer === undefined &&
+      // After a vote, the quiet period lets the certificate reach every voter.
+      (team.plan?.reviewer ?? team.poll) === undefined &&
       requirements.every(({ id }) => id === teamAnswer.id) &&
       this.#space!.members.every(isBidder)
     );

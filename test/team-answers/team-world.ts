@@ -1,5 +1,6 @@
 /** LLM agents on three full peers in virtual time, so that each call can take as long as a slow model's: 2 to 90 s. */
 
+import { expect } from 'vitest';
 import {
   type Agent,
   type AskInit,
@@ -13,6 +14,7 @@ import {
 } from '../../client/index.ts';
 import type { ModelRequest } from '../../client/llm/index.ts';
 import type { MeshPeerInit } from '../../node/runtime/mesh-peer.ts';
+import { findJobMessageFault } from '../../protocol/job/messages.ts';
 import { addressOfPlace } from '../../sim/programs/virtual-network.ts';
 import { type FlowWorld, inFlowWorld, pass } from '../workflows/flow-world.ts';
 
@@ -44,21 +46,41 @@ export type TeamWorld = Awaited<ReturnType<typeof startTeam>>;
 const delaysMs = [2_000, 90_000, 31_000, 7_000, 55_000];
 const kinds = { plan: 'plan', choice: 'ballot', verdict: 'review', notes: 'notes' } as const;
 
-export function inTeamWorld(init: TeamWorldInit, play: (team: TeamWorld) => Promise<void>): Promise<void> {
+/** Also checks every job message of the run against the strict schema. */
+export async function inTeamWorld(
+  init: TeamWorldInit,
+  play: (team: TeamWorld) => Promise<void>,
+): Promise<void> {
   const { nodeCount = 3, peers = {}, seed = 1 } = init;
-  return inFlowWorld(async (world) => play(await startTeam(world, init)), {
+  const faults: string[] = [];
+  await inFlowWorld(async (world) => play(await startTeam(world, init, faults)), {
     nodeCount,
     peers,
     seed,
     msMax: 36_000_000,
   });
+  expect(faults).toEqual([]);
 }
 
-async function startTeam(world: FlowWorld, { roles, reply, delayMs, nodeCount = 3 }: TeamWorldInit) {
+async function startTeam(
+  world: FlowWorld,
+  { roles, reply, delayMs, nodeCount = 3 }: TeamWorldInit,
+  faults: string[],
+) {
   const calls: Call[] = [];
   const agents = new Map<string, Agent>();
   const stops = new Map<string, () => void>();
   const problems: string[] = [];
+
+  function checkMessages(agent: Agent): void {
+    agent.on('sent', (message) => {
+      const isJobMessage =
+        message.type === 'progress' && message.fencing === 0 && message.content !== undefined;
+      const fault = isJobMessage ? findJobMessageFault(message.content) : undefined;
+      if (fault !== undefined) faults.push(`${agent.name}: ${fault}`);
+    });
+  }
+  checkMessages(world.owner);
 
   async function callModel(by: string, request: ModelRequest) {
     const [field] = Object.keys(request.schema?.properties ?? {});
@@ -83,6 +105,7 @@ async function startTeam(world: FlowWorld, { roles, reply, delayMs, nodeCount = 
     const key = await createAgentKey();
     const agent = await connectAgent({ nodes, name, key, capabilities: [{ text: role.can }], threshold: 0 });
     const models = [{ name: 'scripted', call: (request: ModelRequest) => callModel(name, request) }];
+    checkMessages(agent);
     agents.set(name, agent);
     stops.set(
       name,

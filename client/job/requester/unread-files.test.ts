@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { describeReads, findUnread, readReads } from './unread-files.ts';
+import { describeReads } from '../../../protocol/job/offer.ts';
+import { findUnread } from './unread-files.ts';
 
 const file = (name: string, digit: string) => ({
   name,
@@ -9,7 +10,7 @@ const file = (name: string, digit: string) => ({
 });
 const photo = file('photo.png', 'a');
 const table = file('t.csv', 'b');
-const reader = { reads: readReads(describeReads([table])) };
+const reader = describeReads([table]);
 
 test('a file that no offer covers is reported, and the job does not start if it is the only one', () => {
   expect(findUnread([table], [reader])).toBeUndefined();
@@ -20,6 +21,6 @@ test('a file that no offer covers is reported, and the job does not start if it 
 });
 
 test('an agent that does not say what it reads may read anything', () => {
-  expect(findUnread([photo], [reader, { reads: readReads(undefined) }])).toBeUndefined();
+  expect(findUnread([photo], [reader, { reads: undefined }])).toBeUndefined();
   expect(findUnread([photo], [])).toBeUndefined();
 });

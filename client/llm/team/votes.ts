@@ -9,6 +9,7 @@ import { singleBallotForm } from '../answers.ts';
 import { groupAnswers } from './group-answers.ts';
 import { type Member, postNote, report, teamOf, think, untilSpace } from './member.ts';
 import { describeBackground, userWords } from './prompts.ts';
+import { readMissing } from './write-answer.ts';
 
 /** Every ballot needs two options, also when all members agree. */
 const noneOfThese = 'none of these';
@@ -38,7 +39,8 @@ interface Stated {
  * reads all answers first, because different words may mean the same.
  */
 export function pollAnswers(member: Member, answers: readonly Stated[]): Poll {
-  const lastLine = ({ evidence }: Stated) => oneLine(evidence.text.trim().split('\n').at(-1)!, 200);
+  const lastLine = ({ evidence }: Stated) =>
+    oneLine(readMissing(evidence.text).text.trim().split('\n').at(-1)!, 200);
   const groups = groupAnswers(member.job.space.view().goal, answers, lastLine);
   const options = groups.map((group) => ({
     label: lastLine(group[0]!) || '…',
