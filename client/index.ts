@@ -127,7 +127,10 @@ export {
 } from './detached/index.ts';
 export {
   citePassage,
+  type DocumentFilter,
   type DocumentSource,
+  findLinks,
+  type LinksResult,
   type Passage,
   type SearchInit,
   type SearchResult,

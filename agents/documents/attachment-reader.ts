@@ -2,7 +2,7 @@
 import type { AttachmentReader } from '../../client/documents/index.ts';
 import { extractDocument } from './extract/extract-document.ts';
 import { PassageIndex } from './passage-index.ts';
-import { scoreInSpace } from './score-passage.ts';
+import { searchPassages } from './search/search-passages.ts';
 
 /** It searches by words: embedding a long file would take longer than the question is worth. */
 export const attachmentReader: AttachmentReader = {
@@ -11,7 +11,7 @@ export const attachmentReader: AttachmentReader = {
     const index = new PassageIndex(':memory:');
     try {
       index.put('', '', { excerpts, unread: [] });
-      return index.search(query, undefined, 10, scoreInSpace(undefined));
+      return await searchPassages(index, query);
     } finally {
       index.close();
     }

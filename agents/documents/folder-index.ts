@@ -1,26 +1,38 @@
 /** Keeps the index of a folder current: reads what changed, embeds it in the background, and watches for edits. */
 import { constants, type FSWatcher, watch } from 'node:fs';
 import { readFile } from 'node:fs/promises';
-import { setTimeout as sleep } from 'node:timers/promises';
+import { setTimeout as sleep, setImmediate as yieldTurn } from 'node:timers/promises';
 import { reasonOf } from '../../client/connection/index.ts';
-import type { ScoredExcerpt } from '../../client/documents/index.ts';
-import { type Extracted, tooLargeReason, type UnreadFile } from '../../client/documents/index.ts';
+import {
+  type Extracted,
+  type ScoredExcerpt,
+  type SourceSearchInit,
+  tooLargeReason,
+  type UnreadFile,
+} from '../../client/documents/index.ts';
 import { quantizeDense } from '../../discovery/embed/index.ts';
 import { extractDocument } from './extract/extract-document.ts';
 import { extractionLimits, extractionVersion } from './extract/extracted.ts';
 import { type ListedFile, listFolder } from './list-folder.ts';
 import type { PassageIndex } from './passage-index.ts';
-import { scoreInSpace } from './score-passage.ts';
+import { searchPassages } from './search/search-passages.ts';
+import { importEarlierIndex, isStillValid } from './upgrade-index.ts';
 
 export interface PassageEmbedder {
   readonly space: string;
   readonly dimensions: number;
   embedAll(texts: readonly string[]): Promise<readonly Float32Array[]>;
+  /** The same for a long backlog: it uses idle cores, and lets queries go first. */
+  embedInBackground(texts: readonly string[]): Promise<readonly Float32Array[]>;
 }
 
 export interface FolderIndexInit {
   readonly folder: string;
   readonly index: PassageIndex;
+  /** Where release 0.3.0 kept the index. If that file exists, it is imported and deleted. */
+  readonly earlierIndex?: string;
+  /** @default extractDocument */
+  readonly extract?: typeof extractDocument | undefined;
   /** Without it, and until it resolves, search works by words. It is tried again after a failure. */
   readonly openEmbedder?: ((signal: AbortSignal) => Promise<PassageEmbedder>) | undefined;
   /** The index has caught up with the folder's text, or with its embeddings. */
@@ -36,7 +48,11 @@ const pollMs = { watched: 60_000, unwatched: 3_000 };
 const embedderRetryMs = 60_000;
 /** A search waits this long for its query's embedding, and then uses words alone. */
 const queryMs = 3_000;
-const batchSize = 32;
+const batchSize = 64;
+/** Fewer passages are not worth starting further processes. */
+const backlogMin = 256;
+/** Part of each file's stamp. Increase the first number when the index must derive its tables again. */
+const version = `2.${extractionVersion}`;
 
 export class FolderIndex {
   readonly #init: FolderIndexInit;
@@ -45,10 +61,16 @@ export class FolderIndex {
   readonly #running: Promise<unknown>;
   readonly #reported = new Set<string>();
   readonly #firstRead = Promise.withResolvers<void>();
+  readonly #startMs = performance.now();
   #wakeReader = Promise.withResolvers<void>();
   #wakeEmbedder = Promise.withResolvers<void>();
   #embedder: PassageEmbedder | undefined;
   #hasRead = false;
+  #isReading = true;
+  /** False while the index may hold text that must not be served any more. */
+  #isChecked = false;
+  /** Files that are listed and not searchable yet. */
+  pendingCount = 0;
   /** True once the embedding model has failed to open or to answer. */
   hasEmbedderFailed = false;
   /** The files that the last scan could not read. */
@@ -61,24 +83,33 @@ export class FolderIndex {
 
   /** The embedding space, once nearly every passage has a vector in it: an edit does not take it away. */
   get space(): string | undefined {
-    const { index } = this.#init;
-    return index.embeddedCount >= 0.95 * index.size ? this.#embedder?.space : undefined;
+    const { usable, total } = this.#init.index.vectors.count();
+    return usable >= 0.95 * total ? this.#embedder?.space : undefined;
   }
 
-  async search(query: string, limit: number): Promise<readonly ScoredExcerpt[]> {
-    // The stored index may hold files that were deleted or ignored since, or hidden content that an older version read.
-    if (!this.#hasRead)
+  /** While a large folder is read for the first time, it searches the files that are done. See `pendingCount`. */
+  async search(query: string, init: SourceSearchInit = {}): Promise<readonly ScoredExcerpt[]> {
+    if (
+      !this.#hasRead &&
+      (!this.#isChecked || this.pendingCount > 0) &&
+      performance.now() < this.#startMs + queryMs
+    )
       await Promise.race([this.#firstRead.promise, sleep(queryMs, undefined, { ref: false })]);
-    if (!this.#hasRead) throw new Error('it is still reading its documents');
-    const embedded = this.#embedder?.embedAll([query]).catch((error: unknown) => this.#reportEmbedder(error));
-    const [vector] =
-      (embedded && (await Promise.race([embedded, sleep(queryMs, undefined, { ref: false })]))) ?? [];
-    return this.#init.index.search(
-      query,
-      vector && quantizeDense(vector),
-      limit,
-      scoreInSpace(this.#embedder?.space),
-    );
+    this.#assertChecked();
+    return searchPassages(this.#init.index, query, init, async (text) => {
+      const embedded = this.#embedder
+        ?.embedAll([text])
+        .catch((error: unknown) => this.#reportEmbedder(error));
+      const [vector] =
+        (embedded && (await Promise.race([embedded, sleep(queryMs, undefined, { ref: false })]))) ?? [];
+      return vector && quantizeDense(vector);
+    });
+  }
+
+  /** The index, for reading. It throws until files that were deleted or changed since the last run are removed. */
+  get index(): PassageIndex {
+    this.#assertChecked();
+    return this.#init.index;
   }
 
   /** Afterwards the caller may close the index. */
@@ -88,6 +119,10 @@ export class FolderIndex {
     this.#wakeEmbedder.resolve();
     await this.#running;
     for (const watcher of this.#watchers.values()) watcher.close();
+  }
+
+  #assertChecked(): void {
+    if (!this.#isChecked) throw new Error('it is still reading its documents');
   }
 
   async #keepReading(): Promise<void> {
@@ -110,28 +145,68 @@ export class FolderIndex {
     await Promise.resolve();
     const { files, folders, unread } = listFolder(folder);
     const isWatched = this.#watch(folders);
+    if (!this.#isChecked) await this.#checkStored(files);
     const stamps = index.stamps();
     const present = new Set(files.map(({ file }) => file));
     const removed = [...stamps.keys()].filter((file) => !present.has(file));
+    // New and edited files come before those that only need a newer reader, and recent files before old ones.
+    const isUpgrade = (listed: ListedFile) => Number(isStillValid(stamps.get(listed.file), listed));
     const changed = files
-      .map((listed) => ({ ...listed, stamp: `${extractionVersion} ${listed.stamp}` }))
-      .filter(({ file, stamp }) => stamps.get(file) !== stamp);
+      .filter(({ file, stamp }) => stamps.get(file) !== `${version} ${stamp}`)
+      .sort((a, b) => isUpgrade(a) - isUpgrade(b) || b.modifiedAtMs - a.modifiedAtMs);
     for (const file of removed) index.remove(file);
+    this.pendingCount = changed.filter(({ file }) => !stamps.has(file)).length;
+    this.#isReading = changed.length > 0;
     for (const [at, listed] of changed.entries()) {
       if (this.#stopped.signal.aborted) return false;
-      index.put(listed.file, listed.stamp, await extractListed(listed));
+      index.put(
+        listed.file,
+        `${version} ${listed.stamp}`,
+        await extractListed(listed, this.#init.extract),
+        listed,
+      );
+      if (!stamps.has(listed.file)) this.pendingCount -= 1;
       onProgress('reading', at + 1, changed.length);
+      if (at < changed.length - 1) this.#wakeEmbedder.resolve();
     }
+    this.#isReading = false;
     const notices = [...unread, ...index.unread()];
     // Only the owner learns that a file has hidden content.
     this.unread = notices.filter((notice) => !('isHidden' in notice));
     for (const { file, reason } of notices) this.#report(`${file} ${reason}.`);
     if (this.#hasRead && removed.length + changed.length === 0) return isWatched;
+    index.vectors.prune();
     this.#hasRead = true;
     this.#firstRead.resolve();
     this.#wakeEmbedder.resolve();
     onChange();
     return isWatched;
+  }
+
+  /** The stored index may hold files that were deleted, changed or ignored since the last run. */
+  async #checkStored(files: readonly ListedFile[]): Promise<void> {
+    const { index, earlierIndex } = this.#init;
+    const listed = new Map(files.map((one) => [one.file, one]));
+    for (const [file, stamp] of index.stamps())
+      if (!isStillValid(stamp, listed.get(file))) index.remove(file);
+    this.#isChecked = true;
+    this.pendingCount = files.length - index.stamps().size;
+    try {
+      for (const _ of earlierIndex === undefined ? [] : importEarlierIndex(earlierIndex, index, listed)) {
+        this.pendingCount -= 1;
+        await yieldTurn();
+        if (this.#stopped.signal.aborted) return;
+      }
+    } catch (error) {
+      this.#report(
+        `cannot use the index of its earlier release, and reads all files again: ${reasonOf(error)}`,
+      );
+    }
+  }
+
+  /** Whether every listed file has been read at least once. */
+  get hasRead(): boolean {
+    return this.#hasRead;
   }
 
   #watch(folders: readonly string[]): boolean {
@@ -165,11 +240,12 @@ export class FolderIndex {
       try {
         if (this.#embedder === undefined) {
           const opened = await openEmbedder(signal);
-          index.useSpace(opened.space, opened.dimensions);
+          index.vectors.setSpace(opened.space);
+          index.vectors.load(opened.dimensions);
           this.#embedder = opened;
           if (this.#hasRead && this.space !== undefined) this.#init.onChange();
         }
-        if (this.#hasRead) await this.#embedMissing(this.#embedder);
+        if (this.#isChecked) await this.#embedMissing(this.#embedder);
         await this.#wakeEmbedder.promise;
       } catch (error) {
         this.#reportEmbedder(error);
@@ -183,14 +259,19 @@ export class FolderIndex {
 
   async #embedMissing(embedder: PassageEmbedder): Promise<void> {
     const { index, onProgress, onChange } = this.#init;
-    if (index.unembedded(1).length === 0) return;
+    let { waiting, total } = index.vectors.count();
+    if (waiting === 0) return;
+    let isBacklog = false;
     for (let batch = index.unembedded(batchSize); batch.length > 0; batch = index.unembedded(batchSize)) {
-      const vectors = await embedder.embedAll(batch.map(({ text }) => text));
+      isBacklog ||= waiting >= backlogMin;
+      const texts = batch.map(({ text }) => text);
+      const vectors = await (isBacklog ? embedder.embedInBackground(texts) : embedder.embedAll(texts));
       if (this.#stopped.signal.aborted) return;
-      index.setVectors(batch.map(({ id }, at) => [id, quantizeDense(vectors[at]!)]));
-      onProgress('embedding', index.embeddedCount, index.size);
+      index.vectors.set(batch.map(({ id }, at) => [id, quantizeDense(vectors[at]!)]));
+      ({ waiting, total } = index.vectors.count());
+      if (!this.#isReading) onProgress('embedding', total - waiting, total);
     }
-    onChange();
+    if (this.#hasRead && !this.#isReading) onChange();
   }
 
   #reportEmbedder(error: unknown): undefined {
@@ -208,12 +289,15 @@ export class FolderIndex {
   }
 }
 
-async function extractListed({ file, path, bytes }: ListedFile): Promise<Extracted> {
+async function extractListed(
+  { file, path, bytes }: ListedFile,
+  extract = extractDocument,
+): Promise<Extracted> {
   const unreadable = (reason: string) => ({ excerpts: [], unread: [{ file, reason }] });
   if (bytes > extractionLimits.fileBytesMax) return unreadable(tooLargeReason);
   // The file may have been replaced by a link or a pipe since it was listed.
   return readFile(path, { flag: constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK }).then(
-    (content) => extractDocument(file, content, { skipsHidden: true }),
+    (content) => extract(file, content, { skipsHidden: true }),
     (error: NodeJS.ErrnoException) => unreadable(`cannot be read (${error.code})`),
   );
 }

@@ -10,6 +10,7 @@ export interface ListedFile {
   readonly file: string;
   readonly path: string;
   readonly bytes: number;
+  readonly modifiedAtMs: number;
   /** Changes whenever the file does. */
   readonly stamp: string;
 }
@@ -33,13 +34,17 @@ export function listFolder(given: string, filesMax = Number.POSITIVE_INFINITY): 
 
   function visit(folder: string, inherited: readonly IgnoreFile[]): void {
     const entries = readdirSync(folder, { withFileTypes: true });
-    const hasOwn = entries.some(({ name }) => name === '.gitignore');
-    const ignores = hasOwn ? [...inherited, readIgnoreFile(folder)] : inherited;
+    const names = new Set(entries.map(({ name }) => name));
+    const ignores = names.has('.gitignore') ? [...inherited, readIgnoreFile(folder)] : inherited;
     listing.folders.push(folder);
     for (const entry of entries) {
       const path = join(folder, entry.name);
-      // Office programs lock an open document with a file called `~$name`.
-      if (/^(\.|~\$)/.test(entry.name) || isIgnored(path, entry.isDirectory(), ignores)) continue;
+      if (
+        entry.name.startsWith('.') ||
+        (!entry.isDirectory() && isEditorFile(entry.name, names)) ||
+        isIgnored(path, entry.isDirectory(), ignores)
+      )
+        continue;
       attempt(path, () => add(path, ignores));
     }
   }
@@ -49,7 +54,13 @@ export function listFolder(given: string, filesMax = Number.POSITIVE_INFINITY): 
     const file = relativeName(root, path);
     if (info.isDirectory()) visit(path, ignores);
     else if (info.isFile())
-      listing.files.push({ file, path, bytes: info.size, stamp: `${info.size} ${info.ctimeMs}` });
+      listing.files.push({
+        file,
+        path,
+        bytes: info.size,
+        modifiedAtMs: info.mtimeMs,
+        stamp: `${info.size} ${info.ctimeMs}`,
+      });
     else if (!info.isSymbolicLink()) listing.unread.push({ file, reason: 'is not a regular file' });
     else {
       // The target of a link inside the folder is listed under its own name.
@@ -73,6 +84,12 @@ export function listFolder(given: string, filesMax = Number.POSITIVE_INFINITY): 
 
   attempt(root, () => visit(root, readOuterIgnores(root)));
   return listing;
+}
+
+/** Lock files and automatic backups. A file such as `plan.md.bak` counts only beside its original. */
+function isEditorFile(name: string, siblings: ReadonlySet<string>): boolean {
+  const original = /^(.+)\.(bak|orig|old|save|tmp)$/i.exec(name)?.[1];
+  return /^~\$|^~.*\.tmp$|~$|^#.*#$|\.(sw[op]|wbk|xlk|asd)$/i.test(name) || siblings.has(original ?? '');
 }
 
 const relativeName = (from: string, path: string) => relative(from, path).replaceAll(sep, '/');

@@ -1,287 +1,299 @@
-/** The passages of one owner in SQLite, for hybrid search: FTS5 finds words, and an exact scan finds embeddings. */
+/** The passages of one owner in SQLite, with a full-text index (FTS5), their embeddings and the names that they mention. */
 import { hash } from 'node:crypto';
 import { basename, extname } from 'node:path';
-import { DatabaseSync } from 'node:sqlite';
-import {
-  type Excerpt,
-  type Extracted,
-  findTitlesIn,
-  type ScoredExcerpt,
-  titleBonus,
-  type UnreadFile,
-} from '../../client/documents/index.ts';
-import { compareQuantized } from '../../discovery/embed/index.ts';
-import { FlatVectorIndex } from '../../discovery/vector-index.ts';
-import { listQueryTerms, toIndexText } from './words.ts';
+import { type Excerpt, type Extracted, noticesMax, type UnreadFile } from '../../client/documents/index.ts';
+import { Database } from './search/database.ts';
+import { findFurniture } from './search/find-furniture.ts';
+import { NameIndex } from './search/name-index.ts';
+import { PassageVectors, toEmbeddedText, vectorKeyOf } from './search/passage-vectors.ts';
+import { toIndexText, tokenizer } from './search/words.ts';
 
+/** A document is a run of passages with the same file, title and date. Its passages have consecutive ids. */
 const schema = `
   PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL;
-  CREATE TABLE IF NOT EXISTS settings (name TEXT PRIMARY KEY, value TEXT);
-  CREATE TABLE IF NOT EXISTS files (source TEXT PRIMARY KEY, stamp TEXT, digest TEXT, unread TEXT);
+  CREATE TABLE IF NOT EXISTS files (source TEXT PRIMARY KEY, stamp TEXT, digest TEXT, unread TEXT, bytes INT);
+  CREATE TABLE IF NOT EXISTS documents (
+    id INTEGER PRIMARY KEY AUTOINCREMENT, source TEXT, file TEXT, title TEXT, date TEXT, notices TEXT,
+    firstId INT, lastId INT);
+  CREATE INDEX IF NOT EXISTS documents_by_source ON documents (source);
+  CREATE INDEX IF NOT EXISTS documents_by_file ON documents (file);
   CREATE TABLE IF NOT EXISTS passages (
-    id INTEGER PRIMARY KEY AUTOINCREMENT, source TEXT, file TEXT, page INT, heading TEXT, line INT, text TEXT, vector BLOB);
-  CREATE INDEX IF NOT EXISTS by_source ON passages (source);
-  CREATE INDEX IF NOT EXISTS unembedded ON passages (id) WHERE vector IS NULL;
-  CREATE VIRTUAL TABLE IF NOT EXISTS words USING fts5(
-    text, content = '', contentless_delete = 1, tokenize = 'porter unicode61 remove_diacritics 2');`;
-
-/** Candidates from each of the two searches. */
-const candidatesMax = 50;
-const termsMax = 48;
-/** BM25 ranks by the rarest terms, up to this many matches. Commoner terms still count in the final score. */
-const rankedMatchesMax = 5_000;
+    id INTEGER PRIMARY KEY AUTOINCREMENT, document INT, vector INT, sectionVector INT, wording INT,
+    page INT, heading TEXT, parents TEXT, line INT, isRecognised INT, text TEXT);
+  CREATE INDEX IF NOT EXISTS passages_by_document ON passages (document, vector);
+  CREATE INDEX IF NOT EXISTS passages_by_vector ON passages (vector, document);
+  CREATE VIRTUAL TABLE IF NOT EXISTS words USING fts5(text, content = '', contentless_delete = 1, ${tokenizer});
+  CREATE VIRTUAL TABLE IF NOT EXISTS covers USING fts5(name, cover, content = '', contentless_delete = 1, ${tokenizer});`;
+const selectRows =
+  'SELECT passages.*, file, title, date, notices FROM passages JOIN documents ON documents.id = document';
+/** The start of a long document says what it is, such as whose report for which period. */
+const coverChars = 1_000;
+/** A document with fewer passages is identified by its name alone. */
+export const longDocumentMin = 16;
 
 interface Row {
   readonly id: number;
+  readonly document: number;
+  readonly vector: number | null;
+  readonly sectionVector: number | null;
   readonly file: string;
+  readonly title: string;
+  readonly date: string | null;
+  readonly notices: string;
   readonly page: number | null;
   readonly heading: string | null;
+  readonly parents: string | null;
   readonly line: number | null;
+  readonly isRecognised: number;
   readonly text: string;
-  readonly vector: Uint8Array | null;
 }
 
-export interface IndexedPassage {
-  readonly id: number;
-  /** The text that is embedded: the passage's heading and its text. */
-  readonly text: string;
-  readonly vector: Int8Array | undefined;
+export interface StoredPassage extends Pick<Row, 'id' | 'document' | 'vector' | 'sectionVector'> {
+  readonly excerpt: Excerpt & { readonly notices?: readonly string[] };
 }
 
-/** Combines the share of the query's words that a passage has with the cosine of their embeddings, if there are any. */
-export type ScorePassage = (coverage: number, similarity: number | undefined) => number;
+export interface IndexedFile {
+  readonly file: string;
+  readonly title: string;
+  readonly date?: string | undefined;
+  /** The size of the file, or of the archive that holds it. */
+  readonly bytes: number;
+  readonly passageCount: number;
+}
+
+export interface FileFacts {
+  readonly bytes?: number;
+  /** Recent files are embedded first. It also gives the date of a document that states none. */
+  readonly modifiedAtMs?: number;
+  /** For each excerpt, a vector to use until its own is computed. */
+  readonly provisional?: readonly (Uint8Array | null)[];
+}
 
 export class PassageIndex {
-  readonly #db: DatabaseSync;
-  readonly #statements = new Map<string, ReturnType<DatabaseSync['prepare']>>();
-  #vectors: FlatVectorIndex<number> | undefined;
-  #size: number;
+  readonly db: Database;
+  readonly vectors: PassageVectors;
+  readonly names: NameIndex;
+  #size: number | undefined;
 
   /** `file` may be `:memory:`. */
   constructor(file: string) {
-    this.#db = new DatabaseSync(file);
-    this.#db.exec(schema);
-    this.#size = this.#count('SELECT count(*) FROM passages');
+    this.db = new Database(file, schema);
+    this.vectors = new PassageVectors(this.db);
+    this.names = new NameIndex(this.db);
   }
 
+  /** The number of passages, including copies and page furniture. */
   get size(): number {
+    this.#size ??= this.db.count('SELECT total(lastId - firstId + 1) FROM documents');
     return this.#size;
   }
 
   /** The stamp of every indexed file. */
   stamps(): ReadonlyMap<string, string> {
-    const rows = this.#all<{ source: string; stamp: string }>('SELECT source, stamp FROM files');
+    const rows = this.db.all<{ source: string; stamp: string }>('SELECT source, stamp FROM files');
     return new Map(rows.map(({ source, stamp }) => [source, stamp]));
   }
 
-  /** The files that have passages. Each entry of an archive counts as a file. */
+  /** The files that have passages, by name. Each entry of an archive counts as a file. */
+  list(): readonly IndexedFile[] {
+    const rows = this.db.all<IndexedFile>(
+      `SELECT file, title, max(date) AS date, bytes, sum(lastId - firstId + 1) AS passageCount
+       FROM documents JOIN files USING (source) GROUP BY file ORDER BY file`,
+    );
+    return rows.map((row) => ({ ...row, date: row.date ?? undefined }));
+  }
+
   files(): readonly string[] {
-    return this.#all<{ file: string }>('SELECT DISTINCT file FROM passages').map(({ file }) => file);
+    return this.list().map(({ file }) => file);
+  }
+
+  /** All passages of a file in the order of the document, including copies and page furniture. */
+  read(file: string): readonly StoredPassage['excerpt'][] {
+    return this.db
+      .all<Row>(`${selectRows} WHERE file = ? ORDER BY passages.id`, file)
+      .map((row) => toStored(row).excerpt);
+  }
+
+  /** The passages with these ids, in the same order. */
+  get(ids: readonly number[]): readonly StoredPassage[] {
+    const sql = `${selectRows} JOIN json_each(?) AS wanted ON wanted.value = passages.id ORDER BY wanted.key`;
+    return this.db.all<Row>(sql, JSON.stringify(ids)).map(toStored);
   }
 
   /** A digest of all indexed text. */
   version(): string {
-    return hash('sha256', JSON.stringify(this.#all('SELECT digest FROM files ORDER BY source'))).slice(0, 12);
+    return hash('sha256', JSON.stringify(this.db.all('SELECT digest FROM files ORDER BY source'))).slice(
+      0,
+      12,
+    );
   }
 
   unread(): readonly UnreadFile[] {
-    const rows = this.#all<{ unread: string }>(
+    const rows = this.db.all<{ unread: string }>(
       "SELECT unread FROM files WHERE unread != '[]' ORDER BY source",
     );
     return rows.flatMap(({ unread }) => JSON.parse(unread));
   }
 
-  /** Replaces a file's passages. Those whose text is unchanged keep their vectors. */
-  put(source: string, stamp: string, { excerpts, unread }: Extracted): void {
-    this.#inTransaction(() => {
-      const before = this.#all<Row>('SELECT * FROM passages WHERE source = ?', source);
-      const vectors = new Map(before.map((row) => [withContext(row), row.vector]));
+  /** Replaces a file's passages. A text that the index knows keeps its vector. */
+  put(source: string, stamp: string, { excerpts, unread }: Extracted, facts: FileFacts = {}): void {
+    this.db.inTransaction(() => {
+      const provisional = facts.provisional ?? this.#findProvisional(source, excerpts);
       this.#delete(source);
       const digest = hash('sha256', JSON.stringify(excerpts));
-      this.#run('INSERT INTO files VALUES (?, ?, ?, ?)', source, stamp, digest, JSON.stringify(unread));
-      for (const excerpt of excerpts) {
-        const { file, page = null, heading = null, line = null, text } = excerpt;
-        const vector = vectors.get(withContext(excerpt)) ?? null;
-        const insert = 'INSERT INTO passages VALUES (NULL, ?, ?, ?, ?, ?, ?, ?)';
-        const id = this.#run(insert, source, file, page, heading, line, text, vector);
-        this.#run(
-          'INSERT INTO words (rowid, text) VALUES (?, ?)',
-          id,
-          toIndexText(`${file}\n${heading ?? ''}\n${text}`),
-        );
-        if (vector !== null) this.#vectors?.set(`${id}`, toVector(vector), id);
+      const insert = 'INSERT INTO files VALUES (?, ?, ?, ?, ?)';
+      this.db.run(insert, source, stamp, digest, JSON.stringify(unread), facts.bytes ?? 0);
+      // Only the owner learns that a file has hidden content.
+      const notices = Map.groupBy(
+        unread.filter((one) => !('isHidden' in one)),
+        ({ file }) => file,
+      );
+      for (let from = 0, to = 0; from < excerpts.length; from = to) {
+        const { file, title, date } = excerpts[from]!;
+        const isSame = (one?: Excerpt) => one?.file === file && one.title === title && one.date === date;
+        while (isSame(excerpts[to])) to++;
+        const reasons = (notices.get(file) ?? []).map(({ reason }) => reason.slice(0, 1_000));
+        this.#addDocument(source, excerpts.slice(from, to), reasons.slice(0, noticesMax), {
+          ...facts,
+          provisional: provisional.slice(from, to),
+        });
       }
-      this.#size += excerpts.length;
     });
   }
 
+  /** The file's vectors stay until `vectors.prune()`, so that a moved file need not be embedded again. */
   remove(source: string): void {
-    this.#inTransaction(() => this.#delete(source));
+    this.db.inTransaction(() => this.#delete(source));
   }
 
-  /** Chooses the embedding model and loads its vectors into memory. Vectors of another model are discarded. */
-  useSpace(space: string, dimensions: number): void {
-    const [stored] = this.#all<{ value: string }>("SELECT value FROM settings WHERE name = 'space'");
-    if (stored?.value !== space)
-      this.#inTransaction(() => {
-        this.#run('UPDATE passages SET vector = NULL');
-        this.#run("REPLACE INTO settings VALUES ('space', ?)", space);
-      });
-    this.#vectors = new FlatVectorIndex(Math.ceil(dimensions / 4) * 4);
-    for (const { id, vector } of this.#prepare(
-      'SELECT id, vector FROM passages WHERE vector NOT NULL',
-    ).iterate())
-      this.#vectors.set(`${id}`, toVector(vector as Uint8Array), id as number);
+  /** The texts to embed next, each with the id of its vector. */
+  unembedded(limit: number): readonly { readonly id: number; readonly text: string }[] {
+    return this.get(this.vectors.listWaiting(limit)).map(({ vector, excerpt }) => ({
+      id: vector!,
+      text: toEmbeddedText(excerpt),
+    }));
   }
 
-  get embeddedCount(): number {
-    return this.#vectors?.size ?? 0;
-  }
-
-  /** The newest first, so that an edit does not wait for a long first run. */
-  unembedded(limit: number): readonly IndexedPassage[] {
-    return this.#all<Row>('SELECT * FROM passages WHERE vector IS NULL ORDER BY id DESC LIMIT ?', limit).map(
-      toIndexed,
+  /** Up to `limit` distinct passages from all over the index. The same index gives the same sample. */
+  sample(limit: number): readonly { readonly text: string; readonly vector: Int8Array | undefined }[] {
+    const ids = this.db.column<number>(
+      'SELECT min(id) FROM passages WHERE vector NOT NULL GROUP BY vector ORDER BY vector * 2654435761 % 4294967296 LIMIT ?',
+      limit,
     );
-  }
-
-  setVectors(vectors: readonly (readonly [id: number, vector: Int8Array])[]): void {
-    this.#inTransaction(() => {
-      for (const [id, vector] of vectors) {
-        const update = this.#prepare('UPDATE passages SET vector = ? WHERE id = ?');
-        // The file may have changed while its passages were embedded.
-        if (update.run(vector, id).changes > 0) this.#vectors?.set(`${id}`, vector, id);
-      }
-    });
-  }
-
-  /** Up to `limit` passages from all over the index. The same index gives the same sample. */
-  sample(limit: number): readonly IndexedPassage[] {
-    const ids = 'SELECT id FROM passages INDEXED BY by_source ORDER BY id * 2654435761 % 4294967296 LIMIT ?';
-    return this.#all<Row>(`SELECT * FROM passages WHERE id IN (${ids}) ORDER BY file, id`, limit).map(
-      toIndexed,
-    );
-  }
-
-  /**
-   * BM25 scores depend on the collection, so they only nominate candidates. The lexical part of the score is the
-   * IDF-weighted share of the query's terms, in which a term that this owner lacks weighs most.
-   */
-  search(
-    query: string,
-    vector: Int8Array | undefined,
-    limit: number,
-    score: ScorePassage,
-  ): readonly ScoredExcerpt[] {
-    const terms = [...listQueryTerms(query)]
-      .slice(0, termsMax)
-      .map(([term, prior]) => {
-        const count = this.#count('SELECT count(*) FROM words WHERE words MATCH ?', `"${term}"`);
-        return { match: `"${term}"`, count, weight: prior * Math.log(1 + (this.#size + 1) / (count + 0.5)) };
-      })
-      .sort((a, b) => a.count - b.count);
-    const present = terms.filter(({ count }) => count > 0);
-    const near = vector && this.#vectors?.search(vector, { limit: candidatesMax });
-    const ids = JSON.stringify([
-      ...new Set([...this.#rankByWords(present), ...(near ?? []).map((hit) => hit.payload)]),
-    ]);
-    const totalWeight = terms.reduce((sum, { weight }) => sum + weight, 0);
-    const coverage = new Map<number, number>();
-    // Scanning a rare term's matches is quicker than seeking each candidate; the unary plus makes SQLite do so.
-    const among = (count: number) =>
-      `SELECT rowid AS id FROM words WHERE words MATCH ? AND ${count < rankedMatchesMax ? '+' : ''}rowid IN (SELECT value FROM json_each(?))`;
-    for (const { match, weight, count } of present)
-      for (const { id } of this.#all<{ id: number }>(among(count), match, ids))
-        coverage.set(id, (coverage.get(id) ?? 0) + weight / totalWeight);
-    const isNamed = findTitlesIn(query);
-    const order = new Map((JSON.parse(ids) as number[]).map((id, at) => [id, at]));
-    return this.#all<Row>('SELECT * FROM passages WHERE id IN (SELECT value FROM json_each(?))', ids)
-      .sort((a, b) => order.get(a.id)! - order.get(b.id)!)
-      .map((row) => {
-        const similarity = vector && row.vector ? compareQuantized(vector, toVector(row.vector)) : undefined;
-        const excerpt = toExcerpt(row);
-        const exact = score(coverage.get(row.id) ?? 0, similarity) + (isNamed(excerpt) ? titleBonus : 0);
-        return { ...excerpt, score: Math.round(Math.max(0, Math.min(1, exact)) * 1_000) / 1_000 };
-      })
-      .sort((a, b) => b.score - a.score)
-      .slice(0, limit);
+    return this.get(ids.toSorted((a, b) => a - b)).map(({ vector, excerpt }) => ({
+      // A title is often the name of a file, which a summary must not reveal without need.
+      text: toEmbeddedText({ ...excerpt, title: excerpt.heading === undefined ? excerpt.title : undefined }),
+      vector: this.vectors.get(vector),
+    }));
   }
 
   close(): void {
-    this.#db.close();
+    this.db.close();
   }
 
-  #rankByWords(
-    rarestFirst: readonly { readonly match: string; readonly count: number }[],
-  ): readonly number[] {
-    let matchCount = 0;
-    const used = rarestFirst.filter(({ count }, at) => {
-      matchCount += count;
-      return at === 0 || matchCount <= rankedMatchesMax;
+  #addDocument(
+    source: string,
+    excerpts: readonly Excerpt[],
+    notices: readonly string[],
+    facts: FileFacts,
+  ): void {
+    const { db } = this;
+    const { modifiedAtMs, provisional } = facts;
+    const first = excerpts[0]!;
+    const { file } = first;
+    const title = (first.title ?? basename(file, extname(file))).slice(0, 1_000);
+    const date = first.date ?? (modifiedAtMs === undefined ? null : toDay(modifiedAtMs));
+    const insert = 'INSERT INTO documents VALUES (NULL, ?, ?, ?, ?, ?, 0, 0)';
+    const document = db.run(insert, source, file, title, date, JSON.stringify(notices));
+    const furniture = findFurniture(excerpts);
+    const sectionVectors = new Map<string, number>();
+    const ids = excerpts.map((excerpt, at) => {
+      const { page = null, heading = null, parentHeadings = [], line = null, text } = excerpt;
+      const section = sectionOf(excerpt);
+      const need = {
+        isSectionStart: !sectionVectors.has(section),
+        modifiedAtMs,
+        provisional: provisional?.[at],
+      };
+      const vector = furniture.has(excerpt)
+        ? null
+        : this.vectors.add(vectorKeyOf({ ...excerpt, title }), need);
+      if (vector !== null && need.isSectionStart) sectionVectors.set(section, vector);
+      const parents = parentHeadings.length === 0 ? null : JSON.stringify(parentHeadings.slice(-8));
+      const wording = hash('sha256', `${parents} ${heading} ${text}`, 'buffer').readUIntBE(0, 6);
+      const id = db.run(
+        'INSERT INTO passages VALUES (NULL, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)',
+        ...[document, vector, sectionVectors.get(section) ?? null, wording],
+        ...[page, heading, parents, line, Number(excerpt.isRecognised ?? false), text],
+      );
+      const indexed = toIndexText([file, first.title, ...parentHeadings, heading, text].join('\n'));
+      if (vector !== null) db.run('INSERT INTO words (rowid, text) VALUES (?, ?)', id, indexed);
+      return id;
     });
-    if (used.length === 0) return [];
-    const ranked = 'SELECT rowid AS id FROM words WHERE words MATCH ? ORDER BY rank LIMIT ?';
-    return this.#all<Row>(ranked, used.map(({ match }) => match).join(' OR '), candidatesMax).map(
-      ({ id }) => id,
+    db.run('UPDATE documents SET firstId = ?, lastId = ? WHERE id = ?', ids[0]!, ids.at(-1)!, document);
+    const start = excerpts.length < longDocumentMin ? [] : excerpts.slice(0, longDocumentMin);
+    const cover = start
+      .map(({ text }) => text)
+      .join('\n')
+      .slice(0, coverChars);
+    db.run(
+      'INSERT INTO covers (rowid, name, cover) VALUES (?, ?, ?)',
+      document,
+      toIndexText(`${file}\n${title}`),
+      toIndexText(`${first.date?.slice(0, 4) ?? ''}\n${cover}`),
+    );
+    this.names.add(
+      document,
+      excerpts.filter((one) => !furniture.has(one)),
     );
   }
 
+  /** While a file is embedded again, each passage borrows the vector of its earlier text, or else of its section. */
+  #findProvisional(source: string, excerpts: readonly Excerpt[]): readonly (Uint8Array | null)[] {
+    const before = this.db.all<Row & { bytes: Uint8Array }>(
+      `SELECT file, page, heading, parents, text, bytes FROM documents JOIN passages ON document = documents.id
+       JOIN vectors ON vectors.id = vector WHERE source = ? AND bytes NOT NULL ORDER BY passages.id DESC`,
+      source,
+    );
+    const byText = new Map(before.map(({ text, bytes }) => [text, bytes]));
+    const byPage = new Map(before.map(({ file, page, bytes }) => [`${page} ${file}`, bytes]));
+    return excerpts.map(({ file, page, text }) => byText.get(text) ?? byPage.get(`${page} ${file}`) ?? null);
+  }
+
   #delete(source: string): void {
-    for (const { id } of this.#all<Row>('DELETE FROM passages WHERE source = ? RETURNING id', source)) {
-      this.#run('DELETE FROM words WHERE rowid = ?', id);
-      this.#vectors?.delete(`${id}`);
-      this.#size -= 1;
+    const { db } = this;
+    for (const document of db.column<number>('DELETE FROM documents WHERE source = ? RETURNING id', source)) {
+      db.run('DELETE FROM words WHERE rowid IN (SELECT id FROM passages WHERE document = ?)', document);
+      db.run('DELETE FROM passages WHERE document = ?', document);
+      db.run('DELETE FROM covers WHERE rowid = ?', document);
+      this.names.remove(document);
     }
-    this.#run('DELETE FROM files WHERE source = ?', source);
-  }
-
-  #inTransaction(write: () => void): void {
-    const size = this.#size;
-    this.#db.exec('BEGIN');
-    try {
-      write();
-      this.#db.exec('COMMIT');
-    } catch (error) {
-      if (this.#db.isTransaction) this.#db.exec('ROLLBACK');
-      this.#size = size;
-      throw error;
-    }
-  }
-
-  #prepare(sql: string) {
-    const statement = this.#statements.get(sql) ?? this.#db.prepare(sql);
-    this.#statements.set(sql, statement);
-    return statement;
-  }
-
-  #all<Result>(sql: string, ...values: readonly (string | number)[]): Result[] {
-    return this.#prepare(sql).all(...values) as Result[];
-  }
-
-  #run(sql: string, ...values: readonly (string | number | Uint8Array | null)[]): number {
-    return Number(this.#prepare(sql).run(...values).lastInsertRowid);
-  }
-
-  #count(sql: string, ...values: readonly string[]): number {
-    return Number(Object.values(this.#prepare(sql).get(...values)!)[0]);
+    db.run('DELETE FROM files WHERE source = ?', source);
+    this.#size = undefined;
   }
 }
 
-const toVector = (bytes: Uint8Array) => new Int8Array(bytes.buffer, bytes.byteOffset, bytes.length);
+const sectionOf = ({ page, parentHeadings, heading }: Excerpt) =>
+  JSON.stringify(page ?? [parentHeadings, heading]);
 
-function toExcerpt({ file, page, heading, line, text }: Row): Excerpt {
-  return { file, ...(page && { page }), ...(heading && { heading }), ...(line && { line }), text };
+/** In the owner's time zone. */
+function toDay(ms: number): string {
+  return new Date(ms - new Date(ms).getTimezoneOffset() * 60_000).toISOString().slice(0, 10);
 }
 
-function toIndexed(row: Row): IndexedPassage {
-  return {
-    id: row.id,
-    text: withContext(row),
-    vector: row.vector === null ? undefined : toVector(row.vector),
+function toStored({ id, document, vector, sectionVector, ...row }: Row): StoredPassage {
+  const { file, page, heading, line, parents, title, date, text } = row;
+  const excerpt = {
+    file,
+    ...(page && { page }),
+    ...(heading && { heading }),
+    ...(line && { line }),
+    ...(parents && { parentHeadings: JSON.parse(parents) as string[] }),
+    title,
+    ...(date && { date }),
+    ...(row.isRecognised === 1 && { isRecognised: true }),
+    ...(row.notices !== '[]' && { notices: JSON.parse(row.notices) as string[] }),
+    text,
   };
-}
-
-/** A paragraph often does not name its subject, but its heading or its file does. */
-function withContext({ file, heading, text }: Row | Excerpt): string {
-  return `${heading ?? basename(file, extname(file)).replaceAll(/[-_]+/g, ' ')}\n${text}`;
+  return { id, document, vector, sectionVector, excerpt };
 }

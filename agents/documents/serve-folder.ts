@@ -20,6 +20,8 @@ export interface Knowledge {
   readonly with?: readonly string[] | undefined;
   /** @default 'words', or 'vectors' for an owner that shares answers only */
   readonly summary?: SummaryKind | undefined;
+  /** An OpenAI-compatible embeddings server, which then receives every passage and query. @default a local model */
+  readonly embeddings?: { readonly url: string; readonly model: string } | undefined;
 }
 
 export interface ServedFolder {
@@ -28,6 +30,8 @@ export interface ServedFolder {
   readonly ready: Promise<void>;
   stop(): Promise<void>;
 }
+
+const earlyAnnouncementMs = 1_000;
 
 /** @throws AmpError AMP-1502 unless `folder` is one */
 export function checkFolder(folder: string): string {
@@ -42,8 +46,8 @@ export function checkFolder(folder: string): string {
 export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowledge): ServedFolder {
   const { agent, store, note, warn, progress } = seat;
   const { share, with: audience, summary: kind = share === 'answers' ? 'vectors' : 'words' } = knowledge;
-  const choice = chooseEmbedder(agent.nodeFeatures ?? []);
-  const index = openIndex(join(seat.folder, 'documents-1.db'), warn);
+  const choice = chooseEmbedder(agent.nodeFeatures ?? [], knowledge.embeddings);
+  const index = openIndex(join(seat.folder, 'documents-2.db'), warn);
   const ready = Promise.withResolvers<void>();
   let version = index.version();
   let announcing = Promise.resolve();
@@ -53,18 +57,35 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
   async function announce(): Promise<void> {
     isQueued = false;
     if (isStopped) return;
-    const { space, unread, hasEmbedderFailed } = folderIndex;
+    const { space, unread, hasEmbedderFailed, hasRead } = folderIndex;
     const hasPassages = index.size > 0;
     const counts = describeShare(index.size, index.files(), unread);
-    announceRecords(agent, store, await describeDocuments(index, { kind, audience, space }));
+    announceRecords(
+      agent,
+      store,
+      await describeDocuments(index, { kind: hasRead ? kind : 'none', audience, space }),
+    );
+    if (!hasRead) return;
     note(`shares ${counts} (${space === undefined ? 'search by words' : `hybrid search, ${space}`})`);
     if (choice.kind === 'builtin' || space !== undefined || hasEmbedderFailed || !hasPassages)
       ready.resolve();
   }
 
+  function onChange(): void {
+    version = index.version();
+    if (!isQueued)
+      announcing = announcing
+        .then(announce)
+        .catch((error) => warn(`cannot announce its documents: ${reasonOf(error)}`));
+    isQueued = true;
+  }
+
+  // Requesters find an owner by its announcement, which must not wait for a long first read.
+  const early = setTimeout(() => folderIndex.hasRead || onChange(), earlyAnnouncementMs);
   const folderIndex = new FolderIndex({
     folder: knowledge.folder,
     index,
+    earlierIndex: join(seat.folder, 'documents-1.db'),
     openEmbedder:
       choice.kind === 'builtin'
         ? undefined
@@ -74,14 +95,7 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
               onProgress: ({ model, bytes, totalBytes }) =>
                 progress?.(`downloads ${model}`, bytes, totalBytes),
             }),
-    onChange() {
-      version = index.version();
-      if (!isQueued)
-        announcing = announcing
-          .then(announce)
-          .catch((error) => warn(`cannot announce its documents: ${reasonOf(error)}`));
-      isQueued = true;
-    },
+    onChange,
     onProgress: (task, done, total) =>
       progress?.(task === 'reading' ? 'reads files' : 'embeds passages', done, total),
     onProblem: warn,
@@ -89,7 +103,9 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
   const source: DocumentSource = {
     share,
     audience,
-    search: (query, { limit = 10 } = {}) => folderIndex.search(query, limit),
+    search: (query, init) => folderIndex.search(query, init),
+    links: (text, limit) => folderIndex.index.names.graph(text, limit),
+    pendingCount: () => folderIndex.pendingCount,
     version: () => version,
     unreadCount: () => folderIndex.unread.length,
   };
@@ -99,6 +115,7 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
     ready: ready.promise,
     async stop() {
       isStopped = true;
+      clearTimeout(early);
       stopServing();
       await folderIndex.stop();
       await announcing;
@@ -124,9 +141,9 @@ function openIndex(file: string, warn: AgentSeat['warn']): PassageIndex {
 
 /**
  * The model of the agent's node, unless the owner's environment names one. Passages are embedded on the owner's machine,
- * and go to a remote service only if that environment says so.
+ * and go to a remote service only if the owner names one.
  */
-function chooseEmbedder(nodeFeatures: readonly string[]): EmbedderChoice {
+function chooseEmbedder(nodeFeatures: readonly string[], server: Knowledge['embeddings']): EmbedderChoice {
   const { env } = process;
   const ofNode = (['builtin', 'multilingual'] as const).find((one) =>
     nodeFeatures.includes(`${embedderFeature}${one}`),
@@ -136,9 +153,9 @@ function chooseEmbedder(nodeFeatures: readonly string[]): EmbedderChoice {
   );
   const keyFile = env.AMPMESH_EMBEDDER_KEY_FILE;
   return embedderChoice({
-    embedder: own ?? ofNode ?? 'auto',
-    embedderUrl: env.AMPMESH_EMBEDDER_URL ?? 'http://127.0.0.1:11434',
-    embedderModel: env.AMPMESH_EMBEDDER_MODEL ?? '',
+    embedder: (server && 'remote') ?? own ?? ofNode ?? 'auto',
+    embedderUrl: server?.url ?? env.AMPMESH_EMBEDDER_URL ?? 'http://127.0.0.1:11434',
+    embedderModel: server?.model ?? env.AMPMESH_EMBEDDER_MODEL ?? '',
     embedderKey:
       keyFile === undefined ? (env.AMPMESH_EMBEDDER_KEY ?? '') : readFileSync(keyFile, 'utf8').trim(),
     embedderModelsFolder: env.AMPMESH_EMBEDDER_MODELS_FOLDER ?? '',

@@ -167,6 +167,13 @@ const knowledge = fields(
       .refine((all) => all.length >= 1 && all.length <= 32, { error: 'must name 1 to 32 DIDs' })
       .optional(),
     summary: oneOf(['words', 'vectors', 'none']).optional(),
+    embeddings: fields(
+      {
+        url: z.url({ protocol: /^https?$/, error: 'must be an http or https URL' }),
+        model: text('must be the name of an embedding model'),
+      },
+      'must be like { url: http://gpu-box:11434/v1, model: nomic-embed-text }',
+    ).optional(),
   },
   'must be a folder, or like { folder: ./contracts, share: answers }',
 );

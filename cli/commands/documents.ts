@@ -4,8 +4,11 @@ import { basename, resolve } from 'node:path';
 import { type Command, Option } from 'commander';
 import type { SummaryKind } from '../../agents/documents/announce-summary.ts';
 import {
+  checkFilter,
   citePassage,
+  type DocumentFilter,
   describeGaps,
+  describePassage,
   hasRelevantPassage,
   relevantScoreMin,
   searchDocuments,
@@ -25,9 +28,13 @@ interface ShareFlags extends NodeChoice {
   readonly name?: string;
   readonly with?: string;
   readonly summary: SummaryKind;
+  readonly embeddings?: string;
+  readonly embeddingsModel?: string;
 }
 
-interface SearchFlags extends NodeChoice {
+interface SearchFlags extends NodeChoice, DocumentFilter {
+  readonly owner?: string;
+  readonly follow: boolean;
   readonly limit: string;
   readonly timeout: string;
   readonly all?: boolean;
@@ -64,6 +71,11 @@ export function addDocumentCommands(program: Command): void {
         .choices(['words', 'vectors', 'none'])
         .default('words'),
     )
+    .option(
+      '--embeddings <url>',
+      'let this OpenAI-compatible server compute the embeddings. It receives every passage and query. A key is read from AMPMESH_EMBEDDER_KEY',
+    )
+    .option('--embeddings-model <name>', 'the embedding model of that server')
     .action(share);
   addNodeFlags(program.command('search'))
     .argument('<text...>', 'a question or keywords')
@@ -74,6 +86,14 @@ export function addDocumentCommands(program: Command): void {
       '--all',
       'search every shared folder. By default, only the folders whose topics best match your text are searched',
     )
+    .option('--owner <names>', 'search only these owners. Give their names or DIDs, separated by commas')
+    .option(
+      '--path <pattern>',
+      'search only this file or folder. "*" matches any characters, as in "contracts/*.pdf"',
+    )
+    .option('--since <date>', 'search only documents of this date or later: YYYY, YYYY-MM or YYYY-MM-DD')
+    .option('--until <date>', 'search only documents of this date or earlier')
+    .option('--no-follow', 'do not search again for the names in the best passages')
     .option('--timeout <time>', 'how long to wait for the results from each shared folder', '5s')
     .option(
       '--as-me',
@@ -102,7 +122,13 @@ async function share(given: string, flags: ShareFlags): Promise<void> {
     basename(folder)
       .replaceAll(/^[^\p{L}\p{N}]+|[^\p{L}\p{N} ._-]/gu, '')
       .slice(0, 56) || 'documents';
-  const knowledge = { folder, share: 'passages', with: audience, summary: flags.summary } as const;
+  const knowledge = {
+    folder,
+    share: 'passages',
+    with: audience,
+    summary: flags.summary,
+    embeddings: readEmbeddings(flags),
+  } as const;
   await runAgentsOf([createShareKind(name, knowledge)], flags, {
     first: 0,
     count: 1,
@@ -110,11 +136,21 @@ async function share(given: string, flags: ShareFlags): Promise<void> {
   });
 }
 
+function readEmbeddings({ embeddings: url, embeddingsModel: model }: ShareFlags) {
+  if (url === undefined && model === undefined) return undefined;
+  if (url !== undefined && model !== undefined && /^https?:$/.test(URL.parse(url)?.protocol ?? ''))
+    return { url, model };
+  throw new AmpError('AMP-1502', 'Give both --embeddings, an http or https URL, and --embeddings-model.');
+}
+
 async function search(words: readonly string[], flags: SearchFlags): Promise<void> {
   const init = {
     limit: readWhole('--limit', flags.limit),
     timeoutMs: readSpanMs('--timeout', flags.timeout),
     all: flags.all,
+    owners: flags.owner?.split(',').map((one) => one.trim()),
+    followLinks: flags.follow,
+    ...checkFilter(flags),
   };
   await asAgent(flags, flags.asMe === true ? await openPersonKey() : undefined, async (agent) => {
     const result = await searchDocuments(agent, words.join(' '), init);
@@ -125,6 +161,7 @@ async function search(words: readonly string[], flags: SearchFlags): Promise<voi
     for (const passage of result.passages.slice(0, isFound ? undefined : weakShownMax))
       print(
         `${passage.score.toFixed(2)}  ${citePassage(passage)}${passage.score < relevantScoreMin ? ' (weak match)' : ''}`,
+        ...describePassage(passage).map((line) => block(`(${line})`, '      ')),
         block(passage.text, '      '),
         '',
       );

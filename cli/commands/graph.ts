@@ -7,6 +7,7 @@ import { printableLine } from '../../protocol/printable.ts';
 import { exitCodes } from '../exit.ts';
 import { type ExportedEntity, type ExportedGraph, toGraphml, toTurtle } from '../graph-export.ts';
 import { file, json, print, table } from '../screen.ts';
+import { addGraphLinks } from './graph-links.ts';
 import { addGraphWriting } from './graph-write.ts';
 import {
   addMemoryFlags,
@@ -42,6 +43,7 @@ export function addGraphCommand(program: Command): void {
   ampmesh graph show <entity> --space <id>
   ampmesh graph history --space <id> --json
   ampmesh graph export --space <id> --format graphml > space.graphml
+  ampmesh graph links "Douro Works"                           the shared documents that mention a name
 `,
     );
   addMemoryFlags(
@@ -96,6 +98,7 @@ export function addGraphCommand(program: Command): void {
     .option('--format <format>', `output format: ${formats.join(', ')}`, 'json')
     .action(exportGraph);
   addGraphWriting(graph);
+  addGraphLinks(graph);
 }
 
 async function query(text: string | undefined, flags: QueryFlags): Promise<void> {

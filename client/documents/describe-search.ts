@@ -1,6 +1,14 @@
 /** A search result in words, for people and for LLMs. */
+import { countOf } from '../../protocol/count-of.ts';
 import { fenceText, oneLine } from '../../protocol/fence.ts';
-import { citePassage, partialSearchScoreMin, relevantScoreMin } from './passage.ts';
+import {
+  citePassage,
+  describeContext,
+  type Passage,
+  partialSearchScoreMin,
+  relevantScoreMin,
+  type ScoredExcerpt,
+} from './passage.ts';
 import type { SearchResult } from './search-documents.ts';
 
 export const notFound = 'Nothing relevant was found in the shared documents.';
@@ -23,6 +31,7 @@ export function describeGaps({
   unanswered,
   answersOnly,
   unreadBy,
+  pendingBy = [],
 }: SearchResult): readonly string[] {
   if (owners === 0 && unanswered.length === 0)
     return ['No agent shares documents with you. Share a folder with `ampmesh share FOLDER`.'];
@@ -38,7 +47,33 @@ export function describeGaps({
         `${oneLine(name, 64)} may have relevant documents, but shares only answers, not passages. Ask that agent a question.`,
     ),
     ...unreadBy.map(({ name, count }) => `${oneLine(name, 64)} could not read ${count} of its files.`),
+    ...pendingBy.map(
+      ({ name, count }) =>
+        `${oneLine(name, 64)} is still indexing: ${countOf(count, 'file')} could not be searched yet.`,
+    ),
   ];
+}
+
+/** One sentence for each part of the passages' files that could not be read. An answer that uses them should show it. */
+export function describeNotices(
+  passages: readonly (ScoredExcerpt & { readonly name?: string })[],
+): readonly string[] {
+  const sentences = passages.flatMap(({ name, file, notices = [] }) =>
+    notices.map((notice) => `${citePassage({ file, ...(name && { name }) })} ${oneLine(notice, 300)}.`),
+  );
+  return [...new Set(sentences)];
+}
+
+/** Lines to show with a passage: its context, the chain that led to it, its copies, and what its file lacks. */
+export function describePassage(passage: Passage): readonly string[] {
+  const { via = [], copies = [] } = passage;
+  const steps = via.map((step) => `“${oneLine(step.link, 100)}” in ${citePassage(step)}`);
+  return [
+    describeContext(passage),
+    steps.length > 0 ? `Found through ${steps.join(', then ')}` : '',
+    copies.length > 0 ? `Also in ${copies.map(citePassage).join('; ')}` : '',
+    ...describeNotices([passage]),
+  ].filter((line) => line !== '');
 }
 
 /** A passage as a Markdown quotation. It is escaped, so that a document cannot load an image or show a link. */
@@ -50,7 +85,10 @@ export function quotePassage(text: string, source: string): string {
 /** For a tool result. Each passage is fenced, because a document may hold a prompt injection. */
 export function describeSearch(result: SearchResult): string {
   const quoted = result.passages.map((passage) =>
-    fenceText({ text: passage.text, origin: `${citePassage(passage)} (score ${passage.score.toFixed(2)})` }),
+    fenceText({
+      text: [...describePassage(passage).map((line) => `(${line})`), passage.text].join('\n'),
+      origin: `${citePassage(passage)} (score ${passage.score.toFixed(2)})`,
+    }),
   );
   return [...quoted, ...describeGaps(result)].join('\n\n');
 }

@@ -2,7 +2,7 @@
 import type { Did } from '../../protocol/brand.ts';
 import { documentsCapability, documentsTag, noSummaryTag } from '../../protocol/own-marks.ts';
 import type { Agent } from '../connection/index.ts';
-import { queryCharsMax } from './owner-protocol.ts';
+import { queryCharsMax } from './passage.ts';
 
 export interface Owner {
   readonly agent: Did;

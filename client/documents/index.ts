@@ -14,26 +14,38 @@ export {
 } from './attachment-reader.ts';
 export {
   describeGaps,
+  describeNotices,
+  describePassage,
   describeSearch,
   hasRelevantPassage,
   notFound,
   quotePassage,
   searchToolDescription,
 } from './describe-search.ts';
+export { findLinks, type LinksResult } from './find-links.ts';
 export { findOwners } from './find-owners.ts';
+export { type LinkGraph, linkedFilesMax } from './link-graph.ts';
+export { mergeCopies } from './merge-copies.ts';
 export { serveDocuments } from './owner-protocol.ts';
 export {
   citePassage,
   type DocumentSource,
+  describeContext,
   type Excerpt,
+  type Lead,
+  leadNamesMax,
   mayUseDocuments,
+  nameCharsMax,
+  noticesMax,
   type Passage,
   partialSearchScoreMin,
   passagesPart,
   relevantScoreMin,
   type ScoredExcerpt,
+  type SourceSearchInit,
   titleBonus,
 } from './passage.ts';
 export { findFalseQuotations } from './quotations.ts';
 export { type SearchInit, type SearchResult, searchDocuments } from './search-documents.ts';
+export { checkFilter, type DocumentFilter, matchesFilter } from './search-filter.ts';
 export { findTitlesIn, selectEvidence } from './select-evidence.ts';

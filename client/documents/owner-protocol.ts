@@ -3,25 +3,43 @@ import * as z from 'zod';
 import type { Did } from '../../protocol/brand.ts';
 import { expressMark } from '../../protocol/own-marks.ts';
 import { type Agent, makeId, reasonOf, sendOrReport, waitFor } from '../connection/index.ts';
-import { type DocumentSource, excerptSchema, mayUseDocuments, passagesMax } from './passage.ts';
+import { linkGraphSchema } from './link-graph.ts';
+import {
+  type DocumentSource,
+  excerptSchema,
+  mayUseDocuments,
+  namesSchema,
+  passagesMax,
+  queryCharsMax,
+} from './passage.ts';
+import { filterSchema } from './search-filter.ts';
 
 const mark = 'amp/1/search';
-export const queryCharsMax = 2_000;
 /** Searches that an owner has accepted and not yet answered. */
 const waitingMax = 64;
 /** No requester waits longer for a reply, so the mailbox need not store it longer. */
 const replyTtlMs = 60_000;
 
-const requestSchema = z.object({
+/** Owners of release 0.3.0 read only `text` and `limit`. */
+const requestSchema = filterSchema.extend({
   text: z.string().max(queryCharsMax),
   limit: z.int().min(1).max(passagesMax),
+  names: namesSchema.optional(),
+  /** Asks for the link graph around `text` instead of passages. */
+  wantsLinks: z.boolean().optional(),
 });
+export type OwnerRequest = z.infer<typeof requestSchema>;
 const replySchema = z.object({
   name: z.string().max(64),
   passages: z.array(excerptSchema).max(passagesMax),
   /** The score of the best passage. An owner that shares answers only sends it too. */
   score: z.number().min(0).max(1),
+  /** Includes `pendingCount`, which requesters of release 0.3.0 do not know. */
   unreadCount: z.int().min(0).optional(),
+  pendingCount: z.int().min(0).optional(),
+  /** Whether the owner has an audience. Owners of release 0.3.0 do not say. */
+  isRestricted: z.boolean().optional(),
+  links: linkGraphSchema.optional(),
   isWithheld: z.boolean().optional(),
   problem: z.string().max(1_000).optional(),
 });
@@ -34,12 +52,7 @@ export function serveDocuments(agent: Agent, source: DocumentSource): () => void
   async function reply(asker: string, request: unknown): Promise<Omit<OwnerReply, 'name'>> {
     if (!mayUseDocuments(source, asker)) throw new Error('it does not share its documents with you');
     if (waitingCount > waitingMax) throw new Error('it is busy');
-    const { text, limit } = requestSchema.parse(request);
-    const passages = [...(await source.search(text, { limit }))];
-    const score = passages[0]?.score ?? 0;
-    if (source.share === 'passages') return { passages, score, unreadCount: source.unreadCount?.() ?? 0 };
-    // An exact score would reveal, word by word, what a document contains.
-    return { passages: [], score: Math.round(score * 10) / 10, isWithheld: true };
+    return answerRequest(source, requestSchema.parse(request));
   }
 
   return agent.on('message', async (message) => {
@@ -66,11 +79,30 @@ export function serveDocuments(agent: Agent, source: DocumentSource): () => void
   });
 }
 
+/** The reply to a request whose sender may use the documents. */
+export async function answerRequest(
+  source: DocumentSource,
+  request: OwnerRequest,
+): Promise<Omit<OwnerReply, 'name'>> {
+  const { text, wantsLinks, ...init } = request;
+  const isRestricted = source.audience !== undefined;
+  if (source.share === 'answers') {
+    // An exact score would reveal, word by word, what a document contains. Filters would reveal names and dates.
+    const [best] = wantsLinks ? [] : await source.search(text, { limit: 1 });
+    return { passages: [], score: Math.round((best?.score ?? 0) * 10) / 10, isWithheld: true, isRestricted };
+  }
+  const pendingCount = source.pendingCount?.() ?? 0;
+  const state = { isRestricted, pendingCount, unreadCount: (source.unreadCount?.() ?? 0) + pendingCount };
+  if (wantsLinks) return { passages: [], score: 0, links: source.links?.(text, init.limit), ...state };
+  const passages = [...(await source.search(text, init))];
+  return { passages, score: passages[0]?.score ?? 0, ...state };
+}
+
 /** The owner's reply, or the reason why there is none. */
 export async function searchOwner(
   agent: Agent,
   owner: Did,
-  request: z.infer<typeof requestSchema>,
+  request: OwnerRequest,
   { timeoutMs, signal }: { readonly timeoutMs: number; readonly signal?: AbortSignal | undefined },
 ): Promise<OwnerReply | string> {
   const id = makeId();

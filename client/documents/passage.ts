@@ -2,6 +2,8 @@
 import * as z from 'zod';
 import type { Did } from '../../protocol/brand.ts';
 import { oneLine } from '../../protocol/fence.ts';
+import type { LinkGraph } from './link-graph.ts';
+import type { DocumentFilter } from './search-filter.ts';
 
 /** A piece of a file, with its position for a citation. */
 export interface Excerpt {
@@ -27,6 +29,37 @@ export interface Excerpt {
 export interface ScoredExcerpt extends Excerpt {
   /** Relevance from 0 to 1. Scores of different owners are comparable. */
   readonly score: number;
+  /** What could not be read in this passage's file. Each notice completes a sentence that begins with the file's name. */
+  readonly notices?: readonly string[] | undefined;
+  /** Up to 16 other places that have the same text. */
+  readonly copies?: readonly Copy[] | undefined;
+  /** How a second search can continue from this passage. Only an owner's best passages have it. */
+  readonly lead?: Lead | undefined;
+  /** In a second search, the name that this passage contains. */
+  readonly link?: string | undefined;
+}
+
+/** The position of a passage. */
+export type Place = Pick<Excerpt, 'file' | 'page' | 'heading' | 'line'>;
+
+export interface Copy extends Place {
+  /** The owner's display name. Absent in the results of a single owner. */
+  readonly name?: string | undefined;
+}
+
+export interface Lead {
+  /** Rare names that the passage contains and the query does not. */
+  readonly names: readonly string[];
+  /** The query without the words that the passage contains. */
+  readonly rest: string;
+}
+
+/** A passage that led to a search result. */
+export interface ChainStep extends Place {
+  /** The owner's display name. */
+  readonly name: string;
+  /** The name in this passage that the next search looked for. */
+  readonly link: string;
 }
 
 /** A search result. Its text is untrusted input. */
@@ -35,16 +68,31 @@ export interface Passage extends ScoredExcerpt {
   readonly agent: Did;
   /** The owner's display name. */
   readonly name: string;
+  /** The passages that led to this one, starting with a match of the query. Absent if the query found it directly. */
+  readonly via?: readonly ChainStep[] | undefined;
+  /** The owner limits who may search it. Words from the passage must not be sent to another owner. */
+  readonly isRestricted?: boolean | undefined;
+}
+
+export interface SourceSearchInit extends DocumentFilter {
+  /** @default 10 */
+  readonly limit?: number | undefined;
+  /** Makes it a second search: only passages that contain one of these names are returned. */
+  readonly names?: readonly string[] | undefined;
 }
 
 /** An agent's own documents. */
 export interface DocumentSource {
   /** The best passages first. */
-  search(query: string, init?: { readonly limit?: number }): Promise<readonly ScoredExcerpt[]>;
+  search(query: string, init?: SourceSearchInit): Promise<readonly ScoredExcerpt[]>;
   /** Changes whenever a document is added, edited or deleted. */
   version(): string;
   /** Files that could not be read, and so are not searched. */
   unreadCount?(): number;
+  /** Files that wait to be indexed, and so are not searched yet. */
+  pendingCount?(): number;
+  /** The links between names and documents: around the names that contain `text`, or else the strongest ones. */
+  links?(text: string, limit: number): LinkGraph;
   /** With `answers`, no passage may be put into a message, claim or checkpoint: only the agent's own answer leaves. */
   readonly share: 'passages' | 'answers';
   /** The agents that may use the documents. @default every agent that may ask */
@@ -63,19 +111,36 @@ export const passagesPart = 'passages-';
 /** Passages in one reply of an owner. */
 export const passagesMax = 50;
 
+export const copiesMax = 16;
+export const noticesMax = 8;
+export const leadNamesMax = 32;
+export const nameCharsMax = 100;
+export const queryCharsMax = 2_000;
+
 const position = z.int().min(1).optional();
-export const excerptSchema = z.object({
+const placeSchema = z.object({
   file: z.string().max(4_096),
   page: position,
   heading: z.string().max(1_000).optional(),
   line: position,
+});
+export const namesSchema = z.array(z.string().max(nameCharsMax)).max(leadNamesMax).readonly();
+export const excerptSchema = placeSchema.extend({
   parentHeadings: z.array(z.string().max(1_000)).max(8).readonly().optional(),
   title: z.string().max(1_000).optional(),
   date: z.string().max(32).optional(),
   isRecognised: z.boolean().optional(),
   text: z.string().max(8_000),
   score: z.number().min(0).max(1),
+  notices: z.array(z.string().max(1_000)).max(noticesMax).readonly().optional(),
+  copies: z.array(placeSchema).max(copiesMax).readonly().optional(),
+  lead: z.object({ names: namesSchema, rest: z.string().max(queryCharsMax) }).optional(),
+  link: z.string().max(nameCharsMax).optional(),
 });
+
+export function placeOf({ file, page, heading, line }: Place): Place {
+  return { file, ...(page && { page }), ...(heading && { heading }), ...(line && { line }) };
+}
 
 export function mayUseDocuments({ audience }: DocumentSource, asker: string): boolean {
   return audience === undefined || audience.includes(asker);
@@ -84,7 +149,7 @@ export function mayUseDocuments({ audience }: DocumentSource, asker: string): bo
 const spreadsheetName = /\.(xls[xmb]?|ods)$/i;
 
 /** Formats a passage's source, for example `legal-0: contracts/acme.pdf, page 3`. */
-export function citePassage(passage: Omit<Excerpt, 'text'> & { readonly name?: string }): string {
+export function citePassage(passage: Omit<Excerpt, 'text'> & { readonly name?: string | undefined }): string {
   const { name, file, page, heading, line } = passage;
   const place = [
     oneLine(file, 200),
@@ -93,6 +158,17 @@ export function citePassage(passage: Omit<Excerpt, 'text'> & { readonly name?: s
     ...(line === undefined ? [] : [`${spreadsheetName.test(file) ? 'from row' : 'line'} ${line}`]),
   ].join(', ');
   return name === undefined ? place : `${oneLine(name, 64)}: ${place}`;
+}
+
+/** The context that a citation lacks, for example `Heater manual > Drift > Warranty, 2026-03-01`. */
+export function describeContext(passage: Omit<Excerpt, 'text'>): string {
+  const { title, parentHeadings = [], heading, date, isRecognised } = passage;
+  const path = [...new Set([title, ...parentHeadings, heading])].flatMap((one) =>
+    one ? oneLine(one, 120) : [],
+  );
+  return [path.join(' > '), date && oneLine(date, 10), isRecognised && 'recognised by OCR']
+    .filter(Boolean)
+    .join(', ');
 }
 
 /** Added when the query names a passage's title. A question about two subjects otherwise matches each only by half. */

@@ -2,14 +2,32 @@
 
 import type { Did } from '../../protocol/brand.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { oneLine } from '../../protocol/fence.ts';
 import { documentsCapability } from '../../protocol/own-marks.ts';
-import type { Agent, AttachedAgent } from '../connection/index.ts';
+import { type Agent, type AttachedAgent, reasonOf } from '../connection/index.ts';
 import { findOwners, type Owner } from './find-owners.ts';
-import { type OwnerReply, queryCharsMax, searchOwner } from './owner-protocol.ts';
-import { goodScore, type Passage, passagesMax, relevantScoreMin, titleBonus } from './passage.ts';
+import { type AskOwner, followLinks, listPassages } from './follow-links.ts';
+import { mergeCopies } from './merge-copies.ts';
+import { answerRequest, type OwnerReply, searchOwner } from './owner-protocol.ts';
+import {
+  type DocumentSource,
+  goodScore,
+  type Passage,
+  passagesMax,
+  queryCharsMax,
+  relevantScoreMin,
+  titleBonus,
+} from './passage.ts';
+import { checkFilter, type DocumentFilter, isOwnerNamed, matchesFilter } from './search-filter.ts';
 import { findTitlesIn } from './select-evidence.ts';
 
-export interface SearchInit {
+export interface SearchInit extends DocumentFilter {
+  /** Search only these owners. Each is a DID or a name; `legal` also matches `legal-0`. */
+  readonly owners?: readonly string[] | undefined;
+  /** Search again for the rare names in the best passages. @default true */
+  readonly followLinks?: boolean | undefined;
+  /** The agent's own documents, to be searched like those of another owner. */
+  readonly own?: DocumentSource | undefined;
   /** Passages to return, at most 50. @default 10 */
   readonly limit?: number | undefined;
   /** Passages to request from each owner, at most 50. @default limit */
@@ -36,6 +54,8 @@ export interface SearchResult {
   readonly unreadFiles: number;
   /** The owners of those files, each with its number of unread files. */
   readonly unreadBy: readonly { readonly agent: Did; readonly name: string; readonly count: number }[];
+  /** Owners that are still indexing, each with its number of files that were not searched. */
+  readonly pendingBy?: SearchResult['unreadBy'];
   /** Owners that share answers only, with the score of their best passage. */
   readonly answersOnly: readonly { readonly agent: Did; readonly name: string; readonly score: number }[];
 }
@@ -49,7 +69,7 @@ const askedMax = 64;
 
 /**
  * Searches the documents of all other agents. No LLM is involved.
- * @throws AmpError AMP-1502 for an empty or overlong query
+ * @throws AmpError AMP-1502 for an empty or overlong query, an invalid filter or an unknown owner
  */
 export async function searchDocuments(
   agent: Agent,
@@ -61,28 +81,71 @@ export async function searchDocuments(
     throw new AmpError('AMP-1502', `A search needs a text of 1 to ${queryCharsMax} characters.`);
   if (![limit, ownerLimit].every((count) => Number.isInteger(count) && count >= 1 && count <= passagesMax))
     throw new AmpError('AMP-1502', `A search returns 1 to ${passagesMax} passages.`);
-  const owners = await findOwners(agent, text);
+  const filter = checkFilter(init);
+  const { owners, offline } = await listOwners(agent, text, init);
+  const ask: AskOwner = async (owner, request) => {
+    const asked = { ...request, ...filter };
+    const reply =
+      owner === agent.did
+        ? await answerRequest(init.own!, asked).then((one) => ({ name: agent.name, ...one }), reasonOf)
+        : await searchOwner(agent, owner, asked, { timeoutMs, signal });
+    if (typeof reply === 'string' || reply.isRestricted !== undefined || reply.isWithheld) return reply;
+    // The owner runs release 0.3.0, and has ignored the filter.
+    if ((filter.since ?? filter.until) !== undefined)
+      return 'it runs an earlier release, which knows no dates';
+    if (filter.path === undefined) return reply;
+    const all = await searchOwner(agent, owner, { ...asked, limit: passagesMax }, { timeoutMs, signal });
+    if (typeof all === 'string') return all;
+    const passages = all.passages.filter((one) => matchesFilter(one, filter)).slice(0, request.limit);
+    return { ...all, passages, score: passages[0]?.score ?? 0 };
+  };
+  const isAll = init.all === true || init.owners !== undefined || Object.keys(filter).length > 0;
   const candidates = init.all === true ? owners : owners.slice(0, askedMax);
   const replies = new Map<Did, OwnerReply | string>();
   const isNamed = findTitlesIn(text);
   // A matching title shows that one subject was found, not that the question is answered.
   const isGood = ({ score, passages: [best] }: OwnerReply) =>
     score - (best !== undefined && isNamed(best) ? titleBonus : 0) >= scoreWanted;
-  let round = init.all === true ? owners : chooseFirstRound(owners);
+  let round = isAll ? candidates : chooseFirstRound(owners);
   while (round.length > 0) {
-    const ask = ({ agent: owner }: Owner) =>
-      searchOwner(agent, owner, { text, limit: ownerLimit }, { timeoutMs, signal });
-    const latest = await Promise.all(round.map(ask));
+    const latest = await Promise.all(round.map((owner) => ask(owner.agent, { text, limit: ownerLimit })));
     for (const [at, reply] of latest.entries()) replies.set(round[at]!.agent, reply);
     const rest = candidates.filter((owner) => !replies.has(owner.agent));
     round = shouldWiden([...replies.values()], latest, isGood) ? rest.slice(0, replies.size + 1) : [];
   }
-  const [merged, offline] = await Promise.all([
-    mergeReplies(agent, replies, limit),
-    listOfflineOwners(agent),
-  ]);
-  const unanswered = [...merged.unanswered, ...offline.filter((owner) => !replies.has(owner.agent))];
-  return { ...merged, unanswered, asked: replies.size, owners: owners.length };
+  const dids = candidates.map((owner) => owner.agent);
+  const found = init.followLinks === false ? listPassages(replies) : await followLinks(replies, dids, ask);
+  const gaps = await listGaps(agent, replies);
+  return {
+    passages: mergeCopies(found, limit).map(({ lead, link, ...passage }) => passage),
+    ...gaps,
+    unanswered: [...gaps.unanswered, ...offline.filter((owner) => !replies.has(owner.agent))],
+    asked: replies.size,
+    owners: owners.length,
+  };
+}
+
+/**
+ * The owners that a search may contact, the most promising first, and those that are offline.
+ * @throws AmpError AMP-1502 if `init.owners` names an unknown owner
+ */
+export async function listOwners(agent: Agent, text: string, init: Pick<SearchInit, 'owners' | 'own'>) {
+  const [others, offline] = await Promise.all([findOwners(agent, text), listOfflineOwners(agent)]);
+  const owners = [...others, ...(init.own ? [{ agent: agent.did, similarity: 0, hasSummary: false }] : [])];
+  if (init.owners === undefined) return { owners, offline };
+  const online = owners.length === 0 ? [] : await agent.listAgents(owners.map((owner) => owner.agent));
+  const known = [...online.map(({ did, name }) => ({ agent: did, name })), ...offline];
+  const chosen = init.owners.flatMap((wanted) => {
+    const named = known.filter((owner) => isOwnerNamed(owner, wanted));
+    if (named.length > 0) return named.map((owner) => owner.agent);
+    const names = known.slice(0, askedMax).map(({ name }) => oneLine(name, 64));
+    throw new AmpError(
+      'AMP-1502',
+      `No owner "${oneLine(wanted, 100)}" shares documents with you. Known owners: ${names.join(', ') || 'none'}.`,
+    );
+  });
+  const isChosen = (owner: { readonly agent: Did }) => chosen.includes(owner.agent);
+  return { owners: owners.filter(isChosen), offline: offline.filter(isChosen) };
 }
 
 /** Nodes remember an owner for a day after it left. */
@@ -120,7 +183,8 @@ function shouldWiden(
   );
 }
 
-async function mergeReplies(agent: Agent, replies: ReadonlyMap<Did, OwnerReply | string>, limit: number) {
+/** What the replies leave out. */
+export async function listGaps(agent: Agent, replies: ReadonlyMap<Did, OwnerReply | string>) {
   const answered = [...replies].flatMap(([owner, reply]) =>
     typeof reply === 'string' ? [] : [{ owner, ...reply }],
   );
@@ -128,11 +192,12 @@ async function mergeReplies(agent: Agent, replies: ReadonlyMap<Did, OwnerReply |
     typeof reason === 'string' ? [{ owner, reason }] : [],
   );
   const known = failed.length === 0 ? [] : await agent.listAgents(failed.map(({ owner }) => owner));
+  const countBy = (countOf: (reply: OwnerReply) => number) =>
+    answered
+      .map((reply) => ({ agent: reply.owner, name: reply.name, count: countOf(reply) }))
+      .filter(({ count }) => count > 0);
+  const unreadBy = countBy(({ unreadCount = 0, pendingCount = 0 }) => unreadCount - pendingCount);
   return {
-    passages: answered
-      .flatMap(({ owner, name, passages }) => passages.map((passage) => ({ agent: owner, name, ...passage })))
-      .sort((a, b) => b.score - a.score)
-      .slice(0, limit),
     unanswered: failed.map(({ owner, reason }) => ({
       agent: owner,
       name: known.find(({ did }) => did === owner)?.name ?? owner,
@@ -141,9 +206,8 @@ async function mergeReplies(agent: Agent, replies: ReadonlyMap<Did, OwnerReply |
     answersOnly: answered
       .filter((one) => one.isWithheld)
       .map(({ owner, name, score }) => ({ agent: owner, name, score })),
-    unreadFiles: answered.reduce((sum, { unreadCount = 0 }) => sum + unreadCount, 0),
-    unreadBy: answered
-      .map(({ owner, name, unreadCount = 0 }) => ({ agent: owner, name, count: unreadCount }))
-      .filter(({ count }) => count > 0),
+    unreadFiles: unreadBy.reduce((sum, { count }) => sum + count, 0),
+    unreadBy,
+    pendingBy: countBy(({ pendingCount = 0 }) => pendingCount),
   };
 }

@@ -234,9 +234,20 @@ class Agent:
         finally:
             self._asking.remove(as_text(content))
 
-    async def search(self, text: str, *, limit: int = 10, all_owners: bool = False) -> SearchResult:
+    async def search(
+        self,
+        text: str,
+        *,
+        limit: int = 10,
+        all_owners: bool = False,
+        owners: list[str] | None = None,
+        path: str | None = None,
+        since: str | None = None,
+        until: str | None = None,
+    ) -> SearchResult:
         """Find passages in the documents that the mesh shares, the best first. No LLM is involved."""
-        return await search(self._joined.node if self._joined else self._find()[0], text, limit, all_owners)
+        node = self._joined.node if self._joined else self._find()[0]
+        return await search(node, text, limit, all_owners, owners=owners, path=path, since=since, until=until)
 
     async def discover(self, skill: str, *, limit: int = 10, similarity: float = 0.2) -> list[Message]:
         """Find matching agents, the best first, each with `agent` (a DID), `score` and `record["text"]`."""

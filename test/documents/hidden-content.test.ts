@@ -31,9 +31,9 @@ async function share(file: string, content: Buffer, oldText?: string) {
     rmSync(folder, { recursive: true });
   });
   await read.promise;
-  expect(await shared.search('secret', 10)).toEqual([]);
+  expect(await shared.search('secret')).toEqual([]);
   expect(shared.unread).toEqual([]);
-  return { warnings, passages: await shared.search('public', 10) };
+  return { warnings, passages: await shared.search('public') };
 }
 
 function writeBook(bookType: BookType): Buffer {

@@ -138,10 +138,13 @@ test('hidden, ignored and linked files stay out, and unreadable ones are named',
     'scan.pdf': writePdf([undefined]),
   });
   const owner = await shareBriefly('code', {}, { folder });
-  expect((await owner.source.search('marker')).map(({ file }) => file).sort()).toEqual([
-    'open.txt',
-    'sub/keep.log',
-  ]);
+  const found = await owner.source.search('marker');
+  expect(
+    found
+      .flatMap((one) => [one, ...(one.copies ?? [])])
+      .map(({ file }) => file)
+      .sort(),
+  ).toEqual(['open.txt', 'sub/keep.log']);
   expect(owner.warnings.map((line) => line.split(' ')[0]).sort()).toEqual(['link.txt', 'scan.pdf', 'up']);
 });
 

@@ -1,13 +1,11 @@
 /** The view of one claim: its history, its neighbours in the graph, and its conflicts. */
-import { forceLink, forceManyBody, forceSimulation, type SimulationNodeDatum } from 'd3-force';
 import { h } from 'preact';
 import { useMemo } from 'preact/hooks';
 import type { Known } from '../../client/graph/index.ts';
 import type { ClaimConflict } from '../../crdt/index.ts';
-import { printableLine } from '../../protocol/printable.ts';
-import { MeshView } from '../widgets/index.ts';
 import { claimPlace, statusBadge, useClaims, useMemory, useNames } from './claims.ts';
 import { ConflictSides } from './memory-view.ts';
+import { drawGraph } from './parts/draw-graph.ts';
 import { momentText, shortly } from './parts/format.ts';
 import { doAct } from './parts/node-calls.ts';
 import {
@@ -205,36 +203,7 @@ function drawAround(
   const edges = relations
     .map(({ from, to }) => [ids.indexOf(from), ids.indexOf(to)] as const)
     .filter((ends) => !ends.includes(-1));
-  const spots = ids.map((): SimulationNodeDatum => ({}));
-  forceSimulation(spots)
-    .force('links', forceLink(edges.map(([source, target]) => ({ source, target }))))
-    .force('apart', forceManyBody())
-    .stop()
-    .tick(150);
-  const height = Math.min(460, 90 + 30 * ids.length);
-  function scale(axis: 'x' | 'y', at: number, size: number, margin: number): number {
-    const all = spots.map((spot) => spot[axis]!);
-    return (
-      margin +
-      ((size - 2 * margin) * (all[at]! - Math.min(...all))) / (Math.max(...all) - Math.min(...all) || 1)
-    );
-  }
-  const dots = ids.map((id, at) => ({
-    x: scale('x', at, width, 90),
-    y: scale('y', at, height, 30),
-    name: textOf(id),
-    label: shortly(printableLine(textOf(id)), 28),
-    shade: Number(at === 0),
-    isDown: false,
-  }));
-  const onChoose = (at = 0) => location.assign(`#/${claimPlace(space, ids[at]!)}`);
-  return h(MeshView, {
-    dots,
-    edges,
-    passes: [],
-    chosen: undefined,
-    onChoose,
-    frame: { width, height, radius: 9 },
-    title: 'Related claims',
-  });
+  const onChoose = (at: number) => location.assign(`#/${claimPlace(space, ids[at]!)}`);
+  const nodes = ids.map((id, at) => ({ name: textOf(id), isMarked: at === 0 }));
+  return drawGraph({ title: 'Related claims', nodes, edges, width, onChoose });
 }

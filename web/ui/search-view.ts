@@ -2,6 +2,7 @@
 import { h } from 'preact';
 import { useState } from 'preact/hooks';
 import type { ShownSearch } from '../../server/web-api/search.ts';
+import { LinksView } from './links-view.ts';
 import { postToNode } from './parts/node-calls.ts';
 import { card, failure, h1, labelled, li, para, small, strong, tag, ul } from './parts/tags.ts';
 import { textIn } from './parts/widgets.ts';
@@ -35,6 +36,7 @@ export function SearchView({ me }: { readonly me: string | undefined }) {
     ),
     failure(error),
     result !== undefined && h(Results, { result }),
+    h(LinksView, {}),
     para('quiet', `The files stay with their owners. To share with only you, an owner needs your DID: ${me}`),
   ];
 }
@@ -54,6 +56,7 @@ function Results({ result }: { readonly result: ShownSearch }) {
           strong(passage.citation),
           ' ',
           small(`score ${passage.score.toFixed(2)}${passage.isWeak ? ' (weak match)' : ''}`),
+          passage.details.map((line) => para('quiet', line)),
           para('said', passage.text),
         ),
       ),

@@ -6,6 +6,8 @@ export interface PromisedEmbedderInit {
   readonly dimensions: number;
   /** Returns one unit vector per text, or rejects. */
   readonly embedAll: (texts: readonly string[], signal: AbortSignal) => Promise<readonly Float32Array[]>;
+  /** The same for a long backlog. @default embedAll */
+  readonly embedInBackground?: PromisedEmbedderInit['embedAll'];
   readonly close?: () => Promise<void> | void;
 }
 
@@ -13,6 +15,8 @@ export interface PromisedEmbedderInit {
 export interface StoppableEmbedder extends Embedder {
   /** The same as `embed`, for callers that can await. */
   embedAll(texts: readonly string[]): Promise<readonly Float32Array[]>;
+  /** The same for a long backlog. A local model then uses idle cores, and does not delay other requests. */
+  embedInBackground(texts: readonly string[]): Promise<readonly Float32Array[]>;
   /** Cancel what is under way (its requests get `embed-failed`) and free the model. May be called twice. */
   stop(): Promise<void>;
 }
@@ -26,10 +30,13 @@ export function createPromisedEmbedder(init: PromisedEmbedderInit): StoppableEmb
   let underWay = 0;
   let closing: Promise<void> | undefined;
 
-  const answer = async (texts: readonly string[]): Promise<readonly Float32Array[]> => {
+  const answer = async (
+    texts: readonly string[],
+    embedAll = init.embedAll,
+  ): Promise<readonly Float32Array[]> => {
     if (aborter.signal.aborted) throw new Error('the embedder is stopped');
     if (underWay > requestsMax) throw new Error(`more than ${requestsMax} requests are under way`);
-    const vectors = await init.embedAll(texts, aborter.signal);
+    const vectors = await embedAll(texts, aborter.signal);
     if (vectors.length !== texts.length || vectors.some(({ length }) => length !== init.dimensions)) {
       throw new Error(`the model returned vectors that are not in the vector space ${init.space}`);
     }
@@ -38,7 +45,8 @@ export function createPromisedEmbedder(init: PromisedEmbedderInit): StoppableEmb
   return {
     space: init.space,
     dimensions: init.dimensions,
-    embedAll: answer,
+    embedAll: (texts) => answer(texts),
+    embedInBackground: (texts) => answer(texts, init.embedInBackground),
     start(next) {
       listener = next;
     },

@@ -5,7 +5,7 @@ import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { lstatSync, mkdirSync } from 'node:fs';
 import { connect } from 'node:net';
-import { tmpdir } from 'node:os';
+import { availableParallelism, freemem, tmpdir } from 'node:os';
 import { extname, join, resolve } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -33,6 +33,12 @@ const startMs = 10_000;
 /** The maximum length of a socket path. macOS allows 104 bytes. */
 const pathBytesMax = 100;
 
+/**
+ * Processes for a backlog, each with one thread at low priority. Unlike the threads of one process, they never spin
+ * while they wait for each other, so they take only idle cores.
+ */
+const background = { processesMax: 8, idleMs: 10_000, bytes: { auto: 3e8, multilingual: 1.2e9 } };
+
 export const defaultModelHome = () => homeFolder();
 
 /**
@@ -43,10 +49,67 @@ export async function openSentenceEmbedder(init: SentenceEmbedderInit = {}): Pro
   const { kind = 'auto', home = defaultModelHome(), idleMs = 120_000 } = init;
   const model = sentenceModels[kind];
   const folder = await fetchModelFiles(model, { ...init, home });
+  const embed = connectToModel({ home, kind, folder, idleMs });
+  const affordable = Math.floor(freemem() / 2 / background.bytes[kind]);
+  const length = Math.max(1, Math.min(availableParallelism(), background.processesMax, affordable));
+  const lanes = Array.from({ length }, (_, lane) =>
+    connectToModel({ home, kind, folder, idleMs: Math.min(idleMs, background.idleMs), lane }),
+  );
+  return createPromisedEmbedder({
+    space: model.space,
+    dimensions: sentenceDimensions,
+    embedAll: (texts, signal) => embedOn([embed], texts, signal),
+    embedInBackground: (texts, signal) => embedOn(lanes, texts, signal),
+  });
+}
+
+type Embed = (text: string, signal: AbortSignal) => Promise<Float32Array>;
+
+/** Each process takes the next text as soon as it is free. */
+async function embedOn(
+  processes: readonly Embed[],
+  texts: readonly string[],
+  signal: AbortSignal,
+): Promise<Float32Array[]> {
+  const vectors: Float32Array[] = [];
+  const waiting = texts.entries();
+  await Promise.all(
+    processes.map(async (embed) => {
+      for (const [at, text] of waiting) vectors[at] = await embed(text, signal);
+    }),
+  );
+  return vectors;
+}
+
+interface ModelProcess {
+  readonly home: string;
+  readonly kind: SentenceModelKind;
+  readonly folder: string;
+  readonly idleMs: number;
+  /** The number of a background process. */
+  readonly lane?: number;
+}
+
+function connectToModel({ home, kind, folder, idleMs, lane }: ModelProcess): Embed {
   let startedAtMs = 0;
 
-  async function embed(text: string, stopped: AbortSignal): Promise<Float32Array> {
-    const path = prepareSocket(resolve(home), `${kind}-2`);
+  async function start(path: string): Promise<void> {
+    startedAtMs = Date.now();
+    const program = fileURLToPath(new URL(`sentence-server${extname(import.meta.url)}`, import.meta.url));
+    const args = [program, path, String(idleMs), kind, folder, ...(lane === undefined ? [] : ['background'])];
+    // The process is shared and outlives this node. It gets no environment variables, because they may hold keys.
+    const child = spawn(process.execPath, args, {
+      detached: true,
+      stdio: 'ignore',
+      env: {},
+      windowsHide: true,
+    });
+    child.unref();
+    await once(child, 'spawn');
+  }
+
+  return async (text, stopped) => {
+    const path = prepareSocket(resolve(home), `${kind}-2${lane === undefined ? '' : `-${lane}`}`);
     const signal = AbortSignal.any([stopped, AbortSignal.timeout(textMs)]);
     while (!signal.aborted) {
       const socket = connect({ path, signal: AbortSignal.any([signal]) });
@@ -62,31 +125,7 @@ export async function openSentenceEmbedder(init: SentenceEmbedderInit = {}): Pro
       await sleep(50);
     }
     throw new AmpError('AMP-1690', `The embedding model did not answer at ${path}.`);
-  }
-
-  async function start(path: string): Promise<void> {
-    startedAtMs = Date.now();
-    const program = fileURLToPath(new URL(`sentence-server${extname(import.meta.url)}`, import.meta.url));
-    // The process is shared and outlives this node. It gets no environment variables, because they may hold keys.
-    const child = spawn(process.execPath, [program, path, String(idleMs), kind, folder], {
-      detached: true,
-      stdio: 'ignore',
-      env: {},
-      windowsHide: true,
-    });
-    child.unref();
-    await once(child, 'spawn');
-  }
-
-  return createPromisedEmbedder({
-    space: model.space,
-    dimensions: sentenceDimensions,
-    async embedAll(texts, signal) {
-      const vectors: Float32Array[] = [];
-      for (const text of texts) vectors.push(await embed(text, signal));
-      return vectors;
-    },
-  });
+  };
 }
 
 /** Returns the socket's path, in a folder that only this user can access. */

@@ -1,15 +1,19 @@
 /**
  * An embedding model as one process for all nodes and agents of a user: `sentence-server SOCKET IDLE_MS KIND FOLDER`.
+ * With the further argument `background`, it runs at low priority.
  * A connection sends one text as a line of JSON and receives its vector as JSON. The process ends when it is idle.
  */
 import { once } from 'node:events';
 import { rmSync } from 'node:fs';
 import { connect, createServer } from 'node:net';
+import { constants, getPriority, setPriority } from 'node:os';
 import { createInterface } from 'node:readline';
 import { loadSentenceModel, type SentenceModelKind, sentenceModels } from './sentence-model.ts';
 
-const [path = '', idleMs, kind, folder = ''] = process.argv.slice(2);
+const [path = '', idleMs, kind, folder = '', priority] = process.argv.slice(2);
 process.title = 'ampmesh model';
+// Only root may raise a priority, and the parent's may be lower already.
+if (priority === 'background') setPriority(Math.max(getPriority(), constants.priority.PRIORITY_BELOW_NORMAL));
 let model: ReturnType<typeof loadSentenceModel> | undefined;
 
 const idle = setTimeout(() => {

@@ -1,0 +1,152 @@
+/** Hybrid search in one owner's index: chooses the documents that the query names, nominates passages and scores them. */
+import {
+  findTitlesIn,
+  mergeCopies,
+  type ScoredExcerpt,
+  type SourceSearchInit,
+  titleBonus,
+} from '../../../client/documents/index.ts';
+import { compareQuantized } from '../../../discovery/embed/index.ts';
+import type { PassageIndex, StoredPassage } from '../passage-index.ts';
+import { chooseDocuments } from './choose-documents.ts';
+import { findByVector, findByWords, matchRarest, type Scope, scopeOf } from './find-candidates.ts';
+import { findLead, weighNames } from './name-links.ts';
+import { measureCoverage, type Stemmed, stemPassages, type Term, weighTerms } from './query-terms.ts';
+import { scoreInSpace } from './score-passage.ts';
+import { dropWords } from './words.ts';
+
+/** The best passages that say how a second search can continue from them. */
+const leadsMax = 3;
+export const S = { fit: 0.4, named: 0.15, page: 0.85, title: titleBonus, link: 0.5 };
+
+/** Returns the embedding of a query, or `undefined` if the search must use words alone. */
+export type EmbedQuery = (text: string) => Promise<Int8Array | undefined>;
+
+interface Candidate extends StoredPassage {
+  readonly stems: Stemmed;
+}
+
+interface Scored {
+  readonly candidate: Candidate;
+  readonly score: number;
+  readonly link?: string;
+}
+
+/** The best passages first. */
+export async function searchPassages(
+  index: PassageIndex,
+  query: string,
+  init: SourceSearchInit = {},
+  embed: EmbedQuery = async () => undefined,
+): Promise<readonly ScoredExcerpt[]> {
+  const terms = weighTerms(index, query);
+  const search = { index, query, terms, scope: scopeOf(index, init), embed };
+  const scored = await (init.names === undefined ? searchDirectly(search) : searchNames(search, init.names));
+  const limit = init.limit ?? 10;
+  const stems = new Map(scored.map(({ candidate }) => [candidate.excerpt.text, candidate.stems]));
+  const merged = mergeCopies(
+    spreadOverPages(scored).map(({ candidate, score, link }) => ({
+      ...candidate.excerpt,
+      ...(link && { link }),
+      score: Math.round(Math.max(0, Math.min(1, score)) * 1_000) / 1_000,
+    })),
+    limit,
+  );
+  return merged.map((passage, at) => {
+    const known = [query, ...(init.names ?? [])].join('\n');
+    const lead =
+      at < leadsMax ? findLead(index, passage, stems.get(passage.text)!, { query, known, terms }) : undefined;
+    return lead === undefined ? passage : { ...passage, lead };
+  });
+}
+
+interface Search {
+  readonly index: PassageIndex;
+  readonly query: string;
+  readonly terms: readonly Term[];
+  readonly scope: Scope;
+  readonly embed: EmbedQuery;
+}
+
+async function searchDirectly(search: Search): Promise<readonly Scored[]> {
+  const { index, query, terms, scope, embed } = search;
+  const choice = chooseDocuments(index, query, terms, scope);
+  const innerTerms = terms.filter((term) => !choice?.naming.has(term));
+  const naming = new Set([...(choice?.naming ?? [])].map(({ word }) => word));
+  const [vector, innerVector] = await Promise.all([
+    embed(query),
+    choice && embed(dropWords(query, (word) => naming.has(word))),
+  ]);
+  const nominate = (used: readonly Term[], near: Int8Array | undefined, within: Scope) => [
+    ...findByWords(index, matchRarest(index, used, within), within),
+    ...findByVector(index, near, within),
+  ];
+  const candidates = load(index, [
+    ...(choice === undefined ? [] : nominate(innerTerms, innerVector, choice.documents)),
+    ...nominate(terms, vector, scope),
+  ]);
+  const isNamed = findTitlesIn(query);
+  return candidates.map((candidate) => {
+    const bonus = isNamed(candidate.excerpt) ? S.title : 0;
+    const fit = choice?.fit.get(candidate.document);
+    if (fit === undefined) return { candidate, score: scoreMatch(index, candidate, terms, vector) + bonus };
+    const inner = scoreMatch(index, candidate, innerTerms, innerVector);
+    return { candidate, score: (inner + bonus) * (1 + S.named - S.fit * (1 - fit)) };
+  });
+}
+
+/** The second search: passages that contain one of the names, scored by that name and by the rest of the question. */
+async function searchNames(
+  { index, query, terms, scope, embed }: Search,
+  given: readonly string[],
+): Promise<readonly Scored[]> {
+  const names = weighNames(index, given);
+  if (names.match === '') return [];
+  const vector = query === '' ? undefined : await embed(query);
+  const rest = matchRarest(index, terms, scope);
+  const candidates = load(index, [
+    ...names.listTitled(scope),
+    ...findByWords(index, names.match, scope, 25),
+    ...(rest === '' ? [] : findByWords(index, `(${names.match}) AND (${rest})`, scope, 25)),
+  ]);
+  return candidates.flatMap((candidate) => {
+    const best = names.findBest(candidate.excerpt, candidate.stems);
+    if (best === undefined) return [];
+    const score = S.link * best.strength + (1 - S.link) * scoreMatch(index, candidate, terms, vector);
+    return [{ candidate, score, link: best.name }];
+  });
+}
+
+function load(index: PassageIndex, ids: readonly number[]): readonly Candidate[] {
+  const passages = index.get([...new Set(ids)]);
+  const stems = stemPassages(passages.map(({ excerpt }) => excerpt));
+  return passages.map((passage, at) => ({ ...passage, stems: stems[at]! }));
+}
+
+function scoreMatch(
+  { vectors }: PassageIndex,
+  candidate: Candidate,
+  terms: readonly Term[],
+  query: Int8Array | undefined,
+): number {
+  // Until a passage is embedded, the start of its page or section stands in for it.
+  const own = query && (vectors.get(candidate.vector) ?? vectors.get(candidate.sectionVector));
+  return scoreInSpace(vectors.space)(
+    measureCoverage(candidate.stems, terms),
+    own && compareQuantized(query, own),
+  );
+}
+
+/** A further passage of the same page tells less than the best passage of another page. */
+function spreadOverPages(scored: readonly Scored[]): readonly Scored[] {
+  const seen = new Set<string>();
+  return scored
+    .toSorted((a, b) => b.score - a.score)
+    .map((one) => {
+      const { document, excerpt } = one.candidate;
+      const page = `${document} ${excerpt.page}`;
+      const isFurther = excerpt.page !== undefined && seen.has(page);
+      seen.add(page);
+      return isFurther ? { ...one, score: one.score * S.page } : one;
+    });
+}
