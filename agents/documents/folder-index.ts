@@ -153,7 +153,9 @@ export class FolderIndex {
     const isUpgrade = (listed: ListedFile) => Number(isStillValid(stamps.get(listed.file), listed));
     const changed = files
       .filter(({ file, stamp }) => stamps.get(file) !== `${version} ${stamp}`)
-      .sort((a, b) => isUpgrade(a) - isUpgrade(b) || b.modifiedAtMs - a.modifiedAtMs);
+      .sort(
+        (a, b) => isUpgrade(a) - isUpgrade(b) || isImage(a) - isImage(b) || b.modifiedAtMs - a.modifiedAtMs,
+      );
     for (const file of removed) index.remove(file);
     this.pendingCount = changed.filter(({ file }) => !stamps.has(file)).length;
     this.#isReading = changed.length > 0;
@@ -288,6 +290,9 @@ export class FolderIndex {
     await Promise.allSettled([sleep(ms, undefined, { signal: this.#stopped.signal })]);
   }
 }
+
+/** OCR is slow, so images are read last. */
+const isImage = ({ file }: ListedFile) => Number(/\.(png|jpe?g|tiff?|webp|gif|bmp)$/i.test(file));
 
 async function extractListed(
   { file, path, bytes }: ListedFile,

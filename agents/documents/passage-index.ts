@@ -27,7 +27,7 @@ const schema = `
 const selectRows =
   'SELECT passages.*, file, title, date, notices FROM passages JOIN documents ON documents.id = document';
 /** The start of a long document says what it is, such as whose report for which period. */
-const coverChars = 1_000;
+const coverChars = { min: 60, max: 1_200 };
 /** A document with fewer passages is identified by its name alone. */
 export const longDocumentMin = 16;
 
@@ -231,11 +231,7 @@ export class PassageIndex {
       return id;
     });
     db.run('UPDATE documents SET firstId = ?, lastId = ? WHERE id = ?', ids[0]!, ids.at(-1)!, document);
-    const start = excerpts.length < longDocumentMin ? [] : excerpts.slice(0, longDocumentMin);
-    const cover = start
-      .map(({ text }) => text)
-      .join('\n')
-      .slice(0, coverChars);
+    const cover = excerpts.length < longDocumentMin ? '' : readCover(excerpts);
     db.run(
       'INSERT INTO covers (rowid, name, cover) VALUES (?, ?, ?)',
       document,
@@ -251,13 +247,14 @@ export class PassageIndex {
   /** While a file is embedded again, each passage borrows the vector of its earlier text, or else of its section. */
   #findProvisional(source: string, excerpts: readonly Excerpt[]): readonly (Uint8Array | null)[] {
     const before = this.db.all<Row & { bytes: Uint8Array }>(
-      `SELECT file, page, heading, parents, text, bytes FROM documents JOIN passages ON document = documents.id
+      `SELECT file, page, heading, line, text, bytes FROM documents JOIN passages ON document = documents.id
        JOIN vectors ON vectors.id = vector WHERE source = ? AND bytes NOT NULL ORDER BY passages.id DESC`,
       source,
     );
     const byText = new Map(before.map(({ text, bytes }) => [text, bytes]));
-    const byPage = new Map(before.map(({ file, page, bytes }) => [`${page} ${file}`, bytes]));
-    return excerpts.map(({ file, page, text }) => byText.get(text) ?? byPage.get(`${page} ${file}`) ?? null);
+    const placeOf = ({ file, page, heading, line }: Row | Excerpt) => `${page ?? heading ?? line} ${file}`;
+    const byPlace = new Map(before.map((row) => [placeOf(row), row.bytes]));
+    return excerpts.map((one) => byText.get(one.text) ?? byPlace.get(placeOf(one)) ?? null);
   }
 
   #delete(source: string): void {
@@ -275,6 +272,16 @@ export class PassageIndex {
 
 const sectionOf = ({ page, parentHeadings, heading }: Excerpt) =>
   JSON.stringify(page ?? [parentHeadings, heading]);
+
+/** The first page, or more if it is nearly empty. */
+function readCover(excerpts: readonly Excerpt[]): string {
+  let cover = '';
+  for (const { page, text } of excerpts) {
+    if (cover.length >= (page === excerpts[0]!.page ? coverChars.max : coverChars.min)) break;
+    cover += `${text}\n`;
+  }
+  return cover.slice(0, coverChars.max);
+}
 
 /** In the owner's time zone. */
 function toDay(ms: number): string {

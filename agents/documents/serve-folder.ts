@@ -107,7 +107,8 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
     links: (text, limit) => folderIndex.index.names.graph(text, limit),
     pendingCount: () => folderIndex.pendingCount,
     version: () => version,
-    unreadCount: () => folderIndex.unread.length,
+    // The notices of a file that was read in part travel with its passages.
+    unreadCount: () => folderIndex.unread.filter((notice) => !('isPartial' in notice)).length,
   };
   const stopServing = serveDocuments(agent, source);
   return {

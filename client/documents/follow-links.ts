@@ -94,7 +94,12 @@ export async function followLinks(
     const ranked = mergeCopies([...found.values()]);
     const scoreMin = Math.max(relevantScoreMin, T.share * (ranked[0]?.score ?? 0));
     const anchors = ranked
-      .filter((one) => one.score >= scoreMin && one.lead !== undefined && !followed.has(keyOf(one)))
+      .filter(
+        (one) =>
+          (one.via !== undefined || one.score >= scoreMin) &&
+          one.lead !== undefined &&
+          !followed.has(keyOf(one)),
+      )
       .slice(0, anchorsMax);
     for (const passage of (await Promise.all(anchors.map(follow))).flat())
       if (passage.score > (found.get(keyOf(passage))?.score ?? 0)) found.set(keyOf(passage), passage);

@@ -150,25 +150,24 @@ const spreadsheetName = /\.(xls[xmb]?|ods)$/i;
 
 /** Formats a passage's source, for example `legal-0: contracts/acme.pdf, page 3`. */
 export function citePassage(passage: Omit<Excerpt, 'text'> & { readonly name?: string | undefined }): string {
-  const { name, file, page, heading, line } = passage;
+  const { name, file, page, heading, line, isRecognised } = passage;
   const place = [
     oneLine(file, 200),
     ...(page === undefined ? [] : [`page ${page}`]),
     ...(heading === undefined ? [] : [`“${oneLine(heading, 80)}”`]),
     ...(line === undefined ? [] : [`${spreadsheetName.test(file) ? 'from row' : 'line'} ${line}`]),
+    ...(isRecognised ? ['recognised text'] : []),
   ].join(', ');
   return name === undefined ? place : `${oneLine(name, 64)}: ${place}`;
 }
 
 /** The context that a citation lacks, for example `Heater manual > Drift > Warranty, 2026-03-01`. */
 export function describeContext(passage: Omit<Excerpt, 'text'>): string {
-  const { title, parentHeadings = [], heading, date, isRecognised } = passage;
+  const { title, parentHeadings = [], heading, date } = passage;
   const path = [...new Set([title, ...parentHeadings, heading])].flatMap((one) =>
     one ? oneLine(one, 120) : [],
   );
-  return [path.join(' > '), date && oneLine(date, 10), isRecognised && 'recognised by OCR']
-    .filter(Boolean)
-    .join(', ');
+  return [path.join(' > '), date && oneLine(date, 10)].filter(Boolean).join(', ');
 }
 
 /** Added when the query names a passage's title. A question about two subjects otherwise matches each only by half. */

@@ -17,6 +17,10 @@ const descriptions: Descriptions = {
   'knowledge.with':
     'The ids (DIDs) of the agents and people that may search the folder. By default, everybody in the mesh may search the folder.',
   'knowledge.summary': "What the agent publishes about the folder's topics (see below the table).",
+  'knowledge.embeddings':
+    'An OpenAI-compatible server that computes the embeddings, instead of a local model. It receives every passage and query.',
+  'knowledge.embeddings.url': 'Base URL of that server. A key is read from `AMPMESH_EMBEDDER_KEY`.',
+  'knowledge.embeddings.model': 'Name of the embedding model.',
   provides:
     "What the agent contributes to a team's answer, such as `a database schema`. The default is the text in the field `can`.",
   requires: 'What the agent needs from other team members before it can start, such as `the data model`.',

@@ -70,8 +70,11 @@ describe.skipIf(!hasOffice)('an article saved in five formats', () => {
     '$question',
     async ({ question, fact, heading, page }) => {
       const { passages } = await searchDocuments(asker, question, { limit: 5 });
-      expect(passages.map(({ text }) => text)).toEqual(Array(5).fill(expect.stringContaining(fact)));
-      const found = Object.fromEntries(passages.map((passage) => [passage.file.split('.')[1], passage]));
+      // All formats give the same words, so they count as one result.
+      expect(passages[0]!.text).toContain(fact);
+      const found = Object.fromEntries(
+        [passages[0]!, ...passages[0]!.copies!].map((one) => [one.file.split('.')[1], one]),
+      );
       expect(found).toMatchObject({
         pdf: { page },
         docx: { heading, page },

@@ -59,7 +59,10 @@ function pauseReading(isPaused: (file: string) => boolean) {
   const gate = Promise.withResolvers<void>();
   async function extract(file: string, bytes: Uint8Array) {
     if (isPaused(file)) await gate.promise;
-    return { excerpts: [{ file, title: 'Read again', text: Buffer.from(bytes).toString() }], unread: [] };
+    return {
+      excerpts: [{ file, title: 'Read again', line: 1, text: Buffer.from(bytes).toString() }],
+      unread: [],
+    };
   }
   return { extract, resume: gate.resolve };
 }
@@ -81,6 +84,23 @@ test('copies of an old rule count once, so that its update comes second', async 
   expect([first!, ...first!.copies!].map(({ file }) => file).sort()).toEqual(copies.sort());
   expect(second!.text).toContain('38 cents');
   expect(rest).toEqual([]);
+});
+
+test('a passage is found by its parent headings, and is returned with them', async () => {
+  const years = { Aspen: 2, Boreal: 3, Cinder: 5, Drift: 7, Ember: 3 };
+  const sections = Object.entries(years).map(
+    ([name, count]) =>
+      `## ${name}\n\n### Power\n\nIt draws ${count}00 watts.\n\n### Warranty\n\nThe warranty lasts ${count} years.`,
+  );
+  const shared = await share({ 'heaters.md': `# Heater manual\n\n${sections.join('\n\n')}` });
+  const found = await shared.search('How long is the warranty of the Drift heater?', { limit: 20 });
+  expect(found[0]).toMatchObject({
+    title: 'Heater manual',
+    parentHeadings: expect.arrayContaining(['Drift']),
+    text: expect.stringContaining('7 years'),
+  });
+  // No bare heading is a result, and the same sentence about two heaters is no copy.
+  expect(found).toHaveLength(10);
 });
 
 test('a nearly identical passage moves back but stays, and another number is no copy', async () => {
