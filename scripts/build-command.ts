@@ -100,6 +100,7 @@ export async function buildCommand(folder: string): Promise<string> {
     'dist/cli/ampmesh.js': 'cli/ampmesh.js',
     'cli/ampmesh.js': 'cli/ampmesh.js',
     'package.json': 'package.json',
+    'dist/agents/documents/extract/pdf/cmaps.zip': 'agents/documents/extract/pdf/cmaps.zip',
     'dist/discovery/embed/table/words.bin': 'discovery/embed/table/words.bin',
     'dist/discovery/embed/table/synonyms.txt': 'discovery/embed/table/synonyms.txt',
     'dist/discovery/embed/table/README.md': 'discovery/embed/table/README.md',

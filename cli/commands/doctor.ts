@@ -2,6 +2,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Command } from 'commander';
+import { listOcrLanguages, ocrAdvice } from '../../agents/documents/extract/run-tool.ts';
 import type { NodeAccess } from '../../node/local/local-nodes.ts';
 import { readView } from '../../node/local/node-client.ts';
 import type { Checkup } from '../../node/maintenance/index.ts';
@@ -76,7 +77,19 @@ export function addDoctorCommand(program: Command): void {
       if (!ok) process.exitCode = exitCodes.failure;
       const { name, did, mesh, release, addresses } = status;
       if (flags.json === true)
-        return print(json({ ok, name, did, mesh, release, addresses, ...checkup, problems }));
+        return print(
+          json({
+            ok,
+            name,
+            did,
+            mesh,
+            release,
+            addresses,
+            ...checkup,
+            problems,
+            ocrLanguages: listOcrLanguages(),
+          }),
+        );
       printCheckup(status, checkup, node.agentUrl);
       for (const { level, what, todo } of problems)
         print(`${level === 'fault' ? 'FAULT' : 'note '}  ${what}`, `       ${todo}`);
@@ -254,6 +267,10 @@ function printCheckup(
       : [
           `search   embedder ${embedder.chosen}.${['auto', 'builtin'].includes(embedder.chosen) ? ` English only. ${multilingualAdvice}` : ''}`,
         ]),
+    listOcrLanguages().length > 0
+      ? `OCR      Tesseract on this machine reads scans in ${listOcrLanguages().join(', ')}`
+      : `OCR      off, so scans and photos are not read. ${ocrAdvice}`,
+    `formats  for other file types, install a converter such as LibreOffice: see docs/reference/file-formats.md`,
     rows.length === 0
       ? 'peers    none'
       : table(['peer', 'release', 'at', 'round trip', 'its clock', 'can dial us'], rows),

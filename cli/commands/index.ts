@@ -17,6 +17,7 @@ export const commandGroups: Readonly<Record<string, readonly CommandModule[]>> =
       names: ['share', 'search', 'whoami'],
       load: async () => (await import('./documents.ts')).addDocumentCommands,
     },
+    { names: ['read'], load: async () => (await import('./read.ts')).addReadCommand },
     { names: ['why'], load: async () => (await import('./why.ts')).addWhyCommand },
     { names: ['rate', 'trial'], load: async () => (await import('./rate.ts')).addRateCommands },
     { names: ['eval'], load: async () => (await import('./eval.ts')).addEvalCommand },

@@ -8,6 +8,10 @@ export interface UnreadFile {
   readonly file: string;
   /** Completes a sentence that begins with the file's name. */
   readonly reason: string;
+  /** The rest of the file was read. */
+  readonly isPartial?: boolean | undefined;
+  /** Only pictures beside the text were not read. An answer mentions that, but counts as complete. */
+  readonly isMinor?: boolean | undefined;
 }
 
 export interface Extracted {
@@ -19,6 +23,8 @@ export interface Extracted {
 
 export interface AttachmentReader {
   extract(name: string, bytes: Uint8Array): Promise<Extracted>;
+  /** Whether `extract` can read the text in images. */
+  hasOcr?(): boolean;
   /** The best first. */
   search(excerpts: readonly Excerpt[], query: string): Promise<readonly ScoredExcerpt[]>;
 }

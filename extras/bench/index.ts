@@ -13,7 +13,7 @@ export type BenchSize = (typeof benchSizes)[number];
 export interface BenchFlags {
   /** @default 'normal' */
   readonly size?: BenchSize | undefined;
-  /** A folder with labelled data, for `discovery` and `documents`. */
+  /** A folder with labelled data, for `discovery` and `documents`, or with documents for `reading`. */
   readonly data?: string | undefined;
   /** Example requests for `discovery`: a file, or `examples.jsonl` in the data folder. */
   readonly examples?: string | true | undefined;
@@ -88,6 +88,10 @@ export const benches: Readonly<Record<string, Bench>> = {
             ...flags,
             ...ifTiny(flags, { questionCount: 8 }),
           }),
+  },
+  reading: {
+    about: 'the text of the files in --data, against pdftotext, LibreOffice and Python',
+    run: async (flags) => (await import('./documents/reading.ts')).runReadingBench(flags),
   },
   'documents-scale': {
     about: 'one owner with 100,000 passages: latency, memory, summary size, indexing rate',

@@ -96,7 +96,7 @@ test('a PDF keeps its pages and names the scanned ones', async () => {
       { file: 'a.pdf', page: 1, text: long },
       { file: 'a.pdf', page: 3, text: 'Signed in Oslo on the third of May.' },
     ],
-    unread: [{ file: 'a.pdf', reason: expect.stringMatching(/scanned.*: 2$/) }],
+    unread: [{ file: 'a.pdf', isPartial: true, reason: expect.stringMatching(/scanned.* page 2$/) }],
   });
 });
 

@@ -27,10 +27,39 @@ export interface Content {
   /** Titles from metadata, the best first. They are often left over from a template. */
   readonly titleCandidates?: readonly (string | undefined)[];
   readonly date?: Date | undefined;
+  /** Files inside this one: the entries of an archive, or the attachments of an e-mail. */
+  readonly entries?: readonly Entry[] | undefined;
 }
 
-/** Collects the names of the hidden parts of a file that a reader skips. Without it, a reader also reads those parts. */
-export type Skipped = Set<string> | undefined;
+export interface Entry {
+  readonly name: string;
+  readonly open: () => Buffer;
+}
+
+/** What a reader is given for one file. */
+export interface Reading {
+  /** Collects the names of the hidden parts that the reader skips. Without it, the reader also reads those parts. */
+  readonly skipped: Set<string> | undefined;
+  /** Collects the kinds of visible content that the reader could not read, such as `embedded objects`. */
+  readonly missed: Set<string>;
+  /** The same for pictures beside the text, most of which contain no words. */
+  readonly pictures: Set<string>;
+  readonly runTool: RunTool;
+}
+
+/** A call of Tesseract, or of the converter for an extension. */
+export type ToolCall =
+  | { readonly kind: 'ocr'; readonly bytes: Uint8Array }
+  | { readonly kind: 'converter'; readonly bytes: Uint8Array; readonly extension: string };
+
+/** `extension` names the format of the output. `failure` is a clause such as "it took too long". */
+export type ToolResult =
+  | { readonly bytes: Uint8Array; readonly extension: string }
+  | { readonly failure: string };
+export type RunTool = (call: ToolCall) => Promise<ToolResult>;
+
+/** Commands by file extension, such as `{ wpd: 'libreoffice' }`. */
+export type Converters = Readonly<Record<string, string>>;
 
 /** Tells the owner of a file what was skipped on purpose. Unlike other unread content, that is not a failure. */
 export interface HiddenNotice extends UnreadFile {
@@ -42,10 +71,11 @@ export interface ExtractRequest {
   readonly bytes: Uint8Array;
   /** Leaves out what the author hid, and adds a {@link HiddenNotice} to `unread`. */
   readonly skipsHidden?: boolean | undefined;
+  readonly converters?: Converters | undefined;
 }
 
 /** Increase it when stored indexes must read their files again. */
-export const extractionVersion = 3;
+export const extractionVersion = 4;
 
 const mebibyte = 2 ** 20;
 export const extractionLimits = {
@@ -56,7 +86,10 @@ export const extractionLimits = {
   archiveEntriesMax: 1_000,
   /** An archive may hold archives, which may not. */
   archiveDepthMax: 2,
+  messagesMax: 20_000,
   timeMsMax: 120_000,
+  /** For all calls of Tesseract and of converters that one file needs. */
+  toolTimeMsMax: 20 * 60_000,
   memoryBytesMax: 1_024 * mebibyte,
 } as const;
 
@@ -64,3 +97,12 @@ export const showMebibytes = (bytes: number) => `${bytes / mebibyte} MiB`;
 
 /** Thrown with the reason for an `UnreadFile`. */
 export class Unreadable extends Error {}
+
+/** Whether content that the author hid is left out. If so, the owner is told `what` it was. */
+export function skipHidden({ skipped }: Reading, what: string): boolean {
+  skipped?.add(what);
+  return skipped !== undefined;
+}
+
+export const listSome = (items: readonly (string | number)[]) =>
+  `${items.slice(0, 20).join(', ')}${items.length > 20 ? ', …' : ''}`;

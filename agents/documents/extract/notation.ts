@@ -1,4 +1,5 @@
 /** Writes formatting that carries meaning as plain text. */
+import { codePoint } from 'dingbat-to-unicode';
 
 const plain = '0123456789+-−–=(), ';
 const scripts = { super: '⁰¹²³⁴⁵⁶⁷⁸⁹⁺⁻⁻⁻⁼⁽⁾, ', sub: '₀₁₂₃₄₅₆₇₈₉₊₋₋₋₌₍₎, ' } as const;
@@ -10,6 +11,15 @@ export function writeScript(text: string, script: Script | undefined): string {
   const mapped = Array.from(text, (character) => scripts[script][plain.indexOf(character)]);
   if (!mapped.includes(undefined)) return mapped.join('');
   return /^\s*\[.*\]\s*$/.test(text) ? text : `${script === 'super' ? '^' : '_'}(${text.trim()})`;
+}
+
+/** Symbol fonts draw signs such as − and ☒ for the codes of ordinary letters, or for those codes plus 0xF000. */
+export function writeSymbols(text: string, font: string | undefined): string {
+  if (font === undefined || !/^(symbol|w(ing|eb)dings)/i.test(font)) return text;
+  return text.replaceAll(
+    /[!-\xff\uf021-\uf0ff]/g,
+    (one) => codePoint(font, one.charCodeAt(0) & 0xff)?.string ?? one,
+  );
 }
 
 /** Empty cells keep their place, so that every value stays in its column. */

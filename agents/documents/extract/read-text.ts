@@ -1,31 +1,69 @@
-/** Plain text, source code, Markdown and tables. Blocks keep their line numbers. */
-import type { Block } from './extracted.ts';
+/** Plain text, source code, Markdown and CSV. Blocks keep their line numbers. */
+import type { Block, Content, TextBlock } from './extracted.ts';
+import { arrangeRows, type GridRow } from './table.ts';
 
 /** A longer line is treated as a paragraph, because word processors save text without blank lines. */
 const wrappedCharsMax = 200;
+/** A quotation mark that stays open for longer is taken as ordinary text. */
+const fieldLinesMax = 100;
+const splitLines = (text: string) => text.split(/\r\n?|\n/);
 
-export function readText(text: string, isMarkdown: boolean): readonly Block[] {
+export function readText(text: string, isMarkdown = false): Content {
   const blocks: Block[] = [];
-  let lines: string[] = [];
+  const frontMatter = (isMarkdown && /^---\r?\n(.{0,5000}?)\n---/s.exec(text)?.[1]) || '';
+  const bodyAt = frontMatter === '' ? 0 : splitLines(frontMatter).length + 2;
+  let lines: TextBlock[] = [];
   let isInCode = false;
-  const flush = (nextLine: number) => {
-    if (lines.length > 0) blocks.push({ line: nextLine - lines.length, text: lines.join('\n') });
+  function flush(): void {
+    const ruleAt = isMarkdown && !isInCode ? lines.findIndex(({ text }) => isTableRule(text)) : -1;
+    const prose = ruleAt > 0 ? lines.slice(0, ruleAt - 1) : lines;
+    if (prose.length > 0)
+      blocks.push({ line: prose[0]!.line, text: prose.map((one) => one.text).join('\n') });
+    if (ruleAt > 0)
+      blocks.push({ header: lines.slice(ruleAt - 1, ruleAt + 1), rows: lines.slice(ruleAt + 1) });
     lines = [];
-  };
-  const all = [...text.split(/\r\n?|\n/), ''];
-  for (const [at, line] of all.entries()) {
-    if (/^ {0,3}(```|~~~)/.test(line)) isInCode = !isInCode;
-    const level = isMarkdown && !isInCode ? /^(#{1,6})\s+\S/.exec(line)?.[1]?.length : undefined;
-    if (level !== undefined || line.trim() === '') flush(at + 1);
-    if (level !== undefined) blocks.push({ line: at + 1, level, text: line });
-    else if (line.trim() !== '') lines.push(line);
-    if (line.length > wrappedCharsMax) flush(at + 2);
   }
-  return blocks;
+  for (const [at, line] of [...splitLines(text), ''].entries()) {
+    if (/^ {0,3}(```|~~~)/.test(line)) isInCode = !isInCode;
+    const isMarkup = isMarkdown && !isInCode && at >= bodyAt;
+    if (isMarkup && lines.length === 1 && /^(={2,}|-{2,})\s*$/.test(line)) {
+      blocks.push({ ...lines.pop()!, level: line.startsWith('=') ? 1 : 2 });
+      continue;
+    }
+    const level = isMarkup ? /^(#{1,6})\s+\S/.exec(line)?.[1]?.length : undefined;
+    if (level !== undefined || line.trim() === '') flush();
+    if (level !== undefined) blocks.push({ line: at + 1, level, text: line });
+    else if (line.trim() !== '') lines.push({ line: at + 1, text: line });
+    if (line.length > wrappedCharsMax && !(isMarkup && line.includes('|'))) flush();
+  }
+  const day = /^date: *["']?(\d{4}-\d\d-\d\d)/m.exec(frontMatter)?.[1];
+  return { blocks, title: /^title: *["']?(.*?)["']?\r?$/m.exec(frontMatter)?.[1], date: new Date(day ?? '') };
 }
 
-/** The first row that is not empty counts as the header. */
-export function readRows(lines: readonly string[]): readonly Block[] {
-  const rows = lines.map((text, at) => ({ text, line: at + 1 })).filter(({ text }) => text.trim() !== '');
-  return [{ header: rows.slice(0, 1), rows: rows.slice(1) }];
+const isTableRule = (line: string) => /^[\s|:-]+$/.test(line) && line.includes('|') && line.includes('-');
+
+/** The rows keep their text. They are split into cells only to find the header. */
+export function readCsv(text: string): Content {
+  const lines = splitLines(text);
+  const sample = lines.slice(0, 50).map((line) => line.replaceAll(/"[^"]*"/g, ''));
+  /** How many lines agree on the number of cells. */
+  const rate = (separator: string) => {
+    const counts = sample.map((line) => line.split(separator).length).filter((count) => count > 1);
+    return Math.max(0, ...[...Map.groupBy(counts, (count) => count).values()].map(({ length }) => length));
+  };
+  const [separator = ','] = ['\t', ';', ',', '|'].sort((a, b) => rate(b) - rate(a));
+  const isOpen = (line: string) => line.split('"').length % 2 === 0;
+  const rows: GridRow[] = [];
+  for (let at = 0; at < lines.length; at++) {
+    const isWrapped = isOpen(lines[at]!) && `${separator}${lines[at]}`.includes(`${separator}"`);
+    const more = isWrapped ? lines.slice(at + 1, at + fieldLinesMax).findIndex(isOpen) + 1 : 0;
+    const record = lines.slice(at, at + more + 1).join(' ');
+    const cells = record
+      .replaceAll(/"([^"]*)"/g, (_, field: string) => field.replaceAll(separator, ' '))
+      .split(separator);
+    // Excel's first line may name the separator.
+    if (at > 0 || !/^sep=.$/i.test(record)) rows.push({ cells, text: record, line: at + 1 });
+    at += more;
+  }
+  return { blocks: arrangeRows(rows) };
 }

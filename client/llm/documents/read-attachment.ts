@@ -31,6 +31,7 @@ export interface Attachment {
 /** The strictest of the hosted APIs takes 5 MB in base64. */
 const imageBytesMax = 3_750_000;
 const imageType = /^image\/(png|jpeg|gif|webp)$/;
+const scanType = /^image\/(png|jpeg|gif|webp|tiff|bmp)$/;
 const documentType = /^application\/(pdf|zip|vnd\.openxmlformats)/;
 const mediaType = /^(image|audio|video|font)\/(?!svg)/;
 /** A short page that is mostly markup is shown as source, since the request is then likely about the markup. */
@@ -40,7 +41,8 @@ const matchScoreMin = 0.5;
 
 /** Whether this agent can read a file, judging by its type and size. The content may still be unreadable. */
 export function canRead(file: FileReference, { models, attachmentReader }: ReadingInit): boolean {
-  if (imageType.test(file.mediaType)) return models.some((model) => model.images === true);
+  if (imageType.test(file.mediaType) && models.some((model) => model.images === true)) return true;
+  if (scanType.test(file.mediaType)) return attachmentReader?.hasOcr?.() === true;
   return (
     !mediaType.test(file.mediaType) && (attachmentReader !== undefined || !documentType.test(file.mediaType))
   );
@@ -53,8 +55,9 @@ export async function readAttachment(
 ): Promise<Attachment> {
   const label = `file ${oneLine(file.name, 100)}`;
   const refuse = (reason: string) => ({ file, block: undefined, unread: [{ file: file.name, reason }] });
-  if (imageType.test(file.mediaType)) {
-    if (!canRead(file, init)) return refuse('is an image, and the agent has no model with `images: true`');
+  if (imageType.test(file.mediaType) && !canRead(file, init))
+    return refuse('is an image, and the agent has neither OCR nor a model with `images: true`');
+  if (imageType.test(file.mediaType) && init.models.some((model) => model.images === true)) {
     if (file.bytes > imageBytesMax) return refuse(`is an image of more than ${imageBytesMax / 1e6} MB`);
     const image = { mediaType: file.mediaType, base64: toBase64(await fetch(file)) };
     return { file, block: { label, text: '(an image, attached to this message)', image }, unread: [] };
@@ -69,10 +72,16 @@ export async function readAttachment(
     unread: [],
   };
   if (init.attachmentReader === undefined) return plain || refuse('is not a text file');
-  if (plain && !/\.x?html?$/i.test(file.name)) return plain;
+  if (plain && !/\.(x?html?|eml|mbox|mht(ml)?|doc|xls)$/i.test(file.name)) return plain;
   const { excerpts, unread } = await init.attachmentReader.extract(file.name, bytes);
   const text = joinExcerpts(excerpts, file.name);
-  if (plain && source.length <= sourceCharsMax && text.length < source.length / 2) return plain;
+  if (
+    plain &&
+    /\.x?html?$/i.test(file.name) &&
+    source.length <= sourceCharsMax &&
+    text.length < source.length / 2
+  )
+    return plain;
   if (text === '' && unread.length === 0) return refuse('has no text');
   return { file, block: text === '' ? undefined : { label, text }, unread, excerpts };
 }
@@ -100,7 +109,12 @@ export async function searchAttachments(
 /** A line such as `[page 3]` marks each new page, sheet or archive entry, so that the model can cite it. */
 function joinExcerpts(excerpts: readonly Excerpt[], name: string): string {
   const placeOf = (one?: Excerpt) =>
-    [one?.file === name ? '' : one?.file, one?.page && `page ${one.page}`, one?.line && one.heading]
+    [
+      one?.file === name ? '' : one?.file,
+      one?.page && `page ${one.page}`,
+      one?.line && one.heading,
+      one?.isRecognised && 'recognised text',
+    ]
       .filter(Boolean)
       .join(', ');
   return excerpts

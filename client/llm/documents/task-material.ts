@@ -27,7 +27,9 @@ export async function gatherTaskMaterial(
   const isCut = isTooLong && found.length === 0;
   for (const { file, reason } of all.flatMap(({ unread }) => unread)) init.onProblem?.(`${file} ${reason}.`);
   work.note({
-    unread: all.filter(({ unread }) => isCut || unread.length > 0).map(({ file }) => file.sha256),
+    unread: all
+      .filter(({ unread }) => isCut || unread.some(({ isMinor }) => isMinor !== true))
+      .map(({ file }) => file.sha256),
   });
   if (found.length === 0) return [...own, ...whole];
   return [...own, ...whole.filter((block) => typeof block === 'string' || block.image), ...found.map(quote)];

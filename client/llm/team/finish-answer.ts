@@ -5,6 +5,7 @@ import { teamAnswer } from '../../../protocol/job/team.ts';
 import type { FileReference } from '../../../protocol/messages.ts';
 import type { Action } from '../../job/index.ts';
 import { truncationNote } from '../../work/index.ts';
+import { listUnreadable } from './attachments.ts';
 import { groundAnswer } from './grounding.ts';
 import { findResult, type Member, postNote, teamOf } from './member.ts';
 import { readMissing, toAnswer, withoutConflict } from './write-answer.ts';
@@ -34,10 +35,15 @@ export async function finishAnswer(member: Member, draft: Draft, signal: AbortSi
     ...(missing === undefined ? [] : [gap(missing, 'the team did not find it')]),
     ...(isTruncated ? [gap('The end of a text', 'an LLM reached its length limit or its budget')] : []),
   ];
+  const pictures = (await listUnreadable(member)).filter(({ isMinor }) => isMinor).slice(0, 4);
   const outcome = {
     missing: [...draft.gaps, ...found.map((one) => ({ ...one, isOfDraft: true }))].slice(0, 64),
     sources,
-    notes: [...warnings, ...(plan?.passages === undefined ? [] : [searchedNote])],
+    notes: [
+      ...warnings,
+      ...pictures.map(({ file, reason }) => oneLine(`${file} ${reason}.`, 300)),
+      ...(plan?.passages === undefined ? [] : [searchedNote]),
+    ],
     needsInput: plan?.action === 'ask',
   };
   const answer = await toAnswer(member, text, draft.files);

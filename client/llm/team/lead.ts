@@ -64,9 +64,9 @@ export async function leadJob(member: Member, signal: AbortSignal): Promise<void
 async function answerRequest(member: Member, signal: AbortSignal): Promise<void> {
   await postNote(member, { isLead: true });
   await untilPartsDone(member, signal);
-  const unread = (await listUnreadable(member)).map(({ file, reason }) =>
-    gap(`Reading ${file}`, `it ${reason}`),
-  );
+  const unread = (await listUnreadable(member))
+    .filter(({ isMinor }) => !isMinor)
+    .map(({ file, reason }) => gap(`Reading ${file}`, `it ${reason}`));
   for (const { text, reason } of unread.slice(0, 8)) await report(member, `${text} failed: ${reason}`);
   const files = await readAttachments(member);
   if (

@@ -10,6 +10,8 @@ export interface Fragment {
   readonly size: number;
   /** Empty if the fragment uses several fonts. */
   readonly font: string;
+  /** The text between its wider spaces, which may turn out to be the borders of narrow columns. */
+  readonly parts?: readonly Fragment[] | undefined;
 }
 
 /** A wider gap separates cells. Justified text rarely stretches a space so far. */
@@ -19,7 +21,8 @@ const wordGap = 0.13;
 const rightToLeft = /[\p{sc=Arabic}\p{sc=Hebrew}\p{sc=Syriac}\p{sc=Thaana}]/u;
 const currency = /^\p{Sc}$/u;
 /** A bullet, or the number of a list item, clause or footnote. */
-const marker = /^([^\p{L}\d\p{Sc}—–]|\(?(\d{1,2}|\p{L}|[ivx]{1,4})[.)]|\d{1,2}(\.\d{1,2})+\.|[⁽⁾⁰¹²³⁴-⁹]+)$/u;
+const marker =
+  /^([^\p{L}\d\p{Sc}—–]|\(?(\d{1,2}|\p{L}|[ivx]{1,4})[.)]|\d{1,2}(\.\d{1,2})+\.?|[⁽⁾⁰¹²³⁴-⁹]+)$/u;
 
 export const gapBetween = (a: Pick<Fragment, 'left' | 'right'>, b: Pick<Fragment, 'left' | 'right'>) =>
   Math.max(a.left, b.left) - Math.min(a.right, b.right);
@@ -42,7 +45,23 @@ export function joinPieces(pieces: readonly Fragment[]): Fragment[] {
     group.pieces.push(piece);
     group.box = cover(group.box, piece, '');
   }
-  return groups.map(({ pieces: parts, box }) => ({ ...box, text: writePieces(parts, box) }));
+  return groups.map(({ pieces: all, box }) => ({
+    ...box,
+    text: writePieces(all, box),
+    parts: findParts(all),
+  }));
+}
+
+function findParts(pieces: readonly Fragment[]): Fragment[] | undefined {
+  const runs: Fragment[][] = [];
+  for (const [at, piece] of pieces.entries())
+    if (at > 0 && gapBetween(pieces[at - 1]!, piece) < numberGap * piece.size) runs.at(-1)!.push(piece);
+    else runs.push([piece]);
+  if (runs.length < 2) return undefined;
+  return runs.map((run) => {
+    const box = run.reduce((all, piece) => cover(all, piece, ''));
+    return { ...box, text: writePieces(run, box) };
+  });
 }
 
 /** Attaches currency signs, percent signs and list markers, which stand apart from their text. */
@@ -61,7 +80,11 @@ export function attachSigns(fragments: readonly Fragment[]): Fragment[] {
       (/^[%)]+$/.test(next.text) && isNumeric(last.text) && gap < 2);
     if (isSign) joined[joined.length - 1] = cover(last, next, last.text + next.text);
     else if (isFirst && gap < 4 && marker.test(last.text) && !isNumeric(next.text))
-      joined[joined.length - 1] = { ...cover(last, next, `${last.text} ${next.text}`), font: next.font };
+      joined[joined.length - 1] = {
+        ...cover(last, next, `${last.text} ${next.text}`),
+        font: next.font,
+        parts: [last, next],
+      };
     else joined.push(next);
   }
   return joined;

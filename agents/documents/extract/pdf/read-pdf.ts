@@ -1,60 +1,187 @@
-/** The text layer of a PDF, through PDF.js. */
-import { getDocumentProxy, getResolvedPDFJS } from 'unpdf';
-import { type Content, extractionLimits, Unreadable } from '../extracted.ts';
+/** PDF files, through PDF.js: their text layer, OCR of their scanned pages, and the files attached to them. */
+import { readFileSync } from 'node:fs';
+import { extractAttachments, extractImages, getDocumentProxy, getResolvedPDFJS } from 'unpdf';
+import { inflateZipEntry, listZipEntries } from '../../../files/zip.ts';
+import { type Content, extractionLimits, listSome, type Reading, Unreadable } from '../extracted.ts';
+import { recognise } from '../read-image.ts';
 import type { PageText } from './furniture.ts';
 import { layOut } from './lay-out.ts';
-import { readLayers } from './read-layers.ts';
+import { type PdfPage, readLayers } from './read-layers.ts';
 
-/** A page with an image and fewer characters, such as a page number or a stamp, counts as scanned. */
-const scannedCharsMax = 20;
+type Pdf = Awaited<ReturnType<typeof getDocumentProxy>>;
 
-/** `unreadPages` are scanned or damaged. */
-export async function readPdf(
-  bytes: Uint8Array,
-): Promise<Content & { readonly unreadPages: readonly number[] }> {
-  // Images are never decoded.
-  const options = { verbosity: 0, maxImageSize: 1 };
-  const pdf = await getDocumentProxy(new Uint8Array(bytes), options).catch((error: Error) => {
+/** A page with a large picture and fewer characters, such as a page number or a stamp, counts as scanned. */
+const scannedCharsMax = 100;
+/** Shares of the page. Smaller pictures are logos, and a page-sized one behind text is a scan with a text layer or a background. */
+const pictureShare = { min: 0.04, scanMin: 0.25, max: 0.85 } as const;
+/** A page without text that has more drawing operations shows something, such as letters drawn as outlines. */
+const drawingOperationsMin = 60;
+/** An A3 page at 600 dpi. */
+const pixelsMax = 70e6;
+const imagePixelsMin = 40_000;
+/** Fonts without a mapping to Unicode yield control characters and private codes. */
+const undecoded = /[\p{Cc}\p{Co}\ufffd]/gu;
+
+let characterMaps: Buffer | undefined;
+
+/** Gives PDF.js Adobe's predefined character maps, without which Chinese, Japanese and Korean text vanishes. */
+class CharacterMaps {
+  async fetch({ filename }: { readonly filename: string }): Promise<Uint8Array> {
+    characterMaps ??= readFileSync(new URL('./cmaps.zip', import.meta.url));
+    const entry = listZipEntries(characterMaps).find(({ name }) => name === filename);
+    if (entry === undefined) throw new Error(`${filename} is not included`);
+    return new Uint8Array(inflateZipEntry(characterMaps, entry, entry.bytes));
+  }
+}
+
+const open = (bytes: Uint8Array, maxImageSize: number): Promise<Pdf> =>
+  getDocumentProxy(new Uint8Array(bytes), {
+    verbosity: 0,
+    maxImageSize,
+    BinaryDataFactory: CharacterMaps,
+    useWorkerFetch: false,
+    cMapPacked: true,
+  }).catch((error: Error) => {
     throw error.name === 'PasswordException'
       ? new Unreadable('is encrypted; save it without a password')
       : error;
   });
+
+export async function readPdf(bytes: Buffer, reading: Reading): Promise<Content> {
+  // Images are decoded only for OCR, by a second instance.
+  const pdf = await open(bytes, 1);
+  let scans: Pdf | undefined;
   try {
     const { pagesMax } = extractionLimits;
     if (pdf.numPages > pagesMax)
       throw new Unreadable(`has ${pdf.numPages} pages, more than the limit of ${pagesMax}`);
+    // The dictionary of an image is never compressed, so most files need no search for pictures.
+    const hasImages = /\/Subtype\s*\/Image/.test(bytes.toString('latin1'));
     const pages: PageText[] = [];
-    const unreadPages: number[] = [];
+    const gaps: { readonly page: number; readonly what: string }[] = [];
     for (let page = 1; page <= pdf.numPages; page++) {
-      const text = await readPage(pdf, page).catch(() => undefined);
-      if (text === undefined) unreadPages.push(page);
-      else pages.push(text);
+      const found = await readPage(pdf, page, hasImages).catch(() => undefined);
+      if (found === undefined) gaps.push({ page, what: 'damage' });
+      else if (found.kind === 'scan') {
+        const scan = await recognisePage(async () => (scans ??= await open(bytes, pixelsMax)), page, reading);
+        pages.push(found.text, ...(typeof scan === 'string' ? [] : scan));
+        if (typeof scan === 'string') gaps.push({ page, what: scan });
+      } else {
+        pages.push(found.text);
+        if (found.kind !== 'text') gaps.push({ page, what: found.kind });
+      }
     }
-    const info: { Title?: string; Subject?: string; CreationDate?: string } = (await pdf.getMetadata()).info;
+    for (const [what, where] of Map.groupBy(gaps, (gap) => gap.what))
+      (/^(pictures|drawings)$/.test(what) ? reading.pictures : reading.missed).add(
+        `${what} on page${where.length > 1 ? 's' : ''} ${listSome(where.map(({ page }) => page))}`,
+      );
+    const info: {
+      Title?: string;
+      Subject?: string;
+      CreationDate?: string;
+      IsXFAPresent?: boolean;
+      IsAcroFormPresent?: boolean;
+    } = (await pdf.getMetadata()).info;
+    if (info.IsXFAPresent && !info.IsAcroFormPresent) reading.missed.add('an XFA form');
     const day = /^(?:D:)?(\d{4})(\d\d)(\d\d)/
       .exec(info.CreationDate ?? '')
       ?.slice(1)
       .join('-');
-    const date = day === undefined ? undefined : new Date(day);
-    return { blocks: layOut(pages), titleCandidates: [info.Title, info.Subject], date, unreadPages };
+    const attached = await extractAttachments(pdf).catch(() => void reading.missed.add('attached files'));
+    const entries = attached?.map(({ filename, data }) => ({
+      name: filename,
+      open: () => Buffer.from(data),
+    }));
+    const blocks = layOut(pages);
+    if (blocks.length + gaps.length + (entries?.length ?? 0) === 0) throw new Unreadable('has no text');
+    return { blocks, titleCandidates: [info.Title, info.Subject], date: new Date(day ?? ''), entries };
   } finally {
-    await pdf.loadingTask.destroy();
+    await Promise.all([pdf.loadingTask.destroy(), scans?.loadingTask.destroy()]);
   }
 }
 
-async function readPage(
-  pdf: Awaited<ReturnType<typeof getDocumentProxy>>,
-  number: number,
-): Promise<PageText | undefined> {
+/** `kind` names what the text layer lacks. */
+async function readPage(pdf: Pdf, number: number, hasImages: boolean) {
   const page = await pdf.getPage(number);
-  const { width, height } = page.getViewport({ scale: 1 });
-  const text = { page: number, height, layers: await readLayers(page) };
+  const layers = await readLayers(page);
+  const all = layers
+    .flat()
+    .map(({ text }) => text)
+    .join('');
+  const drawn =
+    hasImages || all.length < scannedCharsMax ? await measureDrawing(page) : { share: 0, operationCount: 0 };
   page.cleanup();
-  if (text.layers.flat().reduce((sum, one) => sum + one.text.length, 0) > scannedCharsMax) return text;
-  // An image is drawn into a unit square that a transformation scales up.
+  const decoded = layers.map((layer) =>
+    layer.map((one) => ({ ...one, text: one.text.replaceAll(/\p{Cc}/gu, '\ufffd') })),
+  );
+  const text = { page: number, height: page.getViewport({ scale: 1 }).height, layers: decoded };
+  if (all.length < scannedCharsMax && drawn.share > (all === '' ? pictureShare.min : pictureShare.scanMin))
+    return { text, kind: 'scan' };
+  if ((all.match(undecoded)?.length ?? 0) > Math.max(3, 0.03 * all.length))
+    return { text, kind: 'text in a font without Unicode' };
+  if (all.length < 20 && drawn.operationCount > drawingOperationsMin) return { text, kind: 'drawings' };
+  return {
+    text,
+    kind: drawn.share > pictureShare.min && drawn.share < pictureShare.max ? 'pictures' : 'text',
+  };
+}
+
+/** An image is drawn into a unit square that a transformation scales up. PDF.js omits the image, but leaves that transformation. */
+async function measureDrawing(
+  page: PdfPage,
+): Promise<{ readonly share: number; readonly operationCount: number }> {
   const { OPS } = await getResolvedPDFJS();
   const { fnArray, argsArray } = await page.getOperatorList();
-  const isLarge = ([a, b, c, d]: [number, number, number, number]) =>
-    Math.abs(a * d - b * c) > (width * height) / 10;
-  return fnArray.some((one, at) => one === OPS.transform && isLarge(argsArray[at])) ? undefined : text;
+  const { width, height } = page.getViewport({ scale: 1 });
+  const scales: number[] = [];
+  let [scale, area] = [1, 0];
+  for (const [at, operation] of fnArray.entries()) {
+    if (operation === OPS.save || operation === OPS.paintFormXObjectBegin) scales.push(scale);
+    else if (operation === OPS.restore || operation === OPS.paintFormXObjectEnd) scale = scales.pop() ?? 1;
+    if (operation !== OPS.transform && operation !== OPS.paintFormXObjectBegin) continue;
+    const [a, b, c, d] = (operation === OPS.transform ? argsArray[at] : argsArray[at][0]) ?? [1, 0, 0, 1];
+    scale *= Math.abs(a * d - b * c);
+    // No program scales text or paths so far.
+    if (scale > 500 && fnArray[at + 1] !== OPS.transform) area += scale;
+  }
+  return { share: area / (width * height), operationCount: fnArray.length };
+}
+
+/** The text of a page's images, or what to report instead. */
+async function recognisePage(
+  openScans: () => Promise<Pdf>,
+  page: number,
+  reading: Reading,
+): Promise<PageText[] | string> {
+  // An empty call asks whether OCR is available, before any image is decoded.
+  const probe = await reading.runTool({ kind: 'ocr', bytes: new Uint8Array() });
+  if ('failure' in probe) return `scanned text (OCR failed: ${probe.failure})`;
+  const pdf = await openScans();
+  const images = await extractImages(pdf, page).catch(() => []);
+  (await pdf.getPage(page)).cleanup();
+  const large = images.filter(({ width, height }) => width * height >= imagePixelsMin);
+  if (large.length === 0) return 'scanned text (OCR failed: the image cannot be decoded)';
+  const found: PageText[] = [];
+  for (const image of stackStrips(large.sort((a, b) => b.bounds.y - a.bounds.y))) {
+    const result = await recognise(image, reading);
+    if ('failure' in result) return `scanned text (OCR failed: ${result.failure})`;
+    found.push(...result.map((one) => ({ ...one, page })));
+  }
+  return found.some(({ layers }) => layers.flat().length > 0) ? found : 'pictures';
+}
+
+/** Greyscale PGM files. Some scanners store a page as strips, so images of one width are joined. */
+function stackStrips(images: readonly { readonly data: Uint8Array; readonly width: number }[]): Buffer[] {
+  return [...Map.groupBy(images, ({ width }) => width)].map(([width, strips]) => {
+    const greys = strips.map(({ data }) => {
+      const grey = Buffer.alloc(data.length / 4);
+      for (let at = 0; at < grey.length; at++)
+        grey[at] =
+          255 -
+          ((255 - (data[4 * at]! + 2 * data[4 * at + 1]! + data[4 * at + 2]!) / 4) * data[4 * at + 3]!) / 255;
+      return grey;
+    });
+    const height = greys.reduce((sum, { length }) => sum + length, 0) / width;
+    return Buffer.concat([Buffer.from(`P5 ${width} ${height} 255\n`), ...greys]);
+  });
 }

@@ -106,6 +106,7 @@ function stackCells(band: readonly Fragment[]): Fragment[] | undefined {
   const cells = stacks
     .map((stack) => ({
       ...stack[0]!,
+      parts: stack.length === 1 ? stack[0]!.parts : undefined,
       text: stack.map(({ text }) => text).join('\n'),
       left: Math.min(...stack.map(({ left }) => left)),
       right: Math.max(...stack.map(({ right }) => right)),

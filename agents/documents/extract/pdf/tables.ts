@@ -41,6 +41,9 @@ export function findTables(rows: readonly Row[], previous: Grid | undefined): (R
         if (above === undefined || !('cells' in above) || run[0]!.top - above.bottom > 2.2 * above.size)
           break;
         if (above.cells[0]!.left < columns[1]!.left - 2 * above.size) break;
+        // A caption is centred over the whole table.
+        const { left, right } = above.cells[0]!;
+        if (Math.abs(left + right - columns[0]!.left - columns.at(-1)!.right) < 4 * above.size) break;
         run.unshift(above);
         found.pop();
       }
@@ -151,7 +154,7 @@ function continueGrid(rows: readonly Row[], previous: Grid): Grid | undefined {
   const { columns, header } = previous;
   const fits = ({ cells }: Row) =>
     cells.every((cell) => columns.filter((column) => gapBetween(column, cell) < 0).length === 1);
-  if (rows[0]!.cells.length < 2 || !rows.every(fits)) return undefined;
+  if (rows[0]!.cells.length < 2 || rows.filter(fits).length < 0.8 * rows.length) return undefined;
   const placed = rows.map((row) => placeCells(row, columns));
   const first = placed[0]!;
   const isHeaderAgain = header.some((names) => names.join().replaceAll('\n', ' ') === first.join());
@@ -161,9 +164,30 @@ function continueGrid(rows: readonly Row[], previous: Grid): Grid | undefined {
   return { columns, header, body: joinWrapped(rows.slice(from), placed.slice(from)), isContinued: true };
 }
 
+/** A text that nearly touches the next column was joined with its value. */
+function splitAcross(cell: Fragment, columns: readonly Column[]): readonly Fragment[] {
+  const crossedBy = (part: Fragment) => columns.filter((column) => gapBetween(column, part) < 0);
+  const crossed = crossedBy(cell);
+  if (crossed.length < 2) return [cell];
+  if (cell.parts?.every((part) => crossedBy(part).length === 1)) return cell.parts;
+  const [, label, value = ''] = /^(.*\S) (\S+)$/.exec(cell.text) ?? [];
+  const { left, right, hasAmount } = crossed.at(-1)!;
+  const isValue =
+    hasAmount &&
+    isAmount(value) &&
+    cell.right <= right + 1 &&
+    cell.right - 0.7 * cell.size * value.length < left + cell.size;
+  return label !== undefined && isValue
+    ? [
+        { ...cell, text: label, right: crossed[0]!.right },
+        { ...cell, text: value, left },
+      ]
+    : [cell];
+}
+
 function placeCells({ cells }: Row, columns: readonly Column[]): string[] {
   const texts = columns.map(() => '');
-  for (const cell of cells) {
+  for (const cell of cells.flatMap((one) => (cells.length > 1 ? splitAcross(one, columns) : one))) {
     const gaps = columns.map((column) => gapBetween(column, cell));
     const first = gaps.findIndex((gap) => gap < 0);
     let at = first < 0 || isNumeric(cell.text) ? gaps.indexOf(Math.min(...gaps)) : first;
@@ -197,12 +221,21 @@ function spreadNames(row: Row, columns: readonly Column[], isUpper: boolean): st
 /** Joins the lines of cells that were drawn as rows of their own. */
 function joinWrapped(rows: readonly Row[], placed: readonly string[][]): string[][] {
   const body: string[][] = [];
+  const stepTo = (at: number) => rows[at]!.top - (rows[at - 1]?.bottom ?? Number.NEGATIVE_INFINITY);
+  const rowStep = placed.reduce(
+    (least, [label], at) => (label === '' ? least : Math.min(least, stepTo(at))),
+    Number.POSITIVE_INFINITY,
+  );
   for (const [at, cells] of placed.entries()) {
     const above = body.at(-1);
-    const isClose = at > 0 && rows[at]!.top - rows[at - 1]!.bottom < 1.45 * rows[at]!.size;
+    const isClose = stepTo(at) < 1.45 * rows[at]!.size;
     const isRest = (cell: string, column: number) =>
       cell === '' ||
-      (column > 0 && !isNumeric(cell) && above?.[column] !== '' && !isNumeric(above![column]!));
+      (column > 0 &&
+        (stepTo(at) < 0.9 * rowStep || /^\p{Ll}/u.test(cell)) &&
+        !isNumeric(cell) &&
+        above?.[column] !== '' &&
+        !isNumeric(above![column]!));
     const isLabelRest = () =>
       above!.slice(1).every((cell) => cell === '') && !above![0]!.endsWith(':') && /^\p{Ll}/u.test(cells[0]!);
     if (above === undefined || !isClose || !(cells.every(isRest) || isLabelRest())) body.push([...cells]);

@@ -1,0 +1,78 @@
+/** `ampmesh read`: prints the text that the mesh sees in a file. */
+import { readFile, stat } from 'node:fs/promises';
+import { basename } from 'node:path';
+import { type Command, Option } from 'commander';
+import type { Converters } from '../../agents/documents/extract/extracted.ts';
+import { citePassage, fileBytesMax, tooLargeReason } from '../../client/documents/index.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import { exitCodes } from '../exit.ts';
+import { block, json, note, print } from '../screen.ts';
+
+interface ReadFlags {
+  readonly convert?: readonly string[];
+  readonly hidden?: boolean;
+  readonly json?: boolean;
+}
+
+export const createConvertOption = () =>
+  new Option(
+    '--convert <type=command>',
+    'read a file type through another program, as in "wpd=libreoffice" or "rst=pandoc -t gfm {input}". Repeat the flag for more types',
+  ).argParser((value: string, before: readonly string[] = []) => [...before, value]);
+
+export async function readConverters(given: readonly string[] = []): Promise<Converters> {
+  const { checkConverters } = await import('../../agents/documents/extract/run-tool.ts');
+  return checkConverters(given.map((one) => [one.replace(/=.*/s, ''), one.replace(/^[^=]*=?/, '')]));
+}
+
+export function addReadCommand(program: Command): void {
+  program
+    .command('read')
+    .argument('<file>', 'a document, e-mail, scan or archive')
+    .summary('print the passages that the mesh sees in a file; needs no node')
+    .addHelpText(
+      'before',
+      'Examples:\n  ampmesh read contract.pdf       exits with 1 if text was not read; see docs/reference/file-formats.md\n',
+    )
+    .addOption(createConvertOption())
+    .option('--hidden', 'also print hidden content. A shared folder skips it, but an attachment includes it')
+    .option('--json', 'print the result as JSON on the last line')
+    .action(read);
+}
+
+async function read(path: string, flags: ReadFlags): Promise<void> {
+  const converters = await readConverters(flags.convert);
+  const { extractDocument } = await import('../../agents/documents/extract/extract-document.ts');
+  const bytes = await load(path);
+  const { excerpts, unread } = await extractDocument(basename(path), bytes, {
+    skipsHidden: flags.hidden !== true,
+    converters,
+  });
+  if (unread.some((notice) => !('isHidden' in notice) && notice.isMinor !== true))
+    process.exitCode = exitCodes.failure;
+  if (flags.json === true) return print(json({ passages: excerpts, unread }));
+  for (const [at, excerpt] of excerpts.entries()) {
+    const { file, title, date, parentHeadings = [], heading, text } = excerpt;
+    if (file !== excerpts[at - 1]?.file && (title ?? date))
+      print([title, date].filter(Boolean).join(', '), '');
+    print(
+      `[${citePassage({ ...excerpt, heading: undefined })}] ${[...parentHeadings, heading ?? ''].join(' > ')}`.trimEnd(),
+      block(text, ''),
+      '',
+    );
+  }
+  if (excerpts.length + unread.length === 0) note(`${basename(path)} has no text.`);
+  for (const { file, reason } of unread) note(`${file} ${reason}.`);
+  if (unread.some(({ reason }) => reason.includes('Tesseract is not installed')))
+    note((await import('../../agents/documents/extract/run-tool.ts')).ocrAdvice);
+}
+
+async function load(path: string): Promise<Buffer> {
+  const refuse = (reason: string) => new AmpError('AMP-1502', `${path} ${reason}.`);
+  const fail = ({ code }: NodeJS.ErrnoException) =>
+    Promise.reject(refuse(code === 'ENOENT' ? 'does not exist' : `cannot be read (${code})`));
+  const info = await stat(path).catch(fail);
+  if (!info.isFile()) throw refuse('is not a file');
+  if (info.size > fileBytesMax) throw refuse(tooLargeReason);
+  return readFile(path).catch(fail);
+}
