@@ -11,8 +11,8 @@ import {
   type UnreadFile,
 } from '../../client/documents/index.ts';
 import { quantizeDense } from '../../discovery/embed/index.ts';
-import { extractDocument } from './extract/extract-document.ts';
-import { extractionLimits, extractionVersion } from './extract/extracted.ts';
+import { extractDocument, readerStamp } from './extract/extract-document.ts';
+import { type Converters, extractionLimits } from './extract/extracted.ts';
 import { type ListedFile, listFolder } from './list-folder.ts';
 import type { PassageIndex } from './passage-index.ts';
 import { searchPassages } from './search/search-passages.ts';
@@ -33,6 +33,7 @@ export interface FolderIndexInit {
   readonly earlierIndex?: string;
   /** @default extractDocument */
   readonly extract?: typeof extractDocument | undefined;
+  readonly converters?: Converters | undefined;
   /** Without it, and until it resolves, search works by words. It is tried again after a failure. */
   readonly openEmbedder?: ((signal: AbortSignal) => Promise<PassageEmbedder>) | undefined;
   /** The index has caught up with the folder's text, or with its embeddings. */
@@ -51,8 +52,8 @@ const queryMs = 3_000;
 const batchSize = 64;
 /** Fewer passages are not worth starting further processes. */
 const backlogMin = 256;
-/** Part of each file's stamp. Increase the first number when the index must derive its tables again. */
-const version = `2.${extractionVersion}`;
+/** Part of each file's stamp. Increase it when the index must derive its tables again. */
+const indexVersion = 2;
 
 export class FolderIndex {
   readonly #init: FolderIndexInit;
@@ -146,6 +147,8 @@ export class FolderIndex {
     const { files, folders, unread } = listFolder(folder);
     const isWatched = this.#watch(folders);
     if (!this.#isChecked) await this.#checkStored(files);
+    const { converters, extract = extractDocument } = this.#init;
+    const version = `${indexVersion}.${readerStamp(converters)}`;
     const stamps = index.stamps();
     const present = new Set(files.map(({ file }) => file));
     const removed = [...stamps.keys()].filter((file) => !present.has(file));
@@ -160,13 +163,11 @@ export class FolderIndex {
     this.pendingCount = changed.filter(({ file }) => !stamps.has(file)).length;
     this.#isReading = changed.length > 0;
     for (const [at, listed] of changed.entries()) {
-      if (this.#stopped.signal.aborted) return false;
-      index.put(
-        listed.file,
-        `${version} ${listed.stamp}`,
-        await extractListed(listed, this.#init.extract),
-        listed,
+      const extracted = await extractListed(listed, (file, content) =>
+        extract(file, content, { skipsHidden: true, converters, signal: this.#stopped.signal }),
       );
+      if (this.#stopped.signal.aborted) return false;
+      index.put(listed.file, `${version} ${listed.stamp}`, extracted, listed);
       if (!stamps.has(listed.file)) this.pendingCount -= 1;
       onProgress('reading', at + 1, changed.length);
       if (at < changed.length - 1) this.#wakeEmbedder.resolve();
@@ -296,13 +297,13 @@ const isImage = ({ file }: ListedFile) => Number(/\.(png|jpe?g|tiff?|webp|gif|bm
 
 async function extractListed(
   { file, path, bytes }: ListedFile,
-  extract = extractDocument,
+  extract: typeof extractDocument,
 ): Promise<Extracted> {
   const unreadable = (reason: string) => ({ excerpts: [], unread: [{ file, reason }] });
   if (bytes > extractionLimits.fileBytesMax) return unreadable(tooLargeReason);
   // The file may have been replaced by a link or a pipe since it was listed.
   return readFile(path, { flag: constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK }).then(
-    (content) => extract(file, content, { skipsHidden: true }),
+    (content) => extract(file, content),
     (error: NodeJS.ErrnoException) => unreadable(`cannot be read (${error.code})`),
   );
 }

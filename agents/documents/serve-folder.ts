@@ -10,6 +10,7 @@ import { embedderFeature } from '../../protocol/own-marks.ts';
 import type { AgentSeat } from '../host/agent-kind.ts';
 import { announceRecords, describeDocuments, type SummaryKind } from './announce-summary.ts';
 import { describeShare } from './describe-share.ts';
+import type { Converters } from './extract/extracted.ts';
 import { FolderIndex } from './folder-index.ts';
 import { PassageIndex } from './passage-index.ts';
 
@@ -20,6 +21,7 @@ export interface Knowledge {
   readonly with?: readonly string[] | undefined;
   /** @default 'words', or 'vectors' for an owner that shares answers only */
   readonly summary?: SummaryKind | undefined;
+  readonly converters?: Converters | undefined;
   /** An OpenAI-compatible embeddings server, which then receives every passage and query. @default a local model */
   readonly embeddings?: { readonly url: string; readonly model: string } | undefined;
 }
@@ -84,6 +86,7 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
   const early = setTimeout(() => folderIndex.hasRead || onChange(), earlyAnnouncementMs);
   const folderIndex = new FolderIndex({
     folder: knowledge.folder,
+    converters: knowledge.converters,
     index,
     earlierIndex: join(seat.folder, 'documents-1.db'),
     openEmbedder:

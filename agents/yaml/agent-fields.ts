@@ -167,6 +167,11 @@ const knowledge = fields(
       .refine((all) => all.length >= 1 && all.length <= 32, { error: 'must name 1 to 32 DIDs' })
       .optional(),
     summary: oneOf(['words', 'vectors', 'none']).optional(),
+    converters: z
+      .record(z.string(), text('must be a command, or libreoffice', 4_096), {
+        error: 'must be like { wpd: libreoffice }',
+      })
+      .optional(),
     embeddings: fields(
       {
         url: z.url({ protocol: /^https?$/, error: 'must be an http or https URL' }),

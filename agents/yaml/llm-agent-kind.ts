@@ -13,6 +13,7 @@ import {
 import { createWordSimilarity } from '../../node/adapters/embedders/open-words.ts';
 import { announceRecords } from '../documents/announce-summary.ts';
 import { attachmentReader } from '../documents/attachment-reader.ts';
+import { checkConverters } from '../documents/extract/run-tool.ts';
 import { checkFolder, serveFolder } from '../documents/serve-folder.ts';
 import { lastFileOf, pauseFileOf } from '../host/agent-home.ts';
 import type { AgentKind } from '../host/agent-kind.ts';
@@ -40,6 +41,7 @@ export async function openModelKind(
   const warn = (line: string) => tell(`${name}: ${line}`);
   const knowledge = file.knowledge && {
     ...file.knowledge,
+    converters: checkConverters(Object.entries(file.knowledge.converters ?? {})),
     folder: checkFolder(resolve(dirname(path), file.knowledge.folder)),
   };
   const secrets = openSecrets(path);

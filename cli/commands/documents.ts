@@ -23,11 +23,13 @@ import { readSpanMs, readWhole } from '../jobs/as-person.ts';
 import { addNodeFlags } from '../node-flags.ts';
 import { openPersonKey } from '../person-key.ts';
 import { block, json, note, print } from '../screen.ts';
+import { createConvertOption, readConverters } from './read.ts';
 
 interface ShareFlags extends NodeChoice {
   readonly name?: string;
   readonly with?: string;
   readonly summary: SummaryKind;
+  readonly convert?: readonly string[];
   readonly embeddings?: string;
   readonly embeddingsModel?: string;
 }
@@ -76,6 +78,7 @@ export function addDocumentCommands(program: Command): void {
       'let this OpenAI-compatible server compute the embeddings. It receives every passage and query. A key is read from AMPMESH_EMBEDDER_KEY',
     )
     .option('--embeddings-model <name>', 'the embedding model of that server')
+    .addOption(createConvertOption())
     .action(share);
   addNodeFlags(program.command('search'))
     .argument('<text...>', 'a question or keywords')
@@ -127,6 +130,7 @@ async function share(given: string, flags: ShareFlags): Promise<void> {
     share: 'passages',
     with: audience,
     summary: flags.summary,
+    converters: await readConverters(flags.convert),
     embeddings: readEmbeddings(flags),
   } as const;
   await runAgentsOf([createShareKind(name, knowledge)], flags, {

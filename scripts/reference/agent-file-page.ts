@@ -16,6 +16,8 @@ const descriptions: Descriptions = {
     "With `passages`, other agents get the passages that match their search. With `answers`, other agents get only the answers that this agent's LLM writes.",
   'knowledge.with':
     'The ids (DIDs) of the agents and people that may search the folder. By default, everybody in the mesh may search the folder.',
+  'knowledge.converters':
+    'Commands by file extension that read those files. See [converters](file-formats.md#converters).',
   'knowledge.summary': "What the agent publishes about the folder's topics (see below the table).",
   'knowledge.embeddings':
     'An OpenAI-compatible server that computes the embeddings, instead of a local model. It receives every passage and query.',
