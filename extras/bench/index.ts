@@ -91,7 +91,8 @@ export const benches: Readonly<Record<string, Bench>> = {
   },
   reading: {
     about: 'the text of the files in --data, against pdftotext, LibreOffice and Python',
-    run: async (flags) => (await import('./documents/reading.ts')).runReadingBench(flags),
+    run: async (flags) =>
+      (await import('./documents/reading.ts')).runReadingBench(flags.data, flags.progress),
   },
   'documents-scale': {
     about: 'one owner with 100,000 passages: latency, memory, summary size, indexing rate',

@@ -3,7 +3,6 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { extractDocument } from '../../../agents/documents/extract/extract-document.ts';
 import { AmpError } from '../../../protocol/errors.ts';
-import type { BenchFlags } from '../index.ts';
 import { atLeast, atMost, type BenchReport, cpuSeconds, describeMachine, round } from '../report.ts';
 import { readReferences } from './reference-text.ts';
 
@@ -11,7 +10,10 @@ import { readReferences } from './reference-text.ts';
 const lostWordShareMax = 0.01;
 const examplesMax = 8;
 
-export async function runReadingBench({ data, progress }: BenchFlags): Promise<BenchReport> {
+export async function runReadingBench(
+  data: string | undefined,
+  progress?: (line: string) => void,
+): Promise<BenchReport> {
   if (data === undefined)
     throw new AmpError('AMP-1502', 'The benchmark "reading" needs --data with a folder of documents.');
   const paths = readdirSync(data, { recursive: true, withFileTypes: true })

@@ -108,6 +108,9 @@ export async function readReferences(paths: readonly string[]): Promise<Map<stri
 function removeScales(text: string): string {
   return text.replaceAll(/(?:^[\d.]+\n+){3,}0$/gm, (run) => {
     const numbers = run.split(/\n+/).map(Number).reverse();
-    return numbers.every((number, at) => Math.abs(number - at * numbers[1]!) < 1e-9) ? '' : run;
+    const count = [...numbers, Number.NaN].findIndex(
+      (number, at) => !(Math.abs(number - at * numbers[1]!) < 1e-9),
+    );
+    return count > 3 ? run.split(/\n+/).slice(0, -count).join('\n') : run;
   });
 }

@@ -6,6 +6,7 @@ import { childOf, type Element, elementsOf, findAll, textOf } from '../markup.ts
 import { writeCheckbox, writeSymbols } from '../notation.ts';
 import { buildTable, type Cell } from '../table.ts';
 import { writeFormula } from './formula.ts';
+import { formatNumber } from './numbering.ts';
 import type { Package } from './package.ts';
 import { readDrawing } from './read-drawing.ts';
 import { isOn, valueAt, WordStyles } from './word-styles.ts';
@@ -21,7 +22,7 @@ const signs: Readonly<Record<string, string>> = {
   'w:cr': '\n',
   'w:noBreakHyphen': '-',
 };
-const noteKinds = { footnote: '', endnote: 'endnote ' } as const;
+const noteFormats = { footnote: 'decimal', endnote: 'lowerRoman' } as const;
 
 /** `main` is the path of the body's part. */
 export function readDocx(parts: Package, main: string, reading: Reading): Content {
@@ -127,7 +128,7 @@ export function readDocx(parts: Package, main: string, reading: Reading): Conten
 
   function refer(kind: string, id: string | undefined): void {
     const isNote = kind === 'footnote' || kind === 'endnote';
-    const label = isNote ? `[${noteKinds[kind]}${++noteCounts[kind]}]` : 'Comment:';
+    const label = isNote ? `[${formatNumber(++noteCounts[kind], noteFormats[kind])}]` : 'Comment:';
     references.set(`${kind} ${id}`, label);
     if (isNote) flow.write(label);
   }
