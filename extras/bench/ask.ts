@@ -115,6 +115,8 @@ async function loadRelease(folder: string): Promise<Release> {
       'AMP-1502',
       `--release must name a clone or an installed package of ampmesh, and ${folder} is neither.`,
     );
+  // Yjs warns when it is loaded twice, but the two releases share no document.
+  Reflect.deleteProperty(globalThis, '__ $YJS$ __');
   return { command, client: await import(pathToFileURL(join(folder, entry)).href) };
 }
 

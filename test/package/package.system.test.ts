@@ -75,6 +75,26 @@ async function expectJob(where: string): Promise<void> {
 
 test('the installed command starts nodes and agents, and they do a job', () => expectJob(home), 120_000);
 
+const runInstalled = (...args: string[]) =>
+  run(process.execPath, [join(modules, 'ampmesh/cli/ampmesh.js'), ...args]);
+
+test('the installed command loads its benchmarks, simulation models and replications', async () => {
+  for (const name of ['ws', 'ask'])
+    expect(await runInstalled('bench', name, '--size', 'tiny', '--json')).toContain('"figures"');
+  expect(await runInstalled('sim', 'run', 'votes-correlated', '--seeds', '1..2')).toContain('Checksum');
+  expect(await runInstalled('sim', 'replicate', 'two-choices')).toContain('1 of 1 pass');
+}, 300_000);
+
+test.runIf(isLong)('the installed command runs every built-in scenario', async () => {
+  const scenarios: { name: string }[] = JSON.parse(await runInstalled('sim', 'list', '--json'));
+  expect(scenarios.length).toBeGreaterThan(30);
+  // One seed may miss a threshold of the scenario. The error then has the output.
+  for (const { name } of scenarios)
+    expect(await runInstalled('sim', 'run', name, '--seeds', '1..1').catch(String), name).toContain(
+      'Checksum',
+    );
+});
+
 test.runIf(isLong)(
   'npm installs the package from its repository',
   async () => {
