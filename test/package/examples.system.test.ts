@@ -14,6 +14,7 @@ import { type ModelServer, startModelServer } from '../models/model-server.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-examples-'));
 const example = (name: string) => join(import.meta.dirname, '../../examples', name);
+const answer = 'The Nile is the longest river.';
 const children: ChildProcess[] = [];
 let node: NodeProcess;
 let models: ModelServer;
@@ -30,7 +31,7 @@ async function start(...args: string[]): Promise<ChildProcess> {
 }
 
 beforeAll(async () => {
-  models = await startModelServer();
+  models = await startModelServer({ scripts: { plausible: () => ({ text: answer }) } });
   vi.stubEnv('AMPMESH_HOME', join(folder, 'data/home'));
   vi.stubEnv('AMPMESH_MODEL_URLS', models.url);
   node = await spawnNode({ name: 'local', data: join(folder, 'data'), mesh: 'examples' });
@@ -42,7 +43,7 @@ afterAll(async () => {
   rmSync(folder, { recursive: true, force: true, maxRetries: 3 });
 });
 
-test.each(['search.ts', 'worker.ts', 'llm-agent.ts'])('%s has at most 15 lines', (name) => {
+test.each(['ask.ts', 'search.ts', 'worker.ts', 'llm-agent.ts'])('%s has at most 15 lines', (name) => {
   expect(readFileSync(example(name), 'utf8').trimEnd().split('\n').length).toBeLessThanOrEqual(15);
 });
 
@@ -52,11 +53,11 @@ test('worker.ts answers a request', async () => {
   worker.kill();
 });
 
-test('llm-agent.ts answers with the LLM that it found', async () => {
+test('llm-agent.ts answers with the LLM that it found, and ask.ts prints that answer once and exits', async () => {
   await start(example('llm-agent.ts'));
-  const result = JSON.parse(await run(bin, 'ask', 'Which river is the longest?', '--json'));
-  expect(result).toMatchObject({ end: 'complete' });
-  expect(models.calls).not.toEqual([]);
+  const printed = await run(example('ask.ts'));
+  expect(printed.split(answer)).toHaveLength(2);
+  expect(printed).toContain('The job is complete.');
 });
 
 test('search.ts cites a passage of a shared folder, and exits', async () => {
