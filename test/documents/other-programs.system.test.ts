@@ -93,7 +93,7 @@ describe.skipIf(!hasPrograms)('other programs', { timeout: 120_000 }, () => {
     },
   );
 
-  test.each(['يدفع المستأجر مبلغ 250 دينار في بداية كل شهر', 'השוכר משלם 250 שקלים בכל חודש'])(
+  test.each(['يدفع المستأجر مبلغ 250 دينار خلال الأسبوع الأول', 'השוכר משלם 250 שקלים בכל חודש'])(
     'a PDF keeps the words of %s apart and in order',
     async (sentence) => {
       expect(

@@ -26,7 +26,10 @@ export function drawPdf(pages: readonly (readonly string[])[], annotations: read
     `<< /Type /Pages /Count ${pages.length} /Kids [${pages.map((_, at) => `${6 + 2 * at} 0 R`).join(' ')}] >>`,
     '<< /Type /Font /Subtype /Type1 /BaseFont /Helvetica >>',
     `<< /Type /Font /Subtype /Type0 /BaseFont /HeiseiMin-W3 /Encoding /UniJIS-UCS2-H /DescendantFonts [<< /Type /Font /Subtype /CIDFontType0 ${japanese} /FontDescriptor << /FontName /HeiseiMin-W3 /Flags 6 >> >>] >>`,
-    stream('abcd', '/Subtype /Image /Width 2 /Height 2 /ColorSpace /DeviceGray /BitsPerComponent 8'),
+    stream(
+      'a'.repeat(200 * 200),
+      '/Subtype /Image /Width 200 /Height 200 /ColorSpace /DeviceGray /BitsPerComponent 8',
+    ),
     ...pages.flatMap((operations, at) => [
       `<< /Type /Page /Parent 2 0 R /MediaBox [0 0 595 842] /Contents ${7 + 2 * at} 0 R /Annots [${at === 0 ? fields : ''}] /Resources << /Font << /F 3 0 R /J 4 0 R >> /XObject << /I 5 0 R >> >> >>`,
       stream(operations.join('\n')),

@@ -1,5 +1,7 @@
 /** Chooses a reader by a file's content and name, and reads the files inside archives and e-mails. */
+import { isUtf8 } from 'node:buffer';
 import { extname } from 'node:path';
+import iconv from 'iconv-lite';
 import type { Excerpt, Extracted, UnreadFile } from '../../../client/documents/index.ts';
 import { decodeText } from '../../../protocol/text/index.ts';
 import { sheetLibrary } from '../../files/spreadsheet.ts';
@@ -157,10 +159,18 @@ async function readContent(
   if (text === undefined) throw new Unreadable('is in a format that cannot be read without a converter');
   // Web applications export HTML under the names of Office files.
   if (/^x?html?$/.test(extension) || (/^(doc|xls)$/.test(extension) && /<(html|table)/i.test(head)))
-    return readHtml(text, reading, extension === 'xhtml' ? 'xhtml' : 'html');
+    return readHtml(decodeDeclared(head, bytes) ?? text, reading, extension === 'xhtml' ? 'xhtml' : 'html');
   return /^([ct]sv|xls)$/.test(extension)
     ? readCsv(text)
     : readText(text, /^(md|mdx|markdown)$/.test(extension));
+}
+
+/** A page that is not in Unicode usually names its encoding, which is surer than a guess. */
+function decodeDeclared(head: string, bytes: Buffer): string | undefined {
+  const name = /<meta[^<>]*charset=["']?((?!utf)[\w-]+)/i.exec(head)?.[1];
+  return name !== undefined && !isUtf8(bytes) && iconv.encodingExists(name)
+    ? iconv.decode(bytes, name.replace(/^iso-8859-1$/i, 'cp1252'))
+    : undefined;
 }
 
 /** The container of Office 97–2003 and of Outlook. */

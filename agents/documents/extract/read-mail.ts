@@ -30,7 +30,9 @@ const pictureBytesMin = 20_000;
 
 export async function readEml(bytes: Buffer, reading: Reading): Promise<Content> {
   const isWide = bytes.subarray(0, 8).includes(0);
-  const mail = await PostalMime.parse(isWide ? (decodeText(bytes)?.text ?? bytes) : bytes, {
+  // Old Macintosh programs end lines with a carriage return alone.
+  const lines = bytes.includes(10) ? bytes : bytes.map((byte) => (byte === 13 ? 10 : byte));
+  const mail = await PostalMime.parse(isWide ? (decodeText(bytes)?.text ?? bytes) : lines, {
     rfc822Attachments: true,
   });
   const write = (addresses: readonly (Address | undefined)[] = []): string =>

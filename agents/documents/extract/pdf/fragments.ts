@@ -151,7 +151,13 @@ function writePieces(pieces: readonly Fragment[], box: Fragment): string {
     if (script === runScript) run += space + piece.text;
     else [text, run, runScript] = [text + writeScript(run, runScript) + space, piece.text, script];
   }
-  return (text + writeScript(run, runScript)).replaceAll(/\s+/g, ' ').trim();
+  const line = (text + writeScript(run, runScript)).replaceAll(/\s+/g, ' ').trim();
+  if (!rightToLeft.test(line)) return line;
+  // Fonts name the shapes of letters instead of the letters, and PDF.js puts the space after a Latin word before it.
+  return line
+    .replaceAll(/[\ufb1d-\ufdff\ufe70-\ufefc]/g, (shape) => shape.normalize('NFKC').trim())
+    .replaceAll(/ (?=\p{M})/gu, '')
+    .replaceAll(/(?<=\p{sc=Latin})(?=\p{sc=Arabic}|\p{sc=Hebrew})/gu, ' ');
 }
 
 /** PDF.js puts each piece into reading order, but not the pieces of a line. */

@@ -32,7 +32,9 @@ export function layOut(allPages: readonly PageText[]): Block[] {
             blocks.push({ header: header.map(toRow), rows: body.map(toRow), isContinued });
             continue;
           }
-          const text = unwrap(part.map(writeLine).join('\n'));
+          const text = splitAtBreaks(part, flow)
+            .map((lines) => unwrap(lines.map(writeLine).join('\n')))
+            .join('\n');
           blocks.push({ ...place, text, level: layer === 0 ? findLevel(part, text) : undefined });
         }
     previous = last;
@@ -47,6 +49,30 @@ const writeLine = ({ cells }: Row) =>
       /\d\W?$/.test(cells[at - 1]?.text ?? '') && /^\W?\d/.test(text) ? `| ${text}` : text,
     )
     .join(' ');
+
+/** Keeps the line breaks that the author typed, as in an address or a receipt: there the next word would have fitted. */
+function splitAtBreaks(paragraph: readonly Row[], flow: readonly Row[]): Row[][] {
+  const rightOf = ({ cells }: Row) => cells.at(-1)!.right;
+  const sample = flow
+    .slice(0, 100)
+    .map(rightOf)
+    .sort((a, b) => a - b);
+  const margin = paragraph.reduce(
+    (most, row) => Math.max(most, rightOf(row)),
+    sample[Math.floor(0.7 * sample.length)]!,
+  );
+  const groups: Row[][] = [];
+  for (const [at, row] of paragraph.entries()) {
+    const [above, { text }] = [paragraph[at - 1], row.cells[0]!];
+    const wordWidth = row.size * (2 + 0.6 * `${text} `.indexOf(' '));
+    const end = above?.cells.at(-1)!.text ?? '';
+    const isShort = above !== undefined && rightOf(above) + wordWidth < margin && !/[-‐]$/.test(end);
+    if (above === undefined || (!/^\p{Ll}/u.test(text) && (isShort || /\d[.,]\d\d$/.test(end))))
+      groups.push([]);
+    groups.at(-1)!.push(row);
+  }
+  return groups;
+}
 
 function groupParagraphs(parts: readonly (Row | Grid)[]): (Row[] | Grid)[] {
   const rows = parts.filter((part) => 'cells' in part);

@@ -1,7 +1,8 @@
 /** The positioned text of one PDF page, with the values of its form fields and its annotations. */
-import type { getDocumentProxy } from 'unpdf';
+import { type getDocumentProxy, getResolvedPDFJS } from 'unpdf';
 import { writeCheckbox } from '../notation.ts';
 import { type Fragment, joinPieces } from './fragments.ts';
+import { createLigatureRepair, hasArabic } from './ligatures.ts';
 
 export type PdfPage = Awaited<ReturnType<Awaited<ReturnType<typeof getDocumentProxy>>['getPage']>>;
 type Matrix = readonly [number, number, number, number, number, number];
@@ -36,7 +37,10 @@ export async function readLayers(page: PdfPage): Promise<Fragment[][]> {
   const toPage = (x: number, y: number) => [va * x + vc * y + ve, vb * x + vd * y + vf] as const;
   const byAngle = new Map<number, Fragment[]>();
   let last: Fragment[] | undefined;
-  for (const item of (await page.getTextContent()).items) {
+  const { items } = await page.getTextContent();
+  const isArabic = items.some((item) => 'str' in item && hasArabic(item.str));
+  const repair = createLigatureRepair(isArabic ? await listGlyphs(page) : []);
+  for (const item of items) {
     if (!('str' in item) || item.str === '') continue;
     if (item.str.trim() === '') {
       const piece = last?.pop();
@@ -58,7 +62,7 @@ export async function readLayers(page: PdfPage): Promise<Fragment[][]> {
     const size = (isVertical ? item.width : item.height) || Math.hypot(c, d) || 1;
     last = byAngle.get(steps) ?? [];
     byAngle.set(steps, last);
-    last.push({ text: item.str, left, right, y: y * cos - x * sin, size, font: item.fontName });
+    last.push({ text: repair(item.str), left, right, y: y * cos - x * sin, size, font: item.fontName });
   }
   const upright = joinPieces(byAngle.get(0) ?? []);
   const notes: Fragment[] = [];
@@ -89,6 +93,15 @@ export async function readLayers(page: PdfPage): Promise<Fragment[][]> {
   const countChars = (layer: readonly Fragment[]) => layer.reduce((sum, { text }) => sum + text.length, 0);
   const turned = [...byAngle].flatMap(([steps, pieces]) => (steps === 0 ? [] : [joinPieces(pieces)]));
   return [...[upright, ...turned].sort((a, b) => countChars(b) - countChars(a)), notes];
+}
+
+async function listGlyphs(page: PdfPage): Promise<string[]> {
+  const { OPS } = await getResolvedPDFJS();
+  const { fnArray, argsArray } = await page.getOperatorList();
+  const shown: { unicode?: string }[] = fnArray.flatMap((operation, at) =>
+    operation === OPS.showText ? argsArray[at][0] : [],
+  );
+  return shown.map((glyph) => glyph?.unicode ?? '');
 }
 
 /** In other scripts a space may belong on either side of a piece, so only the distance counts. */

@@ -55,8 +55,7 @@ export async function readPdf(bytes: Buffer, reading: Reading): Promise<Content>
     const { pagesMax } = extractionLimits;
     if (pdf.numPages > pagesMax)
       throw new Unreadable(`has ${pdf.numPages} pages, more than the limit of ${pagesMax}`);
-    // The dictionary of an image is never compressed, so most files need no search for pictures.
-    const hasImages = /\/Subtype\s*\/Image/.test(bytes.toString('latin1'));
+    const hasImages = hasLargeImages(bytes.toString('latin1'));
     const pages: PageText[] = [];
     const gaps: { readonly page: number; readonly what: string }[] = [];
     for (let page = 1; page <= pdf.numPages; page++) {
@@ -98,6 +97,19 @@ export async function readPdf(bytes: Buffer, reading: Reading): Promise<Content>
   } finally {
     await Promise.all([pdf.loadingTask.destroy(), scans?.loadingTask.destroy()]);
   }
+}
+
+/** The dictionary of an image is never compressed, so most files need no search of their pages for pictures. */
+function hasLargeImages(source: string): boolean {
+  return [...source.matchAll(/\/Subtype\s*\/Image/g)].some(({ index }) => {
+    const before = source
+      .slice(Math.max(0, index - 500), index)
+      .split(/\d obj/)
+      .at(-1);
+    const dictionary = before + source.slice(index, index + 500).split('stream')[0]!;
+    const size = (name: string) => Number(new RegExp(`/${name} (\\d+)\\b(?! \\d+ R)`).exec(dictionary)?.[1]);
+    return !(size('Width') * size('Height') < imagePixelsMin);
+  });
 }
 
 /** `kind` names what the text layer lacks. */
