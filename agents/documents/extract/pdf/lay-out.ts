@@ -65,7 +65,7 @@ function splitAtBreaks(paragraph: readonly Row[], flow: readonly Row[]): Row[][]
   for (const [at, row] of paragraph.entries()) {
     const [above, { text }] = [paragraph[at - 1], row.cells[0]!];
     const wordWidth = row.size * (2 + 0.6 * `${text} `.indexOf(' '));
-    const end = above?.cells.at(-1)!.text ?? '';
+    const end = above?.cells.at(-1)?.text ?? '';
     const isShort = above !== undefined && rightOf(above) + wordWidth < margin && !/[-‐]$/.test(end);
     if (above === undefined || (!/^\p{Ll}/u.test(text) && (isShort || /\d[.,]\d\d$/.test(end))))
       groups.push([]);

@@ -10,7 +10,11 @@ import { type PdfPage, readLayers } from './read-layers.ts';
 
 type Pdf = Awaited<ReturnType<typeof getDocumentProxy>>;
 
-/** A page with a large picture and fewer characters, such as a page number or a stamp, counts as scanned. */
+/** A page with more text than a page number or a stamp is not only a scan. */
+const stampCharsMax = 20;
+/** The text layer of a scan has more characters. */
+const layerCharsMin = 400;
+/** A page with a large picture and fewer characters goes through OCR. */
 const scannedCharsMax = 100;
 /** Shares of the page. Smaller pictures are logos, and a page-sized one behind text is a scan with a text layer or a background. */
 const pictureShare = { min: 0.04, scanMin: 0.25, max: 0.85 } as const;
@@ -64,7 +68,8 @@ export async function readPdf(bytes: Buffer, reading: Reading): Promise<Content>
       else if (found.kind === 'scan') {
         const scan = await recognisePage(async () => (scans ??= await open(bytes, pixelsMax)), page, reading);
         pages.push(found.text, ...(typeof scan === 'string' ? [] : scan));
-        if (typeof scan === 'string') gaps.push({ page, what: scan });
+        if (typeof scan === 'string')
+          gaps.push({ page, what: countChars(found.text) > stampCharsMax ? 'pictures' : scan });
       } else {
         pages.push(found.text);
         if (found.kind !== 'text') gaps.push({ page, what: found.kind });
@@ -99,6 +104,8 @@ export async function readPdf(bytes: Buffer, reading: Reading): Promise<Content>
   }
 }
 
+const countChars = ({ layers }: PageText) => layers.flat().reduce((sum, { text }) => sum + text.length, 0);
+
 /** The dictionary of an image is never compressed, so most files need no search of their pages for pictures. */
 function hasLargeImages(source: string): boolean {
   return [...source.matchAll(/\/Subtype\s*\/Image/g)].some(({ index }) => {
@@ -131,10 +138,14 @@ async function readPage(pdf: Pdf, number: number, hasImages: boolean) {
     return { text, kind: 'scan' };
   if ((all.match(undecoded)?.length ?? 0) > Math.max(3, 0.03 * all.length))
     return { text, kind: 'text in a font without Unicode' };
-  if (all.length < 20 && drawn.operationCount > drawingOperationsMin) return { text, kind: 'drawings' };
+  if (all.length < stampCharsMax && drawn.operationCount > drawingOperationsMin)
+    return { text, kind: 'drawings' };
   return {
     text,
-    kind: drawn.share > pictureShare.min && drawn.share < pictureShare.max ? 'pictures' : 'text',
+    kind:
+      drawn.share > pictureShare.min && (drawn.share < pictureShare.max || all.length < layerCharsMin)
+        ? 'pictures'
+        : 'text',
   };
 }
 
@@ -179,7 +190,9 @@ async function recognisePage(
     if ('failure' in result) return `scanned text (OCR failed: ${result.failure})`;
     found.push(...result.map((one) => ({ ...one, page })));
   }
-  return found.some(({ layers }) => layers.flat().length > 0) ? found : 'pictures';
+  return found.some(({ layers }) => layers.flat().length > 0)
+    ? found
+    : 'scanned images in which OCR found no text';
 }
 
 /** Greyscale PGM files. Some scanners store a page as strips, so images of one width are joined. */
