@@ -248,6 +248,8 @@ export const commands = {
   backup: undefined,
   link: undefined,
   whoami: undefined,
+  read: undefined,
+  conformance: undefined,
   restore: undefined,
   node: undefined,
   init: undefined,

@@ -230,7 +230,14 @@ test('an image reaches the model that accepts images, in the OpenAI format', asy
   });
   const blind = think(await connect('blind', 'Describes pictures'), () => 'A guess.');
   const image = { 'cat.png': Buffer.from('\x89PNG\r\n\x1a\nnot decoded', 'latin1') };
+  const ocr = vi.spyOn(attachmentReader, 'hasOcr').mockReturnValue(false);
+  onTestFinished(() => ocr.mockRestore());
   await expect(answerTo('Describe the picture', image)).rejects.toMatchObject({ code: 'AMP-1406' });
+  // An agent with OCR tries, but leaves the image to one that sees it.
+  ocr.mockReturnValue(true);
+  expect((await answerTo('Describe that picture', image)).text).toContain(
+    'None of the attached files could be read.',
+  );
 
   const call = await openModel({ url: `${url}/v1`, name: 'vision', window: 8_192, silence: 60 }, undefined);
   think(await connect('seeing', 'Describes pictures'), () => '', {

@@ -39,12 +39,19 @@ const sourceCharsMax = 16_000;
 /** A search stands in for reading only if its best passage has most of the request's words. */
 const matchScoreMin = 0.5;
 
+const canSee = (file: FileReference, { models }: ReadingInit) =>
+  imageType.test(file.mediaType) && models.some((model) => model.images === true);
+
+/** Whether this agent can read an image only by OCR. */
+export const needsOcr = (file: FileReference, init: ReadingInit) =>
+  scanType.test(file.mediaType) && !canSee(file, init) && init.attachmentReader?.hasOcr?.() === true;
+
 /** Whether this agent can read a file, judging by its type and size. The content may still be unreadable. */
-export function canRead(file: FileReference, { models, attachmentReader }: ReadingInit): boolean {
-  if (imageType.test(file.mediaType) && models.some((model) => model.images === true)) return true;
-  if (scanType.test(file.mediaType)) return attachmentReader?.hasOcr?.() === true;
+export function canRead(file: FileReference, init: ReadingInit): boolean {
+  if (scanType.test(file.mediaType)) return canSee(file, init) || needsOcr(file, init);
   return (
-    !mediaType.test(file.mediaType) && (attachmentReader !== undefined || !documentType.test(file.mediaType))
+    !mediaType.test(file.mediaType) &&
+    (init.attachmentReader !== undefined || !documentType.test(file.mediaType))
   );
 }
 
@@ -57,7 +64,7 @@ export async function readAttachment(
   const refuse = (reason: string) => ({ file, block: undefined, unread: [{ file: file.name, reason }] });
   if (imageType.test(file.mediaType) && !canRead(file, init))
     return refuse('is an image, and the agent has neither OCR nor a model with `images: true`');
-  if (imageType.test(file.mediaType) && init.models.some((model) => model.images === true)) {
+  if (canSee(file, init)) {
     if (file.bytes > imageBytesMax) return refuse(`is an image of more than ${imageBytesMax / 1e6} MB`);
     const image = { mediaType: file.mediaType, base64: toBase64(await fetch(file)) };
     return { file, block: { label, text: '(an image, attached to this message)', image }, unread: [] };

@@ -10,7 +10,7 @@ import type { Intent, Membership, Offer } from '../../job/index.ts';
 import { plainConfidence } from '../../work/index.ts';
 import type { AgentLoop } from '../agent-loop.ts';
 import type { ModelAgentInit } from '../assemble-agent-loop.ts';
-import { canRead } from '../documents/read-attachment.ts';
+import { canRead, needsOcr } from '../documents/read-attachment.ts';
 import { rememberTrace } from '../job-call-context.ts';
 import { workOnItems } from './items.ts';
 import { leadJob } from './lead.ts';
@@ -42,7 +42,10 @@ export function createTeamRole(loop: AgentLoop, init: ModelAgentInit) {
       confidence,
       offer: can,
       provides: [teamAnswer],
-      reads: intent.files.filter((file) => canRead(file, init)),
+      // OCR may find nothing in a photo. Without a list, the job starts, but an agent that sees images leads it.
+      ...(!intent.files.some((file) => needsOcr(file, init)) && {
+        reads: intent.files.filter((file) => canRead(file, init)),
+      }),
       bid,
     };
   }

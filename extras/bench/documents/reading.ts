@@ -20,6 +20,8 @@ export async function runReadingBench(
     .filter((entry) => entry.isFile() && !entry.name.endsWith('.expected.txt'))
     .map((entry) => join(entry.parentPath, entry.name));
   const references = await readReferences(paths);
+  // Any reader would match an empty reference.
+  for (const [path, text] of references) if (text.trim() === '') references.delete(path);
   if (references.size === 0)
     throw new AmpError(
       'AMP-1502',

@@ -147,7 +147,9 @@ function writePieces(pieces: readonly Fragment[], box: Fragment): string {
     const rise = (box.y - piece.y) / box.size;
     const isSmall = piece.size < 0.9 * box.size;
     const script = rise > (isSmall ? 0.15 : 0.3) ? 'super' : isSmall && rise < -0.08 ? 'sub' : undefined;
-    const space = at > 0 && gapBetween(ordered[at - 1]!, piece) > wordGap * box.size ? ' ' : '';
+    const gap = at === 0 ? 0 : gapBetween(ordered[at - 1]!, piece) / box.size;
+    // Texts that are printed over each other are separate words too.
+    const space = gap > wordGap || gap < -1 ? ' ' : '';
     if (script === runScript) run += space + piece.text;
     else [text, run, runScript] = [text + writeScript(run, runScript) + space, piece.text, script];
   }
