@@ -31,7 +31,7 @@ import { cardOf, createMaintenance, prepareMemory, sortFramesByMesh } from './ma
 import { ownDid } from './node-identity.ts';
 import { embedderChoice, type NodeInit, readNodes, readSwarmKey } from './node-init.ts';
 import { checkObservabilitySettings, openObservability } from './observability/index.ts';
-import { createSpaceAdmin, createTokenAdmin, MembershipAdmin } from './operator/index.ts';
+import { createPeopleAdmin, createSpaceAdmin, createTokenAdmin, MembershipAdmin } from './operator/index.ts';
 import { accessByOwn, type OwnTokens, openOwnTokens } from './own-tokens.ts';
 import { createBlobShares, QuotaWatch } from './quotas/index.ts';
 import { meshIdOf, topicsOf } from './runtime/core/index.ts';
@@ -233,6 +233,7 @@ async function startOn(
     },
   );
   const mesh = new MembershipAdmin({ peer, store }, init);
+  const people = createPeopleAdmin(peer, mesh);
   const quotas = new QuotaWatch(peer);
   const blobShares = createBlobShares({ blobs, store, quotas });
   peer.start();
@@ -338,8 +339,8 @@ async function startOn(
           ...(reason === undefined ? {} : { reason }),
         }),
       dial: async (address) => transport.dial(address),
-      tokens: createTokenAdmin(peer.tokens, mesh),
-      offices: { mesh, quotas, spaces: createSpaceAdmin(peer, mesh) },
+      tokens: createTokenAdmin(peer.tokens, mesh, people),
+      offices: { mesh, people, quotas, spaces: createSpaceAdmin(peer, mesh) },
       blobShares,
       integration: integrations.integration,
       sessions: createPageSessions(store, did),

@@ -55,13 +55,14 @@ export const commandGroups: Readonly<Record<string, readonly CommandModule[]>> =
       load: async () => (await import('./inspect.ts')).addLookCommands,
     },
     {
-      names: ['link', 'backup', 'restore', 'compact', 'forget'],
+      names: ['link', 'backup', 'restore', 'compact', 'purge', 'forget'],
       load: async () => (await import('./maintenance.ts')).addMaintenanceCommands,
     },
     { names: ['log'], load: async () => (await import('./log.ts')).addLogCommand },
   ],
   'Access control': [
     { names: ['token'], load: async () => (await import('./token.ts')).addTokenCommand },
+    { names: ['people', 'group'], load: async () => (await import('./people.ts')).addPeopleCommands },
     { names: ['mesh'], load: async () => (await import('./mesh.ts')).addMeshCommand },
     { names: ['space'], load: async () => (await import('./space.ts')).addSpaceCommand },
     { names: ['quotas'], load: async () => (await import('./quotas.ts')).addQuotasCommand },

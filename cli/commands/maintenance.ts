@@ -1,5 +1,8 @@
-/** `ampmesh link|backup|restore|compact|forget`: node maintenance. */
+/** `ampmesh link|backup|restore|compact|purge|forget`: node maintenance. */
 
+import type { Purged } from '../../node/maintenance/index.ts';
+import type { PeopleChanged } from '../../node/operator/index.ts';
+import { exitCodes } from '../exit.ts';
 import { cpSync, existsSync, fchmodSync, fstatSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import type { Command } from 'commander';
@@ -56,6 +59,9 @@ export function addMaintenanceCommands(program: Command): void {
   )
     .option('--history', 'also delete old versions of the knowledge graph and archived Raft logs')
     .action(compact);
+  withOperatorFlags(
+    add('purge', 'erase all ended jobs that used a private folder from the files of every node', '  ampmesh purge'),
+  ).action(purge);
   withOperatorFlags(
     add(
       'forget <agent>',
@@ -166,4 +172,21 @@ async function compact(flags: OperatorFlags & { readonly history?: boolean }): P
   print(
     `From ${showSize(done.bytesBefore)} to ${showSize(done.bytesAfter)}. Removed: ${countOf(done.fileCount, 'old file')}, ${countOf(done.agentCount, 'stale agent')}, ${countOf(done.frameCount, 'frame')} of history.`,
   );
+}
+
+async function purge(flags: OperatorFlags): Promise<void> {
+  const done = await callAsOperator<Purged & PeopleChanged>(flags, 'POST /upkeep', { chore: 'purge' });
+  if (done.runningCount + done.unheard.length > 0) process.exitCode = exitCodes.failure;
+  if (flags.json === true) return print(json(done));
+  print(`This node erased ${countOf(done.erasedCount, 'private job')} and rewrote its databases.`);
+  if (done.runningCount > 0)
+    print(`It left ${countOf(done.runningCount, 'running private job')} alone. Run the command again later.`);
+  if (done.unheard.length === 0) print('All other nodes have done the same.');
+  for (const { did, name = `…${did.slice(-8)}`, why } of done.unheard)
+    print(
+      why === 'silent'
+        ? `${name} did not reply. Run the command again when it is back.`
+        : `${name} is not purged: a private job runs there, this node is not its operator, or it runs an older release. Run the command there.`,
+    );
+  note('Backups, answers that people saved, and the logs of LLM servers are not changed.');
 }

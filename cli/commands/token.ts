@@ -1,4 +1,6 @@
 /** `ampmesh token`: manages tokens for people, programs and groups, each with permissions and an expiry. */
+import type { AttachedAgent } from '../../client/connection/index.ts';
+import type { GuestLimits } from '../../protocol/privacy/index.ts';
 import type { Command } from 'commander';
 import type { RevokedToken, ShownToken } from '../../node/operator/index.ts';
 import { parseDurationMs } from '../../protocol/duration.ts';
@@ -15,8 +17,12 @@ import { json, note, print, table } from '../screen.ts';
 
 interface TokenFlags extends OperatorFlags {
   readonly name: string;
-  readonly may: string;
+  readonly may?: string;
   readonly until: string;
+  readonly person?: string;
+  readonly folders?: string;
+  readonly agents?: string;
+  readonly tools?: string;
 }
 
 export function addTokenCommand(program: Command): void {
@@ -28,6 +34,7 @@ export function addTokenCommand(program: Command): void {
       `Examples:
   ampmesh token create --name ci --may ask --until 30d        prints the token, once
   ampmesh token create --name grafana --may watch --until 2027-12-31
+  ampmesh token create --name acme --folders handbook --until 30d      for a guest
   ampmesh token list
   ampmesh token revoke ci                                     its connections end within seconds
 
@@ -36,25 +43,34 @@ Permissions: ask, join, watch, approve, operate; docs/permissions.md describes e
     );
   withOperatorFlags(token.command('create').summary('create a token and print it'))
     .requiredOption('--name <name>', 'name of the token')
-    .requiredOption(
+    .option(
       '--may <rights>',
       'permissions of the token, separated by commas. The permissions are "ask", "join", "watch", "approve" and "operate" (see docs/permissions.md)',
     )
     .requiredOption('--until <when>', 'when the token expires. Give a date, or a duration such as 12h or 30d')
-    .action(create);
+    .option('--person <name>', 'the person for whom the token acts (see "ampmesh people")')
+    .option('--folders <names>', 'make it a guest’s token, which can search only these shared folders')
+    .option('--agents <names>', 'the only LLM agents, and so the only models, that the guest can ask')
+    .option('--tools <names>', 'the tools that those agents may use for the guest (default: none)')
+    .action(createToken);
   withOperatorFlags(token.command('list', { isDefault: true }).summary('list the valid tokens')).action(list);
   withOperatorFlags(token.command('revoke <name>').summary('revoke a token')).action(revoke);
 }
 
-async function create(flags: TokenFlags): Promise<void> {
+export async function createToken(flags: TokenFlags): Promise<void> {
   const expiresAt = readEnd(flags.until, Date.now());
-  const may = flags.may.split(',').map((word) => word.trim());
+  const limits = await readLimits(flags);
+  if ((flags.may ?? limits) === undefined)
+    throw new AmpError('AMP-1502', 'Give the token’s permissions with --may, or a guest’s folders with --folders.');
+  const may = splitList(flags.may ?? 'ask');
   const made = await callAsOperator<
     ShownToken & { readonly token: string; readonly isSignedByOperator?: boolean }
   >(flags, 'POST /tokens', {
     name: flags.name,
     may,
     expiresAt,
+    person: flags.person,
+    limits,
   });
   if (flags.json === true) return print(json(made));
   print(made.token);
@@ -64,6 +80,23 @@ async function create(flags: TokenFlags): Promise<void> {
       ? 'It works only on this node, because this node is not an operator. For a token that works on every node, run this command on an operator node.'
       : 'It works on this node, and on every node that trusts this node as an operator.',
   );
+}
+
+const splitList = (text = '') => text.split(',').flatMap((word) => word.trim() || []);
+
+/** Names are resolved now, so that an agent that takes such a name later is not included. */
+async function readLimits(flags: TokenFlags): Promise<GuestLimits | undefined> {
+  if ((flags.folders ?? flags.agents ?? flags.tools) === undefined) return undefined;
+  const online = (await callAsOperator<AttachedAgent[]>(flags, 'GET /agents')).filter((one) => one.isOnline);
+  const find = (wanted: string): readonly string[] => {
+    const found = online.filter(({ did, name }) => [did, name, name.replace(/-\d+$/, '')].includes(wanted));
+    const names = found.map(({ name }) => name);
+    if (found.length > 0 && new Set(names).size === names.length) return found.map(({ did }) => did);
+    const problem = found.length === 0 ? 'is not online' : 'is the name of several agents, so give a DID';
+    throw new AmpError('AMP-1502', `"${wanted}" ${problem}. See \`ampmesh agents\`.`);
+  };
+  const [folders = [], agents = []] = [flags.folders, flags.agents].map((list) => splitList(list).flatMap(find));
+  return { folders, agents, tools: splitList(flags.tools) };
 }
 
 async function list(flags: TokenFlags): Promise<void> {

@@ -141,10 +141,19 @@ export function openSqliteStore(init: SqliteStoreInit): SqliteStore {
  * @throws AmpError AMP-1302 if another process has it open.
  */
 export function copyStore(file: string, target: string): void {
+  withStore(file, (store) => store.copyTo(target));
+}
+
+/** Rewrites a store, whether or not this process has it open. It throws like {@link copyStore}. */
+export function compactStore(file: string): void {
+  withStore(file, (store) => store.compact());
+}
+
+function withStore(file: string, use: (store: SqliteStore) => void): void {
   const open = findOpenStore(file);
   const store = open ?? openSqliteStore({ file });
   try {
-    store.copyTo(target);
+    use(store);
   } finally {
     if (open === undefined) store.close();
   }

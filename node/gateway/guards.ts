@@ -1,4 +1,5 @@
 /** Access checks shared by HTTP and WebSocket requests: Host header, Origin header, token and failed-attempt limit. */
+import { deriveTokenKey } from './token-key.ts';
 import { createHash } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import type { Access } from '../permissions/index.ts';
@@ -95,7 +96,7 @@ export function createGuard(init: GuardInit): Guard {
       if (access === undefined && wasBlocked) init.onBlocked?.(address);
       // Valid long tokens still pass, so one misconfigured program does not lock out others on its machine.
       if (access === undefined) countFailure(address);
-      return access;
+      return access?.hash === undefined ? access : { ...access, openKey: () => deriveTokenKey(token) };
     },
     whileGood({ hash }, end) {
       // The node's two built-in tokens never expire.

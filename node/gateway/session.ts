@@ -3,6 +3,7 @@
  * explicit receipts if the agent opted in, and otherwise by the pong to a ping sent after them.
  */
 
+import { guestPrefix } from '../../protocol/privacy/index.ts';
 import type { Writable } from 'node:stream';
 import type { WebSocket } from 'ws';
 import type { Did } from '../../protocol/brand.ts';
@@ -273,7 +274,8 @@ export function runSession(
     const allowed = authorizeJoin(found, message.name, Boolean(message.capabilities?.length));
     if (!allowed.ok) return refuse(allowed.refusal, 1008);
     access = found;
-    reader.inTurn(() => attach(message));
+    const name = `${guestPrefix(found.name)}${message.name ?? ''}`.slice(0, limits.nameLengthMax).toWellFormed();
+    reader.inTurn(() => attach(found.limits === undefined ? message : { ...message, name }));
   }
 
   function attach(message: EdgeMessageOf<'join'>): void {

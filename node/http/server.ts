@@ -1,5 +1,6 @@
 /** The node's HTTP API: health, status, lists, events, metrics and blobs. It uses the same guard as the WebSocket. */
 
+import { guestLimitsSchema } from '../../protocol/privacy/index.ts';
 import { createServer, type Server } from 'node:http';
 import { pipeline } from 'node:stream/promises';
 import type { TlsOptions } from 'node:tls';
@@ -20,7 +21,7 @@ import { countPassed } from '../blobs/collect-buffers.ts';
 import { addressOf, type Guard, tooManyWrong } from '../gateway/guards.ts';
 import { choreSchema, type Maintenance, streamEvents } from '../maintenance/index.ts';
 import { type AdminServices, serveAdminRoutes } from '../operator/index.ts';
-import { type Access, authorize, maySeeEvent, noAccess, type Route } from '../permissions/index.ts';
+import { type Access, authorize, maySeeAgent, maySeeEvent, noAccess, type Route } from '../permissions/index.ts';
 import { integrationRoutes } from '../permissions/integration-operations.ts';
 import type { BlobShares } from '../quotas/index.ts';
 import type { EventLog, MeshEvent } from '../runtime/core/index.ts';
@@ -49,6 +50,8 @@ const tokenRequest = z.strictObject({
   may: z.array(z.string()).min(1).max(16),
   /** Integer Unix ms. */
   expiresAt: z.int().min(0),
+  person: z.string().max(64).optional(),
+  limits: guestLimitsSchema.optional(),
 });
 export type TokenRequest = Readonly<z.infer<typeof tokenRequest>>;
 
@@ -117,7 +120,12 @@ export function createHttpApp(components: HttpComponents, init: HttpInit): Expre
       .type('text/plain')
       .send(request.query.verbose === undefined ? `${ok ? 'ok' : 'not ready'}\n` : `${lines.join('\n')}\n`);
   });
-  for (const name of Object.keys(views) as (keyof typeof views)[])
+  const { agents: listAgents, ...plainViews } = views;
+  serve('GET /agents', (_request, response) => {
+    const { limits } = response.locals.access as Access;
+    response.json((listAgents() as { did: string }[]).filter(({ did }) => maySeeAgent(limits, did)));
+  });
+  for (const name of Object.keys(plainViews) as (keyof typeof plainViews)[])
     serve(`GET /${name}`, (_request, response) => void response.json(views[name]()));
   serve('GET /events', (request, response) => sendEvents(events, request, response));
   serve(
@@ -158,7 +166,7 @@ export function createHttpApp(components: HttpComponents, init: HttpInit): Expre
     response.json({ peer: await components.dial(address) });
   });
   serve('GET /tokens', (_request, response) => void response.json(tokens.list()));
-  serve('POST /tokens', express.json({ limit: '4kb' }), (request, response) => {
+  serve('POST /tokens', express.json({ limit: '16kb' }), (request, response) => {
     const read = matchSchema(tokenRequest, request.body);
     answer(read.ok ? tokens.create(read.value) : read, response);
   });

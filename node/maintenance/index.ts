@@ -12,3 +12,4 @@ export {
 } from './maintenance.ts';
 export { cardOf } from './node-card.ts';
 export { prepareMemory, sortFramesByMesh } from './stored-memory.ts';
+export type { Purged } from './purge.ts';

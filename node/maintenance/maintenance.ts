@@ -1,5 +1,6 @@
 /** Operator tasks on a running node: health checks, snapshots, compaction and reloading settings. */
 
+import { purgeNode } from './purge.ts';
 import { randomUUID } from 'node:crypto';
 import { globSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -60,7 +61,7 @@ const liveSettings = [
 ];
 
 export const choreSchema = z.discriminatedUnion('chore', [
-  z.strictObject({ chore: z.enum(['snapshot', 'reload', 'replica']) }),
+  z.strictObject({ chore: z.enum(['snapshot', 'reload', 'replica', 'purge']) }),
   z.strictObject({ chore: z.literal('compact'), history: z.boolean().optional() }),
   z.strictObject({ chore: z.literal('migrate'), to: z.enum(workStoreKinds) }),
   z.strictObject({ chore: z.literal('forget'), agent: z.string().min(1).max(128) }),
@@ -73,7 +74,7 @@ export interface MaintenanceComponents {
   readonly peer: MeshPeer;
   readonly blobs: BlobStore;
   readonly registry: Registry;
-  readonly mesh: Pick<MembershipAdmin, 'countToleratedLosses'>;
+  readonly mesh: Pick<MembershipAdmin, 'countToleratedLosses' | 'tell'>;
   readonly embedder: FallbackEmbedder;
 }
 
@@ -103,6 +104,14 @@ export function createMaintenance(
   // Left by a backup that was interrupted.
   for (const name of globSync('snapshot-*.sqlite', { cwd: init.data })) rmSync(join(init.data, name));
   sweepLater();
+  peer.tokens.onPurge = () => {
+    try {
+      return purge().runningCount === 0;
+    } catch (error) {
+      peer.events.note({ kind: 'upkeep', chore: 'purge', problem: String(error) });
+      return false;
+    }
+  };
 
   new Gauge({
     name: 'ampmesh_tolerated_node_losses',
@@ -153,6 +162,11 @@ export function createMaintenance(
     return removed;
   }
 
+  function purge() {
+    requireDiskSpace(2 * store.bytes());
+    return purgeNode(peer, init.data);
+  }
+
   function forget(agent: LocalAgent): void {
     for (const { capability } of peer.capabilities.capabilitiesOf(agent.did))
       peer.capabilities.withdraw(agent, capability);
@@ -187,6 +201,10 @@ export function createMaintenance(
         return forgetNamed(asked.agent);
       case 'reload':
         return reload();
+      case 'purge': {
+        const purged = purge();
+        return accept({ ...purged, unheard: await mesh.tell({ purge: true }) });
+      }
       case 'replica':
         return accept(peer.keeping.describeReplica());
       case 'migrate': {

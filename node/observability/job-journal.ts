@@ -98,6 +98,8 @@ export class JobJournal {
   }
 
   seeEvent(event: MeshEvent): void {
+    const erased = event.kind === 'space-erased' ? this.find(String(event.space)) : undefined;
+    if (erased !== undefined) this.#forget([erased]);
     if (event.kind !== 'agent-woken' && event.kind !== 'agents-not-woken') return;
     const head = this.#heads.get(String(event.message));
     this.#lastWoken = head === undefined ? event : undefined;
@@ -142,10 +144,15 @@ export class JobJournal {
   #forgetOldest(): void {
     const worth = ({ end, space, isAskedHere }: JobHead) =>
       2 * Number(end === undefined) + Number(space !== undefined || isAskedHere);
-    const gone = [...this.#heads.values()].sort((a, b) => worth(a) - worth(b)).slice(0, -jobsMax);
-    for (const { id, space = '' } of gone) {
-      this.#heads.delete(id);
-      this.#bySpace.delete(space);
+    this.#forget([...this.#heads.values()].sort((a, b) => worth(a) - worth(b)).slice(0, -jobsMax));
+  }
+
+  #forget(gone: readonly JobHead[]): void {
+    for (const head of gone) {
+      this.#heads.delete(head.id);
+      this.#bySpace.delete(head.space ?? '');
+      this.#changed.delete(head);
+      for (const key of this.#unwritten.keys()) if (key.startsWith(head.id)) this.#unwritten.delete(key);
     }
     this.#store.commit(
       gone.flatMap(({ id }) => [

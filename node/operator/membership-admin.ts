@@ -139,6 +139,7 @@ export class MembershipAdmin {
       .filter(
         (did) =>
           answers.get(did)?.follows !== true ||
+          (((news.names ?? []).length > 0 || news.purge === true) && answers.get(did)?.hasPeople !== true) ||
           (news.operators !== undefined && answers.get(did)?.hasOperatorLog !== true),
       )
       .map((did) => ({ did, name: this.nameOf(did), why: answers.has(did) ? 'refuses' : 'silent' }));
@@ -155,7 +156,7 @@ export class MembershipAdmin {
         `This node is not an operator of its mesh. Run the command ${where}, or use "ampmesh mesh operators recover".`,
       );
     }
-    const found = 'node' in wanted ? await this.#find(wanted.node) : accept(otherNodes);
+    const found = 'node' in wanted ? await this.find(wanted.node) : accept(otherNodes);
     if (!found.ok) return found;
     const node = found.value;
     if (wanted.change === 'add-operator') return this.#addOperator(node);
@@ -244,7 +245,7 @@ export class MembershipAdmin {
     return [...staying.map((node) => ({ node, admitted: true })), { node: otherNodes, admitted: false }];
   }
 
-  async #find(said: string): Promise<Checked<string>> {
+  async find(said: string): Promise<Checked<string>> {
     await this.#call(
       this.#members().filter((node) => this.nameOf(node) === undefined),
       {},

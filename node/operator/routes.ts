@@ -1,21 +1,23 @@
-/** The HTTP routes behind `ampmesh mesh`, `space` and `quotas`. */
+/** The HTTP routes behind `ampmesh mesh`, `people`, `space` and `quotas`. */
 import express, { type RequestHandler, type Response } from 'express';
 import { matchSchema } from '../../protocol/decode.ts';
 import type { Checked } from '../../protocol/errors.ts';
 import type { Route } from '../permissions/index.ts';
 import type { QuotaWatch } from '../quotas/index.ts';
 import { type MembershipAdmin, meshChangeSchema } from './membership-admin.ts';
+import { type PeopleAdmin, peopleChangeSchema } from './people-admin.ts';
 import { type SpaceAdmin, spaceChangeSchema } from './space-admin.ts';
 
 export interface AdminServices {
   readonly mesh: MembershipAdmin;
+  readonly people: PeopleAdmin;
   readonly spaces: SpaceAdmin;
   readonly quotas: QuotaWatch;
 }
 
 /** Registers the admin routes. `serve` checks the permission table before each request. */
 export function serveAdminRoutes(
-  { mesh, spaces, quotas }: AdminServices,
+  { mesh, people, spaces, quotas }: AdminServices,
   serve: (route: Route, ...handlers: RequestHandler<Record<string, string>>[]) => void,
   answer: (answered: Checked<unknown>, response: Response) => void,
 ): void {
@@ -25,6 +27,11 @@ export function serveAdminRoutes(
   serve('POST /members', json, async ({ body }, response) => {
     const read = matchSchema(meshChangeSchema, body);
     answer(read.ok ? await mesh.change(read.value) : read, response);
+  });
+  serve('GET /people', (_request, response) => void response.json(people.list()));
+  serve('POST /people', express.json({ limit: '64kb' }), async ({ body }, response) => {
+    const read = matchSchema(peopleChangeSchema, body);
+    answer(read.ok ? await people.change(read.value) : read, response);
   });
   serve('GET /spaces', (_request, response) => void response.json(spaces.list()));
   serve('GET /spaces/:id', ({ params: { id = '' } }, response) => answer(spaces.show(id), response));

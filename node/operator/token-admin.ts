@@ -1,10 +1,13 @@
 /** Token administration for the operator. It generates each token's secret and shows it only once. */
 
+import { deriveTokenKey } from '../gateway/token-key.ts';
+import type { PeopleAdmin } from './people-admin.ts';
+import type { GuestLimits } from '../../protocol/privacy/index.ts';
 import { randomBytes } from 'node:crypto';
 import { type Checked, refuse } from '../../protocol/errors.ts';
 import type { TokenRecord } from '../../protocol/token-record.ts';
 import { hashToken } from '../gateway/guards.ts';
-import { readRights, rightNames } from '../permissions/index.ts';
+import { guestRight, readRights, rightNames } from '../permissions/index.ts';
 import type { TokenService } from '../runtime/tokens/index.ts';
 import type { MembershipAdmin, UnconfirmedNode } from './membership-admin.ts';
 
@@ -12,7 +15,12 @@ export interface TokenAdmin {
   list(): readonly ShownToken[];
   /** Creates a token. Its secret, `token`, is returned only here. */
   create(
-    wanted: Pick<TokenRecord, 'name' | 'may' | 'expiresAt'>,
+    wanted: Pick<TokenRecord, 'name' | 'may' | 'expiresAt'> & {
+      /** The person for whom the token's clients act. */
+      readonly person?: string | undefined;
+      /** Makes it a guest's token. The guest has the token's name. */
+      readonly limits?: GuestLimits | undefined;
+    },
   ): Checked<ShownToken & { readonly token: string; readonly isSignedByOperator: boolean }>;
   revoke(name: string): Promise<Checked<readonly RevokedToken[]>>;
 }
@@ -21,10 +29,12 @@ export type ShownToken = Pick<TokenRecord, 'name' | 'may' | 'at' | 'expiresAt' |
 
 export type RevokedToken = ShownToken & { readonly unheard: readonly UnconfirmedNode[] };
 
-export function createTokenAdmin(service: TokenService, mesh: Pick<MembershipAdmin, 'tell'>): TokenAdmin {
+export function createTokenAdmin(service: TokenService, mesh: Pick<MembershipAdmin, 'tell'>, people: PeopleAdmin): TokenAdmin {
   return {
     list: () => service.list().map(show),
-    create({ name, may, expiresAt }) {
+    create({ name, may, expiresAt, person, limits }) {
+      if (limits !== undefined && (person !== undefined || may.join() !== 'ask'))
+        return refuse('AMP-1213', 'A guest has the token’s name, and only the permission "ask".', 'may');
       const unknown = may.find((word) => !readRights([word]).length);
       if (unknown !== undefined)
         return refuse(
@@ -33,8 +43,14 @@ export function createTokenAdmin(service: TokenService, mesh: Pick<MembershipAdm
           'may',
         );
       const token = randomBytes(32).toString('base64url');
-      const made = service.create({ name, may, expiresAt, hash: hashToken(token) });
+      const hash = hashToken(token);
+      const made = service.create({ name, may: limits ? [guestRight] : may, expiresAt, hash });
       if (!made.ok) return made;
+      if ((person ?? limits) !== undefined) {
+        const named = people.addToken(person ?? name, { did: deriveTokenKey(token).did, token: hash }, limits);
+        if (!named.ok) service.revoke(name);
+        if (!named.ok) return named;
+      }
       const isSignedByOperator = service.operators.has(made.value.signer);
       return { ok: true, value: { ...show(made.value), token, isSignedByOperator } };
     },

@@ -1,5 +1,7 @@
 /** The permissions that `ampmesh token create --may` accepts, and the permissions of the node's built-in tokens. */
 
+import type { GuestLimits } from '../../protocol/privacy/index.ts';
+
 export const rights = {
   ask: 'ask questions, assign tasks and transfer files. The client can also read and write in every space that it belongs to',
   join: 'announce capabilities, bid for tasks and accept tasks. This permission includes the permission `ask`',
@@ -24,7 +26,19 @@ export interface Access {
   readonly may: readonly Right[];
   /** The hash of an issued token, which may expire or be revoked while in use. Absent for built-in tokens. */
   readonly hash?: string;
+  /** Set for a guest, who may use nothing else. */
+  readonly limits?: GuestLimits;
+  /** The key that signs the credentials of this token's agents. @default the node's key */
+  readonly openKey?: () => TokenKey;
 }
+
+export interface TokenKey {
+  readonly did: string;
+  sign(bytes: Uint8Array): Uint8Array;
+}
+
+/** The only permission in a guest's token record. Release 0.3.0 does not know it, and so allows a guest nothing. */
+export const guestRight = 'guest';
 
 export const noAccess: Access = { name: 'nobody', may: [] };
 /** The access granted by the file `token` in a node's data folder. */

@@ -10,6 +10,7 @@
 export {
   type Access,
   agentAccess,
+  guestRight,
   hasRight,
   noAccess,
   operatorAccess,
@@ -17,6 +18,7 @@ export {
   readRights,
   rightNames,
   rights,
+  type TokenKey,
 } from './access.ts';
 export {
   authorize,
@@ -27,6 +29,7 @@ export {
   roles,
   type SpaceRole,
 } from './authorize.ts';
+export { mayGuestAddress, maySeeAgent } from './guests.ts';
 export {
   commands,
   type Operation,

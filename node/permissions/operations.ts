@@ -53,6 +53,8 @@ export const routes = {
   'GET /tokens': operate,
   'POST /tokens': operate,
   'DELETE /tokens/:name': operate,
+  'GET /people': operate,
+  'POST /people': operate,
   'GET /members': operate,
   'POST /members': operate,
   'GET /spaces': operate,
@@ -151,6 +153,9 @@ export const queries = {
   discover: ask,
   asks: ask,
   experience: ask,
+  credential: ask,
+  identify: ask,
+  people: join,
   /** Returns only the caller's own messages. */
   mail: ask,
   /** Returns only the thread's messages that the caller may see. */
@@ -237,11 +242,14 @@ export const commands = {
   graph: 'POST /memory',
   traces: 'POST /memory',
   token: 'POST /tokens',
+  people: 'GET /people',
+  group: 'GET /people',
   mesh: 'GET /members',
   space: 'GET /spaces',
   quotas: 'GET /quotas',
   doctor: 'GET /doctor',
   compact: 'POST /upkeep',
+  purge: 'POST /upkeep',
   forget: 'POST /upkeep',
   'config reload': 'POST /upkeep',
   /** Reads the node's files directly, and calls the maintenance route to snapshot the store. */

@@ -122,7 +122,7 @@ function createModules(components: MeshPeerComponents, init: MeshPeerInit): Modu
   );
   const keeping = new ReplicationModule(core, tokens, init);
   const messaging = new MessagingModule(
-    { core, presence, delivery, spaces, handover, capabilities, experience, deciding, memory, keeping },
+    { core, tokens, presence, delivery, spaces, handover, capabilities, experience, deciding, memory, keeping },
     init,
   );
   const modules = {
@@ -200,6 +200,7 @@ export class MeshPeer implements TimerOwner {
   onTimer(): void {
     const { core, tokens, presence, spaces } = this.#modules;
     tokens.sweep();
+    this.agents.eraseOutdated();
     presence.attachments.sweep(() => spaces.service.companions());
     core.replay.sweep();
     core.decoding.records.sweep(core.clock.nowMs());

@@ -3,6 +3,7 @@
  * receiver's, receipts for each stage, retries with jittered backoff, and a dead-letter queue. One instance per node
  * serves all its agents.
  */
+import { notifySender, receiptTo, toDeadReason } from './receipt-effects.ts';
 import type { Did, MessageId, NodeId } from '../brand.ts';
 import { compareText } from '../bytes.ts';
 import { CompactMap } from '../compact-map.ts';
@@ -108,6 +109,8 @@ export class DeliveryMachine implements Machine<DeliveryInput, DeliveryEffect> {
         return this.#loseNode(input.node, input.atMs);
       case 'handed-over':
         return this.#dead.forget(keyOf(input));
+      case 'erased':
+        return input.mails.flatMap((mail) => this.#erase(keyOf(mail)));
       case 'resend':
         return this.#resend(`${input.id}|${input.receiver}`, input.atMs);
       case 'loaded':
@@ -370,6 +373,12 @@ export class DeliveryMachine implements Machine<DeliveryInput, DeliveryEffect> {
     return [...this.#dead.add(keyOf(mail), { mail, reason, atMs }), notifySender(mail, 'dead', reason)];
   }
 
+  #erase(key: string): readonly DeliveryEffect[] {
+    const entry = this.#entries.get(key);
+    if (entry !== undefined) this.#remove(entry);
+    return entry === undefined ? this.#dead.forget(key) : [eraseMail(key)];
+  }
+
   #resend(key: string, atMs: number): readonly DeliveryEffect[] {
     const raised = this.#dead.requeue(key, atMs);
     if (raised === undefined) return ignore('unknown-message');
@@ -423,6 +432,11 @@ export class DeliveryMachine implements Machine<DeliveryInput, DeliveryEffect> {
     return [...waiting, ...buried].filter((status) => sender === undefined || status.from === sender);
   }
 
+  /** Every message that is stored, whether it waits or is dead. */
+  mails(): readonly Mail[] {
+    return [...this.#entries.values(), ...this.#dead.list()].map(({ mail }) => mail);
+  }
+
   /** Returns the dead letters of all senders, oldest first. */
   deadLetters(): readonly DeadLetter[] {
     return this.#dead.list();
@@ -455,32 +469,6 @@ function keyOf(mail: Pick<Mail, 'id' | 'receiver'>): string {
 
 function awaitedOf({ mail, isOutgoing, senderNode, alsoFrom }: Entry): Awaited {
   return { id: mail.id, receiver: mail.receiver, from: mail.from, isOutgoing, senderNode, alsoFrom };
-}
-
-function notifySender(
-  mail: MailKey & Pick<Mail, 'from'>,
-  level: NodeReceipt['level'] | 'accepted',
-  reason?: string,
-): DeliveryEffect {
-  return { type: 'tell-sender', sender: mail.from, id: mail.id, receiver: mail.receiver, level, reason };
-}
-
-function receiptTo(
-  node: NodeId,
-  mail: MailKey & Pick<Mail, 'from'>,
-  level: NodeReceipt['level'],
-  reason?: string,
-): DeliveryEffect {
-  return {
-    type: 'send-receipt',
-    sender: mail.from,
-    node,
-    receipt: { id: mail.id, receiver: mail.receiver, level, reason },
-  };
-}
-
-function toDeadReason(reason: string | undefined): DeadReason {
-  return reason === 'expired' || reason === 'mailbox-full' || reason === 'older-node' ? reason : 'refused';
 }
 
 function statusOf(mail: Mail, state: MailStatus['state'], reason: string | undefined): MailStatus {

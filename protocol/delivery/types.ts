@@ -67,6 +67,8 @@ export type DeliveryInput =
   | (MachineInput & { readonly type: 'send-failed'; readonly node: NodeId })
   /** The node that a dead letter's sender moved to has stored that dead letter. */
   | (MachineInput & { readonly type: 'handed-over'; readonly id: MessageId; readonly receiver: Did })
+  /** Deletes these waiting or dead messages without a receipt. */
+  | (MachineInput & { readonly type: 'erased'; readonly mails: readonly Mail[] })
   | (MachineInput & { readonly type: 'resend'; readonly id: string; readonly receiver: Did })
   | (MachineInput & {
       readonly type: 'loaded';

@@ -30,6 +30,8 @@ export interface SpaceContent {
   /** Entries whose author is in no known membership version. They wait for the record that admits the author. */
   readonly parked: CompactMap<string, SpaceEntry>;
   readonly authors: Set<Did>;
+  /** The entries were deleted, and none is accepted any more. */
+  isErased?: boolean;
   bytes: number;
   xorHigh: number;
   xorLow: number;

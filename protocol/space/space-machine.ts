@@ -48,6 +48,12 @@ export type SpacePacket =
   | { readonly kind: 'members'; readonly records: readonly Members[] }
   | { readonly kind: 'entries'; readonly texts: readonly string[] };
 
+export interface SavedMembers {
+  readonly record: Verified<Members>;
+  readonly hash: string;
+  readonly isErased?: boolean | undefined;
+}
+
 export type SpaceInput =
   /** A member record, its own signature checked, and its hash (hexadecimal SHA-256). */
   | (MachineInput & {
@@ -62,6 +68,7 @@ export type SpaceInput =
       readonly packet: SpacePacket;
       readonly isHolder: boolean;
     })
+  | (MachineInput & { readonly type: 'erased'; readonly space: SpaceId })
   /** The other nodes known to hold the space. This is the response to `find-holders`. */
   | (MachineInput & {
       readonly type: 'holders-found';
@@ -70,7 +77,7 @@ export type SpaceInput =
     })
   | (MachineInput & {
       readonly type: 'loaded';
-      readonly members: readonly { readonly record: Verified<Members>; readonly hash: string }[];
+      readonly members: readonly SavedMembers[];
       readonly entries: readonly SpaceEntry[];
     })
   | TimerFired;
@@ -117,6 +124,8 @@ export class SpaceMachine implements Machine<SpaceInput, SpaceEffect> {
         return this.#seeEntry(input.entry, input.atMs);
       case 'packet':
         return this.#answerPacket(input.node, input.packet, input.isHolder, input.atMs);
+      case 'erased':
+        return this.#erase(input.space);
       case 'holders-found':
         return this.#greet(input.space, input.nodes);
       case 'loaded':
@@ -145,7 +154,7 @@ export class SpaceMachine implements Machine<SpaceInput, SpaceEffect> {
     addAuthors(space, record);
     const waking = this.#wake(space, atMs);
     return [
-      { type: 'persist', bucket: membersBucket, key: id, value: JSON.stringify({ record, hash }) },
+      { type: 'persist', bucket: membersBucket, key: id, value: JSON.stringify({ record, hash, isErased: space.isErased }) },
       {
         type: 'members-changed',
         record,
@@ -154,6 +163,18 @@ export class SpaceMachine implements Machine<SpaceInput, SpaceEffect> {
       },
       ...this.#unpark(space, atMs),
       ...waking,
+    ];
+  }
+
+  #erase(id: SpaceId): readonly SpaceEffect[] {
+    const known = this.#spaces.get(id);
+    if (known?.members === undefined) return ignore('unknown-space');
+    const { members, membersHash, authors, entries } = known;
+    this.#spaces.set(id, { ...openSpace(id), members, membersHash, authors, isErased: true });
+    const saved = JSON.stringify({ record: members, hash: membersHash, isErased: true });
+    return [
+      { type: 'persist', bucket: membersBucket, key: id, value: saved },
+      ...[...entries.keys()].map((key) => ({ type: 'persist', bucket: entryBucket, key: `${id}|${key}`, value: null }) as const),
     ];
   }
 
@@ -166,6 +187,7 @@ export class SpaceMachine implements Machine<SpaceInput, SpaceEffect> {
   #seeEntry(entry: SpaceEntry, atMs: number): readonly SpaceEffect[] {
     const space = this.#spaces.get(entry.space);
     if (space?.members === undefined) return ignore('unknown-space');
+    if (space.isErased) return ignore('erased-space');
     if (space.entries.has(entryKeyOf(entry))) return ignore('known-entry');
     if (!space.authors.has(entry.from)) return this.#park(space, entry);
     if (space.entries.size >= this.#entriesMax || space.bytes + entry.text.length > this.#bytesMax)
@@ -196,6 +218,7 @@ export class SpaceMachine implements Machine<SpaceInput, SpaceEffect> {
     if (space?.members === undefined) return ignore('unknown-space');
     // Only a member's node may receive the space's entries.
     if (!isHolder) return ignore('not-a-holder');
+    if (space.isErased) return answerErased(node, space.members, packet.version);
     const answer = this.#answerPull(node, space, packet.version, packet.have);
     // Sync again soon only if this node had something to send. A node whose member has moved away lacks entries
     // permanently, and would otherwise exchange its whole list twice a second.
@@ -210,6 +233,7 @@ export class SpaceMachine implements Machine<SpaceInput, SpaceEffect> {
       return [
         { type: 'send-packet', node, packet: { kind: 'pull', space: digest.space, version: 0, have: [] } },
       ];
+    if (space.isErased) return answerErased(node, space.members, digest.version);
     const isEqual =
       digest.version === space.members.version &&
       digest.count === space.entries.size &&
@@ -252,7 +276,7 @@ export class SpaceMachine implements Machine<SpaceInput, SpaceEffect> {
     this.#timerDueAtMs = Number.POSITIVE_INFINITY;
     const effects: SpaceEffect[] = [];
     for (const space of this.#spaces.values()) {
-      if (space.members === undefined || space.nextSyncAtMs > atMs) continue;
+      if (space.members === undefined || space.isErased || space.nextSyncAtMs > atMs) continue;
       space.idleRounds += 1;
       space.nextSyncAtMs = atMs + Math.min(syncCapMs, syncFirstMs * 2 ** Math.min(space.idleRounds, 10));
       effects.push({ type: 'find-holders', space: space.id, members: membersOf(space) });
@@ -277,17 +301,18 @@ export class SpaceMachine implements Machine<SpaceInput, SpaceEffect> {
   #armForAll(): readonly SpaceEffect[] {
     let dueAtMs = Number.POSITIVE_INFINITY;
     for (const space of this.#spaces.values())
-      if (space.members !== undefined) dueAtMs = Math.min(dueAtMs, space.nextSyncAtMs);
+      if (space.members !== undefined && !space.isErased) dueAtMs = Math.min(dueAtMs, space.nextSyncAtMs);
     return this.#arm(dueAtMs);
   }
 
   #load(
-    members: readonly { readonly record: Verified<Members>; readonly hash: string }[],
+    members: readonly SavedMembers[],
     entries: readonly SpaceEntry[],
     atMs: number,
   ): readonly SpaceEffect[] {
-    for (const { record, hash } of members) {
+    for (const { record, hash, isErased } of members) {
       const space = this.#open(record.space as SpaceId);
+      if (isErased) space.isErased = true;
       space.members = record;
       space.membersHash = hash;
       addAuthors(space, record);
@@ -304,6 +329,10 @@ export class SpaceMachine implements Machine<SpaceInput, SpaceEffect> {
 
   members(id: SpaceId): Members | undefined {
     return this.#spaces.get(id)?.members;
+  }
+
+  isErased(id: SpaceId): boolean {
+    return this.#spaces.get(id)?.isErased === true;
   }
 
   isMember(id: SpaceId, agent: Did): boolean {
@@ -353,6 +382,12 @@ function judgeMembers(known: SpaceContent | undefined, record: Members, hash: st
 function addAuthors({ authors }: SpaceContent, { members, owners, removed = [] }: Members): void {
   for (const { agent } of [...members, ...removed]) authors.add(agent as Did);
   for (const owner of owners) authors.add(owner as Did);
+}
+
+/** A node that missed the owner's request to erase the space gets it with the membership record. */
+function answerErased(node: NodeId, record: Members, version: number): readonly SpaceEffect[] {
+  if (version >= record.version) return ignore('erased-space');
+  return [{ type: 'send-packet', node, packet: { kind: 'members', records: [record] } }];
 }
 
 function pullOf(space: SpaceContent): SpacePacket {

@@ -2,6 +2,7 @@
  * Records which messages local agents sent and received, with their causal references, so that the `why` command can
  * trace a result back to its causes. The trail is bounded and lives only on disk, one row per commit.
  */
+import type { PrivateSpaces } from './private-spaces.ts';
 import type { Envelope } from '../../../protocol/messages.ts';
 import type { Clock, Store } from '../../../protocol/ports.ts';
 import { describeMessage } from './describe-message.ts';
@@ -14,6 +15,7 @@ export interface MessageTrailComponents {
   readonly store: Store;
   readonly turn: Turn;
   readonly clock: Pick<Clock, 'nowMs'>;
+  readonly privateSpaces: PrivateSpaces;
 }
 
 export interface MessageTrailInit {
@@ -56,7 +58,7 @@ export class MessageTrail {
     if (this.#init.messagesMax === 0) return;
     if (this.#gathered.length === 0) this.#parts.turn.beforeCommit(() => this.#write());
     this.#seq += 1;
-    const facts = describeMessage(envelope);
+    const facts = this.#parts.privateSpaces.redact(describeMessage(envelope), envelope);
     this.#gathered.push({
       seq: this.#seq,
       atMs: this.#parts.clock.nowMs(),

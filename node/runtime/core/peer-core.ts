@@ -1,4 +1,5 @@
 /** The ports and infrastructure that all services of one peer share. */
+import { PrivateSpaces } from './private-spaces.ts';
 import type { NodeId } from '../../../protocol/brand.ts';
 import { CompactMap } from '../../../protocol/compact-map.ts';
 import type { Clock, Keys, Rng, Store, Transport } from '../../../protocol/ports.ts';
@@ -49,6 +50,7 @@ export class PeerCore {
   readonly trail: MessageTrail;
   readonly replay: ReplayService;
   readonly publications: PublicationService;
+  readonly privateSpaces = new PrivateSpaces();
   /** Counts of ignored inputs, by state machine and reason. */
   readonly ignoredCounts = new CompactMap<string, number>();
 
@@ -69,7 +71,7 @@ export class PeerCore {
     this.timers = new Timers(clock);
     const parts = { clock, store, transport, turn: this.turn };
     this.events = new EventLog(parts, { nodeName, eventsMax });
-    this.trail = new MessageTrail(parts, { nodeName, messagesMax: trailMax ?? 0 });
+    this.trail = new MessageTrail({ ...parts, privateSpaces: this.privateSpaces }, { nodeName, messagesMax: trailMax ?? 0 });
     this.replay = new ReplayService(parts);
     this.publications = new PublicationService(parts);
   }
@@ -80,7 +82,7 @@ export class PeerCore {
 
   /** Appends an event to the event log and notifies its subscribers. */
   note(event: MeshEventBody): void {
-    this.events.note(event);
+    this.events.note(this.privateSpaces.redact(event));
   }
 
   /** Counts an input that a state machine ignored, by state machine and reason. */

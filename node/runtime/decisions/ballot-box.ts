@@ -83,6 +83,7 @@ export function createBallotBox(components: BallotBoxComponents): BallotBox {
     core.note({
       kind: 'ballot-cast',
       decision: decision.id,
+      space: decision.space,
       agent: agent.did,
       name: agent.name,
       choice: vote.choice,

@@ -61,6 +61,8 @@ export interface DecisionService {
   /** Newest first. */
   list(): readonly (DecisionOutcome | { readonly decision: string; readonly outcome: 'open' })[];
   find(decision: string): DecisionOutcome | undefined;
+  /** Deletes the decisions of a space. */
+  erase(space: string): void;
   start(): void;
 }
 
@@ -335,6 +337,7 @@ export function createDecisionService(
         .list()
         .toReversed()
         .map(({ outcome, opened }) => outcome ?? { decision: opened.decision.id, outcome: 'open' as const }),
+    erase: store.erase,
     find: (decision) => store.get(decision)?.outcome,
     /** Resumes open decisions after a restart, with their stored ballots and consensus votes. */
     start() {

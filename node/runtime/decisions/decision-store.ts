@@ -44,6 +44,8 @@ export interface DecisionStore {
    */
   addBallot(known: KnownDecision, ballot: Ballot): number | undefined;
   conclude(known: KnownDecision, outcome: DecisionOutcome): void;
+  /** Deletes the decisions of a space. */
+  erase(space: string): void;
   /** Loads all stored decisions after a restart. */
   restore(): readonly KnownDecision[];
 }
@@ -75,13 +77,13 @@ export function createDecisionStore(core: PeerCore): DecisionStore {
 
   function forgetOld(): void {
     if (decisions.size <= decisionsMax) return;
-    for (const [id, { outcome, opened }] of decisions) {
-      if (outcome === undefined) continue;
-      decisions.delete(id);
-      core.turn.persist(decisionBucket, id, null);
-      for (const row of ballotRows(opened)) core.turn.persist(ballotBucket, row.key, null);
-      return;
-    }
+    for (const known of decisions.values()) if (known.outcome !== undefined) return forget(known);
+  }
+
+  function forget({ opened }: KnownDecision): void {
+    decisions.delete(opened.decision.id);
+    core.turn.persist(decisionBucket, opened.decision.id, null);
+    for (const row of ballotRows(opened)) core.turn.persist(ballotBucket, row.key, null);
   }
 
   function ballotRows({ hash }: OpenedDecision) {
@@ -122,7 +124,10 @@ export function createDecisionStore(core: PeerCore): DecisionStore {
     addBallot,
     conclude(known, outcome) {
       known.outcome = outcome;
-      save(known);
+      if (decisions.has(known.opened.decision.id)) save(known);
+    },
+    erase(space) {
+      for (const known of [...decisions.values()]) if (known.opened.decision.space === space) forget(known);
     },
     restore,
   };

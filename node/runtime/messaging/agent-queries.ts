@@ -1,5 +1,6 @@
 /** Answers agents' `query` messages with `found` messages. */
 
+import { answerCredential, answerIdentify, answerPeople } from './identity-queries.ts';
 import * as z from 'zod';
 import { type CapabilityRecord, isDocumentSummary } from '../../../discovery/capability-record.ts';
 import { discoveryLimits } from '../../../discovery/limits.ts';
@@ -9,7 +10,7 @@ import { matchSchema } from '../../../protocol/decode.ts';
 import { accept, type Checked, refuse } from '../../../protocol/errors.ts';
 import * as f from '../../../protocol/message-fields.ts';
 import type { EdgeMessageOf } from '../../../protocol/messages.ts';
-import type { QueryKind } from '../../permissions/index.ts';
+import { maySeeAgent, type QueryKind } from '../../permissions/index.ts';
 import type { LocalAgent } from '../presence/index.ts';
 import type { CommonsService } from './commons-service.ts';
 import type { MessagingComponents } from './messaging-components.ts';
@@ -40,10 +41,16 @@ export function answerQuery(
   switch (query.what as QueryKind) {
     case 'agents':
       return accept({
-        items: listAgents(components, agent.did).filter(isNamed(query.filter?.agents)).slice(0, limit),
+        items: listAgents(components, agent.did).filter(isNamed(query.filter?.agents)).filter(({ did }) => maySeeAgent(agent.link?.access?.limits, did)).slice(0, limit),
         // In a large mesh, agents of other nodes are found only through the DHT.
         explain: { knowsAll: !components.capabilities.isDhtNeeded },
       });
+    case 'credential':
+      return answerCredential(components, agent, query.filter);
+    case 'identify':
+      return answerIdentify(components, query.filter);
+    case 'people':
+      return answerPeople(components, query.filter);
     case 'peers':
       return accept({ items: components.core.transport.peers() });
     case 'thread':
@@ -140,8 +147,11 @@ export function answerLater(
       : { limit: Math.max(1, Math.min(query.limit, discoveryLimits.hitsMax)) }),
   });
   if (!read.ok) return refuse(read.refusal.code, read.refusal.message, `filter.${read.refusal.path}`);
-  const asked = capabilities.find(read.value, agent.did, via, (answer) =>
-    done({
+  const limits = agent.link?.access?.limits;
+  // A guest's search is filtered afterwards, so it must not be cut short by agents that the guest cannot see.
+  const sought = limits === undefined ? read.value : { ...read.value, limit: discoveryLimits.hitsMax };
+  const asked = capabilities.find(sought, agent.did, via, (answer) =>
+    done(limits !== undefined ? { items: answer.skills.map(({ skill, hits }) => ({ skill, hits: hits.filter((hit) => maySeeAgent(limits, hit.agent)) })) } : {
       items: answer.skills,
       explain: {
         ...answer.provenance,

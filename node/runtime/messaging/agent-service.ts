@@ -1,5 +1,6 @@
 /** The entry point for local agents' connections and messages. It connects drafting, routing and delivery. */
 
+import { eraseOutdated, erasePrivateJobs, eraseSpace } from './erase-service.ts';
 import type { Did, SpaceId } from '../../../protocol/brand.ts';
 import { isChannelType } from '../../../protocol/channel/index.ts';
 import { readAgentMessage } from '../../../protocol/decode.ts';
@@ -271,6 +272,7 @@ export class AgentService {
       closed: record.closed === true,
     });
     dismissRemoved(this.#parts, record, removed);
+    if (record.policy?.erased === true) eraseSpace(this.#parts, space);
     for (const did of added) {
       this.#parts.capabilities.audienceMoved(did);
       const agent = this.#parts.presence.local.get(did);
@@ -345,6 +347,14 @@ export class AgentService {
   /** Moderates a space for the operator, on behalf of a space owner attached to this node. */
   moderate(owner: LocalAgent, wanted: Moderation, done: (result: Checked<Moderated>) => void): void {
     moderate(this.#parts, owner, wanted, done);
+  }
+
+  eraseOutdated(): void {
+    eraseOutdated(this.#parts);
+  }
+
+  erasePrivateJobs(): ReturnType<typeof erasePrivateJobs> {
+    return erasePrivateJobs(this.#parts);
   }
 
   /** Lists every known agent in the mesh with its node and capabilities. */

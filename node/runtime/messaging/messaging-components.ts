@@ -9,9 +9,11 @@ import type { PresenceModule } from '../presence/index.ts';
 import type { ReplicationModule } from '../replication/index.ts';
 import type { ReputationModule } from '../reputation/index.ts';
 import type { HandoverService, SpaceService } from '../spaces/index.ts';
+import type { TokenService } from '../tokens/index.ts';
 
 export interface MessagingComponents {
   readonly core: PeerCore;
+  readonly tokens: TokenService;
   readonly presence: PresenceModule;
   readonly delivery: DeliveryModule;
   readonly spaces: SpaceService;

@@ -1,5 +1,5 @@
 /**
- * Space moderation: an owner removes a member, toggles quarantine or releases a quarantined entry. Each action writes a
+ * Space moderation: an owner removes a member, toggles quarantine, releases an entry or erases all. Each action writes a
  * new version of the membership record.
  */
 import type { Did, SpaceId } from '../../../protocol/brand.ts';
@@ -59,7 +59,7 @@ export function moderate(
   // Invitations are read from disk, so commit now or an `accept` in this turn would find the revoked one.
   core.turn.flush();
   spaces.rollCall.call(nodes, { record }, (answers) => {
-    const unheard = nodes.filter((node) => answers.get(node)?.follows !== true);
+    const unheard = nodes.filter((node) => answers.get(node)?.follows !== true || (wanted.erase && !answers.get(node)?.hasPeople));
     done(accept({ version: record.version, unheard }));
   });
 }
@@ -87,9 +87,9 @@ function planRemoval(
 function planPolicy(
   { spaces }: MessagingComponents,
   known: Members,
-  { quarantine, release }: Moderation,
+  { quarantine, release, erase }: Moderation,
 ): Checked<Partial<Members>> {
-  const policy = { ...known.policy, ...(quarantine === undefined ? {} : { quarantine }) };
+  const policy = { ...known.policy, ...(quarantine === undefined ? {} : { quarantine }), ...(erase && { erased: true }) };
   if (release === undefined) return accept({ policy });
   // Two authors may use one id; releasing one must not let the other through.
   const held = spaces.quarantined(known.space as SpaceId).filter(({ entry }) => entry.id === release);

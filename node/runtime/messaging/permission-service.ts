@@ -3,14 +3,16 @@
  * from an agent passes through this service exactly once.
  */
 
+import { privacyGuarantee } from '../../../protocol/privacy/index.ts';
 import type { Did, SpaceId } from '../../../protocol/brand.ts';
-import type { Checked } from '../../../protocol/errors.ts';
-import type { Draft, EdgeMessage } from '../../../protocol/messages.ts';
+import { type Checked, refuse } from '../../../protocol/errors.ts';
+import { type Draft, type EdgeMessage, isEnvelopeType } from '../../../protocol/messages.ts';
 import { isOwnTopic } from '../../../protocol/own-marks.ts';
 import {
   type Access,
   agentAccess,
   authorize,
+  mayGuestAddress,
   type Operation,
   operatorAccess,
   type SpaceRole,
@@ -20,11 +22,13 @@ import type { LocalAgent } from '../presence/index.ts';
 import type { MessagingComponents } from './messaging-components.ts';
 import { WriteBudget } from './write-budget.ts';
 
+const graphWrites = new Set(['claim', 'attest', 'relate', 'amend', 'document', 'sync']);
+
 export class PermissionService {
-  readonly #parts: Pick<MessagingComponents, 'core' | 'spaces' | 'presence'>;
+  readonly #parts: Pick<MessagingComponents, 'core' | 'spaces' | 'presence' | 'capabilities'>;
   readonly #budget = new WriteBudget();
 
-  constructor(parts: Pick<MessagingComponents, 'core' | 'spaces' | 'presence'>) {
+  constructor(parts: Pick<MessagingComponents, 'core' | 'spaces' | 'presence' | 'capabilities'>) {
     this.#parts = parts;
   }
 
@@ -34,6 +38,13 @@ export class PermissionService {
     const standing = () => this.#roleIn(agent.did, spaceOf(message));
     const said = authorize(access, `say ${message.type}`, standing);
     if (!said.ok) return said;
+    if (access.limits !== undefined && isEnvelopeType(message.type) && !mayGuestAddress(access.limits, agent.did, message))
+      return refuse('AMP-1212', 'A guest may address only the folders and agents that its token names.', 'to');
+    const to = 'to' in message && message.to !== agent.did ? message.to : undefined;
+    if (access.limits !== undefined && typeof to === 'string' && !this.#observesLimits(to))
+      return refuse('AMP-1212', 'That agent is offline, or runs a release that does not know a guest’s limits.', 'to');
+    if (graphWrites.has(message.type) && this.#parts.core.privateSpaces.covers({ space: spaceOf(message) }))
+      return refuse('AMP-1212', 'A private job has no knowledge graph, because claims cannot be erased.', 'space');
     if (message.type === 'query') return authorize(access, `query ${message.what}`, standing);
     if (message.type !== 'subscribe')
       return this.#budget.spend(agent, { type: message.type, bytes }, this.#parts.core.clock.nowMs());
@@ -44,6 +55,11 @@ export class PermissionService {
   /** Checks whether the agent may perform an operation, in the given space if there is one. */
   may(agent: LocalAgent, operation: Operation, space?: SpaceId): Checked<undefined> {
     return authorize(accessOf(agent), operation, () => this.#roleIn(agent.did, space));
+  }
+
+  #observesLimits(agent: string): boolean {
+    const records = this.#parts.capabilities.index.recordsOf(agent);
+    return records.some(({ body }) => body.guarantees?.includes(privacyGuarantee));
   }
 
   #roleIn(agent: Did, space: unknown): SpaceRole {

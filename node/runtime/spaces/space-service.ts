@@ -23,6 +23,7 @@ import type { SpaceEntry } from '../../../protocol/space/space-content.ts';
 import {
   entryBucket,
   membersBucket,
+  type SavedMembers,
   type SpaceEffect,
   type SpaceInput,
   SpaceMachine,
@@ -88,6 +89,7 @@ export class SpaceService implements TimerOwner {
         return;
       }
       case 'members-changed':
+        this.#core.privateSpaces.see(effect.record);
         this.#parts.listener.onMembers(effect.record, effect.added, effect.removed);
         // A new local member needs the whole log now. Other nodes got the record from the owner and will sync soon.
         if (effect.added.some((agent) => this.#parts.presence.local.get(agent) !== undefined))
@@ -282,11 +284,16 @@ export class SpaceService implements TimerOwner {
       return this.#core.countIgnored('space', 'removed-writes');
     if (type !== 'leave' && this.#wasReader(space as SpaceId, from as Did, at))
       return this.#core.countIgnored('space', 'reader-writes');
+    if (this.machine.isErased(space as SpaceId)) return this.#core.countIgnored('space', 'erased-space');
     this.#opened.set(id, message);
     const entry: SpaceEntry = { id, space: space as SpaceId, from: from as Did, at, text: message.text };
     this.#step({ type: 'entry-seen', entry, atMs: this.#core.clock.nowMs() });
     if (this.machine.entry(space as SpaceId, id) !== undefined) this.#opened.delete(id);
     if (this.#opened.size > openedMax) this.#opened.delete(this.#opened.keys().next().value!);
+  }
+
+  erase(space: SpaceId): void {
+    this.#step({ type: 'erased', space, atMs: this.#core.clock.nowMs() });
   }
 
   /** Returns the entries of the space in order, excluding quarantined ones. */
@@ -306,7 +313,7 @@ export class SpaceService implements TimerOwner {
       const read = matchReceived(membersSchema, body.record);
       if (!read.ok || !this.admitMembers(read.value)) return { follows: false };
       const { version, sig } = this.machine.members(read.value.space as SpaceId) ?? read.value;
-      return { follows: version > read.value.version || sig === read.value.sig };
+      return { follows: version > read.value.version || sig === read.value.sig, hasPeople: true };
     });
   }
 
@@ -372,7 +379,8 @@ export class SpaceService implements TimerOwner {
       this.#core.store
         .scan(bucket, '', '', Number.MAX_SAFE_INTEGER)
         .map((row) => JSON.parse(row.value as string));
-    const members = rows(membersBucket) as { record: Verified<Members>; hash: string }[];
+    const members = rows(membersBucket) as SavedMembers[];
+    for (const { record } of members) this.#core.privateSpaces.see(record);
     this.#step({
       type: 'loaded',
       members,

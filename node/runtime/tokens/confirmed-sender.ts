@@ -14,6 +14,8 @@ export interface NodeConfirmation {
   readonly follows: boolean;
   /** Absent in replies of releases that ignore changes of operators. */
   readonly hasOperatorLog?: boolean;
+  /** Absent in replies of releases that ignore people, groups and purges. */
+  readonly hasPeople?: boolean;
   /** The node's display name. */
   readonly name?: string | undefined;
 }
@@ -66,7 +68,7 @@ export class ConfirmedSender {
   /** Replies to a request packet with the result of `confirm`, or records a reply packet. */
   onPacket(
     from: NodeId,
-    { call, answers, follows, name, hasOperatorLog }: JsonObject,
+    { call, answers, follows, name, hasOperatorLog, hasPeople }: JsonObject,
     confirm: () => NodeConfirmation,
   ): void {
     if (typeof call === 'string') return this.send(from, { ...confirm(), answers: call.slice(0, 16) });
@@ -78,6 +80,7 @@ export class ConfirmedSender {
       follows: follows === true,
       name: shortName,
       hasOperatorLog: hasOperatorLog === true,
+      hasPeople: hasPeople === true,
     });
     if (open.silent.size === 0) this.#finish(answers, open);
   }

@@ -1,4 +1,5 @@
-/** Operator-signed access tokens and node admissions, distributed to all nodes with acknowledgements. */
+/** Operator-signed access tokens, people, groups and node admissions, distributed to all nodes with acknowledgements. */
 export { type AdmissionChange, otherNodes } from './admissions.ts';
 export { type Confirmations, ConfirmedSender } from './confirmed-sender.ts';
+export type { NameChange, NameRecord } from './people.ts';
 export { type OperatorUpdate, TokenService, type TokenServiceInit, tokenBucket } from './token-service.ts';

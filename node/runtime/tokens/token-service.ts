@@ -1,8 +1,10 @@
 /**
  * Replicates the access tokens that operators issue. Every node that trusts the signing operator stores a token and
  * forwards it to its neighbours. Tokens are few and rarely change, so a new neighbour simply receives all of them. Node
- * admissions and changes of operators are replicated in the same way.
+ * admissions, people, groups and changes of operators are replicated in the same way.
  */
+import { type NameChange, type NameRecord, People } from './people.ts';
+import type { GuestLimits } from '../../../protocol/privacy/index.ts';
 import type { Did, NodeId } from '../../../protocol/brand.ts';
 import { CompactMap } from '../../../protocol/compact-map.ts';
 import { matchReceived } from '../../../protocol/decode.ts';
@@ -18,7 +20,7 @@ import {
   tokenSchema,
   tokenSignature,
 } from '../../../protocol/token-record.ts';
-import { type Access, readRights } from '../../permissions/index.ts';
+import { type Access, guestRight, readRights } from '../../permissions/index.ts';
 import type { PeerCore } from '../core/index.ts';
 import { type AdmissionChange, Admissions, type NodeAdmission } from './admissions.ts';
 import { type Confirmations, ConfirmedSender } from './confirmed-sender.ts';
@@ -34,6 +36,9 @@ export interface OperatorUpdate {
   readonly operators?: readonly OperatorRecord[];
   readonly records?: readonly TokenRecord[];
   readonly admissions?: readonly NodeAdmission[];
+  readonly names?: readonly NameRecord[];
+  /** An operator asks the node to erase what is left of private jobs. */
+  readonly purge?: boolean;
 }
 
 export interface TokenServiceInit {
@@ -46,6 +51,9 @@ export class TokenService {
   readonly #core: PeerCore;
   readonly operators: OperatorLog;
   readonly admissions: Admissions;
+  readonly people: People;
+  /** Erases private jobs from this node's files, and returns whether none is left. */
+  onPurge: (() => boolean) | undefined;
   readonly #rollCall: ConfirmedSender;
   readonly #nodeName: string;
   /** Token records, keyed by the hash of their secret. */
@@ -56,6 +64,10 @@ export class TokenService {
     this.#core = core;
     this.operators = new OperatorLog(core, operators);
     this.admissions = new Admissions(core, this.operators);
+    this.people = new People(core, {
+      isOperator: (node) => this.admissions.isOperator(node),
+      isTokenValid: (hash) => this.accessOf(hash) !== undefined,
+    });
     this.#rollCall = new ConfirmedSender(core, 'tokens');
     this.#nodeName = nodeName;
     for (const { key, value } of core.store.scan(tokenBucket, '', '', Number.MAX_SAFE_INTEGER))
@@ -66,7 +78,14 @@ export class TokenService {
   accessOf(hash: string): Access | undefined {
     const token = this.#tokens.get(hash);
     if (token === undefined || !this.#isGood(token)) return undefined;
-    return { name: token.name, may: readRights(token.may), hash };
+    const { name, may } = token;
+    if (may.includes(guestRight)) return { name, may: ['ask'], hash, limits: this.limitsOf(name) };
+    return { name, may: readRights(may), hash };
+  }
+
+  /** A guest whose record has not arrived may use nothing. */
+  limitsOf(guest: string): GuestLimits {
+    return this.people.find(guest)?.limits ?? { folders: [], agents: [], tools: [] };
   }
 
   #isGood({ revoked, expiresAt, signer }: TokenRecord): boolean {
@@ -135,6 +154,7 @@ export class TokenService {
     this.#sendRecords(node, 'operators', this.operators.records);
     this.#sendRecords(node, 'records', [...this.#tokens.values()]);
     this.#sendRecords(node, 'admissions', this.admissions.list());
+    this.#sendRecords(node, 'names', this.people.records());
   }
 
   #spread(kind: keyof OperatorUpdate, records: readonly object[], from?: NodeId): void {
@@ -143,8 +163,18 @@ export class TokenService {
   }
 
   #sendRecords(node: NodeId, kind: keyof OperatorUpdate, records: readonly object[]): void {
-    for (let at = 0; at < records.length; at += recordsPerPacket)
-      this.#rollCall.send(node, { [kind]: records.slice(at, at + recordsPerPacket) });
+    // The record of a large group nearly fills a packet.
+    const count = kind === 'names' ? 1 : recordsPerPacket;
+    for (let at = 0; at < records.length; at += count)
+      this.#rollCall.send(node, { [kind]: records.slice(at, at + count) });
+  }
+
+  /** Signs changes of people and groups, and sends them to the neighbours. */
+  changeNames(changes: readonly NameChange[]): Checked<readonly NameRecord[]> {
+    const signed = changes.map((change) => this.people.sign(change));
+    const records = signed.flatMap((one) => (one.ok ? [one.value] : []));
+    this.#spread('names', records);
+    return signed.find((one) => !one.ok) ?? accept(records);
   }
 
   /** Signs invitations or removals of nodes and sends them to the neighbours. */
@@ -178,23 +208,32 @@ export class TokenService {
       .filter((token) => token.signer === signer)
       .map((token) => this.#sign(keepsTokens ? token : { ...token, revoked: true }))
       .flatMap((signed) => (signed.ok ? [signed.value] : []));
-    return { admissions: this.admit(admissions), records };
+    const names = this.changeNames(
+      this.people
+        .records()
+        .filter((record) => record.signer === signer)
+        .map(({ record, mesh, at, signer, sig, ...change }) => change),
+    );
+    return { admissions: this.admit(admissions), records, ...(names.ok && { names: names.value }) };
   }
 
   /** Sends an update directly to these nodes, neighbours or not, and reports which of them applied it. */
   confirm(
     nodes: readonly NodeId[],
-    { operators = [], records = [], admissions = [] }: OperatorUpdate,
+    { operators = [], records = [], admissions = [], names = [], purge }: OperatorUpdate,
     done: (answers: Confirmations) => void,
   ): void {
     for (const node of nodes) {
       this.#sendRecords(node, 'records', records.slice(0, -recordsPerPacket));
       this.#sendRecords(node, 'admissions', admissions.slice(0, -recordsPerPacket));
+      this.#sendRecords(node, 'names', names.slice(0, -1));
     }
     const last = {
       operators,
       records: records.slice(-recordsPerPacket),
       admissions: admissions.slice(-recordsPerPacket),
+      ...(names.length > 0 && { names: names.slice(-1) }),
+      ...(purge && { purge }),
     };
     this.#rollCall.call(nodes, last, done);
   }
@@ -211,12 +250,16 @@ export class TokenService {
     const admissions = listed(body.admissions).map((one) => this.admissions.receive(one));
     const news = admissions.flatMap((one) => (one.ok ? (one.value ?? []) : []));
     this.#spread('admissions', news, from);
-    const refusals = [...operators, ...tokens, ...admissions].flatMap((one) => (one.ok ? [] : one.refusal));
+    const names = listed(body.names).map((one) => this.people.receive(one));
+    this.#spread('names', names.flatMap((one) => (one.ok ? (one.value ?? []) : [])), from);
+    const isPurged = body.purge !== true || (this.operators.has(from) && this.onPurge?.() === true);
+    const refusals = [...operators, ...tokens, ...admissions, ...names].flatMap((one) => (one.ok ? [] : one.refusal));
     for (const { code } of refusals) this.#core.countIgnored('tokens', code);
     this.#rollCall.onPacket(from, body, () => ({
-      follows: refusals.length === 0,
+      follows: refusals.length === 0 && isPurged,
       name: this.#nodeName,
       hasOperatorLog: true,
+      hasPeople: true,
     }));
   }
 

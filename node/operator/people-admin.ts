@@ -1,0 +1,115 @@
+/** The operator's changes to people and groups. */
+import * as z from 'zod';
+import { accept, type Checked, refuse } from '../../protocol/errors.ts';
+import * as f from '../../protocol/message-fields.ts';
+import type { GuestLimits } from '../../protocol/privacy/index.ts';
+import type { MeshPeer } from '../runtime/mesh-peer.ts';
+import type { NameChange, NameRecord } from '../runtime/tokens/index.ts';
+import type { MembershipAdmin, UnconfirmedNode } from './membership-admin.ts';
+
+const names = z.array(f.name).max(1_000);
+export const peopleChangeSchema = z.discriminatedUnion('change', [
+  z.strictObject({ change: z.literal('add-keys'), name: f.name, keys: z.array(f.did).max(64), machine: z.string().max(128).optional() }),
+  z.strictObject({ change: z.enum(['join', 'leave']), name: f.name, members: names }),
+  z.strictObject({ change: z.literal('remove'), name: f.name }),
+]);
+
+export type ShownName = Pick<NameRecord, 'name' | 'kind' | 'members' | 'limits'> & {
+  readonly groups: readonly string[];
+  /** The names of a person's valid tokens. */
+  readonly tokens: readonly string[];
+  /** The DIDs of a person's machines and other keys. */
+  readonly keys: readonly string[];
+};
+
+export interface PeopleChanged {
+  readonly unheard: readonly UnconfirmedNode[];
+}
+
+export type PeopleAdmin = ReturnType<typeof createPeopleAdmin>;
+
+export function createPeopleAdmin({ tokens, self }: MeshPeer, mesh: Pick<MembershipAdmin, 'tell' | 'find'>) {
+  const { people, operators } = tokens;
+  const toChange = ({ name, kind, keys, members, limits }: NameRecord): NameChange => ({
+    ...{ name, kind, keys, members },
+    ...(limits && { limits }),
+  });
+  const tokensOf = (record: NameRecord) =>
+    tokens.list().filter(({ hash }) => people.validKeys(record).some(({ token }) => token === hash));
+
+  /** A guest's record is replaced, so that an earlier guest of that name keeps nothing. */
+  function planKeys(name: string, keys: NameChange['keys'], limits?: GuestLimits): Checked<NameChange[]> {
+    const known = people.find(name);
+    if (known !== undefined && (known.kind === 'group' || Boolean(known.limits) !== Boolean(limits)))
+      return refuse('AMP-1213', `"${name}" is the name of a ${known.limits ? 'guest' : known.kind}.`, 'name');
+    const taken = keys.map(({ did }) => people.ownerOf(did)).find((one) => one && one.name !== name);
+    if (taken !== undefined) return refuse('AMP-1213', `That key belongs to ${taken.name}.`, 'keys');
+    const kept = known === undefined || limits ? [] : people.validKeys(known);
+    const all = [...kept.filter(({ did }) => !keys.some((key) => key.did === did)), ...keys];
+    return accept([{ name, kind: 'person', keys: all, members: [], ...(limits && { limits }) }]);
+  }
+
+  function plan(wanted: z.infer<typeof peopleChangeSchema>): Checked<NameChange[]> {
+    const { name } = wanted;
+    if (wanted.change === 'add-keys')
+      return planKeys(
+        name,
+        wanted.keys.map((did) => ({ did })),
+      );
+    const known = people.find(name);
+    if (known === undefined && wanted.change !== 'join')
+      return refuse('AMP-1214', `There is no person or group "${name}".`, 'name');
+    const without = (group: NameRecord, gone: readonly string[]) => ({
+      ...toChange(group),
+      members: group.members.filter((member) => !gone.includes(member)),
+    });
+    if (wanted.change === 'remove')
+      return accept([
+        ...people.groupsOf(name).map((group) => without(people.find(group)!, [name])),
+        { name, kind: 'removed', keys: [], members: [] },
+      ]);
+    if (known?.kind === 'person') return refuse('AMP-1213', `"${name}" is a person, not a group.`, 'name');
+    const stranger = wanted.members.find((member) => people.find(member)?.kind !== 'person');
+    if (stranger !== undefined)
+      return refuse('AMP-1214', `There is no person "${stranger}". See \`ampmesh people\`.`, 'members');
+    if (wanted.change === 'leave') return accept([without(known!, wanted.members)]);
+    const members = [...new Set([...(known?.members ?? []), ...wanted.members])];
+    return accept([{ name, kind: 'group', keys: [], members }]);
+  }
+
+  function sign(planned: Checked<NameChange[]>): Checked<readonly NameRecord[]> {
+    if (operators.list().length > 0 && !operators.has(self))
+      return refuse('AMP-1220', 'Only an operator node keeps people, groups and guests. Run the command there.');
+    return planned.ok ? tokens.changeNames(planned.value) : planned;
+  }
+
+  return {
+    list: (): readonly ShownName[] =>
+      people
+        .list()
+        .map((record) => ({
+          ...toChange(record),
+          groups: people.groupsOf(record.name),
+          tokens: tokensOf(record).map(({ name }) => name),
+          keys: record.keys.flatMap(({ did, token }) => (token === undefined ? did : [])),
+        }))
+        .sort((a, b) => a.name.localeCompare(b.name)),
+    /** Gives a person or a guest the key of a token. The caller notifies the other nodes. */
+    addToken: (name: string, key: NameChange['keys'][number], limits?: GuestLimits) =>
+      sign(planKeys(name, [key], limits)),
+    /** Removing a person also revokes their tokens. */
+    async change(wanted: z.infer<typeof peopleChangeSchema>): Promise<Checked<PeopleChanged>> {
+      const removed = wanted.change === 'remove' ? people.find(wanted.name) : undefined;
+      const held = removed === undefined ? [] : tokensOf(removed);
+      if (wanted.change === 'add-keys' && wanted.machine !== undefined) {
+        const node = await mesh.find(wanted.machine);
+        if (!node.ok) return node;
+        wanted.keys.push(node.value);
+      }
+      const signed = sign(plan(wanted));
+      if (!signed.ok) return signed;
+      const records = held.map(({ name }) => tokens.revoke(name)).flatMap((one) => (one.ok ? one.value : []));
+      return accept({ unheard: await mesh.tell({ names: signed.value, records }) });
+    },
+  };
+}

@@ -1,0 +1,121 @@
+/** Signs credentials and delegations for local agents, and verifies those of other agents. */
+import * as z from 'zod';
+import type { Did } from '../../../protocol/brand.ts';
+import { toBase64Url } from '../../../protocol/bytes.ts';
+import { signingBytes } from '../../../protocol/canonical.ts';
+import { matchSchema } from '../../../protocol/decode.ts';
+import { accept, type Checked, refuse } from '../../../protocol/errors.ts';
+import { limits } from '../../../protocol/limits.ts';
+import * as f from '../../../protocol/message-fields.ts';
+import {
+  type Credential,
+  credentialDomain,
+  credentialLifetimeMs,
+  credentialSchema,
+  type Delegation,
+  delegationDomain,
+  delegationLifetimeMsMax,
+  delegationSchema,
+  grantSchema,
+  type Identity,
+  readGuestName,
+} from '../../../protocol/privacy/index.ts';
+import { attachmentSignature } from '../../../protocol/records.ts';
+import { checkSignature, signObject } from '../../../protocol/signing.ts';
+import type { LocalAgent } from '../presence/index.ts';
+import type { MessagingComponents } from './messaging-components.ts';
+
+type Parts = Pick<MessagingComponents, 'core' | 'presence' | 'tokens'>;
+type Items = Checked<{ readonly items: readonly unknown[] }>;
+
+const identifySchema = z.object({
+  agents: z.array(z.object({ agent: f.did, credential: credentialSchema.optional() })).max(64),
+  delegation: delegationSchema.optional(),
+});
+
+/** Returns the agent's credential and identity, and a delegation if the filter has a `grant`. */
+export function answerCredential(parts: Parts, agent: LocalAgent, filter: unknown): Items {
+  const read = matchSchema(z.object({ grant: grantSchema.optional() }), filter ?? {});
+  if (!read.ok) return read;
+  const { keys, self, mesh, clock } = parts.core;
+  const at = clock.nowMs();
+  const key = agent.link?.access?.openKey?.() ?? { did: self, sign: (bytes) => keys.sign(self, bytes) };
+  const expiresAt = at + credentialLifetimeMs;
+  const stated = { record: 'credential', mesh, agent: agent.did, signer: key.did, expiresAt } as const;
+  const credential = { ...stated, sig: toBase64Url(key.sign(signingBytes(credentialDomain, stated))) };
+  const identity = resolve(parts, agent.did, key.did);
+  const { grant } = read.value;
+  const delegation =
+    grant &&
+    signObject(keys, agent.attachment.sessionKey as Did, delegationDomain, {
+      ...grant,
+      ...{ record: 'delegation', requester: credential, attachment: agent.attachment, at },
+      ...(identity.limits && { folders: identity.limits.folders }),
+      expiresAt: Math.min(grant.expiresAt, at + delegationLifetimeMsMax),
+    });
+  return accept({ items: [{ credential, identity, delegation }] });
+}
+
+/** Returns the identity of each agent. With a delegation, its requester's and its readers' identities follow. */
+export function answerIdentify(parts: Parts, filter: unknown): Items {
+  const read = matchSchema(identifySchema, filter);
+  if (!read.ok) return read;
+  const { agents, delegation } = read.value;
+  if (delegation !== undefined && !isValid(parts, delegation))
+    return refuse('AMP-1101', 'The delegation has expired, or its signature does not match.', 'delegation');
+  const named = delegation ? [delegation.requester, ...delegation.readers.map((one) => one.credential)] : [];
+  const all = [...agents, ...named.map((credential) => ({ agent: credential.agent, credential }))];
+  return accept({
+    items: all.map(({ agent, credential }) =>
+      resolve(parts, agent, credential?.agent === agent ? readSigner(parts, credential) : undefined),
+    ),
+  });
+}
+
+/** Returns each known name of `filter.names` with the keys that it currently stands for. */
+export function answerPeople({ tokens: { people } }: Parts, filter: unknown): Items {
+  const read = matchSchema(z.object({ names: z.array(z.string()).max(1_000) }), filter);
+  if (!read.ok) return read;
+  const find = (names: readonly string[]) => names.flatMap((name) => people.find(name) ?? []);
+  return accept({
+    items: find(read.value.names).map((record) => ({
+      name: record.name,
+      keys: [record, ...find(record.members)].flatMap((one) => people.validKeys(one).map(({ did }) => did)),
+    })),
+  });
+}
+
+function resolve({ tokens, presence }: Parts, agent: string, signer: string | undefined): Identity {
+  const { people } = tokens;
+  const attachment = presence.local.get(agent as Did)?.attachment ?? presence.registry.locate(agent as Did);
+  const guest = readGuestName(attachment?.name);
+  const record = signer === undefined ? undefined : (people.ownerOf(agent) ?? people.ownerOf(signer));
+  return {
+    agent,
+    signer,
+    person: record?.name,
+    groups: record === undefined ? [] : people.groupsOf(record.name),
+    limits: guest === undefined ? record?.limits : tokens.limitsOf(guest),
+  };
+}
+
+function readSigner({ core }: Parts, credential: Credential): string | undefined {
+  const { mesh, expiresAt, signer, sig } = credential;
+  if (mesh !== core.mesh || expiresAt <= core.clock.nowMs()) return undefined;
+  const bytes = signingBytes(credentialDomain, credential);
+  return checkSignature(core.keys, { signer: signer as Did, bytes, sig }) ? signer : undefined;
+}
+
+function isValid({ core }: Parts, delegation: Delegation): boolean {
+  const { attachment, requester, at, expiresAt, sig } = delegation;
+  const nowMs = core.clock.nowMs();
+  const bytes = signingBytes(delegationDomain, delegation);
+  return (
+    attachment.mesh === core.mesh &&
+    attachment.agent === requester.agent &&
+    at <= Math.min(attachment.expiresAt, nowMs + limits.clockSkewMs) &&
+    nowMs < Math.min(expiresAt, at + delegationLifetimeMsMax) &&
+    checkSignature(core.keys, attachmentSignature(attachment)) &&
+    checkSignature(core.keys, { signer: attachment.sessionKey as Did, bytes, sig })
+  );
+}

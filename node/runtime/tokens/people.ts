@@ -1,0 +1,118 @@
+/** The operator-signed names of people and groups: one record per name, and the last writer wins. */
+import * as z from 'zod';
+import type { Did } from '../../../protocol/brand.ts';
+import { signingBytes } from '../../../protocol/canonical.ts';
+import { CompactMap } from '../../../protocol/compact-map.ts';
+import { matchReceived } from '../../../protocol/decode.ts';
+import { accept, type Checked, refuse } from '../../../protocol/errors.ts';
+import * as f from '../../../protocol/message-fields.ts';
+import { guestLimitsSchema, personNamePattern, signatureField } from '../../../protocol/privacy/index.ts';
+import { checkSignature, signObject } from '../../../protocol/signing.ts';
+import type { PeerCore } from '../core/index.ts';
+
+const name = z
+  .string()
+  .regex(personNamePattern, 'must be up to 40 lower-case letters, digits, ".", "_", "@" or "-"');
+
+const changeSchema = z.strictObject({
+  name,
+  kind: z.enum(['person', 'group', 'removed']),
+  /** A person's keys. One that is derived from a token counts while the token with this hash is valid. */
+  keys: z.array(z.strictObject({ did: f.did, token: f.sha256.optional() })).max(64),
+  /** A group's people. */
+  members: z.array(name).max(1_000),
+  limits: guestLimitsSchema.optional(),
+});
+export type NameChange = z.infer<typeof changeSchema>;
+
+const recordSchema = changeSchema.extend({
+  record: z.literal('name'),
+  mesh: f.name,
+  at: f.unixMs,
+  signer: f.did,
+  sig: signatureField,
+});
+export type NameRecord = z.infer<typeof recordSchema>;
+
+const bucket = 'people-1';
+const domain = 'amp/1/name';
+
+export interface PeopleComponents {
+  isOperator(node: string): boolean;
+  isTokenValid(hash: string): boolean;
+}
+
+export class People {
+  readonly #core: PeerCore;
+  readonly #parts: PeopleComponents;
+  readonly #byName = new CompactMap<string, NameRecord>();
+
+  constructor(core: PeerCore, parts: PeopleComponents) {
+    this.#core = core;
+    this.#parts = parts;
+    for (const { key, value } of core.store.scan(bucket, '', '', Number.MAX_SAFE_INTEGER))
+      this.#byName.set(key, JSON.parse(value as string) as NameRecord);
+  }
+
+  /** Includes removed names, whose records must still replicate. */
+  records(): readonly NameRecord[] {
+    return [...this.#byName.values()];
+  }
+
+  list(): readonly NameRecord[] {
+    return this.records().filter((record) => this.#isInForce(record));
+  }
+
+  find(wanted: string): NameRecord | undefined {
+    const record = this.#byName.get(wanted);
+    return record !== undefined && this.#isInForce(record) ? record : undefined;
+  }
+
+  #isInForce({ kind, signer }: NameRecord): boolean {
+    return kind !== 'removed' && this.#parts.isOperator(signer);
+  }
+
+  validKeys({ keys }: NameRecord): NameRecord['keys'] {
+    return keys.filter(({ token }) => token === undefined || this.#parts.isTokenValid(token));
+  }
+
+  ownerOf(key: string): NameRecord | undefined {
+    return this.list().find((record) => this.validKeys(record).some(({ did }) => did === key));
+  }
+
+  groupsOf(person: string): readonly string[] {
+    return this.list().flatMap((group) => (group.members.includes(person) ? group.name : []));
+  }
+
+  sign(change: NameChange): Checked<NameRecord> {
+    const read = matchReceived(changeSchema, change);
+    if (!read.ok) return read;
+    const { keys, self, mesh, clock } = this.#core;
+    const at = Math.max(clock.nowMs(), (this.#byName.get(change.name)?.at ?? 0) + 1);
+    const head = { record: 'name', mesh, at, signer: self } as const;
+    return accept(this.#keep(signObject(keys, self, domain, { ...read.value, ...head })));
+  }
+
+  /** Applies a record from another node. The result's value is `undefined` if the record is not newer. */
+  receive(said: unknown): Checked<NameRecord | undefined> {
+    const read = matchReceived(recordSchema, said);
+    if (!read.ok) return read;
+    const { at, sig, signer, mesh } = read.value;
+    const known = this.#byName.get(read.value.name);
+    if (known !== undefined && (at === known.at ? sig <= known.sig : at < known.at)) return accept(undefined);
+    if (mesh !== this.#core.mesh || !this.#parts.isOperator(signer))
+      return refuse('AMP-1603', 'No operator of this mesh signed the name.', 'signer');
+    const claim = { signer: signer as Did, bytes: signingBytes(domain, read.value), sig };
+    return checkSignature(this.#core.keys, claim)
+      ? accept(this.#keep(read.value))
+      : refuse('AMP-1101', 'The signature over the name does not match.', 'sig');
+  }
+
+  #keep(record: NameRecord): NameRecord {
+    this.#byName.set(record.name, record);
+    this.#core.turn.persist(bucket, record.name, JSON.stringify(record));
+    const { kind: is, members, signer } = record;
+    this.#core.note({ kind: 'name', name: record.name, is, members, signer });
+    return record;
+  }
+}

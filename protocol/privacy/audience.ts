@@ -1,0 +1,34 @@
+/** The rule for who may read a private folder. Only the folder's owner applies it. */
+import type { Identity } from './identity.ts';
+
+export interface AudienceRule {
+  /** The people, groups and DIDs that may use the documents. @default every agent that may ask */
+  readonly audience?: readonly string[] | undefined;
+  /** Whose LLM agents may read passages, besides the owner's and the requester's: people, groups, or DIDs of agents and nodes. */
+  readonly readers?: readonly string[] | undefined;
+  /** Whether an agent with a hosted model may read passages. @default true */
+  readonly allowsHosted?: boolean | undefined;
+}
+
+export function isInAudience({ audience }: AudienceRule, requester: Identity): boolean {
+  return audience === undefined || isListed(audience, requester);
+}
+
+/** Returns why an LLM agent may not read passages for `requester`, or `undefined` if it may. */
+export function findReaderFault(
+  { readers = [], allowsHosted = true }: AudienceRule,
+  { owner, requester }: { readonly owner: Identity; readonly requester: Identity },
+  reader: Identity & { readonly isHosted: boolean },
+): string | undefined {
+  if (reader.signer === undefined) return 'has no valid credential';
+  if (reader.isHosted && !allowsHosted) return 'uses a hosted model, which the folder forbids';
+  const isRunBy = ({ signer, person }: Identity) =>
+    reader.signer === signer || (person !== undefined && reader.person === person);
+  if (isRunBy(owner) || isRunBy(requester) || isListed(readers, reader)) return undefined;
+  return 'is run by neither you nor the owner, and the owner has not listed it';
+}
+
+/** An agent without a credential does not label what it derives, so it is on no list. */
+function isListed(list: readonly string[], { agent, signer, person, groups }: Identity): boolean {
+  return signer !== undefined && [agent, signer, person, ...groups].some((one) => one && list.includes(one));
+}

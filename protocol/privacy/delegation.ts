@@ -1,0 +1,76 @@
+/** The signed, expiring statement with which the members of a job act with their requester's permissions. */
+import * as z from 'zod';
+import type { SignatureDomain } from '../canonical.ts';
+import * as f from '../message-fields.ts';
+import { attachmentSchema } from '../records.ts';
+import { credentialSchema, signatureField } from './identity.ts';
+
+/** With the requester, this stays below the 32 nodes from which a space's entries are gossiped to the whole mesh. */
+export const privateTeamMax = 16;
+export const delegationLifetimeMsMax = 12 * 3_600_000;
+
+/** The label on everything that is made from a private folder. The owner's current rule is its audience. */
+export const privateOwnersSchema = z
+  .array(
+    z.object({
+      agent: f.did,
+      /** Grows when the owner deletes or edits a file, or withdraws access. Text of an earlier epoch is dropped. */
+      epoch: f.unixMs,
+    }),
+  )
+  .max(64);
+export type PrivateOwner = z.infer<typeof privateOwnersSchema>[number];
+
+/** An LLM agent that is to read private text. */
+export const readerSchema = z.strictObject({ credential: credentialSchema, isHosted: z.boolean() });
+export type Reader = z.infer<typeof readerSchema>;
+
+/** The part that the requester chooses. */
+export const grantSchema = z.strictObject({
+  job: f.name,
+  /** The beginning of the request. Its words may be sent to any owner. */
+  request: z.string().max(2_000),
+  /** The private folders that the job may use. It is empty for an open job. */
+  owners: privateOwnersSchema,
+  /** Every member of a private job. */
+  readers: z.array(readerSchema).max(privateTeamMax),
+  expiresAt: f.unixMs,
+});
+export type Grant = z.infer<typeof grantSchema>;
+
+/** Signed with the session key that `attachment` authorises. */
+export const delegationSchema = grantSchema.extend({
+  record: z.literal('delegation'),
+  requester: credentialSchema,
+  attachment: attachmentSchema,
+  /** For a guest's job: the only folders that it may use. */
+  folders: z.array(f.did).max(32).optional(),
+  at: f.unixMs,
+  sig: signatureField,
+});
+export type Delegation = z.infer<typeof delegationSchema>;
+export const delegationDomain = 'amp/1/delegation' satisfies SignatureDomain;
+
+export function isPrivateJob(view: {
+  readonly team?: { readonly delegation?: Delegation | undefined } | undefined;
+}): boolean {
+  return (view.team?.delegation?.owners.length ?? 0) > 0;
+}
+
+/** The private folders behind a space, from the `policy` of its membership record. */
+export function readPrivateOwners(policy: Readonly<Record<string, unknown>> | undefined): PrivateOwner[] {
+  return policy?.privateOwners === undefined
+    ? []
+    : (privateOwnersSchema.safeParse(policy.privateOwners).data ?? []);
+}
+
+/** Under `ext` of a direct message: nodes record no excerpt of its content. */
+export const privateMark = 'amp/private';
+/** Followed by the epoch, on the capability record of a private folder. */
+export const epochTag = 'epoch:';
+
+/** Returns `undefined` for the record of an open folder. */
+export function readEpoch(tags: readonly string[] | undefined): number | undefined {
+  const tag = tags?.find((one) => one.startsWith(epochTag));
+  return tag === undefined ? undefined : Number(tag.slice(epochTag.length)) || 0;
+}

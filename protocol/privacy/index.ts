@@ -1,0 +1,37 @@
+/**
+ * Private folders: who an agent acts for, who may read a folder, and how a job's members prove their requester's
+ * permissions. `docs/private-folders.md` describes the feature.
+ */
+export { type AudienceRule, findReaderFault, isInAudience } from './audience.ts';
+export {
+  type Delegation,
+  delegationDomain,
+  delegationLifetimeMsMax,
+  delegationSchema,
+  epochTag,
+  type Grant,
+  grantSchema,
+  isPrivateJob,
+  type PrivateOwner,
+  privateMark,
+  privateOwnersSchema,
+  privateTeamMax,
+  type Reader,
+  readEpoch,
+  readerSchema,
+  readPrivateOwners,
+} from './delegation.ts';
+export {
+  type Credential,
+  credentialDomain,
+  credentialLifetimeMs,
+  credentialSchema,
+  type GuestLimits,
+  guestLimitsSchema,
+  guestPrefix,
+  type Identity,
+  personNamePattern,
+  privacyGuarantee,
+  readGuestName,
+  signatureField,
+} from './identity.ts';
