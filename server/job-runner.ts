@@ -28,7 +28,7 @@ function startRunner(node: RunningNode, { what, name, onProblem }: RunnerInit): 
   let running: Promise<void> | undefined;
 
   async function run(): Promise<void> {
-    const [{ connectAgent, createAgentKey }, { carryJobs }, { followJob }] = await Promise.all([
+    const [{ actOnlyForOthers, connectAgent, createAgentKey }, { carryJobs }, { followJob }] = await Promise.all([
       import('../client/connection/index.ts'),
       import('../client/detached/index.ts'),
       import('./job-timeline.ts'),
@@ -44,7 +44,7 @@ function startRunner(node: RunningNode, { what, name, onProblem }: RunnerInit): 
     });
     try {
       const worker = serve(runner, {
-        connect: (key) => connectAgent({ nodes: by(node.agentToken), name: 'asker', key }),
+        connect: (key) => connectAgent({ nodes: by(node.agentToken), name: 'asker', key }).then(actOnlyForOthers),
         narrate: followJob,
       });
       await Promise.race([worker.ended, stopped.promise]);

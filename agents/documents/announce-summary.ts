@@ -1,4 +1,5 @@
 /** Announces an owner and the summary of its documents as capability records, which travel by gossip and in the DHT. */
+import { epochTag, privacyGuarantee } from '../../protocol/privacy/index.ts';
 import type { Agent, AgentStore, CapabilityAnnouncement } from '../../client/connection/index.ts';
 import { writeVector } from '../../discovery/vector-annex.ts';
 import { openWordVectors } from '../../node/adapters/embedders/open-words.ts';
@@ -21,7 +22,8 @@ const announcedBucket = 'documents-announced';
 
 export interface SummaryInit {
   readonly kind: SummaryKind;
-  readonly audience: readonly string[] | undefined;
+  /** Set for a private folder, which announces no topics. */
+  readonly epoch?: number | undefined;
   /** The embedding space of the index; `undefined` while many passages are not embedded yet. */
   readonly space: string | undefined;
 }
@@ -29,31 +31,30 @@ export interface SummaryInit {
 /** The owner's own record first, then one for each topic. */
 export async function describeDocuments(
   index: PassageIndex,
-  { kind, audience, space }: SummaryInit,
+  { kind, epoch, space }: SummaryInit,
 ): Promise<readonly CapabilityAnnouncement[]> {
   const sample =
-    kind === 'none' || (kind === 'vectors' && space === undefined) ? [] : index.sample(sampleSize);
+    kind === 'none' || epoch !== undefined || (kind === 'vectors' && space === undefined) ? [] : index.sample(sampleSize);
   const words = space === undefined ? openWordVectors() : undefined;
   const topics = await summarise(
     sample
       .filter(({ vector }) => vector ?? words)
       .map(({ text, vector }) => ({ text, vector: words?.embed(text.slice(0, wordVectorChars)) ?? vector! })),
   );
-  const shared = audience === undefined ? {} : { audience };
+  const tags = [...documentsCapability.tags, ...(topics.length === 0 ? [noSummaryTag] : []), ...(epoch === undefined ? [] : [`${epochTag}${epoch}`])];
   return [
     {
       ...documentsCapability,
-      ...(topics.length === 0 && { tags: [...documentsCapability.tags, noSummaryTag] }),
+      tags,
+      guarantees: [privacyGuarantee],
       // The answer cache drops an agent's answers when its version changes.
       version: { name: index.version(), trafficShare: 1 },
-      ...shared,
     },
     ...topics.map((topic, at) => ({
       capability: `${documentsCapability.capability}-${at}`,
       text: (kind === 'words' && topic.words) || 'documents',
       tags: [documentsTag],
       ...(space !== undefined && { embedding: { space, vector: writeVector(topic.vector) } }),
-      ...shared,
     })),
   ];
 }

@@ -1,28 +1,31 @@
-/** Answers `ask` with cited passages. The requester takes this offer only when no LLM agent bids. */
+/** Answers `ask` with cited passages. The requester takes this offer only when no LLM agent bids. A private folder makes no offer, because other members would read its passages. */
 import {
   citePassage,
   type DocumentSource,
-  mayUseDocuments,
+  isOpenSource,
   passagesPart,
   quotePassage,
+  recordAccess,
   selectEvidence,
 } from '../../client/documents/index.ts';
 import type { Agent, Expert } from '../../client/index.ts';
 
 export function createPassageExpert({ did, name }: Agent, source: DocumentSource): Expert {
   const part = { id: `${passagesPart}${did.slice(-8)}`, text: 'Passages' };
-  const find = async (query: string, asker = '') =>
-    source.share === 'passages' && mayUseDocuments(source, asker)
+  const find = async (query: string) =>
+    source.share === 'passages' && isOpenSource(source)
       ? selectEvidence(await source.search(query.slice(0, 2_000)), query)
       : [];
   return {
-    async judge({ query, asker, files }) {
-      const [best] = files.length > 0 ? [] : await find(query, asker);
+    async judge({ query, files }) {
+      const [best] = files.length > 0 ? [] : await find(query);
       return best && { confidence: best.score, offer: 'Passages from its documents', provides: [part] };
     },
     async contribute({ view, mine }) {
       if (mine.length > 0) return [];
-      const quoted = (await find(view.goal, view.asker)).map((passage) =>
+      const found = await find(view.goal);
+      recordAccess(source, { requester: { agent: view.asker ?? '', groups: [] } }, { action: 'answer', by: name }, found);
+      const quoted = found.map((passage) =>
         quotePassage(passage.text, citePassage({ ...passage, name })),
       );
       return [

@@ -1,8 +1,10 @@
 /** Makes an agent the owner of a folder: indexes it, announces its summary, and answers searches. */
+import { openAccessLog } from './access-log.ts';
+import { openAudienceFile } from './audience-file.ts';
 import { readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { reasonOf } from '../../client/connection/index.ts';
-import { type DocumentSource, serveDocuments } from '../../client/documents/index.ts';
+import { type DocumentSource, serveDocuments, watchAudience } from '../../client/documents/index.ts';
 import { type EmbedderChoice, openModelEmbedder } from '../../node/adapters/embedders/index.ts';
 import { embedderChoice } from '../../node/node-init.ts';
 import { AmpError } from '../../protocol/errors.ts';
@@ -17,8 +19,14 @@ import { PassageIndex } from './passage-index.ts';
 export interface Knowledge {
   readonly folder: string;
   readonly share: DocumentSource['share'];
-  /** The DIDs that may use the documents. @default every agent that may ask */
+  /** The people, groups and DIDs that may use the documents. @default every agent that may ask */
   readonly with?: readonly string[] | undefined;
+  /** Whose LLM agents may read a private folder, besides the owner's and the requester's. */
+  readonly readers?: readonly string[] | undefined;
+  /** Whether hosted models may read a private folder. @default true */
+  readonly hosted?: boolean | undefined;
+  /** How long the access log is kept. @default 90 */
+  readonly keepLogDays?: number | undefined;
   /** @default 'words', or 'vectors' for an owner that shares answers only */
   readonly summary?: SummaryKind | undefined;
   readonly converters?: Converters | undefined;
@@ -47,11 +55,16 @@ export function checkFolder(folder: string): string {
 
 export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowledge): ServedFolder {
   const { agent, store, note, warn, progress } = seat;
-  const { share, with: audience, summary: kind = share === 'answers' ? 'vectors' : 'words' } = knowledge;
+  const { share, summary: kind = share === 'answers' ? 'vectors' : 'words' } = knowledge;
+  const given = { audience: knowledge.with, readers: knowledge.readers, allowsHosted: knowledge.hosted };
+  const rule = openAudienceFile(seat.folder, given, warn);
+  const isPrivate = () => rule().audience !== undefined;
+  const log = openAccessLog(seat.folder, knowledge.keepLogDays);
   const choice = chooseEmbedder(agent.nodeFeatures ?? [], knowledge.embeddings);
   const index = openIndex(join(seat.folder, 'documents-2.db'), warn);
   const ready = Promise.withResolvers<void>();
   let version = index.version();
+  let stamps = index.stamps();
   let announcing = Promise.resolve();
   let isQueued = false;
   let isStopped = false;
@@ -60,17 +73,28 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
     isQueued = false;
     if (isStopped) return;
     const { space, unread, hasEmbedderFailed, hasRead } = folderIndex;
+    forgetRemovedText();
     const hasPassages = index.size > 0;
     const counts = describeShare(index.size, index.files(), unread);
     announceRecords(
       agent,
       store,
-      await describeDocuments(index, { kind: hasRead ? kind : 'none', audience, space }),
+      await describeDocuments(index, { kind: hasRead ? kind : 'none', epoch: isPrivate() ? audience.epoch() : undefined, space }),
     );
     if (!hasRead) return;
     note(`shares ${counts} (${space === undefined ? 'search by words' : `hybrid search, ${space}`})`);
     if (choice.kind === 'builtin' || space !== undefined || hasEmbedderFailed || !hasPassages)
       ready.resolve();
+  }
+
+  /** Deleted rows stay in the full-text tables and in free pages until these are rewritten. */
+  function forgetRemovedText(): void {
+    const before = stamps;
+    stamps = index.stamps();
+    if (!isPrivate() || [...before].every(([file, stamp]) => stamps.get(file) === stamp)) return;
+    audience.raise();
+    for (const table of ['words', 'covers']) index.db.exec(`INSERT INTO ${table}(${table}) VALUES('optimize')`);
+    index.db.exec('VACUUM; PRAGMA wal_checkpoint(TRUNCATE)');
   }
 
   function onChange(): void {
@@ -103,9 +127,12 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
       progress?.(task === 'reading' ? 'reads files' : 'embeds passages', done, total),
     onProblem: warn,
   });
+  const audience = watchAudience(agent, { store, rule, onChange, onProblem: warn });
   const source: DocumentSource = {
     share,
-    audience,
+    rule,
+    epoch: audience.epoch,
+    onAccess: log.record,
     search: (query, init) => folderIndex.search(query, init),
     links: (text, limit) => folderIndex.index.names.graph(text, limit),
     pendingCount: () => folderIndex.pendingCount,
@@ -121,6 +148,8 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
       isStopped = true;
       clearTimeout(early);
       stopServing();
+      audience.stop();
+      log.close();
       await folderIndex.stop();
       await announcing;
       index.close();

@@ -1,5 +1,5 @@
 /** Runs agents of one kind on real nodes until they are stopped. */
-import { connectAgent, fromStore } from '../../client/connection/index.ts';
+import { actOnlyForOthers, connectAgent, fromStore } from '../../client/connection/index.ts';
 import { followAddress, type NodeAccess } from '../../node/local/local-nodes.ts';
 import { type AgentHome, isRunningElsewhere, keepKey, openAgentHome } from './agent-home.ts';
 import type { AgentKind, AgentSeat } from './agent-kind.ts';
@@ -68,6 +68,7 @@ export async function runKind(init: RunKindInit): Promise<readonly RanAgent[]> {
         ...(kind.threshold === undefined ? {} : { threshold: kind.threshold }),
         reachMs,
       });
+      actOnlyForOthers(agent);
       endings.push(() => agent.close());
       agents.push({ name, did: agent.did });
       agent.on('lost', ended.reject);

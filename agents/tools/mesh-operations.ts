@@ -6,7 +6,7 @@ import { type AgentTool, defineTool } from '../../client/llm/index.ts';
 import { openQueue } from '../../client/queue/index.ts';
 import { isDid } from '../../protocol/did.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { fenceText } from '../../protocol/fence.ts';
+import { fenceText, markOrigin } from '../../protocol/fence.ts';
 import { isMeshQueue } from '../../protocol/queue/requests.ts';
 
 export interface Operation<Input extends z.ZodObject = z.ZodObject, Result = unknown> {
@@ -154,8 +154,13 @@ export function createMeshTools(agent: Agent, names: readonly MeshOperationName[
     return defineTool(
       { name, description, isWrite: isReadOnly !== true },
       input.shape,
-      async (given, { callContext }) =>
-        describe(await run(given, { agent, signal: callContext.signal })).join('\n'),
+      async (given, { callContext: { signal, origin } }) => {
+        const { text } = given;
+        const isMarked = name === 'add_memory' && origin !== undefined;
+        if (isMarked && typeof text !== 'string') throw new Error(`After reading ${origin}, you may not verify claims.`);
+        const input = isMarked ? { ...given, text: markOrigin(String(text), origin) } : given;
+        return describe(await run(input, { agent, signal })).join('\n');
+      },
     );
   });
 }

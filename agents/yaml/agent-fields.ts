@@ -1,4 +1,5 @@
 /** The fields of an agent's file. Each error completes the sentence that begins with the field's name. */
+import { audienceListSchema } from '../documents/audience-file.ts';
 import * as z from 'zod';
 import { readGpuMemory } from '../../node/llm-scheduler/model-settings.ts';
 import { didPattern } from '../../protocol/did.ts';
@@ -72,6 +73,7 @@ const modelShape = {
   api: oneOf(['chat', 'responses']).optional(),
   key: secret.optional(),
   window: whole(1_024, 10_000_000).default(8_192),
+  hosted: z.boolean({ error: 'must be true or false' }).optional(),
   images: z.boolean({ error: 'must be true or false' }).optional(),
   silence: seconds.default(120),
   timeout: seconds.optional(),
@@ -159,13 +161,18 @@ const memory = fields(
   'must be true, false, or like { per: asker }',
 );
 
+const personOrDid = audienceListSchema.element;
+
 const knowledge = fields(
   {
     folder: text('must be the path of a folder, such as ./contracts', 4_096),
     share: oneOf(['passages', 'answers']).default('passages'),
-    with: listOf(z.string({ error: 'must be a DID, as `ampmesh whoami` prints it' }).regex(didPattern))
-      .refine((all) => all.length >= 1 && all.length <= 32, { error: 'must name 1 to 32 DIDs' })
+    with: listOf(personOrDid)
+      .refine((all) => all.length >= 1 && all.length <= 256, { error: 'must name 1 to 256 people, groups or DIDs' })
       .optional(),
+    readers: listOf(personOrDid).optional(),
+    hosted: z.boolean({ error: 'must be true or false' }).optional(),
+    keepLogDays: whole(1, 36_500).optional(),
     summary: oneOf(['words', 'vectors', 'none']).optional(),
     converters: z
       .record(z.string(), text('must be a command, or libreoffice', 4_096), {

@@ -1,5 +1,6 @@
 /** The kind of agent that a YAML file describes: one driven by an LLM. */
 
+import { privacyGuarantee } from '../../protocol/privacy/index.ts';
 import { hash } from 'node:crypto';
 import { existsSync, writeFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
@@ -63,7 +64,7 @@ export async function openModelKind(
   return {
     name,
     capabilities: [
-      { text: can, ...(file.examples && { examples: file.examples }), resources, version },
+      { text: can, ...(file.examples && { examples: file.examples }), resources, version, guarantees: [privacyGuarantee] },
       ...describeToolCapabilities(tools.own),
     ],
     // Receive every broadcast; the agent decides whether to offer.

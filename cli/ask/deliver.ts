@@ -2,6 +2,7 @@
  * Writes a job's result to a folder: `answer.md`, `job.json`, the deliverable's files, and other contributions' files
  * under `parts/`. The previous job's files move to `earlier/`. No other file is touched.
  */
+import { isPrivateJob, privateOwnersOf } from '../../protocol/privacy/index.ts';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname, join, posix, resolve, sep } from 'node:path';
 import { createFileNames, type FileNames } from '../../agents/files/file-names.ts';
@@ -75,6 +76,7 @@ export async function deliver(
     written: kept,
     attached: attach.map((path) => resolve(path)),
     conversation,
+    ...(isPrivateJob(result.view) && { privateOwners: privateOwnersOf(result.view) }),
   };
   await write(out, summary, `${JSON.stringify(facts, null, 2)}\n`);
   return { answer, files: kept.map((path) => join(out, path)), lost, earlier };

@@ -1,4 +1,5 @@
 /** Reads the parts of `job.json` that `ask --continue` and `why` need. */
+import { privateOwnersSchema } from '../../protocol/privacy/index.ts';
 import { readFileSync } from 'node:fs';
 import { isAbsolute, join, normalize } from 'node:path';
 import * as z from 'zod';
@@ -19,6 +20,7 @@ const jobSchema = z.object({
   intent: z.string(),
   answer: z.string(),
   conversation: conversationSchema.default([]),
+  privateOwners: privateOwnersSchema.optional(),
   attached: z.array(z.string()).default([]),
   deliverable: z.object({ files: z.array(z.string()) }).nullish(),
   written: z.array(z.string()).default([]),
@@ -43,13 +45,14 @@ export function readEarlierJob(out: string): EarlierJob {
 
 /** The conversation so far, the files that were attached, and the files that an LLM team or a coding agent made. */
 export function continueFrom(out: string): { conversation: Turn[]; attached: string[]; made: string[] } {
-  const { conversation, intent, answer, attached, deliverable, written, team } = readEarlierJob(out);
+  const { conversation, intent, answer, attached, deliverable, written, team, privateOwners } = readEarlierJob(out);
   const isInside = (name: string) =>
     written.includes(name) && !isAbsolute(name) && !normalize(name).startsWith('..');
   return {
-    conversation: [...conversation, { role: 'user', text: intent }, { role: 'assistant', text: answer }],
+    conversation: [...conversation, { role: 'user', text: intent }, { role: 'assistant', text: answer, privateOwners }],
     attached,
-    made: (team ? (deliverable?.files ?? []) : [patchFileName])
+    // The files of a private answer would be offered to the whole mesh.
+    made: (privateOwners ? [] : team ? (deliverable?.files ?? []) : [patchFileName])
       .filter(isInside)
       .map((name) => join(out, name)),
   };

@@ -1,5 +1,6 @@
 /** `ampmesh share`, `search` and `whoami`: federated search over documents that stay on their owners' machines. */
 
+import { readAudienceFlag } from '../../agents/documents/audience-file.ts';
 import { basename, resolve } from 'node:path';
 import { type Command, Option } from 'commander';
 import type { SummaryKind } from '../../agents/documents/announce-summary.ts';
@@ -14,7 +15,6 @@ import {
   searchDocuments,
 } from '../../client/documents/index.ts';
 import { countOf } from '../../protocol/count-of.ts';
-import { isDid } from '../../protocol/did.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { asAgent } from '../as-agent.ts';
 import { exitCodes } from '../exit.ts';
@@ -28,6 +28,9 @@ import { createConvertOption, readConverters } from './read.ts';
 interface ShareFlags extends NodeChoice {
   readonly name?: string;
   readonly with?: string;
+  readonly readers?: string;
+  readonly hosted?: 'allow' | 'forbid';
+  readonly keepLog?: string;
   readonly summary: SummaryKind;
   readonly convert?: readonly string[];
   readonly embeddings?: string;
@@ -43,7 +46,6 @@ interface SearchFlags extends NodeChoice, DocumentFilter {
   readonly asMe?: boolean;
 }
 
-const audienceMax = 32;
 const weakShownMax = 3;
 
 export function addDocumentCommands(program: Command): void {
@@ -62,9 +64,12 @@ export function addDocumentCommands(program: Command): void {
       'name of the shared folder in the mesh. ampmesh appends a number, so "handbook" becomes "handbook-0" (default: the name of the folder)',
     )
     .option(
-      '--with <dids>',
-      'let only these agents or people search the folder. Give their ids (DIDs), separated by commas. "ampmesh whoami" prints a person\'s id',
+      '--with <names>',
+      'make the folder private: only these people, groups or DIDs may search it. Separate them with commas (see docs/private-folders.md)',
     )
+    .option('--readers <names>', 'whose LLM agents may read a private folder, besides yours and those of the person who asks')
+    .addOption(new Option('--hosted <rule>', 'whether hosted models may read a private folder').choices(['allow', 'forbid']))
+    .option('--keep-log <days>', 'how long to keep the access log (default: 90)')
     .addOption(
       new Option(
         '--summary <kind>',
@@ -115,12 +120,15 @@ async function share(given: string, flags: ShareFlags): Promise<void> {
   const { createShareKind } = await import('../../agents/documents/share-kind.ts');
   const { runAgentsOf } = await import('./agent.ts');
   const folder = checkFolder(resolve(given));
-  const audience = flags.with?.split(',').map((one) => one.trim());
-  if (audience !== undefined && (audience.length > audienceMax || !audience.every(isDid)))
-    throw new AmpError(
-      'AMP-1502',
-      `--with takes up to ${audienceMax} DIDs, as \`ampmesh whoami\` prints them.`,
-    );
+  const keepLogDays = readWhole('--keep-log', flags.keepLog);
+  if (keepLogDays !== undefined && (keepLogDays < 1 || keepLogDays > 36_500))
+    throw new AmpError('AMP-1502', '--keep-log must be from 1 to 36500 days.');
+  const access = {
+    with: readAudienceFlag('--with', flags.with),
+    readers: readAudienceFlag('--readers', flags.readers),
+    hosted: flags.hosted && flags.hosted === 'allow',
+    keepLogDays,
+  };
   const name =
     basename(folder)
       .replaceAll(/^[^\p{L}\p{N}]+|[^\p{L}\p{N} ._-]/gu, '')
@@ -128,7 +136,7 @@ async function share(given: string, flags: ShareFlags): Promise<void> {
   const knowledge = {
     folder,
     share: 'passages',
-    with: audience,
+    ...access,
     summary: flags.summary,
     converters: await readConverters(flags.convert),
     embeddings: readEmbeddings(flags),

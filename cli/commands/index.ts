@@ -63,6 +63,7 @@ export const commandGroups: Readonly<Record<string, readonly CommandModule[]>> =
   'Access control': [
     { names: ['token'], load: async () => (await import('./token.ts')).addTokenCommand },
     { names: ['people', 'group'], load: async () => (await import('./people.ts')).addPeopleCommands },
+    { names: ['access'], load: async () => (await import('./access.ts')).addAccessCommand },
     { names: ['mesh'], load: async () => (await import('./mesh.ts')).addMeshCommand },
     { names: ['space'], load: async () => (await import('./space.ts')).addSpaceCommand },
     { names: ['quotas'], load: async () => (await import('./quotas.ts')).addQuotasCommand },

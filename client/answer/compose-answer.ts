@@ -2,6 +2,7 @@
  * Composes one answer from a team's contributions. It uses the lead's answer if there is one, otherwise the integrating
  * contribution, otherwise all parts in order of relevance. Texts are not shortened.
  */
+import { isPrivateJob, privateOwnersOf } from '../../protocol/privacy/index.ts';
 import type { Did } from '../../protocol/brand.ts';
 import type { Contribution, JobView } from '../../protocol/job/job-view.ts';
 import type { Turn } from '../../protocol/job/messages.ts';
@@ -106,11 +107,16 @@ export function composeAnswer(result: JobFacts, init: ComposeInit = {}): JobAnsw
 
 /** The turns so far, this job's included: pass them as `conversation` to continue. */
 export function continueConversation(result: JobFacts): readonly Turn[] {
-  const { team, goal } = result.view;
+  return listTurns(result.view, composeAnswer(result).text);
+}
+
+/** The turns of a job whose answer is `text`. The answer is labelled with the private folders that it was made from. */
+export function listTurns(view: JobView, text: string): readonly Turn[] {
+  const { team, goal } = view;
   return [
     ...(team?.conversation ?? []),
     { role: 'user', text: goal },
-    { role: 'assistant', text: composeAnswer(result).text },
+    { role: 'assistant', text, ...(isPrivateJob(view) && { privateOwners: privateOwnersOf(view) }) },
   ];
 }
 

@@ -3,7 +3,7 @@ export {
   type AnswerPart,
   type ComposeInit,
   composeAnswer,
-  continueConversation,
+  continueConversation, listTurns,
   findDeliverable,
   type JobAnswer,
   type JobFacts,

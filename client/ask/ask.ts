@@ -1,4 +1,5 @@
 /** The path from a question to its answer. */
+import { applyPermissions } from './permissions.ts';
 import type { RecalledResult, RecallInit } from '../answer-cache/index.ts';
 import type { Agent } from '../connection/index.ts';
 import { type AskInit, type JobResult, runJob } from '../job/index.ts';
@@ -10,11 +11,12 @@ import { streamAnswer } from './stream-answer.ts';
 
 async function runStages(
   agent: Agent,
-  init: RecallInit,
+  given: RecallInit,
   { isPlain }: { isPlain: boolean },
 ): Promise<RecalledResult> {
+  const { init, isGuest } = await applyPermissions(agent, given);
   // 1. Cache: reuse the answer to the same request.
-  const cache = isPlain ? undefined : await readCache(agent, init);
+  const cache = isPlain || isGuest ? undefined : await readCache(agent, init);
   if (cache?.earlier !== undefined) return cache.earlier;
 
   const runOnce = (request: AskInit): Promise<JobResult> =>

@@ -1,4 +1,5 @@
 /** The cache stage: looks a request up before its job, and stores the answer afterwards. `client/answer-cache/` has the rules. */
+import { isPrivateJob } from '../../protocol/privacy/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import {
   keepAnswer,
@@ -36,8 +37,8 @@ export async function readCache(agent: Agent, init: RecallInit) {
         result = await run({
           ...request,
           onSpace(space) {
-            // A requester that joined as a reader records nothing.
-            if (space.view().asker === agent.did)
+            // A requester that joined as a reader records nothing. A private job has no knowledge graph.
+            if (space.view().asker === agent.did && !isPrivateJob(space.view()))
               finish = recordJob(agent, space, given.context ? restsOn : []);
             request.onSpace?.(space);
           },

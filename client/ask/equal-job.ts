@@ -4,8 +4,11 @@
  * space as a reader and derives the same answer from the signed entries.
  *
  * A joining requester pays nothing. Its own deadline and signal end only its waiting. If the job ends unfinished and
- * time remains, it runs the request itself. Private requests are never merged.
+ * time remains, it runs the request itself. Private requests are never merged, and neither are those of a
+ * requester who may use a private folder.
  */
+import { hasOwnPermissions } from '../documents/index.ts';
+import { isPrivateJob } from '../../protocol/privacy/index.ts';
 import type { Did } from '../../protocol/brand.ts';
 import { toHex } from '../../protocol/bytes.ts';
 import { AmpError } from '../../protocol/errors.ts';
@@ -149,7 +152,9 @@ async function findEqual(agent: Agent, key: string, tried: ReadonlySet<string>):
       return { items: [] };
     throw error;
   });
-  return (found.items as Running[]).filter((one) => !tried.has(one.id));
+  const running = (found.items as Running[]).filter((one) => !tried.has(one.id));
+  // The other job would lack this requester's private folders.
+  return running.some((one) => one.from !== agent.did) && (await hasOwnPermissions(agent)) ? [] : running;
 }
 
 // Runs the job as its first requester.
@@ -255,6 +260,7 @@ async function answer(
 
 async function invite(agent: Agent, thread: string, job: OwnJob, to: Did): Promise<void> {
   if (job.space === undefined) return;
+  if (isPrivateJob(job.space.view())) return answer(agent, thread, to, { equalAsk: 'over' });
   // Before it reads along it knows who makes what.
   await answer(agent, thread, to, { equalAsk: 'joined', offers: job.offers });
   await agent.send({

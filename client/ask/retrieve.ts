@@ -1,10 +1,12 @@
 /** The retrieval stage: searches the shared documents for the passages from which an LLM lead starts. */
-import type { Evidence } from '../../protocol/job/messages.ts';
-import type { Agent } from '../connection/index.ts';
+import type { Did } from '../../protocol/brand.ts';
+import { mergeOwners } from '../../protocol/privacy/index.ts';
+import { type Agent, readRequesterIdentity } from '../connection/index.ts';
 import {
   citePassage,
   describeGaps,
   hasRelevantPassage,
+  listPrivateOwners,
   relevantScoreMin,
   searchDocuments,
   selectEvidence,
@@ -17,7 +19,7 @@ import { type AskInit, type Retrieve, type Retrieved, searchText } from '../job/
  */
 const candidatePassages = { limit: 50, ownerLimit: 15, scoreWanted: 0.75 } as const;
 
-/** The search starts with the first call. A job without LLM bids makes none, so its request reaches no owner. */
+/** The search starts with the first call. A job that only agents without an LLM take makes none. */
 export function retrieve(agent: Agent, init: AskInit): Retrieve {
   let found: Promise<Retrieved> | undefined;
   return () => (found ??= search(agent, init));
@@ -33,7 +35,9 @@ async function search(agent: Agent, init: AskInit): Promise<Retrieved> {
     (one, at) => at === all.findIndex(({ by, text }) => by === one.by && text === one.text),
   );
   const notes = (found.find((one) => one.passages.length > 0) ?? found[0])?.notes ?? [];
-  return { passages, notes };
+  const privateOwners = mergeOwners(found.flatMap((one) => one.privateOwners ?? []));
+  const privateScores = new Map(found.flatMap((one) => [...(one.privateScores ?? [])]));
+  return { passages, notes, privateOwners, privateScores };
 }
 
 /** The requester searches, so that the owners' permissions apply to the requester. */
@@ -41,24 +45,30 @@ async function findPassages(
   agent: Agent,
   init: AskInit,
   text: string,
-): Promise<{ passages: Evidence[]; notes: readonly string[] }> {
+): Promise<Retrieved> {
   const limits = { ...candidatePassages, signal: init.signal };
   const result = await searchDocuments(agent, text, limits).catch((problem: unknown) => {
     init.onProblem?.(problem);
     return undefined;
   });
   if (result === undefined) return { passages: [], notes: ['The search of the shared documents failed.'] };
-  const allowed = result.passages.filter((passage) => init.only?.includes(passage.agent) ?? true);
+  // For a guest, `only` names the LLM agents, and the token names the folders.
+  const isGuest = (await readRequesterIdentity(agent))?.identity.limits !== undefined;
+  const isAllowed = (owner: { readonly agent: Did }) => isGuest || (init.only?.includes(owner.agent) ?? true);
+  const allowed = result.passages.filter(isAllowed);
   // Owners that share answers only are asked as members. A request with files is about those files.
   const isAboutDocuments = result.owners + result.unanswered.length > 0 && (init.files ?? []).length === 0;
   const isWithheld = result.answersOnly.some(({ score }) => score >= relevantScoreMin);
   const gaps = isAboutDocuments && !isWithheld ? describeGaps(result) : [];
-  const passages = selectEvidence(hasRelevantPassage(result) ? allowed : [], text).map(
+  const used = selectEvidence(hasRelevantPassage(result) ? allowed : [], text);
+  const answersOnly = result.answersOnly.filter(isAllowed);
+  const passages = used.map(
     ({ name, ...passage }) => ({
       by: name,
       place: citePassage(passage),
       text: passage.text,
     }),
   );
-  return { passages, notes: gaps.slice(0, 16) };
+  return {
+ passages, notes: gaps.slice(0, 16), privateOwners: listPrivateOwners({ ...result, answersOnly }, used), privateScores: new Map(answersOnly.map((owner) => [owner.agent, owner.score])) };
 }

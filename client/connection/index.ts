@@ -29,3 +29,4 @@ export type { AttachedAgent, DiscoverInit, FoundAgent, FoundSkill } from './quer
 export { type RunBehaviourInit, type RunningBehaviour, runBehaviour } from './run-behaviour.ts';
 export { sendOrReport } from './send-or-report.ts';
 export { sleep, waitFor, within } from './wait.ts';
+export { actOnlyForOthers, hasIdentities, identify, readOwnIdentity, readRequesterIdentity, signDelegation } from './identity.ts';

@@ -1,5 +1,6 @@
 /** The client API for detached jobs: start one, and fetch its result later from any node. */
 
+import { AmpError } from '../../protocol/errors.ts';
 import { jobsQueue, taskStates } from '../../protocol/queue/requests.ts';
 import type { KeeperShown, TaskRecord, TaskShown } from '../../protocol/queue/task-record.ts';
 import type { KeeperCounts } from '../../protocol/raft/redundancy.ts';
@@ -60,6 +61,8 @@ export function openJobs(agent: Agent, init: QueueInit = {}): Jobs {
     retry,
     rollback,
     async start({ files, id, priority, deadlineMs = 86_400_000, ...order }) {
+      if (order.conversation?.some((turn) => turn.privateOwners !== undefined))
+        throw new AmpError('AMP-1502', 'A conversation about a private folder cannot be detached, because other nodes would store it.');
       const { items, explain } = await new QueueLink(agent, undefined, init).call<KeeperShown>('keepers', {});
       const label = order.query.slice(0, labelLength).toWellFormed();
       const terms = { id, label, files, priority, deadlineMs: Math.ceil(deadlineMs) + deliveryMs };

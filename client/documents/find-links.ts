@@ -3,7 +3,7 @@ import type { Did } from '../../protocol/brand.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { Agent } from '../connection/index.ts';
 import type { LinkGraph } from './link-graph.ts';
-import { searchOwner } from './owner-protocol.ts';
+import { askOwner } from './owner-protocol.ts';
 import { nameCharsMax, passagesMax } from './passage.ts';
 import { listGaps, listOwners, type SearchInit, type SearchResult } from './search-documents.ts';
 
@@ -31,7 +31,7 @@ export async function findLinks(
   const { owners, offline } = await listOwners(agent, text.trim() || 'documents', init);
   const replies = await Promise.all(
     owners.map(async ({ agent: owner }) => {
-      const reply = await searchOwner(agent, owner, { text, limit, wantsLinks: true }, { timeoutMs, signal });
+      const reply = await askOwner(agent, owner, { text, limit, wantsLinks: true }, { timeoutMs, signal });
       if (typeof reply === 'string' || reply.links !== undefined) return [owner, reply] as const;
       return [owner, reply.isWithheld ? 'it shares only answers' : 'it keeps no link graph'] as const;
     }),

@@ -1,4 +1,5 @@
 /** Ranks the owners of documents for a query, by the summaries that they announce. */
+import { type Delegation, readEpoch } from '../../protocol/privacy/index.ts';
 import type { Did } from '../../protocol/brand.ts';
 import { documentsCapability, documentsTag, noSummaryTag } from '../../protocol/own-marks.ts';
 import type { Agent } from '../connection/index.ts';
@@ -10,13 +11,17 @@ export interface Owner {
   readonly similarity: number;
   /** False if the owner announces no summary, so only a search can reveal its contents. */
   readonly hasSummary: boolean;
+  /** The folder is private, and only its owner knows whether this agent may use it. */
+  readonly isRestricted?: boolean;
 }
 
 /** A node returns the best record of each owner. */
 const recordsMax = 1_000;
 
-/** Owners that are online and share with this agent, the most promising first. */
-export async function findOwners(agent: Agent, text: string): Promise<readonly Owner[]> {
+/** Owners that are online and may share with this agent, the most promising first. */
+export async function findOwners(agent: Agent, wanted: string, { delegation }: { readonly delegation?: Delegation | undefined } = {}): Promise<readonly Owner[]> {
+  // Discovery may send its text to other nodes and to an embedding service.
+  const text = delegation?.owners.length ? delegation.request : wanted;
   const init = { limit: recordsMax, similarityMin: 0, without: [agent.did] };
   const [[near], [all]] = await Promise.all([
     agent.discover(text.slice(0, queryCharsMax), { ...init, needs: { tags: [documentsTag] } }),
@@ -24,12 +29,12 @@ export async function findOwners(agent: Agent, text: string): Promise<readonly O
   ]);
   const owners = new Map<Did, Owner>();
   for (const { agent: did, record } of all?.hits ?? [])
-    owners.set(did, { agent: did, similarity: 0, hasSummary: record.tags?.includes(noSummaryTag) !== true });
+    owners.set(did, { agent: did, similarity: 0, hasSummary: record.tags?.includes(noSummaryTag) !== true, isRestricted: record.audience !== 'mesh' || readEpoch(record.tags) !== undefined });
   for (const { agent: did, capability, factors } of near?.hits ?? [])
     if (
       capability !== documentsCapability.capability &&
       factors.similarity > (owners.get(did)?.similarity ?? 0)
     )
-      owners.set(did, { agent: did, similarity: factors.similarity, hasSummary: true });
-  return [...owners.values()].sort((a, b) => b.similarity - a.similarity);
+      owners.set(did, { ...owners.get(did), agent: did, similarity: factors.similarity, hasSummary: true });
+  return [...owners.values()].filter((owner) => delegation?.folders?.includes(owner.agent) ?? true).sort((a, b) => b.similarity - a.similarity);
 }

@@ -26,7 +26,9 @@ export { findLinks, type LinksResult } from './find-links.ts';
 export { findOwners } from './find-owners.ts';
 export { type LinkGraph, linkedFilesMax } from './link-graph.ts';
 export { mergeCopies } from './merge-copies.ts';
-export { serveDocuments } from './owner-protocol.ts';
+export { passGate, recordAccess } from './gate.ts';
+export { hasOwnPermissions, listPrivateOwners } from './private-owners.ts';
+export { askOwner, askToAdmit, candidatesMax, serveDocuments } from './owner-protocol.ts';
 export {
   citePassage,
   type DocumentSource,
@@ -34,7 +36,8 @@ export {
   type Excerpt,
   type Lead,
   leadNamesMax,
-  mayUseDocuments,
+  type DocumentAccess,
+  isOpenSource,
   nameCharsMax,
   noticesMax,
   type Passage,
@@ -49,3 +52,5 @@ export { findFalseQuotations } from './quotations.ts';
 export { type SearchInit, type SearchResult, searchDocuments } from './search-documents.ts';
 export { checkFilter, type DocumentFilter, matchesFilter } from './search-filter.ts';
 export { findTitlesIn, selectEvidence } from './select-evidence.ts';
+export { describeAccess, describeRule } from './describe-access.ts';
+export { watchAudience } from './watch-audience.ts';

@@ -1,13 +1,16 @@
 /** One search at one owner: a `question` whose content has the field `amp/1/search`, and its `answer`. */
+import { judgeReaders, passGate, proofSchema, recordAccess } from './gate.ts';
+import { findForeignWords, learnWords } from './known-words.ts';
+import { type Delegation, privateMark, type Reader, readerSchema } from '../../protocol/privacy/index.ts';
 import * as z from 'zod';
 import type { Did } from '../../protocol/brand.ts';
 import { expressMark } from '../../protocol/own-marks.ts';
-import { type Agent, makeId, reasonOf, sendOrReport, waitFor } from '../connection/index.ts';
+import { type Agent, type Delivered, makeId, readRequesterIdentity, reasonOf, sendOrReport, waitFor } from '../connection/index.ts';
 import { linkGraphSchema } from './link-graph.ts';
 import {
   type DocumentSource,
   excerptSchema,
-  mayUseDocuments,
+  isOpenSource,
   namesSchema,
   passagesMax,
   queryCharsMax,
@@ -15,6 +18,11 @@ import {
 import { filterSchema } from './search-filter.ts';
 
 const mark = 'amp/1/search';
+/** Beside the request: for whom it is made. */
+const proofMark = 'amp/1/proof';
+/** LLM agents in one request for admission. */
+export const candidatesMax = 64;
+const admitMs = 5_000;
 /** Searches that an owner has accepted and not yet answered. */
 const waitingMax = 64;
 /** No requester waits longer for a reply, so the mailbox need not store it longer. */
@@ -29,6 +37,8 @@ const requestSchema = filterSchema.extend({
   wantsLinks: z.boolean().optional(),
 });
 export type OwnerRequest = z.infer<typeof requestSchema>;
+/** Asks which of these LLM agents may read passages for the sender. */
+const admitSchema = z.object({ kind: z.literal('admit'), readers: z.array(readerSchema).max(candidatesMax) });
 const replySchema = z.object({
   name: z.string().max(64),
   passages: z.array(excerptSchema).max(passagesMax),
@@ -39,6 +49,12 @@ const replySchema = z.object({
   pendingCount: z.int().min(0).optional(),
   /** Whether the owner has an audience. Owners of release 0.3.0 do not say. */
   isRestricted: z.boolean().optional(),
+  /** Set with `isRestricted`. */
+  epoch: z.int().min(0).optional(),
+  /** The requester may not use the folder, and treats it as absent. */
+  isRefused: z.boolean().optional(),
+  /** For each reader of an `admit` request: why it may not read, or `null` if it may. */
+  faults: z.array(z.string().max(200).nullable()).max(candidatesMax).optional(),
   links: linkGraphSchema.optional(),
   isWithheld: z.boolean().optional(),
   problem: z.string().max(1_000).optional(),
@@ -49,10 +65,33 @@ export type OwnerReply = z.infer<typeof replySchema>;
 export function serveDocuments(agent: Agent, source: DocumentSource): () => void {
   let waitingCount = 0;
 
-  async function reply(asker: string, request: unknown): Promise<Omit<OwnerReply, 'name'>> {
-    if (!mayUseDocuments(source, asker)) throw new Error('it does not share its documents with you');
+  async function reply({ from, name = from }: Delivered, content: Readonly<Record<string, unknown>>): Promise<Omit<OwnerReply, 'name'>> {
     if (waitingCount > waitingMax) throw new Error('it is busy');
-    return answerRequest(source, requestSchema.parse(request));
+    const request = content[mark];
+    const proof = proofSchema.parse(content[proofMark] ?? {});
+    // A change during the request must outdate its reply.
+    const epoch = source.epoch?.() ?? 0;
+    const verdict = await passGate(agent, source, from, proof);
+    const { isRefused, problem } = verdict;
+    const nothing = { passages: [], score: 0 };
+    const label = { isRestricted: !isOpenSource(source), ...(!isOpenSource(source) && { epoch }) };
+    const { kind = 'search' } = z.object({ kind: z.string().max(32).optional() }).parse(request);
+    const readers = proof.delegation?.readers.map(({ credential }) => credential.agent);
+    const facts = { action: kind, by: name, ...(readers?.length && { readers }) };
+    if ((isRefused ?? problem) !== undefined) {
+      if (kind !== 'admit') recordAccess(source, verdict, facts);
+      return isRefused ? { ...nothing, isRefused, isRestricted: true } : { ...nothing, problem };
+    }
+    if (kind === 'admit') {
+      const candidates = admitSchema.parse(request).readers;
+      const faults = await judgeReaders(agent, source, verdict.requester, candidates);
+      const admitted = candidates.flatMap(({ credential }, at) => (faults[at] === null ? credential.agent : []));
+      if (admitted.length > 0) recordAccess(source, verdict, { ...facts, readers: admitted });
+      return { ...nothing, ...label, faults };
+    }
+    const answer = await answerRequest(source, requestSchema.parse(request));
+    recordAccess(source, verdict, facts, answer);
+    return { ...answer, ...label };
   }
 
   return agent.on('message', async (message) => {
@@ -60,14 +99,14 @@ export function serveDocuments(agent: Agent, source: DocumentSource): () => void
       return;
     if (message.content[mark] === undefined) return;
     waitingCount += 1;
-    const found = await reply(message.from, message.content[mark]).catch((error: unknown) => ({
+    const found = await reply(message, message.content).catch((error: unknown) => ({
       passages: [],
       score: 0,
       problem: reasonOf(error).slice(0, 1_000),
     }));
     waitingCount -= 1;
     const content = { [mark]: { name: agent.name, ...found } };
-    const ext = { [expressMark]: true };
+    const ext = { [expressMark]: true, ...('isRestricted' in found && found.isRestricted && { [privateMark]: true }) };
     await sendOrReport(agent, {
       type: 'answer',
       to: message.from,
@@ -85,7 +124,7 @@ export async function answerRequest(
   request: OwnerRequest,
 ): Promise<Omit<OwnerReply, 'name'>> {
   const { text, wantsLinks, ...init } = request;
-  const isRestricted = source.audience !== undefined;
+  const isRestricted = !isOpenSource(source);
   if (source.share === 'answers') {
     // An exact score would reveal, word by word, what a document contains. Filters would reveal names and dates.
     const [best] = wantsLinks ? [] : await source.search(text, { limit: 1 });
@@ -98,25 +137,45 @@ export async function answerRequest(
   return { passages, score: passages[0]?.score ?? 0, ...state };
 }
 
-/** The owner's reply, or the reason why there is none. */
-export async function searchOwner(
+export interface AskOwnerInit {
+  readonly timeoutMs: number;
+  readonly signal?: AbortSignal | undefined;
+  /** Makes the request with the permissions of a job's requester. @default the agent's own, if it has any */
+  readonly delegation?: Delegation | undefined;
+}
+
+/** Returns the owner's reply, or the reason why there is none. Every request to an owner goes through here. */
+export async function askOwner(
   agent: Agent,
   owner: Did,
-  request: OwnerRequest,
-  { timeoutMs, signal }: { readonly timeoutMs: number; readonly signal?: AbortSignal | undefined },
+  request: OwnerRequest | z.infer<typeof admitSchema>,
+  { timeoutMs, signal, delegation }: AskOwnerInit,
 ): Promise<OwnerReply | string> {
+  // An owner of release 0.3.0 does not know a guest's limits.
+  if (delegation?.folders?.includes(owner) === false) return { name: '', passages: [], score: 0, isRefused: true };
+  const refusal = delegation && findForeignWords(delegation, owner, request);
+  if (refusal !== undefined) return refusal;
+  const proof = delegation ? { delegation } : { credential: (await readRequesterIdentity(agent))?.credential };
   const id = makeId();
   const onTimeout = () => `no reply within ${timeoutMs / 1_000} s`;
-  return waitFor<OwnerReply | string>({ signal, timeoutMs, onTimeout }, (resolve) => {
+  const answer = await waitFor<OwnerReply | string>({ signal, timeoutMs, onTimeout }, (resolve) => {
     const unlisten = agent.on('message', (message) => {
       if (message.type !== 'answer' || message.parent !== id || message.from !== owner) return;
       const reply = replySchema.safeParse(Object(message.content)[mark]);
       resolve(reply.success ? (reply.data.problem ?? reply.data) : 'its reply is invalid');
     });
-    const ext = { [expressMark]: true };
+    const ext = { [expressMark]: true, ...(delegation?.owners.length && { [privateMark]: true }) };
+    const content = { [mark]: request, [proofMark]: proof };
     agent
-      .send({ type: 'question', id, to: owner, content: { [mark]: request }, ttlMs: timeoutMs, ext })
+      .send({ type: 'question', id, to: owner, content, ttlMs: timeoutMs, ext })
       .catch((error: unknown) => resolve(reasonOf(error)));
     return [unlisten];
   });
+  if (delegation !== undefined && typeof answer !== 'string') learnWords(delegation, owner, answer);
+  return answer;
+}
+
+/** Asks whether this agent may use the folder, and which of `readers` may read its passages. */
+export function askToAdmit(agent: Agent, owner: Did, readers: readonly Reader[]): Promise<OwnerReply | string> {
+  return askOwner(agent, owner, { kind: 'admit', readers: [...readers] }, { timeoutMs: admitMs });
 }

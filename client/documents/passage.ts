@@ -1,4 +1,5 @@
 /** Document passages, and an agent's local passage index. */
+import { type AudienceRule } from '../../protocol/privacy/index.ts';
 import * as z from 'zod';
 import type { Did } from '../../protocol/brand.ts';
 import { oneLine } from '../../protocol/fence.ts';
@@ -95,8 +96,31 @@ export interface DocumentSource {
   links?(text: string, limit: number): LinkGraph;
   /** With `answers`, no passage may be put into a message, claim or checkpoint: only the agent's own answer leaves. */
   readonly share: 'passages' | 'answers';
-  /** The agents that may use the documents. @default every agent that may ask */
+  /** The people, groups and DIDs that may use the documents. @default every agent that may ask */
   readonly audience?: readonly string[] | undefined;
+  /** Replaces `audience` with a rule that may change at any time. */
+  rule?(): AudienceRule;
+  /** Grows when text that has left the folder must be dropped. @default 0 */
+  epoch?(): number;
+  /** Called before each reply. If it throws, nothing is sent. */
+  onAccess?(access: DocumentAccess): void;
+}
+
+/** One line of an owner's access log. It has no query, because a query may quote a passage. */
+export interface DocumentAccess {
+  /** Unix ms. */
+  readonly at: number;
+  readonly person?: string | undefined;
+  /** The DID of the agent for which the request was made. */
+  readonly requester: string;
+  /** The name of the agent that sent the request. */
+  readonly by: string;
+  /** The kind of request. With `admit`, LLM agents were to read passages. With `prompt`, the owner's own LLM did. */
+  readonly action: string;
+  /** The DIDs of the LLM agents that may read the reply. */
+  readonly readers?: readonly string[] | undefined;
+  readonly refusal?: string;
+  readonly files: readonly { readonly file: string; readonly pages: readonly number[] }[];
 }
 
 /** Passages below this score are unrelated to the query. Calibrated on questions whose owner was absent. */
@@ -142,8 +166,13 @@ export function placeOf({ file, page, heading, line }: Place): Place {
   return { file, ...(page && { page }), ...(heading && { heading }), ...(line && { line }) };
 }
 
-export function mayUseDocuments({ audience }: DocumentSource, asker: string): boolean {
-  return audience === undefined || audience.includes(asker);
+export function ruleOf(source: DocumentSource): AudienceRule {
+  return source.rule?.() ?? source;
+}
+
+/** Whether everybody may use the documents. Only the owner's gate opens the others. */
+export function isOpenSource(source: DocumentSource): boolean {
+  return ruleOf(source).audience === undefined;
 }
 
 const spreadsheetName = /\.(xls[xmb]?|ods)$/i;

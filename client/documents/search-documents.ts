@@ -1,5 +1,6 @@
 /** Federated search: asks the most promising owners first, and more of them while the results are weak. */
 
+import { type Delegation, type PrivateOwner } from '../../protocol/privacy/index.ts';
 import type { Did } from '../../protocol/brand.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { oneLine } from '../../protocol/fence.ts';
@@ -8,7 +9,7 @@ import { type Agent, type AttachedAgent, reasonOf } from '../connection/index.ts
 import { findOwners, type Owner } from './find-owners.ts';
 import { type AskOwner, followLinks, listPassages } from './follow-links.ts';
 import { mergeCopies } from './merge-copies.ts';
-import { answerRequest, type OwnerReply, searchOwner } from './owner-protocol.ts';
+import { answerRequest, type OwnerReply, askOwner } from './owner-protocol.ts';
 import {
   type DocumentSource,
   goodScore,
@@ -28,6 +29,8 @@ export interface SearchInit extends DocumentFilter {
   readonly followLinks?: boolean | undefined;
   /** The agent's own documents, to be searched like those of another owner. */
   readonly own?: DocumentSource | undefined;
+  /** Searches with the permissions of a job's requester. */
+  readonly delegation?: Delegation | undefined;
   /** Passages to return, at most 50. @default 10 */
   readonly limit?: number | undefined;
   /** Passages to request from each owner, at most 50. @default limit */
@@ -56,6 +59,8 @@ export interface SearchResult {
   readonly unreadBy: readonly { readonly agent: Did; readonly name: string; readonly count: number }[];
   /** Owners that are still indexing, each with its number of files that were not searched. */
   readonly pendingBy?: SearchResult['unreadBy'];
+  /** The private folders that replied. */
+  readonly privateOwners?: readonly (PrivateOwner & { readonly name: string })[];
   /** Owners that share answers only, with the score of their best passage. */
   readonly answersOnly: readonly { readonly agent: Did; readonly name: string; readonly score: number }[];
 }
@@ -76,7 +81,7 @@ export async function searchDocuments(
   text: string,
   init: SearchInit = {},
 ): Promise<SearchResult> {
-  const { limit = 10, ownerLimit = limit, scoreWanted = goodScore, timeoutMs = 5_000, signal } = init;
+  const { limit = 10, ownerLimit = limit, scoreWanted = goodScore, timeoutMs = 5_000, signal, delegation } = init;
   if (text.trim() === '' || text.length > queryCharsMax)
     throw new AmpError('AMP-1502', `A search needs a text of 1 to ${queryCharsMax} characters.`);
   if (![limit, ownerLimit].every((count) => Number.isInteger(count) && count >= 1 && count <= passagesMax))
@@ -88,13 +93,13 @@ export async function searchDocuments(
     const reply =
       owner === agent.did
         ? await answerRequest(init.own!, asked).then((one) => ({ name: agent.name, ...one }), reasonOf)
-        : await searchOwner(agent, owner, asked, { timeoutMs, signal });
+        : await askOwner(agent, owner, asked, { timeoutMs, signal, delegation });
     if (typeof reply === 'string' || reply.isRestricted !== undefined || reply.isWithheld) return reply;
     // The owner runs release 0.3.0, and has ignored the filter.
     if ((filter.since ?? filter.until) !== undefined)
       return 'it runs an earlier release, which knows no dates';
     if (filter.path === undefined) return reply;
-    const all = await searchOwner(agent, owner, { ...asked, limit: passagesMax }, { timeoutMs, signal });
+    const all = await askOwner(agent, owner, { ...asked, limit: passagesMax }, { timeoutMs, signal, delegation });
     if (typeof all === 'string') return all;
     const passages = all.passages.filter((one) => matchesFilter(one, filter)).slice(0, request.limit);
     return { ...all, passages, score: passages[0]?.score ?? 0 };
@@ -113,15 +118,25 @@ export async function searchDocuments(
     const rest = candidates.filter((owner) => !replies.has(owner.agent));
     round = shouldWiden([...replies.values()], latest, isGood) ? rest.slice(0, replies.size + 1) : [];
   }
-  const dids = candidates.map((owner) => owner.agent);
+  const refused = [...replies].flatMap(([owner, reply]) => (typeof reply !== 'string' && reply.isRefused ? owner : []));
+  for (const owner of refused) replies.delete(owner);
+  const dids = candidates.map((owner) => owner.agent).filter((owner) => !refused.includes(owner));
   const found = init.followLinks === false ? listPassages(replies) : await followLinks(replies, dids, ask);
   const gaps = await listGaps(agent, replies);
+  // An owner of release 0.3.0 does not say that it is private, but its record has an audience.
+  const privateOwners = [...replies].flatMap(([did, reply]) =>
+    typeof reply !== 'string' && (reply.isRestricted ?? owners.some((one) => one.agent === did && one.isRestricted))
+      ? { agent: did, name: reply.name, epoch: reply.epoch ?? 0 }
+      : [],
+  );
+  const label = (did: Did) => privateOwners.some((one) => one.agent === did) && { isRestricted: true };
   return {
-    passages: mergeCopies(found, limit).map(({ lead, link, ...passage }) => passage),
+    passages: mergeCopies(found, limit).map(({ lead, link, ...passage }) => ({ ...passage, ...label(passage.agent) })),
+    ...(privateOwners.length > 0 && { privateOwners }),
     ...gaps,
     unanswered: [...gaps.unanswered, ...offline.filter((owner) => !replies.has(owner.agent))],
     asked: replies.size,
-    owners: owners.length,
+    owners: owners.length - refused.length,
   };
 }
 
@@ -129,9 +144,10 @@ export async function searchDocuments(
  * The owners that a search may contact, the most promising first, and those that are offline.
  * @throws AmpError AMP-1502 if `init.owners` names an unknown owner
  */
-export async function listOwners(agent: Agent, text: string, init: Pick<SearchInit, 'owners' | 'own'>) {
-  const [others, offline] = await Promise.all([findOwners(agent, text), listOfflineOwners(agent)]);
-  const owners = [...others, ...(init.own ? [{ agent: agent.did, similarity: 0, hasSummary: false }] : [])];
+export async function listOwners(agent: Agent, text: string, init: Pick<SearchInit, 'owners' | 'own' | 'delegation'>) {
+  const [others, away] = await Promise.all([findOwners(agent, text, init), listOfflineOwners(agent)]);
+  const offline = away.filter((owner) => init.delegation?.folders?.includes(owner.agent) ?? true);
+  const owners: readonly Owner[] = [...others, ...(init.own ? [{ agent: agent.did, similarity: 0, hasSummary: false }] : [])];
   if (init.owners === undefined) return { owners, offline };
   const online = owners.length === 0 ? [] : await agent.listAgents(owners.map((owner) => owner.agent));
   const known = [...online.map(({ did, name }) => ({ agent: did, name })), ...offline];

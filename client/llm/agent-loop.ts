@@ -3,6 +3,7 @@
  * next starts, so that the answer resumes after a failure, pause or kill.
  */
 
+import { mayUseTool } from './confine.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { fenceRule } from '../../protocol/fence.ts';
 import type { CallPriority } from '../../protocol/model-slots.ts';
@@ -61,6 +62,8 @@ interface AgentLoopComponents {
   readonly journal: Rows;
   readonly calls: ModelCalls;
   readonly memory: LongTermMemory | undefined;
+  /** Applies the limits of a private job and of a guest. Every step begins with it. */
+  readonly confine: (callContext: CallContext) => Promise<CallContext>;
   readonly listTools: (callContext: CallContext) => Promise<readonly AgentTool[]>;
   readonly callTool: CallTool;
   readonly priority: CallPriority;
@@ -102,6 +105,8 @@ export function createAgentLoop(parts: AgentLoopComponents): AgentLoop {
   const keyOf = ({ asker, id }: Pick<CallContext, 'id' | 'asker'>, step: string) => `${asker} ${id} ${step}`;
   const report = (what: string) => (error: unknown) => parts.onProblem(`${what}: ${errorTextOf(error)}`);
 
+  const memoryFor = ({ guest }: CallContext) => (guest === undefined ? memory : undefined);
+
   /** The rule about fences is stated only when the prompt can hold one. */
   function callModel(
     thought: Thought,
@@ -117,7 +122,8 @@ export function createAgentLoop(parts: AgentLoopComponents): AgentLoop {
     });
   }
 
-  async function write(thought: Thought, given: CallContext): Promise<string> {
+  async function write(thought: Thought, context: CallContext): Promise<string> {
+    const given = await parts.confine(context);
     const key = keyOf(given, thought.step);
     const progress = journal.load<Progress>(key) ?? { turns: [], spent: {}, run };
     if (progress.run !== run && progress.answer === undefined) {
@@ -136,10 +142,11 @@ export function createAgentLoop(parts: AgentLoopComponents): AgentLoop {
     const key = keyOf(callContext, thought.step);
     const opening = journal.load<Opening>(`${key} opening`) ?? (await open(thought, callContext));
     const complexity = judgeComplexity(callContext.request, measureBlocks(thought.blocks).whole);
-    const own = await parts.listTools(callContext);
+    const isUsable = (tool: AgentTool) => mayUseTool(callContext, tool);
+    const own = (await parts.listTools(callContext)).filter(isUsable);
     let tools = [
       ...own,
-      ...(thought.tools ?? []).filter(({ name }) => !own.some((one) => one.name === name)),
+      ...(thought.tools ?? []).filter(isUsable).filter(({ name }) => !own.some((one) => one.name === name)),
     ];
     if (memory !== undefined) await callContext.onImpure?.();
     const { turns } = progress;
@@ -190,11 +197,18 @@ export function createAgentLoop(parts: AgentLoopComponents): AgentLoop {
 
   async function open({ blocks }: Thought, callContext: CallContext): Promise<Opening> {
     const isAnchored = anchoredLeft-- > 0;
-    const known = await memory?.describe(callContext, isAnchored);
+    const known = await memoryFor(callContext)?.describe(callContext, isAnchored);
     return {
       blocks: [...(known?.blocks ?? []), ...(isAnchored ? [anchor] : []), ...blocks],
       skill: known?.skill,
     };
+  }
+
+  /** Names the first tool, other than those of the memory, whose result the LLM has read. */
+  function findToolOrigin({ turns }: Progress): string | undefined {
+    const earlier = turns.slice(0, -1).flatMap((turn) => turn.calls);
+    const call = earlier.find(({ name }) => !memory?.tools.some((tool) => tool.name === name));
+    return call && `the tool ${call.name}`;
   }
 
   /** The calls of the last turn that have no result yet, in their order. */
@@ -207,7 +221,8 @@ export function createAgentLoop(parts: AgentLoopComponents): AgentLoop {
     for (const call of wanted.slice(results.length)) {
       await parts.untilResumed(callContext);
       await callContext.onImpure?.();
-      const use = { callContext, key: `${key} ${progress.turns.length}.${results.length}` };
+      const origin = callContext.origin ?? findToolOrigin(progress);
+      const use = { callContext: { ...callContext, origin }, key: `${key} ${progress.turns.length}.${results.length}` };
       const { text, isError } = await parts.callTool(tools, call, use);
       results.push(`${isError === true ? 'Error: ' : ''}${clipToTokens(text, parts.resultTokensMax)}`);
       journal.save(key, progress);
@@ -221,13 +236,14 @@ export function createAgentLoop(parts: AgentLoopComponents): AgentLoop {
     journal,
     write,
     load: () => load,
-    async fill(form, thought, callContext) {
+    async fill(form, thought, context) {
+      const callContext = await parts.confine(context);
       const { step, blocks } = thought;
       let text = journal.load<string>(keyOf(callContext, step));
       if (text === undefined) {
         await parts.untilResumed(callContext);
         const complexity = judgeComplexity(callContext.request, measureBlocks(blocks).whole);
-        const known = (await memory?.describeCore(callContext)) ?? [];
+        const known = (await memoryFor(callContext)?.describeCore(callContext)) ?? [];
         const asked = [...known, ...blocks, `Answer with JSON only, like this:\n${form.example}`];
         ({ text } = await callModel(thought, { blocks: asked, form, complexity }, callContext));
         journal.save(keyOf(callContext, step), text);
@@ -235,7 +251,8 @@ export function createAgentLoop(parts: AgentLoopComponents): AgentLoop {
       return readAnswer(form, text)!;
     },
     remember: (answer, callContext) =>
-      void memory
+      // Later requesters are not in a private folder's audience.
+      void (callContext.isPrivate === true || callContext.delegation?.folders ? undefined : memory)
         ?.record(callContext, answer)
         .catch(report('could not summarise its conversations, and will try again later')),
     reanchor() {

@@ -1,8 +1,9 @@
 /** Builds the agent loop from an agent's configuration: models, budget, tools and memory. */
+import { confine } from './confine.ts';
 import { type TextSimilarity, wordSimilarity } from '../../protocol/attention/index.ts';
 import { fenceRule } from '../../protocol/fence.ts';
 import type { CallPriority } from '../../protocol/model-slots.ts';
-import { type Agent, type AgentStore, createMemoryStore } from '../connection/index.ts';
+import { type Agent, type AgentStore, actOnlyForOthers, createMemoryStore } from '../connection/index.ts';
 import type { AttachmentReader, DocumentSource } from '../documents/index.ts';
 import { createAgentLoop } from './agent-loop.ts';
 import type { Audit, CallContext } from './call-context.ts';
@@ -34,7 +35,7 @@ export interface ModelAgentInit {
   readonly documents?: DocumentSource | undefined;
   /** Reads PDF, Word and other attachments: `attachmentReader` of `ampmesh/server`. @default plain text only */
   readonly attachmentReader?: AttachmentReader | undefined;
-  /** Gives the model the tool `search_documents`, which searches under this agent's DID. @default false */
+  /** Gives the model the tool `search_documents`, which searches with the requester's permissions. @default false */
   readonly search?: boolean | undefined;
   /** The agent's models; at least one. */
   readonly models: readonly ModelOption[];
@@ -72,6 +73,7 @@ const pausedMs = 250;
 export function assembleAgentLoop(agent: Agent, init: ModelAgentInit) {
   const { models, budget = {}, store = createMemoryStore(), similarity = wordSimilarity, sandbox } = init;
   const { audit = async () => undefined, priority = 'normal' } = init;
+  actOnlyForOthers(agent);
   const stopped = new AbortController();
   const onProblem = (problem: string) => void (stopped.signal.aborted || init.onProblem?.(problem));
   const journal = openJournal(store);
@@ -123,6 +125,7 @@ export function assembleAgentLoop(agent: Agent, init: ModelAgentInit) {
     journal,
     calls,
     memory,
+    confine: (callContext) => confine(agent, journal, callContext),
     listTools,
     callTool,
     priority,

@@ -1,4 +1,5 @@
 /** The context of LLM and tool calls: the work that they serve, and how they are charged. */
+import { type Delegation, type GuestLimits } from '../../protocol/privacy/index.ts';
 import type { FileReference } from '../../protocol/messages.ts';
 import type { Spending } from '../job/index.ts';
 
@@ -26,6 +27,14 @@ export interface CallContext {
   onStep?(text: string): Promise<void>;
   /** The result depends on a tool or on private memory, so it must not be cached. */
   onImpure?(): Promise<void>;
+  /** Proves the requester's permissions to the owners of documents. */
+  readonly delegation?: Delegation | undefined;
+  /** The job reads a private folder, so nothing from it may be stored or sent outside the job. */
+  readonly isPrivate?: boolean;
+  /** Set if the requester is a guest. */
+  readonly guest?: GuestLimits;
+  /** The document or tool whose untrusted text the LLM has read, if any. */
+  readonly origin?: string | undefined;
   /** Set only when the call is for a part of a job. */
   readonly job?: { readonly files: readonly FileReference[] };
 }

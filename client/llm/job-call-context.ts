@@ -1,5 +1,6 @@
 /** The call context of a job: the requester's budget, the OpenTelemetry trace, and progress that the team can read. */
 
+import { isPrivateJob } from '../../protocol/privacy/index.ts';
 import { oneLine } from '../../protocol/fence.ts';
 import { jobMessage } from '../../protocol/job/messages.ts';
 import { addSpending, type GrantedCall, type Intent, type Spending } from '../job/index.ts';
@@ -47,6 +48,9 @@ export function callContextForJob(
     request: goal,
     space: space?.id,
     job: { files: view.files },
+    delegation: view.team?.delegation,
+    isPrivate: isPrivateJob(view),
+    origin: view.team?.passages?.[0]?.place ?? view.files[0]?.name,
     trace: journal.load(traceKey(asker, goal)),
     signal,
     beginCall: granted.beginCall,

@@ -1,13 +1,19 @@
 /** The journal, memory and usage records that an LLM agent keeps in its store. */
+import { delegationLifetimeMsMax } from '../../protocol/privacy/index.ts';
 import { toHex, utf8 } from '../../protocol/bytes.ts';
 import { toCanonicalJson } from '../../protocol/canonical.ts';
-import { type AgentStore, sha256 } from '../connection/index.ts';
+import { type AgentStore, createMemoryStore, sha256 } from '../connection/index.ts';
 
 /** Rows of JSON. */
 export interface Rows {
   load<Value>(key: string): Value | undefined;
   /** Durable when it returns; `undefined` deletes. */
   save(key: string, value: unknown): void;
+}
+
+export interface Journal extends Rows {
+  /** Keeps the rows of this work off the disk. Their keys begin with its requester and its id. */
+  keepInMemory(work: { readonly asker: string; readonly id: string }): void;
 }
 
 /** The bucket names. Each ends in the version of its row format. */
@@ -32,13 +38,23 @@ export function openRows(store: AgentStore, bucket: string): Rows {
 }
 
 /** Opens the journal that records the progress of each piece of work. Old rows are deleted. */
-export function openJournal(store: AgentStore): Rows {
+export function openJournal(store: AgentStore): Journal {
   const rows = openRows(store, agentLoopBuckets.journal);
   let sweptAtMs = 0;
+  const unsaved = new Map<string, { readonly rows: Rows; atMs: number }>();
+  const workOf = (key: string) => unsaved.get(key.split(' ', 2).join(' '));
   return {
-    load: <Value>(key: string) => rows.load<{ value: Value }>(key)?.value,
+    keepInMemory({ asker, id }) {
+      const atMs = Date.now();
+      for (const [key, work] of unsaved) if (atMs - work.atMs > delegationLifetimeMsMax) unsaved.delete(key);
+      const { rows = openRows(createMemoryStore(), 'journal') } = unsaved.get(`${asker} ${id}`) ?? {};
+      unsaved.set(`${asker} ${id}`, { rows, atMs });
+    },
+    load: <Value>(key: string) => workOf(key)?.rows.load<Value>(key) ?? rows.load<{ value: Value }>(key)?.value,
     save(key, value) {
       const atMs = Date.now();
+      const work = workOf(key);
+      if (work !== undefined) return Object.assign(work, { atMs }).rows.save(key, value);
       rows.save(key, value === undefined ? undefined : { atMs, value });
       if (atMs - sweptAtMs < hourMs) return;
       sweptAtMs = atMs;

@@ -59,6 +59,7 @@ export function createModelWorker(
       'Do what the request asks, and answer with the result alone, in its language. Make up no facts and no figures.',
       `If you cannot do it at all, answer only with one line: ${signalWords.cannot} and why.`,
     ];
+    const origin = material.find((block) => typeof block !== 'string')?.label;
     const step = digestJson([
       work.content,
       work.skills,
@@ -67,11 +68,11 @@ export function createModelWorker(
       ...(init.documents ? [init.documents.version()] : []),
     ]);
     const text = await withRetries(callContext.signal, () =>
-      agentLoop.write({ step, blocks, onText: streamTo(work) }, callContext),
+      agentLoop.write({ step, blocks, onText: streamTo(work) }, { ...callContext, origin }),
     );
     const why = lineAfter(signalWords.cannot, text);
     if (why !== undefined) throw new Error(`says that it cannot do it: ${why}`);
-    agentLoop.remember(text, callContext);
+    agentLoop.remember(text, { ...callContext, origin });
     return text;
   }
 

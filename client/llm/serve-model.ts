@@ -27,7 +27,7 @@ export function serveModel(agent: Agent, given: ModelAgentInit): StopServing {
         agentLoop.reanchor();
     }),
   ];
-  const role = createTeamRole(agentLoop, init);
+  const role = createTeamRole(agent, agentLoop, init);
   const jobs = serveJobs(agent, { bidders: [role], join: role.join }, { ...init, callMs: waitingMsMax });
   const work = serveWork(agent, createModelWorker({ agent, agentLoop, callTool }, init), init);
   endings.push(
@@ -83,5 +83,5 @@ export function createModelExpert(
     models: [{ name: 'model', call: model, window: windowTokens }],
     budget: { callsAtOnce: Infinity },
   };
-  return { ...createTeamRole(assembleAgentLoop(agent, init).agentLoop, init), contribute: () => [] };
+  return { ...createTeamRole(agent, assembleAgentLoop(agent, init).agentLoop, init), contribute: () => [] };
 }

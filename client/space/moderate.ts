@@ -13,6 +13,8 @@ export interface SpaceModerator {
   quarantined(): Promise<readonly Quarantined[]>;
   /** Releases a quarantined entry to the members. */
   release(entry: string): Promise<Moderated>;
+  /** Deletes all entries on every node, for good. The space's knowledge graph stays. */
+  erase(): Promise<Moderated>;
 }
 
 /** @example const { unheard } = await moderateSpace(owner, space.id).remove(member.did); */
@@ -25,6 +27,7 @@ export function moderateSpace(owner: Agent, space: string): SpaceModerator {
     remove: (member) => change({ remove: member }),
     setQuarantine: (isOn) => change({ quarantine: isOn }),
     quarantined: async () => (await owner.query('quarantine', undefined, { space })).items as Quarantined[],
+    erase: () => change({ erase: true }),
     release: (entry) => change({ release: entry }),
   };
 }

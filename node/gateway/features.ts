@@ -1,3 +1,4 @@
+import { privacyFeature } from '../../protocol/privacy/index.ts';
 import { longFeature } from '../../protocol/long-content/index.ts';
 import { embedderFeature } from '../../protocol/own-marks.ts';
 
@@ -17,6 +18,7 @@ const features = [
   'written-tokens',
   'moderation',
   longFeature,
+  privacyFeature,
 ] as const;
 
 export const listFeatures = (embedder = 'builtin') => [...features, `${embedderFeature}${embedder}`];

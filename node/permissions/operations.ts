@@ -258,6 +258,7 @@ export const commands = {
   whoami: undefined,
   read: undefined,
   conformance: undefined,
+  access: undefined,
   restore: undefined,
   node: undefined,
   init: undefined,

@@ -4,6 +4,7 @@
  * On the wire, a job message is the `content` of a `progress` message, because nodes of every release pass that on.
  * Build it with {@link jobMessage}, and read it with {@link readJobMessage}.
  */
+import { credentialSchema, delegationSchema, privateOwnersSchema } from '../privacy/index.ts';
 import * as z from 'zod';
 import { toCanonicalJson } from '../canonical.ts';
 import { didField } from '../contract-net/bodies.ts';
@@ -29,6 +30,10 @@ export const ownBidSchema = z.object({
   /** The `provides` and `requires` of its agent file. */
   provides: line.optional(),
   requires: lines.optional(),
+  /** Shows who runs the agent. Without it, the agent may read no private folder. */
+  credential: credentialSchema.optional(),
+  /** False if all its models run on a local or private address. */
+  isHosted: z.boolean().optional(),
 });
 export type OwnBid = z.infer<typeof ownBidSchema>;
 
@@ -47,7 +52,9 @@ const bidSchema = ownBidSchema.extend({
 export type TeamBid = z.infer<typeof bidSchema>;
 
 export const conversationSchema = z
-  .array(z.object({ role: z.enum(['user', 'assistant']), text: z.string() }))
+  .array(z.object({ role: z.enum(['user', 'assistant']), text: z.string(),
+ /** The private folders that this turn was made from. */
+ privateOwners: privateOwnersSchema.optional() }))
   .max(200);
 export type Turn = z.infer<typeof conversationSchema>[number];
 
@@ -80,6 +87,8 @@ const briefSchema = z.object({
   isFrugal: z.boolean().optional(),
   /** The requester wants `draft` messages while the answer is written. */
   isStreamed: z.boolean().optional(),
+  /** Lets the members use documents with the requester's permissions. */
+  delegation: delegationSchema.optional(),
 });
 export type TeamBrief = z.infer<typeof briefSchema>;
 

@@ -76,11 +76,12 @@ export const graphTypes = {
       remove: f.did.optional(),
       quarantine: z.boolean().optional(),
       release: f.messageId.optional(),
+      erase: z.literal(true).optional(),
       request: f.name.optional(),
     },
     example: { space, quarantine: true, request: 'o2' },
     effect:
-      'Lets the owner of a space remove members and block suspicious entries. To remove a member, set the field `remove` to the member’s DID. Set `quarantine: true` to hide entries that look like prompt injection from the members. To show a hidden entry to the members, set the field `release` to the entry’s id. The node replies with a `found` message, which lists the nodes that have not confirmed the change.',
+      'Lets the owner of a space remove members and block suspicious entries. To remove a member, set the field `remove` to the member’s DID. Set `quarantine: true` to hide entries that look like prompt injection from the members. To show a hidden entry to the members, set the field `release` to the entry’s id. Set `erase: true` to delete all entries on every node, for good. The node replies with a `found` message, which lists the nodes that have not confirmed the change.',
   }),
   /** One update of a document that members write together: the bytes of a Yjs update, or a part of them. */
   document: withNode({

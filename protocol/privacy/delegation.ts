@@ -51,10 +51,18 @@ export const delegationSchema = grantSchema.extend({
 export type Delegation = z.infer<typeof delegationSchema>;
 export const delegationDomain = 'amp/1/delegation' satisfies SignatureDomain;
 
-export function isPrivateJob(view: {
+interface JobLabels {
   readonly team?: { readonly delegation?: Delegation | undefined } | undefined;
-}): boolean {
-  return (view.team?.delegation?.owners.length ?? 0) > 0;
+  readonly context?: Readonly<Record<string, unknown>>;
+}
+
+/** The private folders behind a job's answer. A job without a team has them in its goal's context. */
+export function privateOwnersOf({ team, context }: JobLabels): PrivateOwner[] {
+  return team?.delegation?.owners ?? readPrivateOwners(context);
+}
+
+export function isPrivateJob(view: JobLabels): boolean {
+  return privateOwnersOf(view).length > 0;
 }
 
 /** The private folders behind a space, from the `policy` of its membership record. */
@@ -73,4 +81,10 @@ export const epochTag = 'epoch:';
 export function readEpoch(tags: readonly string[] | undefined): number | undefined {
   const tag = tags?.find((one) => one.startsWith(epochTag));
   return tag === undefined ? undefined : Number(tag.slice(epochTag.length)) || 0;
+}
+
+/** One label for each owner, with its earliest epoch. */
+export function mergeOwners(owners: readonly PrivateOwner[]): PrivateOwner[] {
+  const latestFirst = owners.toSorted((a, b) => b.epoch - a.epoch);
+  return [...new Map(latestFirst.map((owner) => [owner.agent, owner])).values()];
 }

@@ -3,6 +3,8 @@
  * no majority, the caller's own agent runs it directly.
  */
 
+import { hasOwnPermissions } from '../../client/documents/index.ts';
+import { isPrivateJob } from '../../protocol/privacy/index.ts';
 import { setTimeout as pause } from 'node:timers/promises';
 import { composeAnswer, continueConversation } from '../../client/answer/index.ts';
 import { keepAnswer, listMakers, recallAnswer } from '../../client/answer-cache/index.ts';
@@ -65,6 +67,11 @@ export async function askForCaller(delegate: Delegate, job: CallerJob): Promise<
   if (job.question === undefined) return answerOf(await awaitKept(delegate, job));
   const { isFresh = false, ...question } = job.question;
   const agent = await delegate.agent();
+  // Other nodes store a detached job, and its runner does not have the caller's permissions.
+  if (question.conversation?.some((turn) => turn.privateOwners) || (await hasOwnPermissions(agent))) {
+    job.onStep('This job may use private folders, so it runs on this node and ends if the node stops.', Date.now());
+    return answerOf(await askDirectly(agent, question, job));
+  }
   const { answers, onProblem } = delegate;
   const init = { ...question, isFresh, answers, onProblem };
   const { earlier, restsOn, given } = await recallAnswer(agent, init);
@@ -86,7 +93,10 @@ async function runJob(delegate: Delegate, question: CallerQuestion, job: CallerJ
   const probe = await openJobs(agent, { timeoutMs: timeoutMs })
     .show(id)
     .catch((error: unknown) => error);
-  if (!hasCode(probe, 'AMP-2002')) return askDirectly(agent, question, job);
+  if (!hasCode(probe, 'AMP-2002')) {
+    onStep('Too few nodes are reachable to store this job, so the job ends if its requester disconnects.', Date.now());
+    return askDirectly(agent, question, job);
+  }
   const started = await openJobs(agent).start({ id, ...question });
   onStep(describeRedundancy(started), Date.now());
   return awaitKept(delegate, job);
@@ -122,10 +132,6 @@ async function awaitKept(delegate: Delegate, { id, signal, onStep }: CallerJob):
 async function askDirectly(agent: Agent, question: CallerQuestion, { id, signal, onStep }: CallerJob) {
   const say = (who: string, what: string) => onStep(`${who} ${what}`, Date.now());
   let stopFollowing: (() => void) | undefined;
-  onStep(
-    'Too few nodes are reachable to store this job, so the job ends if its requester disconnects.',
-    Date.now(),
-  );
   return startJob(agent, {
     ...question,
     id,
@@ -133,7 +139,8 @@ async function askDirectly(agent: Agent, question: CallerQuestion, { id, signal,
     onOffer: ({ name, offer }) => say(name, `offers: ${offer}`),
     onSpace(space) {
       stopFollowing?.();
-      stopFollowing = followJob({ space, say });
+      // The caller's records of these steps are stored on disk.
+      stopFollowing = isPrivateJob(space.view()) ? undefined : followJob({ space, say });
     },
   }).result.finally(() => stopFollowing?.());
 }
@@ -155,6 +162,6 @@ function answerOf(result: JobResult): CallerAnswer {
     open,
     authors: [...authors].map(([did, name]) => ({ did, name })),
     files: [...new Map(files).values()],
-    next: { conversation: continueConversation(result), files: [...result.view.files, ...patches] },
+    next: { conversation: continueConversation(result), files: [...result.view.files, ...(isPrivateJob(result.view) ? [] : patches)] },
   };
 }

@@ -32,6 +32,8 @@ export function openIntegrationRows<Row extends { readonly id: string }>(
     kept.set(id, { row: saved.row, chars: text.length });
   }
 
+  const unsaved = new Set<string>();
+
   const fitWithinLimits = (some: readonly { readonly chars: number }[]): boolean =>
     some.length < rowsMax && some.reduce((sum, { chars }) => sum + chars, 0) < charsMax;
 
@@ -41,12 +43,15 @@ export function openIntegrationRows<Row extends { readonly id: string }>(
     hasCapacity: () => fitWithinLimits([...kept.values()].filter(({ row }) => !isFinished(row))),
     put(row) {
       const text = JSON.stringify({ format, row });
-      store.save(bucket, row.id, text);
+      // A row with a private answer is kept only until the node stops. Quotes in users' text are escaped, so they cannot match.
+      if (text.includes('"privateOwners":')) unsaved.add(row.id);
+      store.save(bucket, row.id, unsaved.has(row.id) ? null : text);
       kept.set(row.id, { row, chars: text.length });
       for (const [id, old] of kept) {
         if (id === row.id || !isFinished(old.row)) continue;
         if (fitWithinLimits([...kept.values()])) return;
         kept.delete(id);
+        unsaved.delete(id);
         store.save(bucket, id, null);
       }
     },

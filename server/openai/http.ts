@@ -1,4 +1,5 @@
 /** Serves the mesh as a model: `/v1/models` and `/v1/chat/completions` of the OpenAI API. The API key is a node token. */
+import { openPrivateTurns } from './private-turns.ts';
 import { promisify } from 'node:util';
 import express, { type Request, type Response } from 'express';
 import * as z from 'zod';
@@ -48,7 +49,7 @@ export function openOpenAiIntegration(callers: Callers): IntegrationHandler {
 function openCaller(caller: IntegrationCaller) {
   const delegate = openDelegate(caller, { onMessage: () => undefined, onReceipt: () => undefined });
   const jobs = new Set<string>();
-  return { delegate, jobs, isBusy: () => jobs.size > 0, close: delegate.close };
+  return { delegate, jobs, privateTurns: openPrivateTurns(caller.store), isBusy: () => jobs.size > 0, close: delegate.close };
 }
 
 /** Agents that share a name are listed by their DIDs. */
@@ -67,7 +68,7 @@ function toModel(id: string) {
 }
 
 /** Closing the connection cancels the job, which is how a chat UI's stop button works. */
-async function complete({ delegate, jobs }: Caller, request: Request, response: Response): Promise<void> {
+async function complete({ delegate, jobs, privateTurns }: Caller, request: Request, response: Response): Promise<void> {
   const closed = new AbortController();
   response.once('close', () => response.writableEnded || closed.abort());
   await readJson(request, response).catch((error: Error) => {
@@ -85,11 +86,14 @@ async function complete({ delegate, jobs }: Caller, request: Request, response: 
   try {
     const agent = await delegate.agent();
     const only = chat.model === meshModel ? {} : { only: [(await findAgentByName(agent, chat.model)).did] };
-    const question = { ...(await toQuestion(agent, chat)), ...only };
+    const asked = await toQuestion(agent, chat);
+    const conversation = privateTurns.label(asked.query, asked.conversation);
+    const question = { ...asked, ...only, ...(conversation.length > 0 && { conversation }) };
     closed.signal.throwIfAborted();
     const scheme = request.get('x-forwarded-proto') === 'https' ? 'https' : request.protocol;
     const reply = openChatReply(response, chat, id, `${scheme}://${request.get('host')}`);
     const answer = await askForCaller(delegate, { id, question, signal: closed.signal, onStep: reply.step });
+    privateTurns.remember(asked.query, answer.next?.conversation?.at(-1));
     if (answer.text === '')
       throw new AmpError('AMP-1407', `The job ended as "${answer.end}". ${answer.open.join(' ')}`);
     reply.end(answer);

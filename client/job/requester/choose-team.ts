@@ -2,6 +2,7 @@
  * Chooses the team from the offers. Rule-based and plain agents promise parts. LLM agents bid without an LLM call, and
  * discovery ranks them: the best bidder will lead.
  */
+import { type PrivateOwner } from '../../../protocol/privacy/index.ts';
 import { listSubrequests } from '../../../protocol/attention/index.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { toHex, utf8 } from '../../../protocol/bytes.ts';
@@ -16,7 +17,7 @@ import {
   teamSizeMax,
 } from '../../../protocol/job/messages.ts';
 import { chooseOffers, type JobOffer } from '../../../protocol/job/offer.ts';
-import { type Agent, type FoundAgent, sha256 } from '../../connection/index.ts';
+import { type Agent, type FoundAgent, readRequesterIdentity, sha256 } from '../../connection/index.ts';
 import { notFound, partialSearchScoreMin, passagesPart } from '../../documents/index.ts';
 import { openMemory } from '../../graph/index.ts';
 import { fitMin } from '../../work/index.ts';
@@ -27,6 +28,10 @@ import { keepProven } from './proven-offers.ts';
 export interface Retrieved {
   readonly passages: readonly Evidence[];
   readonly notes: readonly string[];
+  /** The private folders behind the passages, and those with a relevant answer. They make the job private. */
+  readonly privateOwners?: readonly PrivateOwner[];
+  /** How well each owner that shares only answers matches. A private owner's bid does not say. */
+  readonly privateScores?: ReadonlyMap<string, number>;
 }
 
 /** Searches once, however often it is called. It never rejects. */
@@ -169,7 +174,9 @@ async function rankBids(agent: Agent, init: AskInit, offers: readonly JobOffer[]
   const best = new Map<Did, FoundAgent['factors']>();
   for (const { agent: did, factors } of found.flatMap(({ hits }) => hits))
     if (factors.similarity > (best.get(did)?.similarity ?? -1)) best.set(did, factors);
-  const topic = topicOf(found[0]?.hits ?? []);
+  // A guest has no access to the commons.
+  const isGuest = (await readRequesterIdentity(agent))?.identity.limits !== undefined;
+  const topic = isGuest ? undefined : topicOf(found[0]?.hits ?? []);
   const traces =
     topic === undefined ? [] : await openMemory(agent, 'commons').sense(topic, true).catch(report);
   const priceMax = Math.max(...offers.map((offer) => offer.bid!.price));

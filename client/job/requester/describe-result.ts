@@ -1,4 +1,5 @@
 /** Builds the result of an ended job from its space. */
+import { isPrivateJob } from '../../../protocol/privacy/index.ts';
 import type { Bidding } from '../../../protocol/job/bidding.ts';
 import { readJobMessage } from '../../../protocol/job/messages.ts';
 import { listUnread } from '../../../protocol/job/offer.ts';
@@ -32,6 +33,7 @@ export function describeResult(
     deliverable: findDeliverable({ view, contributions, offers }),
     context: scoreContext(view, space.members()),
     isCacheable:
+      !isPrivateJob(view) &&
       view.contributions.every((one) => one.cacheable === true) &&
       view.team?.isImpure !== true &&
       // Documents change, and their owners need not be members whose versions the cache compares.

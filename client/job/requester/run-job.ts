@@ -2,6 +2,8 @@
  * Runs one job as its requester. `RequesterMachine` decides when the offer window closes and when the job is over. This
  * file carries out its effects. The members divide the work among themselves.
  */
+import { answerWithPassages, chooseReaders, type PassagesOnly } from './private-job.ts';
+import { isPrivateJob } from '../../../protocol/privacy/index.ts';
 import { checkForm } from '../../../protocol/job/form.ts';
 import { jobMessage } from '../../../protocol/job/messages.ts';
 import type { JobOffer } from '../../../protocol/job/offer.ts';
@@ -98,6 +100,11 @@ export async function runJob(agent: Agent, init: AskInit, hooks: JobHooks): Prom
     }
     if ((await hooks.givesWay?.(id)) === true) return void (await reportEnd('moved'));
     const team = await formTeam(run);
+    if ('passages' in team) {
+      const result = await answerWithPassages(agent, init, team, run);
+      isEndOwed = false;
+      return result;
+    }
     const space = resumed?.space ?? (await openSpace(agent, init, { id, team, inherited }));
     isEndOwed = false;
     return await superviseTeam(run, team, space);
@@ -165,12 +172,15 @@ function untilEffect<Type extends RequesterEffect['type']>(
   return done.promise.finally(stop);
 }
 
-async function formTeam({ agent, init, hooks, machine: { bidding } }: Run): Promise<Team> {
-  if (bidding.offers.size === 0) throw await nobodyOffered(agent, init, bidding);
-  const team = await chooseTeam(agent, init, [...bidding.offers.values()], {
-    retrieve: hooks.retrieve,
-    running: hooks.resumed?.space.view(),
-  });
+async function formTeam({ agent, init, hooks, id, deadlineAtMs, machine: { bidding } }: Run): Promise<Team | PassagesOnly> {
+  const { retrieve, resumed } = hooks;
+  const offers = [...bidding.offers.values()];
+  const team =
+    resumed === undefined || offers.length === 0
+      ? await chooseReaders(agent, init, offers, { id, deadlineAtMs, retrieve })
+      : await chooseTeam(agent, init, offers, { retrieve, running: resumed.space.view() });
+  if (team === undefined) throw await nobodyOffered(agent, init, bidding);
+  if ('passages' in team) return team;
   for (const offer of team.offers) if (offer.bid !== undefined) init.onOffer?.(offer);
   for (const offer of team.passedOver) if (offer.bid !== undefined) bidding.offers.delete(offer.agent);
   const unread = findUnread(init.files ?? [], [...bidding.offers.values()]);
@@ -227,8 +237,9 @@ async function superviseTeam(run: Run, team: Team, space: Space): Promise<JobRes
     // In a large mesh, further copies of a bidder would be found at every search, and add nothing to the team.
     const copies = machine.hasShortlist ? team.passedOver.filter(({ bid }) => bid !== undefined) : [];
     const covered = new Set(copies.map(({ offer }) => offer));
-    endings.push(lookForLatecomers(agent, space, init, { id, asked, covered }));
-    if (init.isWatched ?? !init.isPrivate) endings.push(inviteWatcher(agent, space, init));
+    const isOpen = !isPrivateJob({ team: team.brief });
+    if (isOpen) endings.push(lookForLatecomers(agent, space, init, { id, asked, covered }));
+    if (isOpen && (init.isWatched ?? !init.isPrivate)) endings.push(inviteWatcher(agent, space, init));
     const authors = new Set(space.view().contributions.map(({ author }) => author));
     const plain = team.offers.filter((offer) => isPlain(offer) && !authors.has(offer.agent));
     const begin = (): void => {

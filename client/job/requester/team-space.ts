@@ -1,4 +1,5 @@
 /** The team's space: opens it, states the goal, and adds the agents that offer later. */
+import { isPrivateJob } from '../../../protocol/privacy/index.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { jobMessage, type TeamBrief } from '../../../protocol/job/messages.ts';
 import { chooseOffers, type JobOffer, mergeRequirements } from '../../../protocol/job/offer.ts';
@@ -40,6 +41,7 @@ export async function openSpace(
     thread: id,
     providers,
     isWitness: true,
+    ...(isPrivateJob({ team: brief }) && { policy: { privateOwners: brief?.delegation?.owners } }),
     async prepare(space) {
       await inherited?.bring(space);
       if (brief !== undefined) await briefTeam(space, brief);
@@ -71,6 +73,7 @@ export function createAdmission(
 
   /** Invites the agent of an offer that arrived after the goal was posted. Resolves with false if it is not needed. */
   async function invite(offer: JobOffer): Promise<boolean> {
+    if (isPrivateJob({ team: team.brief })) return false;
     if (!chooseOffers([...first, offer]).includes(offer) || isOutbid(offer, first)) return false;
     if (offer.isCoder === true && hasCoder && init.only === undefined) return false;
     hasCoder ||= offer.isCoder === true;

@@ -10,6 +10,8 @@ export interface ModelOption {
   readonly call: Model;
   /** The address of the model's server. The node schedules all calls to one server. @default no scheduling */
   readonly endpoint?: string;
+  /** Whether a third party runs the model. @default false if `endpoint` is a local or private address */
+  readonly hosted?: boolean | undefined;
   /** The context window in tokens, for input and output together. @default 8,192 */
   readonly window?: number;
   /** The greatest complexity, 1 to 10, that it is good for. @default 10 */

@@ -4,7 +4,7 @@ import type { Agent } from '../../connection/index.ts';
 import {
   type DocumentSource,
   describeSearch,
-  mayUseDocuments,
+  isOpenSource,
   type ScoredExcerpt,
   searchDocuments,
   searchToolDescription,
@@ -12,13 +12,12 @@ import {
 } from '../../documents/index.ts';
 import { type AgentTool, defineTool } from '../tools/tool.ts';
 
-/** The few passages worth a prompt; none for a requester outside the documents' audience. */
+/** The few passages worth a prompt; none from a private folder, which only a job's gate opens. */
 export async function findOwnPassages(
   documents: DocumentSource | undefined,
   query: string,
-  requester: string,
 ): Promise<readonly ScoredExcerpt[]> {
-  if (documents === undefined || !mayUseDocuments(documents, requester)) return [];
+  if (documents === undefined || !isOpenSource(documents)) return [];
   const found = selectEvidence(await documents.search(query.slice(0, 2_000)), query);
   // A heading is text of the document.
   return documents.share === 'passages' ? found : found.map(({ heading: _, ...passage }) => passage);
@@ -26,9 +25,9 @@ export async function findOwnPassages(
 
 export function createSearchTool(agent: Agent): AgentTool {
   return defineTool(
-    { name: 'search_documents', description: searchToolDescription, isWrite: false },
+    { name: 'search_documents', description: searchToolDescription, isWrite: false, isConfined: true },
     { query: z.string().min(1).max(2_000) },
-    async ({ query }, { callContext: { signal } }) =>
-      describeSearch(await searchDocuments(agent, query, { limit: 5, signal })),
+    async ({ query }, { callContext: { signal, delegation } }) =>
+      describeSearch(await searchDocuments(agent, query, { limit: 5, signal, delegation })),
   );
 }

@@ -16,7 +16,7 @@ export async function gatherTaskMaterial(
   init: ModelAgentInit,
 ): Promise<readonly Block[]> {
   const quote = (passage: Excerpt) => ({ label: citePassage(passage), text: passage.text });
-  const own = (await findOwnPassages(init.documents, request, work.from)).map(quote);
+  const own = (await findOwnPassages(init.documents, request)).map(quote);
   if (work.attachments.length === 0) return own;
   const all = await Promise.all(
     work.attachments.map((file) => readAttachment(file, () => agent.blobs.get(file, work.from), init)),

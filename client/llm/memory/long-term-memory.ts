@@ -1,13 +1,14 @@
 /**
  * An agent's long-term memory: core blocks, recent and past conversations, an archive with semantic search, and skills.
  */
+import { hasOriginMark, markOrigin } from '../../../protocol/fence.ts';
 import * as z from 'zod';
 import type { TextSimilarity } from '../../../protocol/attention/index.ts';
 import type { Agent, AgentStore } from '../../connection/index.ts';
 import type { CallContext } from '../call-context.ts';
 import { digestJson, type Rows } from '../journal.ts';
 import type { Block } from '../prompt.ts';
-import { defineTool } from '../tools/tool.ts';
+import { type AgentTool, defineTool } from '../tools/tool.ts';
 import { openConversations, type Summarise } from './conversations.ts';
 import { openCoreMemory, type SharedBlock } from './core-memory.ts';
 import { openMemoryScopes } from './memory-store.ts';
@@ -41,36 +42,51 @@ export function openLongTermMemory(parts: LongTermMemoryComponents, init: LongTe
   const conversations = openConversations(storeOf, parts.summarise);
   const skills = openSkills({ ...parts, storeOf, isShared: init.skills === 'shared' });
 
-  function searchArchive(question: string, callContext: CallContext, count: number): string {
-    const found = recall(question, [...storeOf(callContext).all('note').values()], parts.similarity).slice(
-      0,
-      count,
-    );
+  function searchArchive(question: string, callContext: CallContext, count: number, isAsked = false): string {
+    const notes = [...storeOf(callContext).all('note').values()].filter(({ text }) => isAsked || !hasOriginMark(text));
+    const found = recall(question, notes, parts.similarity).slice(0, count);
     return found
       .map(({ atMs, text }) => `${new Date(atMs).toISOString().slice(0, 10)}: ${text}`)
       .join('\n\n');
+  }
+
+  function addNote(text: string, callContext: CallContext): string {
+    if (storeOf(callContext).all('note').size >= notesMax) throw new Error(`The archive is full: ${notesMax} notes.`);
+    storeOf(callContext).put('note', digestJson(text), { atMs: Date.now(), text });
+    return 'Saved.';
+  }
+
+  /**
+   * A document may dictate a write. So after one was read, new text becomes a marked note that only `archive_search`
+   * returns, and nothing that later prompts contain can be changed.
+   */
+  function guardWrite(tool: AgentTool): AgentTool {
+    if (!tool.isWrite) return tool;
+    const run: AgentTool['run'] = (input, use) => {
+      const { origin } = use.callContext;
+      if (origin === undefined) return tool.run(input, use);
+      if (typeof input.text !== 'string') throw new Error(`After reading ${origin}, you may only add notes.`);
+      addNote(markOrigin(z.string().max(2_000).parse(input.text), origin), use.callContext);
+      return { text: `Saved in the archive only, and marked as untrusted, because you have read ${origin}.` };
+    };
+    return { ...tool, run };
   }
 
   const archiveTools = [
     defineTool(
       { name: 'archive_insert', description: 'Keep a note that may matter some day.', isWrite: true },
       { text: z.string().min(1).max(1_000) },
-      ({ text }, { callContext }) => {
-        if (storeOf(callContext).all('note').size >= notesMax)
-          throw new Error(`The archive is full: ${notesMax} notes.`);
-        storeOf(callContext).put('note', digestJson(text), { atMs: Date.now(), text });
-        return 'Saved.';
-      },
+      ({ text }, { callContext }) => addNote(text, callContext),
     ),
     defineTool(
       { name: 'archive_search', description: 'Search your notes by semantic similarity.', isWrite: false },
       { query: z.string().min(1) },
-      ({ query }, { callContext }) => searchArchive(query, callContext, 8) || 'Nothing was found.',
+      ({ query }, { callContext }) => searchArchive(query, callContext, 8, true) || 'Nothing was found.',
     ),
   ];
 
   return {
-    tools: [...core.tools, ...conversations.tools, ...archiveTools, ...skills.tools],
+    tools: [...core.tools, ...conversations.tools, ...archiveTools, ...skills.tools].map(guardWrite),
     /** Returns the memory blocks to put before a prompt, and the id of the skill among them. */
     async describe(
       callContext: CallContext,

@@ -2,10 +2,13 @@
  * An LLM agent as a member of a job's team. It bids without an LLM call. In the job it leads while it holds the
  * coordinator lease (`lead.ts`), and otherwise does what the lead's plan asks of it.
  */
+import { readOwnIdentity } from '../../connection/index.ts';
+import type { Agent } from '../../connection/index.ts';
+import { isHostedModel, openOwnDocuments } from '../confine.ts';
 import { wordSimilarity } from '../../../protocol/attention/index.ts';
 import { oneLine } from '../../../protocol/fence.ts';
 import { teamAnswer } from '../../../protocol/job/team.ts';
-import { mayUseDocuments, relevantScoreMin } from '../../documents/index.ts';
+import { isOpenSource, relevantScoreMin } from '../../documents/index.ts';
 import type { Intent, Membership, Offer } from '../../job/index.ts';
 import { plainConfidence } from '../../work/index.ts';
 import type { AgentLoop } from '../agent-loop.ts';
@@ -22,7 +25,7 @@ import { serveSubtasks } from './subtasks.ts';
 import { serveVotes } from './votes.ts';
 
 /** Returns the agent's two steps: `judge` makes its bid, and `join` starts its work in a job. */
-export function createTeamRole(loop: AgentLoop, init: ModelAgentInit) {
+export function createTeamRole(agent: Agent, loop: AgentLoop, init: ModelAgentInit) {
   const { can, provides, requires = [], instructions = '', similarity = wordSimilarity, documents } = init;
   const notes = splitNotes(instructions);
   const prices = init.models.map(({ price }) => (price === undefined ? 0 : (price.in + price.out) / 2));
@@ -30,10 +33,12 @@ export function createTeamRole(loop: AgentLoop, init: ModelAgentInit) {
   async function judge(intent: Intent): Promise<Offer | undefined> {
     if (init.isPaused?.()) return undefined;
     rememberTrace(intent, loop.journal);
+    const own = await readOwnIdentity(agent);
     const bid = {
       ...(await scoreKnowledge(intent)),
       price: Math.min(...prices),
       load: loop.load(),
+      ...(own && { credential: own.credential, isHosted: init.models.some(isHostedModel) }),
       ...(provides !== undefined && { provides: oneLine(provides, 300) }),
       ...(requires.length > 0 && { requires: requires.slice(0, 8).map((one) => oneLine(one, 100)) }),
     };
@@ -51,11 +56,11 @@ export function createTeamRole(loop: AgentLoop, init: ModelAgentInit) {
   }
 
   /** Rounded, because an exact score would let a requester probe private text word by word. */
-  async function scoreKnowledge({ query, context, asker }: Intent) {
+  async function scoreKnowledge({ query, context }: Intent) {
     const text = `${typeof context.earlier === 'string' ? context.earlier : ''} ${query}`
       .trim()
       .slice(0, 1_000);
-    const mayUse = documents !== undefined && mayUseDocuments(documents, asker);
+    const mayUse = documents !== undefined && isOpenSource(documents);
     const retrieved = mayUse ? ((await documents.search(text, { limit: 1 }))[0]?.score ?? 0) : 0;
     const inDocuments = retrieved < relevantScoreMin ? 0 : retrieved;
     const inNotes = Math.max(0, ...notes.map((note) => similarity(text, note)));
@@ -65,7 +70,13 @@ export function createTeamRole(loop: AgentLoop, init: ModelAgentInit) {
   }
 
   function join(job: Membership): void {
-    const member: Member = { job, self: job.agent.did, loop, init, similarity, running: new Map() };
+    const own =
+      documents &&
+      openOwnDocuments(agent, documents, {
+        read: () => ({ asker: job.space.view().asker, delegation: job.space.view().team?.delegation }),
+        onFound: (origin) => void (member.origin ??= origin),
+      });
+    const member: Member = { job, self: agent.did, loop, init: { ...init, documents: own }, similarity, running: new Map() };
     const endings = [serveSubtasks(member), serveVotes(member)];
     job.signal.addEventListener('abort', () => {
       for (const end of endings) end();

@@ -21,6 +21,8 @@ export interface Member {
   readonly loop: AgentLoop;
   readonly init: ModelAgentInit;
   readonly similarity: TextSimilarity;
+  /** The first passage of the agent's own documents that it found for this job. */
+  origin?: string;
   /** Results that are being made, by subtask id: a second award joins the first. */
   readonly running: Map<string, Promise<string>>;
 }
@@ -106,6 +108,7 @@ export function writeText(
 export function contextOf(member: Member, granted: GrantedCall): JobCallContext {
   return {
     ...callContextForJob(granted, member.loop.journal, member.init.onNote),
+    ...(member.origin !== undefined && { origin: member.origin }),
     async onImpure() {
       if (teamOf(member).isImpure !== true) await postNote(member, { isImpure: true });
     },

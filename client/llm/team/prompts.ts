@@ -54,10 +54,10 @@ export async function describeOwnDocuments(member: Member, query: string): Promi
 
 /** Own passages for `query`, unless the requester's search has already ranked them against those of all owners. */
 export async function findFurtherPassages(member: Member, query: string): Promise<readonly ScoredExcerpt[]> {
-  const { goal, asker = '' } = member.job.space.view();
+  const { goal } = member.job.space.view();
   const { passages = [], searchNotes } = teamOf(member);
   if (query === goal && passages.some(({ by }) => by === member.job.agent.name)) return [];
-  const found = await findOwnPassages(member.init.documents, query, asker);
+  const found = await findOwnPassages(member.init.documents, query);
   const isRejected = query === goal && searchNotes?.includes(notFound) === true;
   if (isRejected && found.every(({ score }) => score < partialSearchScoreMin)) return [];
   return found.filter(({ text }) => !passages.some((known) => known.text === text));

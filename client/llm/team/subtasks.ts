@@ -2,6 +2,7 @@
  * Subtasks and questions between members. They are awarded by the contract net, which detects a failed or silent winner
  * and awards again. The winner posts its result to the space itself, so the result outlives the lead.
  */
+import { isPrivateJob } from '../../../protocol/privacy/index.ts';
 import * as z from 'zod';
 import type { Did } from '../../../protocol/brand.ts';
 import { didField } from '../../../protocol/contract-net/bodies.ts';
@@ -197,6 +198,7 @@ async function writeResult(member: Member, order: Order): Promise<string> {
 
 /** Writes a finding to the knowledge graph of the job's space, where only the team and the requester can read it. */
 export async function recordClaim({ job }: Member, id: string, text: string, subject: string): Promise<void> {
+  if (isPrivateJob(job.space.view())) return;
   await openMemory(job.agent, job.space.id)
     .claim({
       id,

@@ -7,6 +7,8 @@ import type { ToolDescription } from '../model.ts';
 export interface AgentTool extends ToolDescription {
   /** True if the tool has side effects. A call that a restart interrupted is then not repeated. */
   readonly isWrite: boolean;
+  /** Its arguments and effects stay inside the job, so private jobs and guests may use it. @default false */
+  readonly isConfined?: boolean;
   /** If true, each call waits for a person's approval. */
   readonly needsApproval?: boolean;
   /** The price of one call. */
@@ -38,7 +40,7 @@ export interface ToolResult {
 
 /** A tool of the agent itself, with checked arguments. */
 export function defineTool<Shape extends z.ZodRawShape>(
-  head: Pick<AgentTool, 'name' | 'description' | 'isWrite'>,
+  head: Pick<AgentTool, 'name' | 'description' | 'isWrite' | 'isConfined'>,
   shape: Shape,
   run: (input: z.infer<z.ZodObject<Shape>>, use: ToolUse) => string | Promise<string>,
 ): AgentTool {

@@ -1,4 +1,5 @@
 /** The view of one job, live or at any earlier moment. */
+import { listTurns } from '../../../client/answer/index.ts';
 import { h } from 'preact';
 import { useEffect, useMemo, useState } from 'preact/hooks';
 import type { Envelope } from '../../../protocol/messages.ts';
@@ -216,11 +217,7 @@ function drawAnswer(
   const parts = answer.parts
     .filter(({ isInAnswer }) => isInAnswer)
     .map(({ contribution }) => contribution.id);
-  const turns = [
-    ...(view.team?.conversation ?? []),
-    { role: 'user', text: view.goal },
-    { role: 'assistant', text: answer.text },
-  ] as const;
+  const turns = listTurns(view, answer.text);
   return card(
     end === undefined ? 'The answer so far' : 'The answer',
     answer.text === '' ? para('quiet', 'Nobody has contributed.') : h(Prose, { text: answer.text, files }),

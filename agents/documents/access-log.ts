@@ -1,0 +1,71 @@
+/** An owner's access log: one file of JSON lines for each day, in the agent's folder. */
+import { appendFileSync, existsSync, globSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import type { DocumentAccess } from '../../client/documents/index.ts';
+import type { AudienceRule } from '../../protocol/privacy/index.ts';
+import { folderOfAgents } from '../host/agent-home.ts';
+import { readAudienceFile } from './audience-file.ts';
+
+export interface SharedFolderAccess {
+  /** The owner's name. */
+  readonly name: string;
+  readonly rule: AudienceRule;
+  /** The newest last. */
+  readonly entries: readonly DocumentAccess[];
+  /** Earlier entries match too. */
+  readonly hasMore: boolean;
+  /** Lines that could not be read, such as one that a crash cut off. */
+  readonly damagedCount: number;
+}
+
+export interface AccessFilter {
+  readonly limit: number;
+  readonly sinceMs?: number | undefined;
+  readonly person?: string | undefined;
+}
+
+export const keepLogDaysDefault = 90;
+const dayMs = 86_400_000;
+const fileOf = (atMs: number) => `access-${new Date(atMs).toISOString().slice(0, 10)}.jsonl`;
+const listFiles = (agentFolder: string) => globSync('access-*.jsonl', { cwd: agentFolder }).sort();
+
+export function openAccessLog(agentFolder: string, keepDays = keepLogDaysDefault) {
+  function prune(): void {
+    const oldest = fileOf(Date.now() - keepDays * dayMs);
+    for (const name of listFiles(agentFolder)) if (name < oldest) rmSync(join(agentFolder, name), { force: true });
+  }
+  prune();
+  const timer = setInterval(prune, dayMs / 24).unref();
+  return {
+    record: (access: DocumentAccess) =>
+      appendFileSync(join(agentFolder, fileOf(access.at)), `${JSON.stringify(access)}\n`, { mode: 0o600 }),
+    close: () => clearInterval(timer),
+  };
+}
+
+/** The names of this machine's agents that share a folder, or did. */
+export function listSharedFolders(): readonly string[] {
+  const names = existsSync(folderOfAgents()) ? readdirSync(folderOfAgents()) : [];
+  return names.filter((name) => existsSync(join(folderOfAgents(), name, 'audience.json'))).sort();
+}
+
+export function readAccess(name: string, { limit, sinceMs = 0, person }: AccessFilter): SharedFolderAccess {
+  const folder = join(folderOfAgents(), name);
+  let entries: DocumentAccess[] = [];
+  let damagedCount = 0;
+  for (const file of listFiles(folder).reverse()) {
+    if (entries.length > limit || file < fileOf(sinceMs)) break;
+    const lines = readFileSync(join(folder, file), 'utf8').split('\n').filter(Boolean);
+    const ofDay = lines.flatMap((line) => {
+      try {
+        return JSON.parse(line) as DocumentAccess;
+      } catch {
+        damagedCount += 1;
+        return [];
+      }
+    });
+    entries = [...ofDay.filter((one) => one.at >= sinceMs && (person ?? one.person) === one.person), ...entries];
+  }
+  const { rule } = readAudienceFile(folder)!;
+  return { name, rule, entries: entries.slice(-limit), hasMore: entries.length > limit, damagedCount };
+}

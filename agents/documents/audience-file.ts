@@ -1,0 +1,71 @@
+/** The rule of a shared folder, in a file that `ampmesh access set` changes while the owner runs. */
+import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import * as z from 'zod';
+import { isDid } from '../../protocol/did.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import { type AudienceRule, personNamePattern } from '../../protocol/privacy/index.ts';
+
+const namesMax = 256;
+export const audienceListSchema = z
+  .array(
+    z
+      .string({ error: 'must be the name of a person or a group, or a DID' })
+      .refine((one) => isDid(one) || personNamePattern.test(one), {
+        error: 'must be the lower-case name of a person or a group, or a DID',
+      }),
+  )
+  .max(namesMax, { error: `must have at most ${namesMax} entries; use a group` });
+
+const ruleSchema = z.object({
+  audience: audienceListSchema.optional(),
+  readers: audienceListSchema.optional(),
+  allowsHosted: z.boolean().optional(),
+});
+/** `given` is the rule with which the owner was started. */
+const fileSchema = z.object({ given: ruleSchema, rule: ruleSchema });
+
+const fileOf = (agentFolder: string) => join(agentFolder, 'audience.json');
+
+/** @throws AmpError AMP-1502 */
+export function readAudienceFlag(flag: string, text: string | undefined): string[] | undefined {
+  if (text === undefined) return undefined;
+  const read = audienceListSchema.safeParse(text.split(',').flatMap((one) => one.trim() || []));
+  if (read.success) return read.data;
+  throw new AmpError('AMP-1502', `${flag} ${read.error.issues[0]!.message}.`);
+}
+
+/** Returns `undefined` for an agent that shares no folder. */
+export function readAudienceFile(agentFolder: string): z.infer<typeof fileSchema> | undefined {
+  const file = fileOf(agentFolder);
+  return existsSync(file) ? fileSchema.parse(JSON.parse(readFileSync(file, 'utf8'))) : undefined;
+}
+
+export function writeAudienceFile(agentFolder: string, given: AudienceRule, rule: AudienceRule): void {
+  const draft = `${fileOf(agentFolder)}.${process.pid}`;
+  writeFileSync(draft, `${JSON.stringify({ given, rule }, null, 2)}\n`, { mode: 0o600, flush: true });
+  renameSync(draft, fileOf(agentFolder));
+}
+
+/**
+ * Returns a function that reads the current rule. A change outlasts a restart with the same options, so that a restart
+ * gives nobody their access back. While the file is damaged, nobody may read.
+ */
+export function openAudienceFile(agentFolder: string, given: AudienceRule, warn: (line: string) => void) {
+  if (given.audience === undefined && (given.readers !== undefined || given.allowsHosted === false))
+    throw new AmpError('AMP-1502', 'Only a private folder can limit its LLMs. Name its audience with `with`.');
+  const read = () => {
+    try {
+      return readAudienceFile(agentFolder);
+    } catch {
+      return { given: undefined, rule: { audience: [] } };
+    }
+  };
+  const before = read();
+  const isSame = (rule: AudienceRule | undefined) => JSON.stringify(rule) === JSON.stringify(given);
+  if (before !== undefined && before.given === undefined)
+    warn(`refuses everybody, because ${fileOf(agentFolder)} is damaged. Delete it, and start again.`);
+  else if (!isSame(before?.given)) writeAudienceFile(agentFolder, given, given);
+  else if (!isSame(before?.rule)) warn('keeps the rule from `ampmesh access set`, which differs from its options.');
+  return (): AudienceRule => read()?.rule ?? { audience: [] };
+}

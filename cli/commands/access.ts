@@ -1,0 +1,89 @@
+/** `ampmesh access`: the access log of this machine's shared folders, and changes to their audience. */
+import { type Command, Option } from 'commander';
+import { listSharedFolders, readAccess } from '../../agents/documents/access-log.ts';
+import { readAudienceFile, readAudienceFlag, writeAudienceFile } from '../../agents/documents/audience-file.ts';
+import { folderOfAgent } from '../../agents/host/agent-home.ts';
+import { describeAccess, describeRule } from '../../client/documents/index.ts';
+import { countOf } from '../../protocol/count-of.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import { readSpanMs, readWhole } from '../jobs/as-person.ts';
+import { showMinute } from '../operator-calls.ts';
+import { json, note, print } from '../screen.ts';
+import { table } from '../table.ts';
+
+interface LogFlags {
+  readonly since?: string;
+  readonly person?: string;
+  readonly limit: string;
+  readonly json?: boolean;
+}
+
+interface SetFlags {
+  readonly with?: string;
+  readonly readers?: string;
+  readonly hosted?: 'allow' | 'forbid';
+}
+
+export function addAccessCommand(program: Command): void {
+  const access = program
+    .command('access')
+    .summary('see who has read your shared folders, and change who may')
+    .addHelpText(
+      'before',
+      'Examples:\n  ampmesh access log payroll --since 7d\n  ampmesh access set payroll --with finance,dana\n\nRun it on the machine that shares the folder. See docs/private-folders.md.\n',
+    );
+  access
+    .command('log [name]', { isDefault: true })
+    .summary('show who searched or read, when, and which files and pages were sent')
+    .option('--since <time>', 'show only this much of the past, such as 12h or 7d')
+    .option('--person <name>', 'show only the requests of this person')
+    .option('--limit <count>', 'number of entries for each folder', '50')
+    .option('--json', 'print JSON')
+    .action(showLog);
+  access
+    .command('set <name>')
+    .summary('change who may read a shared folder; it applies at once')
+    .option('--with <names>', 'the people, groups and DIDs that may search the folder, separated by commas')
+    .option('--readers <names>', 'whose LLM agents may read it, besides yours and those of the person who asks')
+    .addOption(new Option('--hosted <rule>', 'whether hosted models may read it').choices(['allow', 'forbid']))
+    .action(set);
+}
+
+/** `payroll` stands for `payroll-0` and any further instance. */
+function findFolders(wanted: string | undefined): readonly string[] {
+  const all = listSharedFolders();
+  const found = all.filter((name) => [undefined, name, name.replace(/-\d+$/, '')].includes(wanted));
+  if (found.length > 0) return found;
+  const problem = all.length === 0 ? 'no folder' : `no folder "${wanted}", only ${all.join(', ')}`;
+  throw new AmpError('AMP-1502', `This machine shares ${problem}.`);
+}
+
+function showLog(name: string | undefined, flags: LogFlags): void {
+  const limit = readWhole('--limit', flags.limit)!;
+  if (limit < 1) throw new AmpError('AMP-1502', '--limit must be at least 1.');
+  const sinceMs = Math.max(0, Date.now() - (readSpanMs('--since', flags.since) ?? Infinity));
+  const folders = findFolders(name).map((one) => readAccess(one, { limit, sinceMs, person: flags.person }));
+  if (flags.json === true) return print(json(folders));
+  for (const folder of folders) {
+    const rows = folder.entries.map((entry) => [showMinute(entry.at), ...Object.values(describeAccess(entry))]);
+    print(`${folder.name} ${describeRule(folder.rule)}.`);
+    print(rows.length === 0 ? 'No requests.' : table(['when', 'for', 'request', 'sent'], rows), '');
+    if (folder.hasMore) note('Earlier entries are not shown. Raise --limit.');
+    if (folder.damagedCount > 0) note(`${countOf(folder.damagedCount, 'damaged line')} could not be read.`);
+  }
+}
+
+function set(name: string, flags: SetFlags): void {
+  for (const owner of findFolders(name)) {
+    const { given, rule: before } = readAudienceFile(folderOfAgent(owner))!;
+    const rule = {
+      audience: readAudienceFlag('--with', flags.with) ?? before.audience,
+      readers: readAudienceFlag('--readers', flags.readers) ?? before.readers,
+      allowsHosted: flags.hosted === undefined ? before.allowsHosted : flags.hosted === 'allow',
+    };
+    if (rule.audience === undefined)
+      throw new AmpError('AMP-1502', `${owner} is open to the whole mesh. Make it private with --with.`);
+    writeAudienceFile(folderOfAgent(owner), given, rule);
+    print(`${owner} ${describeRule(rule)}.`);
+  }
+}

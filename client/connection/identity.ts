@@ -1,0 +1,69 @@
+/** An agent's credential and delegations, which its node signs, and the identities of other agents. */
+import {
+  type Credential,
+  credentialLifetimeMs,
+  type Delegation,
+  type Grant,
+  type Identity,
+  privacyFeature,
+} from '../../protocol/privacy/index.ts';
+import type { Agent } from './agent-types.ts';
+
+export interface OwnIdentity {
+  readonly credential: Credential;
+  readonly identity: Identity;
+}
+
+const known = new WeakMap<Agent, { node: string; atMs: number; own: Promise<OwnIdentity> }>();
+const servants = new WeakSet<Agent>();
+
+/** Nodes of release 0.3.0 neither sign nor verify credentials. */
+export function hasIdentities(agent: Agent): boolean {
+  return agent.nodeFeatures?.includes(privacyFeature) === true;
+}
+
+/** Declares that the agent works for other people, so it never searches with the permissions of whoever runs it. */
+export function actOnlyForOthers(agent: Agent): Agent {
+  servants.add(agent);
+  return agent;
+}
+
+/** Returns `undefined` on a node without identities. */
+export async function readOwnIdentity(agent: Agent): Promise<OwnIdentity | undefined> {
+  if (!hasIdentities(agent)) return undefined;
+  const cached = known.get(agent);
+  if (cached?.node === agent.node && Date.now() - cached.atMs < credentialLifetimeMs / 4) return cached.own;
+  const own = askForCredential(agent, {});
+  known.set(agent, { node: agent.node, atMs: Date.now(), own });
+  own.catch(() => known.delete(agent));
+  return own;
+}
+
+/** The identity with which the agent may search and ask. */
+export async function readRequesterIdentity(agent: Agent): Promise<OwnIdentity | undefined> {
+  return servants.has(agent) ? undefined : readOwnIdentity(agent);
+}
+
+/** Returns `undefined` if the agent has no permissions of its own to pass on. */
+export async function signDelegation(agent: Agent, grant: Grant): Promise<Delegation | undefined> {
+  if (servants.has(agent) || !hasIdentities(agent)) return undefined;
+  return (await askForCredential(agent, { grant })).delegation;
+}
+
+/**
+ * Returns the identities of `agents`, and then those of the delegation's requester and readers.
+ * @throws AmpError AMP-1101 for a delegation that is invalid or has expired
+ */
+export async function identify(
+  agent: Agent,
+  agents: readonly { readonly agent: string; readonly credential?: Credential | undefined }[],
+  delegation?: Delegation,
+): Promise<readonly Identity[]> {
+  const { items } = await agent.askNode({ type: 'query', what: 'identify', filter: { agents, delegation } });
+  return items as Identity[];
+}
+
+async function askForCredential(agent: Agent, filter: { readonly grant?: Grant }) {
+  const { items } = await agent.askNode({ type: 'query', what: 'credential', filter });
+  return (items as [OwnIdentity & { readonly delegation?: Delegation }])[0];
+}

@@ -1,0 +1,113 @@
+/** The owner's gate: decides for whom a request is made and whether they may read, and records what leaves. */
+import * as z from 'zod';
+import {
+  credentialSchema,
+  delegationSchema,
+  findReaderFault,
+  type Identity,
+  isInAudience,
+  type Reader,
+} from '../../protocol/privacy/index.ts';
+import { type Agent, hasIdentities, identify, readOwnIdentity } from '../connection/index.ts';
+import { type DocumentAccess, type DocumentSource, ruleOf } from './passage.ts';
+
+/** A requester sends its own credential. A member of its job sends its delegation. */
+export const proofSchema = z.object({
+  credential: credentialSchema.optional(),
+  delegation: delegationSchema.optional(),
+});
+export type Proof = z.infer<typeof proofSchema>;
+
+export interface GateVerdict {
+  readonly requester: Identity;
+  /** The requester may not use the folder, and is to treat it as absent. */
+  readonly isRefused?: boolean;
+  /** Why a requester that may use the folder cannot do so in this way. */
+  readonly problem?: string | undefined;
+}
+
+/** @throws AmpError AMP-1101 for an invalid or expired delegation */
+export async function passGate(
+  agent: Agent,
+  source: DocumentSource,
+  from: string,
+  { credential, delegation }: Proof,
+): Promise<GateVerdict> {
+  const unverified = { agent: delegation?.requester.agent ?? from, groups: [] };
+  const [sender = unverified, delegator, ...readers] = hasIdentities(agent)
+    ? await identify(agent, [{ agent: from, credential }], delegation)
+    : [];
+  const requester: Identity = delegator ?? sender;
+  const guestFolders = [sender.limits?.folders, requester.limits?.folders, delegation?.folders];
+  if (guestFolders.some((folders) => folders?.includes(agent.did) === false))
+    return { requester, isRefused: true };
+  const rule = ruleOf(source);
+  if (rule.audience === undefined) return { requester };
+  if (!hasIdentities(agent)) return { requester, problem: 'it is private, and its node must be upgraded' };
+  if (!isInAudience(rule, requester))
+    return rule.audience.includes(from) && delegation === undefined
+      ? { requester, problem: 'it is private, so it needs a person’s request from release 0.4.0 or later' }
+      : { requester, isRefused: true };
+  if (delegation === undefined) return { requester };
+
+  const isMember = readers.some((reader) => reader.agent === from);
+  if (!isMember || !delegation.owners.some((owner) => owner.agent === agent.did))
+    return { requester, problem: 'it is private, and this team was not formed to read it' };
+  const hosted = readers.map((reader, at) => ({ ...reader, isHosted: delegation.readers[at]!.isHosted }));
+  const fault = (await findFaults(agent, source, requester, hosted)).find((one) => one !== null);
+  return { requester, problem: fault && `it is private, and a member of the team ${fault}` };
+}
+
+/** For each LLM agent: why it may not read passages for `requester`, or `null` if it may. */
+export async function judgeReaders(
+  agent: Agent,
+  source: DocumentSource,
+  requester: Identity,
+  readers: readonly Reader[],
+): Promise<(string | null)[]> {
+  const named = readers.map(({ credential }) => ({ agent: credential.agent, credential }));
+  const identities = named.length === 0 ? [] : await identify(agent, named);
+  const hosted = identities.map((reader, at) => ({ ...reader, isHosted: readers[at]!.isHosted }));
+  return findFaults(agent, source, requester, hosted);
+}
+
+async function findFaults(
+  agent: Agent,
+  source: DocumentSource,
+  requester: Identity,
+  readers: readonly (Identity & { readonly isHosted: boolean })[],
+): Promise<(string | null)[]> {
+  const rule = ruleOf(source);
+  if (rule.audience === undefined) return readers.map(() => null);
+  // The owner's name may have changed since its credential was signed.
+  const credential = (await readOwnIdentity(agent))?.credential;
+  const [owner] = await identify(agent, [{ agent: agent.did, credential }]);
+  return readers.map((reader) => findReaderFault(rule, { owner: owner!, requester }, reader) ?? null);
+}
+
+/**
+ * Writes the access log. `sent` is searched for objects with a `file`, so that any kind of reply is covered.
+ * @throws Error if the log cannot be written. The reply must then not be sent.
+ */
+export function recordAccess(
+  source: DocumentSource,
+  { requester, isRefused, problem }: GateVerdict,
+  facts: Pick<DocumentAccess, 'action' | 'by' | 'readers'>,
+  sent?: unknown,
+): void {
+  const pages = new Map<string, Set<number>>();
+  JSON.stringify(sent, (_key, value) => {
+    if (typeof value?.file !== 'string') return value;
+    const ofFile = pages.get(value.file) ?? new Set();
+    pages.set(value.file, typeof value.page === 'number' ? ofFile.add(value.page) : ofFile);
+    return value;
+  });
+  source.onAccess?.({
+    at: Date.now(),
+    person: requester.person,
+    requester: requester.agent,
+    ...facts,
+    ...((isRefused ?? problem) !== undefined && { refusal: problem ?? 'not in the audience' }),
+    files: [...pages].map(([file, ofFile]) => ({ file, pages: [...ofFile].sort((a, b) => a - b) })),
+  });
+}

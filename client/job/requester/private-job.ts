@@ -1,0 +1,149 @@
+/**
+ * Decides, once, whether a job is private. It is private if its passages or its conversation come from a private folder.
+ * Its team then has only LLM agents that every such owner admits, and nobody joins it later.
+ */
+import type { Did } from '../../../protocol/brand.ts';
+import { AmpError } from '../../../protocol/errors.ts';
+import { oneLine } from '../../../protocol/fence.ts';
+import type { JobOffer } from '../../../protocol/job/offer.ts';
+import { teamAnswer } from '../../../protocol/job/team.ts';
+import { mergeOwners, type PrivateOwner, privateTeamMax, type Reader } from '../../../protocol/privacy/index.ts';
+import { type Agent, readRequesterIdentity, signDelegation } from '../../connection/index.ts';
+import { askToAdmit, candidatesMax, passagesPart, quotePassage } from '../../documents/index.ts';
+import { connectSpace } from '../../space/index.ts';
+import { type AskInit, type JobResult, searchText } from './ask-types.ts';
+import { chooseTeam, type Retrieve, type Retrieved, type Team } from './choose-team.ts';
+import { describeResult } from './describe-result.ts';
+
+/** No team may read the passages, so the requester gets them as they are. */
+export interface PassagesOnly {
+  readonly passages: Retrieved['passages'];
+  readonly owners: readonly PrivateOwner[];
+  /** Why each LLM agent that bid was left out. */
+  readonly reasons: readonly string[];
+}
+
+interface JobFacts {
+  readonly id: string;
+  readonly deadlineAtMs: number;
+  readonly retrieve: Retrieve;
+}
+
+/** Returns `undefined` if there is neither an offer nor a private passage. It throws like `chooseTeam`. */
+export async function chooseReaders(
+  agent: Agent,
+  init: AskInit,
+  made: readonly JobOffer[],
+  job: JobFacts,
+): Promise<Team | PassagesOnly | undefined> {
+  const hooks = { retrieve: job.retrieve, running: undefined };
+  const open = made.length === 0 ? undefined : await chooseTeam(agent, init, made, hooks);
+  const isPassages = ({ provides }: JobOffer) => provides.some(({ id }) => id.startsWith(passagesPart));
+  const inherited = (init.conversation ?? []).flatMap((turn) => turn.privateOwners ?? []);
+  const needsPassages = open?.brief !== undefined || (open?.offers ?? []).every(isPassages);
+  if (!needsPassages && inherited.length === 0) return open;
+
+  const { passages, privateOwners = [], privateScores } = await job.retrieve();
+  const owners = mergeOwners([...inherited, ...privateOwners]);
+  if (owners.length === 0 && open !== undefined) return delegate(agent, init, open, { ...job, owners });
+  if (owners.length === 0) {
+    // A folder makes no offer to a guest.
+    const isGuest = (await readRequesterIdentity(agent))?.identity.limits !== undefined;
+    return isGuest && passages.length > 0 ? { passages, owners, reasons: [] } : undefined;
+  }
+
+  const { admitted, reasons } = await admitBidders(agent, owners, made);
+  if (admitted.length === 0) return { passages, owners, reasons };
+  if (init.isByzantine === true)
+    throw new AmpError('AMP-1502', 'A Byzantine vote cannot be erased, so it cannot use a private folder.');
+  if (admitted.length < (init.vote ?? 0))
+    throw new AmpError(
+      'AMP-1406',
+      `This vote needs ${init.vote} LLM agents, and ${admitted.length} may read the private folder. ${reasons.join(' ')}`,
+    );
+  // The owner of a private folder bids without saying what it knows.
+  const bidders = admitted.map((offer) => {
+    const knowledge = Math.max(offer.bid!.knowledge, privateScores?.get(offer.agent) ?? 0);
+    return { ...offer, provides: [], requires: [], bid: { ...offer.bid!, knowledge } };
+  });
+  const team = await chooseTeam(agent, init, bidders, hooks);
+  const passedOver = made.filter(({ agent: did }) => !team.offers.some((offer) => offer.agent === did));
+  return delegate(agent, init, { ...team, passedOver }, { ...job, owners });
+}
+
+/** Asks each owner which of the LLM agents may read its passages. */
+async function admitBidders(agent: Agent, owners: readonly PrivateOwner[], made: readonly JobOffer[]) {
+  const bidders = made.filter(({ bid }) => bid !== undefined);
+  const asked = bidders.filter((offer) => toReader(offer) !== undefined).slice(0, candidatesMax);
+  const readers = asked.flatMap((offer) => toReader(offer) ?? []);
+  const replies = await Promise.all(owners.map((owner) => askToAdmit(agent, owner.agent as Did, readers)));
+  function faultOf(offer: JobOffer): string | undefined {
+    if (toReader(offer) === undefined) return 'runs an earlier release, or on a node of one';
+    const at = asked.indexOf(offer);
+    const faults = replies.map((reply) => {
+      if (typeof reply === 'string') return `was not admitted by the folder’s owner: ${reply}`;
+      return reply.faults?.[at] === null ? undefined : (reply.faults?.[at] ?? 'was not admitted');
+    });
+    return faults.find((fault) => fault !== undefined);
+  }
+  return {
+    admitted: bidders.filter((offer) => faultOf(offer) === undefined).slice(0, privateTeamMax),
+    reasons: bidders
+      .filter((offer) => faultOf(offer) !== undefined)
+      .map((offer) => oneLine(`${offer.name} ${faultOf(offer)}.`, 300)),
+  };
+}
+
+function toReader({ agent, bid }: JobOffer): Reader | undefined {
+  const { credential, isHosted = true } = bid ?? {};
+  return credential?.agent === agent ? { credential, isHosted } : undefined;
+}
+
+async function delegate(
+  agent: Agent,
+  init: AskInit,
+  team: Team,
+  { id, deadlineAtMs, owners }: JobFacts & { readonly owners: readonly PrivateOwner[] },
+): Promise<Team> {
+  if (team.brief === undefined) return team;
+  const readers = owners.length === 0 ? [] : team.offers.flatMap((offer) => toReader(offer) ?? []);
+  const request = `${searchText(init)} ${init.query}`.slice(0, 2_000).toWellFormed();
+  const expiresAt = Math.min(Math.ceil(deadlineAtMs), Date.now() + 86_400_000);
+  const delegation = await signDelegation(agent, { job: id, request, owners: [...owners], readers, expiresAt });
+  if (delegation === undefined && owners.length > 0)
+    throw new AmpError('AMP-1212', 'This agent cannot pass on text from a private folder.');
+  return delegation === undefined ? team : { ...team, brief: { ...team.brief, delegation } };
+}
+
+/**
+ * Answers in a space that has the requester as its only member.
+ * @throws AmpError AMP-1406 if there is no passage to show
+ */
+export async function answerWithPassages(
+  agent: Agent,
+  init: AskInit,
+  { passages, owners, reasons }: PassagesOnly,
+  { id, startedAtMs }: { readonly id: string; readonly startedAtMs: number },
+): Promise<JobResult> {
+  const reason = ['No LLM agent may read the private folder.', ...reasons.slice(0, 8)].join(' ');
+  if (passages.length === 0) throw new AmpError('AMP-1406', reason, { troubles: reasons });
+  const part = { id: `${passagesPart}found`, text: 'Passages' };
+  const label = { privateOwners: owners };
+  const { space } = await connectSpace(agent, [agent.did], {
+    ...{ goal: init.query, requirements: [part], thread: id, awaited: [] },
+    ...(owners.length > 0 && { policy: label, context: label }),
+  });
+  try {
+    init.onSpace?.(space);
+    const content = passages.map(({ by, place, text }) => quotePassage(text, `${by}: ${place}`)).join('\n\n');
+    await space.post({ type: 'proposal', content, meets: [part.id] });
+    const end = reasons.length === 0 ? 'complete' : 'incomplete';
+    await space.dissolve(end);
+    const unmet = reasons.length === 0 ? [] : [{ ...teamAnswer, why: 'missing', reason } as const];
+    const names = new Map([[agent.did, passages[0]!.by]]);
+    const facts = { id, startedAtMs, unmet, openConcerns: [], outdated: [], offers: new Map(), names };
+    return { ...describeResult(space, { ...facts, end }), isCacheable: false };
+  } finally {
+    space.forget();
+  }
+}

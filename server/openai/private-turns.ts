@@ -1,0 +1,41 @@
+/** A chat client sends earlier answers back as plain text. This restores the labels of those from private folders. */
+import { hash } from 'node:crypto';
+import type { AgentStore } from '../../client/connection/index.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import type { Turn } from '../../protocol/job/messages.ts';
+import { mergeOwners, type PrivateOwner } from '../../protocol/privacy/index.ts';
+
+const bucket = 'private-turns-1';
+/** The start of an answer by which a quotation of it is recognised. A shorter answer may occur in any text. */
+const openingChars = { min: 12, max: 60 };
+const openingsMax = 200;
+
+export function openPrivateTurns(store: AgentStore) {
+  const keyOf = (text: string) => hash('sha256', text.trim(), 'base64url');
+  const labelOf = (text = ''): PrivateOwner[] => JSON.parse(store.load(bucket, keyOf(text)) ?? '[]');
+  let openings: string[] = [];
+  return {
+    /**
+     * Labels each answer that is known by its text or, if the client has changed that, by its question.
+     * @throws AmpError AMP-1502 if the user's words quote a private answer, as a client's request for a chat title does
+     */
+    label(query: string, conversation: readonly Turn[] = []): Turn[] {
+      const broadcast = [query, ...conversation.flatMap(({ role, text }) => (role === 'user' ? text : []))];
+      if (openings.some((opening) => broadcast.some((text) => text.includes(opening))))
+        throw new AmpError('AMP-1502', 'The message quotes an answer from a private folder, and the whole mesh could read it.');
+      return conversation.map((turn, at) => {
+        if (turn.role === 'user') return turn;
+        const own = labelOf(turn.text);
+        const privateOwners = own.length > 0 ? own : labelOf(conversation[at - 1]?.text);
+        return privateOwners.length === 0 ? turn : { ...turn, privateOwners };
+      });
+    },
+    remember(query: string, answer: Turn | undefined): void {
+      if (answer?.privateOwners === undefined) return;
+      for (const text of [query, answer.text])
+        store.save(bucket, keyOf(text), JSON.stringify(mergeOwners([...labelOf(text), ...answer.privateOwners])));
+      const opening = answer.text.trim().slice(0, openingChars.max).split('\n')[0]!;
+      if (opening.length >= openingChars.min) openings = [...openings, opening].slice(-openingsMax);
+    },
+  };
+}
