@@ -28,11 +28,12 @@ function startRunner(node: RunningNode, { what, name, onProblem }: RunnerInit): 
   let running: Promise<void> | undefined;
 
   async function run(): Promise<void> {
-    const [{ actOnlyForOthers, connectAgent, createAgentKey }, { carryJobs }, { followJob }] = await Promise.all([
-      import('../client/connection/index.ts'),
-      import('../client/detached/index.ts'),
-      import('./job-timeline.ts'),
-    ]);
+    const [{ actOnlyForOthers, connectAgent, createAgentKey }, { carryJobs }, { followJob }] =
+      await Promise.all([
+        import('../client/connection/index.ts'),
+        import('../client/detached/index.ts'),
+        import('./job-timeline.ts'),
+      ]);
     const serve: typeof carryJobs =
       what === 'Jobs' ? carryJobs : (await import('../client/workflow/index.ts')).carryFlows;
     const by = (token: string) => [{ url: node.agentUrl, token }];
@@ -44,7 +45,8 @@ function startRunner(node: RunningNode, { what, name, onProblem }: RunnerInit): 
     });
     try {
       const worker = serve(runner, {
-        connect: (key) => connectAgent({ nodes: by(node.agentToken), name: 'asker', key }).then(actOnlyForOthers),
+        connect: (key) =>
+          connectAgent({ nodes: by(node.agentToken), name: 'asker', key }).then(actOnlyForOthers),
         narrate: followJob,
       });
       await Promise.race([worker.ended, stopped.promise]);

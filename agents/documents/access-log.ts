@@ -32,7 +32,8 @@ const listFiles = (agentFolder: string) => globSync('access-*.jsonl', { cwd: age
 export function openAccessLog(agentFolder: string, keepDays = keepLogDaysDefault) {
   function prune(): void {
     const oldest = fileOf(Date.now() - keepDays * dayMs);
-    for (const name of listFiles(agentFolder)) if (name < oldest) rmSync(join(agentFolder, name), { force: true });
+    for (const name of listFiles(agentFolder))
+      if (name < oldest) rmSync(join(agentFolder, name), { force: true });
   }
   prune();
   const timer = setInterval(prune, dayMs / 24).unref();
@@ -64,7 +65,10 @@ export function readAccess(name: string, { limit, sinceMs = 0, person }: AccessF
         return [];
       }
     });
-    entries = [...ofDay.filter((one) => one.at >= sinceMs && (person ?? one.person) === one.person), ...entries];
+    entries = [
+      ...ofDay.filter((one) => one.at >= sinceMs && (person ?? one.person) === one.person),
+      ...entries,
+    ];
   }
   const { rule } = readAudienceFile(folder)!;
   return { name, rule, entries: entries.slice(-limit), hasMore: entries.length > limit, damagedCount };

@@ -1,5 +1,5 @@
 /** Announces an owner and the summary of its documents as capability records, which travel by gossip and in the DHT. */
-import { epochTag, privacyGuarantee } from '../../protocol/privacy/index.ts';
+
 import type { Agent, AgentStore, CapabilityAnnouncement } from '../../client/connection/index.ts';
 import { writeVector } from '../../discovery/vector-annex.ts';
 import { openWordVectors } from '../../node/adapters/embedders/open-words.ts';
@@ -9,6 +9,7 @@ import {
   embedderFeature,
   noSummaryTag,
 } from '../../protocol/own-marks.ts';
+import { epochTag, privacyGuarantee } from '../../protocol/privacy/index.ts';
 import type { PassageIndex } from './passage-index.ts';
 import { sampleSize, summarise } from './summarise.ts';
 
@@ -34,14 +35,20 @@ export async function describeDocuments(
   { kind, epoch, space }: SummaryInit,
 ): Promise<readonly CapabilityAnnouncement[]> {
   const sample =
-    kind === 'none' || epoch !== undefined || (kind === 'vectors' && space === undefined) ? [] : index.sample(sampleSize);
+    kind === 'none' || epoch !== undefined || (kind === 'vectors' && space === undefined)
+      ? []
+      : index.sample(sampleSize);
   const words = space === undefined ? openWordVectors() : undefined;
   const topics = await summarise(
     sample
       .filter(({ vector }) => vector ?? words)
       .map(({ text, vector }) => ({ text, vector: words?.embed(text.slice(0, wordVectorChars)) ?? vector! })),
   );
-  const tags = [...documentsCapability.tags, ...(topics.length === 0 ? [noSummaryTag] : []), ...(epoch === undefined ? [] : [`${epochTag}${epoch}`])];
+  const tags = [
+    ...documentsCapability.tags,
+    ...(topics.length === 0 ? [noSummaryTag] : []),
+    ...(epoch === undefined ? [] : [`${epochTag}${epoch}`]),
+  ];
   return [
     {
       ...documentsCapability,

@@ -53,7 +53,10 @@ export function writeAudienceFile(agentFolder: string, given: AudienceRule, rule
  */
 export function openAudienceFile(agentFolder: string, given: AudienceRule, warn: (line: string) => void) {
   if (given.audience === undefined && (given.readers !== undefined || given.allowsHosted === false))
-    throw new AmpError('AMP-1502', 'Only a private folder can limit its LLMs. Name its audience with `with`.');
+    throw new AmpError(
+      'AMP-1502',
+      'Only a private folder can limit its LLMs. Name its audience with `with`.',
+    );
   const read = () => {
     try {
       return readAudienceFile(agentFolder);
@@ -66,6 +69,7 @@ export function openAudienceFile(agentFolder: string, given: AudienceRule, warn:
   if (before !== undefined && before.given === undefined)
     warn(`refuses everybody, because ${fileOf(agentFolder)} is damaged. Delete it, and start again.`);
   else if (!isSame(before?.given)) writeAudienceFile(agentFolder, given, given);
-  else if (!isSame(before?.rule)) warn('keeps the rule from `ampmesh access set`, which differs from its options.');
+  else if (!isSame(before?.rule))
+    warn('keeps the rule from `ampmesh access set`, which differs from its options.');
   return (): AudienceRule => read()?.rule ?? { audience: [] };
 }

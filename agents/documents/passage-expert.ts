@@ -24,10 +24,13 @@ export function createPassageExpert({ did, name }: Agent, source: DocumentSource
     async contribute({ view, mine }) {
       if (mine.length > 0) return [];
       const found = await find(view.goal);
-      recordAccess(source, { requester: { agent: view.asker ?? '', groups: [] } }, { action: 'answer', by: name }, found);
-      const quoted = found.map((passage) =>
-        quotePassage(passage.text, citePassage({ ...passage, name })),
+      recordAccess(
+        source,
+        { requester: { agent: view.asker ?? '', groups: [] } },
+        { action: 'answer', by: name },
+        found,
       );
+      const quoted = found.map((passage) => quotePassage(passage.text, citePassage({ ...passage, name })));
       return [
         { type: 'proposal', content: quoted.join('\n\n') || 'Nothing relevant was found.', meets: [part.id] },
       ];

@@ -1,6 +1,5 @@
 /** Makes an agent the owner of a folder: indexes it, announces its summary, and answers searches. */
-import { openAccessLog } from './access-log.ts';
-import { openAudienceFile } from './audience-file.ts';
+
 import { readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { reasonOf } from '../../client/connection/index.ts';
@@ -10,7 +9,9 @@ import { embedderChoice } from '../../node/node-init.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { embedderFeature } from '../../protocol/own-marks.ts';
 import type { AgentSeat } from '../host/agent-kind.ts';
+import { openAccessLog } from './access-log.ts';
 import { announceRecords, describeDocuments, type SummaryKind } from './announce-summary.ts';
+import { openAudienceFile } from './audience-file.ts';
 import { describeShare } from './describe-share.ts';
 import type { Converters } from './extract/extracted.ts';
 import { FolderIndex } from './folder-index.ts';
@@ -79,7 +80,11 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
     announceRecords(
       agent,
       store,
-      await describeDocuments(index, { kind: hasRead ? kind : 'none', epoch: isPrivate() ? audience.epoch() : undefined, space }),
+      await describeDocuments(index, {
+        kind: hasRead ? kind : 'none',
+        epoch: isPrivate() ? audience.epoch() : undefined,
+        space,
+      }),
     );
     if (!hasRead) return;
     note(`shares ${counts} (${space === undefined ? 'search by words' : `hybrid search, ${space}`})`);
@@ -93,7 +98,8 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
     stamps = index.stamps();
     if (!isPrivate() || [...before].every(([file, stamp]) => stamps.get(file) === stamp)) return;
     audience.raise();
-    for (const table of ['words', 'covers']) index.db.exec(`INSERT INTO ${table}(${table}) VALUES('optimize')`);
+    for (const table of ['words', 'covers'])
+      index.db.exec(`INSERT INTO ${table}(${table}) VALUES('optimize')`);
     index.db.exec('VACUUM; PRAGMA wal_checkpoint(TRUNCATE)');
   }
 

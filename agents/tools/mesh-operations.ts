@@ -157,7 +157,8 @@ export function createMeshTools(agent: Agent, names: readonly MeshOperationName[
       async (given, { callContext: { signal, origin } }) => {
         const { text } = given;
         const isMarked = name === 'add_memory' && origin !== undefined;
-        if (isMarked && typeof text !== 'string') throw new Error(`After reading ${origin}, you may not verify claims.`);
+        if (isMarked && typeof text !== 'string')
+          throw new Error(`After reading ${origin}, you may not verify claims.`);
         const input = isMarked ? { ...given, text: markOrigin(String(text), origin) } : given;
         return describe(await run(input, { agent, signal })).join('\n');
       },

@@ -1,11 +1,12 @@
 /** The fields of an agent's file. Each error completes the sentence that begins with the field's name. */
-import { audienceListSchema } from '../documents/audience-file.ts';
+
 import * as z from 'zod';
 import { readGpuMemory } from '../../node/llm-scheduler/model-settings.ts';
 import { didPattern } from '../../protocol/did.ts';
 import { parseDurationMs } from '../../protocol/duration.ts';
 import { callPriorities } from '../../protocol/model-slots.ts';
 import { suggest } from '../../protocol/suggest.ts';
+import { audienceListSchema } from '../documents/audience-file.ts';
 
 export const secretForm = /^(env|file):(.+)$/;
 export const agentNameForm = /^[\p{L}\p{N}][\p{L}\p{N} ._-]{0,55}$/u;
@@ -168,7 +169,9 @@ const knowledge = fields(
     folder: text('must be the path of a folder, such as ./contracts', 4_096),
     share: oneOf(['passages', 'answers']).default('passages'),
     with: listOf(personOrDid)
-      .refine((all) => all.length >= 1 && all.length <= 256, { error: 'must name 1 to 256 people, groups or DIDs' })
+      .refine((all) => all.length >= 1 && all.length <= 256, {
+        error: 'must name 1 to 256 people, groups or DIDs',
+      })
       .optional(),
     readers: listOf(personOrDid).optional(),
     hosted: z.boolean({ error: 'must be true or false' }).optional(),

@@ -1,6 +1,5 @@
 /** The kind of agent that a YAML file describes: one driven by an LLM. */
 
-import { privacyGuarantee } from '../../protocol/privacy/index.ts';
 import { hash } from 'node:crypto';
 import { existsSync, writeFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
@@ -12,6 +11,7 @@ import {
   serveModel,
 } from '../../client/llm/index.ts';
 import { createWordSimilarity } from '../../node/adapters/embedders/open-words.ts';
+import { privacyGuarantee } from '../../protocol/privacy/index.ts';
 import { announceRecords } from '../documents/announce-summary.ts';
 import { attachmentReader } from '../documents/attachment-reader.ts';
 import { checkConverters } from '../documents/extract/run-tool.ts';
@@ -64,7 +64,13 @@ export async function openModelKind(
   return {
     name,
     capabilities: [
-      { text: can, ...(file.examples && { examples: file.examples }), resources, version, guarantees: [privacyGuarantee] },
+      {
+        text: can,
+        ...(file.examples && { examples: file.examples }),
+        resources,
+        version,
+        guarantees: [privacyGuarantee],
+      },
       ...describeToolCapabilities(tools.own),
     ],
     // Receive every broadcast; the agent decides whether to offer.

@@ -2,7 +2,7 @@
  * Writes a job's result to a folder: `answer.md`, `job.json`, the deliverable's files, and other contributions' files
  * under `parts/`. The previous job's files move to `earlier/`. No other file is touched.
  */
-import { isPrivateJob, privateOwnersOf } from '../../protocol/privacy/index.ts';
+
 import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname, join, posix, resolve, sep } from 'node:path';
 import { createFileNames, type FileNames } from '../../agents/files/file-names.ts';
@@ -10,6 +10,7 @@ import { type Agent, composeAnswer, type JobAnswer, type JobResult } from '../..
 import type { Contribution } from '../../protocol/job/job-view.ts';
 import type { Turn } from '../../protocol/job/messages.ts';
 import type { FileReference } from '../../protocol/messages.ts';
+import { isPrivateJob, privateOwnersOf } from '../../protocol/privacy/index.ts';
 import { writeAnswerPage } from './answer-page.ts';
 import { keepEarlier } from './earlier-result.ts';
 import { summariseJob } from './job-summary.ts';

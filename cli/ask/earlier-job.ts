@@ -1,11 +1,12 @@
 /** Reads the parts of `job.json` that `ask --continue` and `why` need. */
-import { privateOwnersSchema } from '../../protocol/privacy/index.ts';
+
 import { readFileSync } from 'node:fs';
 import { isAbsolute, join, normalize } from 'node:path';
 import * as z from 'zod';
 import { AmpError } from '../../protocol/errors.ts';
 import { conversationSchema, type Turn } from '../../protocol/job/messages.ts';
 import { patchFileName } from '../../protocol/own-marks.ts';
+import { privateOwnersSchema } from '../../protocol/privacy/index.ts';
 
 const sourceSchema = z.object({
   number: z.int(),
@@ -45,11 +46,16 @@ export function readEarlierJob(out: string): EarlierJob {
 
 /** The conversation so far, the files that were attached, and the files that an LLM team or a coding agent made. */
 export function continueFrom(out: string): { conversation: Turn[]; attached: string[]; made: string[] } {
-  const { conversation, intent, answer, attached, deliverable, written, team, privateOwners } = readEarlierJob(out);
+  const { conversation, intent, answer, attached, deliverable, written, team, privateOwners } =
+    readEarlierJob(out);
   const isInside = (name: string) =>
     written.includes(name) && !isAbsolute(name) && !normalize(name).startsWith('..');
   return {
-    conversation: [...conversation, { role: 'user', text: intent }, { role: 'assistant', text: answer, privateOwners }],
+    conversation: [
+      ...conversation,
+      { role: 'user', text: intent },
+      { role: 'assistant', text: answer, privateOwners },
+    ],
     attached,
     // The files of a private answer would be offered to the whole mesh.
     made: (privateOwners ? [] : team ? (deliverable?.files ?? []) : [patchFileName])

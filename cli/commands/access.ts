@@ -1,15 +1,18 @@
 /** `ampmesh access`: the access log of this machine's shared folders, and changes to their audience. */
 import { type Command, Option } from 'commander';
 import { listSharedFolders, readAccess } from '../../agents/documents/access-log.ts';
-import { readAudienceFile, readAudienceFlag, writeAudienceFile } from '../../agents/documents/audience-file.ts';
+import {
+  readAudienceFile,
+  readAudienceFlag,
+  writeAudienceFile,
+} from '../../agents/documents/audience-file.ts';
 import { folderOfAgent } from '../../agents/host/agent-home.ts';
 import { describeAccess, describeRule } from '../../client/documents/index.ts';
 import { countOf } from '../../protocol/count-of.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { readSpanMs, readWhole } from '../jobs/as-person.ts';
 import { showMinute } from '../operator-calls.ts';
-import { json, note, print } from '../screen.ts';
-import { table } from '../table.ts';
+import { json, note, print, table } from '../screen.ts';
 
 interface LogFlags {
   readonly since?: string;
@@ -44,8 +47,13 @@ export function addAccessCommand(program: Command): void {
     .command('set <name>')
     .summary('change who may read a shared folder; it applies at once')
     .option('--with <names>', 'the people, groups and DIDs that may search the folder, separated by commas')
-    .option('--readers <names>', 'whose LLM agents may read it, besides yours and those of the person who asks')
-    .addOption(new Option('--hosted <rule>', 'whether hosted models may read it').choices(['allow', 'forbid']))
+    .option(
+      '--readers <names>',
+      'whose LLM agents may read it, besides yours and those of the person who asks',
+    )
+    .addOption(
+      new Option('--hosted <rule>', 'whether hosted models may read it').choices(['allow', 'forbid']),
+    )
     .action(set);
 }
 
@@ -65,7 +73,10 @@ function showLog(name: string | undefined, flags: LogFlags): void {
   const folders = findFolders(name).map((one) => readAccess(one, { limit, sinceMs, person: flags.person }));
   if (flags.json === true) return print(json(folders));
   for (const folder of folders) {
-    const rows = folder.entries.map((entry) => [showMinute(entry.at), ...Object.values(describeAccess(entry))]);
+    const rows = folder.entries.map((entry) => [
+      showMinute(entry.at),
+      ...Object.values(describeAccess(entry)),
+    ]);
     print(`${folder.name} ${describeRule(folder.rule)}.`);
     print(rows.length === 0 ? 'No requests.' : table(['when', 'for', 'request', 'sent'], rows), '');
     if (folder.hasMore) note('Earlier entries are not shown. Raise --limit.');

@@ -1,9 +1,9 @@
 /** `ampmesh share`, `search` and `whoami`: federated search over documents that stay on their owners' machines. */
 
-import { readAudienceFlag } from '../../agents/documents/audience-file.ts';
 import { basename, resolve } from 'node:path';
 import { type Command, Option } from 'commander';
 import type { SummaryKind } from '../../agents/documents/announce-summary.ts';
+import { readAudienceFlag } from '../../agents/documents/audience-file.ts';
 import {
   checkFilter,
   citePassage,
@@ -67,8 +67,16 @@ export function addDocumentCommands(program: Command): void {
       '--with <names>',
       'make the folder private: only these people, groups or DIDs may search it. Separate them with commas (see docs/private-folders.md)',
     )
-    .option('--readers <names>', 'whose LLM agents may read a private folder, besides yours and those of the person who asks')
-    .addOption(new Option('--hosted <rule>', 'whether hosted models may read a private folder').choices(['allow', 'forbid']))
+    .option(
+      '--readers <names>',
+      'whose LLM agents may read a private folder, besides yours and those of the person who asks',
+    )
+    .addOption(
+      new Option('--hosted <rule>', 'whether hosted models may read a private folder').choices([
+        'allow',
+        'forbid',
+      ]),
+    )
     .option('--keep-log <days>', 'how long to keep the access log (default: 90)')
     .addOption(
       new Option(

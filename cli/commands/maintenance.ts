@@ -1,13 +1,12 @@
 /** `ampmesh link|backup|restore|compact|purge|forget`: node maintenance. */
 
-import type { Purged } from '../../node/maintenance/index.ts';
-import type { PeopleChanged } from '../../node/operator/index.ts';
-import { exitCodes } from '../exit.ts';
 import { cpSync, existsSync, fchmodSync, fstatSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import type { Command } from 'commander';
 import { folderOfAgents } from '../../agents/host/agent-home.ts';
 import { listLocalNodes } from '../../node/local/local-nodes.ts';
+import type { Purged } from '../../node/maintenance/index.ts';
+import type { PeopleChanged } from '../../node/operator/index.ts';
 import { countOf } from '../../protocol/count-of.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { LocalNode } from '../../protocol/local-node.ts';
@@ -19,6 +18,7 @@ import {
   savedConfigFile,
   writeBackup,
 } from '../backup-folder.ts';
+import { exitCodes } from '../exit.ts';
 import { findNodes } from '../find-nodes.ts';
 import { callAsOperator, type OperatorFlags, showMinute, withOperatorFlags } from '../operator-calls.ts';
 import { command, file, json, note, print } from '../screen.ts';
@@ -60,7 +60,11 @@ export function addMaintenanceCommands(program: Command): void {
     .option('--history', 'also delete old versions of the knowledge graph and archived Raft logs')
     .action(compact);
   withOperatorFlags(
-    add('purge', 'erase all ended jobs that used a private folder from the files of every node', '  ampmesh purge'),
+    add(
+      'purge',
+      'erase all ended jobs that used a private folder from the files of every node',
+      '  ampmesh purge',
+    ),
   ).action(purge);
   withOperatorFlags(
     add(

@@ -4,8 +4,7 @@ import type { PeopleChanged, ShownName } from '../../node/operator/index.ts';
 import { isDid } from '../../protocol/did.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { callAsOperator, type OperatorFlags, printUnheard, withOperatorFlags } from '../operator-calls.ts';
-import { json, print } from '../screen.ts';
-import { table } from '../table.ts';
+import { json, print, table } from '../screen.ts';
 import { createToken } from './token.ts';
 
 interface AddFlags extends OperatorFlags {
@@ -31,25 +30,33 @@ See docs/private-folders.md.
   withOperatorFlags(people.command('list', { isDefault: true }).summary('list the people and guests')).action(
     (flags: OperatorFlags) => list('person', flags),
   );
-  withOperatorFlags(people.command('add <name>').summary('add a person, or a further machine or key of a person'))
+  withOperatorFlags(
+    people.command('add <name>').summary('add a person, or a further machine or key of a person'),
+  )
     .option('--machine <node>', 'name or DID of a node that only this person uses. No token is created')
     .option('--key <did>', 'an id that "ampmesh whoami" prints. No token is created')
     .option('--until <when>', 'when the token expires: a date, or a duration such as 30d', '365d')
     .action(add);
-  withOperatorFlags(people.command('remove <name>').summary('remove a person, and revoke their tokens')).action(
-    (name: string, flags: OperatorFlags) => change(flags, { change: 'remove', name }, `Removed ${name}.`),
+  withOperatorFlags(
+    people.command('remove <name>').summary('remove a person, and revoke their tokens'),
+  ).action((name: string, flags: OperatorFlags) =>
+    change(flags, { change: 'remove', name }, `Removed ${name}.`),
   );
 
   const group = program
     .command('group')
     .summary('keep groups of people')
-    .addHelpText('before', 'Examples:\n  ampmesh group add finance dana erik\n  ampmesh group remove finance erik\n');
+    .addHelpText(
+      'before',
+      'Examples:\n  ampmesh group add finance dana erik\n  ampmesh group remove finance erik\n',
+    );
   withOperatorFlags(group.command('list', { isDefault: true }).summary('list the groups')).action(
     (flags: OperatorFlags) => list('group', flags),
   );
-  withOperatorFlags(group.command('add <group> <people...>').summary('add people to a new or existing group')).action(
-    (name: string, members: string[], flags: OperatorFlags) =>
-      change(flags, { change: 'join', name, members }, `Added ${members.join(', ')} to ${name}.`),
+  withOperatorFlags(
+    group.command('add <group> <people...>').summary('add people to a new or existing group'),
+  ).action((name: string, members: string[], flags: OperatorFlags) =>
+    change(flags, { change: 'join', name, members }, `Added ${members.join(', ')} to ${name}.`),
   );
   withOperatorFlags(group.command('remove <group> <people...>').summary('remove people from a group')).action(
     (name: string, members: string[], flags: OperatorFlags) =>
@@ -81,7 +88,12 @@ async function list(kind: ShownName['kind'], flags: OperatorFlags): Promise<void
   if (flags.json === true) return print(json(all));
   if (all.length === 0) return print('none');
   if (kind === 'group')
-    return print(table(['group', 'people'], all.map(({ name, members }) => [name, members.join(', ')])));
+    return print(
+      table(
+        ['group', 'people'],
+        all.map(({ name, members }) => [name, members.join(', ')]),
+      ),
+    );
   const rows = all.map(({ name, limits, groups, tokens, keys }) => [
     limits === undefined ? name : `${name} (guest)`,
     groups.join(', '),

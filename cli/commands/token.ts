@@ -1,10 +1,11 @@
 /** `ampmesh token`: manages tokens for people, programs and groups, each with permissions and an expiry. */
-import type { AttachedAgent } from '../../client/connection/index.ts';
-import type { GuestLimits } from '../../protocol/privacy/index.ts';
+
 import type { Command } from 'commander';
+import type { AttachedAgent } from '../../client/connection/index.ts';
 import type { RevokedToken, ShownToken } from '../../node/operator/index.ts';
 import { parseDurationMs } from '../../protocol/duration.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import type { GuestLimits } from '../../protocol/privacy/index.ts';
 import { exitCodes } from '../exit.ts';
 import {
   callAsOperator,
@@ -61,7 +62,10 @@ export async function createToken(flags: TokenFlags): Promise<void> {
   const expiresAt = readEnd(flags.until, Date.now());
   const limits = await readLimits(flags);
   if ((flags.may ?? limits) === undefined)
-    throw new AmpError('AMP-1502', 'Give the token’s permissions with --may, or a guest’s folders with --folders.');
+    throw new AmpError(
+      'AMP-1502',
+      'Give the token’s permissions with --may, or a guest’s folders with --folders.',
+    );
   const may = splitList(flags.may ?? 'ask');
   const made = await callAsOperator<
     ShownToken & { readonly token: string; readonly isSignedByOperator?: boolean }
@@ -95,7 +99,9 @@ async function readLimits(flags: TokenFlags): Promise<GuestLimits | undefined> {
     const problem = found.length === 0 ? 'is not online' : 'is the name of several agents, so give a DID';
     throw new AmpError('AMP-1502', `"${wanted}" ${problem}. See \`ampmesh agents\`.`);
   };
-  const [folders = [], agents = []] = [flags.folders, flags.agents].map((list) => splitList(list).flatMap(find));
+  const [folders = [], agents = []] = [flags.folders, flags.agents].map((list) =>
+    splitList(list).flatMap(find),
+  );
   return { folders, agents, tools: splitList(flags.tools) };
 }
 

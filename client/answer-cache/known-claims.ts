@@ -3,8 +3,8 @@
  * them.
  */
 
-import { hasOriginMark } from '../../protocol/fence.ts';
 import { toHex, utf8 } from '../../protocol/bytes.ts';
+import { hasOriginMark } from '../../protocol/fence.ts';
 import { sha256 } from '../connection/index.ts';
 import type { Known, Memory } from '../graph/index.ts';
 
@@ -55,7 +55,10 @@ async function findClaims(
     statuses: ['fact', 'hypothesis'],
   });
   // A document may have dictated such a claim, so it enters no job unasked.
-  return found.filter(({ body }) => !hasOriginMark(body.text)).slice(0, claimsMax).map((one) => ({ id: one.id, text: textOf(one), status: one.status }));
+  return found
+    .filter(({ body }) => !hasOriginMark(body.text))
+    .slice(0, claimsMax)
+    .map((one) => ({ id: one.id, text: textOf(one), status: one.status }));
 }
 
 /** Describes how the related claims have changed since an answer was cached. Returns `undefined` if they have not. */

@@ -2,11 +2,12 @@
  * Composes one answer from a team's contributions. It uses the lead's answer if there is one, otherwise the integrating
  * contribution, otherwise all parts in order of relevance. Texts are not shortened.
  */
-import { isPrivateJob, privateOwnersOf } from '../../protocol/privacy/index.ts';
+
 import type { Did } from '../../protocol/brand.ts';
 import type { Contribution, JobView } from '../../protocol/job/job-view.ts';
 import type { Turn } from '../../protocol/job/messages.ts';
 import { teamAnswer } from '../../protocol/job/team.ts';
+import { isPrivateJob, privateOwnersOf } from '../../protocol/privacy/index.ts';
 import { readableText, readableTitle } from './readable.ts';
 import { type OfferFacts, type RankedPart, rankParts } from './relevance.ts';
 import { describeGrounds, describeUnusedPassages } from './team-report.ts';

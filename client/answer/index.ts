@@ -3,10 +3,11 @@ export {
   type AnswerPart,
   type ComposeInit,
   composeAnswer,
-  continueConversation, listTurns,
+  continueConversation,
   findDeliverable,
   type JobAnswer,
   type JobFacts,
+  listTurns,
 } from './compose-answer.ts';
 export { firstParagraph, inlineText } from './markdown-text.ts';
 export { readableText, readableTitle } from './readable.ts';

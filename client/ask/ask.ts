@@ -1,11 +1,12 @@
 /** The path from a question to its answer. */
-import { applyPermissions } from './permissions.ts';
+
 import type { RecalledResult, RecallInit } from '../answer-cache/index.ts';
 import type { Agent } from '../connection/index.ts';
 import { type AskInit, type JobResult, runJob } from '../job/index.ts';
 import { readCache } from './cache.ts';
 import { joinEqualJob } from './equal-job.ts';
 import { fallBack } from './fall-back.ts';
+import { applyPermissions } from './permissions.ts';
 import { retrieve } from './retrieve.ts';
 import { streamAnswer } from './stream-answer.ts';
 

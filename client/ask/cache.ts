@@ -1,6 +1,7 @@
 /** The cache stage: looks a request up before its job, and stores the answer afterwards. `client/answer-cache/` has the rules. */
-import { isPrivateJob } from '../../protocol/privacy/index.ts';
+
 import { AmpError } from '../../protocol/errors.ts';
+import { isPrivateJob } from '../../protocol/privacy/index.ts';
 import {
   keepAnswer,
   listMakers,

@@ -7,14 +7,15 @@
  * time remains, it runs the request itself. Private requests are never merged, and neither are those of a
  * requester who may use a private folder.
  */
-import { hasOwnPermissions } from '../documents/index.ts';
-import { isPrivateJob } from '../../protocol/privacy/index.ts';
+
 import type { Did } from '../../protocol/brand.ts';
 import { toHex } from '../../protocol/bytes.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { askBytes } from '../../protocol/job/equal-ask.ts';
 import { type JobEnd, jobEnds, judgeJob } from '../../protocol/job/job-over.ts';
+import { isPrivateJob } from '../../protocol/privacy/index.ts';
 import { type Agent, type Delivered, type Saying, sha256, within } from '../connection/index.ts';
+import { hasOwnPermissions } from '../documents/index.ts';
 import {
   type AskInit,
   askDeadlineMs,

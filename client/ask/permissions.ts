@@ -12,7 +12,10 @@ export async function applyPermissions<Init extends AskInit>(agent: Agent, given
   if (limits === undefined) return { init, isGuest: false };
   const online = await agent.listAgents(limits.agents as Did[]);
   const only = init.only ?? online.filter(({ isOnline }) => isOnline).map(({ did }) => did);
-  return { init: { ...init, only, isWatched: false, ...(only.length === 0 && { firstOfferMs: 1 }) }, isGuest: true };
+  return {
+    init: { ...init, only, isWatched: false, ...(only.length === 0 && { firstOfferMs: 1 }) },
+    isGuest: true,
+  };
 }
 
 async function withoutOutdatedTurns<Init extends AskInit>(agent: Agent, init: Init): Promise<Init> {

@@ -41,11 +41,7 @@ async function search(agent: Agent, init: AskInit): Promise<Retrieved> {
 }
 
 /** The requester searches, so that the owners' permissions apply to the requester. */
-async function findPassages(
-  agent: Agent,
-  init: AskInit,
-  text: string,
-): Promise<Retrieved> {
+async function findPassages(agent: Agent, init: AskInit, text: string): Promise<Retrieved> {
   const limits = { ...candidatePassages, signal: init.signal };
   const result = await searchDocuments(agent, text, limits).catch((problem: unknown) => {
     init.onProblem?.(problem);
@@ -62,13 +58,15 @@ async function findPassages(
   const gaps = isAboutDocuments && !isWithheld ? describeGaps(result) : [];
   const used = selectEvidence(hasRelevantPassage(result) ? allowed : [], text);
   const answersOnly = result.answersOnly.filter(isAllowed);
-  const passages = used.map(
-    ({ name, ...passage }) => ({
-      by: name,
-      place: citePassage(passage),
-      text: passage.text,
-    }),
-  );
+  const passages = used.map(({ name, ...passage }) => ({
+    by: name,
+    place: citePassage(passage),
+    text: passage.text,
+  }));
   return {
- passages, notes: gaps.slice(0, 16), privateOwners: listPrivateOwners({ ...result, answersOnly }, used), privateScores: new Map(answersOnly.map((owner) => [owner.agent, owner.score])) };
+    passages,
+    notes: gaps.slice(0, 16),
+    privateOwners: listPrivateOwners({ ...result, answersOnly }, used),
+    privateScores: new Map(answersOnly.map((owner) => [owner.agent, owner.score])),
+  };
 }

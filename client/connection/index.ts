@@ -23,10 +23,17 @@ export type {
 export type { BlobClient } from './blobs.ts';
 export { connectAgent } from './connect-agent.ts';
 export type { NodeAddress } from './connection.ts';
+export {
+  actOnlyForOthers,
+  hasIdentities,
+  identify,
+  readOwnIdentity,
+  readRequesterIdentity,
+  signDelegation,
+} from './identity.ts';
 export { hashing, type OwnEffect, reasonOf, runMachine, type TeamContent } from './machine-shell.ts';
 export { type OwnTopic, openTopic } from './own-topics.ts';
 export type { AttachedAgent, DiscoverInit, FoundAgent, FoundSkill } from './queries.ts';
 export { type RunBehaviourInit, type RunningBehaviour, runBehaviour } from './run-behaviour.ts';
 export { sendOrReport } from './send-or-report.ts';
 export { sleep, waitFor, within } from './wait.ts';
-export { actOnlyForOthers, hasIdentities, identify, readOwnIdentity, readRequesterIdentity, signDelegation } from './identity.ts';

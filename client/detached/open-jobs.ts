@@ -62,7 +62,10 @@ export function openJobs(agent: Agent, init: QueueInit = {}): Jobs {
     rollback,
     async start({ files, id, priority, deadlineMs = 86_400_000, ...order }) {
       if (order.conversation?.some((turn) => turn.privateOwners !== undefined))
-        throw new AmpError('AMP-1502', 'A conversation about a private folder cannot be detached, because other nodes would store it.');
+        throw new AmpError(
+          'AMP-1502',
+          'A conversation about a private folder cannot be detached, because other nodes would store it.',
+        );
       const { items, explain } = await new QueueLink(agent, undefined, init).call<KeeperShown>('keepers', {});
       const label = order.query.slice(0, labelLength).toWellFormed();
       const terms = { id, label, files, priority, deadlineMs: Math.ceil(deadlineMs) + deliveryMs };

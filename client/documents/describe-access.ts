@@ -10,13 +10,28 @@ export function describeRule({ audience, readers = [], allowsHosted }: AudienceR
   return `is shared with ${audience.join(', ') || 'nobody'}. LLM agents may read it if they are run by: ${runners}${hosted}`;
 }
 
-export function describeAccess({ person, requester, by, action, readers = [], refusal, files }: DocumentAccess) {
-  const sent = files.map(({ file, pages }) => (pages.length === 0 ? file : `${file} (p. ${pages.join(', ')})`));
+export function describeAccess({
+  person,
+  requester,
+  by,
+  action,
+  readers = [],
+  refusal,
+  files,
+}: DocumentAccess) {
+  const sent = files.map(({ file, pages }) =>
+    pages.length === 0 ? file : `${file} (p. ${pages.join(', ')})`,
+  );
   const team = readers.map((did) => `…${did.slice(-8)}`).join(', ');
   const admitted = `admitted ${countOf(readers.length, 'LLM agent')}: ${team}`;
   return {
     who: person ?? `unnamed (…${requester.slice(-8)})`,
     what: `${action} by ${by}`,
-    result: refusal === undefined ? (action === 'admit' ? admitted : sent.join(', ') || 'nothing') : `refused: ${refusal}`,
+    result:
+      refusal === undefined
+        ? action === 'admit'
+          ? admitted
+          : sent.join(', ') || 'nothing'
+        : `refused: ${refusal}`,
   };
 }

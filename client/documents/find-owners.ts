@@ -1,7 +1,8 @@
 /** Ranks the owners of documents for a query, by the summaries that they announce. */
-import { type Delegation, readEpoch } from '../../protocol/privacy/index.ts';
+
 import type { Did } from '../../protocol/brand.ts';
 import { documentsCapability, documentsTag, noSummaryTag } from '../../protocol/own-marks.ts';
+import { type Delegation, readEpoch } from '../../protocol/privacy/index.ts';
 import type { Agent } from '../connection/index.ts';
 import { queryCharsMax } from './passage.ts';
 
@@ -19,7 +20,11 @@ export interface Owner {
 const recordsMax = 1_000;
 
 /** Owners that are online and may share with this agent, the most promising first. */
-export async function findOwners(agent: Agent, wanted: string, { delegation }: { readonly delegation?: Delegation | undefined } = {}): Promise<readonly Owner[]> {
+export async function findOwners(
+  agent: Agent,
+  wanted: string,
+  { delegation }: { readonly delegation?: Delegation | undefined } = {},
+): Promise<readonly Owner[]> {
   // Discovery may send its text to other nodes and to an embedding service.
   const text = delegation?.owners.length ? delegation.request : wanted;
   const init = { limit: recordsMax, similarityMin: 0, without: [agent.did] };
@@ -29,12 +34,19 @@ export async function findOwners(agent: Agent, wanted: string, { delegation }: {
   ]);
   const owners = new Map<Did, Owner>();
   for (const { agent: did, record } of all?.hits ?? [])
-    owners.set(did, { agent: did, similarity: 0, hasSummary: record.tags?.includes(noSummaryTag) !== true, isRestricted: record.audience !== 'mesh' || readEpoch(record.tags) !== undefined });
+    owners.set(did, {
+      agent: did,
+      similarity: 0,
+      hasSummary: record.tags?.includes(noSummaryTag) !== true,
+      isRestricted: Array.isArray(record.audience) || readEpoch(record.tags) !== undefined,
+    });
   for (const { agent: did, capability, factors } of near?.hits ?? [])
     if (
       capability !== documentsCapability.capability &&
       factors.similarity > (owners.get(did)?.similarity ?? 0)
     )
       owners.set(did, { ...owners.get(did), agent: did, similarity: factors.similarity, hasSummary: true });
-  return [...owners.values()].filter((owner) => delegation?.folders?.includes(owner.agent) ?? true).sort((a, b) => b.similarity - a.similarity);
+  return [...owners.values()]
+    .filter((owner) => delegation?.folders?.includes(owner.agent) ?? true)
+    .sort((a, b) => b.similarity - a.similarity);
 }

@@ -33,7 +33,7 @@ export async function passGate(
   from: string,
   { credential, delegation }: Proof,
 ): Promise<GateVerdict> {
-  const unverified = { agent: delegation?.requester.agent ?? from, groups: [] };
+  const unverified: Identity = { agent: delegation?.requester.agent ?? from, groups: [] };
   const [sender = unverified, delegator, ...readers] = hasIdentities(agent)
     ? await identify(agent, [{ agent: from, credential }], delegation)
     : [];

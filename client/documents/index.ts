@@ -12,6 +12,7 @@ export {
   tooLargeReason,
   type UnreadFile,
 } from './attachment-reader.ts';
+export { describeAccess, describeRule } from './describe-access.ts';
 export {
   describeGaps,
   describeNotices,
@@ -24,20 +25,19 @@ export {
 } from './describe-search.ts';
 export { findLinks, type LinksResult } from './find-links.ts';
 export { findOwners } from './find-owners.ts';
+export { passGate, recordAccess } from './gate.ts';
 export { type LinkGraph, linkedFilesMax } from './link-graph.ts';
 export { mergeCopies } from './merge-copies.ts';
-export { passGate, recordAccess } from './gate.ts';
-export { hasOwnPermissions, listPrivateOwners } from './private-owners.ts';
 export { askOwner, askToAdmit, candidatesMax, serveDocuments } from './owner-protocol.ts';
 export {
   citePassage,
+  type DocumentAccess,
   type DocumentSource,
   describeContext,
   type Excerpt,
+  isOpenSource,
   type Lead,
   leadNamesMax,
-  type DocumentAccess,
-  isOpenSource,
   nameCharsMax,
   noticesMax,
   type Passage,
@@ -48,9 +48,9 @@ export {
   type SourceSearchInit,
   titleBonus,
 } from './passage.ts';
+export { hasOwnPermissions, listPrivateOwners } from './private-owners.ts';
 export { findFalseQuotations } from './quotations.ts';
 export { type SearchInit, type SearchResult, searchDocuments } from './search-documents.ts';
 export { checkFilter, type DocumentFilter, matchesFilter } from './search-filter.ts';
 export { findTitlesIn, selectEvidence } from './select-evidence.ts';
-export { describeAccess, describeRule } from './describe-access.ts';
 export { watchAudience } from './watch-audience.ts';

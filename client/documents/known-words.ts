@@ -9,7 +9,11 @@ const vocabularies = new WeakMap<Delegation, Map<string, Set<string>>>();
 const everybody = '';
 
 /** Returns why `request` may not be sent to `owner`, or `undefined` if it may. */
-export function findForeignWords(delegation: Delegation, owner: string, request: unknown): string | undefined {
+export function findForeignWords(
+  delegation: Delegation,
+  owner: string,
+  request: unknown,
+): string | undefined {
   if (delegation.owners.every(({ agent }) => agent === owner)) return undefined;
   const known = [everybody, owner].map((key) => vocabularyOf(delegation, key));
   if (listWords(request).every((word) => known.some((words) => words.has(word)))) return undefined;
@@ -32,7 +36,13 @@ function vocabularyOf(delegation: Delegation, key: string): Set<string> {
 
 /** The words of all strings, except the `kind` of a request, which code chooses. */
 function listWords(value: unknown): readonly string[] {
-  if (typeof value === 'string') return value.normalize('NFKC').toLowerCase().match(/[\p{L}\p{N}]+/gu) ?? [];
+  if (typeof value === 'string')
+    return (
+      value
+        .normalize('NFKC')
+        .toLowerCase()
+        .match(/[\p{L}\p{N}]+/gu) ?? []
+    );
   if (typeof value !== 'object' || value === null) return [];
   return Object.entries(value).flatMap(([key, inner]) => (key === 'kind' ? [] : listWords(inner)));
 }

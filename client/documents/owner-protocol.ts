@@ -1,11 +1,20 @@
 /** One search at one owner: a `question` whose content has the field `amp/1/search`, and its `answer`. */
-import { judgeReaders, passGate, proofSchema, recordAccess } from './gate.ts';
-import { findForeignWords, learnWords } from './known-words.ts';
-import { type Delegation, privateMark, type Reader, readerSchema } from '../../protocol/privacy/index.ts';
+
 import * as z from 'zod';
 import type { Did } from '../../protocol/brand.ts';
 import { expressMark } from '../../protocol/own-marks.ts';
-import { type Agent, type Delivered, makeId, readRequesterIdentity, reasonOf, sendOrReport, waitFor } from '../connection/index.ts';
+import { type Delegation, privateMark, type Reader, readerSchema } from '../../protocol/privacy/index.ts';
+import {
+  type Agent,
+  type Delivered,
+  makeId,
+  readRequesterIdentity,
+  reasonOf,
+  sendOrReport,
+  waitFor,
+} from '../connection/index.ts';
+import { judgeReaders, passGate, proofSchema, recordAccess } from './gate.ts';
+import { findForeignWords, learnWords } from './known-words.ts';
 import { linkGraphSchema } from './link-graph.ts';
 import {
   type DocumentSource,
@@ -65,7 +74,10 @@ export type OwnerReply = z.infer<typeof replySchema>;
 export function serveDocuments(agent: Agent, source: DocumentSource): () => void {
   let waitingCount = 0;
 
-  async function reply({ from, name = from }: Delivered, content: Readonly<Record<string, unknown>>): Promise<Omit<OwnerReply, 'name'>> {
+  async function reply(
+    { from, name = from }: Delivered,
+    content: Readonly<Record<string, unknown>>,
+  ): Promise<Omit<OwnerReply, 'name'>> {
     if (waitingCount > waitingMax) throw new Error('it is busy');
     const request = content[mark];
     const proof = proofSchema.parse(content[proofMark] ?? {});
@@ -85,7 +97,9 @@ export function serveDocuments(agent: Agent, source: DocumentSource): () => void
     if (kind === 'admit') {
       const candidates = admitSchema.parse(request).readers;
       const faults = await judgeReaders(agent, source, verdict.requester, candidates);
-      const admitted = candidates.flatMap(({ credential }, at) => (faults[at] === null ? credential.agent : []));
+      const admitted = candidates.flatMap(({ credential }, at) =>
+        faults[at] === null ? credential.agent : [],
+      );
       if (admitted.length > 0) recordAccess(source, verdict, { ...facts, readers: admitted });
       return { ...nothing, ...label, faults };
     }
@@ -106,7 +120,10 @@ export function serveDocuments(agent: Agent, source: DocumentSource): () => void
     }));
     waitingCount -= 1;
     const content = { [mark]: { name: agent.name, ...found } };
-    const ext = { [expressMark]: true, ...('isRestricted' in found && found.isRestricted && { [privateMark]: true }) };
+    const ext = {
+      [expressMark]: true,
+      ...('isRestricted' in found && found.isRestricted && { [privateMark]: true }),
+    };
     await sendOrReport(agent, {
       type: 'answer',
       to: message.from,
@@ -152,10 +169,13 @@ export async function askOwner(
   { timeoutMs, signal, delegation }: AskOwnerInit,
 ): Promise<OwnerReply | string> {
   // An owner of release 0.3.0 does not know a guest's limits.
-  if (delegation?.folders?.includes(owner) === false) return { name: '', passages: [], score: 0, isRefused: true };
+  if (delegation?.folders?.includes(owner) === false)
+    return { name: '', passages: [], score: 0, isRefused: true };
   const refusal = delegation && findForeignWords(delegation, owner, request);
   if (refusal !== undefined) return refusal;
-  const proof = delegation ? { delegation } : { credential: (await readRequesterIdentity(agent))?.credential };
+  const proof = delegation
+    ? { delegation }
+    : { credential: (await readRequesterIdentity(agent))?.credential };
   const id = makeId();
   const onTimeout = () => `no reply within ${timeoutMs / 1_000} s`;
   const answer = await waitFor<OwnerReply | string>({ signal, timeoutMs, onTimeout }, (resolve) => {
@@ -176,6 +196,10 @@ export async function askOwner(
 }
 
 /** Asks whether this agent may use the folder, and which of `readers` may read its passages. */
-export function askToAdmit(agent: Agent, owner: Did, readers: readonly Reader[]): Promise<OwnerReply | string> {
+export function askToAdmit(
+  agent: Agent,
+  owner: Did,
+  readers: readonly Reader[],
+): Promise<OwnerReply | string> {
   return askOwner(agent, owner, { kind: 'admit', readers: [...readers] }, { timeoutMs: admitMs });
 }

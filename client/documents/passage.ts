@@ -1,8 +1,9 @@
 /** Document passages, and an agent's local passage index. */
-import { type AudienceRule } from '../../protocol/privacy/index.ts';
+
 import * as z from 'zod';
 import type { Did } from '../../protocol/brand.ts';
 import { oneLine } from '../../protocol/fence.ts';
+import type { AudienceRule } from '../../protocol/privacy/index.ts';
 import type { LinkGraph } from './link-graph.ts';
 import type { DocumentFilter } from './search-filter.ts';
 

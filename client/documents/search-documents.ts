@@ -1,15 +1,15 @@
 /** Federated search: asks the most promising owners first, and more of them while the results are weak. */
 
-import { type Delegation, type PrivateOwner } from '../../protocol/privacy/index.ts';
 import type { Did } from '../../protocol/brand.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { oneLine } from '../../protocol/fence.ts';
 import { documentsCapability } from '../../protocol/own-marks.ts';
+import type { Delegation, PrivateOwner } from '../../protocol/privacy/index.ts';
 import { type Agent, type AttachedAgent, reasonOf } from '../connection/index.ts';
 import { findOwners, type Owner } from './find-owners.ts';
 import { type AskOwner, followLinks, listPassages } from './follow-links.ts';
 import { mergeCopies } from './merge-copies.ts';
-import { answerRequest, type OwnerReply, askOwner } from './owner-protocol.ts';
+import { answerRequest, askOwner, type OwnerReply } from './owner-protocol.ts';
 import {
   type DocumentSource,
   goodScore,
@@ -81,7 +81,14 @@ export async function searchDocuments(
   text: string,
   init: SearchInit = {},
 ): Promise<SearchResult> {
-  const { limit = 10, ownerLimit = limit, scoreWanted = goodScore, timeoutMs = 5_000, signal, delegation } = init;
+  const {
+    limit = 10,
+    ownerLimit = limit,
+    scoreWanted = goodScore,
+    timeoutMs = 5_000,
+    signal,
+    delegation,
+  } = init;
   if (text.trim() === '' || text.length > queryCharsMax)
     throw new AmpError('AMP-1502', `A search needs a text of 1 to ${queryCharsMax} characters.`);
   if (![limit, ownerLimit].every((count) => Number.isInteger(count) && count >= 1 && count <= passagesMax))
@@ -99,7 +106,12 @@ export async function searchDocuments(
     if ((filter.since ?? filter.until) !== undefined)
       return 'it runs an earlier release, which knows no dates';
     if (filter.path === undefined) return reply;
-    const all = await askOwner(agent, owner, { ...asked, limit: passagesMax }, { timeoutMs, signal, delegation });
+    const all = await askOwner(
+      agent,
+      owner,
+      { ...asked, limit: passagesMax },
+      { timeoutMs, signal, delegation },
+    );
     if (typeof all === 'string') return all;
     const passages = all.passages.filter((one) => matchesFilter(one, filter)).slice(0, request.limit);
     return { ...all, passages, score: passages[0]?.score ?? 0 };
@@ -118,20 +130,26 @@ export async function searchDocuments(
     const rest = candidates.filter((owner) => !replies.has(owner.agent));
     round = shouldWiden([...replies.values()], latest, isGood) ? rest.slice(0, replies.size + 1) : [];
   }
-  const refused = [...replies].flatMap(([owner, reply]) => (typeof reply !== 'string' && reply.isRefused ? owner : []));
+  const refused = [...replies].flatMap(([owner, reply]) =>
+    typeof reply !== 'string' && reply.isRefused ? owner : [],
+  );
   for (const owner of refused) replies.delete(owner);
   const dids = candidates.map((owner) => owner.agent).filter((owner) => !refused.includes(owner));
   const found = init.followLinks === false ? listPassages(replies) : await followLinks(replies, dids, ask);
   const gaps = await listGaps(agent, replies);
   // An owner of release 0.3.0 does not say that it is private, but its record has an audience.
   const privateOwners = [...replies].flatMap(([did, reply]) =>
-    typeof reply !== 'string' && (reply.isRestricted ?? owners.some((one) => one.agent === did && one.isRestricted))
+    typeof reply !== 'string' &&
+    (reply.isRestricted ?? owners.some((one) => one.agent === did && one.isRestricted))
       ? { agent: did, name: reply.name, epoch: reply.epoch ?? 0 }
       : [],
   );
   const label = (did: Did) => privateOwners.some((one) => one.agent === did) && { isRestricted: true };
   return {
-    passages: mergeCopies(found, limit).map(({ lead, link, ...passage }) => ({ ...passage, ...label(passage.agent) })),
+    passages: mergeCopies(found, limit).map(({ lead, link, ...passage }) => ({
+      ...passage,
+      ...label(passage.agent),
+    })),
     ...(privateOwners.length > 0 && { privateOwners }),
     ...gaps,
     unanswered: [...gaps.unanswered, ...offline.filter((owner) => !replies.has(owner.agent))],
@@ -144,10 +162,17 @@ export async function searchDocuments(
  * The owners that a search may contact, the most promising first, and those that are offline.
  * @throws AmpError AMP-1502 if `init.owners` names an unknown owner
  */
-export async function listOwners(agent: Agent, text: string, init: Pick<SearchInit, 'owners' | 'own' | 'delegation'>) {
+export async function listOwners(
+  agent: Agent,
+  text: string,
+  init: Pick<SearchInit, 'owners' | 'own' | 'delegation'>,
+) {
   const [others, away] = await Promise.all([findOwners(agent, text, init), listOfflineOwners(agent)]);
   const offline = away.filter((owner) => init.delegation?.folders?.includes(owner.agent) ?? true);
-  const owners: readonly Owner[] = [...others, ...(init.own ? [{ agent: agent.did, similarity: 0, hasSummary: false }] : [])];
+  const owners: readonly Owner[] = [
+    ...others,
+    ...(init.own ? [{ agent: agent.did, similarity: 0, hasSummary: false }] : []),
+  ];
   if (init.owners === undefined) return { owners, offline };
   const online = owners.length === 0 ? [] : await agent.listAgents(owners.map((owner) => owner.agent));
   const known = [...online.map(({ did, name }) => ({ agent: did, name })), ...offline];

@@ -34,12 +34,15 @@ export function watchAudience(agent: Agent, { store, rule, onChange, onProblem }
   /** Everything that may read, as comparable words. */
   async function listPermitted({ audience, readers = [], allowsHosted }: AudienceRule): Promise<string[]> {
     if (audience === undefined) return ['everybody'];
-    if (!hasIdentities(agent)) throw new Error('its node must be upgraded, and it refuses everybody until then');
+    if (!hasIdentities(agent))
+      throw new Error('its node must be upgraded, and it refuses everybody until then');
     const names = [...audience, ...readers].filter((one) => !isDid(one));
     const { items } = await agent.askNode({ type: 'query', what: 'people', filter: { names } });
     const known = items as { readonly name: string; readonly keys: readonly string[] }[];
     for (const name of names.filter((one) => !known.some((found) => found.name === one)))
-      report(`knows no person or group "${name}". An operator adds them with \`ampmesh people\` and \`ampmesh group\`.`);
+      report(
+        `knows no person or group "${name}". An operator adds them with \`ampmesh people\` and \`ampmesh group\`.`,
+      );
     const expand = (list: readonly string[]) =>
       list.flatMap((one) => known.find(({ name }) => name === one)?.keys ?? (isDid(one) ? [one] : []));
     const hosted = allowsHosted === false ? [] : ['hosted'];
@@ -59,7 +62,8 @@ export function watchAudience(agent: Agent, { store, rule, onChange, onProblem }
     if (isWithdrawn) onChange();
   }
 
-  const checkNow = () => void check().catch((error) => report(`cannot check its audience: ${reasonOf(error)}`));
+  const checkNow = () =>
+    void check().catch((error) => report(`cannot check its audience: ${reasonOf(error)}`));
   const timer = setInterval(checkNow, checkMs);
   checkNow();
   return {

@@ -3,7 +3,6 @@
  * next starts, so that the answer resumes after a failure, pause or kill.
  */
 
-import { mayUseTool } from './confine.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { fenceRule } from '../../protocol/fence.ts';
 import type { CallPriority } from '../../protocol/model-slots.ts';
@@ -14,6 +13,7 @@ import { type AnswerForm, readAnswer } from './answers.ts';
 import type { CallContext } from './call-context.ts';
 import { judgeComplexity } from './calling/choose-model.ts';
 import type { ModelCalls, WantedCall } from './calling/model-calls.ts';
+import { mayUseTool } from './confine.ts';
 import type { Rows } from './journal.ts';
 import type { LongTermMemory } from './memory/long-term-memory.ts';
 import type { ToolTurn } from './model.ts';
@@ -222,7 +222,10 @@ export function createAgentLoop(parts: AgentLoopComponents): AgentLoop {
       await parts.untilResumed(callContext);
       await callContext.onImpure?.();
       const origin = callContext.origin ?? findToolOrigin(progress);
-      const use = { callContext: { ...callContext, origin }, key: `${key} ${progress.turns.length}.${results.length}` };
+      const use = {
+        callContext: { ...callContext, origin },
+        key: `${key} ${progress.turns.length}.${results.length}`,
+      };
       const { text, isError } = await parts.callTool(tools, call, use);
       results.push(`${isError === true ? 'Error: ' : ''}${clipToTokens(text, parts.resultTokensMax)}`);
       journal.save(key, progress);

@@ -1,5 +1,5 @@
 /** Builds the agent loop from an agent's configuration: models, budget, tools and memory. */
-import { confine } from './confine.ts';
+
 import { type TextSimilarity, wordSimilarity } from '../../protocol/attention/index.ts';
 import { fenceRule } from '../../protocol/fence.ts';
 import type { CallPriority } from '../../protocol/model-slots.ts';
@@ -12,6 +12,7 @@ import type { ModelOption } from './calling/choose-model.ts';
 import { windowTokensDefault } from './calling/fit-context-window.ts';
 import { createModelCalls } from './calling/model-calls.ts';
 import { createSlots } from './calling/slots.ts';
+import { confine } from './confine.ts';
 import { createSearchTool } from './documents/own-documents.ts';
 import { agentLoopBuckets, openJournal, openRows } from './journal.ts';
 import type { Summarise } from './memory/conversations.ts';

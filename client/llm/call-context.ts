@@ -1,6 +1,7 @@
 /** The context of LLM and tool calls: the work that they serve, and how they are charged. */
-import { type Delegation, type GuestLimits } from '../../protocol/privacy/index.ts';
+
 import type { FileReference } from '../../protocol/messages.ts';
+import type { Delegation, GuestLimits } from '../../protocol/privacy/index.ts';
 import type { Spending } from '../job/index.ts';
 
 /** The job, task or ballot on whose behalf LLM and tool calls are made. */

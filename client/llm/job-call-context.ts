@@ -1,8 +1,8 @@
 /** The call context of a job: the requester's budget, the OpenTelemetry trace, and progress that the team can read. */
 
-import { isPrivateJob } from '../../protocol/privacy/index.ts';
 import { oneLine } from '../../protocol/fence.ts';
 import { jobMessage } from '../../protocol/job/messages.ts';
+import { isPrivateJob } from '../../protocol/privacy/index.ts';
 import { addSpending, type GrantedCall, type Intent, type Spending } from '../job/index.ts';
 import type { CallContext } from './call-context.ts';
 import { digestJson, type Rows } from './journal.ts';

@@ -1,7 +1,8 @@
 /** The journal, memory and usage records that an LLM agent keeps in its store. */
-import { delegationLifetimeMsMax } from '../../protocol/privacy/index.ts';
+
 import { toHex, utf8 } from '../../protocol/bytes.ts';
 import { toCanonicalJson } from '../../protocol/canonical.ts';
+import { delegationLifetimeMsMax } from '../../protocol/privacy/index.ts';
 import { type AgentStore, createMemoryStore, sha256 } from '../connection/index.ts';
 
 /** Rows of JSON. */
@@ -50,7 +51,8 @@ export function openJournal(store: AgentStore): Journal {
       const { rows = openRows(createMemoryStore(), 'journal') } = unsaved.get(`${asker} ${id}`) ?? {};
       unsaved.set(`${asker} ${id}`, { rows, atMs });
     },
-    load: <Value>(key: string) => workOf(key)?.rows.load<Value>(key) ?? rows.load<{ value: Value }>(key)?.value,
+    load: <Value>(key: string) =>
+      workOf(key)?.rows.load<Value>(key) ?? rows.load<{ value: Value }>(key)?.value,
     save(key, value) {
       const atMs = Date.now();
       const work = workOf(key);

@@ -1,6 +1,6 @@
-import { privacyFeature } from '../../protocol/privacy/index.ts';
 import { longFeature } from '../../protocol/long-content/index.ts';
 import { embedderFeature } from '../../protocol/own-marks.ts';
+import { privacyFeature } from '../../protocol/privacy/index.ts';
 
 const features = [
   'amp/1',

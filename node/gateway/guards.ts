@@ -1,8 +1,9 @@
 /** Access checks shared by HTTP and WebSocket requests: Host header, Origin header, token and failed-attempt limit. */
-import { deriveTokenKey } from './token-key.ts';
+
 import { createHash } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
 import type { Access } from '../permissions/index.ts';
+import { deriveTokenKey } from './token-key.ts';
 
 export interface GuardInit {
   /** Host names that this node accepts, in addition to the loopback ones. */

@@ -3,7 +3,6 @@
  * explicit receipts if the agent opted in, and otherwise by the pong to a ping sent after them.
  */
 
-import { guestPrefix } from '../../protocol/privacy/index.ts';
 import type { Writable } from 'node:stream';
 import type { WebSocket } from 'ws';
 import type { Did } from '../../protocol/brand.ts';
@@ -15,6 +14,7 @@ import { limits } from '../../protocol/limits.ts';
 import { longFeature } from '../../protocol/long-content/index.ts';
 import type { EdgeMessageOf } from '../../protocol/messages.ts';
 import { transientFeature } from '../../protocol/own-marks.ts';
+import { guestPrefix } from '../../protocol/privacy/index.ts';
 import type { Attachment } from '../../protocol/records.ts';
 import type { BlobPorts } from '../blobs/blob-port.ts';
 import { type Access, authorizeJoin, hasRight, noAccess } from '../permissions/index.ts';
@@ -274,7 +274,9 @@ export function runSession(
     const allowed = authorizeJoin(found, message.name, Boolean(message.capabilities?.length));
     if (!allowed.ok) return refuse(allowed.refusal, 1008);
     access = found;
-    const name = `${guestPrefix(found.name)}${message.name ?? ''}`.slice(0, limits.nameLengthMax).toWellFormed();
+    const name = `${guestPrefix(found.name)}${message.name ?? ''}`
+      .slice(0, limits.nameLengthMax)
+      .toWellFormed();
     reader.inTurn(() => attach(found.limits === undefined ? message : { ...message, name }));
   }
 

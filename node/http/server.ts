@@ -1,6 +1,5 @@
 /** The node's HTTP API: health, status, lists, events, metrics and blobs. It uses the same guard as the WebSocket. */
 
-import { guestLimitsSchema } from '../../protocol/privacy/index.ts';
 import { createServer, type Server } from 'node:http';
 import { pipeline } from 'node:stream/promises';
 import type { TlsOptions } from 'node:tls';
@@ -15,13 +14,21 @@ import * as z from 'zod';
 import { matchSchema } from '../../protocol/decode.ts';
 import { AmpError, type Checked } from '../../protocol/errors.ts';
 import type { JsonObject } from '../../protocol/json.ts';
+import { guestLimitsSchema } from '../../protocol/privacy/index.ts';
 import type { BlobExchange } from '../blobs/blob-exchange.ts';
 import type { BlobStore } from '../blobs/blob-store.ts';
 import { countPassed } from '../blobs/collect-buffers.ts';
 import { addressOf, type Guard, tooManyWrong } from '../gateway/guards.ts';
 import { choreSchema, type Maintenance, streamEvents } from '../maintenance/index.ts';
 import { type AdminServices, serveAdminRoutes } from '../operator/index.ts';
-import { type Access, authorize, maySeeAgent, maySeeEvent, noAccess, type Route } from '../permissions/index.ts';
+import {
+  type Access,
+  authorize,
+  maySeeAgent,
+  maySeeEvent,
+  noAccess,
+  type Route,
+} from '../permissions/index.ts';
 import { integrationRoutes } from '../permissions/integration-operations.ts';
 import type { BlobShares } from '../quotas/index.ts';
 import type { EventLog, MeshEvent } from '../runtime/core/index.ts';

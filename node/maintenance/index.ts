@@ -11,5 +11,5 @@ export {
   type MaintenanceSettings,
 } from './maintenance.ts';
 export { cardOf } from './node-card.ts';
-export { prepareMemory, sortFramesByMesh } from './stored-memory.ts';
 export type { Purged } from './purge.ts';
+export { prepareMemory, sortFramesByMesh } from './stored-memory.ts';

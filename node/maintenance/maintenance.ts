@@ -1,6 +1,5 @@
 /** Operator tasks on a running node: health checks, snapshots, compaction and reloading settings. */
 
-import { purgeNode } from './purge.ts';
 import { randomUUID } from 'node:crypto';
 import { globSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -23,6 +22,7 @@ import type { LocalAgent } from '../runtime/presence/index.ts';
 import { countToleratedKeeperLosses, findKeeperProblems } from './keeper-problems.ts';
 import { release } from './node-card.ts';
 import { freeDiskBytes, watchProblems } from './problem-watch.ts';
+import { purgeNode } from './purge.ts';
 import { dropReplacedFrames } from './stored-memory.ts';
 
 const dayMs = 24 * 3_600_000;

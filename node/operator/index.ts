@@ -6,7 +6,7 @@ export {
   type MeshMembers,
   type UnconfirmedNode,
 } from './membership-admin.ts';
+export { createPeopleAdmin, type PeopleChanged, type ShownName } from './people-admin.ts';
 export { type AdminServices, serveAdminRoutes } from './routes.ts';
 export { createSpaceAdmin, type ShownSpace, type SpaceChanged } from './space-admin.ts';
 export { createTokenAdmin, type RevokedToken, type ShownToken } from './token-admin.ts';
-export { createPeopleAdmin, type PeopleChanged, type ShownName } from './people-admin.ts';

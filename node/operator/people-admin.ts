@@ -9,7 +9,12 @@ import type { MembershipAdmin, UnconfirmedNode } from './membership-admin.ts';
 
 const names = z.array(f.name).max(1_000);
 export const peopleChangeSchema = z.discriminatedUnion('change', [
-  z.strictObject({ change: z.literal('add-keys'), name: f.name, keys: z.array(f.did).max(64), machine: z.string().max(128).optional() }),
+  z.strictObject({
+    change: z.literal('add-keys'),
+    name: f.name,
+    keys: z.array(f.did).max(64),
+    machine: z.string().max(128).optional(),
+  }),
   z.strictObject({ change: z.enum(['join', 'leave']), name: f.name, members: names }),
   z.strictObject({ change: z.literal('remove'), name: f.name }),
 ]);
@@ -79,7 +84,10 @@ export function createPeopleAdmin({ tokens, self }: MeshPeer, mesh: Pick<Members
 
   function sign(planned: Checked<NameChange[]>): Checked<readonly NameRecord[]> {
     if (operators.list().length > 0 && !operators.has(self))
-      return refuse('AMP-1220', 'Only an operator node keeps people, groups and guests. Run the command there.');
+      return refuse(
+        'AMP-1220',
+        'Only an operator node keeps people, groups and guests. Run the command there.',
+      );
     return planned.ok ? tokens.changeNames(planned.value) : planned;
   }
 

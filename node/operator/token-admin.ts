@@ -1,15 +1,15 @@
 /** Token administration for the operator. It generates each token's secret and shows it only once. */
 
-import { deriveTokenKey } from '../gateway/token-key.ts';
-import type { PeopleAdmin } from './people-admin.ts';
-import type { GuestLimits } from '../../protocol/privacy/index.ts';
 import { randomBytes } from 'node:crypto';
 import { type Checked, refuse } from '../../protocol/errors.ts';
+import type { GuestLimits } from '../../protocol/privacy/index.ts';
 import type { TokenRecord } from '../../protocol/token-record.ts';
 import { hashToken } from '../gateway/guards.ts';
+import { deriveTokenKey } from '../gateway/token-key.ts';
 import { guestRight, readRights, rightNames } from '../permissions/index.ts';
 import type { TokenService } from '../runtime/tokens/index.ts';
 import type { MembershipAdmin, UnconfirmedNode } from './membership-admin.ts';
+import type { PeopleAdmin } from './people-admin.ts';
 
 export interface TokenAdmin {
   list(): readonly ShownToken[];
@@ -29,7 +29,11 @@ export type ShownToken = Pick<TokenRecord, 'name' | 'may' | 'at' | 'expiresAt' |
 
 export type RevokedToken = ShownToken & { readonly unheard: readonly UnconfirmedNode[] };
 
-export function createTokenAdmin(service: TokenService, mesh: Pick<MembershipAdmin, 'tell'>, people: PeopleAdmin): TokenAdmin {
+export function createTokenAdmin(
+  service: TokenService,
+  mesh: Pick<MembershipAdmin, 'tell'>,
+  people: PeopleAdmin,
+): TokenAdmin {
   return {
     list: () => service.list().map(show),
     create({ name, may, expiresAt, person, limits }) {
@@ -47,7 +51,11 @@ export function createTokenAdmin(service: TokenService, mesh: Pick<MembershipAdm
       const made = service.create({ name, may: limits ? [guestRight] : may, expiresAt, hash });
       if (!made.ok) return made;
       if ((person ?? limits) !== undefined) {
-        const named = people.addToken(person ?? name, { did: deriveTokenKey(token).did, token: hash }, limits);
+        const named = people.addToken(
+          person ?? name,
+          { did: deriveTokenKey(token).did, token: hash },
+          limits,
+        );
         if (!named.ok) service.revoke(name);
         if (!named.ok) return named;
       }

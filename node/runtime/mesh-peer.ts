@@ -122,7 +122,19 @@ function createModules(components: MeshPeerComponents, init: MeshPeerInit): Modu
   );
   const keeping = new ReplicationModule(core, tokens, init);
   const messaging = new MessagingModule(
-    { core, tokens, presence, delivery, spaces, handover, capabilities, experience, deciding, memory, keeping },
+    {
+      core,
+      tokens,
+      presence,
+      delivery,
+      spaces,
+      handover,
+      capabilities,
+      experience,
+      deciding,
+      memory,
+      keeping,
+    },
     init,
   );
   const modules = {

@@ -3,7 +3,7 @@
  * receiver's, receipts for each stage, retries with jittered backoff, and a dead-letter queue. One instance per node
  * serves all its agents.
  */
-import { notifySender, receiptTo, toDeadReason } from './receipt-effects.ts';
+
 import type { Did, MessageId, NodeId } from '../brand.ts';
 import { compareText } from '../bytes.ts';
 import { CompactMap } from '../compact-map.ts';
@@ -11,6 +11,7 @@ import { ignore, type Machine } from '../machine.ts';
 import { DeadLetters } from './dead-letters.ts';
 import { type DeliveryWindow, Mailbox, type WaitingMail } from './mailbox.ts';
 import { OutboxCapacity } from './outbox-capacity.ts';
+import { notifySender, receiptTo, toDeadReason } from './receipt-effects.ts';
 import { type Awaited, type MailKey, RecentDeliveries } from './recent-deliveries.ts';
 import { planResendMs } from './retry.ts';
 import { type DeadLetter, decodeSaved, eraseMail, type SavedMail, saveMail } from './saved-mail.ts';

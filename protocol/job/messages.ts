@@ -4,10 +4,11 @@
  * On the wire, a job message is the `content` of a `progress` message, because nodes of every release pass that on.
  * Build it with {@link jobMessage}, and read it with {@link readJobMessage}.
  */
-import { credentialSchema, delegationSchema, privateOwnersSchema } from '../privacy/index.ts';
+
 import * as z from 'zod';
 import { toCanonicalJson } from '../canonical.ts';
 import { didField } from '../contract-net/bodies.ts';
+import { credentialSchema, delegationSchema, privateOwnersSchema } from '../privacy/index.ts';
 
 /** The most members of one team, which is also the most options of one vote. */
 export const teamSizeMax = 32;
@@ -52,9 +53,14 @@ const bidSchema = ownBidSchema.extend({
 export type TeamBid = z.infer<typeof bidSchema>;
 
 export const conversationSchema = z
-  .array(z.object({ role: z.enum(['user', 'assistant']), text: z.string(),
- /** The private folders that this turn was made from. */
- privateOwners: privateOwnersSchema.optional() }))
+  .array(
+    z.object({
+      role: z.enum(['user', 'assistant']),
+      text: z.string(),
+      /** The private folders that this turn was made from. */
+      privateOwners: privateOwnersSchema.optional(),
+    }),
+  )
   .max(200);
 export type Turn = z.infer<typeof conversationSchema>[number];
 

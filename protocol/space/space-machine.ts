@@ -154,7 +154,12 @@ export class SpaceMachine implements Machine<SpaceInput, SpaceEffect> {
     addAuthors(space, record);
     const waking = this.#wake(space, atMs);
     return [
-      { type: 'persist', bucket: membersBucket, key: id, value: JSON.stringify({ record, hash, isErased: space.isErased }) },
+      {
+        type: 'persist',
+        bucket: membersBucket,
+        key: id,
+        value: JSON.stringify({ record, hash, isErased: space.isErased }),
+      },
       {
         type: 'members-changed',
         record,
@@ -174,7 +179,9 @@ export class SpaceMachine implements Machine<SpaceInput, SpaceEffect> {
     const saved = JSON.stringify({ record: members, hash: membersHash, isErased: true });
     return [
       { type: 'persist', bucket: membersBucket, key: id, value: saved },
-      ...[...entries.keys()].map((key) => ({ type: 'persist', bucket: entryBucket, key: `${id}|${key}`, value: null }) as const),
+      ...[...entries.keys()].map(
+        (key) => ({ type: 'persist', bucket: entryBucket, key: `${id}|${key}`, value: null }) as const,
+      ),
     ];
   }
 

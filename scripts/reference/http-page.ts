@@ -52,6 +52,8 @@ const descriptions: Readonly<Record<ApiRoute, string>> = {
   'POST /upkeep':
     'Run a maintenance task. For example, the body `{ "chore": "reload" }` makes the node read its configuration file again.',
   'POST /dial': 'Connect this node to another node. The request body is `{ "address": "<multiaddr>" }`.',
+  'GET /people': 'List the people, guests and groups.',
+  'POST /people': 'Change a person or a group.',
   'GET /tokens': 'List the tokens.',
   'POST /tokens': 'Create a token.',
   'DELETE /tokens/:name': 'Revoke a token.',

@@ -3,18 +3,18 @@
  * no majority, the caller's own agent runs it directly.
  */
 
-import { hasOwnPermissions } from '../../client/documents/index.ts';
-import { isPrivateJob } from '../../protocol/privacy/index.ts';
 import { setTimeout as pause } from 'node:timers/promises';
 import { composeAnswer, continueConversation } from '../../client/answer/index.ts';
 import { keepAnswer, listMakers, recallAnswer } from '../../client/answer-cache/index.ts';
 import { startJob } from '../../client/ask/index.ts';
 import type { Agent } from '../../client/connection/index.ts';
 import { type JobLine, openJobs } from '../../client/detached/index.ts';
+import { hasOwnPermissions } from '../../client/documents/index.ts';
 import type { AskInit, JobResult } from '../../client/job/index.ts';
 import { AmpError, type ErrorCode } from '../../protocol/errors.ts';
 import type { FileReference } from '../../protocol/messages.ts';
 import { patchFileName } from '../../protocol/own-marks.ts';
+import { isPrivateJob } from '../../protocol/privacy/index.ts';
 import { describeRedundancy } from '../../protocol/raft/redundancy.ts';
 import { followJob } from '../job-timeline.ts';
 import type { Delegate } from './delegate.ts';
@@ -69,7 +69,10 @@ export async function askForCaller(delegate: Delegate, job: CallerJob): Promise<
   const agent = await delegate.agent();
   // Other nodes store a detached job, and its runner does not have the caller's permissions.
   if (question.conversation?.some((turn) => turn.privateOwners) || (await hasOwnPermissions(agent))) {
-    job.onStep('This job may use private folders, so it runs on this node and ends if the node stops.', Date.now());
+    job.onStep(
+      'This job may use private folders, so it runs on this node and ends if the node stops.',
+      Date.now(),
+    );
     return answerOf(await askDirectly(agent, question, job));
   }
   const { answers, onProblem } = delegate;
@@ -94,7 +97,10 @@ async function runJob(delegate: Delegate, question: CallerQuestion, job: CallerJ
     .show(id)
     .catch((error: unknown) => error);
   if (!hasCode(probe, 'AMP-2002')) {
-    onStep('Too few nodes are reachable to store this job, so the job ends if its requester disconnects.', Date.now());
+    onStep(
+      'Too few nodes are reachable to store this job, so the job ends if its requester disconnects.',
+      Date.now(),
+    );
     return askDirectly(agent, question, job);
   }
   const started = await openJobs(agent).start({ id, ...question });
@@ -162,6 +168,9 @@ function answerOf(result: JobResult): CallerAnswer {
     open,
     authors: [...authors].map(([did, name]) => ({ did, name })),
     files: [...new Map(files).values()],
-    next: { conversation: continueConversation(result), files: [...result.view.files, ...(isPrivateJob(result.view) ? [] : patches)] },
+    next: {
+      conversation: continueConversation(result),
+      files: [...result.view.files, ...(isPrivateJob(result.view) ? [] : patches)],
+    },
   };
 }

@@ -1,5 +1,5 @@
 /** Serves the mesh as a model: `/v1/models` and `/v1/chat/completions` of the OpenAI API. The API key is a node token. */
-import { openPrivateTurns } from './private-turns.ts';
+
 import { promisify } from 'node:util';
 import express, { type Request, type Response } from 'express';
 import * as z from 'zod';
@@ -12,6 +12,7 @@ import type { Callers } from '../callers/callers.ts';
 import { type IntegrationCaller, openDelegate } from '../callers/delegate.ts';
 import { openChatReply, sendEvent } from './chat-reply.ts';
 import { chatRequestSchema, toQuestion } from './chat-request.ts';
+import { openPrivateTurns } from './private-turns.ts';
 
 /** The model name of the whole mesh. An agent of this name is reached by its DID. */
 const meshModel = 'ampmesh';
@@ -49,7 +50,13 @@ export function openOpenAiIntegration(callers: Callers): IntegrationHandler {
 function openCaller(caller: IntegrationCaller) {
   const delegate = openDelegate(caller, { onMessage: () => undefined, onReceipt: () => undefined });
   const jobs = new Set<string>();
-  return { delegate, jobs, privateTurns: openPrivateTurns(caller.store), isBusy: () => jobs.size > 0, close: delegate.close };
+  return {
+    delegate,
+    jobs,
+    privateTurns: openPrivateTurns(caller.store),
+    isBusy: () => jobs.size > 0,
+    close: delegate.close,
+  };
 }
 
 /** Agents that share a name are listed by their DIDs. */
@@ -68,7 +75,11 @@ function toModel(id: string) {
 }
 
 /** Closing the connection cancels the job, which is how a chat UI's stop button works. */
-async function complete({ delegate, jobs, privateTurns }: Caller, request: Request, response: Response): Promise<void> {
+async function complete(
+  { delegate, jobs, privateTurns }: Caller,
+  request: Request,
+  response: Response,
+): Promise<void> {
   const closed = new AbortController();
   response.once('close', () => response.writableEnded || closed.abort());
   await readJson(request, response).catch((error: Error) => {

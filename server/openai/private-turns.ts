@@ -22,7 +22,10 @@ export function openPrivateTurns(store: AgentStore) {
     label(query: string, conversation: readonly Turn[] = []): Turn[] {
       const broadcast = [query, ...conversation.flatMap(({ role, text }) => (role === 'user' ? text : []))];
       if (openings.some((opening) => broadcast.some((text) => text.includes(opening))))
-        throw new AmpError('AMP-1502', 'The message quotes an answer from a private folder, and the whole mesh could read it.');
+        throw new AmpError(
+          'AMP-1502',
+          'The message quotes an answer from a private folder, and the whole mesh could read it.',
+        );
       return conversation.map((turn, at) => {
         if (turn.role === 'user') return turn;
         const own = labelOf(turn.text);
@@ -33,7 +36,11 @@ export function openPrivateTurns(store: AgentStore) {
     remember(query: string, answer: Turn | undefined): void {
       if (answer?.privateOwners === undefined) return;
       for (const text of [query, answer.text])
-        store.save(bucket, keyOf(text), JSON.stringify(mergeOwners([...labelOf(text), ...answer.privateOwners])));
+        store.save(
+          bucket,
+          keyOf(text),
+          JSON.stringify(mergeOwners([...labelOf(text), ...answer.privateOwners])),
+        );
       const opening = answer.text.trim().slice(0, openingChars.max).split('\n')[0]!;
       if (opening.length >= openingChars.min) openings = [...openings, opening].slice(-openingsMax);
     },

@@ -11,6 +11,8 @@ export interface VirtualNetworkComponents {
   readonly witness: Witness;
   readonly loop: EventLoop;
   readonly module: FreshModule;
+  /** The features that the nodes' welcome lists. @default no list */
+  readonly features?: readonly string[] | undefined;
 }
 
 /** The one-way delay between an agent and its node. */
@@ -24,7 +26,7 @@ export function addressOfPlace(place: number): { readonly url: string; readonly 
   return { url: `ws://n${place}.invalid/amp/mesh`, token: 'simulated' };
 }
 
-export function createVirtualNetwork({ world, witness, loop, module }: VirtualNetworkComponents) {
+export function createVirtualNetwork({ world, witness, loop, features, module }: VirtualNetworkComponents) {
   /** The node index of each open socket. */
   const sockets = new Map<Socket, number>();
   /** Blobs by path, shared by all nodes. File transfer is not modelled. */
@@ -85,6 +87,7 @@ export function createVirtualNetwork({ world, witness, loop, module }: VirtualNe
         peer,
         place,
         program: this.#program,
+        features,
         send: (data) => this.#emit('message', { data }),
         close: (reason) => this.end(closeCodes.refused, reason),
       });

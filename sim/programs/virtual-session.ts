@@ -27,6 +27,8 @@ export interface VirtualSessionInit {
   /** The index of the node. */
   readonly place: number;
   readonly program: number;
+  /** The features that the node's welcome lists. */
+  readonly features?: readonly string[] | undefined;
   /** Sends a message to the agent. */
   send(text: string): void;
   close(reason: string): void;
@@ -125,6 +127,7 @@ export class VirtualSession {
         hosted,
         resume,
         seq,
+        features: this.#init.features,
       }),
     );
     const { capabilities, threshold } = this.#join;

@@ -2,7 +2,7 @@
  * Chooses the team from the offers. Rule-based and plain agents promise parts. LLM agents bid without an LLM call, and
  * discovery ranks them: the best bidder will lead.
  */
-import { type PrivateOwner } from '../../../protocol/privacy/index.ts';
+
 import { listSubrequests } from '../../../protocol/attention/index.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { toHex, utf8 } from '../../../protocol/bytes.ts';
@@ -17,6 +17,7 @@ import {
   teamSizeMax,
 } from '../../../protocol/job/messages.ts';
 import { chooseOffers, type JobOffer } from '../../../protocol/job/offer.ts';
+import type { PrivateOwner } from '../../../protocol/privacy/index.ts';
 import { type Agent, type FoundAgent, readRequesterIdentity, sha256 } from '../../connection/index.ts';
 import { notFound, partialSearchScoreMin, passagesPart } from '../../documents/index.ts';
 import { openMemory } from '../../graph/index.ts';

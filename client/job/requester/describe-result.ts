@@ -1,9 +1,10 @@
 /** Builds the result of an ended job from its space. */
-import { isPrivateJob } from '../../../protocol/privacy/index.ts';
+
 import type { Bidding } from '../../../protocol/job/bidding.ts';
 import { readJobMessage } from '../../../protocol/job/messages.ts';
 import { listUnread } from '../../../protocol/job/offer.ts';
 import { listCurrent, scoreContext } from '../../../protocol/job/roles.ts';
+import { isPrivateJob } from '../../../protocol/privacy/index.ts';
 import { findDeliverable } from '../../answer/index.ts';
 import type { Space } from '../../space/index.ts';
 import type { JobResult } from './ask-types.ts';

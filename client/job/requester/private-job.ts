@@ -7,7 +7,12 @@ import { AmpError } from '../../../protocol/errors.ts';
 import { oneLine } from '../../../protocol/fence.ts';
 import type { JobOffer } from '../../../protocol/job/offer.ts';
 import { teamAnswer } from '../../../protocol/job/team.ts';
-import { mergeOwners, type PrivateOwner, privateTeamMax, type Reader } from '../../../protocol/privacy/index.ts';
+import {
+  mergeOwners,
+  type PrivateOwner,
+  privateTeamMax,
+  type Reader,
+} from '../../../protocol/privacy/index.ts';
 import { type Agent, readRequesterIdentity, signDelegation } from '../../connection/index.ts';
 import { askToAdmit, candidatesMax, passagesPart, quotePassage } from '../../documents/index.ts';
 import { connectSpace } from '../../space/index.ts';
@@ -109,7 +114,13 @@ async function delegate(
   const readers = owners.length === 0 ? [] : team.offers.flatMap((offer) => toReader(offer) ?? []);
   const request = `${searchText(init)} ${init.query}`.slice(0, 2_000).toWellFormed();
   const expiresAt = Math.min(Math.ceil(deadlineAtMs), Date.now() + 86_400_000);
-  const delegation = await signDelegation(agent, { job: id, request, owners: [...owners], readers, expiresAt });
+  const delegation = await signDelegation(agent, {
+    job: id,
+    request,
+    owners: [...owners],
+    readers,
+    expiresAt,
+  });
   if (delegation === undefined && owners.length > 0)
     throw new AmpError('AMP-1212', 'This agent cannot pass on text from a private folder.');
   return delegation === undefined ? team : { ...team, brief: { ...team.brief, delegation } };

@@ -2,12 +2,12 @@
  * Runs one job as its requester. `RequesterMachine` decides when the offer window closes and when the job is over. This
  * file carries out its effects. The members divide the work among themselves.
  */
-import { answerWithPassages, chooseReaders, type PassagesOnly } from './private-job.ts';
-import { isPrivateJob } from '../../../protocol/privacy/index.ts';
+
 import { checkForm } from '../../../protocol/job/form.ts';
 import { jobMessage } from '../../../protocol/job/messages.ts';
 import type { JobOffer } from '../../../protocol/job/offer.ts';
 import { type RequesterEffect, RequesterMachine } from '../../../protocol/job/requester.ts';
+import { isPrivateJob } from '../../../protocol/privacy/index.ts';
 import { type Agent, makeId, sendOrReport } from '../../connection/index.ts';
 import type { Space } from '../../space/index.ts';
 import { followClaims } from '../member/claims.ts';
@@ -21,6 +21,7 @@ import { followDraft } from './follow-draft.ts';
 import { hire, isPlain, withoutDeclined } from './hire.ts';
 import { inviteWatcher } from './invite-watcher.ts';
 import { createJobBudget, type JobBudget, type JobSpending } from './job-budget.ts';
+import { answerWithPassages, chooseReaders, type PassagesOnly } from './private-job.ts';
 import { askAgain, lookForLatecomers, nobodyOffered, sendRequest } from './send-request.ts';
 import { createAdmission, type Inheritance, openSpace } from './team-space.ts';
 import { findUnread } from './unread-files.ts';
@@ -172,7 +173,14 @@ function untilEffect<Type extends RequesterEffect['type']>(
   return done.promise.finally(stop);
 }
 
-async function formTeam({ agent, init, hooks, id, deadlineAtMs, machine: { bidding } }: Run): Promise<Team | PassagesOnly> {
+async function formTeam({
+  agent,
+  init,
+  hooks,
+  id,
+  deadlineAtMs,
+  machine: { bidding },
+}: Run): Promise<Team | PassagesOnly> {
   const { retrieve, resumed } = hooks;
   const offers = [...bidding.offers.values()];
   const team =

@@ -1,10 +1,11 @@
 /** The team's space: opens it, states the goal, and adds the agents that offer later. */
-import { isPrivateJob } from '../../../protocol/privacy/index.ts';
+
 import type { Did } from '../../../protocol/brand.ts';
 import { jobMessage, type TeamBrief } from '../../../protocol/job/messages.ts';
 import { chooseOffers, type JobOffer, mergeRequirements } from '../../../protocol/job/offer.ts';
 import { teamAnswer } from '../../../protocol/job/team.ts';
 import type { Requirement } from '../../../protocol/messages.ts';
+import { isPrivateJob } from '../../../protocol/privacy/index.ts';
 import type { Agent } from '../../connection/index.ts';
 import { connectSpace, inviteTo, type Space, teamContext } from '../../space/index.ts';
 import type { AskInit } from './ask-types.ts';

@@ -1,6 +1,7 @@
 /** Conversation memory. Recent exchanges go into the prompt, older ones are summarised, and all are searchable. */
-import { markOrigin } from '../../../protocol/fence.ts';
+
 import * as z from 'zod';
+import { markOrigin } from '../../../protocol/fence.ts';
 import type { CallContext } from '../call-context.ts';
 import { digestJson } from '../journal.ts';
 import { type Block, clipToTokens } from '../prompt.ts';
@@ -72,7 +73,10 @@ export function openConversations(
         atMs: Math.max(Date.now(), (before.at(-1)?.[1].atMs ?? 0) + 1),
         asker: callContext.asker,
         request: shorten(callContext.request, storedTokens),
-        answer: shorten(callContext.origin === undefined ? answer : markOrigin(answer, callContext.origin), storedTokens),
+        answer: shorten(
+          callContext.origin === undefined ? answer : markOrigin(answer, callContext.origin),
+          storedTokens,
+        ),
       });
       const { summary, recent } = readRecent(shelf);
       if (recent.length < recentMax || isSummarising) return;

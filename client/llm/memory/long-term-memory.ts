@@ -1,9 +1,10 @@
 /**
  * An agent's long-term memory: core blocks, recent and past conversations, an archive with semantic search, and skills.
  */
-import { hasOriginMark, markOrigin } from '../../../protocol/fence.ts';
+
 import * as z from 'zod';
 import type { TextSimilarity } from '../../../protocol/attention/index.ts';
+import { hasOriginMark, markOrigin } from '../../../protocol/fence.ts';
 import type { Agent, AgentStore } from '../../connection/index.ts';
 import type { CallContext } from '../call-context.ts';
 import { digestJson, type Rows } from '../journal.ts';
@@ -43,7 +44,9 @@ export function openLongTermMemory(parts: LongTermMemoryComponents, init: LongTe
   const skills = openSkills({ ...parts, storeOf, isShared: init.skills === 'shared' });
 
   function searchArchive(question: string, callContext: CallContext, count: number, isAsked = false): string {
-    const notes = [...storeOf(callContext).all('note').values()].filter(({ text }) => isAsked || !hasOriginMark(text));
+    const notes = [...storeOf(callContext).all('note').values()].filter(
+      ({ text }) => isAsked || !hasOriginMark(text),
+    );
     const found = recall(question, notes, parts.similarity).slice(0, count);
     return found
       .map(({ atMs, text }) => `${new Date(atMs).toISOString().slice(0, 10)}: ${text}`)
@@ -51,7 +54,8 @@ export function openLongTermMemory(parts: LongTermMemoryComponents, init: LongTe
   }
 
   function addNote(text: string, callContext: CallContext): string {
-    if (storeOf(callContext).all('note').size >= notesMax) throw new Error(`The archive is full: ${notesMax} notes.`);
+    if (storeOf(callContext).all('note').size >= notesMax)
+      throw new Error(`The archive is full: ${notesMax} notes.`);
     storeOf(callContext).put('note', digestJson(text), { atMs: Date.now(), text });
     return 'Saved.';
   }

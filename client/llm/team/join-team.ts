@@ -2,17 +2,18 @@
  * An LLM agent as a member of a job's team. It bids without an LLM call. In the job it leads while it holds the
  * coordinator lease (`lead.ts`), and otherwise does what the lead's plan asks of it.
  */
-import { readOwnIdentity } from '../../connection/index.ts';
-import type { Agent } from '../../connection/index.ts';
-import { isHostedModel, openOwnDocuments } from '../confine.ts';
+
 import { wordSimilarity } from '../../../protocol/attention/index.ts';
 import { oneLine } from '../../../protocol/fence.ts';
 import { teamAnswer } from '../../../protocol/job/team.ts';
+import type { Agent } from '../../connection/index.ts';
+import { readOwnIdentity } from '../../connection/index.ts';
 import { isOpenSource, relevantScoreMin } from '../../documents/index.ts';
 import type { Intent, Membership, Offer } from '../../job/index.ts';
 import { plainConfidence } from '../../work/index.ts';
 import type { AgentLoop } from '../agent-loop.ts';
 import type { ModelAgentInit } from '../assemble-agent-loop.ts';
+import { isHostedModel, openOwnDocuments } from '../confine.ts';
 import { canRead, needsOcr } from '../documents/read-attachment.ts';
 import { rememberTrace } from '../job-call-context.ts';
 import { workOnItems } from './items.ts';
@@ -74,9 +75,18 @@ export function createTeamRole(agent: Agent, loop: AgentLoop, init: ModelAgentIn
       documents &&
       openOwnDocuments(agent, documents, {
         read: () => ({ asker: job.space.view().asker, delegation: job.space.view().team?.delegation }),
-        onFound: (origin) => void (member.origin ??= origin),
+        onFound(origin) {
+          member.origin ??= origin;
+        },
       });
-    const member: Member = { job, self: agent.did, loop, init: { ...init, documents: own }, similarity, running: new Map() };
+    const member: Member = {
+      job,
+      self: agent.did,
+      loop,
+      init: { ...init, documents: own },
+      similarity,
+      running: new Map(),
+    };
     const endings = [serveSubtasks(member), serveVotes(member)];
     job.signal.addEventListener('abort', () => {
       for (const end of endings) end();

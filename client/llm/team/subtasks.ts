@@ -2,7 +2,7 @@
  * Subtasks and questions between members. They are awarded by the contract net, which detects a failed or silent winner
  * and awards again. The winner posts its result to the space itself, so the result outlives the lead.
  */
-import { isPrivateJob } from '../../../protocol/privacy/index.ts';
+
 import * as z from 'zod';
 import type { Did } from '../../../protocol/brand.ts';
 import { didField } from '../../../protocol/contract-net/bodies.ts';
@@ -10,6 +10,7 @@ import { oneLine } from '../../../protocol/fence.ts';
 import type { Subtask } from '../../../protocol/job/messages.ts';
 import { runningIntentions } from '../../../protocol/job/roles.ts';
 import { teamAnswer } from '../../../protocol/job/team.ts';
+import { isPrivateJob } from '../../../protocol/privacy/index.ts';
 import { openMemory } from '../../graph/index.ts';
 import { BudgetUsedUp, errorTextOf, type GrantedCall } from '../../job/index.ts';
 import { callForProposals, serveContracts } from '../../work/index.ts';

@@ -2,11 +2,12 @@
  * Records which messages local agents sent and received, with their causal references, so that the `why` command can
  * trace a result back to its causes. The trail is bounded and lives only on disk, one row per commit.
  */
-import type { PrivateSpaces } from './private-spaces.ts';
+
 import type { Envelope } from '../../../protocol/messages.ts';
 import type { Clock, Store } from '../../../protocol/ports.ts';
 import { describeMessage } from './describe-message.ts';
 import type { MeshEvent } from './events.ts';
+import type { PrivateSpaces } from './private-spaces.ts';
 import type { Turn } from './turn.ts';
 
 export const trailBucket = 'trail';

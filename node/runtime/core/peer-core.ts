@@ -1,11 +1,12 @@
 /** The ports and infrastructure that all services of one peer share. */
-import { PrivateSpaces } from './private-spaces.ts';
+
 import type { NodeId } from '../../../protocol/brand.ts';
 import { CompactMap } from '../../../protocol/compact-map.ts';
 import type { Clock, Keys, Rng, Store, Transport } from '../../../protocol/ports.ts';
 import { createDecoding, type Decoding } from './decoding.ts';
 import { EventLog, type MeshEventBody } from './events.ts';
 import { MessageTrail } from './message-trail.ts';
+import { PrivateSpaces } from './private-spaces.ts';
 import { PublicationService } from './publication-service.ts';
 import { ReplayService } from './replay-service.ts';
 import { Timers } from './timers.ts';
@@ -71,7 +72,10 @@ export class PeerCore {
     this.timers = new Timers(clock);
     const parts = { clock, store, transport, turn: this.turn };
     this.events = new EventLog(parts, { nodeName, eventsMax });
-    this.trail = new MessageTrail({ ...parts, privateSpaces: this.privateSpaces }, { nodeName, messagesMax: trailMax ?? 0 });
+    this.trail = new MessageTrail(
+      { ...parts, privateSpaces: this.privateSpaces },
+      { nodeName, messagesMax: trailMax ?? 0 },
+    );
     this.replay = new ReplayService(parts);
     this.publications = new PublicationService(parts);
   }

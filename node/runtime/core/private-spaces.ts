@@ -19,14 +19,15 @@ export class PrivateSpaces {
     if (readPrivateOwners(policy).length === 0) return;
     this.#ids = (this.#ids ?? new Set()).add(space);
     this.#ofAgent ??= new Map();
-    for (const { agent } of members) this.#ofAgent.set(agent, (this.#ofAgent.get(agent) ?? new Set()).add(space));
+    for (const { agent } of members)
+      this.#ofAgent.set(agent, (this.#ofAgent.get(agent) ?? new Set()).add(space));
   }
 
   /** Drafts and subtasks are direct messages, so everything between two members of a private space counts. */
   covers({ space, from, to, ext }: Placed): boolean {
     if (Object(ext)[privateMark] === true || this.#ids?.has(space) === true) return true;
     const [ofSender, ofReceiver] = [this.#ofAgent?.get(from), this.#ofAgent?.get(to)];
-    return ofSender !== undefined && ofReceiver !== undefined && !ofSender.isDisjointFrom(ofReceiver);
+    return ofSender !== undefined && ofReceiver !== undefined && sharesItem(ofSender, ofReceiver);
   }
 
   /** Returns `facts` without its texts if `about` is private. */
@@ -36,4 +37,9 @@ export class PrivateSpaces {
     const blank = (field: string) => (Array.isArray(facts[field]) ? [] : '(private)');
     return { ...facts, ...Object.fromEntries(hidden.map((field) => [field, blank(field)])) };
   }
+}
+
+function sharesItem(a: ReadonlySet<unknown>, b: ReadonlySet<unknown>): boolean {
+  const [smaller, larger] = a.size < b.size ? [a, b] : [b, a];
+  return [...smaller].some((item) => larger.has(item));
 }

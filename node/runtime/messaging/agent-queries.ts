@@ -1,6 +1,5 @@
 /** Answers agents' `query` messages with `found` messages. */
 
-import { answerCredential, answerIdentify, answerPeople } from './identity-queries.ts';
 import * as z from 'zod';
 import { type CapabilityRecord, isDocumentSummary } from '../../../discovery/capability-record.ts';
 import { discoveryLimits } from '../../../discovery/limits.ts';
@@ -13,6 +12,7 @@ import type { EdgeMessageOf } from '../../../protocol/messages.ts';
 import { maySeeAgent, type QueryKind } from '../../permissions/index.ts';
 import type { LocalAgent } from '../presence/index.ts';
 import type { CommonsService } from './commons-service.ts';
+import { answerCredential, answerIdentify, answerPeople } from './identity-queries.ts';
 import type { MessagingComponents } from './messaging-components.ts';
 import type { PermissionService } from './permission-service.ts';
 import type { ThreadService } from './thread-service.ts';
@@ -41,7 +41,10 @@ export function answerQuery(
   switch (query.what as QueryKind) {
     case 'agents':
       return accept({
-        items: listAgents(components, agent.did).filter(isNamed(query.filter?.agents)).filter(({ did }) => maySeeAgent(agent.link?.access?.limits, did)).slice(0, limit),
+        items: listAgents(components, agent.did)
+          .filter(isNamed(query.filter?.agents))
+          .filter(({ did }) => maySeeAgent(agent.link?.access?.limits, did))
+          .slice(0, limit),
         // In a large mesh, agents of other nodes are found only through the DHT.
         explain: { knowsAll: !components.capabilities.isDhtNeeded },
       });
@@ -151,14 +154,23 @@ export function answerLater(
   // A guest's search is filtered afterwards, so it must not be cut short by agents that the guest cannot see.
   const sought = limits === undefined ? read.value : { ...read.value, limit: discoveryLimits.hitsMax };
   const asked = capabilities.find(sought, agent.did, via, (answer) =>
-    done(limits !== undefined ? { items: answer.skills.map(({ skill, hits }) => ({ skill, hits: hits.filter((hit) => maySeeAgent(limits, hit.agent)) })) } : {
-      items: answer.skills,
-      explain: {
-        ...answer.provenance,
-        uncoveredSkills: answer.uncoveredSkills,
-        evidence: experience.outcomes.evidenceFor(answer),
-      },
-    }),
+    done(
+      limits !== undefined
+        ? {
+            items: answer.skills.map(({ skill, hits }) => ({
+              skill,
+              hits: hits.filter((hit) => maySeeAgent(limits, hit.agent)),
+            })),
+          }
+        : {
+            items: answer.skills,
+            explain: {
+              ...answer.provenance,
+              uncoveredSkills: answer.uncoveredSkills,
+              evidence: experience.outcomes.evidenceFor(answer),
+            },
+          },
+    ),
   );
   return asked.ok ? accept(undefined) : asked;
 }

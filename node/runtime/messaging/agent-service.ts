@@ -1,6 +1,5 @@
 /** The entry point for local agents' connections and messages. It connects drafting, routing and delivery. */
 
-import { eraseOutdated, erasePrivateJobs, eraseSpace } from './erase-service.ts';
 import type { Did, SpaceId } from '../../../protocol/brand.ts';
 import { isChannelType } from '../../../protocol/channel/index.ts';
 import { readAgentMessage } from '../../../protocol/decode.ts';
@@ -20,6 +19,7 @@ import type { ArrivalService } from './arrival-service.ts';
 import type { CommonsService } from './commons-service.ts';
 import type { DraftService } from './draft-service.ts';
 import type { EdgeService } from './edge-service.ts';
+import { eraseOutdated, erasePrivateJobs, eraseSpace } from './erase-service.ts';
 import { isInvitation, type MembershipService } from './membership-service.ts';
 import type { MessageRouter } from './message-router.ts';
 import type { MessagingComponents } from './messaging-components.ts';

@@ -3,8 +3,8 @@
  * record stays, so that the node takes no entries back from other nodes.
  */
 import type { Did, SpaceId } from '../../../protocol/brand.ts';
-import { readEpoch, readPrivateOwners } from '../../../protocol/privacy/index.ts';
 import { documentsCapability } from '../../../protocol/own-marks.ts';
+import { readEpoch, readPrivateOwners } from '../../../protocol/privacy/index.ts';
 import type { Members } from '../../../protocol/records.ts';
 import type { MessagingComponents } from './messaging-components.ts';
 

@@ -59,7 +59,9 @@ export function moderate(
   // Invitations are read from disk, so commit now or an `accept` in this turn would find the revoked one.
   core.turn.flush();
   spaces.rollCall.call(nodes, { record }, (answers) => {
-    const unheard = nodes.filter((node) => answers.get(node)?.follows !== true || (wanted.erase && !answers.get(node)?.hasPeople));
+    const unheard = nodes.filter(
+      (node) => answers.get(node)?.follows !== true || (wanted.erase && !answers.get(node)?.hasPeople),
+    );
     done(accept({ version: record.version, unheard }));
   });
 }
@@ -89,7 +91,11 @@ function planPolicy(
   known: Members,
   { quarantine, release, erase }: Moderation,
 ): Checked<Partial<Members>> {
-  const policy = { ...known.policy, ...(quarantine === undefined ? {} : { quarantine }), ...(erase && { erased: true }) };
+  const policy = {
+    ...known.policy,
+    ...(quarantine === undefined ? {} : { quarantine }),
+    ...(erase && { erased: true }),
+  };
   if (release === undefined) return accept({ policy });
   // Two authors may use one id; releasing one must not let the other through.
   const held = spaces.quarantined(known.space as SpaceId).filter(({ entry }) => entry.id === release);

@@ -3,11 +3,11 @@
  * from an agent passes through this service exactly once.
  */
 
-import { privacyGuarantee } from '../../../protocol/privacy/index.ts';
 import type { Did, SpaceId } from '../../../protocol/brand.ts';
 import { type Checked, refuse } from '../../../protocol/errors.ts';
 import { type Draft, type EdgeMessage, isEnvelopeType } from '../../../protocol/messages.ts';
 import { isOwnTopic } from '../../../protocol/own-marks.ts';
+import { privacyGuarantee } from '../../../protocol/privacy/index.ts';
 import {
   type Access,
   agentAccess,
@@ -38,13 +38,29 @@ export class PermissionService {
     const standing = () => this.#roleIn(agent.did, spaceOf(message));
     const said = authorize(access, `say ${message.type}`, standing);
     if (!said.ok) return said;
-    if (access.limits !== undefined && isEnvelopeType(message.type) && !mayGuestAddress(access.limits, agent.did, message))
-      return refuse('AMP-1212', 'A guest may address only the folders and agents that its token names.', 'to');
+    if (
+      access.limits !== undefined &&
+      isEnvelopeType(message.type) &&
+      !mayGuestAddress(access.limits, agent.did, message)
+    )
+      return refuse(
+        'AMP-1212',
+        'A guest may address only the folders and agents that its token names.',
+        'to',
+      );
     const to = 'to' in message && message.to !== agent.did ? message.to : undefined;
     if (access.limits !== undefined && typeof to === 'string' && !this.#observesLimits(to))
-      return refuse('AMP-1212', 'That agent is offline, or runs a release that does not know a guest’s limits.', 'to');
+      return refuse(
+        'AMP-1212',
+        'That agent is offline, or runs a release that does not know a guest’s limits.',
+        'to',
+      );
     if (graphWrites.has(message.type) && this.#parts.core.privateSpaces.covers({ space: spaceOf(message) }))
-      return refuse('AMP-1212', 'A private job has no knowledge graph, because claims cannot be erased.', 'space');
+      return refuse(
+        'AMP-1212',
+        'A private job has no knowledge graph, because claims cannot be erased.',
+        'space',
+      );
     if (message.type === 'query') return authorize(access, `query ${message.what}`, standing);
     if (message.type !== 'subscribe')
       return this.#budget.spend(agent, { type: message.type, bytes }, this.#parts.core.clock.nowMs());

@@ -3,14 +3,14 @@
  * forwards it to its neighbours. Tokens are few and rarely change, so a new neighbour simply receives all of them. Node
  * admissions, people, groups and changes of operators are replicated in the same way.
  */
-import { type NameChange, type NameRecord, People } from './people.ts';
-import type { GuestLimits } from '../../../protocol/privacy/index.ts';
+
 import type { Did, NodeId } from '../../../protocol/brand.ts';
 import { CompactMap } from '../../../protocol/compact-map.ts';
 import { matchReceived } from '../../../protocol/decode.ts';
 import { accept, type Checked, refuse } from '../../../protocol/errors.ts';
 import type { JsonObject } from '../../../protocol/json.ts';
 import type { OperatorRecord } from '../../../protocol/operator-record.ts';
+import type { GuestLimits } from '../../../protocol/privacy/index.ts';
 import { checkSignature, signObject } from '../../../protocol/signing.ts';
 import {
   checkToken,
@@ -25,6 +25,7 @@ import type { PeerCore } from '../core/index.ts';
 import { type AdmissionChange, Admissions, type NodeAdmission } from './admissions.ts';
 import { type Confirmations, ConfirmedSender } from './confirmed-sender.ts';
 import { OperatorLog } from './operator-log.ts';
+import { type NameChange, type NameRecord, People } from './people.ts';
 
 export const tokenBucket = 'tokens';
 /** Heuristic: more tokens than people can manage. */
@@ -251,9 +252,15 @@ export class TokenService {
     const news = admissions.flatMap((one) => (one.ok ? (one.value ?? []) : []));
     this.#spread('admissions', news, from);
     const names = listed(body.names).map((one) => this.people.receive(one));
-    this.#spread('names', names.flatMap((one) => (one.ok ? (one.value ?? []) : [])), from);
+    this.#spread(
+      'names',
+      names.flatMap((one) => (one.ok ? (one.value ?? []) : [])),
+      from,
+    );
     const isPurged = body.purge !== true || (this.operators.has(from) && this.onPurge?.() === true);
-    const refusals = [...operators, ...tokens, ...admissions, ...names].flatMap((one) => (one.ok ? [] : one.refusal));
+    const refusals = [...operators, ...tokens, ...admissions, ...names].flatMap((one) =>
+      one.ok ? [] : one.refusal,
+    );
     for (const { code } of refusals) this.#core.countIgnored('tokens', code);
     this.#rollCall.onPacket(from, body, () => ({
       follows: refusals.length === 0 && isPurged,

@@ -1,7 +1,8 @@
 /** The view of one job, live or at any earlier moment. */
-import { listTurns } from '../../../client/answer/index.ts';
+
 import { h } from 'preact';
 import { useEffect, useMemo, useState } from 'preact/hooks';
+import { listTurns } from '../../../client/answer/index.ts';
 import type { Envelope } from '../../../protocol/messages.ts';
 import type { JobStory, ShownNow } from '../../api-types.ts';
 import { TimeBar, usePlayer } from '../../widgets/index.ts';
