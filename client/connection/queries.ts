@@ -46,7 +46,11 @@ export interface FoundAgent {
       readonly confidenceCalibrated?: number;
     };
   };
-  readonly record: { readonly text: string; readonly tags?: readonly string[]; readonly audience?: 'mesh' | readonly string[] };
+  readonly record: {
+    readonly text: string;
+    readonly tags?: readonly string[];
+    readonly audience?: 'mesh' | readonly string[];
+  };
 }
 
 export interface AttachedAgent {

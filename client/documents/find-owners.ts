@@ -38,7 +38,7 @@ export async function findOwners(
       agent: did,
       similarity: 0,
       hasSummary: record.tags?.includes(noSummaryTag) !== true,
-      isRestricted: Array.isArray(record.audience) || readEpoch(record.tags) !== undefined,
+      ...((Array.isArray(record.audience) || readEpoch(record.tags) !== undefined) && { isRestricted: true }),
     });
   for (const { agent: did, capability, factors } of near?.hits ?? [])
     if (

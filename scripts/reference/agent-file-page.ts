@@ -16,7 +16,8 @@ const descriptions: Descriptions = {
     "With `passages`, other agents get the passages that match their search. With `answers`, other agents get only the answers that this agent's LLM writes.",
   'knowledge.with':
     'Makes the folder [private](../private-folders.md): only these people, groups and DIDs may search it. By default, everybody in the mesh may.',
-  'knowledge.readers': 'Whose LLM agents may read a private folder, besides those of its owner and of the person who asks.',
+  'knowledge.readers':
+    'Whose LLM agents may read a private folder, besides those of its owner and of the person who asks.',
   'knowledge.hosted': 'If `false`, agents with a hosted model may not read the private folder.',
   'knowledge.keepLogDays': 'How long the access log is kept. The default is 90.',
   'knowledge.converters':
@@ -40,7 +41,8 @@ const descriptions: Descriptions = {
   'model.key':
     'Where to read the API key: `env:NAME` for an environment variable, or `file:PATH` for a file.',
   'model.window': 'Context window, in tokens.',
-  'model.hosted': 'Whether a third party runs the model. By default, it is hosted unless its URL has a loopback or private IP address.',
+  'model.hosted':
+    'Whether a third party runs the model. By default, it is hosted unless its URL has a loopback or private IP address.',
   'model.images': 'Whether the model accepts images.',
   'model.silence':
     'The idle timeout. The agent aborts an LLM call if the server sends no output for this many seconds.',

@@ -112,7 +112,7 @@ async function delegate(
 ): Promise<Team> {
   if (team.brief === undefined) return team;
   const readers = owners.length === 0 ? [] : team.offers.flatMap((offer) => toReader(offer) ?? []);
-  const request = `${searchText(init)} ${init.query}`.slice(0, 2_000).toWellFormed();
+  const request = searchText(init);
   const expiresAt = Math.min(Math.ceil(deadlineAtMs), Date.now() + 86_400_000);
   const delegation = await signDelegation(agent, {
     job: id,
