@@ -9,7 +9,7 @@ import {
   embedderFeature,
   noSummaryTag,
 } from '../../protocol/own-marks.ts';
-import { epochTag, privacyGuarantee } from '../../protocol/privacy/index.ts';
+import { epochTag, privacyGuarantee, toAudienceTags } from '../../protocol/privacy/index.ts';
 import type { PassageIndex } from './passage-index.ts';
 import { sampleSize, summarise } from './summarise.ts';
 
@@ -24,7 +24,8 @@ const announcedBucket = 'documents-announced';
 export interface SummaryInit {
   readonly kind: SummaryKind;
   /** Set for a private folder, which announces no topics. */
-  readonly epoch?: number | undefined;
+  readonly audience: readonly string[] | undefined;
+  readonly epoch?: number;
   /** The embedding space of the index; `undefined` while many passages are not embedded yet. */
   readonly space: string | undefined;
 }
@@ -32,10 +33,10 @@ export interface SummaryInit {
 /** The owner's own record first, then one for each topic. */
 export async function describeDocuments(
   index: PassageIndex,
-  { kind, epoch, space }: SummaryInit,
+  { kind, audience, epoch = 0, space }: SummaryInit,
 ): Promise<readonly CapabilityAnnouncement[]> {
   const sample =
-    kind === 'none' || epoch !== undefined || (kind === 'vectors' && space === undefined)
+    kind === 'none' || audience !== undefined || (kind === 'vectors' && space === undefined)
       ? []
       : index.sample(sampleSize);
   const words = space === undefined ? openWordVectors() : undefined;
@@ -47,7 +48,7 @@ export async function describeDocuments(
   const tags = [
     ...documentsCapability.tags,
     ...(topics.length === 0 ? [noSummaryTag] : []),
-    ...(epoch === undefined ? [] : [`${epochTag}${epoch}`]),
+    ...(audience === undefined ? [] : [`${epochTag}${epoch}`, ...toAudienceTags(audience)]),
   ];
   return [
     {

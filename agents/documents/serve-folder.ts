@@ -82,7 +82,8 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
       store,
       await describeDocuments(index, {
         kind: hasRead ? kind : 'none',
-        epoch: isPrivate() ? audience.epoch() : undefined,
+        audience: rule().audience,
+        epoch: audience.epoch(),
         space,
       }),
     );

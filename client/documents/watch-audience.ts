@@ -6,7 +6,7 @@ import { type Agent, type AgentStore, hasIdentities, reasonOf } from '../connect
 export interface WatchAudienceInit {
   readonly store: AgentStore;
   rule(): AudienceRule;
-  /** The epoch has grown, or the folder has become private or open. */
+  /** The rule, or the people that it stands for, have changed. */
   onChange(): void;
   onProblem(problem: string): void;
 }
@@ -59,7 +59,7 @@ export function watchAudience(agent: Agent, { store, rule, onChange, onProblem }
     const isWithdrawn = before?.split('\n').some((one) => !kept.has(one)) === true;
     if (isWithdrawn) raise();
     store.save(bucket, 'permitted', permitted.join('\n'));
-    if (isWithdrawn) onChange();
+    if (before !== undefined) onChange();
   }
 
   const checkNow = () =>

@@ -32,3 +32,17 @@ export function findReaderFault(
 function isListed(list: readonly string[], { agent, signer, person, groups }: Identity): boolean {
   return signer !== undefined && [agent, signer, person, ...groups].some((one) => one && list.includes(one));
 }
+
+const audienceTag = 'for:';
+/** A capability record has 32 tags, and an owner needs four for other purposes. */
+const tagsMax = 28;
+
+/** Lets nodes report an offline owner only to its audience. A longer list is not announced, so everybody is told. */
+export function toAudienceTags(audience: readonly string[]): readonly string[] {
+  return audience.length > tagsMax ? [] : audience.map((one) => `${audienceTag}${one}`);
+}
+
+export function readAudienceTags(tags: readonly string[] = []): AudienceRule {
+  const listed = tags.flatMap((tag) => (tag.startsWith(audienceTag) ? tag.slice(audienceTag.length) : []));
+  return { audience: listed.length === 0 ? undefined : listed };
+}

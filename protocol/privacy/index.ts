@@ -2,7 +2,13 @@
  * Private folders: who an agent acts for, who may read a folder, and how a job's members prove their requester's
  * permissions. `docs/private-folders.md` describes the feature.
  */
-export { type AudienceRule, findReaderFault, isInAudience } from './audience.ts';
+export {
+  type AudienceRule,
+  findReaderFault,
+  isInAudience,
+  readAudienceTags,
+  toAudienceTags,
+} from './audience.ts';
 export {
   type Delegation,
   delegationDomain,

@@ -12,7 +12,7 @@ import type { EdgeMessageOf } from '../../../protocol/messages.ts';
 import { maySeeAgent, type QueryKind } from '../../permissions/index.ts';
 import type { LocalAgent } from '../presence/index.ts';
 import type { CommonsService } from './commons-service.ts';
-import { answerCredential, answerIdentify, answerPeople } from './identity-queries.ts';
+import { answerCredential, answerIdentify, answerPeople, isInAnnouncedAudience } from './identity-queries.ts';
 import type { MessagingComponents } from './messaging-components.ts';
 import type { PermissionService } from './permission-service.ts';
 import type { ThreadService } from './thread-service.ts';
@@ -98,14 +98,14 @@ function answerExperience({ experience }: MessagingComponents, { text, filter }:
 }
 
 /** Lists every known agent with its node, its public capabilities and those that it shares with `viewer`. */
-export function listAgents(
-  { capabilities, presence: { registry, local }, core }: MessagingComponents,
-  viewer?: Did,
-): readonly Record<string, unknown>[] {
+export function listAgents(parts: MessagingComponents, viewer?: Did): readonly Record<string, unknown>[] {
+  const { capabilities, core } = parts;
+  const { registry, local } = parts.presence;
   const records = new Map<string, CapabilityRecord[]>();
   for (const { body } of capabilities.index.records()) {
     const isVisible = body.audience === 'mesh' || body.audience.some((did) => did === viewer);
     if (!isVisible || isDocumentSummary(body)) continue;
+    if (viewer !== undefined && !isInAnnouncedAudience(parts, viewer, body.tags)) continue;
     const known = records.get(body.agent) ?? [];
     known.push(body);
     records.set(body.agent, known);

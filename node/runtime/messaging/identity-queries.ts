@@ -18,6 +18,8 @@ import {
   delegationSchema,
   grantSchema,
   type Identity,
+  isInAudience,
+  readAudienceTags,
   readGuestName,
 } from '../../../protocol/privacy/index.ts';
 import { attachmentSignature } from '../../../protocol/records.ts';
@@ -83,6 +85,18 @@ export function answerPeople({ tokens: { people } }: Parts, filter: unknown): It
       keys: [record, ...find(record.members)].flatMap((one) => people.validKeys(one).map(({ did }) => did)),
     })),
   });
+}
+
+/** Whether a local agent is in the audience that a private folder announces. */
+export function isInAnnouncedAudience(
+  parts: Parts,
+  viewer: Did,
+  tags: readonly string[] | undefined,
+): boolean {
+  const rule = readAudienceTags(tags);
+  if (rule.audience === undefined) return true;
+  const signer = parts.presence.local.get(viewer)?.link?.access?.openKey?.().did ?? parts.core.self;
+  return isInAudience(rule, resolve(parts, viewer, signer));
 }
 
 function resolve({ tokens, presence }: Parts, agent: string, signer: string | undefined): Identity {
