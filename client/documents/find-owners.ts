@@ -2,8 +2,8 @@
 
 import type { Did } from '../../protocol/brand.ts';
 import { documentsCapability, documentsTag, noSummaryTag } from '../../protocol/own-marks.ts';
-import { type Delegation, readEpoch } from '../../protocol/privacy/index.ts';
-import type { Agent } from '../connection/index.ts';
+import { type Delegation, isInAudience, readAudienceTags, readEpoch } from '../../protocol/privacy/index.ts';
+import { type Agent, identify, readRequesterIdentity } from '../connection/index.ts';
 import { queryCharsMax } from './passage.ts';
 
 export interface Owner {
@@ -14,6 +14,8 @@ export interface Owner {
   readonly hasSummary: boolean;
   /** The folder is private, and only its owner knows whether this agent may use it. */
   readonly isRestricted?: boolean;
+  /** The audience that a private folder announces. */
+  readonly audience?: readonly string[] | undefined;
 }
 
 /** A node returns the best record of each owner. */
@@ -38,7 +40,10 @@ export async function findOwners(
       agent: did,
       similarity: 0,
       hasSummary: record.tags?.includes(noSummaryTag) !== true,
-      ...((Array.isArray(record.audience) || readEpoch(record.tags) !== undefined) && { isRestricted: true }),
+      ...((Array.isArray(record.audience) || readEpoch(record.tags) !== undefined) && {
+        isRestricted: true,
+        ...readAudienceTags(record.tags),
+      }),
     });
   for (const { agent: did, capability, factors } of near?.hits ?? [])
     if (
@@ -49,4 +54,18 @@ export async function findOwners(
   return [...owners.values()]
     .filter((owner) => delegation?.folders?.includes(owner.agent) ?? true)
     .sort((a, b) => b.similarity - a.similarity);
+}
+
+/** Whether the announcement shows that the owner would have refused the requester, so that its silence is no gap. */
+export async function excludesRequester(
+  agent: Agent,
+  owner: Owner,
+  delegation?: Delegation,
+): Promise<boolean> {
+  if (owner.audience === undefined) return false;
+  const credential = delegation?.requester ?? (await readRequesterIdentity(agent))?.credential;
+  if (credential === undefined) return true;
+  // A guest may not look identities up, and is told of the gap.
+  const [requester] = await identify(agent, [{ agent: credential.agent, credential }]).catch(() => []);
+  return requester !== undefined && !isInAudience(owner, requester);
 }

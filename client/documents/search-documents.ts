@@ -6,7 +6,7 @@ import { oneLine } from '../../protocol/fence.ts';
 import { documentsCapability } from '../../protocol/own-marks.ts';
 import type { Delegation, PrivateOwner } from '../../protocol/privacy/index.ts';
 import { type Agent, type AttachedAgent, reasonOf } from '../connection/index.ts';
-import { findOwners, type Owner } from './find-owners.ts';
+import { excludesRequester, findOwners, type Owner } from './find-owners.ts';
 import { type AskOwner, followLinks, listPassages } from './follow-links.ts';
 import { mergeCopies } from './merge-copies.ts';
 import { answerRequest, askOwner, type OwnerReply } from './owner-protocol.ts';
@@ -130,9 +130,12 @@ export async function searchDocuments(
     const rest = candidates.filter((owner) => !replies.has(owner.agent));
     round = shouldWiden([...replies.values()], latest, isGood) ? rest.slice(0, replies.size + 1) : [];
   }
-  const refused = [...replies].flatMap(([owner, reply]) =>
-    typeof reply !== 'string' && reply.isRefused ? owner : [],
-  );
+  const refused: Did[] = [];
+  for (const owner of owners) {
+    const reply = replies.get(owner.agent);
+    if (typeof reply === 'string' ? await excludesRequester(agent, owner, delegation) : reply?.isRefused)
+      refused.push(owner.agent);
+  }
   for (const owner of refused) replies.delete(owner);
   const dids = candidates.map((owner) => owner.agent).filter((owner) => !refused.includes(owner));
   const found = init.followLinks === false ? listPassages(replies) : await followLinks(replies, dids, ask);
