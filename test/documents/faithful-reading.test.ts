@@ -61,6 +61,18 @@ describe('PDF', () => {
       expect(text).toMatch(/^Sales \(in millions\)\nOffice \| 2025 \| 2026\nBranch/);
   });
 
+  test('columns that are only a space apart are found by their alignment', async () => {
+    const tight = [
+      ['Monday', 'Tuesday'],
+      ['Delphine', 'Emeric'],
+      ['', 'Fenna'],
+    ];
+    const cells = tight.flatMap((row, y) =>
+      row.map((cell, x) => `/TD BMC ${drawText(50 + 43 * x, 200 + 14 * y, cell)} EMC`),
+    );
+    expect(await textOf('a.pdf', drawPdf([cells]))).toContain('Monday | Tuesday\nDelphine | Emeric');
+  });
+
   test('a wrapped cell stays in its row', async () => {
     const cells = [
       ...drawRow(200, ['Part', 'Note', 'Price']),

@@ -17,6 +17,8 @@ export interface Fragment {
 /** A wider gap separates cells. Justified text rarely stretches a space so far. */
 const cellGap = 0.95;
 const numberGap = 0.45;
+/** Just over an ordinary space. */
+const partGap = 0.3;
 const wordGap = 0.13;
 const rightToLeft = /[\p{sc=Arabic}\p{sc=Hebrew}\p{sc=Syriac}\p{sc=Thaana}]/u;
 const currency = /^\p{Sc}$/u;
@@ -55,7 +57,7 @@ export function joinPieces(pieces: readonly Fragment[]): Fragment[] {
 function findParts(pieces: readonly Fragment[]): Fragment[] | undefined {
   const runs: Fragment[][] = [];
   for (const [at, piece] of pieces.entries())
-    if (at > 0 && gapBetween(pieces[at - 1]!, piece) < numberGap * piece.size) runs.at(-1)!.push(piece);
+    if (at > 0 && gapBetween(pieces[at - 1]!, piece) < partGap * piece.size) runs.at(-1)!.push(piece);
     else runs.push([piece]);
   if (runs.length < 2) return undefined;
   return runs.map((run) => {

@@ -3,6 +3,7 @@ import type { Block } from '../extracted.ts';
 import { writeRow } from '../notation.ts';
 import type { Fragment } from './fragments.ts';
 import { type PageText, removeFurniture } from './furniture.ts';
+import { splitNarrowColumns } from './narrow-columns.ts';
 import { arrangeFlows, type Row } from './rows.ts';
 import { findTables, type Grid } from './tables.ts';
 
@@ -23,7 +24,7 @@ export function layOut(allPages: readonly PageText[]): Block[] {
     const place = { page, isRecognised };
     const toRow = (cells: readonly string[]) => ({ ...place, text: writeRow(cells.map(unwrap)) });
     let last: Grid | undefined;
-    for (const [layer, flows] of layers.map(arrangeFlows).entries())
+    for (const [layer, flows] of layers.map((one) => arrangeFlows(splitNarrowColumns(one))).entries())
       for (const flow of flows)
         for (const part of groupParagraphs(findTables(flow, layer === 0 ? previous : undefined))) {
           if (layer === 0) last = 'body' in part ? part : part.length === 1 ? last : undefined;

@@ -124,7 +124,7 @@ function writeAnnotation(annotation: Annotation): string {
   return value.replaceAll(/\s+/g, ' ').trim();
 }
 
-/** Puts a value on the line of the nearest text beside it. Returns false if there is none. */
+/** Puts a value on the line of the nearest text beside or above it. Returns false if there is none. */
 function insertBesideLabel(
   fragments: Fragment[],
   text: string,
@@ -135,7 +135,20 @@ function insertBesideLabel(
   const [label] = fragments
     .filter(({ y, size }) => y - size / 3 > box.top && y - size / 3 < box.bottom)
     .sort((a, b) => distance(a) - distance(b));
-  if (label === undefined) return false;
+  if (label === undefined) {
+    const above = fragments.filter(
+      ({ y, size, left, right }) =>
+        y < box.top + size / 2 && y > box.top - 2 * size && left < box.right && right > box.left,
+    );
+    const [nearest] = above.sort((a, b) => b.y - a.y);
+    if (nearest !== undefined)
+      fragments[fragments.indexOf(nearest)] = {
+        ...nearest,
+        text: `${nearest.text.replace(/:$/, '')}: ${text}`,
+        parts: undefined,
+      };
+    return nearest !== undefined;
+  }
   const value = {
     ...label,
     text,

@@ -71,6 +71,9 @@ function findEnd(rows: readonly Row[], start: number): number {
       const isNames = row.cells.length > 2 || first.left > lastFull.cells[0]!.right;
       if (!isValues && (hasAmounts ? isNames && (gap > 2.4 || at > end) : at > end && end === start + 1))
         break;
+      // In a table without amounts, only the distance shows that a lone line is the caption of the next table.
+      const stepTo = (index: number) => rows[index]!.top - rows[index - 1]!.bottom;
+      if (!isValues && at > end && end > start + 1 && stepTo(end) > 1.25 * stepTo(start + 1)) break;
       hasAmounts ||= isValues;
       end = at + 1;
       continue;
@@ -221,7 +224,12 @@ function spreadNames(row: Row, columns: readonly Column[], isUpper: boolean): st
 /** Joins the lines of cells that were drawn as rows of their own. */
 function joinWrapped(rows: readonly Row[], placed: readonly string[][]): string[][] {
   const body: string[][] = [];
-  const stepTo = (at: number) => rows[at]!.top - (rows[at - 1]?.bottom ?? Number.NEGATIVE_INFINITY);
+  const stepTo = (at: number) => {
+    // A label that is centred between two rows is lower than the rest of its row.
+    const above = rows[at - 1]?.cells.find((cell) => gapBetween(cell, rows[at]!.cells[0]!) < 0);
+    const baseline = above !== undefined && !above.text.includes('\n') ? above.y : rows[at - 1]?.bottom;
+    return rows[at]!.top - (baseline ?? Number.NEGATIVE_INFINITY);
+  };
   const rowStep = placed.reduce(
     (least, [label], at) => (label === '' ? least : Math.min(least, stepTo(at))),
     Number.POSITIVE_INFINITY,
