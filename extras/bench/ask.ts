@@ -8,7 +8,7 @@ import { loadavg, tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
-import { medianOf } from '../../analysis/statistics.ts';
+import { medianOf, sum } from '../../analysis/statistics.ts';
 import * as ownClient from '../../client/index.ts';
 import { commandFlags, type NodeProcess, spawnNode } from '../../node/local/spawn-node.ts';
 import { readPackageInfo } from '../../node/package-info.ts';
@@ -58,19 +58,21 @@ export async function runAskBench({
     for (const [at, one] of releases.entries()) {
       progress?.(`starting three nodes of ${one.command}`);
       const lookUp = await startMesh(one, join(folder, `mesh-${at}`), llm.url, endings);
-      meshes.push({ lookUp, timesMs: [] as number[], callCount: 0 });
+      meshes.push({ lookUp, timesMs: [] as number[], cpuMs: 0, callCount: 0 });
     }
     for (let turn = 0; turn < warmUpCount + lookupCount; turn++)
       for (const mesh of meshes) {
         const callsBefore = llm.calls.length;
-        const timeMs = await mesh.lookUp(turn % lockerCount);
+        const { timeMs, cpuMs } = await mesh.lookUp(turn % lockerCount);
         if (turn < warmUpCount) continue;
         mesh.timesMs.push(timeMs);
+        mesh.cpuMs += cpuMs;
         mesh.callCount += llm.calls.length - callsBefore;
       }
-    const [current, other] = meshes.map(({ timesMs, callCount }) => ({
+    const [current, other] = meshes.map(({ timesMs, cpuMs, callCount }) => ({
       medianMs: round(medianOf(timesMs)),
       p90Ms: round(timesMs.toSorted((a, b) => a - b)[Math.floor(0.9 * timesMs.length)]!),
+      cpuMsPerLookup: round(cpuMs / timesMs.length),
       llmCallsPerLookup: round(callCount / timesMs.length),
     }));
     const ratioName = 'median latency, as a share of the other release';
@@ -82,6 +84,7 @@ export async function runAskBench({
         ...(other && {
           releaseMedianMs: other.medianMs,
           releaseP90Ms: other.p90Ms,
+          releaseCpuMsPerLookup: other.cpuMsPerLookup,
           releaseLlmCallsPerLookup: other.llmCallsPerLookup,
         }),
         lookupCount,
@@ -104,6 +107,19 @@ function findSentence(prompt: string): string {
   return new RegExp(`The code of locker ${locker} is \\d+\\.`).exec(prompt)?.[0] ?? 'I do not know.';
 }
 
+/** The CPU time of the processes, which other load distorts less than latency. It is 0 except on Linux. */
+function readCpuMs(pids: readonly number[]): number {
+  if (process.platform !== 'linux') return 0;
+  const tickMs = 10;
+  return sum(
+    pids.map((pid) => {
+      const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ').at(-1)!.split(' ');
+      // Fields 14 and 15 of proc(5): user and system time.
+      return (Number(fields[11]) + Number(fields[12])) * tickMs;
+    }),
+  );
+}
+
 async function loadRelease(folder: string): Promise<Release> {
   const [manifest, command] = [join(folder, 'package.json'), join(folder, 'cli/ampmesh.js')];
   const entry: unknown =
@@ -120,7 +136,7 @@ async function loadRelease(folder: string): Promise<Release> {
   return { command, client: await import(pathToFileURL(join(folder, entry)).href) };
 }
 
-/** Returns a function that asks about one locker, checks the answer, and resolves with the latency in ms. */
+/** Returns a function that asks about one locker, checks the answer, and resolves with its latency and CPU time. */
 async function startMesh(
   { command, client }: Release,
   folder: string,
@@ -142,6 +158,7 @@ async function startMesh(
     nodes.push(node);
     endings.push(node.kill);
   }
+  const pids = [process.pid, ...nodes.map(({ pid }) => pid)];
   function startAgent({ agentUrl, agentToken }: NodeProcess, ...args: string[]): void {
     const own = { AMPMESH_NODE: agentUrl, AMPMESH_TOKEN: agentToken, AMPMESH_HOME: join(folder, 'home') };
     const env = { AMPMESH_EMBEDDER: 'builtin', ...process.env, ...own };
@@ -151,6 +168,7 @@ async function startMesh(
       stdio: 'ignore',
     });
     endings.push(() => child.kill('SIGKILL'));
+    pids.push(child.pid!);
   }
   startAgent(nodes[1]!, 'agent', 'run', 'clerk.yaml');
   startAgent(nodes[2]!, 'share', 'lockers');
@@ -168,13 +186,15 @@ async function startMesh(
     );
   for (const endMs = Date.now() + readyMsMax; !(await isReady()); await sleep(200))
     if (Date.now() > endMs) throw new AmpError('AMP-1505', `The mesh of ${command} did not become ready.`);
-  return async (locker: number): Promise<number> => {
+  return async (locker: number) => {
+    const cpuBeforeMs = readCpuMs(pids);
     const startedMs = performance.now();
     const result = await client.ask(agent, { query: questionOf(locker), deadlineMs: readyMsMax });
     const timeMs = performance.now() - startedMs;
+    const cpuMs = readCpuMs(pids) - cpuBeforeMs;
     const { text } = client.composeAnswer(result);
     if (result.end !== 'complete' || !text.startsWith(`The code of locker L${locker} is ${codeOf(locker)}.`))
       throw new Error(`A lookup ended as "${result.end}" with a wrong answer: ${text}`);
-    return timeMs;
+    return { timeMs, cpuMs };
   };
 }
