@@ -131,11 +131,16 @@ export {
   type DocumentSource,
   findLinks,
   type LinksResult,
+  type ListResult,
+  listDocuments,
   type Passage,
+  queryTable,
+  readDocument,
   type SearchInit,
   type SearchResult,
   searchDocuments,
   serveDocuments,
+  type TableResult,
 } from './documents/index.ts';
 export {
   type Attestation,

@@ -16,6 +16,7 @@ const programs = [
   'extras/demo/byzantine-node.ts',
   'agents/tools/sandbox-worker.ts',
   'agents/documents/extract/extract-worker.ts',
+  'agents/documents/tables/query-worker.ts',
   'agents/autoscaler/managed-agent.ts',
   'extras/bench/ws-*.ts',
   'extras/bench/swarm-run.ts',

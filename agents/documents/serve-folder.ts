@@ -16,6 +16,7 @@ import { describeShare } from './describe-share.ts';
 import type { Converters } from './extract/extracted.ts';
 import { FolderIndex } from './folder-index.ts';
 import { PassageIndex } from './passage-index.ts';
+import { shareFiles } from './share-files.ts';
 
 export interface Knowledge {
   readonly folder: string;
@@ -142,6 +143,7 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
     onAccess: log.record,
     search: (query, init) => folderIndex.search(query, init),
     links: (text, limit) => folderIndex.index.names.graph(text, limit),
+    files: shareFiles(knowledge.folder, folderIndex, () => version),
     pendingCount: () => folderIndex.pendingCount,
     version: () => version,
     // The notices of a file that was read in part travel with its passages.

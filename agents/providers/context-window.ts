@@ -59,6 +59,29 @@ export async function fetchContextWindow({ url, name, headers }: Server): Promis
   return undefined;
 }
 
+const abilitiesSchema = z.object({
+  capabilities: z.array(z.string()).optional(),
+  chat_template_caps: z.object({ supports_tools: z.boolean().optional() }).optional(),
+});
+
+/** Whether the server runs the model with tools, if it says. Ollama and llama.cpp do. */
+export async function fetchToolSupport({ url, name, headers }: Server): Promise<boolean | undefined> {
+  const read = (path: string, init?: RequestInit) =>
+    fetch(`${url.replace(/\/v1$/, '')}${path}`, {
+      headers,
+      redirect: 'error',
+      signal: AbortSignal.timeout(requestMs),
+      ...init,
+    })
+      .then(async (response) => abilitiesSchema.parse(await response.json()))
+      .catch((): z.infer<typeof abilitiesSchema> => ({}));
+  const [ollama, llama] = await Promise.all([
+    read('/api/show', { method: 'POST', body: JSON.stringify({ model: name }) }),
+    read('/props'),
+  ]);
+  return ollama.capabilities?.includes('tools') ?? llama.chat_template_caps?.supports_tools;
+}
+
 /** Adds `readWindow` to a model, and makes a call fail with AMP-2101 and `isPromptCut` if the server cut its prompt. */
 export function watchContextWindow(call: Model, server: Server): Model {
   let cached: { readonly atMs: number; readonly window: Promise<number | undefined> } | undefined;

@@ -4,11 +4,17 @@
  */
 import type { ModelMessage, TextStreamPart, ToolSet } from 'ai';
 import * as z from 'zod';
-import type { Model, ModelAnswer, ModelRequest, ToolCall } from '../../client/llm/index.ts';
+import {
+  countTokens,
+  type Model,
+  type ModelAnswer,
+  type ModelRequest,
+  type ToolCall,
+} from '../../client/llm/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { suggest } from '../../protocol/suggest.ts';
 import { type ModelChoice, providerUrls } from '../yaml/agent-fields.ts';
-import { watchContextWindow } from './context-window.ts';
+import { fetchToolSupport, watchContextWindow } from './context-window.ts';
 import { collectReasoning, dropUnopenedThinking, type ReasoningEcho } from './reasoning.ts';
 
 /** Maximum length of a server's error message, so that it fits on one terminal line. */
@@ -20,6 +26,10 @@ const greetingMs = 30_000;
  * endlessly.
  */
 const timeoutDefault = 900;
+/** Each such part of a prompt may take one idle timeout. With the default, a server may read only 4 tokens a second. */
+const tokensPerSilence = 500;
+/** A server may have been down when it was asked about tools, or may run another model by now. */
+const supportMs = 60_000;
 const answerLengthMax = 8_000_000;
 
 /** Overrides the sampling settings of the agent file. */
@@ -54,6 +64,7 @@ export async function openModel(
 
   /** DeepSeek accepts `json_object` but not `json_schema`. After one refusal the schema goes into the prompt. */
   let refusesSchemas = false;
+  let refusesTools = false;
 
   const call: Model = async (request) => {
     const { schema, signal, tools = [] } = request;
@@ -68,11 +79,15 @@ export async function openModel(
     const late = AbortSignal.timeout(Math.ceil(timeout * 1_000));
     const ended = AbortSignal.any([signal, silence.signal, late]);
     let timer: ReturnType<typeof setTimeout> | undefined;
-    const heard = (): void => {
+    const restartTimer = (ms = silenceMs): void => {
       clearTimeout(timer);
-      timer = setTimeout(() => silence.abort(), silenceMs);
+      timer = setTimeout(() => silence.abort(), Math.min(2 ** 31 - 1, ms));
     };
-    heard();
+    // A server sends nothing while it reads the prompt.
+    const promptTokens = countTokens(
+      JSON.stringify([system, request.prompt, request.history, request.turns, tools]),
+    );
+    restartTimer(silenceMs * Math.max(1, promptTokens / tokensPerSilence));
     try {
       const { fullStream } = ai.streamText({
         ...used,
@@ -101,7 +116,7 @@ export async function openModel(
               output: isSchemaSent ? ai.Output.object({ schema: ai.jsonSchema(schema) }) : ai.Output.json(),
             }),
       });
-      const answer = await readStream(fullStream, heard, request);
+      const answer = await readStream(fullStream, () => restartTimer(), request);
       ended.throwIfAborted();
       return answer;
     } catch (error) {
@@ -127,6 +142,13 @@ export async function openModel(
         current = { model: await open('responses'), providerOptions };
         return await call(request);
       }
+      if (
+        tools.length > 0 &&
+        /\btools?\b|tool_choice/i.test(responseBody) &&
+        (isRefused || statusCode === 500) &&
+        !request.turns?.length
+      )
+        refusesTools = true;
       const retryAfterMs =
         readRetryAfter(responseHeaders?.['retry-after'], Date.now()) ?? readRetryInfo(responseBody);
       const facts = {
@@ -143,8 +165,17 @@ export async function openModel(
     }
   };
   // The hosted APIs refuse a prompt that is too long.
-  if ((provider ?? 'openai') !== 'openai' || choice.url === providerUrls.openai) return call;
-  return watchContextWindow(call, { ...choice, headers: headersOf(key, choice.headers) });
+  if ((provider ?? 'openai') !== 'openai' || choice.url === providerUrls.openai)
+    return Object.assign(call, { canCallTools: async () => !refusesTools });
+  const server = { ...choice, headers: headersOf(key, choice.headers) };
+  let support: { untilMs: number; found?: Promise<boolean | undefined> } = { untilMs: 0 };
+  return Object.assign(watchContextWindow(call, server), {
+    async canCallTools() {
+      if (Date.now() >= support.untilMs)
+        support = { untilMs: Date.now() + supportMs, found: fetchToolSupport(server) };
+      return !refusesTools && (await support.found) !== false;
+    },
+  });
 }
 
 /** Puts `providerOptions` under the name that the provider's package reads. */
@@ -199,12 +230,15 @@ async function openProvider(
   })(name);
 }
 
-function listMessages({ prompt, images = [], turns = [] }: ModelRequest): ModelMessage[] {
-  const later = turns.flatMap(({ text, calls, results }): ModelMessage[] => {
+function listMessages({ prompt, images = [], turns = [], history = [] }: ModelRequest): ModelMessage[] {
+  const later = turns.flatMap(({ text, calls, results, feedback }): ModelMessage[] => {
     if (calls.length === 0)
       return [
         { role: 'assistant', content: text },
-        { role: 'user', content: 'Your text broke off. Go on exactly where it ends, and repeat nothing.' },
+        {
+          role: 'user',
+          content: feedback ?? 'Your text broke off. Go on exactly where it ends, and repeat nothing.',
+        },
       ];
     const named = calls.map(({ id, name }) => ({ toolCallId: id, toolName: name }));
     const made = calls.map(({ input, echo }, at) => ({
@@ -230,6 +264,7 @@ function listMessages({ prompt, images = [], turns = [] }: ModelRequest): ModelM
   });
   const files = images.map(({ mediaType, base64 }) => ({ type: 'file' as const, mediaType, data: base64 }));
   return [
+    ...history.map(({ role, text }) => ({ role, content: text })),
     { role: 'user', content: files.length === 0 ? prompt : [...files, { type: 'text', text: prompt }] },
     ...later,
   ];

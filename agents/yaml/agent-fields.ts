@@ -76,6 +76,7 @@ const modelShape = {
   window: whole(1_024, 10_000_000).default(8_192),
   hosted: z.boolean({ error: 'must be true or false' }).optional(),
   images: z.boolean({ error: 'must be true or false' }).optional(),
+  tools: z.boolean({ error: 'must be true or false' }).optional(),
   silence: seconds.default(120),
   timeout: seconds.optional(),
   price: fields(

@@ -11,6 +11,7 @@ export function summariseJob(result: RecalledResult, intent: string, answer: Job
     job: result.id,
     space: result.space,
     end: result.end,
+    outcome: answer.outcome,
     durationMs: result.durationMs,
     answer: answer.text,
     team: team ?? null,

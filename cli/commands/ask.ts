@@ -305,6 +305,9 @@ export function describeEnd({ result, answer, files, lost, earlier }: AskOutcome
     ...(result.end === 'needs-input'
       ? ['Reply with: ampmesh ask --continue "…"']
       : describeRemembered(result)),
+    ...(result.end === 'incomplete'
+      ? [answer.outcome === 'not-found' ? 'Not found.' : 'Partly answered.']
+      : []),
     ...answer.open,
     ...lost,
     ...describeSpending(result),

@@ -46,6 +46,8 @@ export interface AnswerPart {
 }
 
 export interface JobAnswer {
+  /** `partial`: something in `open` is missing. `not-found`: nobody answered, or the documents do not hold the answer. */
+  readonly outcome: 'answered' | 'partial' | 'not-found';
   /** Markdown. Empty if no agent contributed. */
   readonly text: string;
   /** Every final contribution, the most relevant first. */
@@ -103,7 +105,9 @@ export function composeAnswer(result: JobFacts, init: ComposeInit = {}): JobAnsw
   const footer =
     written === undefined ? describeUnusedPassages(team) : describeGrounds(team, init.certificateLink);
   const text = [join(inAnswer), ...footer].filter((one) => one !== '').join('\n\n');
-  return { text, parts, open: listOpen(result) };
+  const open = listOpen(result);
+  const isNotFound = parts.length === 0 || team?.outcome?.isNotFound === true;
+  return { outcome: isNotFound ? 'not-found' : open.length > 0 ? 'partial' : 'answered', text, parts, open };
 }
 
 /** The turns so far, this job's included: pass them as `conversation` to continue. */

@@ -16,8 +16,9 @@ export function reportTeam(view: JobView) {
   const results = listCurrent(view);
   const round = (value: number) => Math.round(value * 1_000) / 1_000;
   const done = team.items.filter(({ isFailed }) => isFailed !== true);
-  const doneCount = new Set(done.map(({ index }) => index)).size;
-  const { plan, poll } = team;
+  const doneCount = new Set(done.map(({ batch, index }) => `${batch} ${index}`)).size;
+  const { plan, poll, outcome } = team;
+  const sides = poll?.isConflict ? poll.options : outcome?.conflict;
   return {
     /** The names of the job's leads, in the order in which they led. */
     leads: team.leads.map(nameOf),
@@ -26,7 +27,7 @@ export function reportTeam(view: JobView) {
       ...{ reputation: round(reputation), trace: round(trace), score: round(score) },
     })),
     plan: plan && { action: plan.action, by: plan.by, constraints: plan.constraints, missing: plan.missing },
-    coalition: (plan?.tasks ?? []).map(({ id, text, after }) => ({
+    coalition: [...(plan?.tasks ?? []), ...(team.replan ?? [])].map(({ id, text, after }) => ({
       id,
       task: text,
       after,
@@ -40,10 +41,10 @@ export function reportTeam(view: JobView) {
         by: nameOf(author),
         text: readableText(content),
       })),
-    conflicts: poll?.isConflict
+    conflicts: sides
       ? [
           {
-            sides: poll.options.map(({ label, evidence }) => ({
+            sides: sides.map(({ label, evidence }) => ({
               value: label,
               by: evidence.map(({ by }) => by),
               claims: evidence.flatMap(({ claim }) => claim ?? []),
@@ -64,6 +65,9 @@ export function reportTeam(view: JobView) {
       })),
       doneTwice: done.length - doneCount,
     },
+    /** How much of the cited files was read, and what the check of the answer found. */
+    coverage: outcome?.coverage,
+    warnings: outcome?.notes ?? [],
     sources: (team.outcome?.sources ?? []).map((source, at) => ({ number: at + 1, ...source })),
   };
 }
@@ -94,7 +98,9 @@ export function describeGrounds(team: TeamView | undefined, certificateLink?: st
     ({ by, place }, at) => `[${at + 1}] ${plain(place === undefined ? by : `${by}: ${place}`)}`,
   );
   // Without a plan, the lead's whole answer is that nothing was found.
-  const isSaid = team.plan === undefined;
+  // A lead with tools may have found what the first search did not.
+  const isSaid =
+    team.plan === undefined || (team.outcome?.sources ?? []).some(({ owner }) => owner !== undefined);
   const vote = reportVote(team);
   const counts = vote?.options.map(({ option, statedBy, voters }) => {
     const count = `${voters.length} ${voters.length === 1 ? 'vote' : 'votes'}`;
@@ -107,6 +113,7 @@ export function describeGrounds(team: TeamView | undefined, certificateLink?: st
   const [dissent, rejected] = [listLosers(true), listLosers(false)];
   return [
     ...(sources.length === 0 ? [] : [`Sources: ${sources.join('; ')}`]),
+    ...(team.outcome?.coverage === undefined ? [] : [plain(team.outcome.coverage)]),
     ...(team.outcome?.notes ?? []).map(plain),
     ...(team.searchNotes ?? []).filter((note) => note !== notFound || !isSaid).map(plain),
     ...(counts === undefined

@@ -3,7 +3,6 @@ import type { Did } from '../../protocol/brand.ts';
 import { mergeOwners } from '../../protocol/privacy/index.ts';
 import { type Agent, readRequesterIdentity } from '../connection/index.ts';
 import {
-  citePassage,
   describeGaps,
   hasRelevantPassage,
   listPrivateOwners,
@@ -12,6 +11,7 @@ import {
   selectEvidence,
 } from '../documents/index.ts';
 import { type AskInit, type Retrieve, type Retrieved, searchText } from '../job/index.ts';
+import { type FirstSearch, prepareResearch, toBriefed } from './prepare-research.ts';
 
 /**
  * A passage with a second fact ranks low, so the search returns many more than the team gets. It also widens unless one
@@ -37,11 +37,19 @@ async function search(agent: Agent, init: AskInit): Promise<Retrieved> {
   const notes = (found.find((one) => one.passages.length > 0) ?? found[0])?.notes ?? [];
   const privateOwners = mergeOwners(found.flatMap((one) => one.privateOwners ?? []));
   const privateScores = new Map(found.flatMap((one) => [...(one.privateScores ?? [])]));
-  return { passages, notes, privateOwners, privateScores };
+  const searches = found.flatMap((one) => one.search ?? []);
+  const research = await prepareResearch(agent, init, searches, privateOwners).catch(
+    (problem: unknown) => void init.onProblem?.(problem),
+  );
+  return { passages, notes, privateOwners, privateScores, research };
 }
 
 /** The requester searches, so that the owners' permissions apply to the requester. */
-async function findPassages(agent: Agent, init: AskInit, text: string): Promise<Retrieved> {
+async function findPassages(
+  agent: Agent,
+  init: AskInit,
+  text: string,
+): Promise<Retrieved & { search?: FirstSearch }> {
   const limits = { ...candidatePassages, signal: init.signal };
   const result = await searchDocuments(agent, text, limits).catch((problem: unknown) => {
     init.onProblem?.(problem);
@@ -58,15 +66,11 @@ async function findPassages(agent: Agent, init: AskInit, text: string): Promise<
   const gaps = isAboutDocuments && !isWithheld ? describeGaps(result) : [];
   const used = selectEvidence(hasRelevantPassage(result) ? allowed : [], text);
   const answersOnly = result.answersOnly.filter(isAllowed);
-  const passages = used.map(({ name, ...passage }) => ({
-    by: name,
-    place: citePassage(passage),
-    text: passage.text,
-  }));
   return {
-    passages,
+    passages: used.map(toBriefed),
     notes: gaps.slice(0, 16),
     privateOwners: listPrivateOwners({ ...result, answersOnly }, used),
     privateScores: new Map(answersOnly.map((owner) => [owner.agent, owner.score])),
+    search: { text, result, used, only: isGuest ? undefined : init.only },
   };
 }

@@ -25,26 +25,30 @@ export function hasRelevantPassage({
 }
 
 /** Returns one sentence for each limitation of a search result, such as an owner that did not reply. */
-export function describeGaps({
-  passages,
-  owners,
-  unanswered,
-  answersOnly,
-  unreadBy,
-  pendingBy = [],
-}: SearchResult): readonly string[] {
+export function describeGaps(result: SearchResult): readonly string[] {
+  const { owners, unanswered, answersOnly } = result;
   if (owners === 0 && unanswered.length === 0)
     return ['No agent shares documents with you. Share a folder with `ampmesh share FOLDER`.'];
   const withheld = answersOnly.filter(({ score }) => score >= relevantScoreMin);
-  const isFound = withheld.length > 0 || hasRelevantPassage({ passages, unanswered });
   return [
-    ...(isFound ? [] : [notFound]),
-    ...unanswered.map(
-      ({ name, reason }) => `${oneLine(name, 64)} was not searched: ${oneLine(reason, 200)}.`,
-    ),
+    ...(withheld.length > 0 || hasRelevantPassage(result) ? [] : [notFound]),
+    ...describeLimits(result),
     ...withheld.map(
       ({ name }) =>
         `${oneLine(name, 64)} may have relevant documents, but shares only answers, not passages. Ask that agent a question.`,
+    ),
+  ];
+}
+
+/** One sentence for each owner that was not reached, or that has not read all of its files. */
+export function describeLimits({
+  unanswered,
+  unreadBy,
+  pendingBy = [],
+}: Pick<SearchResult, 'unanswered' | 'unreadBy' | 'pendingBy'>): readonly string[] {
+  return [
+    ...unanswered.map(
+      ({ name, reason }) => `${oneLine(name, 64)} was not searched: ${oneLine(reason, 200)}.`,
     ),
     ...unreadBy.map(({ name, count }) => `${oneLine(name, 64)} could not read ${count} of its files.`),
     ...pendingBy.map(

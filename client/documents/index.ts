@@ -12,9 +12,11 @@ export {
   tooLargeReason,
   type UnreadFile,
 } from './attachment-reader.ts';
+export { type CitationFault, checkCitations, listCitations, replaceCitations } from './check-citations.ts';
 export { describeAccess, describeRule } from './describe-access.ts';
 export {
   describeGaps,
+  describeLimits,
   describeNotices,
   describePassage,
   describeSearch,
@@ -23,6 +25,34 @@ export {
   quotePassage,
   searchToolDescription,
 } from './describe-search.ts';
+export {
+  type DocumentTool,
+  type DocumentToolContext,
+  type DocumentToolResult,
+  describeToolResult,
+  documentTools,
+  filterShape,
+  labelOf,
+  toEvidence,
+  withFilter,
+} from './document-tools.ts';
+export {
+  type ListResult,
+  listDocuments,
+  type OwnedDocument,
+  type OwnerAccess,
+  queryTable,
+  readDocument,
+} from './file-requests.ts';
+export {
+  type ListedDocument,
+  type QueryRequest,
+  querySchema,
+  type ReadRequest,
+  readSchema,
+  resultRowsMax,
+  type TableResult,
+} from './file-schemas.ts';
 export { findLinks, type LinksResult } from './find-links.ts';
 export { findOwners } from './find-owners.ts';
 export { passGate, recordAccess } from './gate.ts';

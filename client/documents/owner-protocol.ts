@@ -13,6 +13,8 @@ import {
   sendOrReport,
   waitFor,
 } from '../connection/index.ts';
+import { answerFileRequest } from './answer-file-request.ts';
+import { fileReplyFields, fileRequestFields } from './file-schemas.ts';
 import { judgeReaders, passGate, proofSchema, recordAccess } from './gate.ts';
 import { findForeignWords, learnWords } from './known-words.ts';
 import { linkGraphSchema } from './link-graph.ts';
@@ -44,6 +46,7 @@ const requestSchema = filterSchema.extend({
   names: namesSchema.optional(),
   /** Asks for the link graph around `text` instead of passages. */
   wantsLinks: z.boolean().optional(),
+  ...fileRequestFields,
 });
 export type OwnerRequest = z.infer<typeof requestSchema>;
 /** Asks which of these LLM agents may read passages for the sender. */
@@ -65,6 +68,7 @@ const replySchema = z.object({
   /** For each reader of an `admit` request: why it may not read, or `null` if it may. */
   faults: z.array(z.string().max(200).nullable()).max(candidatesMax).optional(),
   links: linkGraphSchema.optional(),
+  ...fileReplyFields,
   isWithheld: z.boolean().optional(),
   problem: z.string().max(1_000).optional(),
 });
@@ -120,6 +124,8 @@ export function serveDocuments(agent: Agent, source: DocumentSource): () => void
       passages: [],
       score: 0,
       problem: reasonOf(error).slice(0, 1_000),
+      // The reason may name headings or columns.
+      ...(!isOpenSource(source) && { isRestricted: true }),
     }));
     waitingCount -= 1;
     const content = { [mark]: { name: agent.name, ...found } };
@@ -145,6 +151,7 @@ export async function answerRequest(
 ): Promise<Omit<OwnerReply, 'name'>> {
   const { text, wantsLinks, ...init } = request;
   const isRestricted = !isOpenSource(source);
+  const aboutFiles = await answerFileRequest(source, request);
   if (source.share === 'answers') {
     // An exact score would reveal, word by word, what a document contains. Filters would reveal names and dates.
     const [best] = wantsLinks ? [] : await source.search(text, { limit: 1 });
@@ -153,7 +160,9 @@ export async function answerRequest(
   const pendingCount = source.pendingCount?.() ?? 0;
   const state = { isRestricted, pendingCount, unreadCount: (source.unreadCount?.() ?? 0) + pendingCount };
   if (wantsLinks) return { passages: [], score: 0, links: source.links?.(text, init.limit), ...state };
-  const passages = [...(await source.search(text, init))];
+  if (aboutFiles !== undefined) return { ...aboutFiles, ...state };
+  const found = await source.search(text, init);
+  const passages = found.map((one) => ({ ...one, passageCount: source.files?.count(one.file) }));
   return { passages, score: passages[0]?.score ?? 0, ...state };
 }
 

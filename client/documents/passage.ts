@@ -4,6 +4,7 @@ import * as z from 'zod';
 import type { Did } from '../../protocol/brand.ts';
 import { oneLine } from '../../protocol/fence.ts';
 import type { AudienceRule } from '../../protocol/privacy/index.ts';
+import type { FileSource } from './file-schemas.ts';
 import type { LinkGraph } from './link-graph.ts';
 import type { DocumentFilter } from './search-filter.ts';
 
@@ -33,6 +34,8 @@ export interface ScoredExcerpt extends Excerpt {
   readonly score: number;
   /** What could not be read in this passage's file. Each notice completes a sentence that begins with the file's name. */
   readonly notices?: readonly string[] | undefined;
+  /** The number of passages in the whole file. */
+  readonly passageCount?: number | undefined;
   /** Up to 16 other places that have the same text. */
   readonly copies?: readonly Copy[] | undefined;
   /** How a second search can continue from this passage. Only an owner's best passages have it. */
@@ -95,6 +98,8 @@ export interface DocumentSource {
   pendingCount?(): number;
   /** The links between names and documents: around the names that contain `text`, or else the strongest ones. */
   links?(text: string, limit: number): LinkGraph;
+  /** Without it, the documents can only be searched. */
+  readonly files?: FileSource<Excerpt & Pick<ScoredExcerpt, 'notices'>> | undefined;
   /** With `answers`, no passage may be put into a message, claim or checkpoint: only the agent's own answer leaves. */
   readonly share: 'passages' | 'answers';
   /** The people, groups and DIDs that may use the documents. @default every agent that may ask */
@@ -157,6 +162,7 @@ export const excerptSchema = placeSchema.extend({
   isRecognised: z.boolean().optional(),
   text: z.string().max(8_000),
   score: z.number().min(0).max(1),
+  passageCount: position,
   notices: z.array(z.string().max(1_000)).max(noticesMax).readonly().optional(),
   copies: z.array(placeSchema).max(copiesMax).readonly().optional(),
   lead: z.object({ names: namesSchema, rest: z.string().max(queryCharsMax) }).optional(),

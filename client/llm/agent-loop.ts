@@ -16,7 +16,7 @@ import type { ModelCalls, WantedCall } from './calling/model-calls.ts';
 import { mayUseTool } from './confine.ts';
 import type { Rows } from './journal.ts';
 import type { LongTermMemory } from './memory/long-term-memory.ts';
-import type { ToolTurn } from './model.ts';
+import type { ModelRequest, ToolTurn } from './model.ts';
 import { type Block, clipToTokens, measureBlocks } from './prompt.ts';
 import type { CallTool } from './tools/guard-tools.ts';
 import type { AgentTool } from './tools/tool.ts';
@@ -34,6 +34,11 @@ export interface Thought {
   readonly system?: string;
   /** Offered in addition to the agent's own tools. */
   readonly tools?: readonly AgentTool[];
+  readonly history?: ModelRequest['history'] | undefined;
+  /** Receives what each of the agent's own tools returned. */
+  readonly onOwnResult?: (text: string) => void;
+  /** Returns what is wrong with a finished text. The model then gets one chance to repair it. */
+  readonly check?: (text: string) => Promise<string | undefined>;
 }
 
 export interface AgentLoop {
@@ -97,6 +102,9 @@ const anchor =
 const lastCall = 'You have no calls of tools left. Answer now with what you have, and say what is missing.';
 const cutOff = `\n\n${truncationNote}`;
 
+/** Whether the turn is a text that was cut off, which the model continues. */
+const isUnfinished = (turn: ToolTurn | undefined) => turn?.calls.length === 0 && turn.feedback === undefined;
+
 export function createAgentLoop(parts: AgentLoopComponents): AgentLoop {
   const { journal, calls, memory, priority } = parts;
   let load = 0;
@@ -143,7 +151,10 @@ export function createAgentLoop(parts: AgentLoopComponents): AgentLoop {
     const opening = journal.load<Opening>(`${key} opening`) ?? (await open(thought, callContext));
     const complexity = judgeComplexity(callContext.request, measureBlocks(thought.blocks).whole);
     const isUsable = (tool: AgentTool) => mayUseTool(callContext, tool);
-    const own = (await parts.listTools(callContext)).filter(isUsable);
+    // A job's document tools number their sources, and so replace the agent's general ones.
+    const isReplaced = (tool: AgentTool) =>
+      tool.isConfined && thought.tools?.some(({ name }) => name === tool.name);
+    const own = (await parts.listTools(callContext)).filter((tool) => isUsable(tool) && !isReplaced(tool));
     let tools = [
       ...own,
       ...(thought.tools ?? []).filter(isUsable).filter(({ name }) => !own.some((one) => one.name === name)),
@@ -151,31 +162,44 @@ export function createAgentLoop(parts: AgentLoopComponents): AgentLoop {
     if (memory !== undefined) await callContext.onImpure?.();
     const { turns } = progress;
     for (;;) {
-      await runTools(progress, tools, { callContext, key });
+      await runTools(progress, tools, { callContext, key, thought });
       await parts.untilResumed(callContext);
       const isLast = turns.length + 1 >= parts.stepsMax;
       const blocks = isLast && tools.length > 0 ? [...opening.blocks, lastCall] : opening.blocks;
-      // After a turn without tool calls, the model continues a text that was cut off.
-      const onStart = turns.at(-1)?.calls.length === 0 ? undefined : thought.onRestart;
+      const onStart = isUnfinished(turns.at(-1)) ? undefined : thought.onRestart;
       const call = () =>
         callModel(
           thought,
-          { blocks, tools, turns, complexity, onText: thought.onText, onStart },
+          { blocks, tools, turns, complexity, onText: thought.onText, onStart, history: thought.history },
           callContext,
         );
       const reply = await call().catch((error: unknown) => {
         // A server whose model supports no tools refuses the request. The additional tools are optional.
         const isRefused =
           error instanceof AmpError && error.code === 'AMP-1507' && error.facts.isFinal === true;
-        if (!isRefused || own.length > 0 || tools.length === 0 || turns.length > 0) throw error;
+        if (
+          !isRefused ||
+          own.length > 0 ||
+          thought.check !== undefined ||
+          tools.length === 0 ||
+          turns.length > 0
+        )
+          throw error;
         tools = [];
         return call();
       });
       const { text, calls: wanted = [], record } = reply;
       const isText = wanted.length === 0 || tools.length === 0;
-      const begun = turns.filter((turn) => turn.calls.length === 0).map((turn) => turn.text);
+      const begun = turns
+        .slice(turns.findLastIndex(({ feedback }) => feedback) + 1)
+        .filter(isUnfinished)
+        .map((turn) => turn.text);
+      const mayRepair =
+        isText && !reply.isCutOff && !isLast && turns.every(({ feedback }) => feedback === undefined);
+      const feedback = mayRepair ? await thought.check?.([...begun, text].join('').trim()) : undefined;
       const mayGoOn = reply.canGoOn && !isLast && begun.length < continuationsMax;
-      if (isText && !(reply.isCutOff === true && mayGoOn)) {
+      if (feedback !== undefined) callContext.onDoing?.('corrects its answer after the check of its sources');
+      else if (isText && !(reply.isCutOff === true && mayGoOn)) {
         const answer =
           `${[...begun, text].join('').trim()}${reply.isCutOff === true ? cutOff : ''}`.toWellFormed();
         if (reply.isCutOff === true)
@@ -189,7 +213,7 @@ export function createAgentLoop(parts: AgentLoopComponents): AgentLoop {
         const what = `The model still calls tools after ${parts.stepsMax} steps (\`budget.steps\`).`;
         throw new AmpError('AMP-2102', what, { isFinal: true });
       }
-      turns.push({ text, calls: isText ? [] : wanted, results: [] });
+      turns.push({ text, calls: isText ? [] : wanted, results: [], ...(feedback && { feedback }) });
       journal.save(key, progress);
       if (turns.length === 1) journal.save(`${key} opening`, opening);
     }
@@ -215,7 +239,7 @@ export function createAgentLoop(parts: AgentLoopComponents): AgentLoop {
   async function runTools(
     progress: Progress,
     tools: readonly AgentTool[],
-    { callContext, key }: { callContext: CallContext; key: string },
+    { callContext, key, thought }: { callContext: CallContext; key: string; thought: Thought },
   ): Promise<void> {
     const { calls: wanted = [], results = [] } = progress.turns.at(-1) ?? {};
     for (const call of wanted.slice(results.length)) {
@@ -227,6 +251,8 @@ export function createAgentLoop(parts: AgentLoopComponents): AgentLoop {
         key: `${key} ${progress.turns.length}.${results.length}`,
       };
       const { text, isError } = await parts.callTool(tools, call, use);
+      if (!isError && !thought.tools?.includes(tools.find(({ name }) => name === call.name)!))
+        thought.onOwnResult?.(text);
       results.push(`${isError === true ? 'Error: ' : ''}${clipToTokens(text, parts.resultTokensMax)}`);
       journal.save(key, progress);
       await callContext.onStep?.(

@@ -13,7 +13,7 @@ import { windowTokensDefault } from './calling/fit-context-window.ts';
 import { createModelCalls } from './calling/model-calls.ts';
 import { createSlots } from './calling/slots.ts';
 import { confine } from './confine.ts';
-import { createSearchTool } from './documents/own-documents.ts';
+import { createDocumentTools } from './documents/own-documents.ts';
 import { agentLoopBuckets, openJournal, openRows } from './journal.ts';
 import type { Summarise } from './memory/conversations.ts';
 import { type LongTermMemoryInit, openLongTermMemory } from './memory/long-term-memory.ts';
@@ -36,7 +36,7 @@ export interface ModelAgentInit {
   readonly documents?: DocumentSource | undefined;
   /** Reads PDF, Word and other attachments: `attachmentReader` of `ampmesh/server`. @default plain text only */
   readonly attachmentReader?: AttachmentReader | undefined;
-  /** Gives the model the tool `search_documents`, which searches with the requester's permissions. @default false */
+  /** Gives the model the document tools also outside a job's research. It searches with the requester's permissions. @default false */
   readonly search?: boolean | undefined;
   /** The agent's models; at least one. */
   readonly models: readonly ModelOption[];
@@ -107,7 +107,7 @@ export function assembleAgentLoop(agent: Agent, init: ModelAgentInit) {
     const outer = nameApart([...(init.tools ?? []), ...((await init.findTools?.(signal)) ?? [])]);
     return nameApart([
       ...(memory?.tools ?? []),
-      ...(init.search === true ? [createSearchTool(agent)] : []),
+      ...(init.search === true ? createDocumentTools(agent, init.documents) : []),
       ...(init.divide === true && job !== undefined ? [createDivideTool(agent, journal)] : []),
       ...(sandbox === undefined ? outer : createCodeTools(outer, sandbox, callTool)),
     ]);

@@ -64,7 +64,8 @@ export function callContextForJob(
     },
     onDoing(doing) {
       if (doing === reported.doing) return;
-      onNote?.(doing);
+      // The line may quote a private folder, and the agent's log cannot be erased.
+      if (!isPrivateJob(view)) onNote?.(doing);
       reportToTeam(oneLine(doing, 300));
     },
     onText(piece) {

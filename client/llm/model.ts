@@ -4,6 +4,8 @@ export interface ModelRequest {
   /** The system prompt. */
   readonly system: string;
   readonly prompt: string;
+  /** The earlier turns of the conversation that `prompt` continues. Only for a model that calls tools. */
+  readonly history?: readonly { readonly role: 'user' | 'assistant'; readonly text: string }[];
   /** Attached images, in the order in which the prompt names them. Only for a model with `images: true`. */
   readonly images?: readonly ModelImage[];
   /**
@@ -48,12 +50,14 @@ export interface ToolCall {
   readonly reasoning?: string;
 }
 
-/** One turn of the model. A turn without calls is a truncated text that the model should continue. */
+/** One turn of the model. A turn without calls or feedback is a truncated text that the model should continue. */
 export interface ToolTurn {
   readonly text: string;
   readonly calls: readonly ToolCall[];
   /** The tool results, in the order of the calls. */
   readonly results: readonly string[];
+  /** The user's reply to a turn without calls: what a check found in its text. */
+  readonly feedback?: string;
 }
 
 export interface ModelAnswer {
@@ -75,4 +79,6 @@ export interface Model {
   (request: ModelRequest): Promise<ModelAnswer>;
   /** The context window that the server really runs with, in tokens, if it states one. */
   readWindow?(): Promise<number | undefined>;
+  /** Whether it handles `tools`, `turns` and `history`, as far as its server has shown. */
+  canCallTools?(): Promise<boolean>;
 }

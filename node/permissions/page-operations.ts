@@ -33,6 +33,7 @@ export const pageRoutes = {
   'GET /page/spaces': ask,
   'POST /page/memory': ask,
   'POST /page/search': ask,
+  'POST /page/files': ask,
   'POST /page/links': ask,
   'POST /page/acts': ask,
   'GET /page/files': operate,

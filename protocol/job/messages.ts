@@ -35,6 +35,8 @@ export const ownBidSchema = z.object({
   credential: credentialSchema.optional(),
   /** False if all its models run on a local or private address. */
   isHosted: z.boolean().optional(),
+  /** The names of its own tools. */
+  tools: lines.optional(),
 });
 export type OwnBid = z.infer<typeof ownBidSchema>;
 
@@ -75,6 +77,19 @@ const evidenceSchema = z.object({
   text: z.string(),
   /** Its id in the knowledge graph of the job's space. */
   claim: line.optional(),
+  /** For a passage: the document's title, the headings above it, and the document's date. */
+  context: line.optional(),
+  /** For a passage or a query: the owner's DID, and the position in its folder. */
+  owner: line.optional(),
+  file: z.string().optional(),
+  page: z.int().optional(),
+  line: z.int().optional(),
+  /** The number of passages in the whole file. */
+  passageCount: z.int().optional(),
+  /** What could not be read in the file. */
+  notices: lines.optional(),
+  /** For a text that an LLM wrote from a file: its numbers, dates and quotations that the file lacks. */
+  unverified: lines.optional(),
 });
 export type Evidence = z.infer<typeof evidenceSchema>;
 
@@ -84,6 +99,19 @@ const briefSchema = z.object({
   conversation: conversationSchema.optional(),
   /** Passages that the requester's document search found. */
   passages: z.array(evidenceSchema).max(64).optional(),
+  /** Set if owners share documents with the requester, so that an LLM with tools can look further. */
+  research: z
+    .object({
+      /** The owners' names. */
+      owners: lines,
+      /** The DIDs of the only owners that may be asked. */
+      only: lines.optional(),
+      /** More passages than `passages`, for an LLM that is not misled by them. */
+      passages: z.array(evidenceSchema).max(64),
+      /** The job's budget. */
+      budgetTokens: z.number().optional(),
+    })
+    .optional(),
   /** Notes on owners that the search could not reach, or that it found nothing. */
   searchNotes: lines.optional(),
   vote: z.int().min(2).max(teamSizeMax).optional(),
@@ -105,6 +133,8 @@ const subtaskSchema = z.object({
   text: z.string(),
   /** Ids of the subtasks whose results it needs. */
   after: lines,
+  /** In a second plan: the id of the failed subtask that this one stands in for. */
+  replaces: z.string().optional(),
 });
 export type Subtask = z.infer<typeof subtaskSchema>;
 
@@ -165,8 +195,34 @@ const outcomeSchema = z.object({
   sources: z.array(evidenceSchema),
   /** Warnings for the reader, written by code. */
   notes: lines.optional(),
+  /** How much of the files was read, counted by code. */
+  coverage: line.optional(),
+  /** The answer says that the documents do not answer the request, or rests on none of them. */
+  isNotFound: z.boolean().optional(),
+  /** Documents that disagree, the one that the answer follows first. */
+  conflict: pollSchema.shape.options.optional(),
 });
 export type TeamOutcome = z.infer<typeof outcomeSchema>;
+
+const batchSchema = z.object({
+  id: z.string().max(64),
+  question: z.string(),
+  files: z
+    .array(z.object({ owner: didField, name: line, file: z.string(), passageCount: z.int().min(0) }))
+    .max(itemsMax),
+  /** A file is read in sections of this many passages. The sections of all files, in order, are the batch's items. */
+  sectionPassages: z.int().min(1).max(50),
+});
+export type Batch = z.infer<typeof batchSchema>;
+
+const itemSchema = evidenceSchema
+  .pick({ text: true, context: true, notices: true, unverified: true })
+  .extend({
+    index: z.int().min(0),
+    /** Absent for an item of the plan. */
+    batch: z.string().optional(),
+    isFailed: z.boolean().optional(),
+  });
 
 const teamNoteSchema = z.object({
   brief: briefSchema.optional(),
@@ -174,7 +230,13 @@ const teamNoteSchema = z.object({
   isLead: z.boolean().optional(),
   plan: planSchema.optional(),
   award: z.object({ task: line, to: didField }).optional(),
-  item: z.object({ index: z.int().min(0), text: z.string(), isFailed: z.boolean().optional() }).optional(),
+  /** The subtasks that replace failed ones. */
+  replan: z.array(subtaskSchema).max(teamSizeMax).optional(),
+  /** The sources that the result of a subtask cites, in the order of their numbers. */
+  cited: z.object({ task: line, sources: z.array(evidenceSchema) }).optional(),
+  /** One question for each of these shared files. */
+  batch: batchSchema.optional(),
+  item: itemSchema.optional(),
   poll: pollSchema.optional(),
   verdict: verdictSchema.optional(),
   outcome: outcomeSchema.optional(),

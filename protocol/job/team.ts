@@ -5,9 +5,12 @@
 import type { Did } from '../brand.ts';
 import type { Envelope } from '../messages.ts';
 import {
+  type Batch,
+  type Evidence,
   type Poll,
   type PollVerdict,
   readJobMessage,
+  type Subtask,
   type TeamBrief,
   type TeamNote,
   type TeamOutcome,
@@ -34,6 +37,10 @@ export interface TeamView extends TeamBrief {
   readonly awards: readonly NonNullable<TeamNote['award']>[];
   /** Every result, also a second one for the same item. The first counts. */
   readonly items: readonly (NonNullable<TeamNote['item']> & { readonly by: Did })[];
+  readonly batches: readonly Batch[];
+  readonly replan?: readonly Subtask[];
+  /** The sources of subtasks' results, by the subtask's id. */
+  readonly cited: Readonly<Record<string, readonly Evidence[]>>;
   readonly poll?: Poll;
   readonly verdict?: PollVerdict;
   readonly outcome?: TeamOutcome;
@@ -50,7 +57,8 @@ export function viewTeam(
   const awards: TeamView['awards'][number][] = [];
   const items: TeamView['items'][number][] = [];
   const led: Did[] = [];
-  let team: TeamView = { bids: [], leads: led, awards, items };
+  const batches: Batch[] = [];
+  let team: TeamView = { bids: [], leads: led, awards, items, batches, cited: {} };
   for (const entry of ordered) {
     const note = readJobMessage(entry).team;
     if (note === undefined) continue;
@@ -60,6 +68,11 @@ export function viewTeam(
     if (note.isLead === true) led.push(entry.from as Did);
     if (award !== undefined) awards.push(award);
     if (item !== undefined) items.push({ ...item, by: entry.from as Did });
+    if (note.batch !== undefined && !batches.some(({ id }) => id === note.batch!.id))
+      batches.push(note.batch);
+    if (note.cited !== undefined)
+      team = { ...team, cited: { ...team.cited, [note.cited.task]: note.cited.sources } };
+    if (note.replan !== undefined) team = { replan: note.replan, ...team };
     // The first plan wins, so that two members that briefly both led work on the same subtasks.
     if (plan !== undefined && team.plan === undefined) team = { ...team, plan };
     if (poll || verdict || outcome || isImpure)

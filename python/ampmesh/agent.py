@@ -18,7 +18,7 @@ from .memory import Memory
 from .node import find_nodes
 from .queues import Queue, QueuedTask
 from .running import call
-from .searching import SearchResult, search
+from .searching import Documents, SearchResult, search
 from .skills import DEFAULT_THRESHOLD, Bidder, Skill, discover
 from .tasks import Task, Tasks
 from .votes import Ballot, Decision, Rule, answer_ballot, answer_invitation, decide, is_vote_invitation
@@ -248,6 +248,11 @@ class Agent:
         """Find passages in the documents that the mesh shares, the best first. No LLM is involved."""
         node = self._joined.node if self._joined else self._find()[0]
         return await search(node, text, limit, all_owners, owners=owners, path=path, since=since, until=until)
+
+    @property
+    def documents(self) -> Documents:
+        """Lists, reads and queries the shared files."""
+        return Documents(self._joined.node if self._joined else self._find()[0])
 
     async def discover(self, skill: str, *, limit: int = 10, similarity: float = 0.2) -> list[Message]:
         """Find matching agents, the best first, each with `agent` (a DID), `score` and `record["text"]`."""

@@ -43,6 +43,8 @@ const descriptions: Descriptions = {
   'model.window': 'Context window, in tokens.',
   'model.hosted':
     'Whether a third party runs the model. By default, it is hosted unless its URL has a loopback or private IP address.',
+  'model.tools':
+    'Whether the model researches shared documents with tools. By default it does, unless its server says that it cannot.',
   'model.images': 'Whether the model accepts images.',
   'model.silence':
     'The idle timeout. The agent aborts an LLM call if the server sends no output for this many seconds.',

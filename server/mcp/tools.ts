@@ -3,7 +3,16 @@ import * as z from 'zod';
 import { askOptions, type DescribedOperation, meshOperations } from '../../agents/tools/mesh-operations.ts';
 import type { Agent } from '../../client/connection/index.ts';
 import { makeId } from '../../client/connection/index.ts';
-import { describeSearch, searchDocuments, searchToolDescription } from '../../client/documents/index.ts';
+import {
+  type DocumentTool,
+  describeSearch,
+  describeToolResult,
+  documentTools,
+  filterShape,
+  searchDocuments,
+  searchToolDescription,
+  withFilter,
+} from '../../client/documents/index.ts';
 import type { McpToolName } from '../../node/permissions/integration-operations.ts';
 import { isDid } from '../../protocol/did.ts';
 import { AmpError } from '../../protocol/errors.ts';
@@ -180,17 +189,32 @@ export const mcpTools: Readonly<Record<McpToolName, McpTool>> = {
   }),
   search_documents: tool({
     description: searchToolDescription,
-    input: z.strictObject({ query: words(2_000), limit: z.int().min(1).max(20).default(5) }),
+    input: z.strictObject({ query: words(2_000), limit: z.int().min(1).max(20).default(5), ...filterShape }),
     isReadOnly: true,
-    run: async ({ query, limit }, { agent, signal }) => [
-      describeSearch(await searchDocuments(agent, query, { limit, signal })),
+    run: async ({ query, limit, ...filter }, { agent, signal }) => [
+      describeSearch(await searchDocuments(agent, query, { ...withFilter({ signal }, filter), limit })),
     ],
   }),
+  list_documents: toDocumentTool(documentTools.list_documents),
+  read_document: toDocumentTool(documentTools.read_document),
+  query_table: toDocumentTool(documentTools.query_table),
   search_memory: toTool(meshOperations.search_memory),
   add_memory: toTool(meshOperations.add_memory),
   traces: toTool(meshOperations.traces),
   queue: toTool(meshOperations.queue),
 };
+
+function toDocumentTool({ description, shape, run }: DocumentTool) {
+  return tool({
+    description,
+    input: z.strictObject(shape),
+    isReadOnly: true,
+    // About 9,000 tokens, which assistants accept as one result.
+    run: async (input, { agent, signal }) => [
+      describeToolResult(await run(input, { agent, signal, passagesMax: 30 })),
+    ],
+  });
+}
 
 export async function findAgents(agent: Agent, query: string): Promise<string[]> {
   // Each job leaves an agent called "asker" behind.

@@ -19,7 +19,7 @@ import { openJobViews } from './jobs.ts';
 import { listMemories, lookIntoMemory, memoryLookSchema } from './memory.ts';
 import { openNow } from './overview.ts';
 import { openPerson, type PageViewer } from './person.ts';
-import { linksAs, linksSchema, searchAs, searchSchema } from './search.ts';
+import { filesAs, filesSchema, linksAs, linksSchema, searchAs, searchSchema } from './search.ts';
 import { watchTraffic } from './traffic.ts';
 import { actSchema, perform } from './user-actions.ts';
 
@@ -58,6 +58,7 @@ export function openPageIntegration(
     'POST /page/memory': async (viewer, request) =>
       lookIntoMemory(observability, viewer, await read(request, memoryLookSchema)),
     'POST /page/search': async (viewer, request) => searchAs(viewer, await read(request, searchSchema)),
+    'POST /page/files': async (viewer, request) => filesAs(viewer, await read(request, filesSchema)),
     'POST /page/links': async (viewer, request) => linksAs(viewer, await read(request, linksSchema)),
     'POST /page/acts': async (viewer, request) =>
       perform(observability, viewer, await read(request, actSchema)),

@@ -5,6 +5,11 @@ import {
   describeGaps,
   describePassage,
   findLinks,
+  listDocuments,
+  querySchema,
+  queryTable,
+  readDocument,
+  readSchema,
   relevantScoreMin,
   searchDocuments,
 } from '../../client/documents/index.ts';
@@ -21,6 +26,12 @@ export const searchSchema = z.object({
   followLinks: z.boolean().optional(),
 });
 export const linksSchema = z.object({ text: z.string().optional(), limit: z.number().optional() });
+const owner = z.string().optional();
+export const filesSchema = z.union([
+  z.object({ list: searchSchema.pick({ owners: true, path: true, since: true, until: true }) }),
+  z.object({ read: readSchema.extend({ owner }) }),
+  z.object({ query: querySchema.extend({ owner }) }),
+]);
 export type ShownSearch = Awaited<ReturnType<typeof searchAs>>;
 
 export async function searchAs({ person }: PageViewer, { text, ...init }: z.infer<typeof searchSchema>) {
@@ -32,6 +43,12 @@ export async function searchAs({ person }: PageViewer, { text, ...init }: z.infe
     isWeak: passage.score < relevantScoreMin,
   }));
   return { ...result, passages, notes: describeGaps(result) };
+}
+
+export async function filesAs({ person }: PageViewer, request: z.infer<typeof filesSchema>) {
+  const agent = await person!.agent();
+  if ('list' in request) return listDocuments(agent, request.list);
+  return 'read' in request ? readDocument(agent, request.read) : queryTable(agent, request.query);
 }
 
 export async function linksAs({ person }: PageViewer, { text, limit }: z.infer<typeof linksSchema>) {

@@ -97,6 +97,7 @@ test('without an LLM the cited passage is the answer; with one, a false quotatio
   expect(requests[0]!.prompt).toMatch(new RegExp(`^\`{3} .*acme.pdf, page 2\n${notice}\n\`{3}`));
   expect(text.split('\n\n').slice(1)).toEqual([
     'Sources: [1] legal: acme.pdf, page 2',
+    'Read 1 of 2 passages of acme.pdf. Other files were only searched.',
     'Not a quotation from the sources: “at any time without cause”',
   ]);
   expect(isCacheable).toBe(false);

@@ -36,6 +36,8 @@ export interface TeamWorldInit {
   readonly reply: (call: Call) => Reply | Promise<Reply>;
   /** @default 2, 90, 31, 7 and 55 s in turn */
   readonly delayMs?: (call: Call) => number;
+  /** Whether the LLMs research with tools. @default false */
+  readonly hasTools?: boolean;
   readonly nodeCount?: number;
   readonly seed?: number;
   readonly peers?: Readonly<Record<number, Partial<MeshPeerInit>>>;
@@ -64,7 +66,7 @@ export async function inTeamWorld(
 
 async function startTeam(
   world: FlowWorld,
-  { roles, reply, delayMs, nodeCount = 3 }: TeamWorldInit,
+  { roles, reply, delayMs, hasTools, nodeCount = 3 }: TeamWorldInit,
   faults: string[],
 ) {
   const calls: Call[] = [];
@@ -104,7 +106,9 @@ async function startTeam(
     const nodes = [addressOfPlace(role.node ?? agents.size % nodeCount)];
     const key = await createAgentKey();
     const agent = await connectAgent({ nodes, name, key, capabilities: [{ text: role.can }], threshold: 0 });
-    const models = [{ name: 'scripted', call: (request: ModelRequest) => callModel(name, request) }];
+    const models = [
+      { name: 'scripted', tools: hasTools, call: (request: ModelRequest) => callModel(name, request) },
+    ];
     checkMessages(agent);
     agents.set(name, agent);
     stops.set(

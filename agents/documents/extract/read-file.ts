@@ -129,11 +129,11 @@ function describeGaps(
   ];
 }
 
-async function readContent(
+export async function readContent(
   extension: string,
   bytes: Buffer,
   reading: Reading,
-  left: Budget,
+  left: Budget = { bytes: unpackedBytesMax, entries: archiveEntriesMax },
 ): Promise<Content> {
   const head = bytes.toString('latin1', 0, 1_024);
   if (head.startsWith('PK\x03\x04')) return readZip(bytes, reading, left);

@@ -33,6 +33,8 @@ export interface Retrieved {
   readonly privateOwners?: readonly PrivateOwner[];
   /** How well each owner that shares only answers matches. A private owner's bid does not say. */
   readonly privateScores?: ReadonlyMap<string, number>;
+  /** Set if any owner shares documents with the requester. */
+  readonly research?: TeamBrief['research'];
 }
 
 /** Searches once, however often it is called. It never rejects. */
@@ -206,7 +208,11 @@ function topicOf(hits: readonly FoundAgent[]): string | undefined {
   return `accepted/${toHex(sha256(utf8(nearest.record.text))).slice(0, 12)}/`;
 }
 
-function writeBrief(init: AskInit, bids: readonly TeamBid[], { passages, notes }: Retrieved): TeamBrief {
+function writeBrief(
+  init: AskInit,
+  bids: readonly TeamBid[],
+  { passages, notes, research }: Retrieved,
+): TeamBrief {
   const { conversation, vote, isByzantine, each, budget = {} } = init;
   const isNearMiss = ({ isSearchable, knowledge }: TeamBid) =>
     notes.includes(notFound) && isSearchable === true && knowledge < partialSearchScoreMin;
@@ -217,6 +223,7 @@ function writeBrief(init: AskInit, bids: readonly TeamBid[], { passages, notes }
     ...(conversation && { conversation: conversation.slice(-200) }),
     ...(passages.length > 0 && { passages: [...passages] }),
     ...(notes.length > 0 && { searchNotes: [...notes] }),
+    ...(research && { research }),
     ...(vote && { vote }),
     ...(isByzantine && { isByzantine }),
     ...(each && { each }),

@@ -20,6 +20,8 @@ export interface ModelOption {
   readonly price?: { readonly in: number; readonly out: number } | undefined;
   /** Whether the model accepts images. @default false */
   readonly images?: boolean | undefined;
+  /** Whether the model researches documents with tools. @default what `call.canCallTools` says, or else false */
+  readonly tools?: boolean | undefined;
   /** Asked only when the others fail. */
   readonly isFallback?: boolean;
 }

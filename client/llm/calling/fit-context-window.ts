@@ -4,7 +4,7 @@
  * rest, newest first.
  */
 import { AmpError } from '../../../protocol/errors.ts';
-import type { Model, ToolDescription, ToolTurn } from '../model.ts';
+import type { Model, ModelRequest, ToolDescription, ToolTurn } from '../model.ts';
 import { type Block, composePrompt, countTokens, measureBlocks, quoteText, shareOut } from '../prompt.ts';
 
 export interface PromptContent {
@@ -12,6 +12,7 @@ export interface PromptContent {
   readonly blocks: readonly Block[];
   readonly tools?: readonly ToolDescription[];
   readonly turns?: readonly ToolTurn[];
+  readonly history?: ModelRequest['history'] | undefined;
 }
 
 /** This share of the window is the prompt's; the rest is for the answer. */
@@ -21,18 +22,23 @@ export const windowTokensDefault = 8_192;
 const quotedTokensMin = 100;
 
 /** The model sees only the last 2,000 characters of its earlier output, about one page. */
-const endOf = (text: string) => text.slice(-2_000).toWellFormed();
+const endOf = ({ text, feedback }: ToolTurn) =>
+  feedback === undefined ? text.slice(-2_000).toWellFormed() : text;
 const resultOf = (tool: string, text: string) => ({ label: `result of the tool ${tool}`, text });
 
 /** Measures a prompt in tokens: the part that is never truncated, and the whole. */
-export function measureContext({ system, blocks, tools = [], turns = [] }: PromptContent) {
+export function measureContext({ system, blocks, tools = [], turns = [], history = [] }: PromptContent) {
   const prompt = measureBlocks(blocks);
   const results = measureBlocks(
     turns.flatMap((turn) => turn.results.map((text, at) => resultOf(turn.calls[at]!.name, text))),
   );
-  const said = turns.map(({ text, calls }) => [endOf(text), calls.map(({ name, input }) => [name, input])]);
+  const written = turns.map((turn) => [
+    endOf(turn),
+    turn.feedback,
+    turn.calls.map(({ name, input }) => [name, input]),
+  ]);
   const offered = tools.map(({ name, description, input }) => ({ name, description, input }));
-  const own = countTokens(system) + countTokens(JSON.stringify([offered, said]));
+  const own = countTokens(system) + countTokens(JSON.stringify([offered, written, ...history]));
   return { least: own + prompt.least + results.least, whole: own + prompt.whole + results.whole, prompt };
 }
 
@@ -45,12 +51,17 @@ interface WindowFacts {
   readonly instructions?: string | undefined;
 }
 
-/** Whether a prompt with these blocks reaches one of the agent's LLMs uncut. */
-export async function fitsContextWindow(agent: WindowFacts, blocks: readonly Block[]): Promise<boolean> {
-  const windows = agent.models.map(async ({ window = windowTokensDefault, call }) =>
+/** The largest context window of the agent's LLMs. */
+export async function readWindow({ models }: Pick<WindowFacts, 'models'>): Promise<number> {
+  const windows = models.map(async ({ window = windowTokensDefault, call }) =>
     Math.min(window, (await call.readWindow?.()) ?? window),
   );
-  const window = Math.max(...(await Promise.all(windows)));
+  return Math.max(...(await Promise.all(windows)));
+}
+
+/** Whether a prompt with these blocks reaches one of the agent's LLMs uncut. */
+export async function fitsContextWindow(agent: WindowFacts, blocks: readonly Block[]): Promise<boolean> {
+  const window = await readWindow(agent);
   const own = countTokens(`${agent.can}${agent.instructions ?? ''}`) + frameTokens;
   return own + measureBlocks(blocks).whole <= window * promptShare;
 }
@@ -74,13 +85,14 @@ export function fitWindow(context: PromptContent, windowTokens: number) {
     for (const size of sizes) left -= Math.min(size, share);
     return {
       ...turn,
-      text: endOf(turn.text),
+      text: endOf(turn),
       results: turn.results.map((text, at) => quoteText(resultOf(turn.calls[at]!.name, text), share)),
     };
   });
   return {
     prompt: composePrompt(context.blocks, prompt.least + forPrompt),
     turns: newestFirst.reverse(),
+    ...(context.history && { history: context.history }),
     tokenCount: Math.min(whole, capacity),
   };
 }

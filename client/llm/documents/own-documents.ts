@@ -1,13 +1,11 @@
-/** An agent's own documents in its prompts, and the tool with which it searches those of others. */
-import * as z from 'zod';
 import type { Agent } from '../../connection/index.ts';
 import {
   type DocumentSource,
-  describeSearch,
+  type DocumentTool,
+  describeToolResult,
+  documentTools,
   isOpenSource,
   type ScoredExcerpt,
-  searchDocuments,
-  searchToolDescription,
   selectEvidence,
 } from '../../documents/index.ts';
 import { type AgentTool, defineTool } from '../tools/tool.ts';
@@ -23,11 +21,18 @@ export async function findOwnPassages(
   return documents.share === 'passages' ? found : found.map(({ heading: _, ...passage }) => passage);
 }
 
-export function createSearchTool(agent: Agent): AgentTool {
-  return defineTool(
-    { name: 'search_documents', description: searchToolDescription, isWrite: false, isConfined: true },
-    { query: z.string().min(1).max(2_000) },
-    async ({ query }, { callContext: { signal, delegation } }) =>
-      describeSearch(await searchDocuments(agent, query, { limit: 5, signal, delegation })),
+/** The tools of `search: true`, for work other than a job's research. A private folder of its own is left out. */
+export function createDocumentTools(
+  agent: Agent,
+  documents: DocumentSource | undefined,
+): readonly AgentTool[] {
+  const own = documents?.share === 'passages' && isOpenSource(documents) ? documents : undefined;
+  return Object.entries<DocumentTool>(documentTools).map(([name, { description, shape, run }]) =>
+    defineTool(
+      { name, description, isWrite: false, isConfined: true },
+      shape,
+      async (input, { callContext: { signal, delegation } }) =>
+        describeToolResult(await run(input, { agent, own, signal, delegation, passagesMax: 8 })),
+    ),
   );
 }

@@ -1,51 +1,26 @@
 /** The one check of an answer. Every draft passes it: the first, and those after a review, a vote or a revised input. */
 import { oneLine } from '../../../protocol/fence.ts';
-import { type Evidence, type Gap, jobMessage } from '../../../protocol/job/messages.ts';
+import { type Evidence, type Gap, jobMessage, type TeamOutcome } from '../../../protocol/job/messages.ts';
 import { teamAnswer } from '../../../protocol/job/team.ts';
-import type { FileReference } from '../../../protocol/messages.ts';
-import type { Action } from '../../job/index.ts';
+import { listCitations, notFound, replaceCitations } from '../../documents/index.ts';
 import { truncationNote } from '../../work/index.ts';
 import { listUnreadable } from './attachments.ts';
-import { groundAnswer } from './grounding.ts';
+import { checkDraft } from './check-draft.ts';
+import { readConflict } from './control-lines.ts';
+import { measureCoverage } from './coverage.ts';
+import { listFurtherSources } from './grounding.ts';
 import { findResult, type Member, postNote, teamOf } from './member.ts';
-import { readMissing, toAnswer, withoutConflict } from './write-answer.ts';
+import { type Draft, toAnswer } from './write-answer.ts';
 
-export interface Draft {
-  readonly text: string;
-  /** In the order of the numbers that the text cites. */
-  readonly sources: readonly Evidence[];
-  /** What the team could not do. The check adds the gaps that the text shows. */
-  readonly gaps: readonly Gap[];
-  readonly files?: readonly FileReference[];
-  /** Set if the draft replaces an answer. */
-  readonly revision?: Pick<Action, 'type' | 'supersedes' | 'concern'>;
-}
-
+const unsupportedMark = ' *(unsupported)*';
+const generalNote = 'This answer does not come from the shared documents.';
 const searchedNote =
   'The attached files were searched, and only the passages under Sources were read. To read every page, ask with `--each section`.';
 
 /** Checks a draft, and posts it with its outcome: sources, gaps and warnings. */
 export async function finishAnswer(member: Member, draft: Draft, signal: AbortSignal): Promise<void> {
   const { job } = member;
-  const { plan } = teamOf(member);
-  const { text, missing } = readMissing(withoutConflict(draft.text));
-  const { sources, warnings } = await groundAnswer(member, text, draft.sources);
-  const isTruncated = [{ text }, ...draft.sources].some((one) => one.text.includes(truncationNote));
-  const found = [
-    ...(missing === undefined ? [] : [gap(missing, 'the team did not find it')]),
-    ...(isTruncated ? [gap('The end of a text', 'an LLM reached its length limit or its budget')] : []),
-  ];
-  const pictures = (await listUnreadable(member)).filter(({ isMinor }) => isMinor).slice(0, 4);
-  const outcome = {
-    missing: [...draft.gaps, ...found.map((one) => ({ ...one, isOfDraft: true }))].slice(0, 64),
-    sources,
-    notes: [
-      ...warnings,
-      ...pictures.map(({ file, reason }) => oneLine(`${file} ${reason}.`, 300)),
-      ...(plan?.passages === undefined ? [] : [searchedNote]),
-    ],
-    needsInput: plan?.action === 'ask',
-  };
+  const { text, outcome } = await judgeDraft(member, draft);
   const answer = await toAnswer(member, text, draft.files);
   signal.throwIfAborted();
   await postNote(member, { outcome });
@@ -56,8 +31,74 @@ export async function finishAnswer(member: Member, draft: Draft, signal: AbortSi
     job.agent.send({ ...jobMessage(goalId, { finished: true }), to: asker, thread }).catch(job.onProblem);
 }
 
+async function judgeDraft(member: Member, draft: Draft): Promise<{ text: string; outcome: TeamOutcome }> {
+  const { plan, poll, searchNotes = [] } = teamOf(member);
+  const further = draft.needsCitations
+    ? { sources: [], texts: [] }
+    : await listFurtherSources(member, draft.sources);
+  const seen: Evidence[] = [...draft.sources, ...further.sources];
+  const background = [...(draft.background ?? []), ...further.texts];
+  const conflict = poll === undefined ? readConflict(draft.text, seen) : [];
+  const whole = [draft.text.trim(), ...describeConflict(conflict, seen)].join('\n\n');
+  const checked = await checkDraft(member, whole, { ...draft, sources: seen, background });
+  const marked = markFaults(checked.text, checked.faults);
+  // An LLM that was not told to cite may have used every source that it got.
+  const numbers = draft.needsCitations
+    ? listCitations(marked).filter((number) => seen[number - 1])
+    : undefined;
+  const sources = numbers?.map((number) => seen[number - 1]!) ?? seen;
+  const { coverage, gaps } = measureCoverage(member, seen, sources);
+  const isTruncated = [checked, ...sources].some(({ text }) => text.includes(truncationNote));
+  const isUnsourced = checked.isUngrounded && checked.missing === undefined;
+  const found = [
+    ...gaps,
+    ...(checked.missing === undefined ? [] : [gap(checked.missing, 'the team did not find it')]),
+    ...(isUnsourced ? [gap('An answer from the documents', 'this one cites or matches none of them')] : []),
+    ...(isTruncated ? [gap('The end of a text', 'an LLM reached its length limit or its budget')] : []),
+  ];
+  const pictures = (await listUnreadable(member)).filter(({ isMinor }) => isMinor).slice(0, 4);
+  const notes = [
+    ...checked.faults.slice(0, 16).map(({ problem }) => problem),
+    ...(checked.isGeneral && sources.length === 0 ? [generalNote] : []),
+    ...sources.flatMap(({ notices = [] }) => notices),
+    ...pictures.map(({ file, reason }) => oneLine(`${file} ${reason}.`, 300)),
+    ...(draft.limits ?? []).filter((limit) => !searchNotes.includes(limit)),
+    ...(plan?.passages === undefined ? [] : [searchedNote]),
+  ];
+  const isNotFound = checked.isUngrounded || draft.text === notFound;
+  return {
+    text: numbers ? replaceCitations(marked, (number) => numbers.indexOf(number) + 1 || undefined) : marked,
+    outcome: {
+      missing: [...draft.gaps, ...found.map((one) => ({ ...one, isOfDraft: true }))].slice(0, 64),
+      sources,
+      notes: [...new Set(notes)].slice(0, 64).map((note) => oneLine(note, 1_000)),
+      needsInput: plan?.action === 'ask',
+      ...(coverage && { coverage }),
+      ...(isNotFound && { isNotFound }),
+      ...(conflict.length > 0 && { conflict }),
+    },
+  };
+}
+
+function markFaults(text: string, faults: readonly { readonly end?: number }[]): string {
+  const ends = [...new Set(faults.flatMap(({ end }) => end ?? []))].sort((a, b) => b - a);
+  return ends.reduce((marked, end) => `${marked.slice(0, end)}${unsupportedMark}${marked.slice(end)}`, text);
+}
+
+function describeConflict(
+  sides: NonNullable<TeamOutcome['conflict']>,
+  seen: readonly Evidence[],
+): readonly string[] {
+  const [chosen, ...others] = sides.map(
+    ({ label, evidence }) => `${label} ${evidence.map((one) => `[${seen.indexOf(one) + 1}]`).join('')}`,
+  );
+  return chosen === undefined
+    ? []
+    : [`The sources disagree. This answer follows ${chosen}, not ${others.join(' or ')}.`];
+}
+
 /** The sources, gaps and files that a new version of the posted answer starts from. */
-export function reopenDraft(member: Member): Omit<Draft, 'text'> {
+export function reopenDraft(member: Member) {
   const { sources = [], missing = [] } = teamOf(member).outcome ?? {};
   const files = findResult(member, teamAnswer.id)?.attachments.filter(
     ({ mediaType }) => mediaType === 'application/jsonl',

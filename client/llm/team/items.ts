@@ -4,21 +4,31 @@
  * taken again. Nobody dispatches.
  */
 
-import { itemsMax } from '../../../protocol/job/messages.ts';
+import { itemsMax, type TeamNote } from '../../../protocol/job/messages.ts';
+import { runningIntentions } from '../../../protocol/job/roles.ts';
 import { sleep } from '../../connection/index.ts';
 import { openMemory } from '../../graph/index.ts';
 import { BudgetUsedUp, errorTextOf } from '../../job/index.ts';
-import type { QuotedText } from '../prompt.ts';
+import type { Block } from '../prompt.ts';
 import { listItems } from './attachments.ts';
 import { type Member, postNote, teamOf, think, untilSpace } from './member.ts';
 import { describeBackground, userWords } from './prompts.ts';
 
+export interface ItemWork {
+  readonly count: number;
+  /** Makes the result of one item. `write` calls the LLM. */
+  run(
+    index: number,
+    write: (blocks: readonly Block[]) => Promise<string>,
+  ): Promise<Omit<NonNullable<TeamNote['item']>, 'index'>>;
+}
+
 /** The result of a section that has no bearing on the request. */
 export const nothingFound = 'NOTHING';
-/** The id under which a member gives up the items, and sends heartbeats while it works on them. */
-export const itemsWork = 'items';
+export const isNothing = (text: string) => text.replaceAll(/\W/g, '') === nothingFound;
+/** The id of a member's heartbeats and traces. A batch of `ask_each` has its own; the items of the plan have no batch. */
+const workIdOf = (batch: string | undefined) => (batch === undefined ? 'items' : `batch-${batch}`);
 
-const location = 'items/';
 const halfLifeMs = 2_000;
 /** A renewed trace stays above this for three seconds after its last renewal. */
 const takenMin = 0.4;
@@ -49,76 +59,131 @@ export function chooseItem(
   return run.start + Math.floor(run.length * (previous === undefined ? place : 0.4 + 0.3 * place));
 }
 
+/** Works on the items of the attached files, if the plan has any. */
+export async function workOnPlannedItems(member: Member): Promise<void> {
+  await untilSpace(member, member.job.signal, () => teamOf(member).plan?.each !== undefined);
+  const kind = teamOf(member).plan!.each!;
+  const rule =
+    kind === 'section'
+      ? `The text above is one section; others read the rest. Give only what this section contributes, or the one word ${nothingFound}.`
+      : 'Do this for the one item above; others do the rest. Give only its result.';
+  await workOnItems(member, undefined, async () => {
+    const items = (await listItems(member, kind)).slice(0, itemsMax);
+    return {
+      count: items.length,
+      run: async (index, write) => ({
+        text: await write([...describeBackground(member), items[index]!, userWords(member), rule]),
+      }),
+    };
+  });
+}
+
 /** Works on items until each has a result. An item that failed is tried once more, by another member. */
-export async function workOnItems(member: Member): Promise<void> {
+export async function workOnItems(
+  member: Member,
+  batch: string | undefined,
+  open: () => Promise<ItemWork>,
+): Promise<void> {
   const { job, self } = member;
-  await untilSpace(member, job.signal, () => teamOf(member).plan?.each !== undefined);
   const graph = openMemory(job.agent, job.space.id);
-  const { bids, plan } = teamOf(member);
+  const { bids } = teamOf(member);
   const place =
     Math.max(
       0,
       bids.findIndex(({ agent }) => agent === self),
     ) / Math.max(1, bids.length);
-  const release = job.hold([itemsWork]);
+  const location = `${workIdOf(batch)}/`;
+  const release = job.hold([workIdOf(batch)]);
   try {
-    const items = (await listItems(member, plan!.each!)).slice(0, itemsMax);
+    const work = await open();
     let previous: number | undefined;
     for (let failures = 0; failures < failuresMax; ) {
       const traces = await graph.sense(location, true);
-      const closed = listClosed(member);
-      if (closed.size >= items.length) return;
+      const closed = listClosed(member, batch);
+      if (closed.size >= work.count) return;
       const taken = new Set(traces.filter(({ amount }) => amount >= takenMin).map((trace) => trace.location));
-      const isFree = items.map((_, at) => !closed.has(at) && !taken.has(`${location}${at}`));
+      const isFree = Array.from(
+        { length: work.count },
+        (_, at) => !closed.has(at) && !taken.has(`${location}${at}`),
+      );
       const index = chooseItem(isFree, previous, place);
-      if (index === undefined) await sleep(senseAgainMs, job.signal);
-      else failures = (await workOnItem(member, index, items[index]!)) ? 0 : failures + 1;
+      if (index === undefined) await sleep(senseAgainMs, job.signal, job.space.onChange);
+      else {
+        const outcome = await workOnItem(member, { batch, index }, work);
+        if (outcome !== 'unreadable') failures = outcome === 'done' ? 0 : failures + 1;
+      }
       previous = index ?? previous;
     }
     throw new Error('its LLM failed on two items in a row');
   } catch (error) {
-    if (!job.signal.aborted) await job.giveUp([itemsWork], error);
+    if (!job.signal.aborted) await job.giveUp([workIdOf(batch)], error);
   } finally {
     release();
   }
 }
 
+/** The first result of each item that has one. */
+export function listResults(member: Member, batch: string | undefined) {
+  const done = teamOf(member).items.filter((item) => item.batch === batch && item.isFailed !== true);
+  return new Map(done.toReversed().map((item) => [item.index, item]));
+}
+
+/** Resolves when every item has a result, or no member works on them any more. */
+export function untilItemsDone(
+  member: Member,
+  { batch, count }: { readonly batch?: string; readonly count: number },
+  signal: AbortSignal,
+): Promise<void> {
+  const isAbout = ({ about }: { readonly about: readonly string[] }) => about.includes(workIdOf(batch));
+  return untilSpace(member, signal, () => {
+    const view = member.job.space.view();
+    const hasBegun =
+      view.intentions.some(isAbout) || view.gaveUps.some((one) => one.agent === member.self && isAbout(one));
+    const isOver = listClosed(member, batch).size >= count || hasBegun;
+    return (
+      listResults(member, batch).size >= count ||
+      (isOver && !runningIntentions(view, Date.now()).some(isAbout))
+    );
+  });
+}
+
 /** Items that this member need not try: those with a result, with its own failure, or with two failures. */
-function listClosed(member: Member): ReadonlySet<number> {
-  const closed = [...Map.groupBy(teamOf(member).items, ({ index }) => index)].filter(
+function listClosed(member: Member, batch: string | undefined): ReadonlySet<number> {
+  const items = teamOf(member).items.filter((item) => item.batch === batch);
+  const closed = [...Map.groupBy(items, ({ index }) => index)].filter(
     ([, tries]) =>
       tries.length > 1 || tries.some(({ isFailed, by }) => isFailed !== true || by === member.self),
   );
   return new Set(closed.map(([index]) => index));
 }
 
-async function workOnItem(member: Member, index: number, item: QuotedText): Promise<boolean> {
+async function workOnItem(
+  member: Member,
+  { batch, index }: { batch: string | undefined; index: number },
+  work: ItemWork,
+) {
   const { job, loop } = member;
   const graph = openMemory(job.agent, job.space.id);
   const leaveTrace = (amount: number) =>
     graph
-      .deposit({ location: `${location}${index}`, kind: 'taken', amount, halfLifeMs })
+      .deposit({ location: `${workIdOf(batch)}/${index}`, kind: 'taken', amount, halfLifeMs })
       .catch(job.onProblem);
-  const blocks = [
-    ...describeBackground(member),
-    item,
-    userWords(member),
-    teamOf(member).plan?.each === 'section'
-      ? `The text above is one section; others read the rest. Give only what this section contributes, or the one word ${nothingFound}.`
-      : 'Do this for the one item above; others do the rest. Give only its result.',
-  ];
+  const id = { index, ...(batch && { batch }) };
+  let isRead = false;
   void leaveTrace(1.2);
   const timer = setInterval(() => leaveTrace(0.6), halfLifeMs);
   try {
-    const text = await think(member, job.signal, (context) =>
-      loop.write({ step: `item ${index}`, blocks }, context),
-    );
-    await postNote(member, { item: { index, text } });
-    return true;
+    const result = await work.run(index, (blocks) => {
+      isRead = true;
+      const step = batch === undefined ? `item ${index}` : `item ${batch} ${index}`;
+      return think(member, job.signal, (context) => loop.write({ step, blocks }, context));
+    });
+    await postNote(member, { item: { ...id, ...result } });
+    return 'done';
   } catch (error) {
     if (job.signal.aborted || error instanceof BudgetUsedUp) throw error;
-    await postNote(member, { item: { index, text: errorTextOf(error), isFailed: true } });
-    return false;
+    await postNote(member, { item: { ...id, text: errorTextOf(error), isFailed: true } });
+    return isRead ? 'failed' : 'unreadable';
   } finally {
     clearInterval(timer);
   }

@@ -16,7 +16,8 @@ import type { ModelAgentInit } from '../assemble-agent-loop.ts';
 import { isHostedModel, openOwnDocuments } from '../confine.ts';
 import { canRead, needsOcr } from '../documents/read-attachment.ts';
 import { rememberTrace } from '../job-call-context.ts';
-import { workOnItems } from './items.ts';
+import { serveBatches } from '../research/ask-each.ts';
+import { workOnPlannedItems } from './items.ts';
 import { leadJob } from './lead.ts';
 import type { Member } from './member.ts';
 import { splitNotes } from './notes.ts';
@@ -40,6 +41,7 @@ export function createTeamRole(agent: Agent, loop: AgentLoop, init: ModelAgentIn
       price: Math.min(...prices),
       load: loop.load(),
       ...(own && { credential: own.credential, isHosted: init.models.some(isHostedModel) }),
+      ...(init.tools?.length && { tools: init.tools.slice(0, 12).map(({ name }) => oneLine(name, 64)) }),
       ...(provides !== undefined && { provides: oneLine(provides, 300) }),
       ...(requires.length > 0 && { requires: requires.slice(0, 8).map((one) => oneLine(one, 100)) }),
     };
@@ -95,7 +97,8 @@ export function createTeamRole(agent: Agent, loop: AgentLoop, init: ModelAgentIn
       if (job.space.view().team !== undefined) await leadJob(member, signal);
     });
     serveReviews(member);
-    workOnItems(member).catch(job.onProblem);
+    serveBatches(member);
+    workOnPlannedItems(member).catch(job.onProblem);
   }
 
   return { judge, join };

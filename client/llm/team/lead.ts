@@ -7,13 +7,14 @@ import { fenceRule, oneLine } from '../../../protocol/fence.ts';
 import { listGivenUp } from '../../../protocol/job/coordination.ts';
 import { itemsMax, type Poll, type TeamPlan } from '../../../protocol/job/messages.ts';
 import { listOutdated } from '../../../protocol/job/outdated.ts';
-import { coordinate, runningIntentions } from '../../../protocol/job/roles.ts';
+import { coordinate } from '../../../protocol/job/roles.ts';
 import { teamAnswer } from '../../../protocol/job/team.ts';
 import { notFound } from '../../documents/index.ts';
 import { openMemory } from '../../graph/index.ts';
 import { errorTextOf } from '../../job/index.ts';
 import { textOf } from '../job-prompt.ts';
 import { findPart } from '../part-order.ts';
+import { canResearch } from '../research/research.ts';
 import {
   describeAttachments,
   fitsWindow,
@@ -22,9 +23,10 @@ import {
   readAttachments,
   searchLongFiles,
 } from './attachments.ts';
-import { type Draft, finishAnswer, gap, reopenDraft } from './finish-answer.ts';
+import { readConflict, readControlLines } from './control-lines.ts';
+import { finishAnswer, gap, reopenDraft } from './finish-answer.ts';
 import { isNotFound } from './grounding.ts';
-import { itemsWork, nothingFound } from './items.ts';
+import { isNothing, listResults, untilItemsDone } from './items.ts';
 import {
   contextOf,
   findResult,
@@ -37,9 +39,10 @@ import {
 } from './member.ts';
 import { describeChoices, describeRoster, planByCode, planForm, planWithoutLlm } from './plan.ts';
 import { describeBackground, describeEvidence, userWords } from './prompts.ts';
+import { runPlan } from './replan.ts';
 import { recordClaim, runSubtasks } from './subtasks.ts';
 import { holdVote, pollAnswers, pollConflict } from './votes.ts';
-import { describeAnswerTask, listEvidence, readConflict, writeAnswer } from './write-answer.ts';
+import { type Draft, describeAnswerTask, listEvidence, writeAnswer } from './write-answer.ts';
 
 /** How often the answer is rewritten because a part that it rests on was revised. */
 const rewritesMax = 2;
@@ -79,7 +82,7 @@ async function answerRequest(member: Member, signal: AbortSignal): Promise<void>
       { text: 'None of the attached files could be read.', sources: [], gaps: unread },
       signal,
     );
-  if (isNotFound(member, listEvidence(member)))
+  if (isNotFound(member, listEvidence(member)) && !(await canResearch(member)))
     return finishAnswer(
       member,
       { text: notFound, sources: [], gaps: [gap('An answer from the documents', 'not found')] },
@@ -179,37 +182,28 @@ async function makePlan(member: Member, signal: AbortSignal): Promise<TeamPlan> 
 }
 
 async function answerFromEvidence(member: Member, plan: TeamPlan, signal: AbortSignal): Promise<Draft> {
-  const failures = await runSubtasks(
-    member,
-    plan.action === 'split' ? 'split' : 'gather',
-    plan.tasks,
-    signal,
-  );
   const gaps = [
     ...plan.missing.map((text) => gap(text, 'no agent in the mesh has this skill')),
-    ...[...failures].map(([task, reason]) => gap(task.text, reason)),
+    ...[...(await runPlan(member, plan, signal))].map(([task, reason]) => gap(task.text, reason)),
   ];
-  const evidence = listEvidence(member);
-  const blocks = await describeAnswerTask(member, evidence, gaps);
-  if (blocks.length > 1 && !(await fitsWindow(member, blocks)))
-    gaps.push(gap('Reading all of the material', 'it exceeds the context window of the lead’s LLM'));
+  const draft = await writeAnswer(member, { gaps }, signal);
   const own = (text: string) => ({ by: member.job.agent.name, text, claim: `${member.self}/own` });
-  const { text, sides } = readConflict(await writeAnswer(member, blocks, signal), evidence, own);
-  // Answers to `ask_agent` follow the sources that the draft was given.
-  const sources = [
-    ...evidence,
-    ...listEvidence(member).filter(({ claim }) => !evidence.some((one) => one.claim === claim)),
-  ];
-  if (sides.length === 0) return { text, sources, gaps };
-  const winner = await settleConflict(member, withReasoning(sides, text), signal);
-  if (winner === sides[0]!.label) return { text, sources, gaps };
+  const sides = readConflict(draft.text, draft.sources, own);
+  // Which document is in force follows from the documents, so only the claims of members go to a vote.
+  if (sides.every(({ evidence }) => evidence.every(({ place }) => place !== undefined))) return draft;
+  const winner = await settleConflict(
+    member,
+    withReasoning(sides, readControlLines(draft.text).text),
+    signal,
+  );
+  if (winner === sides[0]!.label) return draft;
   if (winner === undefined)
-    return { text, sources, gaps: [...gaps, gap('Settling a contradiction', 'the vote was undecided')] };
-  const ruling = [
+    return { ...draft, gaps: [...draft.gaps, gap('Settling a contradiction', 'the vote was undecided')] };
+  const before = [
     { label: 'the team’s vote', text: winner },
     'The sources conflict. Follow the team’s vote.',
   ];
-  return { text: await writeAnswer(member, [...ruling, ...blocks], signal), sources, gaps };
+  return writeAnswer(member, { gaps, before }, signal);
 }
 
 /** Jurors cannot see the lead's own notes, so its draft is the evidence for a side that it chose from them. */
@@ -282,28 +276,14 @@ async function answerByVote(member: Member, plan: TeamPlan, signal: AbortSignal)
 }
 
 async function answerFromItems(member: Member, plan: TeamPlan, signal: AbortSignal): Promise<Draft> {
-  const { job, self } = member;
+  const { job } = member;
   const all = await listItems(member, plan.each ?? 'section');
   const items = all.slice(0, itemsMax);
   await report(member, `lets the team work on ${items.length} items`);
-  const listDone = () =>
-    Map.groupBy(
-      teamOf(member).items.filter(({ isFailed }) => !isFailed),
-      ({ index }) => index,
-    );
-  const isWorking = () =>
-    runningIntentions(job.space.view(), Date.now()).some(({ about }) => about.includes(itemsWork));
-  const hasBegun = () => job.space.view().intentions.some(({ about }) => about.includes(itemsWork));
-  const hasGivenUp = () =>
-    job.space.view().gaveUps.some(({ agent, about }) => agent === self && about.includes(itemsWork));
-  await untilSpace(
-    member,
-    signal,
-    () => listDone().size >= items.length || ((hasBegun() || hasGivenUp()) && !isWorking()),
-  );
-  const done = listDone();
+  await untilItemsDone(member, { count: items.length }, signal);
+  const done = listResults(member, undefined);
   const results = items.flatMap(({ label }, at) => {
-    const first = done.get(at)?.[0];
+    const first = done.get(at);
     return first === undefined ? [] : [{ by: nameOf(member, first.by), place: label, text: first.text }];
   });
   const failure =
@@ -322,11 +302,11 @@ async function answerFromItems(member: Member, plan: TeamPlan, signal: AbortSign
   const files = [
     await job.agent.blobs.put('results.jsonl', 'application/jsonl', new TextEncoder().encode(table)),
   ];
-  const sources = results.filter(({ text }) => text.replaceAll(/\W/g, '') !== nothingFound);
+  const sources = results.filter(({ text }) => !isNothing(text));
   const blocks = await describeAnswerTask(member, sources, gaps);
   // Sections are parts of one answer. Other items are the answer, and an LLM would only drop some of them.
   if (plan.each === 'section' && results.length > 0 && (await fitsWindow(member, blocks)))
-    return { text: await writeAnswer(member, blocks, signal), sources, gaps, files };
+    return { ...(await writeAnswer(member, { sources, gaps }, signal)), files };
   const list = sources.map(({ place, text }) => `- ${place}: ${text.replaceAll('\n', '\n  ')}`);
   return {
     text: [`${results.length} of ${all.length} items are done.`, '', ...list].join('\n'),
@@ -348,13 +328,9 @@ async function rewriteWhenOutdated(member: Member, signal: AbortSignal): Promise
   const release = job.hold([id]);
   try {
     await untilPartsDone(member, signal);
-    const draft = { ...reopenDraft(member), sources: listEvidence(member) };
-    const text = await writeAnswer(
-      member,
-      await describeAnswerTask(member, draft.sources, draft.gaps),
-      signal,
-    );
-    await finishAnswer(member, { ...draft, text, revision: { type: 'revise', supersedes: id } }, signal);
+    const { gaps, files } = reopenDraft(member);
+    const draft = await writeAnswer(member, { gaps }, signal);
+    await finishAnswer(member, { ...draft, files, revision: { type: 'revise', supersedes: id } }, signal);
   } finally {
     release();
   }

@@ -31,7 +31,7 @@ export interface Member {
 const furtherGrantsMax = 2;
 
 export function teamOf({ job }: Member): TeamView {
-  return job.space.view().team ?? { bids: [], leads: [], awards: [], items: [] };
+  return job.space.view().team ?? { bids: [], leads: [], awards: [], items: [], batches: [], cited: {} };
 }
 
 export function nameOf(member: Member, did: string): string {

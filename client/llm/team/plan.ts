@@ -104,15 +104,18 @@ export function toSubtask(agent: Did, text: string): Subtask {
 }
 
 export function describeRoster({ team, self }: Pick<PlanFacts, 'team' | 'self'>): Block {
-  const lines = team.bids.map(({ agent, name, can, knowledge, provides, requires = [] }) =>
+  const lines = team.bids.map(({ agent, name, can, knowledge, provides, requires = [], tools = [] }) =>
     [
       `${name}${agent === self ? ' (you)' : ''}: ${oneLine(can, 200)}`,
       ...(provides === undefined ? [] : [`makes ${oneLine(provides, 100)}`]),
       ...(requires.length === 0 ? [] : [`needs ${oneLine(requires.join(', '), 200)}`]),
+      ...(tools.length === 0 ? [] : [`has the tools ${oneLine(tools.join(', '), 300)}`]),
       ...(knowledge >= knowledgeMin.other ? ['has notes on this'] : []),
     ].join('; '),
   );
-  return { label: 'your team', text: lines.join('\n') };
+  const owners =
+    team.research && `Shared documents to search: ${oneLine(team.research.owners.join(', '), 500)}`;
+  return { label: 'your team', text: [...lines, ...(owners ? [owners] : [])].join('\n') };
 }
 
 export function describeChoices({ team, fileNames }: PlanFacts): string {
@@ -171,6 +174,36 @@ export function planForm(facts: PlanFacts): AnswerForm<TeamPlan> {
     schema: objectOf({ plan: { anyOf } }),
     example: '{"plan": {"action": "answer"}}',
     read: (said) => checkPlan(said.plan ?? said, facts) ?? planByCode(facts),
+  };
+}
+
+const replacementsSchema = z
+  .array(z.object({ replaces: z.coerce.number(), agent: text, task: text }))
+  .max(tasksMax);
+
+/** New subtasks for `failed` ones. Each gets the results that are `done`. An invalid answer gives none. */
+export function replanForm(
+  { bids }: TeamView,
+  failed: readonly Subtask[],
+  done: readonly Subtask[],
+): AnswerForm<readonly Subtask[]> {
+  const agent = { type: 'string', enum: bids.map(({ name }) => name) };
+  const items = objectOf({ replaces: { type: 'integer' }, agent, task: { type: 'string' } });
+  return {
+    schema: objectOf({ replan: { type: 'array', items, maxItems: tasksMax } }),
+    example: '{"replan": [{"replaces": 1, "agent": "name", "task": "…"}]}',
+    read: ({ replan }) =>
+      (replacementsSchema.safeParse(replan).data ?? []).flatMap(({ replaces, agent: name, task }) => {
+        const [bid, earlier] = [bids.find((one) => one.name === name), failed[replaces - 1]];
+        if (bid === undefined || earlier === undefined) return [];
+        const subtask = toSubtask(bid.agent, task);
+        return {
+          ...subtask,
+          id: `${subtask.id}-again`,
+          after: done.map(({ id }) => id),
+          replaces: earlier.id,
+        };
+      }),
   };
 }
 

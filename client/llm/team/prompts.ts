@@ -1,9 +1,17 @@
 /** The material of a team's prompts. No prompt names an id, a DID or a step of the protocol. */
 import { oneLine, revealHidden } from '../../../protocol/fence.ts';
 import type { Evidence } from '../../../protocol/job/messages.ts';
-import { citePassage, notFound, partialSearchScoreMin, type ScoredExcerpt } from '../../documents/index.ts';
+import {
+  citePassage,
+  labelOf,
+  notFound,
+  partialSearchScoreMin,
+  type ScoredExcerpt,
+} from '../../documents/index.ts';
+import { readWindow } from '../calling/fit-context-window.ts';
 import { findOwnPassages } from '../documents/own-documents.ts';
-import type { Block } from '../prompt.ts';
+import type { ModelRequest } from '../model.ts';
+import { type Block, countTokens } from '../prompt.ts';
 import { type Member, teamOf } from './member.ts';
 
 export const fileRule =
@@ -15,14 +23,27 @@ export function userWords({ job }: Member): string {
 }
 
 /** Earlier turns, and claims that the requester passed on. */
-export function describeBackground(member: Member): readonly Block[] {
+export function describeBackground(member: Member, hasHistory = false): readonly Block[] {
   const { known } = member.job.space.view().context;
-  const turns = (teamOf(member).conversation ?? []).map(({ role, text }) => ({
+  const turns = (hasHistory ? [] : (teamOf(member).conversation ?? [])).map(({ role, text }) => ({
     label: role === 'user' ? 'the user wrote earlier' : 'you answered earlier',
     text: role === 'user' ? text : withoutCitations(text),
   }));
   const label = 'claims of the knowledge graph; a hypothesis is not verified';
   return [...turns, ...(known === undefined ? [] : [{ label, text: JSON.stringify(known) }])];
+}
+
+/** The earlier turns as chat turns, or `undefined` if they would take more than a quarter of the context window. */
+export async function listHistory(member: Member): Promise<ModelRequest['history']> {
+  const turns = (teamOf(member).conversation ?? []).map(({ role, text }) => ({
+    role,
+    text: revealHidden(role === 'user' ? text : withoutCitations(text).split('\n\nSources: ')[0]!),
+  }));
+  const isAlternating = turns.every(
+    ({ role, text }, at) => role === (at % 2 ? 'assistant' : 'user') && text !== '',
+  );
+  const fits = countTokens(JSON.stringify(turns)) <= (await readWindow(member.init)) / 4;
+  return turns.length > 0 && turns.length % 2 === 0 && isAlternating && fits ? turns : undefined;
 }
 
 /** An earlier answer's citation numbers would be confused with those of this job. Code is left unchanged. */
@@ -31,11 +52,11 @@ function withoutCitations(answer: string): string {
   return answer.replaceAll(/(```[\s\S]*?```|`[^`\n]*`)| (?:\[\d+\])+(?!\()/g, (_, code = '') => code);
 }
 
-/** Numbered from 1: the answer cites these numbers. */
-export function describeEvidence(evidence: readonly Evidence[]): readonly Block[] {
-  return evidence.map(({ by, place, text }, at) => ({
-    label: `[${at + 1}] ${oneLine(place ?? by, 200)}`,
-    text,
+/** Numbered from 1: the answer cites these numbers. Details such as the owner and the date distract a small LLM. */
+export function describeEvidence(evidence: readonly Evidence[], isDetailed = false): readonly Block[] {
+  return evidence.map((source, at) => ({
+    label: `[${at + 1}] ${isDetailed ? labelOf(source) : oneLine(source.place ?? source.by, 200)}`,
+    text: source.text,
   }));
 }
 

@@ -87,21 +87,18 @@ async function rewrite(member: Member, objection: JobConcern): Promise<void> {
     return job.giveUp(about, `revised it ${roundsMax} times for the same critic`);
   const release = job.hold(about);
   try {
-    const isAnswer = mine.meets.includes(teamAnswer.id);
-    const draft = reopenDraft(member);
-    const blocks = [
-      ...(await describeAnswerTask(member, isAnswer ? draft.sources : [], draft.gaps)),
+    const after = [
       { label: 'your text', text: textOf(mine.content) },
       { label: 'concern of a reviewer', text: textOf(objection.content) },
       'Write your whole text again, so that it answers this concern. Keep what is right.',
     ];
     const revision = { type: 'revise', supersedes: mine.id, concern: objection.id } as const;
-    if (isAnswer)
-      return await finishAnswer(
-        member,
-        { ...draft, text: await writeAnswer(member, blocks, job.signal), revision },
-        job.signal,
-      );
+    const { files, ...task } = reopenDraft(member);
+    if (mine.meets.includes(teamAnswer.id)) {
+      const draft = await writeAnswer(member, { ...task, after }, job.signal);
+      return await finishAnswer(member, { ...draft, files, revision }, job.signal);
+    }
+    const blocks = [...(await describeAnswerTask(member, [], task.gaps)), ...after];
     const content = await think(member, job.signal, (context) =>
       loop.write({ step: `rewrite ${objection.id}`, blocks }, context),
     );

@@ -1,6 +1,8 @@
 /** Streams the lead's unfinished answer to the requester. */
 import { jobMessage } from '../../../protocol/job/messages.ts';
 import { expressMark } from '../../../protocol/own-marks.ts';
+import { listCitations, replaceCitations } from '../../documents/index.ts';
+import { controlWords } from './control-lines.ts';
 import type { Member } from './member.ts';
 
 /** A draft is of no use once the answer exists, so its pieces are not stored for long. */
@@ -13,10 +15,10 @@ export interface DraftSender {
 }
 
 /**
- * Sends each piece at once, or together with the next ones while an earlier message is under way. A line that begins with
- * one of `keywords` is meant for the code, and ends the stream.
+ * Sends each piece at once, or together with the next ones while an earlier message is under way. A control line ends
+ * the stream. With `isRenumbered`, citations are numbered as in the finished answer: in the order of their first use.
  */
-export function createDraftSender({ job }: Member, keywords: readonly string[]): DraftSender {
+export function createDraftSender({ job }: Member, isRenumbered: boolean): DraftSender {
   const { asker, goalId = '' } = job.space.view();
   let text = '';
   let sent: string | undefined;
@@ -26,16 +28,19 @@ export function createDraftSender({ job }: Member, keywords: readonly string[]):
     const lines = text.trimStart().split('\n');
     const end = lines.findIndex((line, at) => {
       const start = line.replace(/^\W*/, '');
-      return keywords.some(
+      return controlWords.some(
         (word) =>
           start.startsWith(word) || (at === lines.length - 1 && start !== '' && word.startsWith(start)),
       );
     });
-    return lines
+    const visible = lines
       .slice(0, end < 0 ? undefined : end)
       .join('\n')
       .trimEnd()
       .replace(/[\ud800-\udbff]$/, '');
+    if (!isRenumbered) return visible;
+    const cited = listCitations(visible);
+    return replaceCitations(visible.replace(/\[[\d\s,;–-]*$/, ''), (number) => cited.indexOf(number) + 1);
   }
 
   async function flush(): Promise<void> {

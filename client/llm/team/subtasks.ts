@@ -11,12 +11,14 @@ import type { Subtask } from '../../../protocol/job/messages.ts';
 import { runningIntentions } from '../../../protocol/job/roles.ts';
 import { teamAnswer } from '../../../protocol/job/team.ts';
 import { isPrivateJob } from '../../../protocol/privacy/index.ts';
+import { listCitations, replaceCitations } from '../../documents/index.ts';
 import { openMemory } from '../../graph/index.ts';
 import { BudgetUsedUp, errorTextOf, type GrantedCall } from '../../job/index.ts';
 import { callForProposals, serveContracts } from '../../work/index.ts';
 import { lineAfter, signalWords, textOf } from '../job-prompt.ts';
 import { sameMeaningMin } from '../part-order.ts';
 import type { Block } from '../prompt.ts';
+import { canResearch } from '../research/research.ts';
 import { describeAttachments } from './attachments.ts';
 import {
   contextOf,
@@ -38,12 +40,13 @@ import {
   userWords,
 } from './prompts.ts';
 import { listTeamTools } from './team-tools.ts';
+import { writeResearch } from './write-research.ts';
 
 const orderSchema = z.object({
   space: z.string(),
   /** `split`: make a part. `gather`: state facts. `vote`: answer the request independently. */
   kind: z.enum(['split', 'gather', 'vote']),
-  /** The number of questions between members that led to this one. */
+  /** The number of questions and delegations between members that led to this one. */
   depth: z.int().min(0),
   task: z.object({ id: z.string().max(64), agent: didField, text: z.string(), after: z.array(z.string()) }),
 });
@@ -192,9 +195,28 @@ async function quoteNotes(member: Member, { kind, task }: Order): Promise<string
 }
 
 async function writeResult(member: Member, order: Order): Promise<string> {
-  const blocks = await describeSubtask(member, order);
-  const tools = listTeamTools(member, order.depth, awardSubtask);
-  return writeText(member, member.job.signal, { step: order.task.id, part: order.task.id, blocks, tools });
+  const { id } = order.task;
+  const { signal } = member.job;
+  const isResearch = order.kind !== 'vote' && (await canResearch(member));
+  const tools = listTeamTools(member, order.depth, awardSubtask, order.kind);
+  const thought = { step: id, part: id, tools, blocks: await describeSubtask(member, order, isResearch) };
+  if (!isResearch) return writeText(member, signal, thought);
+  try {
+    const given = order.kind === 'gather' ? [] : (teamOf(member).passages ?? []);
+    const { text, sources } = await writeResearch(member, signal, {
+      ...thought,
+      sources: given,
+      depth: order.depth + 1,
+    });
+    const numbers = listCitations(text).filter((number) => sources[number - 1]);
+    if (numbers.length === 0) return text;
+    await postNote(member, { cited: { task: id, sources: numbers.map((number) => sources[number - 1]!) } });
+    return replaceCitations(text, (number) => numbers.indexOf(number) + 1 || undefined);
+  } catch (error) {
+    // The server has just refused the tools.
+    if (signal.aborted || (await canResearch(member))) throw error;
+    return writeResult(member, order);
+  }
 }
 
 /** Writes a finding to the knowledge graph of the job's space, where only the team and the requester can read it. */
@@ -212,20 +234,31 @@ export async function recordClaim({ job }: Member, id: string, text: string, sub
     .catch(job.onProblem);
 }
 
-async function describeSubtask(member: Member, { kind, task }: Order): Promise<readonly Block[]> {
-  const { plan, passages = [] } = teamOf(member);
+async function describeSubtask(
+  member: Member,
+  { kind, task }: Order,
+  isResearch: boolean,
+): Promise<readonly Block[]> {
+  const { plan, passages = [], cited } = teamOf(member);
   const parts = member.job.space
     .view()
     .requirements.filter(({ id }) => id !== teamAnswer.id && findResult(member, id));
   const earlier = [...parts.map(({ id }) => id), ...task.after].map((id) => {
     const { author, content } = findResult(member, id)!;
-    return { label: `result of ${nameOf(member, author)}`, text: textOf(content) };
+    // Its citation numbers are not those of this prompt.
+    const text = Object.hasOwn(cited, id)
+      ? replaceCitations(textOf(content), () => undefined).replaceAll('[?]', '')
+      : textOf(content);
+    return { label: `result of ${nameOf(member, author)}`, text };
   });
   const material = [
+    ...(isResearch
+      ? ['Use the tools for facts from the shared documents, and cite their numbered sources like [1].']
+      : []),
     ...describeBackground(member),
     ...(await describeAttachments(member)),
     ...(await describeOwnDocuments(member, task.text)),
-    ...(kind === 'gather' ? [] : describeEvidence(passages)),
+    ...(kind === 'gather' ? [] : describeEvidence(passages, isResearch)),
     ...earlier,
   ];
   if (kind === 'vote')

@@ -2,6 +2,7 @@
 import * as z from 'zod';
 import { oneLine } from '../../../protocol/fence.ts';
 import { openMemory } from '../../graph/index.ts';
+import { errorTextOf } from '../../job/index.ts';
 import { getDone } from '../../work/index.ts';
 import type { CallContext } from '../call-context.ts';
 import { textOf } from '../job-prompt.ts';
@@ -12,11 +13,11 @@ import { toSubtask } from './plan.ts';
 
 type AwardSubtask = (
   member: Member,
-  order: { kind: 'gather'; depth: number; task: ReturnType<typeof toSubtask> },
+  order: { kind: 'gather' | 'split'; depth: number; task: ReturnType<typeof toSubtask> },
   signal: AbortSignal,
 ) => Promise<string>;
 
-/** A member that was asked may ask one more. */
+/** A member that got its task from another member may involve one more level. */
 const depthMax = 2;
 /** The maximum number of questions that one member may ask in one job. */
 const questionsMax = 6;
@@ -25,13 +26,53 @@ const claimsShownMax = 8;
 const outsideMs = 600_000;
 
 /**
- * No tools are offered unless the lead's LLM made a valid plan for a team: tool descriptions mislead small models, and
- * independent answers must stay independent.
+ * No tools are offered unless the lead's LLM made a valid plan for a team, or researches: tool descriptions mislead small
+ * models, and independent answers must stay independent. `role` is the kind of the member's subtask,
+ * or `lead` or `researcher` for the final answer.
  */
-export function listTeamTools(member: Member, depth: number, award: AwardSubtask): readonly AgentTool[] {
-  const { plan } = teamOf(member);
-  if (plan?.by !== 'model' || (plan.action !== 'split' && plan.action !== 'gather')) return [];
-  return [...(depth < depthMax ? [createAskTool(member, depth, award)] : []), createGraphTool(member)];
+export function listTeamTools(
+  member: Member,
+  depth: number,
+  award: AwardSubtask,
+  role: 'researcher' | 'lead' | 'split' | 'gather' | 'vote',
+): readonly AgentTool[] {
+  const { plan, bids } = teamOf(member);
+  const isPlanned = plan?.by === 'model' && (plan.action === 'split' || plan.action === 'gather');
+  const mayInvolve = depth < depthMax && (isPlanned || (role === 'researcher' && bids.length > 1));
+  return [
+    ...(mayInvolve ? [createAskTool(member, depth, award)] : []),
+    ...(mayInvolve && role === 'split' && bids.length > 1 ? [createDelegateTool(member, depth, award)] : []),
+    ...(isPlanned ? [createGraphTool(member)] : []),
+  ];
+}
+
+/** Lets a member lead a team of its own. Its subtasks run in the same job, so the requester's budget pays for them. */
+function createDelegateTool(member: Member, depth: number, award: AwardSubtask): AgentTool {
+  const { bids } = teamOf(member);
+  const task = z.object({ agent: z.enum(bids.map(({ name }) => name)), task: z.string().min(1).max(4_000) });
+  const tool = defineTool(
+    {
+      name: 'delegate',
+      description:
+        'If your task is large, give independent parts of it to team members. They work at the same time.',
+      isWrite: false,
+      isConfined: true,
+    },
+    { tasks: z.array(task).min(1).max(questionsMax) },
+    async ({ tasks }, { callContext }) => {
+      const results = tasks.map(async ({ agent, task: text }) => {
+        const subtask = toSubtask(bids.find(({ name }) => name === agent)!.agent, text);
+        const order = {
+          kind: 'split',
+          depth: depth + 1,
+          task: { ...subtask, id: `${subtask.id}-${depth + 1}` },
+        } as const;
+        return `${agent}: ${await award(member, order, callContext.signal).catch((error: unknown) => `failed: ${errorTextOf(error)}`)}`;
+      });
+      return (await Promise.all(results)).join('\n\n');
+    },
+  );
+  return { ...tool, limit: { name: tool.name, calls: 2 } };
 }
 
 function createAskTool(member: Member, depth: number, award: AwardSubtask): AgentTool {

@@ -6,10 +6,10 @@ import { type Answer, decide, listBallots, onBallot, type Question } from '../..
 import { openMemory } from '../../graph/index.ts';
 import { onceGone } from '../../work/index.ts';
 import { singleBallotForm } from '../answers.ts';
+import { readControlLines } from './control-lines.ts';
 import { groupAnswers } from './group-answers.ts';
 import { type Member, postNote, report, teamOf, think, untilSpace } from './member.ts';
 import { describeBackground, userWords } from './prompts.ts';
-import { readMissing } from './write-answer.ts';
 
 /** Every ballot needs two options, also when all members agree. */
 const noneOfThese = 'none of these';
@@ -40,7 +40,7 @@ interface Stated {
  */
 export function pollAnswers(member: Member, answers: readonly Stated[]): Poll {
   const lastLine = ({ evidence }: Stated) =>
-    oneLine(readMissing(evidence.text).text.trim().split('\n').at(-1)!, 200);
+    oneLine(readControlLines(evidence.text).text.trim().split('\n').at(-1)!, 200);
   const groups = groupAnswers(member.job.space.view().goal, answers, lastLine);
   const options = groups.map((group) => ({
     label: lastLine(group[0]!) || '…',

@@ -1,15 +1,20 @@
 /** The lead writes the one answer from the team's evidence. */
 import { oneLine } from '../../../protocol/fence.ts';
 import type { Contribution } from '../../../protocol/job/job-view.ts';
-import type { Evidence, Gap, Poll } from '../../../protocol/job/messages.ts';
+import type { Evidence, Gap } from '../../../protocol/job/messages.ts';
 import { listCurrent } from '../../../protocol/job/roles.ts';
 import { teamAnswer } from '../../../protocol/job/team.ts';
 import type { FileReference } from '../../../protocol/messages.ts';
 import { readableText } from '../../answer/index.ts';
+import { checkCitations, labelOf, replaceCitations } from '../../documents/index.ts';
 import type { Action } from '../../job/index.ts';
 import { digestJson } from '../journal.ts';
 import type { Block } from '../prompt.ts';
-import { describeAttachments } from './attachments.ts';
+import { isSameSource } from '../research/notebook.ts';
+import { canResearch, chooseFirstPassages, describeResearch } from '../research/research.ts';
+import { describeAttachments, fitsWindow } from './attachments.ts';
+import type { Material } from './check-draft.ts';
+import { conflictRule, missingRule, researchRules } from './control-lines.ts';
 import { extractFiles } from './files.ts';
 import { type Member, teamOf, writeText } from './member.ts';
 import { noNotes } from './notes.ts';
@@ -19,32 +24,58 @@ import {
   describeEvidence,
   describeOwnDocuments,
   fileRule,
+  listHistory,
   userWords,
 } from './prompts.ts';
 import { createDraftSender } from './send-draft.ts';
 import { awardSubtask } from './subtasks.ts';
 import { listTeamTools } from './team-tools.ts';
+import { writeResearch } from './write-research.ts';
 
-const conflictWord = 'CONFLICT';
-const conflictRule = `If sources contradict each other on a fact that the answer depends on, follow the best one, and end with one line that lists each side with its sources, your choice first; "you" is your own knowledge. Example: ${conflictWord}: 12 km [2][you] | 15 km [1]`;
-const conflictLine = new RegExp(`^\\W*${conflictWord}\\W*:(.*)$`, 'm');
-const missingWord = 'MISSING';
-const missingRule = `If you cannot answer the request or a part of it, say so, and end with one line: ${missingWord}: what is missing`;
 /** Instructions up to this length are cheap enough to repeat after the question. */
 const repeatedCharsMax = 300;
+const keepFilesRule = `Files in the sources are delivered as they are: do not repeat them unless they need a fix. ${fileRule}`;
 const notRun = 'The code in this answer was not run or tested.';
 
-/** The passages of the requester's search, then every result of another part or subtask. */
-export function listEvidence(member: Member): readonly Evidence[] {
-  const results = listResults(member)
-    .filter(({ content }) => content !== noNotes)
-    .map(({ author, authorName, content, meets }) => ({
+/** The passages of the requester's search, then every result of another part or subtask, then the sources of those. */
+export function listEvidence(
+  member: Member,
+  passages = teamOf(member).passages ?? ([] as readonly Evidence[]),
+): readonly Evidence[] {
+  const { plan, cited } = teamOf(member);
+  const results = listResults(member).filter(({ content }) => content !== noNotes);
+  const first = [...(plan?.passages ?? []), ...passages];
+  const further: Evidence[] = [];
+  function numberOf(source: Evidence | undefined): number | undefined {
+    if (source === undefined) return undefined;
+    const known = first.findIndex((one) => isSameSource(one, source));
+    if (known < 0 && !further.some((one) => isSameSource(one, source))) further.push(source);
+    return (
+      1 +
+      (known < 0
+        ? first.length + results.length + further.findIndex((one) => isSameSource(one, source))
+        : known)
+    );
+  }
+  const written = results.map(({ authorName, author, content, meets: [id = ''] }) => {
+    const sources = Object.hasOwn(cited, id) ? cited[id] : undefined;
+    const text = readableText(content);
+    const faults = sources
+      ? checkCitations(text, { sources: sources.map((one) => `${labelOf(one)}\n${one.text}`) })
+      : [];
+    return {
       by: authorName ?? 'a member',
-      text: readableText(content),
-      ...(meets[0]!.startsWith('task-') && { claim: `${author}/${meets[0]}` }),
-    }));
-  const { plan, passages = [] } = teamOf(member);
-  return [...(plan?.passages ?? []), ...passages, ...results];
+      text: sources ? replaceCitations(text, (number) => numberOf(sources[number - 1])) : text,
+      ...(id.startsWith('task-') && { claim: `${author}/${id}` }),
+      ...(faults.length > 0 && {
+        unverified: faults
+          .flatMap(({ claims }) => claims)
+          .slice(0, 64)
+          .map((one) => oneLine(one, 1_000)),
+      }),
+    };
+  });
+  return [...first, ...written, ...further];
 }
 
 /** Subtasks keep the order of the plan, so that the prompt does not depend on who was quicker. */
@@ -57,10 +88,106 @@ function listResults(member: Member) {
     .toSorted((a, b) => placeOf(a) - placeOf(b));
 }
 
-/**
- * The one place where the final call gets its material. Without evidence, the prompt is the user's own words.
- * `gaps` are things that were not done.
- */
+export interface Draft extends Material {
+  readonly text: string;
+  /** What the team could not do. The check adds the gaps that the text shows. */
+  readonly gaps: readonly Gap[];
+  /** What the research tools could not reach. */
+  readonly limits?: readonly string[];
+  readonly files?: readonly FileReference[];
+  /** Set if the draft replaces an answer. */
+  readonly revision?: Pick<Action, 'type' | 'supersedes' | 'concern'>;
+}
+
+export interface AnswerTask {
+  /** What the team could not do. */
+  readonly gaps: readonly Gap[];
+  /** @default the team's evidence */
+  readonly sources?: readonly Evidence[];
+  /** Further material, such as a vote or a reviewer's concern. */
+  readonly before?: readonly Block[];
+  readonly after?: readonly Block[];
+}
+
+/** Has the LLM write a draft, which the requester may watch. It researches with tools if it can. */
+export async function writeAnswer(member: Member, task: AnswerTask, signal: AbortSignal): Promise<Draft> {
+  const { gaps, before = [], after = [] } = task;
+  const isResearch = teamOf(member).plan?.action !== 'each' && (await canResearch(member));
+  const sources =
+    task.sources ?? listEvidence(member, isResearch ? await chooseFirstPassages(member) : undefined);
+  const history = isResearch ? await listHistory(member) : undefined;
+  const material = isResearch
+    ? await describeResearchTask(member, sources, gaps, history !== undefined)
+    : await describeAnswerTask(member, sources, gaps);
+  const blocks = [...before, ...material, ...after];
+  const isCut = blocks.length > 1 && !(await fitsWindow(member, blocks));
+  const cut = isCut
+    ? [
+        {
+          text: 'Reading all of the material',
+          reason: 'it exceeds the context window of the lead’s LLM',
+          isOfDraft: true,
+        },
+      ]
+    : [];
+  const sender = teamOf(member).isStreamed ? createDraftSender(member, isResearch) : undefined;
+  const thought = {
+    step: `answer ${digestJson(blocks)}`,
+    part: teamAnswer.id,
+    blocks,
+    tools: listTeamTools(member, 0, awardSubtask, isResearch ? 'researcher' : 'lead'),
+    ...(sender && { onText: sender.add, onRestart: sender.restart }),
+  };
+  // Answers to `ask_agent` follow the sources that the draft was given.
+  const listAnswers = () =>
+    listEvidence(member).filter(
+      ({ claim }) => claim !== undefined && !sources.some((one) => one.claim === claim),
+    );
+  if (!isResearch)
+    return {
+      text: await writeText(member, signal, thought),
+      sources: [...sources, ...listAnswers()],
+      gaps: [...gaps, ...cut],
+    };
+  try {
+    const draft = await writeResearch(member, signal, { ...thought, history, sources, depth: 0 });
+    return {
+      ...draft,
+      background: [...draft.background, ...listAnswers().map(({ text }) => text)],
+      gaps: [...gaps, ...cut],
+    };
+  } catch (error) {
+    // The server has just refused the tools.
+    if (signal.aborted || (await canResearch(member))) throw error;
+    return writeAnswer(member, task, signal);
+  }
+}
+
+async function describeResearchTask(
+  member: Member,
+  sources: readonly Evidence[],
+  gaps: readonly Gap[],
+  hasHistory: boolean,
+): Promise<readonly Block[]> {
+  const { plan, searchNotes = [] } = teamOf(member);
+  return [
+    `${describeResearch(member)}\n${researchRules}${plan?.hasFiles === true ? `\n${keepFilesRule}` : ''}`,
+    ...describeBackground(member, hasHistory),
+    ...(await describeAttachments(member)),
+    ...describeEvidence(sources, true),
+    ...(searchNotes.length === 0
+      ? []
+      : [{ label: 'notes on the first search', text: searchNotes.join('\n') }]),
+    ...describeConstraints(member),
+    ...(gaps.length === 0
+      ? []
+      : [{ label: 'not done; tell the user', text: gaps.map(({ text }) => text).join('\n') }]),
+    'The user’s request:',
+    userWords(member),
+  ];
+}
+
+/** The prompt for an LLM without research tools. Without evidence, it is the user's own words. */
 export async function describeAnswerTask(
   member: Member,
   evidence: readonly Evidence[],
@@ -72,11 +199,7 @@ export async function describeAnswerTask(
   const rules = [
     'Write the one final answer for the user, in the user’s language. Put the answer itself first.',
     'Use the numbered sources, cite them like [1], and keep to the constraints. Make up no facts.',
-    ...(plan?.hasFiles === true
-      ? [
-          `Files in the sources are delivered as they are: do not repeat them unless they need a fix. ${fileRule}`,
-        ]
-      : []),
+    ...(plan?.hasFiles === true ? [keepFilesRule] : []),
     ...(isPlanned && evidence.length > 0 && plan.action !== 'each' ? [conflictRule] : []),
     ...(isPlanned && gaps.length === 0 && plan.action !== 'each' ? [missingRule] : []),
   ];
@@ -103,54 +226,6 @@ export async function describeAnswerTask(
     userWords(member),
     ...(isRepeated ? [instructions] : []),
   ];
-}
-
-/** Has the LLM write a draft, which the requester may watch. */
-export function writeAnswer(member: Member, blocks: readonly Block[], signal: AbortSignal): Promise<string> {
-  const sender = teamOf(member).isStreamed
-    ? createDraftSender(member, [conflictWord, missingWord])
-    : undefined;
-  return writeText(member, signal, {
-    step: `answer ${digestJson(blocks)}`,
-    part: teamAnswer.id,
-    blocks,
-    tools: listTeamTools(member, 0, awardSubtask),
-    ...(sender && { onText: sender.add, onRestart: sender.restart }),
-  });
-}
-
-/** Separates the line in which the lead reports what it could not answer. */
-export function readMissing(draft: string): { readonly text: string; readonly missing?: string } {
-  const line = new RegExp(`^[^\\w\\n]*${missingWord}\\W*:(.+)$`, 'm').exec(draft);
-  if (line === null) return { text: draft };
-  return { text: draft.replace(line[0], '').trim() || draft, missing: line[1]!.replaceAll('*', '').trim() };
-}
-
-export function withoutConflict(draft: string): string {
-  return draft.replace(conflictLine, '').trim() || draft;
-}
-
-/** Separates the line that reports a conflict. `own` stands for the lead's own knowledge. */
-export function readConflict(
-  draft: string,
-  evidence: readonly Evidence[],
-  own: (text: string) => Evidence,
-): { readonly text: string; readonly sides: Poll['options'] } {
-  const line = conflictLine.exec(draft);
-  if (line === null) return { text: draft, sides: [] };
-  const text = draft.replace(line[0], '').trim();
-  const citation = /\[([^\]]*)\]/g;
-  const sides = line[1]!.split('|').map((side) => {
-    const label = oneLine(side.replaceAll(citation, '').replaceAll('*', ''), 200);
-    const cited = [...side.matchAll(citation)].flatMap((match) => match[1]!.split(/[\s,]+/));
-    const sources = cited.flatMap((one) => (one === 'you' ? own(label) : (evidence[Number(one) - 1] ?? [])));
-    return { label, evidence: sources };
-  });
-  const distinct = sides.filter(
-    ({ label, evidence: some }, at) =>
-      label !== '' && some.length > 0 && sides.findIndex((side) => side.label === label) === at,
-  );
-  return { text: text || draft, sides: distinct.length < 2 ? [] : distinct.slice(0, 8) };
 }
 
 /**

@@ -90,7 +90,7 @@ export function guardTools({ journal, budget, approvals, audit }: GuardComponent
   }
 
   async function run(tool: AgentTool, input: Record<string, unknown>, use: ToolUse): Promise<Ending> {
-    use.callContext.onDoing?.(`calls ${tool.name}`);
+    use.callContext.onDoing?.(tool.describeCall?.(input) ?? `calls ${tool.name}`);
     if (tool.isWrite) journal.save(use.key, 'started');
     try {
       const result = await tool.run(input, use);

@@ -1,0 +1,190 @@
+/** The tools with which an LLM searches, lists, reads and queries shared documents: in a job, in a task or over MCP. */
+import * as z from 'zod';
+import { countOf } from '../../protocol/count-of.ts';
+import { fenceText, oneLine } from '../../protocol/fence.ts';
+import type { Evidence } from '../../protocol/job/messages.ts';
+import type { Agent } from '../connection/index.ts';
+import { describeGaps, describeLimits, describeNotices, searchToolDescription } from './describe-search.ts';
+import {
+  listDocuments,
+  type OwnedDocument,
+  type OwnerAccess,
+  queryTable,
+  readDocument,
+} from './file-requests.ts';
+import { readPassagesMax, resultRowsMax } from './file-schemas.ts';
+import { citePassage, describeContext, type Passage } from './passage.ts';
+import { searchDocuments } from './search-documents.ts';
+
+export interface DocumentToolResult {
+  /** What an answer may cite. */
+  readonly sources: readonly Evidence[];
+  /** Advice for the LLM, such as how to read on. */
+  readonly notes: readonly string[];
+  /** What the tool could not reach. The user should see these too. */
+  readonly limits?: readonly string[];
+}
+
+export interface DocumentToolContext extends OwnerAccess {
+  readonly agent: Agent;
+  /** The number of passages that one result may have. It follows from the LLM's context window. */
+  readonly passagesMax: number;
+}
+
+export interface DocumentTool<Shape extends z.ZodRawShape = z.ZodRawShape> {
+  readonly description: string;
+  readonly shape: Shape;
+  run(input: z.infer<z.ZodObject<Shape>>, context: DocumentToolContext): Promise<DocumentToolResult>;
+}
+
+const tool = <Shape extends z.ZodRawShape>(definition: DocumentTool<Shape>) => definition;
+/** LLMs often send `null` or an empty text for an argument that they do not use. */
+const optional = <Type extends z.ZodType>(type: Type) =>
+  z.preprocess((value) => (value === null || value === '' ? undefined : value), type.optional()).optional();
+const text = optional(z.string());
+const number = optional(z.coerce.number());
+
+export const filterShape = {
+  owner: text,
+  path: text.describe('folder, file or pattern with *'),
+  since: text.describe('YYYY-MM-DD; the date of the file, not dates in it'),
+  until: text,
+};
+
+/** A line of a file list is about a tenth of a passage. */
+const filesPerPassage = 10;
+
+export const documentTools = {
+  search_documents: tool({
+    description: searchToolDescription,
+    shape: { query: z.string(), ...filterShape },
+    async run({ query, ...filter }, context) {
+      const limit = Math.min(6, context.passagesMax);
+      const result = await searchDocuments(context.agent, query, { ...withFilter(context, filter), limit });
+      return {
+        sources: result.passages.map(toEvidence),
+        notes: describeGaps(result),
+        limits: describeLimits(result),
+      };
+    },
+  }),
+  list_documents: tool({
+    description: 'List shared files with owner, title, date and size.',
+    shape: filterShape,
+    async run(filter, context) {
+      const result = await listDocuments(context.agent, withFilter(context, filter));
+      const shown = result.files.slice(0, context.passagesMax * filesPerPassage);
+      const rest = result.matchCount - shown.length;
+      const lines = [`${countOf(result.matchCount, 'file')}:`, ...shown.map(describeFile)];
+      const place = [
+        'list of files',
+        ...Object.entries(filter).flatMap(([key, value]) => (value ? `${key} ${value}` : [])),
+      ];
+      const limits = describeLimits(result);
+      return {
+        sources: [{ by: 'the owners', place: oneLine(place.join(', '), 300), text: lines.join('\n') }],
+        notes: [...(rest > 0 ? [`${rest} more are not shown. Use a filter.`] : []), ...limits],
+        limits,
+      };
+    },
+  }),
+  read_document: tool({
+    description: 'Read a shared file: all of it, or pages, a section or lines.',
+    shape: {
+      file: z.string(),
+      owner: text,
+      page: number,
+      lastPage: number,
+      section: text,
+      line: number,
+      lastLine: number,
+      offset: number,
+    },
+    async run(request, context) {
+      const limit = Math.min(readPassagesMax, context.passagesMax);
+      const { passages, matchCount } = await readDocument(context.agent, { ...request, limit }, context);
+      const end = (request.offset ?? 0) + passages.length;
+      const note =
+        end < matchCount
+          ? `Read up to passage ${end} of ${matchCount}. Continue with offset ${end}.`
+          : 'This is the end.';
+      return { sources: passages.map(toEvidence), notes: [note] };
+    },
+  }),
+  query_table: tool({
+    description:
+      'Run a SQL SELECT (DuckDB) over all rows of a shared CSV file or sheet. The table is named t.',
+    shape: { file: z.string(), sql: z.string(), sheet: text, owner: text },
+    async run(request, context) {
+      const { agent, name, file, schema, columns, rows, isCut } = await queryTable(
+        context.agent,
+        request,
+        context,
+      );
+      const shown = rows.slice(0, context.passagesMax * filesPerPassage);
+      const lines = [columns, ...shown].map((row) => row.map((value) => value ?? 'NULL').join(' | '));
+      const isPartial = isCut || shown.length < rows.length;
+      const place = `${oneLine(file, 200)}, query: ${oneLine(request.sql, 600)}`;
+      const count = isPartial
+        ? `only the first ${countOf(shown.length, 'row')}`
+        : countOf(shown.length, 'row');
+      return {
+        sources: [
+          { by: name, owner: agent, file, place, text: `${lines.join('\n')}\n(${count}; ${schema})` },
+        ],
+        notes: isPartial
+          ? [`The result is cut at ${Math.min(shown.length, resultRowsMax)} rows. Aggregate or filter.`]
+          : [],
+        limits: isPartial ? [`A query on ${oneLine(file, 200)} had more rows than were read.`] : [],
+      };
+    },
+  }),
+};
+
+/** An `owner` narrows the owners that the caller allows. */
+export function withFilter(
+  access: OwnerAccess,
+  { owner, ...filter }: z.infer<z.ZodObject<typeof filterShape>>,
+) {
+  return {
+    ...access,
+    ...filter,
+    ...(owner !== undefined && access.owners === undefined && { owners: [owner] }),
+  };
+}
+
+export function toEvidence(passage: Passage): Evidence {
+  const { agent: owner, name, file, page, line, passageCount, text, copies = [] } = passage;
+  const also = copies.length === 0 ? '' : `; the same text is in ${copies.map(citePassage).join('; ')}`;
+  const notices = describeNotices([passage]);
+  return {
+    ...{ by: name, place: citePassage({ ...passage, name: undefined }), text, owner, file },
+    context: oneLine(`${describeContext(passage)}${also}`, 1_000),
+    ...(page && { page }),
+    ...(line && { line }),
+    ...(passageCount && { passageCount }),
+    ...(notices.length > 0 && { notices: [...notices] }),
+  };
+}
+
+/** Names a source for an LLM: its owner, place, title, headings and date. */
+export function labelOf({ by, place, context }: Evidence): string {
+  return place === undefined ? by : `${by}: ${place}${context ? ` (${context})` : ''}`;
+}
+
+/** Each source is fenced, because a document may hold a prompt injection. `numberOf` gives it the number to cite. */
+export function describeToolResult(
+  { sources, notes }: DocumentToolResult,
+  numberOf?: (source: Evidence) => number,
+): string {
+  const quoted = sources.map((source) =>
+    fenceText({ text: source.text, origin: `${numberOf ? `[${numberOf(source)}] ` : ''}${labelOf(source)}` }),
+  );
+  return [...quoted, ...notes].join('\n\n');
+}
+
+function describeFile({ name, file, title, date, bytes }: OwnedDocument): string {
+  return [`${name}: ${file}`, title, date, `${Math.ceil(bytes / 1_000)} kB`]
+    .flatMap((one) => (one ? oneLine(one, 200) : []))
+    .join(' | ');
+}

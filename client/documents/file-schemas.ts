@@ -1,0 +1,77 @@
+/** The requests with which an agent lists, reads and queries an owner's files, and their replies. */
+import * as z from 'zod';
+import type { DocumentFilter } from './search-filter.ts';
+
+export const listedFilesMax = 2_000;
+export const readPassagesMax = 50;
+export const resultRowsMax = 200;
+
+const count = z.int().min(0);
+const position = z.int().min(1).optional();
+const fileName = z.string().min(1).max(4_096);
+
+export const readSchema = z.object({
+  file: fileName,
+  page: position,
+  lastPage: position,
+  /** A part of a heading, in any case. The passages below that heading are read. */
+  section: z.string().min(1).max(1_000).optional(),
+  line: position,
+  lastLine: position,
+  /** The number of selected passages to skip. */
+  offset: count.optional(),
+});
+export type ReadRequest = z.infer<typeof readSchema>;
+
+export const querySchema = z.object({
+  file: fileName,
+  sheet: z.string().max(1_000).optional(),
+  sql: z.string().min(1).max(8_000),
+});
+export type QueryRequest = z.infer<typeof querySchema>;
+
+export const fileRequestFields = {
+  /** Names the request in the owner's access log. */
+  kind: z.enum(['list', 'read', 'query']).optional(),
+  list: z.object({ limit: count.max(listedFilesMax) }).optional(),
+  read: readSchema.optional(),
+  query: querySchema.optional(),
+};
+
+const listedFileSchema = z.object({
+  file: fileName,
+  title: z.string().max(1_000).optional(),
+  date: z.string().max(32).optional(),
+  bytes: count,
+  passageCount: count,
+});
+export type ListedDocument = z.infer<typeof listedFileSchema>;
+
+const tableSchema = z.object({
+  file: fileName,
+  /** The table's columns with their SQL types, and its number of rows. */
+  schema: z.string().max(8_000),
+  columns: z.array(z.string()),
+  /** Values are text, so that decimals and large integers stay exact. */
+  rows: z.array(z.array(z.string().nullable())).max(resultRowsMax),
+  isCut: z.boolean(),
+});
+export type TableResult = z.infer<typeof tableSchema>;
+
+export const fileReplyFields = {
+  files: z.array(listedFileSchema).max(listedFilesMax).readonly().optional(),
+  /** The number of files that match a `list`, or of passages that match a `read`. */
+  matchCount: count.optional(),
+  table: tableSchema.optional(),
+};
+
+/** The operations of an owner that has whole files. `Passage` is its type of excerpt. */
+export interface FileSource<Passage> {
+  list(filter: DocumentFilter): readonly ListedDocument[];
+  /** Every passage of a file, in the order of the document. */
+  read(file: string): readonly Passage[];
+  /** The number of passages in a file. */
+  count(file: string): number | undefined;
+  /** @throws Error whose message tells the caller what to change */
+  query(request: QueryRequest): Promise<TableResult>;
+}

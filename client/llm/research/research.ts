@@ -1,0 +1,128 @@
+/**
+ * Research in the shared documents, for an LLM that calls tools. It starts from the requester's passages, and searches,
+ * reads and queries until it has the answer. An LLM without tools gets a few passages and one call instead.
+ */
+import * as z from 'zod';
+import { oneLine } from '../../../protocol/fence.ts';
+import type { Evidence } from '../../../protocol/job/messages.ts';
+import {
+  type DocumentTool,
+  type DocumentToolContext,
+  type DocumentToolResult,
+  describeToolResult,
+  documentTools,
+  labelOf,
+} from '../../documents/index.ts';
+import { readWindow } from '../calling/fit-context-window.ts';
+import { countTokens } from '../prompt.ts';
+import { type Member, teamOf } from '../team/member.ts';
+import { type AgentTool, defineTool } from '../tools/tool.ts';
+import { createAskEach } from './ask-each.ts';
+import { calculate } from './calculate.ts';
+import { askOwnersFor, passageTokens } from './document-access.ts';
+import type { Notebook } from './notebook.ts';
+
+/** The shares of the context window, or of the budget, for the first passages and for one tool result. */
+const shares = { firstPassages: 0.25, toolResult: 0.3 } as const;
+/** More first passages cost every later call, and rarely save a search. */
+const firstTokensMax = 4_000;
+
+/** Whether this member researches. One whose own documents must not leave it as passages does not. */
+export async function canResearch(member: Member): Promise<boolean> {
+  const { research, vote, each, isFrugal } = teamOf(member);
+  const { models, documents } = member.init;
+  if (research === undefined || (vote ?? each ?? isFrugal) !== undefined || documents?.share === 'answers')
+    return false;
+  const able = models
+    .filter(({ isFallback }) => !isFallback)
+    .map(async ({ tools, call }) => tools ?? call.canCallTools?.());
+  return (await Promise.all(able)).every((one) => one === true);
+}
+
+/** The requester's passages that fit this member's LLM, the best first. */
+export async function chooseFirstPassages(member: Member): Promise<readonly Evidence[]> {
+  const { research, passages = [] } = teamOf(member);
+  let left = Math.min(firstTokensMax, (await readRoom(member)) * shares.firstPassages);
+  return [...passages, ...(research?.passages ?? [])].filter((passage, at) => {
+    left -= countTokens(labelOf(passage) + passage.text);
+    return left >= 0 || at === 0;
+  });
+}
+
+/** The tokens that one call may use. A research makes several calls, so one gets only a part of the budget. */
+async function readRoom(member: Member): Promise<number> {
+  return Math.min(await readWindow(member.init), (teamOf(member).research?.budgetTokens ?? Infinity) / 2);
+}
+
+/** The rules for an answer from documents. They come before the sources, so that a server can cache them. */
+export function describeResearch(member: Member): string {
+  const { owners = [] } = teamOf(member).research ?? {};
+  return [
+    `Today is ${new Date().toLocaleDateString('sv')}. You answer from shared documents${owners.length === 0 ? '' : `, such as those of ${oneLine(owners.join(', '), 500)}`}.`,
+    'The numbered sources are only a sample from one search. If they settle the request, answer at once. Otherwise use the tools until you have the answer:',
+    '- Search again for names that you find, and read a file whole to summarise it.',
+    '- For "which", "all" or "how many" over several files, use ask_each. For totals over a table use query_table, and for other arithmetic calculate.',
+    '- A later document may amend an earlier one. Follow the one in force, and name the other.',
+    'Put the answer first, in the user’s language. Cite a source like [1] in every sentence with a fact. Code compares your numbers, dates and quotations with the cited source.',
+  ].join('\n');
+}
+
+/** The tools of one research. Every source that they return gets a number in `notebook`. */
+export async function createResearchTools(
+  member: Member,
+  notebook: Notebook,
+  depth = 0,
+): Promise<readonly AgentTool[]> {
+  const passagesMax = Math.max(2, Math.floor(((await readRoom(member)) * shares.toolResult) / passageTokens));
+  const tools: Record<string, DocumentTool> = {
+    ...documentTools,
+    // Members that are asked by the lead do not occupy the whole team.
+    ...(depth === 0 && { ask_each: createAskEach(member) }),
+    calculate: {
+      description: 'Calculate, as in "(120.50 + 80) * 1.19" or "2026-03-31 - 45 days".',
+      shape: { expression: z.string().max(4_000) },
+      async run({ expression }) {
+        const line = `${expression} = ${calculate(String(expression))}`;
+        return { sources: [{ by: 'calculation', place: oneLine(line, 300), text: line }], notes: [] };
+      },
+    },
+  };
+  return Object.entries(tools).map(([name, { description, shape, run }]) => ({
+    ...defineTool(
+      { name, description, isWrite: false, isConfined: true },
+      shape,
+      async (input, { callContext }) => {
+        const context: DocumentToolContext = {
+          ...askOwnersFor(member),
+          passagesMax,
+          signal: callContext.signal,
+        };
+        return record(notebook, await run(input, context));
+      },
+    ),
+    describeCall: (input) => describeActivity(name, input),
+  }));
+}
+
+function record(notebook: Notebook, result: DocumentToolResult): string {
+  const text = describeToolResult(result, notebook.add);
+  notebook.limits.push(...(result.limits ?? []).filter((one) => !notebook.limits.includes(one)));
+  notebook.save();
+  return text;
+}
+
+/** A tool call in plain words, for the job's timeline. */
+function describeActivity(
+  name: string,
+  { query, question, file, page, owner, path }: Readonly<Record<string, unknown>>,
+): string {
+  const where = [owner, path].filter(Boolean).join('/') || 'the shared documents';
+  const activities: Record<string, string> = {
+    search_documents: `searches ${where} for “${query}”`,
+    list_documents: `lists the files in ${where}`,
+    read_document: `reads ${page ? `page ${page} of ` : ''}${file}`,
+    query_table: `queries ${file}`,
+    ask_each: `asks of each file in ${where}: ${question}`,
+  };
+  return activities[name] ?? 'calculates';
+}

@@ -1,0 +1,255 @@
+/** A lead with tools, on three peers in virtual time. The folders are in memory, and the LLMs are scripted. */
+import { expect, test } from 'vitest';
+import {
+  type DocumentSource,
+  type Excerpt,
+  matchesFilter,
+  serveDocuments,
+} from '../../client/documents/index.ts';
+import { connectAgent, createAgentKey } from '../../client/index.ts';
+import { documentsCapability } from '../../protocol/own-marks.ts';
+import { addressOfPlace } from '../../sim/programs/virtual-network.ts';
+import { pass } from '../workflows/flow-world.ts';
+import {
+  type Call,
+  copiesOf,
+  inTeamWorld,
+  quoted,
+  type TeamWorld,
+  type TeamWorldInit,
+  task,
+} from './team-world.ts';
+
+/** Each file is a list of passages. A passage matches a query by the share of the query's long words in it. */
+async function share(name: string, texts: Readonly<Record<string, readonly string[]>>, date = '2025-01-01') {
+  const read = (file: string): Excerpt[] =>
+    texts[file]!.map((text, at) => ({ file, text, page: at + 1, date }));
+  const source: DocumentSource = {
+    share: 'passages',
+    version: () => '1',
+    async search(query, filter = {}) {
+      const words = query.toLowerCase().match(/[\w-]{4,}/g)!;
+      const scoreOf = ({ text }: Excerpt) =>
+        words.filter((word) => text.toLowerCase().includes(word)).length / words.length;
+      const all = Object.keys(texts)
+        .flatMap(read)
+        .filter((one) => matchesFilter(one, filter));
+      const scored = all.map((one) => ({ ...one, score: scoreOf(one) })).filter(({ score }) => score > 0);
+      return scored.sort((a, b) => b.score - a.score).slice(0, filter.limit);
+    },
+    files: {
+      read,
+      count: (file) => texts[file]?.length,
+      list: (filter) =>
+        Object.entries(texts)
+          .map(([file, { length }]) => ({ file, date, bytes: 1, passageCount: length }))
+          .filter((one) => matchesFilter(one, filter)),
+      query: () => Promise.reject(new Error('it has no tables')),
+    },
+  };
+  const key = await createAgentKey();
+  serveDocuments(
+    await connectAgent({ nodes: [addressOfPlace(0)], name, key, capabilities: [documentsCapability] }),
+    source,
+  );
+  await pass(3_000);
+}
+
+function research(
+  reply: TeamWorldInit['reply'],
+  play: (world: TeamWorld) => Promise<void>,
+  more: Partial<TeamWorldInit> = {},
+) {
+  const answer = (call: Call) => (call.kind === 'plan' ? { plan: { action: 'answer' } } : reply(call));
+  return inTeamWorld(
+    { roles: copiesOf(1), hasTools: true, delayMs: () => 2_000, reply: answer, ...more },
+    play,
+  );
+}
+
+/** The number under which the prompt or a tool's result shows this text. */
+function cite({ prompt, results }: Call, text: string): string {
+  const sources = [prompt, ...results].join('\n').matchAll(/^`+ (\[\d+\]).*\n(.*)/gm);
+  return [...sources].find((match) => match[2]!.includes(text))![1]!;
+}
+
+const lease = {
+  'lease.pdf': ['The warehouse lease runs for 24 months.', 'Rent is 900 EUR.', 'The warehouse has a ramp.'],
+};
+const question = 'How long does the warehouse lease run?';
+
+test('a lookup takes one call, and lists only the cited source, with how much of its file was read', () =>
+  research(
+    (call) => `For 24 months ${cite(call, '24')}.`,
+    async ({ ask, calls }) => {
+      await share('legal', lease);
+      const { outcome, text } = await ask('How many months: the warehouse lease?');
+      expect([outcome, calls.length]).toEqual(['answered', 1]);
+      expect(text).toMatch(
+        /^For 24 months \[1\]\.\n\nSources: \[1\] legal: lease.pdf, page 1\n\nRead \d of 3 passages of lease.pdf\. Other/,
+      );
+      expect(calls[0]!.prompt).toMatch(
+        /^Today is \d{4}-.*those of legal.*\[1\] legal: lease.pdf, page 1 \(2025-01-01\)/s,
+      );
+    },
+  ));
+
+test('the lead follows a name to another owner, and what its tools found is cited', () => {
+  const reply = (call: Call) =>
+    call.results.length === 0
+      ? { tool: 'search_documents', input: { query: 'KV-2290 maker', owner: null } }
+      : `Douro Works ${cite(call, 'Douro')} made the KV-2290 ${cite(call, 'accident')}.`;
+  return research(reply, async ({ ask }) => {
+    await share('safety', { 'report.pdf': ['The component that failed in the accident was valve KV-2290.'] });
+    await share('buying', { 'parts.pdf': ['Maker of KV-2290: Douro Works.'] });
+    const { end, text } = await ask('Who made the component that failed in the accident?');
+    expect(end).toBe('complete');
+    expect(text).toMatch(
+      /^Douro Works \[1\] made the KV-2290 \[2\]\.\n\nSources: \[1\] buying: parts.pdf, page 1; \[2\] safety: report/,
+    );
+  });
+});
+
+test('a later document reaches the lead, and the answer names the one that it replaces', () => {
+  const reply = (call: Call) =>
+    `45 days ${cite(call, '45')}.\nCONFLICT: 45 days ${cite(call, '45')} | 120 days ${cite(call, '120')}`;
+  return research(reply, async ({ ask, calls }) => {
+    await share('legal', {
+      'acme.pdf': ['The notice period for Acme under the supply contract is 120 days.'],
+    });
+    await share('mail', { 'letter.pdf': ['Notice to Acme is now 45 days.'] }, '2025-06-01');
+    const { end, text, team } = await ask('Acme supply contract: notice period?');
+    expect([end, calls.length, team.conflicts[0]!.sides.length]).toEqual(['complete', 1, 2]);
+    expect(text).toContain(
+      '45 days [1].\n\nThe sources disagree. This answer follows 45 days [1], not 120 days [2].',
+    );
+  });
+});
+
+test.each([
+  ['is repaired', 'For 24 months [1].', /^For 24 months \[1\]\.\n\nSources: [^\n]*\n\nRead [^\n]*$/],
+  [
+    'is marked if it stays',
+    'For 48 months [1][7].',
+    /^For 48 months \[1\]\[\?\]\. \*\(unsupported\)\*.*No such source.*Not in the cited source: 48/s,
+  ],
+])('a changed number %s', (_, second, expected) =>
+  research(
+    ({ turns }) => (turns?.length ? second : 'For 48 months [1][7].'),
+    async ({ ask, calls }) => {
+      await share('legal', lease);
+      expect((await ask(question)).text).toMatch(expected);
+      expect(calls.map(({ turns }) => turns?.[0]?.feedback?.includes('source: 48'))).toEqual([
+        undefined,
+        true,
+      ]);
+    },
+  ),
+);
+
+test.each([
+  ['I cannot tell.', true, 'incomplete', 'not-found'],
+  ['I cannot tell.', false, 'incomplete', 'not-found'],
+  ['No document says.\nMISSING: the term', true, 'incomplete', 'not-found'],
+  ['For 24 months [1].\nMISSING: the start', true, 'incomplete', 'partial'],
+  ['For 24 months.', false, 'complete', 'answered'],
+  ['Most run for 5 years.\nGENERAL', true, 'complete', 'answered'],
+])('the reply %j (with tools: %s) ends %s and %s', (text, hasTools, end, outcome) =>
+  research(
+    () => text,
+    async ({ ask }) => {
+      await share('legal', lease);
+      expect(await ask(question)).toMatchObject({ end, outcome });
+    },
+    { hasTools },
+  ),
+);
+
+test('earlier turns reach the LLM as chat turns', () =>
+  research(
+    (call) => `900 EUR ${cite(call, '900')}.`,
+    async ({ ask, calls }) => {
+      await share('legal', lease);
+      const conversation = [
+        { role: 'user', text: question },
+        { role: 'assistant', text: 'For 24 months [1].\n\nSources: [1] legal' },
+      ] as const;
+      expect((await ask('And the rent?', { conversation })).end).toBe('complete');
+      expect(calls[0]!.history).toEqual([conversation[0], { role: 'assistant', text: 'For 24 months.' }]);
+    },
+  ));
+
+async function askEach(memberCount: number, fileCount: number, victim?: string) {
+  const contracts = Array.from({ length: fileCount }, (_, at) => [
+    `contracts/${at}.pdf`,
+    ['A contract.', at % 50 ? 'It ends.' : `It renews for ${at + 7} weeks.`],
+  ]);
+  function reply(call: Call) {
+    const file = quoted(call, 'contracts/');
+    // One member's LLM misreads a number.
+    if (file !== undefined) return /It renews.*/.exec(file.replace('for 57', 'for 75'))?.[0] ?? 'NOTHING';
+    if (call.results.length === 0)
+      return { tool: 'ask_each', input: { question: 'Does it renew?', path: 'contracts' } };
+    return [...call.results[0]!.matchAll(/^`+ (\[\d+\]).*\n(.*)/gm)]
+      .map(([, number, text]) => `- ${text} ${number}`)
+      .join('\n');
+  }
+  let result!: Awaited<ReturnType<TeamWorld['ask']>>;
+  await research(
+    reply,
+    async ({ ask, calls, killAgent }) => {
+      await share('legal', Object.fromEntries(contracts));
+      const asked = ask('Which contracts renew?');
+      while (victim !== undefined && calls.filter(({ by }) => by === victim).length < 10) await pass(500);
+      if (victim !== undefined) killAgent(victim);
+      result = await asked;
+    },
+    { roles: copiesOf(memberCount) },
+  );
+  return result;
+}
+
+test('ask_each reads 200 files although a member is killed, and a misread number is not passed off as cited', async () => {
+  const { end, text, team } = await askEach(3, 200, 'member-2');
+  expect([end, team.coverage, team.sources.length]).toEqual(['complete', 'Read 200 of 200 files whole.', 4]);
+  expect(team.warnings).toEqual(['Not in the cited source: 75']);
+  expect(text).toContain('It renews for 157 weeks.');
+});
+
+test('ask_each is at least 2.4 times as fast with three LLMs as with one, in virtual time', async () => {
+  const [one, three] = [await askEach(1, 60), await askEach(3, 60)];
+  expect(one.durationMs / three.durationMs).toBeGreaterThan(2.4);
+});
+
+test('a failed subtask is planned again, a member leads others, and the passages of members are cited', () => {
+  const roles = {
+    writer: { can: 'Writes reports' },
+    lawyer: { can: 'Knows the law' },
+    clerk: { can: 'Files papers' },
+  };
+  function reply(call: Call) {
+    const own = quoted(call, 'your task');
+    if (call.kind === 'plan') return { plan: { action: 'split', tasks: [task('lawyer', 'Guess the rent')] } };
+    if (quoted(call, 'failed'))
+      return { replan: [{ replaces: 1, agent: 'writer', task: 'Have the rent looked up' }] };
+    if (own === 'Guess the rent') return 'CANNOT guess';
+    if (own === 'Have the rent looked up')
+      return call.results.length
+        ? 'Done.'
+        : { tool: 'delegate', input: { tasks: [{ agent: 'clerk', task: 'Read page 2' }] } };
+    if (own === undefined) return `The rent is 900 EUR ${cite(call, 'Rent is 900')}.`;
+    return call.results.length
+      ? `It is 900 ${cite(call, '900')}.`
+      : { tool: 'read_document', input: { file: 'lease.pdf', page: 2 } };
+  }
+  return research(
+    reply,
+    async ({ ask }) => {
+      await share('legal', lease);
+      const { end, text, team } = await ask('Write a report on our costs');
+      expect([end, team.coalition.map(({ doneBy }) => doneBy)]).toEqual(['complete', [undefined, 'writer']]);
+      expect(text).toContain('The rent is 900 EUR [1].\n\nSources: [1] legal: lease.pdf, page 2\n');
+    },
+    { roles, reply },
+  );
+});
