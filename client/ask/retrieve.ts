@@ -4,6 +4,7 @@ import { mergeOwners } from '../../protocol/privacy/index.ts';
 import { type Agent, readRequesterIdentity } from '../connection/index.ts';
 import {
   describeGaps,
+  describeNotices,
   hasRelevantPassage,
   listPrivateOwners,
   relevantScoreMin,
@@ -68,7 +69,7 @@ async function findPassages(
   const answersOnly = result.answersOnly.filter(isAllowed);
   return {
     passages: used.map(toBriefed),
-    notes: gaps.slice(0, 16),
+    notes: [...gaps, ...describeNotices(used)].slice(0, 16),
     privateOwners: listPrivateOwners({ ...result, answersOnly }, used),
     privateScores: new Map(answersOnly.map((owner) => [owner.agent, owner.score])),
     search: { text, result, used, only: isGuest ? undefined : init.only },

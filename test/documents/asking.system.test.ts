@@ -219,6 +219,14 @@ test('a long attachment without a matching passage is read whole, in sections th
   expect([end, text]).toEqual(['complete', expect.stringMatching(/manual.pdf, pages 1 to \d+;.* to 30/)]);
 });
 
+test('an answer names the parts of its file that were not read', async () => {
+  await share(await connect('legal'), { 'acme.pdf': writePdf([notice, undefined]) });
+  think(await connect('clerk', 'Helps'), () => 'With ninety days of written notice.');
+  expect((await answerTo(`${question} Be brief.`)).text).toMatch(
+    /acme.pdf has content that was not read: scanned.* page 2/,
+  );
+});
+
 test('an image reaches the model that accepts images, in the OpenAI format', async () => {
   const bodies: unknown[] = [];
   const url = await serve(async (request, response) => {
