@@ -23,7 +23,7 @@ const schema = `
   CREATE INDEX IF NOT EXISTS passages_by_document ON passages (document, vector);
   CREATE INDEX IF NOT EXISTS passages_by_vector ON passages (vector, document);
   CREATE VIRTUAL TABLE IF NOT EXISTS words USING fts5(text, content = '', contentless_delete = 1, ${tokenizer});
-  CREATE VIRTUAL TABLE IF NOT EXISTS covers USING fts5(name, cover, content = '', contentless_delete = 1, ${tokenizer});`;
+  CREATE VIRTUAL TABLE IF NOT EXISTS covers USING fts5(file, title, cover, content = '', contentless_delete = 1, ${tokenizer});`;
 const selectRows =
   'SELECT passages.*, file, title, date, notices FROM passages JOIN documents ON documents.id = document';
 /** The start of a long document says what it is, such as whose report for which period. */
@@ -233,9 +233,10 @@ export class PassageIndex {
     db.run('UPDATE documents SET firstId = ?, lastId = ? WHERE id = ?', ids[0]!, ids.at(-1)!, document);
     const cover = excerpts.length < longDocumentMin ? '' : readCover(excerpts);
     db.run(
-      'INSERT INTO covers (rowid, name, cover) VALUES (?, ?, ?)',
+      'INSERT INTO covers (rowid, file, title, cover) VALUES (?, ?, ?, ?)',
       document,
-      toIndexText(`${file}\n${title}`),
+      toIndexText(`${file}\n${splitJoined(file)}`),
+      toIndexText(title),
       toIndexText(`${first.date?.slice(0, 4) ?? ''}\n${cover}`),
     );
     this.names.add(
@@ -272,6 +273,10 @@ export class PassageIndex {
 
 const sectionOf = ({ page, parentHeadings, heading }: Excerpt) =>
   JSON.stringify(page ?? [parentHeadings, heading]);
+
+/** File names often join their words, as in `AnnualReport2023Q2`. */
+const splitJoined = (name: string) =>
+  name.replaceAll(/(?<=\p{Ll})(?=\p{Lu})|(?<=\p{L})(?=\d{4})|(?<=\d{4})(?=\p{L})/gu, ' ');
 
 /** The first page, or more if it is nearly empty. */
 function readCover(excerpts: readonly Excerpt[]): string {

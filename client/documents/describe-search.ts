@@ -3,6 +3,7 @@ import { countOf } from '../../protocol/count-of.ts';
 import { fenceText, oneLine } from '../../protocol/fence.ts';
 import {
   citePassage,
+  copiesMax,
   describeContext,
   type Passage,
   partialSearchScoreMin,
@@ -75,7 +76,9 @@ export function describePassage(passage: Passage): readonly string[] {
   return [
     describeContext(passage),
     steps.length > 0 ? `Found through ${steps.join(', then ')}` : '',
-    copies.length > 0 ? `Also in ${copies.map(citePassage).join('; ')}` : '',
+    copies.length > 0
+      ? `Also in ${copies.map(citePassage).join('; ')}${copies.length < copiesMax ? '' : '; and perhaps more'}`
+      : '',
     ...describeNotices([passage]),
   ].filter((line) => line !== '');
 }

@@ -3,24 +3,23 @@
  * leads to a passage that does, at any owner.
  */
 import type { Did } from '../../protocol/brand.ts';
+import { compareChoices } from './compare-choices.ts';
 import { mergeCopies } from './merge-copies.ts';
 import type { OwnerReply, OwnerRequest } from './owner-protocol.ts';
 import { type Passage, placeOf, relevantScoreMin } from './passage.ts';
 
 export type AskOwner = (owner: Did, request: OwnerRequest) => Promise<OwnerReply | string>;
 
-export const T = {
-  anchors: 2,
-  anchors2: 1,
-  share: 0.7,
-  limit: 4,
-  base: 0.45,
-  slope: 0.6,
-  decay: 0.9,
-  direct: 0.1,
-  cap: 0.99,
-  min: 0.15,
-};
+// The numbers were chosen on the tuning questions of `bench documents`.
+/** The passages that are followed in each round. The last round can extend a chain to three passages. */
+const anchorCounts = [2, 1];
+/** A direct match is followed if it has this share of the best score. */
+const anchorShareMin = 0.7;
+const links = { perAnchorMax: 4, scoreMin: 0.15 };
+/** A linked passage gets a share of its anchor's score, by its own score and rank, plus some of its direct score. */
+const weights = { base: 0.45, own: 0.75, rankDecay: 0.85, direct: 0.25, shareMax: 0.99 };
+/** A query that names a long document is less likely to need another file. */
+const elsewhereFactor = 0.8;
 /** Owners that are asked for names, besides those that the first search reached. */
 const furtherOwnersMax = 16;
 
@@ -50,7 +49,7 @@ export async function followLinks(
   owners: readonly Did[],
   ask: AskOwner,
 ): Promise<readonly Passage[]> {
-  const found = new Map(listPassages(replies).map((passage) => [keyOf(passage), passage]));
+  const found = new Map(compareChoices(listPassages(replies)).map((passage) => [keyOf(passage), passage]));
   const direct = new Map(found);
   const further = owners.filter((owner) => !replies.has(owner)).slice(0, furtherOwnersMax);
   const followed = new Set<string>();
@@ -68,7 +67,7 @@ export async function followLinks(
     const isOpen = typeof first === 'object' && first.isRestricted === false && !anchor.isRestricted;
     const latest = await Promise.all(
       (isOpen ? reached : [anchor.agent]).map(
-        async (owner) => [owner, await ask(owner, { text: rest, names, limit: T.limit })] as const,
+        async (owner) => [owner, await ask(owner, { text: rest, names, limit: links.perAnchorMax })] as const,
       ),
     );
     for (const [owner, reply] of latest)
@@ -76,23 +75,26 @@ export async function followLinks(
         replies.set(owner, replies.has(owner) ? `in the second search, ${reply}` : reply);
       else if (!replies.has(owner)) replies.set(owner, { ...reply, passages: [], score: 0 });
     const linked = listPassages(latest).filter(
-      (one) => names.includes(one.link ?? '') && keyOf(one) !== keyOf(anchor) && one.score >= T.min,
+      (one) => names.includes(one.link ?? '') && keyOf(one) !== keyOf(anchor) && one.score >= links.scoreMin,
     );
-    return mergeCopies(linked, T.limit).map((passage, rank) => {
-      const strength = (T.base + T.slope * passage.score) * T.decay ** rank;
-      const score = anchor.score * strength + T.direct * (direct.get(keyOf(passage))?.score ?? 0);
+    return mergeCopies(linked, links.perAnchorMax).map((passage, rank) => {
+      const strength = (weights.base + weights.own * passage.score) * weights.rankDecay ** rank;
+      const isElsewhere = (anchor.choice?.words.length ?? 0) > 0 && passage.file !== anchor.file;
+      const score =
+        (isElsewhere ? elsewhereFactor : 1) * anchor.score * strength +
+        weights.direct * (direct.get(keyOf(passage))?.score ?? 0);
       const step = { name: anchor.name, ...placeOf(anchor), link: passage.link! };
       return {
         ...passage,
-        score: Math.floor(1_000 * Math.min(score, T.cap * anchor.score)) / 1_000,
+        score: Math.floor(1_000 * Math.min(score, weights.shareMax * anchor.score)) / 1_000,
         via: [...(anchor.via ?? []), step],
       };
     });
   }
 
-  for (const anchorsMax of [T.anchors, T.anchors2]) {
+  for (const anchorsMax of anchorCounts) {
     const ranked = mergeCopies([...found.values()]);
-    const scoreMin = Math.max(relevantScoreMin, T.share * (ranked[0]?.score ?? 0));
+    const scoreMin = Math.max(relevantScoreMin, anchorShareMin * (ranked[0]?.score ?? 0));
     const anchors = ranked
       .filter(
         (one) =>

@@ -13,6 +13,7 @@ export {
   type UnreadFile,
 } from './attachment-reader.ts';
 export { type CitationFault, checkCitations, listCitations, replaceCitations } from './check-citations.ts';
+export { documentFit } from './compare-choices.ts';
 export { describeAccess, describeRule } from './describe-access.ts';
 export {
   describeGaps,
@@ -61,7 +62,9 @@ export { mergeCopies } from './merge-copies.ts';
 export { askOwner, askToAdmit, candidatesMax, serveDocuments } from './owner-protocol.ts';
 export {
   citePassage,
+  copiesMax,
   type DocumentAccess,
+  type DocumentChoice,
   type DocumentSource,
   describeContext,
   type Excerpt,

@@ -1,5 +1,5 @@
 /** Makes identical and nearly identical passages count once, so that copies of one text cannot fill the results. */
-import { type Copy, copiesMax, placeOf, relevantScoreMin, type ScoredExcerpt } from './passage.ts';
+import { copiesMax, type Passage, placeOf, relevantScoreMin, type ScoredExcerpt } from './passage.ts';
 
 /** The share of word pairs that nearly identical passages have in common. */
 const overlapMin = 0.75;
@@ -9,7 +9,7 @@ const overlapMin = 0.75;
  * differ in the word that matters, so it stays, but moves behind the other relevant results. Passages with different
  * numbers are never copies.
  */
-export function mergeCopies<Found extends ScoredExcerpt & Copy>(
+export function mergeCopies<Found extends ScoredExcerpt & Partial<Passage>>(
   passages: readonly Found[],
   limit = passages.length,
 ): readonly Found[] {
@@ -19,7 +19,9 @@ export function mergeCopies<Found extends ScoredExcerpt & Copy>(
     const last = kept.filter(({ isNearCopy }) => !isNearCopy)[limit - 1];
     if (last !== undefined && passage.score < 0.9 * last.passage.score) break;
     const wording = wordingOf(passage);
-    const original = kept.find((one) => one.wording.words === wording.words);
+    const original = kept.find(
+      (one) => one.wording.words === wording.words && haveSameAudience(one.passage, passage),
+    );
     if (original === undefined) {
       const isNearCopy = kept.some((one) => isNearlySame(one.wording, wording));
       kept.push({ passage, wording, isNearCopy });
@@ -39,6 +41,10 @@ export function mergeCopies<Found extends ScoredExcerpt & Copy>(
     .sort((a, b) => b.score - a.score)
     .slice(0, limit);
 }
+
+/** A result must not name a file that some of its readers may not know. */
+const haveSameAudience = (a: Partial<Passage>, b: Partial<Passage>) =>
+  a.agent === b.agent || !(a.isRestricted || b.isRestricted);
 
 interface Wording {
   readonly words: string;

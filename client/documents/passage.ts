@@ -40,6 +40,8 @@ export interface ScoredExcerpt extends Excerpt {
   readonly copies?: readonly Copy[] | undefined;
   /** How a second search can continue from this passage. Only an owner's best passages have it. */
   readonly lead?: Lead | undefined;
+  /** For a passage of a long document: how well the owner's best long document fits the query. */
+  readonly choice?: DocumentChoice | undefined;
   /** In a second search, the name that this passage contains. */
   readonly link?: string | undefined;
 }
@@ -50,6 +52,12 @@ export type Place = Pick<Excerpt, 'file' | 'page' | 'heading' | 'line'>;
 export interface Copy extends Place {
   /** The owner's display name. Absent in the results of a single owner. */
   readonly name?: string | undefined;
+}
+
+export interface DocumentChoice {
+  /** The names and numbers of the query that identify the document, in lower case, each with a certainty up to 1. */
+  readonly words: readonly (readonly [string, number])[];
+  readonly date: string;
 }
 
 export interface Lead {
@@ -166,6 +174,15 @@ export const excerptSchema = placeSchema.extend({
   notices: z.array(z.string().max(1_000)).max(noticesMax).readonly().optional(),
   copies: z.array(placeSchema).max(copiesMax).readonly().optional(),
   lead: z.object({ names: namesSchema, rest: z.string().max(queryCharsMax) }).optional(),
+  choice: z
+    .object({
+      words: z
+        .array(z.tuple([z.string().max(queryCharsMax), z.number().positive().max(1)]).readonly())
+        .max(48)
+        .readonly(),
+      date: z.string().max(32),
+    })
+    .optional(),
   link: z.string().max(nameCharsMax).optional(),
 });
 

@@ -6,6 +6,7 @@ import { oneLine } from '../../protocol/fence.ts';
 import { documentsCapability } from '../../protocol/own-marks.ts';
 import type { Delegation, PrivateOwner } from '../../protocol/privacy/index.ts';
 import { type Agent, type AttachedAgent, reasonOf } from '../connection/index.ts';
+import { compareChoices } from './compare-choices.ts';
 import { excludesRequester, findOwners, type Owner } from './find-owners.ts';
 import { type AskOwner, followLinks, listPassages } from './follow-links.ts';
 import { mergeCopies } from './merge-copies.ts';
@@ -138,7 +139,10 @@ export async function searchDocuments(
   }
   for (const owner of refused) replies.delete(owner);
   const dids = candidates.map((owner) => owner.agent).filter((owner) => !refused.includes(owner));
-  const found = init.followLinks === false ? listPassages(replies) : await followLinks(replies, dids, ask);
+  const found =
+    init.followLinks === false
+      ? compareChoices(listPassages(replies))
+      : await followLinks(replies, dids, ask);
   const gaps = await listGaps(agent, replies);
   // An owner of release 0.3.0 does not say that it is private, but its record has an audience.
   const privateOwners = [...replies].flatMap(([did, reply]) =>

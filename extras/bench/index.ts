@@ -94,6 +94,10 @@ export const benches: Readonly<Record<string, Bench>> = {
     run: async (flags) =>
       (await import('./documents/reading.ts')).runReadingBench(flags.data, flags.progress),
   },
+  'documents-reports': {
+    about: 'indexing time and page recall on 20 quarterly reports, against BM25 and another release',
+    run: async (flags) => (await import('./documents/reports.ts')).runReportsBench(flags),
+  },
   'documents-scale': {
     about: 'one owner with 100,000 passages: latency, memory, summary size, indexing rate',
     run: async (flags) =>

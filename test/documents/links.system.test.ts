@@ -23,6 +23,9 @@ async function share(name: string, files: Record<string, string>, audience?: rea
   return owner;
 }
 
+const writeReport = (heading: string, text: string) =>
+  `${Array.from({ length: 16 }, (_, at) => `## Note ${at}\n\nRent was paid.\n\n`).join('')}## ${heading}\n\n${text}`;
+
 /** Release 0.3.0 reads only `text` and `limit`, and its reply has no further fields. */
 async function shareAsEarlierRelease(): Promise<void> {
   const agent = await mesh.attach(1, 'archive-0');
@@ -50,8 +53,16 @@ beforeAll(async () => {
   await share('safety-0', {
     'accident.txt': 'The flood in the cellar was caused by a failed pump, model KV-2290.',
     'parking.txt': parking,
+    'Globex 2023.md': writeReport('Inventories', 'Inventories were higher than in 2022.'),
   });
-  await share('parts-0', { 'list.txt': 'KV-2290 is made by Douro Works.', 'visit.txt': parking });
+  await share('parts-0', {
+    'list.txt': 'KV-2290 is made by Douro Works.',
+    'visit.txt': parking,
+    'Globex 2022.md': writeReport(
+      'Assets',
+      `${'Goods were kept in stock. '.repeat(20)}Inventories were 7 euros.`,
+    ),
+  });
   suppliers = await share('suppliers-0', {
     'Douro Works.txt': 'The company is based in Porto.',
     'Zanzibar Holding.txt': 'The company is based in Lagos.',
@@ -59,6 +70,7 @@ beforeAll(async () => {
   });
   const board = {
     'plan.txt': 'The secret merger is with Zanzibar Holding.',
+    'guests.txt': parking,
     'due.txt': 'Zanzibar Holding employs ninety people.',
   };
   await share('board-0', board, [asker.did]);
@@ -98,10 +110,27 @@ test('names from an owner of release 0.3.0, which may be restricted, go nowhere'
   expect(JSON.stringify(search.mock.calls)).not.toContain('Minho');
 });
 
+test('the report that the query names wins over the best report of another owner', async () => {
+  const { passages } = await searchDocuments(asker, 'What were the inventories of Globex in 2022?', {
+    all: true,
+  });
+  expect(passages.filter(({ text }) => text.includes('nventories')).map(({ file }) => file)).toEqual([
+    'Globex 2022.md',
+    'Globex 2023.md',
+  ]);
+});
+
 test('a passage that two owners have counts once', async () => {
-  const [first, ...rest] = (await searchDocuments(asker, 'Where do visitors park?', { all: true })).passages;
+  const [first, ...rest] = (await searchDocuments(stranger, 'Where do visitors park?', { all: true }))
+    .passages;
   expect([first!, ...first!.copies!].map(({ name }) => name).sort()).toEqual(['parts-0', 'safety-0']);
   expect(rest).toEqual([]);
+});
+
+test('a result never names a restricted file as its copy', async () => {
+  const { passages } = await searchDocuments(asker, 'Where do visitors park?', { all: true });
+  expect(passages.filter(({ name }) => name === 'board-0')).toMatchObject([{ file: 'guests.txt' }]);
+  expect(passages.flatMap(({ copies = [] }) => copies)).toHaveLength(1);
 });
 
 test('filters apply to every owner, also to one that ignores them', async () => {

@@ -1,11 +1,13 @@
 /** Nominates passages for scoring: by BM25 in the full-text index, and by an exact scan of the embeddings. */
-import { type DocumentFilter, matchesFilter } from '../../../client/documents/index.ts';
+import { copiesMax, type DocumentFilter, matchesFilter } from '../../../client/documents/index.ts';
 import type { PassageIndex } from '../passage-index.ts';
 
 /** Distinct texts from each of the two searches. */
 const candidatesMax = 50;
 /** Passages with the same text that are nominated, so that a result can list its copies. */
-const sameTextMax = 8;
+const sameTextMax = copiesMax + 1;
+/** Passages that are nominated for one vector. Thousands of table rows may share it. */
+const sameVectorMax = 8;
 /** BM25 ranks by the rarest terms, up to this many matches. Commoner terms still count in the final score. */
 const rankedMatchesMax = 5_000;
 
@@ -86,7 +88,7 @@ export function findByVector(
     .findNear(vector, candidatesMax, among)
     .flatMap((id) =>
       db.column<number>(
-        `SELECT id FROM passages WHERE vector = ?1 AND ${inScope} LIMIT ${sameTextMax}`,
+        `SELECT id FROM passages WHERE vector = ?1 AND ${inScope} LIMIT ${sameVectorMax}`,
         id,
         toJson(scope),
       ),

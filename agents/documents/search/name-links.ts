@@ -6,11 +6,20 @@ import { findNames } from './find-names.ts';
 import { hasTerm, type Stemmed, type Term } from './query-terms.ts';
 import { dropWords, stemAll, toPhrase } from './words.ts';
 
-export const N = { common: 25, text: 0.55, head: 0.7, single: 0.8, rare: 0.15, title1: 0.9 };
+/** Candidates from each of the ways to look up names. */
+export const linkCandidatesMax = 25;
+/** A name in more passages of its owner leads nowhere in particular. */
+const rareMentionsMax = 25;
+/** How much a passage is about a name that is its whole title, part of a heading, or in its text. Common names decay. */
+const places = {
+  title: { strength: 1, ofOneWord: 0.9, decay: 0.1 },
+  heading: { strength: 0.7, ofOneWord: 0.45, decay: 0.15 },
+  text: { strength: 0.55, ofOneWord: 0.35, decay: 0.15 },
+};
 /** Counting stops here, which bounds the cost of a common name. */
 const countedMax = 200;
 
-/** The number of documents that mention a name, or of passages if they are few. */
+/** The number of passages that mention a name. */
 function countMentions({ db }: PassageIndex, name: string): number {
   return db.count(
     `SELECT count(*) FROM (SELECT 1 FROM words WHERE words MATCH ? LIMIT ${countedMax})`,
@@ -31,7 +40,7 @@ export function findLead(
     .filter((_, at) => !known!.includes(stemmed[at]!))
     .slice(0, 4 * leadNamesMax)
     .map((name) => ({ name, count: countMentions(index, name) }))
-    .filter(({ count }) => count <= N.common)
+    .filter(({ count }) => count <= rareMentionsMax)
     .sort((a, b) => a.count - b.count)
     .slice(0, leadNamesMax)
     .map(({ name }) => name);
@@ -62,19 +71,18 @@ export function weighNames(index: PassageIndex, given: readonly string[]) {
     listTitled: (scope: Scope) =>
       index.db.column<number>(
         `SELECT (SELECT min(id) FROM passages WHERE document = covers.rowid AND vector NOT NULL) FROM covers
-         WHERE covers MATCH ?1 AND (?2 IS NULL OR +rowid IN (SELECT value FROM json_each(?2))) ORDER BY rank LIMIT 25`,
-        `name: (${match})`,
+         WHERE covers MATCH ?1 AND (?2 IS NULL OR +rowid IN (SELECT value FROM json_each(?2))) ORDER BY rank LIMIT ${linkCandidatesMax}`,
+        `{file title}: (${match})`,
         scope === undefined ? null : JSON.stringify(scope),
       ),
     findBest(excerpt: Excerpt, passage: Stemmed) {
       const strengths = names
         .filter((name) => hasTerm(passage, name))
         .map(({ name, stem, count, isTitle }) => {
-          const isHeading = passage.headings.includes(stem) || passage.name.includes(stem);
-          const isSingle = !/[ \d]/.test(name);
-          if (isHeading && isTitle(excerpt)) return { name, strength: isSingle ? N.title1 : 1 };
-          const place = isHeading ? N.head : N.text;
-          return { name, strength: (place * (isSingle ? N.single : 1)) / (1 + N.rare * Math.log(count)) };
+          const isInHeading = passage.headings.includes(stem) || passage.name.includes(stem);
+          const place = places[isInHeading ? (isTitle(excerpt) ? 'title' : 'heading') : 'text'];
+          const strength = /[ \d]/.test(name) ? place.strength : place.ofOneWord;
+          return { name, strength: strength / (1 + place.decay * Math.log(count)) };
         });
       return strengths.sort((a, b) => b.strength - a.strength)[0];
     },

@@ -13,6 +13,8 @@ const schema = `
 const sectionPriority = 1e14;
 /** A shorter text without a heading means little without the title of its document. */
 const selfContainedChars = 200;
+/** The nearest parent headings. Outer ones are the same in most of a document. */
+const embeddedParentsMax = 2;
 
 export interface VectorNeed {
   readonly isSectionStart: boolean;
@@ -120,11 +122,16 @@ export class PassageVectors {
  * cost most of a table's tokens, mean nothing to the model, and are found by the full-text index.
  */
 export function toEmbeddedText({ title = '', parentHeadings = [], heading = '', text }: Excerpt): string {
-  const context = [...new Set([title.replaceAll(/[-_]+/g, ' '), ...parentHeadings, heading])].filter(Boolean);
+  // Above headings, the dates in a title cost many tokens in every passage, and other documents share the vector.
+  const name = heading === '' ? title : title.replaceAll(/(?<![\p{L}\d]-?)[\d/.-]{4,}(?!\p{L})/gu, ' ');
+  const parents = parentHeadings.filter((one) => one !== title).slice(-embeddedParentsMax);
+  const context = new Set(
+    [heading === title ? '' : name.replaceAll(/[-_\s]+/g, ' ').trim(), ...parents, heading].filter(Boolean),
+  );
   const body = text
     .replace(/^#* ?(.*)\n+/, (line, first: string) => (first === heading ? '' : line))
     .replaceAll(/\P{L}{12,}/gu, (run) => (/[|\t]/.test(run) || run.length > 24 ? '; ' : run));
-  return `${(context[0] === heading.replaceAll(/[-_]+/g, ' ') ? [heading] : context).join(' > ')}\n${body}`;
+  return `${[...context].join(' > ')}\n${body}`;
 }
 
 /** Equal for passages that can share a vector. */

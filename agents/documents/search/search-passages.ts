@@ -1,5 +1,6 @@
 /** Hybrid search in one owner's index: chooses the documents that the query names, nominates passages and scores them. */
 import {
+  type DocumentChoice,
   findTitlesIn,
   mergeCopies,
   type ScoredExcerpt,
@@ -10,14 +11,17 @@ import { compareQuantized } from '../../../discovery/embed/index.ts';
 import type { PassageIndex, StoredPassage } from '../passage-index.ts';
 import { chooseDocuments } from './choose-documents.ts';
 import { findByVector, findByWords, matchRarest, type Scope, scopeOf } from './find-candidates.ts';
-import { findLead, weighNames } from './name-links.ts';
+import { findLead, linkCandidatesMax, weighNames } from './name-links.ts';
 import { measureCoverage, type Stemmed, stemPassages, type Term, weighTerms } from './query-terms.ts';
 import { scoreInSpace } from './score-passage.ts';
 import { dropWords } from './words.ts';
 
 /** The best passages that say how a second search can continue from them. */
 const leadsMax = 3;
-export const S = { fit: 0.4, named: 0.15, page: 0.85, title: titleBonus, link: 0.5 };
+// The weights in this folder were chosen on the tuning questions of `bench documents` and `bench documents-reports`.
+/** In a chosen document, the factor makes up for the matching words that were taken out of the query. */
+const chosen = { factor: 1.15, headingBonus: 0.1 };
+const samePageFactor = 0.85;
 
 /** Returns the embedding of a query, or `undefined` if the search must use words alone. */
 export type EmbedQuery = (text: string) => Promise<Int8Array | undefined>;
@@ -30,6 +34,7 @@ interface Scored {
   readonly candidate: Candidate;
   readonly score: number;
   readonly link?: string;
+  readonly choice?: DocumentChoice;
 }
 
 /** The best passages first. */
@@ -45,9 +50,9 @@ export async function searchPassages(
   const limit = init.limit ?? 10;
   const stems = new Map(scored.map(({ candidate }) => [candidate.excerpt.text, candidate.stems]));
   const merged = mergeCopies(
-    spreadOverPages(scored).map(({ candidate, score, link }) => ({
+    spreadOverPages(scored).map(({ candidate, score, ...rest }) => ({
       ...candidate.excerpt,
-      ...(link && { link }),
+      ...rest,
       score: Math.round(Math.max(0, Math.min(1, score)) * 1_000) / 1_000,
     })),
     limit,
@@ -70,28 +75,35 @@ interface Search {
 
 async function searchDirectly(search: Search): Promise<readonly Scored[]> {
   const { index, query, terms, scope, embed } = search;
-  const choice = chooseDocuments(index, query, terms, scope);
-  const innerTerms = terms.filter((term) => !choice?.naming.has(term));
-  const naming = new Set([...(choice?.naming ?? [])].map(({ word }) => word));
-  const [vector, innerVector] = await Promise.all([
-    embed(query),
-    choice && embed(dropWords(query, (word) => naming.has(word))),
-  ]);
+  const choice = chooseDocuments(index, terms, scope);
+  const isChosen = choice.documents.length > 0;
+  const innerTerms = terms.filter((term) => !choice.naming.has(term));
+  const naming = new Set([...choice.naming].map(({ word }) => word));
+  const innerQuery = dropWords(query, (word) => naming.has(word));
+  const [vector, innerVector] = await Promise.all([embed(query), isChosen ? embed(innerQuery) : undefined]);
   const nominate = (used: readonly Term[], near: Int8Array | undefined, within: Scope) => [
     ...findByWords(index, matchRarest(index, used, within), within),
     ...findByVector(index, near, within),
   ];
   const candidates = load(index, [
-    ...(choice === undefined ? [] : nominate(innerTerms, innerVector, choice.documents)),
+    ...(isChosen ? nominate(innerTerms, innerVector, choice.documents) : []),
     ...nominate(terms, vector, scope),
   ]);
-  const isNamed = findTitlesIn(query);
+  const [isNamed, isHeadingNamed] = [findTitlesIn(query), findTitlesIn(innerQuery)];
+  const scoreInside = (one: Candidate) =>
+    chosen.factor *
+    (scoreMatch(index, one, innerTerms, innerVector) +
+      (isHeadingNamed(one.excerpt) ? chosen.headingBonus : 0));
+  const scoreOutside = (one: Candidate) =>
+    scoreMatch(index, one, terms, vector) + (isNamed(one.excerpt) ? titleBonus : 0);
   return candidates.map((candidate) => {
-    const bonus = isNamed(candidate.excerpt) ? S.title : 0;
-    const fit = choice?.fit.get(candidate.document);
-    if (fit === undefined) return { candidate, score: scoreMatch(index, candidate, terms, vector) + bonus };
-    const inner = scoreMatch(index, candidate, innerTerms, innerVector);
-    return { candidate, score: (inner + bonus) * (1 + S.named - S.fit * (1 - fit)) };
+    const score = choice.documents.includes(candidate.document)
+      ? scoreInside(candidate)
+      : scoreOutside(candidate);
+    const fit = choice.fit(candidate.document, candidate.stems);
+    return fit === undefined
+      ? { candidate, score }
+      : { candidate, score: score * fit, choice: choice.summary };
   });
 }
 
@@ -106,13 +118,13 @@ async function searchNames(
   const rest = matchRarest(index, terms, scope);
   const candidates = load(index, [
     ...names.listTitled(scope),
-    ...findByWords(index, names.match, scope, 25),
-    ...(rest === '' ? [] : findByWords(index, `(${names.match}) AND (${rest})`, scope, 25)),
+    ...findByWords(index, names.match, scope, linkCandidatesMax),
+    ...(rest === '' ? [] : findByWords(index, `(${names.match}) AND (${rest})`, scope, linkCandidatesMax)),
   ]);
   return candidates.flatMap((candidate) => {
     const best = names.findBest(candidate.excerpt, candidate.stems);
     if (best === undefined) return [];
-    const score = S.link * best.strength + (1 - S.link) * scoreMatch(index, candidate, terms, vector);
+    const score = (best.strength + scoreMatch(index, candidate, terms, vector)) / 2;
     return [{ candidate, score, link: best.name }];
   });
 }
@@ -147,6 +159,6 @@ function spreadOverPages(scored: readonly Scored[]): readonly Scored[] {
       const page = `${document} ${excerpt.page}`;
       const isFurther = excerpt.page !== undefined && seen.has(page);
       seen.add(page);
-      return isFurther ? { ...one, score: one.score * S.page } : one;
+      return isFurther ? { ...one, score: one.score * samePageFactor } : one;
     });
 }

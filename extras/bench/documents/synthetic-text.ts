@@ -20,9 +20,14 @@ export function writeSyntheticFolder(
   };
   const word = () =>
     vocabulary[(Math.floor(vocabulary.length ** random()) * 7_919 + seed * 997) % vocabulary.length];
+  // Each name occurs in about four paragraphs, so that a second search has links to follow.
+  const capitalise = (at: number) =>
+    vocabulary[at % vocabulary.length]!.replace(/^./, (first) => first.toUpperCase());
+  const nameOf = (at: number) => `${capitalise(at * 31 + seed)} ${capitalise(Math.floor(at / 97) + seed)}`;
+  const names = () => [0, 1, 2].map(() => nameOf(Math.floor(random() * count * 0.75))).join(', ');
   const paragraphs = Array.from({ length: count }, (_, at) => ({
     file: `${Math.floor(at / fileParagraphs)}.md`,
-    text: `${Array.from({ length: paragraphWords }, word).join(' ')}.`,
+    text: `${Array.from({ length: paragraphWords }, word).join(' ')} by ${names()}.`,
   }));
   mkdirSync(folder, { recursive: true });
   for (const [file, own] of Map.groupBy(paragraphs, (one) => one.file))
