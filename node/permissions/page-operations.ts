@@ -34,7 +34,7 @@ export const pageRoutes = {
   'POST /page/memory': ask,
   'POST /page/search': ask,
   'POST /page/files': ask,
-  'POST /page/links': ask,
+  'POST /page/document-links': ask,
   'POST /page/acts': ask,
   'GET /page/files': operate,
   'POST /page/files/:name': operate,

@@ -59,7 +59,7 @@ export function openPageIntegration(
       lookIntoMemory(observability, viewer, await read(request, memoryLookSchema)),
     'POST /page/search': async (viewer, request) => searchAs(viewer, await read(request, searchSchema)),
     'POST /page/files': async (viewer, request) => filesAs(viewer, await read(request, filesSchema)),
-    'POST /page/links': async (viewer, request) => linksAs(viewer, await read(request, linksSchema)),
+    'POST /page/document-links': async (viewer, request) => linksAs(viewer, await read(request, linksSchema)),
     'POST /page/acts': async (viewer, request) =>
       perform(observability, viewer, await read(request, actSchema)),
     'GET /page/files': folder.list,

@@ -90,18 +90,26 @@ describe.skipIf(!hasOffice)('an article saved in five formats', () => {
     expect(warnings).toEqual([expect.stringMatching(/^locked\/article.pdf is encrypted/)]);
   });
 
-  test.skipIf(!hasChromium)('the web UI shows passages as text', async () => {
-    const browser = await launchBrowser();
-    onTestFinished(() => browser.close());
-    const page = await browser.newPage();
-    const faults = watchFaults(page, mesh.nodes[0]!.httpUrl);
-    await page.goto(await linkOf(mesh.nodes[0]!));
-    await page.getByRole('link', { name: 'Search' }).click();
-    await page.getByRole('searchbox').fill(pages[1]!.question);
-    await page.keyboard.press('Enter');
-    expect(
-      await page.getByRole('listitem').filter({ hasText: 'article.pdf, page 2' }).textContent(),
-    ).toContain(pages[1]!.fact);
-    expect([...(await inspectView(page, 'search')), ...faults]).toEqual([]);
-  });
+  test.skipIf(!hasChromium)(
+    'the web UI shows passages as text, and the files that mention a name',
+    async () => {
+      const browser = await launchBrowser();
+      onTestFinished(() => browser.close());
+      const page = await browser.newPage();
+      const faults = watchFaults(page, mesh.nodes[0]!.httpUrl);
+      await page.goto(await linkOf(mesh.nodes[0]!));
+      await page.getByRole('link', { name: 'Search' }).click();
+      await page.getByRole('searchbox').fill(pages[1]!.question);
+      await page.keyboard.press('Enter');
+      expect(
+        await page.getByRole('listitem').filter({ hasText: 'article.pdf, page 2' }).textContent(),
+      ).toContain(pages[1]!.fact);
+      await page.getByLabel('A name').fill('núñez');
+      await page.getByRole('button', { name: 'Show links' }).click();
+      expect(await page.getByRole('row').filter({ hasText: 'Señor Núñez' }).first().textContent()).toContain(
+        'article.pdf',
+      );
+      expect([...(await inspectView(page, 'search')), ...faults]).toEqual([]);
+    },
+  );
 });

@@ -13,7 +13,7 @@ const drawn = { namesMax: 6, filesMax: 3 };
 export function LinksView() {
   const [{ result, error }, setState] = useState<{ result?: LinksResult; error?: string }>({});
   function show(text: string): void {
-    postToNode<LinksResult>('page/links', { text, limit: 10 }).then(
+    postToNode<LinksResult>('page/document-links', { text, limit: 10 }).then(
       (found) => setState({ result: found }),
       ({ message }: Error) => setState({ error: message }),
     );

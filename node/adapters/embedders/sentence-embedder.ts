@@ -37,7 +37,7 @@ const pathBytesMax = 100;
  * Processes for a backlog, each with one thread at low priority. Unlike the threads of one process, they never spin
  * while they wait for each other, so they take only idle cores.
  */
-const background = { processesMax: 8, idleMs: 10_000, bytes: { auto: 3e8, multilingual: 1.2e9 } };
+const background = { processesMax: 8, idleMs: 30_000, bytes: { auto: 3e8, multilingual: 1.2e9 } };
 
 export const defaultModelHome = () => homeFolder();
 
