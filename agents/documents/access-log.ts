@@ -1,22 +1,9 @@
 /** An owner's access log: one file of JSON lines for each day, in the agent's folder. */
 import { appendFileSync, existsSync, globSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import type { DocumentAccess } from '../../client/documents/index.ts';
-import type { AudienceRule } from '../../protocol/privacy/index.ts';
+import type { DocumentAccess, SharedFolderAccess } from '../../client/documents/index.ts';
 import { folderOfAgents } from '../host/agent-home.ts';
 import { readAudienceFile } from './audience-file.ts';
-
-export interface SharedFolderAccess {
-  /** The owner's name. */
-  readonly name: string;
-  readonly rule: AudienceRule;
-  /** The newest last. */
-  readonly entries: readonly DocumentAccess[];
-  /** Earlier entries match too. */
-  readonly hasMore: boolean;
-  /** Lines that could not be read, such as one that a crash cut off. */
-  readonly damagedCount: number;
-}
 
 export interface AccessFilter {
   readonly limit: number;

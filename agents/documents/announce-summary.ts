@@ -45,19 +45,8 @@ export async function describeDocuments(
       .filter(({ vector }) => vector ?? words)
       .map(({ text, vector }) => ({ text, vector: words?.embed(text.slice(0, wordVectorChars)) ?? vector! })),
   );
-  const tags = [
-    ...documentsCapability.tags,
-    ...(topics.length === 0 ? [noSummaryTag] : []),
-    ...(audience === undefined ? [] : [`${epochTag}${epoch}`, ...toAudienceTags(audience)]),
-  ];
   return [
-    {
-      ...documentsCapability,
-      tags,
-      guarantees: [privacyGuarantee],
-      // The answer cache drops an agent's answers when its version changes.
-      version: { name: index.version(), trafficShare: 1 },
-    },
+    describeOwner({ audience, epoch }, index.version(), topics.length > 0),
     ...topics.map((topic, at) => ({
       capability: `${documentsCapability.capability}-${at}`,
       text: (kind === 'words' && topic.words) || 'documents',
@@ -65,6 +54,18 @@ export async function describeDocuments(
       ...(space !== undefined && { embedding: { space, vector: writeVector(topic.vector) } }),
     })),
   ];
+}
+
+/** The record by which an owner is found. A private folder's record is public too, and tells nodes its epoch. */
+export function describeOwner({ audience, epoch = 0 }: Pick<SummaryInit, 'audience' | 'epoch'>, version: string, hasTopics: boolean): CapabilityAnnouncement {
+  const privacy = audience === undefined ? [] : [`${epochTag}${epoch}`, ...toAudienceTags(audience)];
+  return {
+    ...documentsCapability,
+    tags: [...documentsCapability.tags, ...(hasTopics ? [] : [noSummaryTag]), ...privacy],
+    guarantees: [privacyGuarantee],
+    // The answer cache drops an agent's answers when its version changes.
+    version: { name: version, trafficShare: 1 },
+  };
 }
 
 /** Announces the records that changed, and withdraws the topics that are gone, also those of an earlier run. */

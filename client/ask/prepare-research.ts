@@ -34,9 +34,13 @@ export async function prepareResearch(
 ): Promise<TeamBrief['research']> {
   if (searches.every(({ result }) => result.owners === 0)) return undefined;
   const { only } = searches[0]!;
-  const mayShow = ({ agent: owner, isRestricted }: Passage) =>
+  const isInJob = (owner: { readonly agent: string }) => privateOwners.some((one) => one.agent === owner.agent);
+  const others = searches.flatMap(({ result }) => result.privateOwners ?? []).filter((owner) => !isInJob(owner));
+  // The chain that led to a passage names its files, and quotes them.
+  const mayShow = ({ agent: owner, isRestricted, via = [] }: Passage) =>
+    !via.some((step) => others.some(({ name }) => name === step.name)) &&
     (only?.includes(owner) ?? true) &&
-    (isRestricted !== true || privateOwners.some((one) => one.agent === owner));
+    (isRestricted !== true || isInJob({ agent: owner }));
   const owners = new Map(
     searches.flatMap(({ result }) =>
       result.passages.filter(mayShow).map((one) => [one.agent, one.name] as const),

@@ -3,6 +3,18 @@ import { countOf } from '../../protocol/count-of.ts';
 import type { AudienceRule } from '../../protocol/privacy/index.ts';
 import type { DocumentAccess } from './passage.ts';
 
+export interface SharedFolderAccess {
+  /** The owner's name. */
+  readonly name: string;
+  readonly rule: AudienceRule;
+  /** The newest last. */
+  readonly entries: readonly DocumentAccess[];
+  /** Earlier entries match too. */
+  readonly hasMore: boolean;
+  /** Lines that could not be read, such as one that a crash cut off. */
+  readonly damagedCount: number;
+}
+
 export function describeRule({ audience, readers = [], allowsHosted }: AudienceRule): string {
   if (audience === undefined) return 'is open to the whole mesh';
   const runners = ['you', 'the person who asks', ...readers].join(', ');

@@ -14,7 +14,7 @@ export {
 } from './attachment-reader.ts';
 export { type CitationFault, checkCitations, listCitations, replaceCitations } from './check-citations.ts';
 export { documentFit } from './compare-choices.ts';
-export { describeAccess, describeRule } from './describe-access.ts';
+export { describeAccess, describeRule, type SharedFolderAccess } from './describe-access.ts';
 export {
   describeGaps,
   describeLimits,

@@ -36,6 +36,7 @@ export const pageRoutes = {
   'POST /page/files': ask,
   'POST /page/document-links': ask,
   'POST /page/acts': ask,
+  'GET /page/access': operate,
   'GET /page/files': operate,
   'POST /page/files/:name': operate,
 } as const;

@@ -1,4 +1,5 @@
 /** The web UI's API routes. Each returns only what the permission table lets the viewer see through other APIs. */
+import { listSharedFolders, readAccess } from '../../agents/documents/access-log.ts';
 import { hash } from 'node:crypto';
 import { promisify } from 'node:util';
 import express, { type Request } from 'express';
@@ -62,6 +63,7 @@ export function openPageIntegration(
     'POST /page/document-links': async (viewer, request) => linksAs(viewer, await read(request, linksSchema)),
     'POST /page/acts': async (viewer, request) =>
       perform(observability, viewer, await read(request, actSchema)),
+    'GET /page/access': () => listSharedFolders().map((name) => readAccess(name, { limit: 100 })),
     'GET /page/files': folder.list,
     'POST /page/files/:name': async (_viewer, request) =>
       folder.change(String(request.params.name), await read(request, fileOrderSchema)),

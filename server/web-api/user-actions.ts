@@ -1,6 +1,7 @@
 /**
  * The actions of a web UI user. They are sent by the user's own agent, so the node enforces their token's permissions.
  */
+import { moderateSpace } from '../../client/space/index.ts';
 import * as z from 'zod';
 import { castVote } from '../../agents/adapters/ballots.ts';
 import { mediaTypeOfName } from '../../agents/files/attachments.ts';
@@ -44,7 +45,7 @@ export const actSchema = z.discriminatedUnion('act', [
   answerAct,
   z.object({ act: z.enum(['approve', 'deny']), run: f.line, question: f.line, text: text.optional() }),
   z.object({ act: z.literal('pass'), item: f.messageId }),
-  z.object({ act: z.enum(['stop', 'join']), job: f.messageId }),
+  z.object({ act: z.enum(['stop', 'join', 'delete']), job: f.messageId }),
   z.object({ act: z.enum(['concern', 'change', 'revise']), ...inJob, text, concern: f.messageId.optional() }),
   z.object({ act: z.literal('accept'), ...inJob }),
   z.object({
@@ -83,6 +84,13 @@ export async function perform(
       const running = person.asks.get(wanted.job);
       if (running === undefined) throw new AmpError('AMP-2503', 'This job has ended, or is not yours.');
       return running.abort();
+    }
+    case 'delete': {
+      const { space, end } = findVisibleJob(observability, viewer, wanted.job);
+      if (space === undefined || end === undefined) throw new AmpError('AMP-2503', 'Only a job that has ended with a team can be deleted.');
+      const { unheard } = await moderateSpace(agent, space).erase();
+      if (unheard.length === 0) return undefined;
+      throw new AmpError('AMP-2503', `Deleted here. ${unheard.length} other nodes are offline or run an older release.`);
     }
     case 'join': {
       const { asker: to, id: thread } = findVisibleJob(observability, viewer, wanted.job);

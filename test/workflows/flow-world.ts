@@ -39,6 +39,9 @@ export async function inFlowWorld<Value>(
     nodeCount = 1,
     msMax = 1_800_000,
     peers = {} as Readonly<Record<number, Partial<MeshPeerInit>>>,
+    features = undefined as readonly string[] | undefined,
+    makePeer = createMeshPeer,
+    carriesFlows = true,
   } = {},
 ): Promise<Value> {
   const skewsMs = Array.from({ length: nodeCount }, () => 0);
@@ -46,7 +49,7 @@ export async function inFlowWorld<Value>(
     ...{ seed, peerCount: nodeCount, eventsMax: 100, skewsMs },
     link: { latency: { kind: 'uniform', minMs: 1, maxMs: 20 } },
     createPeer(components, init) {
-      const peer = createMeshPeer(components, { ...init, ...peers[Number(init.nodeName.slice(1))] });
+      const peer = makePeer(components, { ...init, ...peers[Number(init.nodeName.slice(1))] });
       // Virtual sockets have no tokens: the name stands for the operator's key.
       const connect = peer.agents.connect.bind(peer.agents);
       peer.agents.connect = (agent, link, join) =>
@@ -69,7 +72,7 @@ export async function inFlowWorld<Value>(
       }),
   } as EventLoop;
   const random = world.random.split('client');
-  const network = createVirtualNetwork({ world, loop, witness: {}, module: {} as FreshModule });
+  const network = createVirtualNetwork({ world, loop, features, witness: {}, module: {} as FreshModule });
   const { queueMicrotask, setImmediate, clearImmediate, ...timers } = createTimers(loop);
   const globals = {
     ...timers,
@@ -87,7 +90,7 @@ export async function inFlowWorld<Value>(
   const modules = vi.spyOn(process, 'getBuiltinModule').mockReturnValue(undefined);
   try {
     let isOver = false;
-    const playing = settle(world, network.crashed, skewsMs).then(play);
+    const playing = settle(world, network.crashed, skewsMs, carriesFlows).then(play);
     void Promise.allSettled([playing]).then(() => (isOver = true));
     for (const untilMs = world.nowMs + msMax; ; ) {
       // The next tick comes when all promises have run.
@@ -104,7 +107,7 @@ export async function inFlowWorld<Value>(
   }
 }
 
-async function settle(world: PeerWorld, closeSockets: (place: number) => void, skewsMs: number[]) {
+async function settle(world: PeerWorld, closeSockets: (place: number) => void, skewsMs: number[], carriesFlows: boolean) {
   const places = world.places.map(({ index }) => index);
   /** The agents that live in each node's process, and die with it. */
   const inside = new Map<number, Set<Agent>>();
@@ -121,7 +124,7 @@ async function settle(world: PeerWorld, closeSockets: (place: number) => void, s
       agent.on('over', () => own.delete(agent));
       return agent;
     }
-    carryFlows(await connect(await createAgentKey(), 'keeper'), { connect });
+    if (carriesFlows) carryFlows(await connect(await createAgentKey(), 'keeper'), { connect });
   }
 
   async function join(name: string, can?: string): Promise<Agent> {

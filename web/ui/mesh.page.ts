@@ -1,4 +1,5 @@
 /** The web UI's entry point: sign-in, the layout around all views, and routing. */
+import { AccessView } from './access-view.ts';
 import { h, render } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { ShownNow } from '../api-types.ts';
@@ -38,6 +39,7 @@ const sections = {
   search: 'Search',
   memory: 'Memory',
   agents: 'Agents',
+  access: 'Access',
 };
 let linkError: string | undefined;
 
@@ -56,6 +58,7 @@ function Shell({ place }: { readonly place: string }) {
   const { me, waitingCount } = now;
   const links = Object.entries(sections)
     .filter(([name]) => me.may.includes('ask') || name === 'now' || name === 'inbox')
+    .filter(([name]) => name !== 'access' || me.may.includes('operate'))
     .map(([name, words]) =>
       tag('a')(
         { href: `#/${name}`, 'aria-current': name === section ? 'page' : undefined },
@@ -97,6 +100,7 @@ function chooseView(now: ShownNow, section: string, id: string | undefined, quer
   if (section === 'flows' && id) return h(FlowRunView, { id });
   if (section === 'boards' && id) return h(BoardView, { name: id, task: query.get('task') });
   if (section === 'search') return h(SearchView, { me: now.me.did });
+  if (section === 'access') return h(AccessView, {});
   if (section === 'inbox') return h(InboxView, { now });
   if (section === 'jobs') return id ? h(JobPage, { now, id }) : h(JobsView, { now });
   if (section === 'agents')

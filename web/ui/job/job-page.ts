@@ -91,7 +91,7 @@ function StoryView({ now, told }: { readonly now: ShownNow; readonly told: JobSt
   }, [moment]);
   const offsets = steps.map(({ at }) => at - head.at);
   const question = moment.view.goal || head.query;
-  const jobButton = (act: 'stop' | 'join', words: string) =>
+  const jobButton = (act: 'stop' | 'join' | 'delete', words: string) =>
     h(ActForm, { isQuiet: true, buttons: { [act]: words }, onSend: () => doAct({ act, job: head.id }) });
   const isAwaited = (did: string) => moment.holdUps.some(({ agent }) => agent === did);
   const awaited = now.approvals.filter(({ space, work = space, from }) =>
@@ -128,6 +128,7 @@ function StoryView({ now, told }: { readonly now: ShownNow; readonly told: JobSt
         head.end !== undefined &&
           head.end.how !== 'moved' &&
           button('Ask again', () => draftAgain(question, files)),
+        head.end !== undefined && head.space !== undefined && head.asker === now.me.did && jobButton('delete', 'Delete on all nodes'),
         isOpen && story.mayStop && jobButton('stop', 'Stop the job'),
         isOpen &&
           !story.isMember &&
