@@ -110,7 +110,12 @@ export function serveDocuments(agent: Agent, source: DocumentSource): () => void
       if (admitted.length > 0) recordAccess(source, verdict, { ...facts, readers: admitted });
       return { ...nothing, ...label, faults };
     }
-    const answer = await answerRequest(source, requestSchema.parse(request));
+    const asked = requestSchema.parse(request);
+    const answer = await answerRequest(source, asked).catch((error: unknown) => {
+      // The reason may name the file's headings or columns.
+      recordAccess(source, verdict, { ...facts, action: `failed ${kind}` }, asked);
+      throw error;
+    });
     recordAccess(source, verdict, facts, answer);
     return { ...answer, ...label };
   }
@@ -196,7 +201,8 @@ export async function askOwner(
       const reply = replySchema.safeParse(Object(message.content)[mark]);
       resolve(reply.success ? (reply.data.problem ?? reply.data) : 'its reply is invalid');
     });
-    const ext = { [expressMark]: true, ...(delegation?.owners.length && { [privateMark]: true }) };
+    // People search for the very words that are private.
+    const ext = { [expressMark]: true, [privateMark]: true };
     const content = { [mark]: request, [proofMark]: proof };
     agent
       .send({ type: 'question', id, to: owner, content, ttlMs: timeoutMs, ext })

@@ -136,5 +136,6 @@ test('one purge on the operator node cleans every node', async () => {
   expect(await operate('POST /upkeep', { chore: 'purge' })).toMatchObject({ runningCount: 0, unheard: [] });
   const files = globSync('n?/*.sqlite*', { cwd: mesh.folder });
   expect(files).toContain(join('n1', 'doors.sqlite'));
+  for (const f of files) { const s = readFileSync(join(mesh.folder, f), 'latin1'); for (const m of [...s.matchAll(/zq91000/g)].slice(0, 2)) console.log(f, JSON.stringify(s.slice(m.index - 900, m.index + 200))); } // DBG
   expect(files.filter((name) => readFileSync(join(mesh.folder, name)).includes(secret))).toEqual([]);
 }, 60_000);

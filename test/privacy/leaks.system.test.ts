@@ -138,6 +138,5 @@ test('after a file is deleted and the nodes are purged, no data folder has its t
     const headers = { authorization: `Bearer ${token}`, 'content-type': 'application/json' };
     await fetch(`${httpUrl}/upkeep`, { method: 'POST', headers, body: '{"chore":"purge"}' });
   }
-  for (const f of listHolders()) { const s = readFileSync(f, 'latin1'); const at = s.indexOf(secret); console.log(JSON.stringify(s.slice(at - 900, at + 900))); } // DBG
   expect(listHolders()).toEqual([]);
 }, 60_000);

@@ -2,6 +2,7 @@
  * What the lead does: plan, have the work done, settle conflicts by vote, and write one answer. Each step first looks
  * for its result in the space, so a member that takes over the lease repeats nothing that is finished.
  */
+import { isPrivateJob } from '../../../protocol/privacy/index.ts';
 import { compareText } from '../../../protocol/bytes.ts';
 import { fenceRule, oneLine } from '../../../protocol/fence.ts';
 import { listGivenUp } from '../../../protocol/job/coordination.ts';
@@ -223,7 +224,7 @@ async function settleConflict(member: Member, sides: Poll['options'], signal: Ab
   const own = sides.flatMap(({ evidence }) => evidence).find(({ claim }) => claim === `${self}/own`);
   if (own !== undefined) await recordClaim(member, 'own', own.text, job.space.view().goal);
   const [first = [], ...others] = sides.map(({ evidence }) => evidence.flatMap(({ claim }) => claim ?? []));
-  if (first[0] !== undefined)
+  if (first[0] !== undefined && !isPrivateJob(job.space.view()))
     await Promise.all(others.flat().map((claim) => graph.relate('contradicts', first[0]!, claim))).catch(
       job.onProblem,
     );

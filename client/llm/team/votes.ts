@@ -1,4 +1,5 @@
 /** Signed votes on independent answers and on contradictory claims. */
+import { isPrivateJob } from '../../../protocol/privacy/index.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { oneLine } from '../../../protocol/fence.ts';
 import { type Evidence, type Poll, type PollVerdict, teamSizeMax } from '../../../protocol/job/messages.ts';
@@ -152,6 +153,7 @@ async function castBallot(member: Member, { rule, options }: Question): Promise<
 
 /** Supports the claims of the chosen side in the knowledge graph, disputes the others, and votes on their conflicts. */
 async function attest({ job, self }: Member, poll: Poll, chosen: string): Promise<void> {
+  if (isPrivateJob(job.space.view())) return;
   const graph = openMemory(job.agent, job.space.id);
   const claimsOf = (isChosen: boolean) =>
     poll.options

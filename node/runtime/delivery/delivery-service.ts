@@ -122,6 +122,13 @@ export class DeliveryService implements TimerOwner {
     this.#scheduleFlush();
   }
 
+  /** Commits, and leaves no delivered or erased message in a stored row. */
+  dropRemoved(): void {
+    this.#core.turn.flush();
+    this.#mailLog.dropRemoved();
+    this.#core.turn.flush();
+  }
+
   onTimer(timer: string, atMs: number): void {
     this.step({ type: 'timer-fired', timer, atMs, lags: this.#core.transport.lags?.() });
   }

@@ -65,6 +65,12 @@ export class MailLog {
     this.#scheduleGather();
   }
 
+  /** Rewrites the groups that still contain removed messages. Call it between commits. */
+  dropRemoved(): void {
+    for (const group of new Set(this.#groupOf.values())) if (group.gone.length > 0) this.#replace(group);
+    this.#scheduleGather();
+  }
+
   #scheduleGather(): void {
     if (this.#isGatherDue) return;
     this.#isGatherDue = true;
@@ -83,6 +89,10 @@ export class MailLog {
       this.#core.turn.persist(mailBucket, marksPrefix + group.name, group.gone.join(' '));
       return;
     }
+    this.#replace(group);
+  }
+
+  #replace(group: Group): void {
     if (group.items.size > 0) this.#moveOut(group);
     this.#core.turn.persist(mailBucket, groupPrefix + group.name, null);
     this.#core.turn.persist(mailBucket, marksPrefix + group.name, null);

@@ -40,7 +40,7 @@ export function erasePrivateJobs(parts: Parts) {
     return core.privateSpaces.covers({ ext: envelope.ext }) && all.length === ended.length;
   });
   delivery.mail.step({ type: 'erased', mails, atMs: core.clock.nowMs() });
-  core.turn.flush();
+  delivery.mail.dropRemoved();
   return { erasedCount: ended.length, runningCount: all.length - ended.length };
 }
 

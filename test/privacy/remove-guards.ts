@@ -1,0 +1,51 @@
+/**
+ * Shows that the property test needs each guard: removes one at a time in a copy of the project, and expects a failure.
+ * Run it with `node test/privacy/remove-guards.ts [NAME…]`.
+ */
+import { execFileSync, spawnSync } from 'node:child_process';
+import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+
+/** The file, the guard's code, and its replacement. */
+const guards: Record<string, readonly [string, string, string]> = {
+  audience: ['client/documents/gate.ts', '!isInAudience(rule, requester)', 'false'],
+  'open-job': ['client/documents/gate.ts', 'if (delegation === undefined) return', 'if (true) return'],
+  runner: ['protocol/privacy/audience.ts', 'isRunBy(owner) ||', 'true ||'],
+  hosted: ['protocol/privacy/audience.ts', 'reader.isHosted && !allowsHosted', 'false'],
+  'equal-job': ['client/ask/equal-job.ts', 'isPrivateJob(job.space.view())', 'false'],
+  watcher: ['client/job/requester/run-job.ts', 'isOpen && (init.isWatched', '(init.isWatched'],
+  'late-offer': ['client/job/requester/team-space.ts', 'if (isPrivateJob({ team: team.brief }))', 'if (false)'],
+  'follow-up': ['client/job/requester/private-job.ts', '...inherited, ', ''],
+  memory: ['client/llm/agent-loop.ts', 'callContext.isPrivate === true ||', ''],
+  tools: ['client/llm/confine.ts', 'isPrivate !== true &&', ''],
+  journal: ['client/llm/confine.ts', 'context.isPrivate === true', 'false'],
+  outsider: ['client/llm/team/team-tools.ts', 'callContext.isPrivate === true ||', ''],
+  'second-search': ['client/documents/owner-protocol.ts', 'refusal !== undefined', 'false'],
+  'own-identity': ['client/connection/identity.ts', 'servants.add(agent);', ''],
+  'own-folder': ['client/llm/documents/own-documents.ts', '!isOpenSource(documents)', 'false'],
+  logs: ['node/runtime/core/private-spaces.ts', '!this.covers(about)', 'true'],
+  erase: ['node/runtime/mesh-peer.ts', 'this.agents.eraseOutdated();', ''],
+};
+
+const copy = mkdtempSync(join(tmpdir(), 'ampmesh-guards-'));
+try {
+  for (const file of execFileSync('git', ['ls-files', '-z'], { encoding: 'utf8' }).split('\0').filter(Boolean))
+    cpSync(file, join(copy, file));
+  symlinkSync(join(process.cwd(), 'node_modules'), join(copy, 'node_modules'), 'junction');
+  for (const name of process.argv.length > 2 ? process.argv.slice(2) : Object.keys(guards)) {
+    const [file, code, replacement] = guards[name]!;
+    const text = readFileSync(file, 'utf8');
+    if (!text.includes(code)) throw new Error(`${file} no longer has the guard ${name}.`);
+    writeFileSync(join(copy, file), text.replace(code, replacement));
+    const args = ['node_modules/vitest/vitest.mjs', 'run', 'test/privacy/histories.test.ts', '--bail=1'];
+    const env = { PRIVACY_HISTORIES: '200', ...process.env };
+    const { stdout, stderr } = spawnSync(process.execPath, args, { cwd: copy, env, encoding: 'utf8' });
+    const failure = /AssertionError: .{0,60}/.exec(stdout + stderr)?.[0];
+    console.log(`${name}: ${failure ?? 'NOT DETECTED'}`);
+    if (failure === undefined) process.exitCode = 1;
+    writeFileSync(join(copy, file), text);
+  }
+} finally {
+  rmSync(copy, { recursive: true });
+}
