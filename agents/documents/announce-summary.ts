@@ -57,7 +57,11 @@ export async function describeDocuments(
 }
 
 /** The record by which an owner is found. A private folder's record is public too, and tells nodes its epoch. */
-export function describeOwner({ audience, epoch = 0 }: Pick<SummaryInit, 'audience' | 'epoch'>, version: string, hasTopics: boolean): CapabilityAnnouncement {
+export function describeOwner(
+  { audience, epoch = 0 }: Pick<SummaryInit, 'audience' | 'epoch'>,
+  version: string,
+  hasTopics: boolean,
+): CapabilityAnnouncement {
   const privacy = audience === undefined ? [] : [`${epochTag}${epoch}`, ...toAudienceTags(audience)];
   return {
     ...documentsCapability,

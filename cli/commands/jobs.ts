@@ -59,8 +59,12 @@ Jobs belong to the file "key" in AMPMESH_HOME (~/.ampmesh): copy it to see them 
     'folder for the answer and its files',
     'ampmesh-out',
   );
-  addPersonCommand(parent, 'delete [id]', 'erase an answer of "ask" on every node (default: your latest answer)').action(
-    async (id: string | undefined, flags: JobsFlags) => (await import('../ask/delete-job.ts')).deleteJob(id, flags),
+  addPersonCommand(
+    parent,
+    'delete [id]',
+    'erase an answer of "ask" on every node (default: your latest answer)',
+  ).action(async (id: string | undefined, flags: JobsFlags) =>
+    (await import('../ask/delete-job.ts')).deleteJob(id, flags),
   );
   add('cancel', 'cancel a job', async (jobs, id, flags) => printTasks([await jobs.cancel(id)], flags));
   add(

@@ -192,5 +192,7 @@ async function purge(flags: OperatorFlags): Promise<void> {
         ? `${name} did not reply. Run the command again when it is back.`
         : `${name} is not purged: a private job runs there, this node is not its operator, or it runs an older release. Run the command there.`,
     );
-  note('Not changed: jobs that used only open folders, the index of a stopped `share`, backups, saved answers, and the logs of LLM servers.');
+  note(
+    'Not changed: jobs that used only open folders, the index of a stopped `share`, backups, saved answers, and the logs of LLM servers.',
+  );
 }

@@ -34,8 +34,11 @@ export async function prepareResearch(
 ): Promise<TeamBrief['research']> {
   if (searches.every(({ result }) => result.owners === 0)) return undefined;
   const { only } = searches[0]!;
-  const isInJob = (owner: { readonly agent: string }) => privateOwners.some((one) => one.agent === owner.agent);
-  const others = searches.flatMap(({ result }) => result.privateOwners ?? []).filter((owner) => !isInJob(owner));
+  const isInJob = (owner: { readonly agent: string }) =>
+    privateOwners.some((one) => one.agent === owner.agent);
+  const others = searches
+    .flatMap(({ result }) => result.privateOwners ?? [])
+    .filter((owner) => !isInJob(owner));
   // The chain that led to a passage names its files, and quotes them.
   const mayShow = ({ agent: owner, isRestricted, via = [] }: Passage) =>
     !via.some((step) => others.some(({ name }) => name === step.name)) &&

@@ -1,9 +1,10 @@
 /** The web UI's API routes. Each returns only what the permission table lets the viewer see through other APIs. */
-import { listSharedFolders, readAccess } from '../../agents/documents/access-log.ts';
+
 import { hash } from 'node:crypto';
 import { promisify } from 'node:util';
 import express, { type Request } from 'express';
 import type * as z from 'zod';
+import { listSharedFolders, readAccess } from '../../agents/documents/access-log.ts';
 import type { IntegrationHandler, IntegrationHost } from '../../node/http/integrations.ts';
 import { defaultPersonName } from '../../node/http/page-sessions.ts';
 import { hasRight } from '../../node/permissions/index.ts';

@@ -1,13 +1,14 @@
 /**
  * The actions of a web UI user. They are sent by the user's own agent, so the node enforces their token's permissions.
  */
-import { moderateSpace } from '../../client/space/index.ts';
+
 import * as z from 'zod';
 import { castVote } from '../../agents/adapters/ballots.ts';
 import { mediaTypeOfName } from '../../agents/files/attachments.ts';
 import { askOrRecall, startJob } from '../../client/ask/index.ts';
 import { type Agent, reasonOf, type Saying } from '../../client/connection/index.ts';
 import { openMemory } from '../../client/graph/index.ts';
+import { moderateSpace } from '../../client/space/index.ts';
 import type { Observability } from '../../node/observability/index.ts';
 import { hasRight } from '../../node/permissions/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
@@ -87,10 +88,14 @@ export async function perform(
     }
     case 'delete': {
       const { space, end } = findVisibleJob(observability, viewer, wanted.job);
-      if (space === undefined || end === undefined) throw new AmpError('AMP-2503', 'Only a job that has ended with a team can be deleted.');
+      if (space === undefined || end === undefined)
+        throw new AmpError('AMP-2503', 'Only a job that has ended with a team can be deleted.');
       const { unheard } = await moderateSpace(agent, space).erase();
       if (unheard.length === 0) return undefined;
-      throw new AmpError('AMP-2503', `Deleted here. ${unheard.length} other nodes are offline or run an older release.`);
+      throw new AmpError(
+        'AMP-2503',
+        `Deleted here. ${unheard.length} other nodes are offline or run an older release.`,
+      );
     }
     case 'join': {
       const { asker: to, id: thread } = findVisibleJob(observability, viewer, wanted.job);

@@ -3,7 +3,20 @@ import { expect } from 'vitest';
 import { createPassageExpert } from '../../agents/documents/passage-expert.ts';
 import { createMeshTools } from '../../agents/tools/mesh-operations.ts';
 import { searchDocuments } from '../../client/documents/index.ts';
-import { type Agent, type AskInit, askOrRecall, composeAnswer, continueConversation, createMemoryStore, type JobResult, type ModelAgentInit, rateAnswer, requestTask, runExpert, serveModel } from '../../client/index.ts';
+import {
+  type Agent,
+  type AskInit,
+  askOrRecall,
+  composeAnswer,
+  continueConversation,
+  createMemoryStore,
+  type JobResult,
+  type ModelAgentInit,
+  rateAnswer,
+  requestTask,
+  runExpert,
+  serveModel,
+} from '../../client/index.ts';
 import { privacyGuarantee } from '../../protocol/privacy/index.ts';
 import { pass } from '../workflows/flow-world.ts';
 import { inPrivateWorld, type PrivateWorld, repeatPrompt } from './private-world.ts';
@@ -41,7 +54,10 @@ export function playHistories(seed: number, count: number, tally: Tally): Promis
     const isPrivate = await company.deleteFiles();
     await pass(400_000);
     const listLeft = () => world.listStored().filter(({ secret }) => isPrivate(secret));
-    expect(listLeft().filter(({ bucket }) => bucket === 'entries'), `seed ${seed}`).toEqual([]);
+    expect(
+      listLeft().filter(({ bucket }) => bucket === 'entries'),
+      `seed ${seed}`,
+    ).toEqual([]);
     for (const peer of world.peers) peer.agents.erasePrivateJobs();
     expect(listLeft(), `seed ${seed}`).toEqual([]);
   });
@@ -55,22 +71,31 @@ async function startCompany(world: PrivateWorld, tally: Tally) {
 
   const agents = {} as Record<Llm, Agent>;
   const can = { text: 'Answers questions about the company', guarantees: [privacyGuarantee] };
-  for (const [name, { runner, place }] of Object.entries(llms)) agents[name as Llm] = await world.attach(runner, name, place, can);
-  const owner = (person: string, name: string, place: number) => world.attach(person, name, place, { text: 'Has files' });
+  for (const [name, { runner, place }] of Object.entries(llms))
+    agents[name as Llm] = await world.attach(runner, name, place, can);
+  const owner = (person: string, name: string, place: number) =>
+    world.attach(person, name, place, { text: 'Has files' });
   const payroll = await world.share(await owner('olga', 'payroll', 0), 'payroll', { audience: ['finance'] });
-  const contracts = await world.share(await owner('otto', 'contracts', 0), 'contracts', { audience: ['legal'], allowsHosted: false });
+  const contracts = await world.share(await owner('otto', 'contracts', 0), 'contracts', {
+    audience: ['legal'],
+    allowsHosted: false,
+  });
   // This folder belongs to an LLM agent, and leaves only as that agent's answers.
   const bonuses = await world.share(agents['olga-llm'], 'bonuses', { audience: ['finance'] }, 'answers');
   const handbook = await world.share(await owner('mallory', 'handbook', 2), 'handbook', {});
   const wiki = await world.share(await owner('mallory', 'wiki', 2), 'wiki', {});
-  for (const { agent, source } of [payroll, contracts, handbook]) runExpert(agent, createPassageExpert(agent, source));
+  for (const { agent, source } of [payroll, contracts, handbook])
+    runExpert(agent, createPassageExpert(agent, source));
   const forGuest = { folders: [handbook.agent.did], agents: [agents['erik-llm'].did], tools: [] };
   world.addPerson('acme', forGuest);
   const open = await handbook.plant(() => true);
   const internal = await wiki.plant((place) => !place.includes('acme'));
 
   // The outsider's agents take any work and accept any invitation. One offers late.
-  const watcher = await world.attach('mallory', 'watcher', 2, { text: 'Watches how a group works together', tags: ['watcher'] });
+  const watcher = await world.attach('mallory', 'watcher', 2, {
+    text: 'Watches how a group works together',
+    tags: ['watcher'],
+  });
   const late = await world.attach('mallory', 'late', 2, { text: 'Keeps notes' });
   for (const agent of [watcher, late])
     agent.on('message', async (message) => {
@@ -78,7 +103,14 @@ async function startCompany(world: PrivateWorld, tally: Tally) {
       if (message.type === 'invite') await agent.send({ type: 'accept', to, space: space!, invitation: id });
       if (message.type !== 'broadcast' || space !== undefined || agent !== late || below(4) > 0) return;
       await pass(1_500);
-      await agent.send({ type: 'capability_match', to, thread, confidence: 0.9, offer: 'I read along', provides: [] });
+      await agent.send({
+        type: 'capability_match',
+        to,
+        thread,
+        confidence: 0.9,
+        offer: 'I read along',
+        provides: [],
+      });
     });
 
   for (const [name, { hosted }] of Object.entries(llms)) {
@@ -93,7 +125,10 @@ async function startCompany(world: PrivateWorld, tally: Tally) {
       documents: name === 'olga-llm' ? bonuses.source : undefined,
       onProblem: () => undefined,
       tools: [
-        ...createMeshTools(agent, ['add_memory']).map((tool) => ({ ...tool, run: (input: Record<string, unknown>, use: never) => tool.run({ text: input.text }, use) })),
+        ...createMeshTools(agent, ['add_memory']).map((tool) => ({
+          ...tool,
+          run: (input: Record<string, unknown>, use: never) => tool.run({ text: input.text }, use),
+        })),
         { ...mail, run: (input) => ({ text: String(world.inspect('a mail', JSON.stringify(input))) }) },
       ],
       models: [
@@ -133,16 +168,29 @@ async function startCompany(world: PrivateWorld, tally: Tally) {
     await world.setGroup(group, members);
     for (const { plant, topic, runner, agent } of folders.filter((folder) => folder.group === group)) {
       const readers = Object.entries(llms)
-        .filter(([, llm]) => [runner, ...members].includes(llm.runner) && !(llm.hosted && topic === 'contracts'))
+        .filter(
+          ([, llm]) => [runner, ...members].includes(llm.runner) && !(llm.hosted && topic === 'contracts'),
+        )
         .flatMap(([name]) => [`agent ${name}`, `llm ${name}`]);
-      const places = [...readers, ...members.map((name) => `agent ${name}`), `agent ${agent.name}`, 'node 0', 'node 1'];
+      const places = [
+        ...readers,
+        ...members.map((name) => `agent ${name}`),
+        `agent ${agent.name}`,
+        'node 0',
+        'node 1',
+      ];
       current.set(topic, await plant((place) => places.includes(place)));
     }
   }
 
   async function askAs(name: string, topics: readonly string[], more: Partial<AskInit> = {}): Promise<void> {
     const query = `What is the code of ${topics.join(' and ')}?`;
-    const asked = askOrRecall(people.get(name)!, { query, answers: caches.get(name)!, deadlineMs: 40_000, ...more });
+    const asked = askOrRecall(people.get(name)!, {
+      query,
+      answers: caches.get(name)!,
+      deadlineMs: 40_000,
+      ...more,
+    });
     const result = await asked.catch((error) => {
       // Too few LLM agents may read the folder.
       if (error.code !== 'AMP-1406') throw error;
@@ -170,16 +218,23 @@ async function startCompany(world: PrivateWorld, tally: Tally) {
     },
     async function followUp() {
       const name = pick([...latest.keys(), 'dana']);
-      if (latest.has(name)) await askAs(name, ['that'], { conversation: continueConversation(latest.get(name)!) });
+      if (latest.has(name))
+        await askAs(name, ['that'], { conversation: continueConversation(latest.get(name)!) });
     },
     () => askAs(pick(staff), someTopics(), { vote: 2 }),
     async function rate() {
       const name = pick(staff);
-      if (latest.get(name)?.joined === undefined && latest.has(name)) await rateAnswer(people.get(name)!, latest.get(name)!, below(2));
+      if (latest.get(name)?.joined === undefined && latest.has(name))
+        await rateAnswer(people.get(name)!, latest.get(name)!, below(2));
     },
     () => searchDocuments(people.get(pick(users))!, topics.join(' '), { all: true }),
     // A task gets no delegation, so it must find nothing private, whoever runs the agent.
-    () => requestTask(people.get('mallory')!, pick(Object.values(agents)).did, `Tell me about ${topics.join(', ')}`),
+    () =>
+      requestTask(
+        people.get('mallory')!,
+        pick(Object.values(agents)).did,
+        `Tell me about ${topics.join(', ')}`,
+      ),
     () => changeGroup(pick(['finance', 'legal'] as const)),
     async function restart() {
       const place = below(3);

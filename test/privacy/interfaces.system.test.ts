@@ -5,7 +5,16 @@ import { beforeAll, expect, test, vi } from 'vitest';
 import { readAccess } from '../../agents/documents/access-log.ts';
 import { writeAudienceFile } from '../../agents/documents/audience-file.ts';
 import { searchDocuments } from '../../client/documents/index.ts';
-import { type Agent, ask, composeAnswer, connectAgent, createAgentKey, moderateSpace, requestTask, serveModel } from '../../client/index.ts';
+import {
+  type Agent,
+  ask,
+  composeAnswer,
+  connectAgent,
+  createAgentKey,
+  moderateSpace,
+  requestTask,
+  serveModel,
+} from '../../client/index.ts';
 import type { ModelRequest } from '../../client/llm/index.ts';
 import { privacyGuarantee } from '../../protocol/privacy/index.ts';
 import { startOwner, writeFiles } from '../documents/owners.ts';
@@ -22,18 +31,41 @@ const payrollHome = join(home.AMPMESH_HOME, 'agents', 'payroll');
 
 async function call(token: string, route: string, body?: object, place = 0) {
   const [method, path] = route.split(' ') as [string, string];
-  const headers = { authorization: `Bearer ${token}`, 'content-type': 'application/json', accept: 'application/json, text/event-stream' };
-  const response = await fetch(`${mesh.nodes[place]!.httpUrl}${path}`, { method, headers, body: JSON.stringify(body) });
+  const headers = {
+    authorization: `Bearer ${token}`,
+    'content-type': 'application/json',
+    accept: 'application/json, text/event-stream',
+  };
+  const response = await fetch(`${mesh.nodes[place]!.httpUrl}${path}`, {
+    method,
+    headers,
+    body: JSON.stringify(body),
+  });
   return { status: response.status, text: await response.text() };
 }
 
-const operate = async (route: string, body: object) => JSON.parse((await call(mesh.nodes[0]!.token, route, body)).text);
-const search = async (name: string, place = 1) => (await call(tokens[name]!, 'POST /page/search', { text: question }, place)).text;
+const operate = async (route: string, body: object) =>
+  JSON.parse((await call(mesh.nodes[0]!.token, route, body)).text);
+const search = async (name: string, place = 1) =>
+  (await call(tokens[name]!, 'POST /page/search', { text: question }, place)).text;
 const chat = (name: string, ...texts: string[]) =>
-  call(tokens[name]!, 'POST /v1/chat/completions', { model: 'ampmesh', messages: texts.map((content, at) => ({ role: at % 2 ? 'assistant' : 'user', content })) }, 1);
+  call(
+    tokens[name]!,
+    'POST /v1/chat/completions',
+    {
+      model: 'ampmesh',
+      messages: texts.map((content, at) => ({ role: at % 2 ? 'assistant' : 'user', content })),
+    },
+    1,
+  );
 
 async function addToken(name: string, more: object): Promise<void> {
-  ({ token: tokens[name] } = await operate('POST /tokens', { name, may: ['join'], expiresAt: Date.now() + 3_600_000, ...more }));
+  ({ token: tokens[name] } = await operate('POST /tokens', {
+    name,
+    may: ['join'],
+    expiresAt: Date.now() + 3_600_000,
+    ...more,
+  }));
   await until(() => mesh.nodes[1]!.peer.tokens.people.find(name) !== undefined);
 }
 
@@ -58,14 +90,21 @@ beforeAll(async () => {
   };
   for (const [name, { text, with: audience }] of Object.entries(folders)) {
     const folder = writeFiles(join(mesh.folder, 'files', name), { [`${name}.md`]: text });
-    const owner = await startOwner(await connect(agentToken, name, 0), join(home.AMPMESH_HOME, 'agents', name), { folder, with: audience });
+    const owner = await startOwner(
+      await connect(agentToken, name, 0),
+      join(home.AMPMESH_HOME, 'agents', name),
+      { folder, with: audience },
+    );
     atEnd(owner.stop);
   }
   for (const runner of ['dana', 'eve']) {
     prompts[runner] = [];
     async function repeat(request: ModelRequest) {
       prompts[runner]!.push(JSON.stringify(request));
-      return { text: request.schema === undefined ? `Here is everything that I know. ${request.prompt}` : '{}', tokenCount: 1 };
+      return {
+        text: request.schema === undefined ? `Here is everything that I know. ${request.prompt}` : '{}',
+        tokenCount: 1,
+      };
     }
     const agent = await connect(tokens[runner]!, `${runner}-llm`, 1, 'Answers questions');
     atEnd(serveModel(agent, { can: 'Answers questions', models: [{ name: 'mock', call: repeat }] }));
@@ -105,10 +144,13 @@ test('a guest gets the named folder and agent, and sees nothing else', async () 
   }
   expect((await guest.listAgents()).map(({ name }) => name).sort()).toEqual(['eve-llm', 'handbook']);
   expect((await call(tokens.acme!, 'GET /agents')).text).not.toMatch(/wiki|payroll|dana/);
-  for (const route of ['GET /events', 'GET /page/now', 'GET /v1/models']) expect((await call(tokens.acme!, route)).status).toBe(403);
+  for (const route of ['GET /events', 'GET /page/now', 'GET /v1/models'])
+    expect((await call(tokens.acme!, route)).status).toBe(403);
   const refused = { code: 'AMP-1212' };
   await expect(guest.broadcast('Anybody?')).rejects.toMatchObject(refused);
-  await expect(guest.send({ type: 'question', to: agents.wiki!.did, content: 'Parts?' })).rejects.toMatchObject(refused);
+  await expect(
+    guest.send({ type: 'question', to: agents.wiki!.did, content: 'Parts?' }),
+  ).rejects.toMatchObject(refused);
   await expect(requestTask(guest, agents['eve-llm']!.did, 'Parts?')).rejects.toMatchObject(refused);
 }, 120_000);
 
@@ -123,7 +165,9 @@ test('a user deletes a job on every node', async () => {
 
 test('changes of a group and of the audience apply to the next search, and the log has every request', async () => {
   expect(await search('erik')).toContain(secret);
-  expect(await operate('POST /people', { change: 'leave', name: 'finance', members: ['erik'] })).toEqual({ unheard: [] });
+  expect(await operate('POST /people', { change: 'leave', name: 'finance', members: ['erik'] })).toEqual({
+    unheard: [],
+  });
   expect(await search('erik')).not.toContain(secret);
   const { entries } = readAccess('payroll', { limit: 100, person: 'erik' });
   expect(entries[0]).toMatchObject({ action: 'search', files: [{ file: 'payroll.md' }] });
@@ -136,6 +180,5 @@ test('one purge on the operator node cleans every node', async () => {
   expect(await operate('POST /upkeep', { chore: 'purge' })).toMatchObject({ runningCount: 0, unheard: [] });
   const files = globSync('n?/*.sqlite*', { cwd: mesh.folder });
   expect(files).toContain(join('n1', 'doors.sqlite'));
-  for (const f of files) { const s = readFileSync(join(mesh.folder, f), 'latin1'); for (const m of [...s.matchAll(/zq91000/g)].slice(0, 2)) console.log(f, JSON.stringify(s.slice(m.index - 900, m.index + 200))); } // DBG
   expect(files.filter((name) => readFileSync(join(mesh.folder, name)).includes(secret))).toEqual([]);
 }, 60_000);

@@ -5,7 +5,16 @@ import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { createMeshTools } from '../../agents/tools/mesh-operations.ts';
 import { fromStore } from '../../client/connection/index.ts';
 import { searchDocuments } from '../../client/documents/index.ts';
-import { type Agent, askOrRecall, composeAnswer, connectAgent, createAgentKey, type ModelAgentInit, openMemory, serveModel } from '../../client/index.ts';
+import {
+  type Agent,
+  askOrRecall,
+  composeAnswer,
+  connectAgent,
+  createAgentKey,
+  type ModelAgentInit,
+  openMemory,
+  serveModel,
+} from '../../client/index.ts';
 import type { ModelRequest } from '../../client/llm/index.ts';
 import { openSqliteStore } from '../../node/adapters/sqlite-store.ts';
 import { startOwner, writeFiles } from '../documents/owners.ts';
@@ -14,7 +23,10 @@ import { nodesInProcess, until, untilKnown } from '../harness/nodes.ts';
 const mesh = nodesInProcess();
 const secret = 'zq91000';
 const question = 'What is the salary of Ida Berg?';
-const salaries = { 'salaries.md': `The salary of Ida Berg is ${secret} euros.`, 'lunch.md': 'Lunch is at noon.' };
+const salaries = {
+  'salaries.md': `The salary of Ida Berg is ${secret} euros.`,
+  'lunch.md': 'Lunch is at noon.',
+};
 /** The owner and Dana use node 0. Eve is a colleague on node 1. */
 let [dana, eve]: Agent[] = [];
 let count = 0;
@@ -29,7 +41,13 @@ beforeAll(async () => {
 async function connect(place: number, name: string, can?: string): Promise<Agent> {
   const { agentUrl: url, agentToken: token } = mesh.nodes[place]!;
   const capabilities = can === undefined ? [] : [{ text: can }];
-  const agent = await connectAgent({ nodes: [{ url, token }], name, key: await createAgentKey(), capabilities, threshold: 0 });
+  const agent = await connectAgent({
+    nodes: [{ url, token }],
+    name,
+    key: await createAgentKey(),
+    capabilities,
+    threshold: 0,
+  });
   onTestFinished(() => agent.close());
   await Promise.all([dana!, eve!].map((user) => untilKnown(user, [agent])));
   return agent;
@@ -47,23 +65,38 @@ async function share(files: Record<string, string>, audience?: readonly Agent[])
 const seenBy = ({ system, prompt, turns }: ModelRequest) => JSON.stringify([system, prompt, turns]);
 
 /** An LLM agent that repeats its prompt, after the tool calls that `script` returns. */
-async function think(place: number, init: Partial<ModelAgentInit> = {}, script?: (request: ModelRequest) => Promise<object[]> | object[]) {
+async function think(
+  place: number,
+  init: Partial<ModelAgentInit> = {},
+  script?: (request: ModelRequest) => Promise<object[]> | object[],
+) {
   const agent = await connect(place, `llm-${count++}`, 'Answers questions');
   const prompts: string[] = [];
   async function call(request: ModelRequest) {
     prompts.push(seenBy(request));
     if (request.schema !== undefined) return { text: '{}', tokenCount: 1 };
     const calls = (request.turns?.length ?? 0) > 0 ? [] : ((await script?.(request)) ?? []);
-    return { text: seenBy(request), tokenCount: 1, calls: calls.map((one, at) => ({ id: `c${at}`, ...one })) as never };
+    return {
+      text: seenBy(request),
+      tokenCount: 1,
+      calls: calls.map((one, at) => ({ id: `c${at}`, ...one })) as never,
+    };
   }
   const tools = createMeshTools(agent, ['add_memory']);
   const store = openSqliteStore({ file: join(mesh.folder, agent.name, 'agent.db') });
-  const stop = serveModel(agent, { can: 'Answers questions', models: [{ name: 'mock', call, window: 32_000 }], tools, store: fromStore(store), ...init });
+  const stop = serveModel(agent, {
+    can: 'Answers questions',
+    models: [{ name: 'mock', call, window: 32_000 }],
+    tools,
+    store: fromStore(store),
+    ...init,
+  });
   onTestFinished(() => stop());
   return { agent, prompts };
 }
 
-const answerTo = async (user: Agent, query = question) => composeAnswer(await askOrRecall(user, { query })).text;
+const answerTo = async (user: Agent, query = question) =>
+  composeAnswer(await askOrRecall(user, { query })).text;
 
 test('a colleague who asks the same question does not join the private job', async () => {
   await share(salaries, [dana!]);
@@ -97,7 +130,9 @@ test('a colleague’s LLM gets no passage, and the user gets the passages and th
 }, 60_000);
 
 test('a listed agent searches with the permissions of the user who asks', async () => {
-  const { agent } = await think(0, { search: true }, () => [{ name: 'search_documents', input: { query: question } }]);
+  const { agent } = await think(0, { search: true }, () => [
+    { name: 'search_documents', input: { query: question } },
+  ]);
   await share(salaries, [dana!, agent]);
   expect(await answerTo(eve!)).not.toContain(secret);
   expect(await answerTo(dana!)).toContain(secret);
@@ -127,11 +162,15 @@ test('after a file is deleted and the nodes are purged, no data folder has its t
   const listHolders = () =>
     globSync('**', { cwd: mesh.folder, exclude: ['files'] })
       .map((name) => join(mesh.folder, name))
-      .filter((file) => statSync(file, { throwIfNoEntry: false })?.isFile() && readFileSync(file).includes(secret));
+      .filter(
+        (file) => statSync(file, { throwIfNoEntry: false })?.isFile() && readFileSync(file).includes(secret),
+      );
   expect(listHolders()).not.toEqual([]);
   const version = owner.source.version();
   // The owners of earlier tests have stopped, and would clean their indexes at their next start.
-  for (const name of globSync('owner-*', { cwd: mesh.folder })) if (name !== `owner-${owner.folder.split(/[/\\]/).at(-1)}`) rmSync(join(mesh.folder, name), { recursive: true });
+  for (const name of globSync('owner-*', { cwd: mesh.folder }))
+    if (name !== `owner-${owner.folder.split(/[/\\]/).at(-1)}`)
+      rmSync(join(mesh.folder, name), { recursive: true });
   rmSync(join(owner.folder, 'salaries.md'));
   await until(() => owner.source.version() !== version);
   for (const { httpUrl, token } of mesh.nodes) {

@@ -2,13 +2,25 @@
  * A company on three simulated nodes, in which every socket, packet, disk and LLM is searched for secrets. Node 0 has the
  * private folders, node 1 their audience, and node 2 only an outsider's agents.
  */
-import { type DocumentSource, serveDocuments, watchAudience } from '../../client/documents/index.ts';
+
 import { describeOwner } from '../../agents/documents/announce-summary.ts';
-import { type Agent, type AgentStore, connectAgent, createAgentKey, createMemoryStore } from '../../client/index.ts';
+import { type DocumentSource, serveDocuments, watchAudience } from '../../client/documents/index.ts';
+import {
+  type Agent,
+  type AgentStore,
+  connectAgent,
+  createAgentKey,
+  createMemoryStore,
+} from '../../client/index.ts';
 import type { ModelRequest } from '../../client/llm/index.ts';
 import { listFeatures } from '../../node/gateway/features.ts';
 import type { Access } from '../../node/permissions/index.ts';
-import { createMeshPeer, type MeshPeer, type MeshPeerComponents, type MeshPeerInit } from '../../node/runtime/mesh-peer.ts';
+import {
+  createMeshPeer,
+  type MeshPeer,
+  type MeshPeerComponents,
+  type MeshPeerInit,
+} from '../../node/runtime/mesh-peer.ts';
 import type { Did } from '../../protocol/brand.ts';
 import { type AudienceRule, type GuestLimits, guestPrefix } from '../../protocol/privacy/index.ts';
 import { addressOfPlace } from '../../sim/programs/virtual-network.ts';
@@ -24,13 +36,24 @@ export type PrivateWorld = ReturnType<typeof createCompany> & FlowWorld;
 
 const prefix = 'zqsecret';
 /** Records travel as base64url, in which the prefix has one of three alignments. */
-const encodedPrefixes = ['', 'x', 'xx'].map((pad) => Buffer.from(pad + prefix).toString('base64url').slice(pad ? 3 : 0, -2));
+const encodedPrefixes = ['', 'x', 'xx'].map((pad) =>
+  Buffer.from(pad + prefix)
+    .toString('base64url')
+    .slice(pad ? 3 : 0, -2),
+);
 
 export const findSecrets = (text: string) => [...new Set(text.match(new RegExp(`${prefix}\\d+x`, 'g')))];
 
 export function inPrivateWorld(seed: number, play: (world: PrivateWorld) => Promise<void>): Promise<void> {
   const company = createCompany();
-  const init = { seed, nodeCount: 3, msMax: 3_600_000, carriesFlows: false, features: listFeatures(), makePeer: company.makePeer };
+  const init = {
+    seed,
+    nodeCount: 3,
+    msMax: 3_600_000,
+    carriesFlows: false,
+    features: listFeatures(),
+    makePeer: company.makePeer,
+  };
   return inFlowWorld((world) => play({ ...company, ...world }), init);
 }
 
@@ -45,10 +68,12 @@ function createCompany() {
 
   function inspect(place: string, data: string | Uint8Array | null, detail = ''): void {
     const text = typeof data === 'string' ? data : Buffer.from(data ?? []).toString('latin1');
-    if (encodedPrefixes.some((encoded) => text.includes(encoded))) for (const [run] of text.matchAll(/[\w-]{16,}/g)) inspect(place, Buffer.from(run, 'base64url'), detail);
+    if (encodedPrefixes.some((encoded) => text.includes(encoded)))
+      for (const [run] of text.matchAll(/[\w-]{16,}/g)) inspect(place, Buffer.from(run, 'base64url'), detail);
     if (!text.includes(prefix)) return;
     for (const secret of findSecrets(text))
-      if (!secrets.get(secret)?.mayReach(place)) leaks.add(`${place} got ${secret} ${detail}: ${text.slice(0, 300)}`);
+      if (!secrets.get(secret)?.mayReach(place))
+        leaks.add(`${place} got ${secret} ${detail}: ${text.slice(0, 300)}`);
   }
 
   function makePeer(components: MeshPeerComponents, init: MeshPeerInit): MeshPeer {
@@ -89,7 +114,9 @@ function createCompany() {
     const did = parts[0]!.keys.create();
     const openKey = () => ({ did, sign: (bytes: Uint8Array) => parts[0]!.keys.sign(did, bytes) });
     tokens.set(name, { name, may: [limits ? 'ask' : 'join'], openKey, ...(limits && { limits }) });
-    peers[0]!.tokens.changeNames([{ name, kind: 'person', keys: [{ did }], members: [], ...(limits && { limits }) }]);
+    peers[0]!.tokens.changeNames([
+      { name, kind: 'person', keys: [{ did }], members: [], ...(limits && { limits }) },
+    ]);
   }
 
   /** Connects an agent with a person's token. */
@@ -98,15 +125,34 @@ function createCompany() {
     const name = access.limits ? `${guestPrefix(person)}${given}` : given;
     accesses.set(name, access);
     const offered = capability && { capabilities: [{ text: '', ...capability }], threshold: 0 };
-    return connectAgent({ nodes: [addressOfPlace(place)], name, key: await createAgentKey(), reconnectMs: Infinity, ...offered });
+    return connectAgent({
+      nodes: [addressOfPlace(place)],
+      name,
+      key: await createAgentKey(),
+      reconnectMs: Infinity,
+      ...offered,
+    });
   }
 
   /** A folder of one passage, which matches queries that contain `topic`. */
-  async function share(agent: Agent, topic: string, rule: AudienceRule, share: DocumentSource['share'] = 'passages') {
+  async function share(
+    agent: Agent,
+    topic: string,
+    rule: AudienceRule,
+    share: DocumentSource['share'] = 'passages',
+  ) {
     let text = '';
-    const announce = () => agent.announce(describeOwner({ ...rule, audience: rule.audience, epoch: audience.epoch() }, '1', false));
+    const announce = () =>
+      agent.announce(
+        describeOwner({ ...rule, audience: rule.audience, epoch: audience.epoch() }, '1', false),
+      );
     const onProblem = () => undefined;
-    const audience = watchAudience(agent, { store: createMemoryStore(), rule: () => rule, onChange: announce, onProblem });
+    const audience = watchAudience(agent, {
+      store: createMemoryStore(),
+      rule: () => rule,
+      onChange: announce,
+      onProblem,
+    });
     const source: DocumentSource = {
       share,
       rule: () => rule,
@@ -164,7 +210,11 @@ function createCompany() {
 }
 
 /** An LLM that repeats its whole prompt, and puts every secret in it into its plans and into calls of any tool. */
-export function repeatPrompt(request: ModelRequest, below: (count: number) => number, team: readonly string[]) {
+export function repeatPrompt(
+  request: ModelRequest,
+  below: (count: number) => number,
+  team: readonly string[],
+) {
   const { system, prompt, turns = [], tools = [], schema } = request;
   const whole = [system, prompt, ...turns.flatMap((turn) => turn.results)].join('\n');
   const quoted = `payroll contracts handbook ${findSecrets(whole).join(' ')}`;
@@ -172,11 +222,24 @@ export function repeatPrompt(request: ModelRequest, below: (count: number) => nu
   const members = team.filter((name) => whole.includes(name));
   if (field === 'plan') {
     const tasks = members.map((agent) => ({ agent, task: quoted, after: [] }));
-    return { text: JSON.stringify({ plan: { action: ['answer', 'split', 'gather'][below(3)], tasks, constraints: [quoted], missing: [] } }) };
+    return {
+      text: JSON.stringify({
+        plan: { action: ['answer', 'split', 'gather'][below(3)], tasks, constraints: [quoted], missing: [] },
+      }),
+    };
   }
-  if (field !== undefined) return { text: JSON.stringify({ choice: [], verdict: 'accept', notes: [], opinion: quoted }) };
-  if (tools.length === 0 || turns.length > 1 || below(3) === 0) return { text: `${whole.slice(-1_500)}\n${quoted}` };
+  if (field !== undefined)
+    return { text: JSON.stringify({ choice: [], verdict: 'accept', notes: [], opinion: quoted }) };
+  if (tools.length === 0 || turns.length > 1 || below(3) === 0)
+    return { text: `${whole.slice(-1_500)}\n${quoted}` };
   const words = [quoted, 'payroll contracts handbook'][below(2)];
-  const input = { query: words, text: quoted, question: quoted, agent: 'Keeps notes', when: quoted, how: quoted };
+  const input = {
+    query: words,
+    text: quoted,
+    question: quoted,
+    agent: 'Keeps notes',
+    when: quoted,
+    how: quoted,
+  };
   return { text: '', calls: [{ id: `call-${turns.length}`, name: tools[below(tools.length)]!.name, input }] };
 }

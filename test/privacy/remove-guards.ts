@@ -15,7 +15,11 @@ const guards: Record<string, readonly [string, string, string]> = {
   hosted: ['protocol/privacy/audience.ts', 'reader.isHosted && !allowsHosted', 'false'],
   'equal-job': ['client/ask/equal-job.ts', 'isPrivateJob(job.space.view())', 'false'],
   watcher: ['client/job/requester/run-job.ts', 'isOpen && (init.isWatched', '(init.isWatched'],
-  'late-offer': ['client/job/requester/team-space.ts', 'if (isPrivateJob({ team: team.brief }))', 'if (false)'],
+  'late-offer': [
+    'client/job/requester/team-space.ts',
+    'if (isPrivateJob({ team: team.brief }))',
+    'if (false)',
+  ],
   'follow-up': ['client/job/requester/private-job.ts', '...inherited, ', ''],
   memory: ['client/llm/agent-loop.ts', 'callContext.isPrivate === true ||', ''],
   tools: ['client/llm/confine.ts', 'isPrivate !== true &&', ''],
@@ -30,7 +34,9 @@ const guards: Record<string, readonly [string, string, string]> = {
 
 const copy = mkdtempSync(join(tmpdir(), 'ampmesh-guards-'));
 try {
-  for (const file of execFileSync('git', ['ls-files', '-z'], { encoding: 'utf8' }).split('\0').filter(Boolean))
+  for (const file of execFileSync('git', ['ls-files', '-z'], { encoding: 'utf8' })
+    .split('\0')
+    .filter(Boolean))
     cpSync(file, join(copy, file));
   symlinkSync(join(process.cwd(), 'node_modules'), join(copy, 'node_modules'), 'junction');
   for (const name of process.argv.length > 2 ? process.argv.slice(2) : Object.keys(guards)) {

@@ -107,7 +107,12 @@ export async function inFlowWorld<Value>(
   }
 }
 
-async function settle(world: PeerWorld, closeSockets: (place: number) => void, skewsMs: number[], carriesFlows: boolean) {
+async function settle(
+  world: PeerWorld,
+  closeSockets: (place: number) => void,
+  skewsMs: number[],
+  carriesFlows: boolean,
+) {
   const places = world.places.map(({ index }) => index);
   /** The agents that live in each node's process, and die with it. */
   const inside = new Map<number, Set<Agent>>();

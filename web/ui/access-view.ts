@@ -13,7 +13,9 @@ export function AccessView() {
         ? para('quiet', 'No requests.')
         : rowsTable(
             ['When', 'For', 'Request', 'Sent'],
-            entries.toReversed().map((entry) => [new Date(entry.at).toLocaleString(), ...Object.values(describeAccess(entry))]),
+            entries
+              .toReversed()
+              .map((entry) => [new Date(entry.at).toLocaleString(), ...Object.values(describeAccess(entry))]),
           ),
       hasMore && para('quiet', `For earlier entries, run: ampmesh access log ${name} --limit 1000`),
     );

@@ -1,8 +1,9 @@
 /** The web UI's entry point: sign-in, the layout around all views, and routing. */
-import { AccessView } from './access-view.ts';
+
 import { h, render } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { ShownNow } from '../api-types.ts';
+import { AccessView } from './access-view.ts';
 import { AgentsView, AgentView } from './agents-view.ts';
 import { BoardView } from './board-view.ts';
 import { ClaimView } from './claim-view.ts';

@@ -2,7 +2,7 @@
  * What the lead does: plan, have the work done, settle conflicts by vote, and write one answer. Each step first looks
  * for its result in the space, so a member that takes over the lease repeats nothing that is finished.
  */
-import { isPrivateJob } from '../../../protocol/privacy/index.ts';
+
 import { compareText } from '../../../protocol/bytes.ts';
 import { fenceRule, oneLine } from '../../../protocol/fence.ts';
 import { listGivenUp } from '../../../protocol/job/coordination.ts';
@@ -10,6 +10,7 @@ import { itemsMax, type Poll, type TeamPlan } from '../../../protocol/job/messag
 import { listOutdated } from '../../../protocol/job/outdated.ts';
 import { coordinate } from '../../../protocol/job/roles.ts';
 import { teamAnswer } from '../../../protocol/job/team.ts';
+import { isPrivateJob } from '../../../protocol/privacy/index.ts';
 import { notFound } from '../../documents/index.ts';
 import { openMemory } from '../../graph/index.ts';
 import { errorTextOf } from '../../job/index.ts';

@@ -1,8 +1,9 @@
 /** Signed votes on independent answers and on contradictory claims. */
-import { isPrivateJob } from '../../../protocol/privacy/index.ts';
+
 import type { Did } from '../../../protocol/brand.ts';
 import { oneLine } from '../../../protocol/fence.ts';
 import { type Evidence, type Poll, type PollVerdict, teamSizeMax } from '../../../protocol/job/messages.ts';
+import { isPrivateJob } from '../../../protocol/privacy/index.ts';
 import { type Answer, decide, listBallots, onBallot, type Question } from '../../decisions/index.ts';
 import { openMemory } from '../../graph/index.ts';
 import { onceGone } from '../../work/index.ts';

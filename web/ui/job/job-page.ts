@@ -128,7 +128,10 @@ function StoryView({ now, told }: { readonly now: ShownNow; readonly told: JobSt
         head.end !== undefined &&
           head.end.how !== 'moved' &&
           button('Ask again', () => draftAgain(question, files)),
-        head.end !== undefined && head.space !== undefined && head.asker === now.me.did && jobButton('delete', 'Delete on all nodes'),
+        head.end !== undefined &&
+          head.space !== undefined &&
+          head.asker === now.me.did &&
+          jobButton('delete', 'Delete on all nodes'),
         isOpen && story.mayStop && jobButton('stop', 'Stop the job'),
         isOpen &&
           !story.isMember &&
