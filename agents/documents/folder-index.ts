@@ -266,7 +266,8 @@ export class FolderIndex {
     if (waiting === 0) return;
     let isBacklog = false;
     for (let batch = index.unembedded(batchSize); batch.length > 0; batch = index.unembedded(batchSize)) {
-      isBacklog ||= waiting >= backlogMin;
+      // While a large folder is read, the backlog arrives one file at a time.
+      isBacklog ||= (this.pendingCount > 0 ? total : waiting) >= backlogMin;
       const texts = batch.map(({ text }) => text);
       const vectors = await (isBacklog ? embedder.embedInBackground(texts) : embedder.embedAll(texts));
       if (this.#stopped.signal.aborted) return;

@@ -1,5 +1,9 @@
 /** The second search, filters and the link graph across owners on two real nodes, by words. */
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
+import { json } from 'node:stream/consumers';
 import { beforeAll, expect, test, vi } from 'vitest';
 import { describeSearch, findLinks, findOwners } from '../../client/documents/index.ts';
 import { type Agent, searchDocuments } from '../../client/index.ts';
@@ -170,3 +174,19 @@ test('the commands show links and apply filters', async () => {
   const found = await launch([...ampmesh, 'search', 'visitors', ...flags]).ended;
   expect(JSON.parse(found.stdout)).toMatchObject({ passages: [{ file: 'visit.txt' }], asked: 2 });
 }, 90_000);
+
+test('an owner that names an embeddings server gets its vectors there', async () => {
+  const received: string[] = [];
+  const server = createServer(async (request, response) => {
+    const { model, input } = (await json(request)) as { model: string; input: string[] };
+    received.push(...input.map((text) => `${request.url} ${model} ${text}`));
+    response.end(JSON.stringify({ data: input.map((_, index) => ({ index, embedding: [1, 0, 0, 0] })) }));
+  }).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const embeddings = { url: `http://127.0.0.1:${(server.address() as AddressInfo).port}/v1`, model: 'tiny' };
+  const folder = writeFiles(join(mesh.folder, 'fleet'), { 'van.txt': 'It needs diesel.' });
+  const owner = await startOwner(await mesh.attach(1, 'fleet'), `${folder}-home`, { folder, embeddings });
+  atEnd(() => owner.stop().then(() => server.close().closeAllConnections()));
+  expect(await owner.source.search('fuel')).toMatchObject([{ file: 'van.txt' }]);
+  expect(received).toContain('/v1/embeddings tiny van\nIt needs diesel.');
+});
