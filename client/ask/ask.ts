@@ -4,6 +4,7 @@ import type { RecalledResult, RecallInit } from '../answer-cache/index.ts';
 import type { Agent } from '../connection/index.ts';
 import { type AskInit, type JobResult, runJob } from '../job/index.ts';
 import { readCache } from './cache.ts';
+import { checkRequest } from './check-request.ts';
 import { joinEqualJob } from './equal-job.ts';
 import { fallBack } from './fall-back.ts';
 import { applyPermissions } from './permissions.ts';
@@ -16,6 +17,7 @@ async function runStages(
   { isPlain }: { isPlain: boolean },
 ): Promise<RecalledResult> {
   const { init, isGuest } = await applyPermissions(agent, given);
+  checkRequest(init);
   // 1. Cache: reuse the answer to the same request.
   const cache = isPlain || isGuest ? undefined : await readCache(agent, init);
   if (cache?.earlier !== undefined) return cache.earlier;

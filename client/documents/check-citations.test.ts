@@ -28,6 +28,7 @@ test.each([
   ['It began on 1 May 2026 [1].', 'Not in the cited source: 1 May 2026'],
   ['It began on 2027-03-01 [1].', 'Not in the cited source: 2027-03-01'],
   ['The rent is 12,500 EUR [1].', 'Not in the cited source: 12,500'],
+  ['It is made by Zeta Plumbing [3].', 'Not in the cited source: Zeta Plumbing'],
   ['It is made by Douro Works [1].', 'Not in the cited source: Douro; Works'],
   [
     'It says "Dogs are welcome. So are cats." [1]',

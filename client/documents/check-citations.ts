@@ -76,7 +76,13 @@ export function checkCitations(
     const known = [...own, ...given].flatMap(factsOf);
     const unstated = findFacts(claim).filter((fact) => !isStated(fact, known));
     const where = cited.length > 0 ? 'the cited source' : needsCitations ? 'a cited source' : 'the sources';
-    const names = cited.length > 0 ? findMisplacedNames(claim, own, sources, background) : [];
+    const names =
+      cited.length === 0
+        ? []
+        : [
+            ...findInventedNames(claim, [...sources, ...background]),
+            ...findMisplacedNames(claim, own, sources, background),
+          ];
     const quotations = findFalseQuotations(
       text.replaceAll(citation, ''),
       [...own, ...background].map((one) => ({ text: one })),
@@ -139,6 +145,18 @@ function splitSentences(prose: string) {
       end: end - (text.length - text.replace(/[\s|]+$/, '').length),
     }));
   });
+}
+
+/** Runs of capitalised words inside a sentence, such as a firm's name, of which no word occurs in any text. */
+function findInventedNames(claim: string, texts: readonly string[]): readonly string[] {
+  const runs: string[] = claim.match(/(?<=\p{Ll},? \**)\p{Lu}\p{Ll}{2,}(?: \p{Lu}\p{Ll}{2,})+/gu) ?? [];
+  const known = runs.length === 0 ? '' : texts.join(' ').toLowerCase();
+  return runs.filter((run) =>
+    run
+      .toLowerCase()
+      .split(' ')
+      .every((word) => !known.includes(word)),
+  );
 }
 
 /** The capitalised words of a claim, if none of them is in its own sources and one is in another source. */

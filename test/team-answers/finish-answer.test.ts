@@ -112,6 +112,13 @@ test('the answer arrives while it is written, without its control lines, and a r
   });
 });
 
+test('a misspelt budget or a missing query is refused before any LLM call', () =>
+  inTeamWorld({ roles: copiesOf(1), reply: () => sound }, async ({ ask, calls }) => {
+    await expect(ask('Answer this', { budget: { token: 1 } as never })).rejects.toThrow('no limit "token"');
+    await expect(ask(undefined as never)).rejects.toThrow('"query"');
+    expect(calls).toEqual([]);
+  }));
+
 test('a job with a known team waits for neither the offer window nor the quiet period', () =>
   inTeamWorld(
     { roles: copiesOf(3), delayMs: () => 0, reply: ({ kind }) => (kind === 'plan' ? alone : 'Rome.') },

@@ -74,17 +74,13 @@ export async function judgeIntent(
     spent = addSpending(spent, { calls: 1, ...used });
   }
 
-  try {
-    const offers = await Promise.all(bidders.map(judgeAs));
-    const isSilent = offers.every((one) => one === undefined);
-    if (isSilent && (isAwaited || trouble !== undefined))
-      await notifyRequester({
-        forMs: 0,
-        spent,
-        ...(trouble === undefined ? {} : { trouble: trouble.slice(0, 500) }),
-      });
-    return { offers, spent };
-  } finally {
-    clearTimeout(timer);
-  }
+  // No announcement may follow the decline, however long that takes to send.
+  const offers = await Promise.all(bidders.map(judgeAs)).finally(() => clearTimeout(timer));
+  if (offers.every((one) => one === undefined) && (isAwaited || trouble !== undefined))
+    await notifyRequester({
+      forMs: 0,
+      spent,
+      ...(trouble === undefined ? {} : { trouble: trouble.slice(0, 500) }),
+    });
+  return { offers, spent };
 }
