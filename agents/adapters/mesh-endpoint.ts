@@ -6,7 +6,7 @@ import express, { type NextFunction, type Request, type Response } from 'express
 import * as z from 'zod';
 import { composeAnswer } from '../../client/answer/index.ts';
 import { askOrRecall } from '../../client/ask/index.ts';
-import { type Agent, reasonOf } from '../../client/connection/index.ts';
+import { type Agent, actOnlyForOthers, reasonOf } from '../../client/connection/index.ts';
 import { searchDocuments } from '../../client/documents/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { askOptions, meshOperations, type Operation, operation } from '../tools/mesh-operations.ts';
@@ -33,6 +33,7 @@ export async function withMeshEndpoint<Value>(
   agent: Agent,
   run: (url: string) => Promise<Value>,
 ): Promise<Value> {
+  actOnlyForOthers(agent);
   const secret = randomUUID();
   const app = express();
   // `curl -d` labels its body as a form.

@@ -2,6 +2,7 @@
 
 import { checkAttachments, upload } from '../../agents/files/attachments.ts';
 import { openJobs, type StartJobInit } from '../../client/detached/index.ts';
+import { hasOwnPermissions } from '../../client/documents/index.ts';
 import { describeRedundancy } from '../../protocol/raft/redundancy.ts';
 import type { RecallChoice } from '../answer-cache/cached-ask.ts';
 import { startWithCache } from '../answer-cache/detached-answers.ts';
@@ -33,6 +34,7 @@ export async function detachJob(
       },
       flags.recall,
     );
+    if (await hasOwnPermissions(agent)) note('A detached job does not search private folders.');
     if (flags.json === true) return print(json(started));
     print(started.id);
     note(

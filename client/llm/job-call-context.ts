@@ -65,7 +65,7 @@ export function callContextForJob(
     onDoing(doing) {
       if (doing === reported.doing) return;
       // The line may quote a private folder, and the agent's log cannot be erased.
-      if (!isPrivateJob(view)) onNote?.(doing);
+      onNote?.(doing);
       reportToTeam(oneLine(doing, 300));
     },
     onText(piece) {

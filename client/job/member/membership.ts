@@ -1,8 +1,10 @@
 /** One agent's part in one job: the coordinator lease, heartbeats, claims, the budget and posting. */
+
 import type { ContextDigest } from '../../../protocol/context/index.ts';
 import type { Contribution } from '../../../protocol/job/job-view.ts';
 import { type JobMessage, jobMessage } from '../../../protocol/job/messages.ts';
 import { listCurrent } from '../../../protocol/job/roles.ts';
+import { isPrivateJob } from '../../../protocol/privacy/index.ts';
 import type { Agent } from '../../connection/index.ts';
 import type { Space } from '../../space/index.ts';
 import { errorTextOf } from '../retry.ts';
@@ -37,7 +39,8 @@ const catchUpMs = 2_000;
 export function openMembership(components: MembershipComponents): { membership: Membership; start(): void } {
   const { agent, space, init, calls, digest, job, onTrouble } = components;
   const { signal } = job;
-  const onNote = init.onNote ?? (() => undefined);
+  // Notes go to the agent's log, and may quote the job.
+  const onNote = (note: string) => void (isPrivateJob(space.view()) || init.onNote?.(note));
   // Errors that the end of the job causes are not reported.
   const onProblem = (error: unknown) =>
     void (signal.aborted || space.isClosed || onTrouble(errorTextOf(error)));

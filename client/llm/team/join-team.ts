@@ -6,6 +6,7 @@
 import { wordSimilarity } from '../../../protocol/attention/index.ts';
 import { oneLine } from '../../../protocol/fence.ts';
 import { teamAnswer } from '../../../protocol/job/team.ts';
+import { isPrivateJob } from '../../../protocol/privacy/index.ts';
 import type { Agent } from '../../connection/index.ts';
 import { readOwnIdentity } from '../../connection/index.ts';
 import { isOpenSource, relevantScoreMin } from '../../documents/index.ts';
@@ -81,11 +82,12 @@ export function createTeamRole(agent: Agent, loop: AgentLoop, init: ModelAgentIn
           member.origin ??= origin;
         },
       });
+    const onNote = (note: string) => void (isPrivateJob(job.space.view()) || init.onNote?.(note));
     const member: Member = {
       job,
       self: agent.did,
       loop,
-      init: { ...init, documents: own },
+      init: { ...init, documents: own, onNote },
       similarity,
       running: new Map(),
     };
