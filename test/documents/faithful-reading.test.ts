@@ -25,6 +25,17 @@ const textOf = async (name: string, content: string | Buffer) =>
 const drawRow = (y: number, cells: readonly string[]) =>
   cells.flatMap((cell, at) => (cell === '' ? [] : [drawText(50 + 120 * at, y, cell)]));
 
+test.each([
+  ['2013-12-23T23:15:00Z', undefined],
+  ['2013-12-23T10:00:00Z', '2013-12-23'],
+])("a template's time is not the date of a document: %s", async (time, date) => {
+  const file = writeZip({
+    'word/document.xml': `<w:document><w:body>${wordParagraph(wordRun('Rules'))}</w:body></w:document>`,
+    'docProps/core.xml': `<cp:coreProperties><dcterms:modified>${time}</dcterms:modified></cp:coreProperties>`,
+  });
+  expect((await read('a.docx', file)).excerpts.map((one) => one.date)).toEqual([date]);
+});
+
 describe('PDF', () => {
   const statement = [
     ['Date', 'Description', 'Paid out', 'Paid in'],
@@ -71,6 +82,77 @@ describe('PDF', () => {
       row.map((cell, x) => `/TD BMC ${drawText(50 + 43 * x, 200 + 14 * y, cell)} EMC`),
     );
     expect(await textOf('a.pdf', drawPdf([cells]))).toContain('Monday | Tuesday\nDelphine | Emeric');
+  });
+
+  describe('cells that nearly touch', () => {
+    const borders = [72.8, 96].map((x) => `${x} 654 m ${x} 620 l S`);
+    const drawCells = (y: number, cells: readonly string[]) =>
+      cells.map((cell, at) => drawText(50 + 23.2 * at, y, cell));
+    const table = [
+      ...borders,
+      ...drawCells(200, ['1200', '3400', '5600']),
+      ...drawCells(214, ['7800', '', '9100']),
+    ];
+    const prose = [0, 1, 2].map((at) =>
+      drawText(50, 400 + 12 * at, 'These plain words fill the page with text.'),
+    );
+
+    test.each([0, 25])('are divided by their borders, after %i pages', async (count) => {
+      const pages = [...Array.from({ length: count }, () => prose), [...table, ...prose]];
+      expect(await textOf('a.pdf', drawPdf(pages))).toContain('1200 | 3400 | 5600\n7800 |  | 9100');
+    });
+
+    test('a number that runs over a border stays whole', async () => {
+      expect(await textOf('a.pdf', drawPdf([[...borders, drawText(50.56, 200, '123456')]]))).toBe('123456');
+    });
+  });
+
+  test('right-aligned values stay below their left-aligned names', async () => {
+    const values = [214, 228].flatMap((y) => [
+      drawText(50, y, 'Ads'),
+      drawText(275, y, '12'),
+      drawText(395, y, '34'),
+    ]);
+    const page = [...drawRow(200, ['Item', 'Plan', 'Actual', 'Note']), ...values];
+    expect(await textOf('a.pdf', drawPdf([page]))).toContain(
+      'Item | Plan | Actual | Note\nAds | 12 | 34 |\n',
+    );
+  });
+
+  test('the name of one column is not spread over its neighbour', async () => {
+    const body = [228, 242].flatMap((y) => [...drawRow(y, ['Ads', '12', '34']), drawText(500, y, '5.50')]);
+    const head = [...drawRow(200, ['Item', 'First', '', 'Due']), ...drawRow(214, ['', 'Plan', 'Actual'])];
+    expect(await textOf('a.pdf', drawPdf([[...head, ...body]]))).toContain(
+      'Item | First Plan | Actual | Due\n',
+    );
+  });
+
+  test('a check box stays with the nearer label', async () => {
+    const box = (x: number, state: string) =>
+      `/Subtype /Widget /T (b${x}) /Rect [${x} 639 ${x + 14} 653] /FT /Btn /V /${state} /AS /${state} /AP << /N << /Yes 7 0 R >> >>`;
+    const labels = [drawText(70, 200, 'Paid'), drawText(170, 200, 'Unpaid')];
+    expect(await textOf('a.pdf', drawPdf([labels], [box(50, 'Off'), box(150, 'Yes')]))).toBe(
+      '☐ Paid ☒ Unpaid',
+    );
+  });
+
+  test.each([
+    ['right', 0, []],
+    ['wrong', 3, [{ reason: expect.stringContaining('a font without correct Unicode on page 1') }]],
+  ])('a font with a %s mapping to Unicode', async (_, shift, unread) => {
+    // The widths are those of Helvetica's letters from a to z.
+    const widths =
+      '556 556 500 556 556 278 556 556 222 222 500 222 833 556 556 556 556 333 500 278 556 500 722 500 500 500';
+    const names = Array.from({ length: 26 }, (_, at) => `/${String.fromCharCode(97 + ((at + shift) % 26))}`);
+    const font = `/FirstChar 97 /LastChar 122 /Widths [${widths}] /Encoding << /Differences [97 ${names.join('')}] >>`;
+    const page = [drawText(50, 200, 'the supplier will deliver the goods before may')];
+    expect((await read('a.pdf', drawPdf([page], [], font))).unread).toMatchObject(unread);
+  });
+
+  test('the date is that of the last change', async () => {
+    const info = '/Info << /CreationDate (D:20190102030405Z) /ModDate (D:20260304050607Z) >> /Root';
+    const { excerpts } = await read('a.pdf', writePdf(['Rules']).toString().replace('/Root', info));
+    expect(excerpts[0]?.date).toBe('2026-03-04');
   });
 
   test('a wrapped cell stays in its row', async () => {
@@ -295,20 +377,23 @@ describe('e-mail', () => {
     '--b--\n',
   ].join('');
 
-  test('a message is decoded, and each attachment is read or named', async () => {
-    expect(await read('a.eml', mail)).toMatchObject({
-      excerpts: [
-        {
-          file: 'a.eml',
-          title: 'Piáno',
-          date: '2026-03-03',
-          text: expect.stringContaining('The crane costs 340 €.'),
-        },
-        { file: 'a.eml/offer.pdf', page: 1, text: 'Valid until May.' },
-      ],
-      unread: [{ file: 'a.eml/plan.dwg' }],
-    });
-  });
+  test.each(['\n', '\r\n', '\r'])(
+    'a message with the line end %j is decoded, and each attachment is read or named',
+    async (end) => {
+      expect(await read('a.eml', mail.replaceAll('\n', end))).toMatchObject({
+        excerpts: [
+          {
+            file: 'a.eml',
+            title: 'Piáno',
+            date: '2026-03-03',
+            text: expect.stringContaining('The crane costs 340 €.'),
+          },
+          { file: 'a.eml/offer.pdf', page: 1, text: 'Valid until May.' },
+        ],
+        unread: [{ file: 'a.eml/plan.dwg' }],
+      });
+    },
+  );
 
   test('an LLM gets an attached message decoded', async () => {
     const file = {

@@ -17,14 +17,18 @@ export const drawText = (x: number, y: number, text: string, size = 10) =>
     : `BT /F ${size} Tf ${x} ${842 - y} Td (${text.replaceAll(/[()]/g, '\\$&')}) Tj ET`;
 
 /** Each page is a list of drawing operations. `annotations` are dictionaries for the first page. */
-export function drawPdf(pages: readonly (readonly string[])[], annotations: readonly string[] = []): Buffer {
+export function drawPdf(
+  pages: readonly (readonly string[])[],
+  annotations: readonly string[] = [],
+  font = '',
+): Buffer {
   const japanese =
     '/BaseFont /HeiseiMin-W3 /CIDSystemInfo << /Registry (Adobe) /Ordering (Japan1) /Supplement 2 >>';
   const fields = annotations.map((_, at) => `${6 + 2 * pages.length + at} 0 R`).join(' ');
   return assemblePdf([
     `<< /Type /Catalog /Pages 2 0 R /AcroForm << /Fields [${fields}] >> >>`,
     `<< /Type /Pages /Count ${pages.length} /Kids [${pages.map((_, at) => `${6 + 2 * at} 0 R`).join(' ')}] >>`,
-    '<< /Type /Font /Subtype /Type1 /BaseFont /Helvetica >>',
+    `<< /Type /Font /Subtype /Type1 /BaseFont /Helvetica ${font} >>`,
     `<< /Type /Font /Subtype /Type0 /BaseFont /HeiseiMin-W3 /Encoding /UniJIS-UCS2-H /DescendantFonts [<< /Type /Font /Subtype /CIDFontType0 ${japanese} /FontDescriptor << /FontName /HeiseiMin-W3 /Flags 6 >> >>] >>`,
     stream(
       'a'.repeat(200 * 200),

@@ -75,7 +75,7 @@ export interface ExtractRequest {
 }
 
 /** Increase it when stored indexes must read their files again. */
-export const extractionVersion = 5;
+export const extractionVersion = 6;
 
 const mebibyte = 2 ** 20;
 export const extractionLimits = {

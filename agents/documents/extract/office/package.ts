@@ -3,6 +3,7 @@ import { posix } from 'node:path';
 import { decodeText } from '../../../../protocol/text/index.ts';
 import type { Content } from '../extracted.ts';
 import { type Element, findAll, parseMarkup, textOf } from '../markup.ts';
+import { readMetadataDate } from '../metadata-date.ts';
 
 export interface Relation {
   /** The last part of the type's URI, such as `header`. */
@@ -54,12 +55,8 @@ export class Package {
   metadata(): Pick<Content, 'titleCandidates' | 'date'> {
     const root = this.xml(this.has('meta.xml') ? 'meta.xml' : 'docProps/core.xml');
     const field = (name: string) => textOf(findAll(root, name)[0]);
-    const day =
-      field('dcterms:modified') ||
-      field('dc:date') ||
-      field('dcterms:created') ||
-      field('meta:creation-date');
-    return { titleCandidates: [field('dc:title')], date: new Date(day.slice(0, 10)) };
+    const times = ['dcterms:modified', 'dc:date', 'dcterms:created', 'meta:creation-date'].map(field);
+    return { titleCandidates: [field('dc:title')], date: readMetadataDate(...times) };
   }
 }
 

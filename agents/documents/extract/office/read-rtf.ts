@@ -200,7 +200,9 @@ export function readRtf(bytes: Buffer, reading: Reading): Content {
   if (stack.length > 0) reading.missed.add('the end of the file, which is missing');
   if (isHtml) return readHtml(html, reading);
   body.table.endParagraph(undefined, false, false);
-  const [, year, month, day] = /\\(?:rev|crea)tim\\yr(\d+)\\mo(\d+)\\dy(\d+)/.exec(source)?.map(Number) ?? [];
+  const findTime = (word: string) =>
+    new RegExp(String.raw`\\${word}\\yr([1-9]\d+)\\mo(\d+)\\dy(\d+)`).exec(source);
+  const [, year, month, day] = (findTime('revtim') ?? findTime('creatim'))?.map(Number) ?? [];
   return {
     blocks: appendMargins(body.flow.blocks, margins),
     date: new Date(Date.UTC(year!, month! - 1, day)),

@@ -1,9 +1,11 @@
 /** Spreadsheets, through SheetJS. */
+
 import type { CellObject, WorkBook, WorkSheet } from '@e965/xlsx';
 import { recordsOf, sheetLibrary } from '../../../files/spreadsheet.ts';
 import { type Block, type Content, type Reading, skipHidden } from '../extracted.ts';
 import { labelled, linesOf } from '../flow.ts';
 import { findAll, parseMarkup, textOf } from '../markup.ts';
+import { readMetadataDate } from '../metadata-date.ts';
 import { readHtml } from '../read-html.ts';
 import { arrangeRows, type GridRow } from '../table.ts';
 import type { Package } from './package.ts';
@@ -40,7 +42,9 @@ export function readSpreadsheet(bytes: Uint8Array, reading: Reading, parts?: Pac
       sheet === undefined || sheet['!type'] === 'chart' ? [] : readCells(sheet, name, book, reading);
     return [{ text: name, level: 1, isLabel: true }, ...cells, ...around];
   });
-  const metadata = parts?.metadata() ?? { date: new Date(book.Props?.ModifiedDate ?? '') };
+  const metadata = parts?.metadata() ?? {
+    date: readMetadataDate(new Date(book.Props?.ModifiedDate ?? '').toJSON()),
+  };
   return { ...metadata, blocks };
 }
 

@@ -10,6 +10,8 @@ export interface Fragment {
   readonly size: number;
   /** Empty if the fragment uses several fonts. */
   readonly font: string;
+  /** A drawn line divides it from the piece before it. */
+  readonly isAfterBorder?: boolean | undefined;
   /** The text between its wider spaces, which may turn out to be the borders of narrow columns. */
   readonly parts?: readonly Fragment[] | undefined;
 }
@@ -66,7 +68,7 @@ function findParts(pieces: readonly Fragment[]): Fragment[] | undefined {
   });
 }
 
-/** Attaches currency signs, percent signs and list markers, which stand apart from their text. */
+/** Attaches currency signs, percent signs, check boxes and list markers, which stand apart from their text. */
 export function attachSigns(fragments: readonly Fragment[]): Fragment[] {
   const joined: Fragment[] = [];
   for (const next of fragments) {
@@ -80,8 +82,13 @@ export function attachSigns(fragments: readonly Fragment[]): Fragment[] {
     const isSign =
       (currency.test(last.text) && isNumeric(next.text)) ||
       (/^[%)]+$/.test(next.text) && isNumeric(last.text) && gap < 2);
+    const isBoxOfNext =
+      /^[☐☒]$/.test(last.text) &&
+      gap < 2 &&
+      !isFirst &&
+      gapBetween(last, next) < gapBetween(joined.at(-2)!, last);
     if (isSign) joined[joined.length - 1] = cover(last, next, last.text + next.text);
-    else if (isFirst && gap < 4 && marker.test(last.text) && !isNumeric(next.text))
+    else if (isBoxOfNext || (isFirst && gap < 4 && marker.test(last.text) && !isNumeric(next.text)))
       joined[joined.length - 1] = {
         ...cover(last, next, `${last.text} ${next.text}`),
         font: next.font,
@@ -128,6 +135,8 @@ function placeScripts(pieces: readonly Fragment[]): readonly Fragment[] {
 
 function continues(box: Fragment, last: Fragment, piece: Fragment): boolean {
   if (!isOnSameLine(box, piece)) return false;
+  // A form may have a box for each character.
+  if (piece.isAfterBorder && last.text.trim().length + piece.text.trim().length > 2) return false;
   const gap = gapBetween(box, piece) / Math.max(box.size, piece.size);
   const [before, after] = [last.text.trim(), piece.text.trim()];
   if (currency.test(after) && /^[^\p{L}]*[\d%)—]$/u.test(before)) return gap < wordGap;

@@ -96,8 +96,9 @@ function continues(paragraph: readonly Row[], row: Row, stepMax: number): boolea
   if (row.top - above.bottom > stepMax * row.size || Math.abs(a.size - b.size) > 0.12 * b.size) return false;
   if (/^[•◦▪■●]/.test(b.text) || (/^\(.*\)$/.test(b.text) && !/\p{Ll}{3}/u.test(a.text) && a.text[0] !== '('))
     return false;
-  const isNumbered = /^(\d+\.|\d+(\.\d+)+\.?|\(?\w{1,3}\)) \p{Lu}/u.test(b.text);
-  if (isNumbered && (/[.:;]$/.test(a.text) || a.right < b.right - 3 * b.size)) return false;
+  const isItem = ({ cells }: Row) => /^(\d+\.|\d+(\.\d+)+\.?|\(?\w{1,3}\)) \p{Lu}/u.test(cells[0]!.text);
+  const isNextItem = isItem(paragraph[0]!) && Math.abs(paragraph[0]!.cells[0]!.left - b.left) < 0.1 * b.size;
+  if (isItem(row) && (isNextItem || /[.:;]$/.test(a.text) || a.right < b.right - 3 * b.size)) return false;
   // A short first line in a font of its own is a heading, even without a distance below it.
   const isShort = a.right - a.left < 0.8 * (b.right - b.left) || b.text.startsWith('(');
   return !(paragraph.length === 1 && a.font !== '' && a.font !== b.font && isShort);

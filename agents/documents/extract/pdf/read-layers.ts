@@ -1,11 +1,9 @@
 /** The positioned text of one PDF page, with the values of its form fields and its annotations. */
-import { type getDocumentProxy, getResolvedPDFJS } from 'unpdf';
 import { writeCheckbox } from '../notation.ts';
+import { splitAtBorders } from './borders.ts';
+import { type Drawing, type Matrix, type PdfPage, transformPoint } from './drawing.ts';
 import { type Fragment, joinPieces } from './fragments.ts';
-import { createLigatureRepair, hasArabic } from './ligatures.ts';
-
-export type PdfPage = Awaited<ReturnType<Awaited<ReturnType<typeof getDocumentProxy>>['getPage']>>;
-type Matrix = readonly [number, number, number, number, number, number];
+import { createLigatureRepair } from './ligatures.ts';
 
 /** The fields of a PDF.js annotation that are used here. */
 interface Annotation {
@@ -32,14 +30,17 @@ const angleStep = Math.PI / 12;
 const annotationsMax = 2_000;
 
 /** One list of fragments for each direction of writing, turned upright. The direction with the most text is first. */
-export async function readLayers(page: PdfPage): Promise<Fragment[][]> {
-  const [va, vb, vc, vd, ve, vf] = page.getViewport({ scale: 1 }).transform as unknown as Matrix;
-  const toPage = (x: number, y: number) => [va * x + vc * y + ve, vb * x + vd * y + vf] as const;
+export async function readLayers(
+  page: PdfPage,
+  { items }: Awaited<ReturnType<PdfPage['getTextContent']>>,
+  drawing: Drawing,
+): Promise<Fragment[][]> {
+  const view = page.getViewport({ scale: 1 }).transform as unknown as Matrix;
+  const [va, vb, vc, vd] = view;
+  const toPage = (x: number, y: number) => transformPoint(view, x, y);
   const byAngle = new Map<number, Fragment[]>();
   let last: Fragment[] | undefined;
-  const { items } = await page.getTextContent();
-  const isArabic = items.some((item) => 'str' in item && hasArabic(item.str));
-  const repair = createLigatureRepair(isArabic ? await listGlyphs(page) : []);
+  const repair = createLigatureRepair(drawing.glyphs.map(({ text }) => text));
   for (const item of items) {
     if (!('str' in item) || item.str === '') continue;
     if (item.str.trim() === '') {
@@ -64,7 +65,7 @@ export async function readLayers(page: PdfPage): Promise<Fragment[][]> {
     byAngle.set(steps, last);
     last.push({ text: repair(item.str), left, right, y: y * cos - x * sin, size, font: item.fontName });
   }
-  const upright = joinPieces(byAngle.get(0) ?? []);
+  const upright = joinPieces(splitAtBorders(byAngle.get(0) ?? [], drawing));
   const notes: Fragment[] = [];
   const annotations: Annotation[] = await page.getAnnotations();
   for (const [at, annotation] of annotations.entries()) {
@@ -93,15 +94,6 @@ export async function readLayers(page: PdfPage): Promise<Fragment[][]> {
   const countChars = (layer: readonly Fragment[]) => layer.reduce((sum, { text }) => sum + text.length, 0);
   const turned = [...byAngle].flatMap(([steps, pieces]) => (steps === 0 ? [] : [joinPieces(pieces)]));
   return [...[upright, ...turned].sort((a, b) => countChars(b) - countChars(a)), notes];
-}
-
-async function listGlyphs(page: PdfPage): Promise<string[]> {
-  const { OPS } = await getResolvedPDFJS();
-  const { fnArray, argsArray } = await page.getOperatorList();
-  const shown: { unicode?: string }[] = fnArray.flatMap((operation, at) =>
-    operation === OPS.showText ? argsArray[at][0] : [],
-  );
-  return shown.map((glyph) => glyph?.unicode ?? '');
 }
 
 /** In other scripts a space may belong on either side of a piece, so only the distance counts. */
@@ -156,6 +148,6 @@ function insertBesideLabel(
     right: Math.min(box.right, box.left + text.length * label.size),
     font: '',
   };
-  fragments.splice(fragments.indexOf(label) + 1, 0, value);
+  fragments.splice(fragments.indexOf(label) + (label.left < box.left ? 1 : 0), 0, value);
   return true;
 }

@@ -1,12 +1,16 @@
 /** PDF files, through PDF.js: their text layer, OCR of their scanned pages, and the files attached to them. */
 import { readFileSync } from 'node:fs';
-import { extractAttachments, extractImages, getDocumentProxy, getResolvedPDFJS } from 'unpdf';
+import { extractAttachments, extractImages, getDocumentProxy } from 'unpdf';
 import { inflateZipEntry, listZipEntries } from '../../../files/zip.ts';
 import { type Content, extractionLimits, listSome, type Reading, Unreadable } from '../extracted.ts';
+import { readMetadataDate } from '../metadata-date.ts';
 import { recognise } from '../read-image.ts';
+import { type Drawing, readDrawing } from './drawing.ts';
 import type { PageText } from './furniture.ts';
+import { isGarbled } from './garbled-text.ts';
 import { layOut } from './lay-out.ts';
-import { type PdfPage, readLayers } from './read-layers.ts';
+import { hasArabic } from './ligatures.ts';
+import { readLayers } from './read-layers.ts';
 
 type Pdf = Awaited<ReturnType<typeof getDocumentProxy>>;
 
@@ -23,8 +27,11 @@ const drawingOperationsMin = 60;
 /** An A3 page at 600 dpi. */
 const pixelsMax = 70e6;
 const imagePixelsMin = 40_000;
-/** Fonts without a mapping to Unicode yield control characters and private codes. */
-const undecoded = /[\p{Cc}\p{Co}\ufffd]/gu;
+/** Reading a page's drawing doubles its cost. After these pages, it is read only if the text gives a reason. */
+const drawnPagesMin = 10;
+/** Such as `12 340`, `Total12`, `12(3)` and `1.502.50`. */
+const joinedCells = /\d[)%]? [-−(]?\p{Sc}?\d|\p{Ll}\d|\d[-(]\d+[.,]\d|\d\(|\d[.,]\d{4}/u;
+const noDrawing: Drawing = { glyphs: [], borders: [], pictureShare: 0, operationCount: 0 };
 
 let characterMaps: Buffer | undefined;
 
@@ -60,10 +67,11 @@ export async function readPdf(bytes: Buffer, reading: Reading): Promise<Content>
     if (pdf.numPages > pagesMax)
       throw new Unreadable(`has ${pdf.numPages} pages, more than the limit of ${pagesMax}`);
     const hasImages = hasLargeImages(bytes.toString('latin1'));
+    const fonts = new Set<string>();
     const pages: PageText[] = [];
     const gaps: { readonly page: number; readonly what: string }[] = [];
     for (let page = 1; page <= pdf.numPages; page++) {
-      const found = await readPage(pdf, page, hasImages).catch(() => undefined);
+      const found = await readPage(pdf, page, hasImages, fonts).catch(() => undefined);
       if (found === undefined) gaps.push({ page, what: 'damage' });
       else if (found.kind === 'scan') {
         const scan = await recognisePage(async () => (scans ??= await open(bytes, pixelsMax)), page, reading);
@@ -82,15 +90,13 @@ export async function readPdf(bytes: Buffer, reading: Reading): Promise<Content>
     const info: {
       Title?: string;
       Subject?: string;
+      ModDate?: string;
       CreationDate?: string;
       IsXFAPresent?: boolean;
       IsAcroFormPresent?: boolean;
     } = (await pdf.getMetadata()).info;
     if (info.IsXFAPresent && !info.IsAcroFormPresent) reading.missed.add('an XFA form');
-    const day = /^(?:D:)?(\d{4})(\d\d)(\d\d)/
-      .exec(info.CreationDate ?? '')
-      ?.slice(1)
-      .join('-');
+    const date = readMetadataDate(info.ModDate, info.CreationDate);
     const attached = await extractAttachments(pdf).catch(() => void reading.missed.add('attached files'));
     const entries = attached?.map(({ filename, data }) => ({
       name: filename,
@@ -98,7 +104,7 @@ export async function readPdf(bytes: Buffer, reading: Reading): Promise<Content>
     }));
     const blocks = layOut(pages);
     if (blocks.length + gaps.length + (entries?.length ?? 0) === 0) throw new Unreadable('has no text');
-    return { blocks, titleCandidates: [info.Title, info.Subject], date: new Date(day ?? ''), entries };
+    return { blocks, titleCandidates: [info.Title, info.Subject], date, entries };
   } finally {
     await Promise.all([pdf.loadingTask.destroy(), scans?.loadingTask.destroy()]);
   }
@@ -106,7 +112,7 @@ export async function readPdf(bytes: Buffer, reading: Reading): Promise<Content>
 
 const countChars = ({ layers }: PageText) => layers.flat().reduce((sum, { text }) => sum + text.length, 0);
 
-/** The dictionary of an image is never compressed, so most files need no search of their pages for pictures. */
+/** The dictionary of an image is never compressed, so this tells pictures from icons and patterns that are scaled up. */
 function hasLargeImages(source: string): boolean {
   return [...source.matchAll(/\/Subtype\s*\/Image/g)].some(({ index }) => {
     const before = source
@@ -119,55 +125,41 @@ function hasLargeImages(source: string): boolean {
   });
 }
 
-/** `kind` names what the text layer lacks. */
-async function readPage(pdf: Pdf, number: number, hasImages: boolean) {
+/** `kind` names what the text layer lacks. `fonts` collects the fonts of the pages so far. */
+async function readPage(pdf: Pdf, number: number, hasImages: boolean, fonts: Set<string>) {
   const page = await pdf.getPage(number);
-  const layers = await readLayers(page);
-  const all = layers
-    .flat()
-    .map(({ text }) => text)
-    .join('');
-  const drawn =
-    hasImages || all.length < scannedCharsMax ? await measureDrawing(page) : { share: 0, operationCount: 0 };
+  const content = await page.getTextContent();
+  const knownCount = fonts.size;
+  for (const item of content.items) if ('fontName' in item) fonts.add(item.fontName);
+  const isPlain = (texts: readonly string[]) =>
+    texts.join('').length >= scannedCharsMax &&
+    !texts.some((text) => hasArabic(text) || joinedCells.test(text));
+  const quick =
+    number <= drawnPagesMin || hasImages || fonts.size > knownCount
+      ? []
+      : await readLayers(page, content, noDrawing);
+  const drawn = isPlain(quick.flat().map(({ text }) => text)) ? noDrawing : await readDrawing(page);
+  const layers = drawn === noDrawing ? quick : await readLayers(page, content, drawn);
+  const texts = layers.flat().map(({ text }) => text);
+  const all = texts.join('');
+  const share = hasImages || all.length < scannedCharsMax ? drawn.pictureShare : 0;
   page.cleanup();
   const decoded = layers.map((layer) =>
     layer.map((one) => ({ ...one, text: one.text.replaceAll(/\p{Cc}/gu, '\ufffd') })),
   );
   const text = { page: number, height: page.getViewport({ scale: 1 }).height, layers: decoded };
-  if (all.length < scannedCharsMax && drawn.share > (all === '' ? pictureShare.min : pictureShare.scanMin))
+  if (all.length < scannedCharsMax && share > (all === '' ? pictureShare.min : pictureShare.scanMin))
     return { text, kind: 'scan' };
-  if ((all.match(undecoded)?.length ?? 0) > Math.max(3, 0.03 * all.length))
-    return { text, kind: 'text in a font without Unicode' };
+  if (isGarbled(texts, drawn.glyphs)) return { text, kind: 'text in a font without correct Unicode' };
   if (all.length < stampCharsMax && drawn.operationCount > drawingOperationsMin)
     return { text, kind: 'drawings' };
   return {
     text,
     kind:
-      drawn.share > pictureShare.min && (drawn.share < pictureShare.max || all.length < layerCharsMin)
+      share > pictureShare.min && (share < pictureShare.max || all.length < layerCharsMin)
         ? 'pictures'
         : 'text',
   };
-}
-
-/** An image is drawn into a unit square that a transformation scales up. PDF.js omits the image, but leaves that transformation. */
-async function measureDrawing(
-  page: PdfPage,
-): Promise<{ readonly share: number; readonly operationCount: number }> {
-  const { OPS } = await getResolvedPDFJS();
-  const { fnArray, argsArray } = await page.getOperatorList();
-  const { width, height } = page.getViewport({ scale: 1 });
-  const scales: number[] = [];
-  let [scale, area] = [1, 0];
-  for (const [at, operation] of fnArray.entries()) {
-    if (operation === OPS.save || operation === OPS.paintFormXObjectBegin) scales.push(scale);
-    else if (operation === OPS.restore || operation === OPS.paintFormXObjectEnd) scale = scales.pop() ?? 1;
-    if (operation !== OPS.transform && operation !== OPS.paintFormXObjectBegin) continue;
-    const [a, b, c, d] = (operation === OPS.transform ? argsArray[at] : argsArray[at][0]) ?? [1, 0, 0, 1];
-    scale *= Math.abs(a * d - b * c);
-    // No program scales text or paths so far.
-    if (scale > 500 && fnArray[at + 1] !== OPS.transform) area += scale;
-  }
-  return { share: area / (width * height), operationCount: fnArray.length };
 }
 
 /** The text of a page's images, or what to report instead. */

@@ -105,6 +105,12 @@ function findColumns(rows: readonly Row[]): Column[] {
   columns.sort((a, b) => a.left - b.left);
   // A centred name may miss the right-aligned values below it.
   const isOnlyName = (column: Column) => !column.hasAmount && [...column.rows].every((row) => row < 3);
+  // Spreadsheets align names to the left, so values end just before the name of the next column.
+  const isNextName = (left: Column, right: Column) =>
+    left.hasAmount && isOnlyName(right) && gapBetween(left, right) < 0.8 * rows[0]!.size;
+  const distance = (left: Column, right: Column) =>
+    isNextName(left, right) ? Number.MAX_VALUE : gapBetween(left, right);
+  const named = new Set<Column>();
   for (;;) {
     const [pair] = columns
       .slice(1)
@@ -113,8 +119,10 @@ function findColumns(rows: readonly Row[]): Column[] {
       .filter(
         ({ left, right, at }) => isOnlyName(left) !== isOnlyName(right) || (at === 0 && !right.hasAmount),
       )
-      .sort((a, b) => gapBetween(a.left, a.right) - gapBetween(b.left, b.right));
+      .filter(({ left, right }) => !(named.has(left) && isNextName(left, right)))
+      .sort((a, b) => distance(a.left, a.right) - distance(b.left, b.right));
     if (pair === undefined) return columns;
+    named.add(pair.left);
     widen(pair.left, pair.right);
     columns.splice(pair.at + 1, 1);
   }
@@ -139,7 +147,7 @@ function buildGrid(rows: readonly Row[], columns: readonly Column[]): Grid {
   const hasValues = placed.some((cells) => cells.slice(1).some(isAmount));
   const isPlain = !hasValues || bodyAt > headerRowsMax || bodyAt < 0;
   const count = Math.min(isPlain ? stackedCount : bodyAt, headerRowsMax, rows.length - 1);
-  const names = rows.slice(0, count).map((row, at) => spreadNames(row, columns, at < count - 1));
+  const names = rows.slice(0, count).map((row, at) => spreadNames(row, columns, placed.slice(at + 1, count)));
   // Rows with labels of their own may be data, so they stay apart.
   const isOneHeader = names.filter(([label]) => label !== '').length <= 1;
   const joined = columns.map((_, at) =>
@@ -202,14 +210,19 @@ function placeCells({ cells }: Row, columns: readonly Column[]): string[] {
 }
 
 /** A name that is centred over several columns belongs to each of them. */
-function spreadNames(row: Row, columns: readonly Column[], isUpper: boolean): string[] {
+function spreadNames(row: Row, columns: readonly Column[], below: readonly string[][]): string[] {
   const texts = placeCells(row, columns);
   const middle = ({ left, right }: Pick<Column, 'left' | 'right'>) => (left + right) / 2;
-  const names = row.cells.filter((cell) => cell.left > columns[0]!.right);
-  if (!isUpper || names.length === 0) return texts;
+  // A name that begins its column and has no name below it is not centred over other columns.
+  const isComplete = ({ left }: Fragment) =>
+    columns.some((column, at) => column.left === left && below.every((cells) => cells[at] === ''));
+  const names = row.cells.filter((cell) => cell.left > columns[0]!.right && !isComplete(cell));
+  if (below.length === 0 || names.length === 0) return texts;
   const nearest = columns.map((column, at) => {
     const distances = names.map((name) => Math.abs(middle(name) - middle(column)));
-    return at === 0 ? undefined : names[distances.indexOf(Math.min(...distances))];
+    return at === 0 || row.cells.some((cell) => cell.left === column.left && isComplete(cell))
+      ? undefined
+      : names[distances.indexOf(Math.min(...distances))];
   });
   for (const name of names) {
     let [from, to] = [nearest.indexOf(name), nearest.lastIndexOf(name)];
