@@ -127,6 +127,15 @@ describe('PDF', () => {
     );
   });
 
+  test('long names that are drawn after the numbers stay in their rows', async () => {
+    const rows = [1, 2, 3, 4, 5];
+    const numbers = rows.flatMap((at) => drawRow(200 + 35 * at, [`${at}`, '', '', `${at}.50`]));
+    const names = rows.map((at) => drawText(100, 200 + 35 * at, `The association of district ${at}`));
+    expect(await textOf('a.pdf', drawPdf([[...numbers, ...names]]))).toContain(
+      '2 | The association of district 2 | 2.50',
+    );
+  });
+
   test('a check box stays with the nearer label', async () => {
     const box = (x: number, state: string) =>
       `/Subtype /Widget /T (b${x}) /Rect [${x} 639 ${x + 14} 653] /FT /Btn /V /${state} /AS /${state} /AP << /N << /Yes 7 0 R >> >>`;

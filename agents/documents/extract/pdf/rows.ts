@@ -34,7 +34,9 @@ export function arrangeFlows(fragments: readonly Fragment[]): Row[][] {
   }
   const flows: Fragment[][] = [];
   for (const run of runs) {
-    const home = isProse(run) ? undefined : flows.slice(-flowsBack).findLast((flow) => isAligned(run, flow));
+    const home = flows
+      .slice(-flowsBack)
+      .findLast((flow) => (!isProse(run) || isInsideTable(run, flow)) && isAligned(run, flow));
     if (home === undefined) flows.push(run);
     else for (const fragment of run) home.push(fragment);
   }
@@ -50,6 +52,14 @@ export function arrangeFlows(fragments: readonly Fragment[]): Row[][] {
 
 const isProse = (run: readonly Fragment[]) =>
   run.length > 2 && run.filter(({ text }) => text.length >= proseChars).length > 0.4 * run.length;
+
+/** Long names in a column between the columns of a table are no column of text. */
+function isInsideTable(run: readonly Fragment[], flow: readonly Fragment[]): boolean {
+  const amounts = flow.filter(({ text }) => isAmount(text));
+  const start = amounts.reduce((least, { left }) => Math.min(least, left), Number.POSITIVE_INFINITY);
+  const end = amounts.reduce((most, { right }) => Math.max(most, right), 0);
+  return amounts.length > 0.6 * flow.length && run.every(({ left, right }) => left > start && right < end);
+}
 
 /** Whether `run` completes the lines of `flow`, like a table's column or the values that were typed into a form. */
 function isAligned(run: readonly Fragment[], flow: readonly Fragment[]): boolean {
