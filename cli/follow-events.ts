@@ -1,8 +1,10 @@
 /** Follows the event logs of nodes as server-sent events, until aborted. */
+
 import { once } from 'node:events';
 import type { NodeAccess } from '../node/local/local-nodes.ts';
 import { request } from '../node/local/node-client.ts';
 import type { MeshEvent } from '../node/runtime/core/index.ts';
+import { AmpError } from '../protocol/errors.ts';
 
 export interface FollowEventsInit {
   /** Start after this event of each node; -1 for all that is kept. */
@@ -33,6 +35,8 @@ export async function followEvents(node: NodeAccess, init: FollowEventsInit): Pr
   } catch (error) {
     if (init.signal.aborted) return;
     if (init.onEnd === undefined) throw error;
+    // The node works, but this token may not read its events.
+    if (error instanceof AmpError && error.code === 'AMP-1212') return;
   }
   init.onEnd?.(node);
 }

@@ -93,7 +93,7 @@ export const errorTable = {
     name: 'bad-token',
     todo: 'Give the token a unique name, valid permissions and an expiry in the future. `ampmesh token list` shows the existing tokens.',
   },
-  'AMP-1214': { name: 'unknown-token', todo: 'Name a token that `ampmesh token list` shows.' },
+  'AMP-1214': { name: 'unknown-token', todo: 'Check the name with `ampmesh token list` or `people`.' },
   'AMP-1220': { name: 'bad-admission', todo: 'See `ampmesh mesh members` for the nodes and their DIDs.' },
   'AMP-1221': {
     name: 'too-many-connections',

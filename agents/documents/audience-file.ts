@@ -2,6 +2,7 @@
 import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
+import { describeRule } from '../../client/documents/index.ts';
 import { isDid } from '../../protocol/did.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { type AudienceRule, personNamePattern } from '../../protocol/privacy/index.ts';
@@ -48,8 +49,8 @@ export function writeAudienceFile(agentFolder: string, given: AudienceRule, rule
 }
 
 /**
- * Returns a function that reads the current rule. A change outlasts a restart with the same options, so that a restart
- * gives nobody their access back. While the file is damaged, nobody may read.
+ * Returns a function that reads the current rule. A restart gives nobody their access back, and a
+ * forgotten option opens nothing. While the file is damaged, nobody may read.
  */
 export function openAudienceFile(agentFolder: string, given: AudienceRule, warn: (line: string) => void) {
   if (given.audience === undefined && (given.readers !== undefined || given.allowsHosted === false))
@@ -61,15 +62,43 @@ export function openAudienceFile(agentFolder: string, given: AudienceRule, warn:
     try {
       return readAudienceFile(agentFolder);
     } catch {
-      return { given: undefined, rule: { audience: [] } };
+      return 'damaged';
     }
   };
   const before = read();
-  const isSame = (rule: AudienceRule | undefined) => JSON.stringify(rule) === JSON.stringify(given);
-  if (before !== undefined && before.given === undefined)
+  if (before === 'damaged')
     warn(`refuses everybody, because ${fileOf(agentFolder)} is damaged. Delete it, and start again.`);
-  else if (!isSame(before?.given)) writeAudienceFile(agentFolder, given, given);
-  else if (!isSame(before?.rule))
-    warn('keeps the rule from `ampmesh access set`, which differs from its options.');
-  return (): AudienceRule => read()?.rule ?? { audience: [] };
+  else {
+    const kept = mergeRule(before ?? { given, rule: given }, given);
+    writeAudienceFile(agentFolder, kept.given, kept.rule);
+    if (!isSame(kept.rule, ruleSchema.parse(given)))
+      warn(
+        `${describeRule(kept.rule)}, as set earlier. Its options differ. Change the rule with \`ampmesh access set\`.`,
+      );
+  }
+  return (): AudienceRule => {
+    const now = read();
+    return typeof now === 'object' ? now.rule : { audience: [] };
+  };
+}
+
+const isSame = (a: unknown, b: unknown) => JSON.stringify(a) === JSON.stringify(b);
+
+/** Applies only what has changed in the options since the last start, and keeps out whom `access set` has removed. */
+function mergeRule(before: { given: AudienceRule; rule: AudienceRule }, options: AudienceRule) {
+  const given = {
+    audience: options.audience ?? before.given.audience,
+    readers: options.readers,
+    allowsHosted: options.allowsHosted ?? before.given.allowsHosted,
+  };
+  function mergeList(field: 'audience' | 'readers') {
+    const [earlier, current] = [before.given[field], before.rule[field]];
+    // An open folder closes again as soon as an option names an audience.
+    if (current === undefined && field === 'audience') return options.audience;
+    if (isSame(given[field], earlier)) return current;
+    return given[field]?.filter((name) => current?.includes(name) || !earlier?.includes(name));
+  }
+  const allowsHosted =
+    given.allowsHosted === before.given.allowsHosted ? before.rule.allowsHosted : given.allowsHosted;
+  return { given, rule: { audience: mergeList('audience'), readers: mergeList('readers'), allowsHosted } };
 }

@@ -25,6 +25,7 @@ interface SetFlags {
   readonly with?: string;
   readonly readers?: string;
   readonly hosted?: 'allow' | 'forbid';
+  readonly open?: boolean;
 }
 
 export function addAccessCommand(program: Command): void {
@@ -54,6 +55,9 @@ export function addAccessCommand(program: Command): void {
     .addOption(
       new Option('--hosted <rule>', 'whether hosted models may read it').choices(['allow', 'forbid']),
     )
+    .addOption(
+      new Option('--open', 'let the whole mesh read the folder').conflicts(['with', 'readers', 'hosted']),
+    )
     .action(set);
 }
 
@@ -78,7 +82,12 @@ function showLog(name: string | undefined, flags: LogFlags): void {
       ...Object.values(describeAccess(entry)),
     ]);
     print(`${folder.name} ${describeRule(folder.rule)}.`);
-    print(rows.length === 0 ? 'No requests.' : table(['when', 'for', 'request', 'sent'], rows), '');
+    print(
+      rows.length === 0
+        ? `No requests${flags.person === undefined ? '' : ` by the name "${flags.person}". \`ampmesh people\` lists the names`}.`
+        : table(['when', 'for', 'request', 'sent'], rows),
+      '',
+    );
     if (folder.hasMore) note('Earlier entries are not shown. Raise --limit.');
     if (folder.damagedCount > 0) note(`${countOf(folder.damagedCount, 'damaged line')} could not be read.`);
   }
@@ -92,9 +101,12 @@ function set(name: string, flags: SetFlags): void {
       readers: readAudienceFlag('--readers', flags.readers) ?? before.readers,
       allowsHosted: flags.hosted === undefined ? before.allowsHosted : flags.hosted === 'allow',
     };
-    if (rule.audience === undefined)
+    if (rule.audience === undefined && flags.open !== true)
       throw new AmpError('AMP-1502', `${owner} is open to the whole mesh. Make it private with --with.`);
-    writeAudienceFile(folderOfAgent(owner), given, rule);
-    print(`${owner} ${describeRule(rule)}.`);
+    const [options, chosen] = flags.open === true ? [{}, {}] : [given, rule];
+    writeAudienceFile(folderOfAgent(owner), options, chosen);
+    print(`${owner} ${describeRule(chosen)}.`);
+    if (flags.with !== undefined)
+      note('A name that `ampmesh people` and `ampmesh group` do not list gives nobody access.');
   }
 }

@@ -77,6 +77,13 @@ export function createPeopleAdmin({ tokens, self }: MeshPeer, mesh: Pick<Members
     const stranger = wanted.members.find((member) => people.find(member)?.kind !== 'person');
     if (stranger !== undefined)
       return refuse('AMP-1214', `There is no person "${stranger}". See \`ampmesh people\`.`, 'members');
+    const outsider = wanted.members.find((member) => known?.members.includes(member) !== true);
+    if (wanted.change === 'leave' && outsider !== undefined)
+      return refuse(
+        'AMP-1214',
+        `"${outsider}" is not in the group "${name}". See \`ampmesh group\`.`,
+        'members',
+      );
     if (wanted.change === 'leave') return accept([without(known!, wanted.members)]);
     const members = [...new Set([...(known?.members ?? []), ...wanted.members])];
     return accept([{ name, kind: 'group', keys: [], members }]);
