@@ -76,13 +76,13 @@ export function checkCitations(
     const known = [...own, ...given].flatMap(factsOf);
     const unstated = findFacts(claim).filter((fact) => !isStated(fact, known));
     const where = cited.length > 0 ? 'the cited source' : needsCitations ? 'a cited source' : 'the sources';
-    const names =
-      cited.length === 0
-        ? []
-        : [
-            ...findInventedNames(claim, [...sources, ...background]),
-            ...findMisplacedNames(claim, own, sources, background),
-          ];
+    const invented = cited.length === 0 ? [] : findInventedNames(claim, [...sources, ...background]);
+    // A number that the cited source states shows that the citation is right.
+    const isConfirmed = findFacts(claim).some((fact) => isStated(fact, own.flatMap(factsOf)));
+    const names = [
+      ...invented,
+      ...(cited.length === 0 || isConfirmed ? [] : findMisplacedNames(claim, own, sources, background)),
+    ];
     const quotations = findFalseQuotations(
       text.replaceAll(citation, ''),
       [...own, ...background].map((one) => ({ text: one })),

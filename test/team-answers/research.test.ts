@@ -1,77 +1,7 @@
 /** A lead with tools, on three peers in virtual time. The folders are in memory, and the LLMs are scripted. */
 import { expect, test } from 'vitest';
-import {
-  type DocumentSource,
-  type Excerpt,
-  matchesFilter,
-  serveDocuments,
-} from '../../client/documents/index.ts';
-import { connectAgent, createAgentKey } from '../../client/index.ts';
-import { documentsCapability } from '../../protocol/own-marks.ts';
-import { addressOfPlace } from '../../sim/programs/virtual-network.ts';
-import { pass } from '../workflows/flow-world.ts';
-import {
-  type Call,
-  copiesOf,
-  inTeamWorld,
-  quoted,
-  type TeamWorld,
-  type TeamWorldInit,
-  task,
-} from './team-world.ts';
-
-/** Each file is a list of passages. A passage matches a query by the share of the query's long words in it. */
-async function share(name: string, texts: Readonly<Record<string, readonly string[]>>, date = '2025-01-01') {
-  const read = (file: string): Excerpt[] =>
-    texts[file]!.map((text, at) => ({ file, text, page: at + 1, date }));
-  const source: DocumentSource = {
-    share: 'passages',
-    version: () => '1',
-    async search(query, filter = {}) {
-      const words = query.toLowerCase().match(/[\w-]{4,}/g)!;
-      const scoreOf = ({ text }: Excerpt) =>
-        words.filter((word) => text.toLowerCase().includes(word)).length / words.length;
-      const all = Object.keys(texts)
-        .flatMap(read)
-        .filter((one) => matchesFilter(one, filter));
-      const scored = all.map((one) => ({ ...one, score: scoreOf(one) })).filter(({ score }) => score > 0);
-      return scored.sort((a, b) => b.score - a.score).slice(0, filter.limit);
-    },
-    files: {
-      read,
-      count: (file) => texts[file]?.length,
-      list: (filter) =>
-        Object.entries(texts)
-          .map(([file, { length }]) => ({ file, date, bytes: 1, passageCount: length }))
-          .filter((one) => matchesFilter(one, filter)),
-      query: () => Promise.reject(new Error('it has no tables')),
-    },
-  };
-  const key = await createAgentKey();
-  serveDocuments(
-    await connectAgent({ nodes: [addressOfPlace(0)], name, key, capabilities: [documentsCapability] }),
-    source,
-  );
-  await pass(3_000);
-}
-
-function research(
-  reply: TeamWorldInit['reply'],
-  play: (world: TeamWorld) => Promise<void>,
-  more: Partial<TeamWorldInit> = {},
-) {
-  const answer = (call: Call) => (call.kind === 'plan' ? { plan: { action: 'answer' } } : reply(call));
-  return inTeamWorld(
-    { roles: copiesOf(1), hasTools: true, delayMs: () => 2_000, reply: answer, ...more },
-    play,
-  );
-}
-
-/** The number under which the prompt or a tool's result shows this text. */
-function cite({ prompt, results }: Call, text: string): string {
-  const sources = [prompt, ...results].join('\n').matchAll(/^`+ (\[\d+\]).*\n(.*)/gm);
-  return [...sources].find((match) => match[2]!.includes(text))![1]!;
-}
+import { cite, research, share } from './research-world.ts';
+import { type Call, quoted, task } from './team-world.ts';
 
 const lease = {
   'lease.pdf': ['The warehouse lease runs for 24 months.', 'Rent is 900 EUR.', 'The warehouse has a ramp.'],
@@ -178,48 +108,6 @@ test('earlier turns reach the LLM as chat turns', () =>
       expect(calls[0]!.history).toEqual([conversation[0], { role: 'assistant', text: 'For 24 months.' }]);
     },
   ));
-
-async function askEach(memberCount: number, fileCount: number, victim?: string) {
-  const contracts = Array.from({ length: fileCount }, (_, at) => [
-    `contracts/${at}.pdf`,
-    ['A contract.', at % 50 ? 'It ends.' : `It renews for ${at + 7} weeks.`],
-  ]);
-  function reply(call: Call) {
-    const file = quoted(call, 'contracts/');
-    // One member's LLM misreads a number.
-    if (file !== undefined) return /It renews.*/.exec(file.replace('for 57', 'for 75'))?.[0] ?? 'NOTHING';
-    if (call.results.length === 0)
-      return { tool: 'ask_each', input: { question: 'Does it renew?', path: 'contracts' } };
-    return [...call.results[0]!.matchAll(/^`+ (\[\d+\]).*\n(.*)/gm)]
-      .map(([, number, text]) => `- ${text} ${number}`)
-      .join('\n');
-  }
-  let result!: Awaited<ReturnType<TeamWorld['ask']>>;
-  await research(
-    reply,
-    async ({ ask, calls, killAgent }) => {
-      await share('legal', Object.fromEntries(contracts));
-      const asked = ask('Which contracts renew?');
-      while (victim !== undefined && calls.filter(({ by }) => by === victim).length < 10) await pass(500);
-      if (victim !== undefined) killAgent(victim);
-      result = await asked;
-    },
-    { roles: copiesOf(memberCount) },
-  );
-  return result;
-}
-
-test('ask_each reads 200 files although a member is killed, and a misread number is not passed off as cited', async () => {
-  const { end, text, team } = await askEach(3, 200, 'member-2');
-  expect([end, team.coverage, team.sources.length]).toEqual(['complete', 'Read 200 of 200 files whole.', 4]);
-  expect(team.warnings).toEqual(['Not in the cited source: 75']);
-  expect(text).toContain('It renews for 157 weeks.');
-});
-
-test('ask_each is at least 2.4 times as fast with three LLMs as with one, in virtual time', async () => {
-  const [one, three] = [await askEach(1, 60), await askEach(3, 60)];
-  expect(one.durationMs / three.durationMs).toBeGreaterThan(2.4);
-});
 
 test('a failed subtask is planned again, a member leads others, and the passages of members are cited', () => {
   const roles = {

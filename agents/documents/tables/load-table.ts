@@ -126,7 +126,7 @@ async function readSheet(path: string, bytes: Buffer, wanted: string | undefined
   }
   const cut = [...reading.missed].find((what) => what.startsWith('the rows') || what.startsWith('formulas'));
   if (cut !== undefined) throw new Error(`a query would miss ${cut}`);
-  const names = tables.map(({ name }) => name).join(', ');
+  const names = tables.map(({ name }) => `"${name}"`).join(', ');
   const table =
     wanted === undefined ? tables[0] : tables.find(({ name }) => name.toLowerCase() === wanted.toLowerCase());
   if (table === undefined)
@@ -143,6 +143,6 @@ async function readSheet(path: string, bytes: Buffer, wanted: string | undefined
   const hidden = reading.skipped.size > 0 ? '; hidden cells are left out' : '';
   return {
     rows: [header, ...table.rows.map((row) => fill((at) => row[at] ?? ''))],
-    sheets: `${tables.length > 1 ? `; it is the sheet ${table.name} of ${names}` : ''}${hidden}`,
+    sheets: `${tables.length > 1 ? `; t is the sheet "${table.name}". All sheets: ${names}` : ''}${hidden}`,
   };
 }

@@ -1,6 +1,7 @@
 /** One agent's part in one job: the coordinator lease, heartbeats, claims, the budget and posting. */
 
 import type { ContextDigest } from '../../../protocol/context/index.ts';
+import { AmpError } from '../../../protocol/errors.ts';
 import type { Contribution } from '../../../protocol/job/job-view.ts';
 import { type JobMessage, jobMessage } from '../../../protocol/job/messages.ts';
 import { listCurrent } from '../../../protocol/job/roles.ts';
@@ -42,8 +43,9 @@ export function openMembership(components: MembershipComponents): { membership: 
   // Notes go to the agent's log, and may quote the job.
   const onNote = (note: string) => void (isPrivateJob(space.view()) || init.onNote?.(note));
   // Errors that the end of the job causes are not reported.
+  const isLate = (error: unknown) => error instanceof AmpError && error.code === 'AMP-1405';
   const onProblem = (error: unknown) =>
-    void (signal.aborted || space.isClosed || onTrouble(errorTextOf(error)));
+    void (signal.aborted || space.isClosed || isLate(error) || onTrouble(errorTextOf(error)));
   const listeners: (() => void)[] = [];
   const reviewed = new Set<string>();
   const files = new Map<string, Promise<Uint8Array>>();

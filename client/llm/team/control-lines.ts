@@ -8,7 +8,7 @@ export const controlWords = [conflictWord, missingWord, generalWord];
 export const conflictRule = `If sources contradict each other on a fact that the answer depends on, follow the best one, and end with one line that lists each side with its sources, your choice first; "you" is your own knowledge. Example: ${conflictWord}: 12 km [2][you] | 15 km [1]`;
 export const missingRule = `If you cannot answer the request or a part of it, say so, and end with one line: ${missingWord}: what is missing`;
 export const researchRules = [
-  `If sources disagree, end with a line like this, your choice first: ${conflictWord}: 12 km [2] | 15 km [1]`,
+  `If sources disagree and neither replaces the other, end with a line like this, your choice first: ${conflictWord}: 12 km [2] | 15 km [1]`,
   missingRule,
   `If the request is not about the documents, answer it, and end with the line: ${generalWord}`,
 ].join('\n');

@@ -114,7 +114,8 @@ export function describeRoster({ team, self }: Pick<PlanFacts, 'team' | 'self'>)
     ].join('; '),
   );
   const owners =
-    team.research && `Shared documents to search: ${oneLine(team.research.owners.join(', '), 500)}`;
+    team.research?.owners.length &&
+    `Shared documents to search: ${oneLine(team.research.owners.join(', '), 500)}`;
   return { label: 'your team', text: [...lines, ...(owners ? [owners] : [])].join('\n') };
 }
 
