@@ -1,5 +1,6 @@
 /** The tools with which an LLM searches, lists, reads and queries shared documents: in a job, in a task or over MCP. */
 import * as z from 'zod';
+import { utf8 } from '../../protocol/bytes.ts';
 import { countOf } from '../../protocol/count-of.ts';
 import { fenceText, oneLine } from '../../protocol/fence.ts';
 import type { Evidence } from '../../protocol/job/messages.ts';
@@ -51,6 +52,8 @@ export const filterShape = {
   until: text,
 };
 
+/** The usual size of a passage with its label. */
+const passageBytes = 1_200;
 /** A line of a file list is about a tenth of a passage. */
 const filesPerPassage = 10;
 
@@ -101,8 +104,14 @@ export const documentTools = {
       offset: number,
     },
     async run(request, context) {
-      const limit = Math.min(readPassagesMax, context.passagesMax);
-      const { passages, matchCount } = await readDocument(context.agent, { ...request, limit }, context);
+      // Short sections make short passages, so more of them may fit.
+      const limit = Math.min(readPassagesMax, 4 * context.passagesMax);
+      const { passages: all, matchCount } = await readDocument(context.agent, { ...request, limit }, context);
+      let left = context.passagesMax * passageBytes;
+      const passages = all.filter((passage, at) => {
+        left -= utf8(labelOf(toEvidence(passage)) + passage.text).length;
+        return left >= 0 || at === 0;
+      });
       const end = (request.offset ?? 0) + passages.length;
       const note =
         end < matchCount

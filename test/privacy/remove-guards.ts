@@ -44,7 +44,12 @@ try {
     const text = readFileSync(file, 'utf8');
     if (!text.includes(code)) throw new Error(`${file} no longer has the guard ${name}.`);
     writeFileSync(join(copy, file), text.replace(code, replacement));
-    const args = ['node_modules/vitest/vitest.mjs', 'run', 'test/privacy/histories.system.test.ts', '--bail=1'];
+    const args = [
+      'node_modules/vitest/vitest.mjs',
+      'run',
+      'test/privacy/histories.system.test.ts',
+      '--bail=1',
+    ];
     const env = { PRIVACY_HISTORIES: '200', ...process.env };
     const { stdout, stderr } = spawnSync(process.execPath, args, { cwd: copy, env, encoding: 'utf8' });
     const failure = /AssertionError: .{0,60}/.exec(stdout + stderr)?.[0];
