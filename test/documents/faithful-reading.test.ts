@@ -431,6 +431,12 @@ describe('e-mail', () => {
     expect(excerpts.at(-1)).toMatchObject({ title: 'Keys', text: 'Subject: Keys\nFrom now on, ask Ansel.' });
   });
 
+  test('an attachment without a date has the date of its message', async () => {
+    const [message, ...attached] = (await read('a.eml', mail)).excerpts;
+    expect(message!.date).toBeDefined();
+    expect(new Set(attached.map(({ date }) => date))).toEqual(new Set([message!.date]));
+  });
+
   test('an Outlook message is read with its attachment', async () => {
     const container = CFB.utils.cfb_new();
     const streams = {

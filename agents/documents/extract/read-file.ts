@@ -51,7 +51,14 @@ export async function readFile(request: ExtractRequest, runTool: RunTool): Promi
   const unread: (UnreadFile | HiddenNotice)[] = [];
   const left: Budget = { bytes: unpackedBytesMax, entries: archiveEntriesMax };
 
-  async function add(file: string, open: () => Buffer, depth: number, archiveDepth: number): Promise<void> {
+  /** `latest` is the date of the e-mail that carries the file. */
+  async function add(
+    file: string,
+    open: () => Buffer,
+    depth: number,
+    archiveDepth: number,
+    latest?: Date,
+  ): Promise<void> {
     const reading: Reading = {
       skipped: skipsHidden === true ? new Set() : undefined,
       missed: new Set(),
@@ -64,7 +71,9 @@ export async function readFile(request: ExtractRequest, runTool: RunTool): Promi
       const isArchive = 'isArchive' in found;
       if (isArchive && archiveDepth >= archiveDepthMax)
         throw new Unreadable(`is nested deeper than the limit of ${archiveDepthMax} archives`);
-      const passages = describePassages(found);
+      const date =
+        latest === undefined || (found.date !== undefined && found.date < latest) ? found.date : latest;
+      const passages = describePassages({ ...found, date });
       for (const passage of passages) excerpts.push({ file, ...passage });
       unread.push(...describeGaps(file, reading, passages.length > 0));
       for (const entry of found.entries ?? [])
@@ -73,6 +82,7 @@ export async function readFile(request: ExtractRequest, runTool: RunTool): Promi
           entry.open,
           depth + 1,
           archiveDepth + Number(isArchive),
+          Number.isNaN(Number(date)) ? latest : date,
         );
     } catch (error) {
       const { message, code } = error as NodeJS.ErrnoException;
