@@ -2,10 +2,13 @@
  * Three agents with language models on three nodes answer `ampmesh ask`, whatever the models are like. All teams work
  * at once. The long tier gives the models their full times (`npm run test:long -- models`).
  */
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { type Manner, verboseLength } from '../../../test/models/model-server.ts';
 import { isLong } from '../../../test/tiers.ts';
 import { type AskEnd, type ModelTeams, startModelTeams } from './model-teams.ts';
+
+// With OCR, an agent would try to read the image that one test attaches.
+vi.stubEnv('AMPMESH_OCR', 'off');
 
 /** Seconds; ample, since other tests share the cores. */
 const timeout = isLong ? 600 : 90;
