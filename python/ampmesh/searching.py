@@ -71,14 +71,25 @@ class Documents:
     _node: Node
 
     async def list(
-        self, *, owners: Sequence[str] | None = None, path: str | None = None, since: str | None = None, until: str | None = None
+        self,
+        *,
+        owners: Sequence[str] | None = None,
+        path: str | None = None,
+        since: str | None = None,
+        until: str | None = None,
     ) -> DocumentList:
         found = await self._send("list", owners=owners and [*owners], path=path, since=since, until=until)
         files = [Document(**{name: one.get(name) for name in Document.__annotations__}) for one in found["files"]]
         return DocumentList(files, found["matchCount"], [(one["name"], one["reason"]) for one in found["unanswered"]])
 
     async def read(
-        self, file: str, *, owner: str | None = None, page: int | None = None, section: str | None = None, lines: tuple[int, int] | None = None
+        self,
+        file: str,
+        *,
+        owner: str | None = None,
+        page: int | None = None,
+        section: str | None = None,
+        lines: tuple[int, int] | None = None,
     ) -> Sequence[Passage]:
         """Read all passages of a file, or those of one page, section or range of lines."""
         first, last = lines or (None, None)

@@ -75,7 +75,7 @@ network: { latency: { kind: constant, ms: 20 }, lossShare: 0.05 }
 teamSize: 3
 agents: [{ file: member.yaml, facts: all }, { file: member.yaml, count: $lying, says: Atlantis. }]
 cases: cases.yaml
-ask: { vote: 3, callMs: recorded }
+ask: { vote: 3, callMs: 2000 }
 phases: { bootMs: 100, runMs: 600000, settleMs: 0 }`,
   );
   const first = await sweep('first', / 0 replayed from cases\.answers\.jsonl, [1-9]\d* new/).finally(() =>

@@ -2,7 +2,7 @@
 import { oneLine } from '../../../protocol/fence.ts';
 import { type Evidence, type Gap, jobMessage, type TeamOutcome } from '../../../protocol/job/messages.ts';
 import { teamAnswer } from '../../../protocol/job/team.ts';
-import { listCitations, notFound, replaceCitations } from '../../documents/index.ts';
+import { listCitations, replaceCitations } from '../../documents/index.ts';
 import { truncationNote } from '../../work/index.ts';
 import { listUnreadable } from './attachments.ts';
 import { checkDraft } from './check-draft.ts';
@@ -65,7 +65,8 @@ async function judgeDraft(member: Member, draft: Draft): Promise<{ text: string;
     ...(draft.limits ?? []).filter((limit) => !searchNotes.includes(limit)),
     ...(plan?.passages === undefined ? [] : [searchedNote]),
   ];
-  const isNotFound = checked.isUngrounded || draft.text === notFound;
+  // Without a plan, the lead had nothing to read.
+  const isNotFound = checked.isUngrounded || plan === undefined;
   return {
     text: numbers ? replaceCitations(marked, (number) => numbers.indexOf(number) + 1 || undefined) : marked,
     outcome: {
