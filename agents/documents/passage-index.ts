@@ -120,6 +120,13 @@ export class PassageIndex {
     return this.db.all<Row>(sql, JSON.stringify(ids)).map(toStored);
   }
 
+  /** Changes when the file does, or the archive that holds it. */
+  versionOf(file: string): string | undefined {
+    const sql = 'SELECT stamp FROM documents JOIN files USING (source) WHERE file = ? LIMIT 1';
+    const [row] = this.db.all<{ stamp: string }>(sql, file);
+    return row && hash('sha256', row.stamp).slice(0, 12);
+  }
+
   /** A digest of all indexed text. */
   version(): string {
     return hash('sha256', JSON.stringify(this.db.all('SELECT digest FROM files ORDER BY source'))).slice(

@@ -3,7 +3,12 @@
 import { readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { reasonOf } from '../../client/connection/index.ts';
-import { type DocumentSource, serveDocuments, watchAudience } from '../../client/documents/index.ts';
+import {
+  type DocumentSource,
+  keepNotes,
+  serveDocuments,
+  watchAudience,
+} from '../../client/documents/index.ts';
 import { type EmbedderChoice, openModelEmbedder } from '../../node/adapters/embedders/index.ts';
 import { embedderChoice } from '../../node/node-init.ts';
 import { AmpError } from '../../protocol/errors.ts';
@@ -76,6 +81,7 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
     if (isStopped) return;
     const { space, unread, hasEmbedderFailed, hasRead } = folderIndex;
     forgetRemovedText();
+    if (hasRead && folderIndex.pendingCount === 0) notes.prune();
     const hasPassages = index.size > 0;
     const counts = describeShare(index.size, index.files(), unread);
     announceRecords(
@@ -136,6 +142,8 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
     onProblem: warn,
   });
   const audience = watchAudience(agent, { store, rule, onChange, onProblem: warn });
+  const files = shareFiles(knowledge.folder, folderIndex, () => version);
+  const notes = keepNotes({ owner: agent.did, store, files, onNote: note });
   const source: DocumentSource = {
     share,
     rule,
@@ -143,7 +151,8 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
     onAccess: log.record,
     search: (query, init) => folderIndex.search(query, init),
     links: (text, limit) => folderIndex.index.names.graph(text, limit),
-    files: shareFiles(knowledge.folder, folderIndex, () => version),
+    files,
+    notes,
     pendingCount: () => folderIndex.pendingCount,
     version: () => version,
     // The notices of a file that was read in part travel with its passages.

@@ -21,6 +21,7 @@ export function shareFiles(
   return {
     list: (filter) => [...listAll().values()].filter((file) => matchesFilter(file, filter)),
     count: (file) => listAll().get(file)?.passageCount,
+    version: (file) => folderIndex.index.versionOf(file),
     read: (file) => folderIndex.index.read(file),
     query: (request) => queryFile(join(folder, request.file), request),
   };

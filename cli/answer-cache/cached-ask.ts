@@ -1,19 +1,24 @@
 /** `ampmesh ask` with the user's answer cache, and the job record that `ampmesh rate` needs afterwards. */
+
 import {
   type Agent,
   type AgentKey,
+  type AnswerBasis,
   type AskInit,
   askOrRecall,
+  composeAnswer,
   type JobResult,
   type RatedJob,
   type RecalledResult,
   type RecallInit,
   type Remembered,
+  readAnswerBasis,
   type SimilarAnswer,
 } from '../../client/index.ts';
 import { createTableSimilarity } from '../../node/adapters/embedders/open-words.ts';
 import { note } from '../screen.ts';
 import { openAnswerFiles } from './answer-files.ts';
+import { updateOwnGaps } from './own-gaps.ts';
 
 export type RecallChoice = Pick<RecallInit, 'isFresh' | 'isShared' | 'ageMsMax'>;
 
@@ -23,6 +28,8 @@ export interface AskedJob {
   readonly key: string;
   readonly job: RatedJob;
   readonly asked: Pick<AskInit, 'query' | 'files'>;
+  /** Absent in the records of release 0.3.0. */
+  readonly basis?: AnswerBasis;
 }
 
 const bucket = 'asked-1';
@@ -55,7 +62,7 @@ export async function askRemembering(agent: Agent, key: AgentKey, init: RecallIn
   return result;
 }
 
-/** Records this job as the latest one, which `ampmesh rate` rates. */
+/** Records this job as the latest one, for `ampmesh rate`, `correct` and `gaps`. */
 export async function noteAsked(
   agent: Agent,
   key: AgentKey,
@@ -69,12 +76,17 @@ export async function noteAsked(
     key: await key.export(),
     job: { id, space, contributions: contributions.map(({ author }) => ({ author })) },
     asked: { query: result.remembered?.question ?? init.query, files: init.files ?? [] },
+    basis: readAnswerBasis(result.view),
   };
   try {
     // A remembered answer is rated as the job that worked it out.
     const text = answers.load(bucket, result.remembered?.job ?? id) ?? JSON.stringify(asked);
     answers.save(bucket, id, text);
     answers.save(bucket, 'last', text);
+    const { research, outcome } = result.view.team ?? {};
+    const isGap =
+      composeAnswer(result).outcome !== 'answered' && (research ?? outcome?.isNotFound) !== undefined;
+    updateOwnGaps(agent.mesh, asked.basis!.question, isGap);
   } catch (problem) {
     init.onProblem?.(`cannot save the job for \`ampmesh rate\`: ${String(problem)}`);
   }

@@ -4,8 +4,8 @@ import {
   type AnswerAuthor,
   type GivenClaim,
   keepAnswer,
-  listMakers,
   type RecalledResult,
+  readMeshState,
   recallAnswer,
 } from '../../client/answer-cache/index.ts';
 import { type Jobs, type StartJobInit, storeJobResult } from '../../client/detached/index.ts';
@@ -19,6 +19,7 @@ interface Begun {
   readonly at: number;
   readonly restsOn: readonly GivenClaim[];
   readonly before: readonly AnswerAuthor[];
+  readonly shares?: string;
 }
 
 const bucket = 'begun-1';
@@ -54,7 +55,7 @@ export async function startWithCache(
     ...recall,
   });
   if (earlier !== undefined) note(...describeRemembered(earlier));
-  const begun: Begun = { asked, at: Date.now(), restsOn, before: await listMakers(agent) };
+  const begun: Begun = { asked, restsOn, ...(await readMeshState(agent)) };
   const started = await jobs.start({ ...order, ...given, ...(earlier && orderAgain(earlier, files)) });
   try {
     own.answers.save(bucket, started.id, JSON.stringify(begun));

@@ -20,6 +20,7 @@ export const commandGroups: Readonly<Record<string, readonly CommandModule[]>> =
     { names: ['read'], load: async () => (await import('./read.ts')).addReadCommand },
     { names: ['why'], load: async () => (await import('./why.ts')).addWhyCommand },
     { names: ['rate', 'trial'], load: async () => (await import('./rate.ts')).addRateCommands },
+    { names: ['correct', 'gaps', 'notes'], load: async () => (await import('./notes.ts')).addNoteCommands },
     { names: ['eval'], load: async () => (await import('./eval.ts')).addEvalCommand },
     { names: ['open'], load: async () => (await import('./open.ts')).addOpenCommand },
   ],

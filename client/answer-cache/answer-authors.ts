@@ -1,6 +1,8 @@
 /** Tracks the authors of a cached answer, to detect whether one has been edited since. */
+
 import type { Did } from '../../protocol/brand.ts';
 import { toHex, utf8 } from '../../protocol/bytes.ts';
+import { documentsCapability } from '../../protocol/own-marks.ts';
 import { type Agent, type AttachedAgent, sha256 } from '../connection/index.ts';
 
 export interface AnswerAuthor {
@@ -35,6 +37,21 @@ export async function describeEdit(
     (one) => one.isOnline && away.some(({ name }) => name === one.name),
   );
   return successor && `another agent has taken the place of ${successor.name}`;
+}
+
+/** What an answer depends on, read before its job begins. */
+export async function readMeshState(agent: Agent) {
+  const [before, shares] = await Promise.all([listMakers(agent), digestShares(agent)]);
+  return { at: Date.now(), before, shares };
+}
+
+/** A digest of the shared folders and their content. It is empty if there are none. */
+export async function digestShares(agent: Agent): Promise<string> {
+  const { items } = await agent.askNode({ type: 'query', what: 'agents', limit: 1_000 });
+  const owners = (items as readonly AttachedAgent[]).filter(
+    ({ isOnline, capabilities }) => isOnline && capabilities.includes(documentsCapability.text),
+  );
+  return digestOf(owners.map(({ did, versions }) => `${did} ${versions}`));
 }
 
 function readAuthor({ did, name, capabilities, versions = [] }: AttachedAgent): AnswerAuthor[] {

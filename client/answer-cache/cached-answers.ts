@@ -42,6 +42,8 @@ export interface Remembered {
 export interface CachedAnswer extends Remembered {
   readonly result: JobResult;
   readonly makers: readonly AnswerAuthor[];
+  /** The result of `digestShares` when the job began. */
+  readonly shares?: string | undefined;
 }
 
 /** The storage names include the format version, so that each release reads only its own. */
@@ -111,6 +113,7 @@ const sharedSchema = z.object({
   space: f.spaceId,
   answer: z.string(),
   sharerName: f.line.optional(),
+  shares: f.line.optional(),
   /** Absent in answers that an earlier release shared. */
   isCacheable: z.boolean().default(false),
   files: z.array(z.object({ sha256: f.sha256, bytes: f.count, mediaType: f.line, name: f.line })),
@@ -122,7 +125,7 @@ const sharedSchema = z.object({
 export async function shareAnswer(
   memory: Memory,
   topic: string,
-  { question, makers, sharerName, restsOn, result, at }: CachedAnswer,
+  { question, makers, shares, sharerName, restsOn, result, at }: CachedAnswer,
 ): Promise<string> {
   const { text, parts } = composeAnswer(result);
   const files = parts.flatMap((part) => (part.isInAnswer ? part.contribution.attachments : []));
@@ -135,6 +138,7 @@ export async function shareAnswer(
     makers,
     isCacheable: result.isCacheable === true,
     ...(sharerName && { sharerName }),
+    ...(shares !== undefined && { shares }),
   };
   if (utf8(JSON.stringify([question, value])).length > sharedBytesMax)
     throw new AmpError(
@@ -179,7 +183,7 @@ export async function findShared(
 function readShared({ id, author, at, body, attestations, support }: Known): CachedAnswer[] {
   const read = sharedSchema.safeParse(body.value);
   if (!read.success || body.predicate?.startsWith(predicatePrefix) !== true) return [];
-  const { job, space, answer, files, restsOn, makers, sharerName, isCacheable } = read.data;
+  const { job, space, answer, files, restsOn, makers, shares, sharerName, isCacheable } = read.data;
   const deliverable: Contribution = {
     id: job,
     author: author as Did,
@@ -224,6 +228,7 @@ function readShared({ id, author, at, body, attestations, support }: Known): Cac
       at,
       restsOn,
       makers,
+      shares,
       result,
       entity: id,
       sharedBy: author,

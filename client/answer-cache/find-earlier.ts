@@ -4,7 +4,7 @@ import { composeAnswer } from '../answer/index.ts';
 import type { Agent } from '../connection/index.ts';
 import type { Memory } from '../graph/index.ts';
 import type { AskInit } from '../job/index.ts';
-import { describeEdit } from './answer-authors.ts';
+import { describeEdit, digestShares } from './answer-authors.ts';
 import {
   type AnswerStore,
   type CachedAnswer,
@@ -102,7 +102,7 @@ export async function findEarlier(agent: Agent, memory: Memory, init: RecallInit
   const similar = shown
     .filter((_, at) => doubts[at] === undefined)
     .map((one) => {
-      const { result, makers: _makers, ...source } = one;
+      const { result, makers: _makers, shares: _shares, ...source } = one;
       return {
         ...source,
         job: result.id,
@@ -147,12 +147,14 @@ async function findStaleReason(
   agent: Agent,
   memory: Memory,
   init: RecallInit,
-  { question, restsOn, result, makers }: CachedAnswer,
+  { question, restsOn, result, makers, shares }: CachedAnswer,
 ): Promise<string | undefined> {
   if (init.review === true && !result.view.isReviewRequired) return 'it was not reviewed';
   const change =
     describeChange(restsOn, await findKnown(memory, question)) ?? (await describeEdit(agent, makers));
   if (change !== undefined) return change;
+  if (shares !== undefined && shares !== (await digestShares(agent)))
+    return 'the shared folders have changed';
   const team = result.offers.map((offer) => offer.agent);
   if (team.length > 0 && (await agent.listAgents(team)).length === 0)
     return 'none of its agents is known here';

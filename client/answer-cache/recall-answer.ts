@@ -59,6 +59,7 @@ export async function recallAnswer(agent: Agent, init: RecallInit): Promise<Reca
     const {
       result: { spent: _spent, ...result },
       makers: _makers,
+      shares: _shares,
       ...remembered
     } = found;
     return {
@@ -82,7 +83,7 @@ export async function recallAnswer(agent: Agent, init: RecallInit): Promise<Reca
   };
 }
 
-interface Done extends Pick<CachedAnswer, 'result' | 'restsOn' | 'at'> {
+interface Done extends Pick<CachedAnswer, 'result' | 'restsOn' | 'at' | 'shares'> {
   /** The agents as they were when the job began: one that is edited meanwhile must not count as the author. */
   readonly before?: readonly AnswerAuthor[] | undefined;
 }
@@ -118,7 +119,9 @@ export async function keepAnswer(
   const authors = [...result.contributions.map(({ author }) => author), ...members];
   const known = [...before, ...(await listMakers(agent, authors))];
   const makers = [...new Set(authors)].flatMap((author) => known.find(({ did }) => did === author) ?? []);
-  await save(agent, init, { ...done, question: init.query, verifiedBy, makers });
+  // Shared folders could change what an LLM answers, unless the request is about its own files.
+  const shares = result.view.team === undefined || init.files?.length ? undefined : done.shares;
+  await save(agent, init, { ...done, shares, question: init.query, verifiedBy, makers });
   return undefined;
 }
 

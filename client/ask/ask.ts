@@ -7,6 +7,7 @@ import { readCache } from './cache.ts';
 import { checkRequest } from './check-request.ts';
 import { joinEqualJob } from './equal-job.ts';
 import { fallBack } from './fall-back.ts';
+import { learnFrom } from './learn.ts';
 import { applyPermissions } from './permissions.ts';
 import { retrieve } from './retrieve.ts';
 import { streamAnswer } from './stream-answer.ts';
@@ -24,11 +25,13 @@ async function runStages(
 
   const runOnce = (request: AskInit): Promise<JobResult> =>
     // 2. Join an equal job that is running. Only without one does this requester go on.
-    joinEqualJob(agent, request, (own, hooks) => {
+    joinEqualJob(agent, request, async (own, hooks) => {
       // 3. Retrieve passages from the shared documents, while the agents bid.
       const passages = retrieve(agent, own);
       // 4. Run the job. Its lead checks the answer in `client/llm/team/finish-answer.ts`.
-      return runJob(agent, own, { ...hooks, retrieve: passages });
+      const result = await runJob(agent, own, { ...hooks, retrieve: passages });
+      if (result !== undefined && !isGuest) await learnFrom(agent, own, result);
+      return result;
     });
   if (cache === undefined) return runOnce(init);
 

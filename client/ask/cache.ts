@@ -4,9 +4,9 @@ import { AmpError } from '../../protocol/errors.ts';
 import { isPrivateJob } from '../../protocol/privacy/index.ts';
 import {
   keepAnswer,
-  listMakers,
   type RecalledResult,
   type RecallInit,
+  readMeshState,
   recallAnswer,
   recordJob,
 } from '../answer-cache/index.ts';
@@ -20,8 +20,7 @@ export async function readCache(agent: Agent, init: RecallInit) {
   const report = (problem: unknown) => void init.onProblem?.(problem);
   const { earlier, doubt, similar = [], makers = [], restsOn, given } = await recallAnswer(agent, init);
   const isStored = earlier === undefined && (init.answers ?? init.isShared);
-  const before = isStored ? await listMakers(agent).catch(report) : undefined;
-  const at = Date.now();
+  const state = (isStored && (await readMeshState(agent).catch(report))) || { at: Date.now() };
   return {
     /** The cached answer, if no job is needed. */
     earlier,
@@ -57,7 +56,7 @@ export async function readCache(agent: Agent, init: RecallInit) {
         throw new AmpError(error.code, error.what, { ...error.facts, similar }, error);
       });
       const notRemembered =
-        (await keepAnswer(agent, init, { result, restsOn, at, before }).catch(report)) ?? doubt;
+        (await keepAnswer(agent, init, { result, restsOn, ...state }).catch(report)) ?? doubt;
       return { ...result, ...(notRemembered && { notRemembered }), similar };
     },
   };

@@ -1,9 +1,10 @@
-/** What a lead with tools gets besides the few best passages: more of them, later documents, and the owners' names. */
+/** What a lead with tools gets besides the few best passages: more of them, the sources of earlier findings, later documents, and the owners' names. */
 import type { Evidence, TeamBrief } from '../../protocol/job/messages.ts';
 import type { Agent } from '../connection/index.ts';
 import {
   hasRelevantPassage,
   type Passage,
+  recallFindings,
   relevantScoreMin,
   type SearchResult,
   searchDocuments,
@@ -39,11 +40,12 @@ export async function prepareResearch(
   const others = searches
     .flatMap(({ result }) => result.privateOwners ?? [])
     .filter((owner) => !isInJob(owner));
+  const mayUse = (owner: string, isRestricted: boolean) =>
+    (only?.includes(owner) ?? true) && (!isRestricted || isInJob({ agent: owner }));
   // The chain that led to a passage names its files, and quotes them.
   const mayShow = ({ agent: owner, isRestricted, via = [] }: Passage) =>
     !via.some((step) => others.some(({ name }) => name === step.name)) &&
-    (only?.includes(owner) ?? true) &&
-    (isRestricted !== true || isInJob({ agent: owner }));
+    mayUse(owner, isRestricted === true);
   const owners = new Map(
     searches.flatMap(({ result }) =>
       result.passages.filter(mayShow).map((one) => [one.agent, one.name] as const),
@@ -51,20 +53,24 @@ export async function prepareResearch(
   );
   if (owners.size === 0 && only !== undefined) return undefined;
   const relevant = searches.filter(({ result }) => hasRelevantPassage(result));
-  const later = await Promise.all(relevant.map((one) => findLater(agent, init, one)));
+  const used = searches.flatMap((one) => one.used);
+  const [recalled, ...later] = await Promise.all([
+    recallFindings(agent, used, mayUse),
+    ...relevant.map((one) => findLater(agent, init, one)),
+  ]);
   const best = relevant.flatMap(({ result: { passages } }) =>
     passages.filter(({ score, via }) => via !== undefined || score >= shareOfBestMin * passages[0]!.score),
   );
-  const used = searches.flatMap((one) => one.used);
-  const all = [...used, ...later.flat(), ...best.sort((a, b) => b.score - a.score)].filter(mayShow);
+  const found = [...later.flat(), ...best.sort((a, b) => b.score - a.score)].filter(mayShow);
+  const all = [...used.map(toBriefed), ...recalled, ...found.map(toBriefed)];
   const further = all.filter(
     (one, at) =>
-      !used.includes(one) &&
-      at === all.findIndex((other) => other.agent === one.agent && other.text === one.text),
+      at >= used.length &&
+      at === all.findIndex((other) => other.owner === one.owner && other.text === one.text),
   );
   return {
     owners: [...owners.values()].slice(0, 64),
-    passages: further.slice(0, Math.max(laterMax, passagesMax - used.length)).map(toBriefed),
+    passages: further.slice(0, Math.max(laterMax, passagesMax - used.length) + recalled.length),
     ...(only && { only: [...owners.keys()].slice(0, 64) }),
     ...(init.budget?.tokens !== undefined && { budgetTokens: init.budget.tokens }),
   };

@@ -1,6 +1,8 @@
 /** An owner's side of `list`, `read` and `query`. The caller has checked that the sender may use the documents. */
+
 import { oneLine } from '../../protocol/fence.ts';
 import type { FileSource, QueryRequest, ReadRequest } from './file-schemas.ts';
+import { digestText } from './notes/note.ts';
 import type { DocumentSource, Excerpt } from './passage.ts';
 import type { DocumentFilter } from './search-filter.ts';
 
@@ -18,19 +20,22 @@ export async function answerFileRequest({ files, share }: DocumentSource, reques
   if (share !== 'passages') throw new Error('it shares only answers. Ask that agent a question');
   if (files === undefined) throw new Error('it can only be searched');
   const none = { passages: [], score: 0 };
-  if (query !== undefined)
-    return { ...none, table: await files.query({ ...query, file: findFile(files, query.file) }) };
+  if (query !== undefined) {
+    const file = findFile(files, query.file);
+    return { ...none, table: { ...(await files.query({ ...query, file })), version: files.version?.(file) } };
+  }
   if (read === undefined) {
     const all = files.list(request);
     return { ...none, files: all.slice(0, list!.limit), matchCount: all.length };
   }
-  const all = files.read(findFile(files, read.file));
+  const file = findFile(files, read.file);
+  const [all, version] = [files.read(file), files.version?.(file)];
   const selected = all.filter((passage, at) => isSelected(passage, all[at + 1], read));
   if (selected.length === 0) throw new Error(`nothing matches. ${describeOutline(all)}`);
   const { offset = 0 } = read;
   const passages = selected
     .slice(offset, offset + limit)
-    .map((one) => ({ ...one, score: 0, passageCount: all.length }));
+    .map((one) => ({ ...one, score: 0, passageCount: all.length, version }));
   return { ...none, passages, matchCount: selected.length };
 }
 
@@ -47,11 +52,12 @@ function findFile(files: FileSource<Excerpt>, wanted: string): string {
 }
 
 function isSelected(passage: Excerpt, next: Excerpt | undefined, wanted: ReadRequest): boolean {
-  const { page, lastPage = page, line, lastLine, section } = wanted;
+  const { page, lastPage = page, line, lastLine, section, digest } = wanted;
   const fold = (text = '') => text.normalize('NFKC').toLowerCase();
   const headings = [passage.heading, ...(passage.parentHeadings ?? [])];
   const endLine = (next?.line ?? 0) > (passage.line ?? 0) ? next!.line! - 1 : Infinity;
   return (
+    (digest === undefined || digestText(passage.text) === digest) &&
     (lastPage === undefined ||
       (passage.page !== undefined && passage.page >= (page ?? 1) && passage.page <= lastPage)) &&
     ((line ?? lastLine) === undefined ||

@@ -125,7 +125,7 @@ export const documentTools = {
       'Run a SQL SELECT (DuckDB) over all rows of a shared CSV file or sheet. The table is named t.',
     shape: { file: z.string(), sql: z.string(), sheet: text, owner: text },
     async run(request, context) {
-      const { agent, name, file, schema, columns, rows, isCut } = await queryTable(
+      const { agent, name, file, version, schema, columns, rows, isCut } = await queryTable(
         context.agent,
         request,
         context,
@@ -139,7 +139,13 @@ export const documentTools = {
         : countOf(shown.length, 'row');
       return {
         sources: [
-          { by: name, owner: agent, file, place, text: `${lines.join('\n')}\n(${count}; ${schema})` },
+          {
+            ...{ by: name, owner: agent, file, place, text: `${lines.join('\n')}\n(${count}; ${schema})` },
+            ...(version && {
+              version,
+              query: { sql: request.sql, ...(request.sheet && { sheet: request.sheet }) },
+            }),
+          },
         ],
         notes: isPartial
           ? [`The result is cut at ${Math.min(shown.length, resultRowsMax)} rows. Aggregate or filter.`]
@@ -163,7 +169,7 @@ export function withFilter(
 }
 
 export function toEvidence(passage: Passage): Evidence {
-  const { agent: owner, name, file, page, line, passageCount, text, copies = [] } = passage;
+  const { agent: owner, name, file, page, line, passageCount, version, text, copies = [] } = passage;
   const also = copies.length === 0 ? '' : `; the same text is in ${copies.map(citePassage).join('; ')}`;
   const notices = describeNotices([passage]);
   return {
@@ -172,6 +178,7 @@ export function toEvidence(passage: Passage): Evidence {
     ...(page && { page }),
     ...(line && { line }),
     ...(passageCount && { passageCount }),
+    ...(version && { version }),
     ...(notices.length > 0 && { notices: [...notices] }),
   };
 }

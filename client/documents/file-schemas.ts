@@ -18,6 +18,8 @@ export const readSchema = z.object({
   section: z.string().min(1).max(1_000).optional(),
   line: position,
   lastLine: position,
+  /** Selects the passage with this `digestText`. */
+  digest: z.string().max(64).optional(),
   /** The number of selected passages to skip. */
   offset: count.optional(),
 });
@@ -49,6 +51,7 @@ export type ListedDocument = z.infer<typeof listedFileSchema>;
 
 const tableSchema = z.object({
   file: fileName,
+  version: z.string().max(100).optional(),
   /** The table's columns with their SQL types, and its number of rows. */
   schema: z.string().max(8_000),
   columns: z.array(z.string()),
@@ -72,6 +75,8 @@ export interface FileSource<Passage> {
   read(file: string): readonly Passage[];
   /** The number of passages in a file. */
   count(file: string): number | undefined;
+  /** Changes whenever the file does. Without it, answers from the file leave no findings. */
+  version?(file: string): string | undefined;
   /** @throws Error whose message tells the caller what to change */
   query(request: QueryRequest): Promise<TableResult>;
 }

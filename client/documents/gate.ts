@@ -6,6 +6,7 @@ import {
   findReaderFault,
   type Identity,
   isInAudience,
+  isSamePerson,
   type Reader,
 } from '../../protocol/privacy/index.ts';
 import { type Agent, hasIdentities, identify, readOwnIdentity } from '../connection/index.ts';
@@ -79,10 +80,19 @@ async function findFaults(
 ): Promise<(string | null)[]> {
   const rule = ruleOf(source);
   if (rule.audience === undefined) return readers.map(() => null);
-  // The owner's name may have changed since its credential was signed.
+  const owner = await identifyOwner(agent);
+  return readers.map((reader) => findReaderFault(rule, { owner, requester }, reader) ?? null);
+}
+
+/** The owner's name may have changed since its credential was signed. */
+async function identifyOwner(agent: Agent): Promise<Identity> {
   const credential = (await readOwnIdentity(agent))?.credential;
-  const [owner] = await identify(agent, [{ agent: agent.did, credential }]);
-  return readers.map((reader) => findReaderFault(rule, { owner: owner!, requester }, reader) ?? null);
+  return (await identify(agent, [{ agent: agent.did, credential }]))[0]!;
+}
+
+/** Whether `requester` is the person who runs the owner `agent`. */
+export async function isOwnerOf(agent: Agent, requester: Identity): Promise<boolean> {
+  return hasIdentities(agent) && isSamePerson(await identifyOwner(agent), requester);
 }
 
 /**

@@ -59,6 +59,11 @@ export { findOwners } from './find-owners.ts';
 export { passGate, recordAccess } from './gate.ts';
 export { type LinkGraph, linkedFilesMax } from './link-graph.ts';
 export { mergeCopies } from './merge-copies.ts';
+export { type AnswerBasis, correctAnswer, readAnswerBasis } from './notes/correct-answer.ts';
+export { keepFinding, recallFindings } from './notes/findings.ts';
+export { keepNotes } from './notes/keep-notes.ts';
+export type { Note } from './notes/note.ts';
+export { listNotes, type NotesResult, publishGap, removeNote } from './notes/send-notes.ts';
 export { askOwner, askToAdmit, candidatesMax, serveDocuments } from './owner-protocol.ts';
 export {
   citePassage,

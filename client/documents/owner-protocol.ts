@@ -15,9 +15,16 @@ import {
 } from '../connection/index.ts';
 import { answerFileRequest } from './answer-file-request.ts';
 import { fileReplyFields, fileRequestFields } from './file-schemas.ts';
-import { judgeReaders, passGate, proofSchema, recordAccess } from './gate.ts';
+import { isOwnerOf, judgeReaders, passGate, proofSchema, recordAccess } from './gate.ts';
 import { findForeignWords, learnWords } from './known-words.ts';
 import { linkGraphSchema } from './link-graph.ts';
+import {
+  isNoteRequest,
+  listedNotesMax,
+  type NoteRequest,
+  noteRequestSchema,
+  noteSchema,
+} from './notes/note.ts';
 import {
   type DocumentSource,
   excerptSchema,
@@ -68,6 +75,7 @@ const replySchema = z.object({
   /** For each reader of an `admit` request: why it may not read, or `null` if it may. */
   faults: z.array(z.string().max(200).nullable()).max(candidatesMax).optional(),
   links: linkGraphSchema.optional(),
+  notes: z.array(noteSchema).max(listedNotesMax).readonly().optional(),
   ...fileReplyFields,
   isWithheld: z.boolean().optional(),
   problem: z.string().max(1_000).optional(),
@@ -109,6 +117,14 @@ export function serveDocuments(agent: Agent, source: DocumentSource): () => void
       );
       if (admitted.length > 0) recordAccess(source, verdict, { ...facts, readers: admitted });
       return { ...nothing, ...label, faults };
+    }
+    if (isNoteRequest(kind)) {
+      if (source.notes === undefined || source.share !== 'passages') throw new Error('it keeps no notes');
+      if (proof.delegation !== undefined) throw new Error('only people may use its notes');
+      const isOwner = await isOwnerOf(agent, verdict.requester);
+      const notes = source.notes.answer(noteRequestSchema.parse(request), verdict.requester, isOwner);
+      if (kind === 'list-notes') recordAccess(source, verdict, facts);
+      return { ...nothing, ...label, notes };
     }
     const asked = requestSchema.parse(request);
     const answer = await answerRequest(source, asked).catch((error: unknown) => {
@@ -167,7 +183,14 @@ export async function answerRequest(
   if (wantsLinks) return { passages: [], score: 0, links: source.links?.(text, init.limit), ...state };
   if (aboutFiles !== undefined) return { ...aboutFiles, ...state };
   const found = await source.search(text, init);
-  const passages = found.map((one) => ({ ...one, passageCount: source.files?.count(one.file) }));
+  const { files, notes } = source;
+  const own = found.map((one) => ({
+    ...one,
+    passageCount: files?.count(one.file),
+    version: files?.version?.(one.file),
+  }));
+  const isNarrowed = (init.names ?? init.path ?? init.since ?? init.until) !== undefined;
+  const passages = notes?.annotate(own, isNarrowed ? undefined : text).slice(0, init.limit) ?? own;
   return { passages, score: passages[0]?.score ?? 0, ...state };
 }
 
@@ -182,7 +205,7 @@ export interface AskOwnerInit {
 export async function askOwner(
   agent: Agent,
   owner: Did,
-  request: OwnerRequest | z.infer<typeof admitSchema>,
+  request: OwnerRequest | z.infer<typeof admitSchema> | (NoteRequest & Pick<OwnerRequest, 'text' | 'limit'>),
   { timeoutMs, signal, delegation }: AskOwnerInit,
 ): Promise<OwnerReply | string> {
   // An owner of release 0.3.0 does not know a guest's limits.

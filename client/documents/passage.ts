@@ -3,9 +3,16 @@
 import * as z from 'zod';
 import type { Did } from '../../protocol/brand.ts';
 import { oneLine } from '../../protocol/fence.ts';
-import type { AudienceRule } from '../../protocol/privacy/index.ts';
+import type { AudienceRule, Identity } from '../../protocol/privacy/index.ts';
 import type { FileSource } from './file-schemas.ts';
 import type { LinkGraph } from './link-graph.ts';
+import {
+  findingsPerPassage,
+  type Note,
+  type NoteRequest,
+  type Pointer,
+  pointersSchema,
+} from './notes/note.ts';
 import type { DocumentFilter } from './search-filter.ts';
 
 /** A piece of a file, with its position for a citation. */
@@ -36,6 +43,10 @@ export interface ScoredExcerpt extends Excerpt {
   readonly notices?: readonly string[] | undefined;
   /** The number of passages in the whole file. */
   readonly passageCount?: number | undefined;
+  /** The version of the file. */
+  readonly version?: string | undefined;
+  /** The sources of earlier answers whose search began at this passage. */
+  readonly findings?: readonly (readonly Pointer[])[] | undefined;
   /** Up to 16 other places that have the same text. */
   readonly copies?: readonly Copy[] | undefined;
   /** How a second search can continue from this passage. Only an owner's best passages have it. */
@@ -108,6 +119,8 @@ export interface DocumentSource {
   links?(text: string, limit: number): LinkGraph;
   /** Without it, the documents can only be searched. */
   readonly files?: FileSource<Excerpt & Pick<ScoredExcerpt, 'notices'>> | undefined;
+  /** Without it, the owner keeps no findings, corrections or gaps. */
+  readonly notes?: NoteKeeper | undefined;
   /** With `answers`, no passage may be put into a message, claim or checkpoint: only the agent's own answer leaves. */
   readonly share: 'passages' | 'answers';
   /** The people, groups and DIDs that may use the documents. @default every agent that may ask */
@@ -118,6 +131,15 @@ export interface DocumentSource {
   epoch?(): number;
   /** Called before each reply. If it throws, nothing is sent. */
   onAccess?(access: DocumentAccess): void;
+}
+
+export interface NoteKeeper {
+  /** Resolves a request with the notes that it concerns. @throws Error with the reason for the sender */
+  answer(request: NoteRequest, sender: Identity, isOwner: boolean): readonly Note[];
+  /** Adds findings to their passages, and puts corrections before them. `query` also finds corrections by wording. */
+  annotate(passages: readonly ScoredExcerpt[], query?: string): readonly ScoredExcerpt[];
+  /** Deletes the notes that have lapsed. Call it only when the whole folder has been read. */
+  prune(): void;
 }
 
 /** One line of an owner's access log. It has no query, because a query may quote a passage. */
@@ -171,6 +193,8 @@ export const excerptSchema = placeSchema.extend({
   text: z.string().max(8_000),
   score: z.number().min(0).max(1),
   passageCount: position,
+  version: z.string().max(100).optional(),
+  findings: z.array(pointersSchema).max(findingsPerPassage).readonly().optional(),
   notices: z.array(z.string().max(1_000)).max(noticesMax).readonly().optional(),
   copies: z.array(placeSchema).max(copiesMax).readonly().optional(),
   lead: z.object({ names: namesSchema, rest: z.string().max(queryCharsMax) }).optional(),

@@ -50,7 +50,7 @@ function titleOf({ heading, file }: Excerpt): string {
 }
 
 /** Lower-case words between spaces, so that a substring test matches whole words. Each Han character is a word. */
-function toWords(text: string): string {
+export function toWords(text: string): string {
   const words = text
     .normalize('NFKC')
     .toLowerCase()

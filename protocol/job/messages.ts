@@ -86,6 +86,10 @@ const evidenceSchema = z.object({
   line: z.int().optional(),
   /** The number of passages in the whole file. */
   passageCount: z.int().optional(),
+  /** The version of the file. */
+  version: line.optional(),
+  /** For the result of a query: that query. */
+  query: z.object({ sql: z.string(), sheet: z.string().optional() }).optional(),
   /** What could not be read in the file. */
   notices: lines.optional(),
   /** For a text that an LLM wrote from a file: its numbers, dates and quotations that the file lacks. */
@@ -199,6 +203,8 @@ const outcomeSchema = z.object({
   coverage: line.optional(),
   /** The answer says that the documents do not answer the request, or rests on none of them. */
   isNotFound: z.boolean().optional(),
+  /** The answer cites its sources, and code has found its numbers, dates and quotations in them. */
+  isVerified: z.boolean().optional(),
   /** Documents that disagree, the one that the answer follows first. */
   conflict: pollSchema.shape.options.optional(),
 });

@@ -22,10 +22,15 @@ export function findReaderFault(
 ): string | undefined {
   if (reader.signer === undefined) return 'has no valid credential';
   if (reader.isHosted && !allowsHosted) return 'uses a hosted model, which the folder forbids';
-  const isRunBy = ({ signer, person }: Identity) =>
-    reader.signer === signer || (person !== undefined && reader.person === person);
-  if (isRunBy(owner) || isRunBy(requester) || isListed(readers, reader)) return undefined;
+  if (isSamePerson(owner, reader) || isSamePerson(requester, reader) || isListed(readers, reader))
+    return undefined;
   return 'is run by neither you nor the owner, and the owner has not listed it';
+}
+
+export function isSamePerson(a: Pick<Identity, 'signer' | 'person'>, b: Identity): boolean {
+  return (
+    (a.signer !== undefined && a.signer === b.signer) || (a.person !== undefined && a.person === b.person)
+  );
 }
 
 /** An agent without a credential does not label what it derives, so it is on no list. */

@@ -6,6 +6,7 @@ export {
   type AudienceRule,
   findReaderFault,
   isInAudience,
+  isSamePerson,
   readAudienceTags,
   toAudienceTags,
 } from './audience.ts';

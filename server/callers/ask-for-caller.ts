@@ -5,7 +5,7 @@
 
 import { setTimeout as pause } from 'node:timers/promises';
 import { composeAnswer, continueConversation } from '../../client/answer/index.ts';
-import { keepAnswer, listMakers, recallAnswer } from '../../client/answer-cache/index.ts';
+import { keepAnswer, readMeshState, recallAnswer } from '../../client/answer-cache/index.ts';
 import { startJob } from '../../client/ask/index.ts';
 import type { Agent } from '../../client/connection/index.ts';
 import { type JobLine, openJobs } from '../../client/detached/index.ts';
@@ -79,7 +79,7 @@ export async function askForCaller(delegate: Delegate, job: CallerJob): Promise<
   const init = { ...question, isFresh, answers, onProblem };
   const { earlier, restsOn, given } = await recallAnswer(agent, init);
   if (earlier !== undefined) return { ...answerOf(earlier), cachedAt: earlier.remembered!.at };
-  const begun = { at: Date.now(), restsOn, before: await listMakers(agent) };
+  const begun = { restsOn, ...(await readMeshState(agent)) };
   const result = await runJob(delegate, { ...question, ...given }, job);
   // The agent may have attached again during a long job.
   await delegate

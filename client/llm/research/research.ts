@@ -62,7 +62,7 @@ export function describeResearch(member: Member): string {
     'The numbered sources are only a sample from one search. If they settle the request, answer at once. Otherwise use the tools until you have the answer:',
     '- Search again for names that you find, and read a file whole to summarise it.',
     '- For "which", "all" or "how many" over several files, use ask_each. For totals over a table use query_table, and for other arithmetic calculate.',
-    '- A later document may amend an earlier one. Follow the one in force, and name the other.',
+    '- A later document or a correction may amend an earlier one. Follow the one in force, and name the other.',
     'Put the answer first, in the user’s language. Cite a source like [1] in every sentence with a fact. Code compares your numbers, dates and quotations with the cited source.',
   ].join('\n');
 }

@@ -76,6 +76,7 @@ async function judgeDraft(member: Member, draft: Draft): Promise<{ text: string;
       needsInput: plan?.action === 'ask',
       ...(coverage && { coverage }),
       ...(isNotFound && { isNotFound }),
+      ...(numbers?.length && checked.isFromDocuments && checked.faults.length === 0 && { isVerified: true }),
       ...(conflict.length > 0 && { conflict }),
     },
   };
