@@ -17,7 +17,7 @@ import { askRemembering, type RecallChoice } from './answer-cache/cached-ask.ts'
 import { findNamed } from './as-agent.ts';
 import { type Delivery, deliver } from './ask/deliver.ts';
 import { followEvents } from './follow-events.ts';
-import type { Line } from './screen.ts';
+import { type Line, live } from './screen.ts';
 import { createTimeline, type Timeline } from './timeline.ts';
 
 export type TeamOptions = Pick<AskInit, 'conversation' | 'vote' | 'isByzantine' | 'each' | 'baseCommit'>;
@@ -26,6 +26,7 @@ export interface AskCommandInit {
   readonly intent: string;
   readonly attach: readonly string[];
   readonly needs?: ResourceNeeds | undefined;
+  readonly folders?: readonly string[] | undefined;
   /** Names of the only agents to ask. */
   readonly agents?: readonly string[] | undefined;
   readonly out: string;
@@ -95,6 +96,8 @@ export async function runAsk(init: AskCommandInit): Promise<AskOutcome> {
     const asked = run(agent, {
       query: init.intent,
       needs: init.needs,
+      folders: init.folders,
+      ...(init.write && process.stderr.isTTY && showDraft(timeline)),
       ...init.team,
       ...(init.agents && { only: (await findNamed(agent, init.agents)).flat(), isWatched: true }),
       files,
@@ -119,7 +122,9 @@ export async function runAsk(init: AskCommandInit): Promise<AskOutcome> {
         watching.signal.addEventListener('abort', followJob({ space, say: timeline.say }));
       },
     });
-    const result = await Promise.race([asked, endBefore(opened.promise, init.signal)]);
+    const result = await Promise.race([asked, endBefore(opened.promise, init.signal)]).finally(() =>
+      live(''),
+    );
     watching.abort();
     return { result, ...(await deliver(agent, result, { ...init, conversation: init.team?.conversation })) };
   } finally {
@@ -127,6 +132,22 @@ export async function runAsk(init: AskCommandInit): Promise<AskOutcome> {
     await agent.flush();
     agent.close();
   }
+}
+
+/** Shows the answer below the timeline while it is written. */
+function showDraft(timeline: Timeline): Pick<AskInit, 'onText' | 'onTextReset'> {
+  let draft = '';
+  return {
+    onText(piece) {
+      draft += piece;
+      live(`\n${draft}`);
+    },
+    onTextReset() {
+      draft = '';
+      live('');
+      timeline.say('team', 'replaces its draft');
+    },
+  };
 }
 
 /** Rejects if the signal aborts before any agent has taken the job, because there is no partial result to wait for. */

@@ -45,6 +45,28 @@ export function progress(words: string): void {
   if (process.stderr.isTTY) process.stderr.write(`\r\u001b[K${printableRow(words)}`);
 }
 
+/** The rows of {@link live} that are on the screen. */
+let liveRows: readonly string[] = [];
+
+/**
+ * Shows text that the next call replaces, below all other output. Of a text taller than the terminal, it shows the end.
+ * It prints nothing unless stderr is a terminal.
+ */
+export function live(text: string): void {
+  const { isTTY, columns, rows } = process.stderr;
+  if (!isTTY) return;
+  const width = Math.max(10, (columns || 80) - 1);
+  const height = Math.max(1, (rows || 24) - 2);
+  const end = printable(text).replaceAll('\t', '  ').split('\n').slice(-height).join('\n');
+  drawLive(text === '' ? [] : wrapAnsi(end, width, { hard: true, trim: false }).split('\n').slice(-height));
+}
+
+function drawLive(rows: readonly string[]): void {
+  const erase = liveRows.length === 0 ? '' : `\u001b[${liveRows.length}F\u001b[J`;
+  liveRows = rows;
+  if (erase !== '' || rows.length > 0) process.stderr.write(erase + rows.map((row) => `${row}\n`).join(''));
+}
+
 /** Draws `task [####    ] 12/40` with {@link progress}, and clears it at the end. */
 export function progressBar(task: string, done: number, total: number): void {
   const width = 20;
@@ -111,7 +133,10 @@ function write(stream: NodeJS.WriteStream, lines: readonly Line[]): void {
     if (margin === undefined) return line.lines;
     return line.lines.flatMap((one) => wrap(one, columns, margin, margin));
   });
+  const below = liveRows;
+  drawLive([]);
   stream.write(`${rows.join('\n')}\n`);
+  drawLive(below);
 }
 
 function wrap(text: string, columns: number | undefined, first: string, next: string): readonly string[] {

@@ -131,6 +131,7 @@ export {
   correctAnswer,
   type DocumentFilter,
   type DocumentSource,
+  downloadDocument,
   findLinks,
   type LinksResult,
   type ListResult,

@@ -25,7 +25,8 @@ import { shareFiles } from './share-files.ts';
 
 export interface Knowledge {
   readonly folder: string;
-  readonly share: DocumentSource['share'];
+  /** `files` is `passages`, and also lets readers open the original files. */
+  readonly share: DocumentSource['share'] | 'files';
   /** The people, groups and DIDs that may use the documents. @default every agent that may ask */
   readonly with?: readonly string[] | undefined;
   /** Whose LLM agents may read a private folder, besides the owner's and the requester's. */
@@ -142,10 +143,10 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
     onProblem: warn,
   });
   const audience = watchAudience(agent, { store, rule, onChange, onProblem: warn });
-  const files = shareFiles(knowledge.folder, folderIndex, () => version);
+  const files = shareFiles(knowledge, folderIndex, () => version);
   const notes = keepNotes({ owner: agent.did, store, files, onNote: note });
   const source: DocumentSource = {
-    share,
+    share: share === 'files' ? 'passages' : share,
     rule,
     epoch: audience.epoch,
     onAccess: log.record,

@@ -168,7 +168,7 @@ const personOrDid = audienceListSchema.element;
 const knowledge = fields(
   {
     folder: text('must be the path of a folder, such as ./contracts', 4_096),
-    share: oneOf(['passages', 'answers']).default('passages'),
+    share: oneOf(['passages', 'files', 'answers']).default('passages'),
     with: listOf(personOrDid)
       .refine((all) => all.length >= 1 && all.length <= 256, {
         error: 'must name 1 to 256 people, groups or DIDs',

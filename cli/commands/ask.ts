@@ -36,6 +36,7 @@ interface AskFlags {
   readonly review?: boolean;
   readonly budget?: string;
   readonly agent?: string;
+  readonly folders?: string;
   readonly maxAge?: string;
   readonly sameAs?: string;
   readonly fresh?: boolean;
@@ -90,6 +91,7 @@ Exit codes: 0 complete; 1 something is missing or could not be read, or an agent
       '--agent <name>',
       'ask only these agents. Give their names, separated by commas. "ampmesh agents" lists the names',
     )
+    .option('--folders <names>', 'use only these shared folders. Give their names, separated by commas')
     .option(...needsFlag)
     .option(
       '--review',
@@ -166,6 +168,8 @@ async function runCommand(said: string | undefined, flags: AskFlags): Promise<vo
         'AMP-1502',
         '--as-me cannot be used with --detach, because a detached job runs under the node’s identity.',
       );
+    if (flags.folders !== undefined)
+      throw new AmpError('AMP-1502', '--folders cannot be used with --detach.');
     const order = {
       query: intent,
       needs,
@@ -191,6 +195,7 @@ async function runCommand(said: string | undefined, flags: AskFlags): Promise<vo
       intent,
       attach,
       needs,
+      folders: flags.folders?.split(',').map((name) => name.trim()),
       out: flags.out,
       deadlineMs: seconds * 1_000,
       nodes: findNodes(flags, 'agent'),

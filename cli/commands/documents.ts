@@ -30,6 +30,7 @@ interface ShareFlags extends NodeChoice {
   readonly with?: string;
   readonly readers?: string;
   readonly hosted?: 'allow' | 'forbid';
+  readonly files?: boolean;
   readonly keepLog?: string;
   readonly summary: SummaryKind;
   readonly convert?: readonly string[];
@@ -76,6 +77,10 @@ export function addDocumentCommands(program: Command): void {
         'allow',
         'forbid',
       ]),
+    )
+    .option(
+      '--files',
+      'also let readers open the original files, including what ampmesh does not read in them',
     )
     .option('--keep-log <days>', 'how long to keep the access log (default: 90)')
     .addOption(
@@ -143,7 +148,7 @@ async function share(given: string, flags: ShareFlags): Promise<void> {
       .slice(0, 56) || 'documents';
   const knowledge = {
     folder,
-    share: 'passages',
+    share: flags.files === true ? 'files' : 'passages',
     ...access,
     summary: flags.summary,
     converters: await readConverters(flags.convert),

@@ -50,6 +50,8 @@ export interface JobAnswer {
   readonly outcome: 'answered' | 'partial' | 'not-found';
   /** Markdown. Empty if no agent contributed. */
   readonly text: string;
+  /** The start of `text`, without the sources and notes that code adds. */
+  readonly body: string;
   /** Every final contribution, the most relevant first. */
   readonly parts: readonly AnswerPart[];
   /** One line for each part that is missing, unreviewed, disputed or outdated, and for each agent that failed. */
@@ -104,10 +106,17 @@ export function composeAnswer(result: JobFacts, init: ComposeInit = {}): JobAnsw
   const { team } = result.view;
   const footer =
     written === undefined ? describeUnusedPassages(team) : describeGrounds(team, init.certificateLink);
-  const text = [join(inAnswer), ...footer].filter((one) => one !== '').join('\n\n');
+  const body = join(inAnswer);
+  const text = [body, ...footer].filter((one) => one !== '').join('\n\n');
   const open = listOpen(result);
   const isNotFound = parts.length === 0 || team?.outcome?.isNotFound === true;
-  return { outcome: isNotFound ? 'not-found' : open.length > 0 ? 'partial' : 'answered', text, parts, open };
+  return {
+    outcome: isNotFound ? 'not-found' : open.length > 0 ? 'partial' : 'answered',
+    text,
+    body,
+    parts,
+    open,
+  };
 }
 
 /** The turns so far, this job's included: pass them as `conversation` to continue. */

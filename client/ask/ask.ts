@@ -20,7 +20,7 @@ async function runStages(
   const { init, isGuest } = await applyPermissions(agent, given);
   checkRequest(init);
   // 1. Cache: reuse the answer to the same request.
-  const cache = isPlain || isGuest ? undefined : await readCache(agent, init);
+  const cache = isPlain || isGuest || init.folders !== undefined ? undefined : await readCache(agent, init);
   if (cache?.earlier !== undefined) return cache.earlier;
 
   const runOnce = (request: AskInit): Promise<JobResult> =>
@@ -30,7 +30,7 @@ async function runStages(
       const passages = retrieve(agent, own);
       // 4. Run the job. Its lead checks the answer in `client/llm/team/finish-answer.ts`.
       const result = await runJob(agent, own, { ...hooks, retrieve: passages });
-      if (result !== undefined && !isGuest) await learnFrom(agent, own, result);
+      if (result !== undefined && !isGuest) await learnFrom(agent, request, result);
       return result;
     });
   if (cache === undefined) return runOnce(init);

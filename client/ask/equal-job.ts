@@ -77,7 +77,8 @@ const ownJobs = new WeakMap<Agent, Map<string, OwnJob>>();
 /** Shares an equal running job, or else calls `run`. Within one agent, a request with a `signal` is not coalesced. */
 export function joinEqualJob(agent: Agent, init: AskInit, run: RunOwn): Promise<JobResult> {
   // An equal job that runs already may lack the privacy, review or agents that this ask wants.
-  const special = init.only ?? init.needs ?? init.conversation ?? init.vote ?? init.each ?? init.id;
+  const special =
+    init.only ?? init.needs ?? init.conversation ?? init.vote ?? init.each ?? init.id ?? init.folders;
   if (init.isPrivate === true || init.review === true || init.isByzantine === true || special !== undefined)
     // Without `givesWay`, a job never yields.
     return run(

@@ -6,3 +6,4 @@
 export { ask, askOrRecall } from './ask.ts';
 export { retrieve } from './retrieve.ts';
 export { type JobHandle, startJob } from './start-job.ts';
+export { streamAnswer } from './stream-answer.ts';

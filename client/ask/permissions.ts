@@ -1,13 +1,14 @@
 /** The first stage: fits a request to what its requester may use now. */
 import type { Did } from '../../protocol/brand.ts';
+import { AmpError } from '../../protocol/errors.ts';
 import { mergeOwners } from '../../protocol/privacy/index.ts';
 import { type Agent, readRequesterIdentity } from '../connection/index.ts';
-import { askToAdmit } from '../documents/index.ts';
+import { askToAdmit, listOwners } from '../documents/index.ts';
 import type { AskInit } from '../job/index.ts';
 
 /** A guest asks only the agents that its token names. Earlier answers that may no longer be used are left out. */
 export async function applyPermissions<Init extends AskInit>(agent: Agent, given: Init) {
-  const init = await withoutOutdatedTurns(agent, given);
+  const init = await withFolderDids(agent, await withoutOutdatedTurns(agent, given));
   const limits = (await readRequesterIdentity(agent))?.identity.limits;
   if (limits === undefined) return { init, isGuest: false };
   const online = await agent.listAgents(limits.agents as Did[]);
@@ -16,6 +17,16 @@ export async function applyPermissions<Init extends AskInit>(agent: Agent, given
     init: { ...init, only, isWatched: false, ...(only.length === 0 && { firstOfferMs: 1 }) },
     isGuest: true,
   };
+}
+
+/** @throws AmpError AMP-1502 for an unknown folder */
+async function withFolderDids<Init extends AskInit>(agent: Agent, init: Init): Promise<Init> {
+  if (init.folders === undefined) return init;
+  const { owners, offline } = await listOwners(agent, 'documents', { owners: init.folders });
+  const folders = [...owners, ...offline].map((owner) => owner.agent);
+  if (folders.length === 0 || folders.length > 64)
+    throw new AmpError('AMP-1502', 'The option "folders" must name 1 to 64 shared folders.');
+  return { ...init, folders };
 }
 
 async function withoutOutdatedTurns<Init extends AskInit>(agent: Agent, init: Init): Promise<Init> {

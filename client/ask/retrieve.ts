@@ -30,6 +30,8 @@ async function search(agent: Agent, init: AskInit): Promise<Retrieved> {
   // A follow-up may change the topic, and the earlier requests would then outweigh it in one combined search.
   const texts =
     init.each === undefined ? [searchText({ ...init, conversation: undefined }), searchText(init)] : [];
+  if (texts.length > 0)
+    init.onActivity?.(`Searching the ${init.folders ? 'chosen folders' : 'shared documents'}`);
   const found = await Promise.all([...new Set(texts)].map((text) => findPassages(agent, init, text)));
   const all = found.flatMap((one) => one.passages);
   const passages = all.filter(
@@ -51,7 +53,7 @@ async function findPassages(
   init: AskInit,
   text: string,
 ): Promise<Retrieved & { search?: FirstSearch }> {
-  const limits = { ...candidatePassages, signal: init.signal };
+  const limits = { ...candidatePassages, owners: init.folders, signal: init.signal };
   const result = await searchDocuments(agent, text, limits).catch((problem: unknown) => {
     init.onProblem?.(problem);
     return undefined;

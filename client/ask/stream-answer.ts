@@ -3,10 +3,10 @@ import { composeAnswer } from '../answer/index.ts';
 import type { AskInit, JobResult } from '../job/index.ts';
 
 /** After `run`, the pieces that `init.onText` got since the last `onTextReset` add up to the final answer. */
-export async function streamAnswer<Init extends AskInit, Result extends JobResult>(
-  init: Init,
-  run: (init: Init) => Promise<Result>,
-): Promise<Result> {
+export async function streamAnswer<
+  Init extends Pick<AskInit, 'onText' | 'onTextReset'>,
+  Result extends JobResult,
+>(init: Init, run: (init: Init) => Promise<Result>): Promise<Result> {
   if (init.onText === undefined) return run(init);
   let shown = '';
   function onText(piece: string): void {

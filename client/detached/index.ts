@@ -8,3 +8,4 @@ export {
   storeJobResult,
 } from './job-schemas.ts';
 export { type Jobs, openJobs, type StartJobInit } from './open-jobs.ts';
+export { listenToDraft } from './relay-draft.ts';

@@ -31,6 +31,7 @@ import {
   type StoredJobResult,
   storeJobResult,
 } from './job-schemas.ts';
+import { relayDraft } from './relay-draft.ts';
 
 type Say = (who: string, text: string) => void;
 type JobTask = QueuedTask<JobOrder, JobCheckpoint>;
@@ -86,7 +87,7 @@ export function carryJobs(runner: Agent, init: CarryJobsInit): QueueWorker {
 async function carry(task: JobTask, init: CarryJobsInit, teller: Teller): Promise<JobResult> {
   const { state: from, files, signal } = task;
   const { query, context, budget, needs, only, offerWindowMs, review = false } = task.value;
-  const { conversation, vote, isByzantine, each, baseCommit } = task.value;
+  const { conversation, vote, isByzantine, each, baseCommit, draftTo } = task.value;
   const { say } = teller;
   const deadlineAtMs = Date.now() + (task.leftMs ?? 86_400_000) - deliveryMs;
   const { asker, key, space } = await becomeAsker(task, init, say);
@@ -154,6 +155,7 @@ async function carry(task: JobTask, init: CarryJobsInit, teller: Teller): Promis
     signal.throwIfAborted();
     if (space !== undefined && from !== undefined)
       showToNode(asker, task, from).catch((error: unknown) => say('asker', errorTextOf(error)));
+    const onProblem = (problem: unknown) => say('asker', errorTextOf(problem));
     const request: AskInit = {
       query,
       files,
@@ -171,7 +173,8 @@ async function carry(task: JobTask, init: CarryJobsInit, teller: Teller): Promis
       signal: dissolve.signal,
       onOffer: ({ name, offer }) => say(name, `offers: ${offer}`),
       onJudging: (name, doing) => doing !== undefined && say(name, doing),
-      onProblem: (problem) => say('asker', errorTextOf(problem)),
+      onProblem,
+      ...(draftTo && relayDraft(asker, draftTo, { signal, onProblem })),
     };
     const result = await runJob(asker, request, {
       retrieve: retrieve(asker, request),

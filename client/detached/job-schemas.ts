@@ -2,7 +2,7 @@
 import type { Did } from '../../protocol/brand.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { JobView } from '../../protocol/job/job-view.ts';
-import type { AskInit, JobResult, JobSpending } from '../job/index.ts';
+import type { AskInit, DraftAddress, JobResult, JobSpending } from '../job/index.ts';
 
 export const jobFormat = 1;
 /** Time after a job's deadline for delivering a partial result, before the queue gives the job up. */
@@ -25,6 +25,8 @@ export interface JobOrder
     | 'baseCommit'
   > {
   readonly format: number;
+  /** The agent that gets the answer while it is written. See `listenToDraft`. */
+  readonly draftTo?: DraftAddress | undefined;
   /** A cached answer. If set, no team is formed. Its files are among the job's files. */
   readonly answer?: StoredJobResult;
 }

@@ -1,7 +1,6 @@
-/** An owner's side of `list`, `read` and `query`. The caller has checked that the sender may use the documents. */
-
+/** An owner's side of `list`, `read`, `query` and `download`. The caller has checked that the sender may use the documents. */
 import { oneLine } from '../../protocol/fence.ts';
-import type { FileSource, QueryRequest, ReadRequest } from './file-schemas.ts';
+import type { DownloadRequest, FileSource, QueryRequest, ReadRequest } from './file-schemas.ts';
 import { digestText } from './notes/note.ts';
 import type { DocumentSource, Excerpt } from './passage.ts';
 import type { DocumentFilter } from './search-filter.ts';
@@ -11,15 +10,20 @@ interface FileRequest extends DocumentFilter {
   readonly list?: { readonly limit: number } | undefined;
   readonly read?: ReadRequest | undefined;
   readonly query?: QueryRequest | undefined;
+  readonly download?: DownloadRequest | undefined;
 }
 
 /** Resolves with `undefined` for a request of another kind. @throws Error with the reason for the sender */
 export async function answerFileRequest({ files, share }: DocumentSource, request: FileRequest) {
-  const { list, read, query, limit } = request;
-  if ((list ?? read ?? query) === undefined) return undefined;
+  const { list, read, query, download, limit } = request;
+  if ((list ?? read ?? query ?? download) === undefined) return undefined;
   if (share !== 'passages') throw new Error('it shares only answers. Ask that agent a question');
   if (files === undefined) throw new Error('it can only be searched');
   const none = { passages: [], score: 0 };
+  if (download !== undefined) {
+    if (files.download === undefined) throw new Error('its owner shares passages, not the original files');
+    return { ...none, chunk: await files.download({ ...download, file: findFile(files, download.file) }) };
+  }
   if (query !== undefined) {
     const file = findFile(files, query.file);
     return { ...none, table: { ...(await files.query({ ...query, file })), version: files.version?.(file) } };
@@ -36,7 +40,7 @@ export async function answerFileRequest({ files, share }: DocumentSource, reques
   const passages = selected
     .slice(offset, offset + limit)
     .map((one) => ({ ...one, score: 0, passageCount: all.length, version }));
-  return { ...none, passages, matchCount: selected.length };
+  return { ...none, passages, matchCount: selected.length, ...(files.download && { hasOriginal: true }) };
 }
 
 /** Accepts the exact path, or an end of it that only one file has. */

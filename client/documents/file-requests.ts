@@ -4,6 +4,8 @@ import { AmpError } from '../../protocol/errors.ts';
 import { oneLine } from '../../protocol/fence.ts';
 import type { Agent } from '../connection/index.ts';
 import {
+  chunkBytes,
+  type FileChunk,
   type ListedDocument,
   listedFilesMax,
   type QueryRequest,
@@ -38,6 +40,7 @@ interface OwnerChoice {
 }
 
 const requestMs = 10_000;
+const chunksAtOnce = 4;
 /** Longer than the owner's own limit for a query, so that its reason arrives. */
 const queryMs = 45_000;
 const earlierRelease = 'it runs an earlier release, which can only be searched';
@@ -91,15 +94,20 @@ export async function readDocument(
     ...read
   }: ReadRequest & OwnerChoice & { readonly limit?: number | undefined },
   access: OwnerAccess = {},
-): Promise<{ readonly passages: readonly Passage[]; readonly matchCount: number }> {
+): Promise<{
+  readonly passages: readonly Passage[];
+  readonly matchCount: number;
+  readonly hasOriginal?: boolean;
+}> {
   const did = await findOwner(agent, { owner, file: read.file }, access);
-  const { name, passages, matchCount, isRestricted } = check(
+  const { name, passages, matchCount, isRestricted, hasOriginal } = check(
     await send(agent, did, { kind: 'read', read, limit }, access),
     read.file,
   );
   if (matchCount === undefined) throw refusal(read.file, earlierRelease);
   return {
     matchCount,
+    ...(hasOriginal && { hasOriginal }),
     passages: passages.map((one) => ({ ...one, agent: did, name, ...(isRestricted && { isRestricted }) })),
   };
 }
@@ -120,6 +128,42 @@ export async function queryTable(
   );
   if (table === undefined) throw refusal(query.file, earlierRelease);
   return { ...table, agent: did, name };
+}
+
+/**
+ * Fetches an original file of up to 32 MiB from an owner that has `share: files`.
+ * @throws AmpError AMP-1502 with the owner's reason
+ */
+export async function downloadDocument(
+  agent: Agent,
+  { owner, file }: OwnerChoice & { readonly file: string },
+  access: OwnerAccess = {},
+): Promise<Uint8Array> {
+  const did = await findOwner(agent, { owner, file }, access);
+  async function fetchChunk(offset: number): Promise<FileChunk> {
+    const { chunk } = check(
+      await send(agent, did, { kind: 'download', download: { file, offset } }, access),
+      file,
+    );
+    if (chunk === undefined) throw refusal(file, earlierRelease);
+    return chunk;
+  }
+  const first = await fetchChunk(0);
+  const whole = new Uint8Array(first.bytes);
+  let next = 0;
+  async function fetchRest(): Promise<void> {
+    while (next < first.bytes) {
+      const offset = next;
+      next += chunkBytes;
+      const { version, base64 } = offset === 0 ? first : await fetchChunk(offset);
+      const bytes = Uint8Array.from(atob(base64), (char) => char.charCodeAt(0));
+      if (version !== first.version || bytes.length !== Math.min(chunkBytes, first.bytes - offset))
+        throw refusal(file, 'it changed while it was sent');
+      whole.set(bytes, offset);
+    }
+  }
+  await Promise.all(Array.from({ length: chunksAtOnce }, fetchRest));
+  return whole;
 }
 
 function send(agent: Agent, owner: Did, request: Partial<OwnerRequest>, access: OwnerAccess) {

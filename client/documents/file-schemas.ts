@@ -32,12 +32,30 @@ export const querySchema = z.object({
 });
 export type QueryRequest = z.infer<typeof querySchema>;
 
+/** As base64, a chunk fits into one message, so that no copy of the file enters a node's file store. */
+export const chunkBytes = 45_000;
+export const originalBytesMax = 32 * 2 ** 20;
+
+const downloadSchema = z.object({ file: fileName, offset: count });
+export type DownloadRequest = z.infer<typeof downloadSchema>;
+
+const chunkSchema = z.object({
+  file: fileName,
+  /** The size of the whole file. */
+  bytes: count.max(originalBytesMax),
+  /** Changes when the file does. */
+  version: z.string().max(64),
+  base64: z.base64(),
+});
+export type FileChunk = z.infer<typeof chunkSchema>;
+
 export const fileRequestFields = {
   /** Names the request in the owner's access log. */
-  kind: z.enum(['list', 'read', 'query']).optional(),
+  kind: z.enum(['list', 'read', 'query', 'download']).optional(),
   list: z.object({ limit: count.max(listedFilesMax) }).optional(),
   read: readSchema.optional(),
   query: querySchema.optional(),
+  download: downloadSchema.optional(),
 };
 
 const listedFileSchema = z.object({
@@ -66,6 +84,9 @@ export const fileReplyFields = {
   /** The number of files that match a `list`, or of passages that match a `read`. */
   matchCount: count.optional(),
   table: tableSchema.optional(),
+  chunk: chunkSchema.optional(),
+  /** In the reply to a `read`: the owner also shares the original file. */
+  hasOriginal: z.boolean().optional(),
 };
 
 /** The operations of an owner that has whole files. `Passage` is its type of excerpt. */
@@ -79,4 +100,6 @@ export interface FileSource<Passage> {
   version?(file: string): string | undefined;
   /** @throws Error whose message tells the caller what to change */
   query(request: QueryRequest): Promise<TableResult>;
+  /** Set if the owner shares the original files. */
+  readonly download?: ((request: DownloadRequest) => Promise<FileChunk>) | undefined;
 }

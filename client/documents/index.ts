@@ -38,6 +38,7 @@ export {
   withFilter,
 } from './document-tools.ts';
 export {
+  downloadDocument,
   type ListResult,
   listDocuments,
   type OwnedDocument,
@@ -46,7 +47,11 @@ export {
   readDocument,
 } from './file-requests.ts';
 export {
+  chunkBytes,
+  type DownloadRequest,
+  type FileChunk,
   type ListedDocument,
+  originalBytesMax,
   type QueryRequest,
   querySchema,
   type ReadRequest,
@@ -88,7 +93,7 @@ export {
 } from './passage.ts';
 export { hasOwnPermissions, listPrivateOwners } from './private-owners.ts';
 export { findFalseQuotations } from './quotations.ts';
-export { type SearchInit, type SearchResult, searchDocuments } from './search-documents.ts';
+export { listOwners, type SearchInit, type SearchResult, searchDocuments } from './search-documents.ts';
 export { checkFilter, type DocumentFilter, matchesFilter } from './search-filter.ts';
 export { findTitlesIn, selectEvidence } from './select-evidence.ts';
 export { watchAudience } from './watch-audience.ts';

@@ -85,6 +85,8 @@ export type OwnerReply = z.infer<typeof replySchema>;
 /** Answers other agents' searches from `source` until the returned function is called. */
 export function serveDocuments(agent: Agent, source: DocumentSource): () => void {
   let waitingCount = 0;
+  /** The further chunks of one download are not logged again. */
+  let download = { key: '', atMs: 0 };
 
   async function reply(
     { from, name = from }: Delivered,
@@ -132,7 +134,11 @@ export function serveDocuments(agent: Agent, source: DocumentSource): () => void
       recordAccess(source, verdict, { ...facts, action: `failed ${kind}` }, asked);
       throw error;
     });
-    recordAccess(source, verdict, facts, answer);
+    const key = `${from} ${verdict.requester.agent} ${answer.chunk?.file}`;
+    const isLogged =
+      asked.download?.offset && key === download.key && Date.now() - download.atMs < replyTtlMs;
+    if (!isLogged) recordAccess(source, verdict, facts, answer);
+    if (!isLogged && answer.chunk !== undefined) download = { key, atMs: Date.now() };
     return { ...answer, ...label };
   }
 

@@ -3,6 +3,7 @@
  * that follow rules. `client/ask/` wraps the requester, and `client/llm/team/` has the members that call an LLM.
  */
 export type { JobOffer } from '../../protocol/job/offer.ts';
+export { createDraftWriter, type DraftAddress } from './draft-writer.ts';
 export type { OpenWork, VolunteerInit } from './experts/attention.ts';
 export type { Expert, ExpertInit, Situation } from './experts/expert-types.ts';
 export { runExpert } from './experts/run-expert.ts';
@@ -29,6 +30,8 @@ export {
 } from './requester/ask-types.ts';
 export { checkTeamOptions, type Retrieve, type Retrieved } from './requester/choose-team.ts';
 export { describeResult } from './requester/describe-result.ts';
+export { describeActivity } from './requester/follow-activity.ts';
+export { createDraftReader } from './requester/follow-draft.ts';
 export { isDeclined } from './requester/hire.ts';
 export type { JobSpending } from './requester/job-budget.ts';
 export { keepProven } from './requester/proven-offers.ts';

@@ -198,7 +198,8 @@ export function createAgentLoop(parts: AgentLoopComponents): AgentLoop {
         isText && !reply.isCutOff && !isLast && turns.every(({ feedback }) => feedback === undefined);
       const feedback = mayRepair ? await thought.check?.([...begun, text].join('').trim()) : undefined;
       const mayGoOn = reply.canGoOn && !isLast && begun.length < continuationsMax;
-      if (feedback !== undefined) callContext.onDoing?.('corrects its answer after the check of its sources');
+      if (feedback !== undefined)
+        callContext.onDoing?.('is correcting its answer after the check of its sources');
       else if (isText && !(reply.isCutOff === true && mayGoOn)) {
         const answer =
           `${[...begun, text].join('').trim()}${reply.isCutOff === true ? cutOff : ''}`.toWellFormed();

@@ -284,7 +284,16 @@ function explain(error: unknown, host: string, port: number): AmpError {
 function admit(guard: Guard, request: Request, response: Response, next: NextFunction): void {
   const verdict = guard.admit(request);
   if (verdict.ok) next();
-  else response.status(verdict.status).json({ error: verdict.reason });
+  else refuse(response, verdict.status, verdict.reason);
+}
+
+/** OpenAI's clients show only an error that has OpenAI's shape. */
+function refuse(response: Response, status: number, message: string, code?: string): void {
+  const openAiCode = code ?? (status === 401 ? 'invalid_api_key' : null);
+  const error = response.req.path.startsWith('/v1/')
+    ? { message, type: 'invalid_request_error', param: null, code: openAiCode }
+    : message;
+  response.status(status).json({ code, error });
 }
 
 /**
@@ -297,15 +306,14 @@ function identify(guard: Guard, request: Request, response: Response): Access | 
   const access = scheme?.toLowerCase() === 'bearer' ? guard.accessOf(token, address) : undefined;
   if (access !== undefined) return access;
   if (token !== undefined && isBlocked) {
-    response.status(429).json({ error: tooManyWrong });
+    refuse(response, 429, tooManyWrong);
     return undefined;
   }
-  response
-    .status(401)
-    .set('www-authenticate', 'Bearer')
-    .json({
-      error: `${token === undefined ? '' : 'The token is wrong. '}Send the node's token: "authorization: Bearer <token>".`,
-    });
+  refuse(
+    response.set('www-authenticate', 'Bearer'),
+    401,
+    `${token === undefined ? '' : 'The token is wrong. '}Send the node's token: "authorization: Bearer <token>".`,
+  );
   return undefined;
 }
 
@@ -314,8 +322,7 @@ function allow(guard: Guard, route: Route, request: Request, response: Response,
   const access = identify(guard, request, response);
   if (access === undefined) return;
   const allowed = authorize(access, route);
-  if (!allowed.ok)
-    return void response.status(403).json({ code: allowed.refusal.code, error: allowed.refusal.message });
+  if (!allowed.ok) return refuse(response, 403, allowed.refusal.message, allowed.refusal.code);
   response.locals.access = access;
   // Event streams and uploads are ended when their token expires or is revoked.
   const end = () => (response.headersSent ? response.end() : response.destroy());

@@ -116,6 +116,8 @@ const briefSchema = z.object({
       budgetTokens: z.number().optional(),
     })
     .optional(),
+  /** The DIDs of the only owners whose documents may be used. */
+  folders: lines.optional(),
   /** Notes on owners that the search could not reach, or that it found nothing. */
   searchNotes: lines.optional(),
   vote: z.int().min(2).max(teamSizeMax).optional(),

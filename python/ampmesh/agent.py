@@ -20,6 +20,7 @@ from .queues import Queue, QueuedTask
 from .running import call
 from .searching import Documents, SearchResult, search
 from .skills import DEFAULT_THRESHOLD, Bidder, Skill, discover
+from .streaming import Listeners
 from .tasks import Task, Tasks
 from .votes import Ballot, Decision, Rule, answer_ballot, answer_invitation, decide, is_vote_invitation
 from .wire import AmpError, Content, Message, as_text, log, remember
@@ -220,15 +221,25 @@ class Agent:
         fresh: bool = False,
         budget: Budget | None = None,
         vote: int | None = None,
+        on_text: Callable[[str], object] | None = None,
+        on_text_reset: Callable[[], object] | None = None,
+        on_activity: Callable[[str], object] | None = None,
     ) -> Answer:
-        """Ask the mesh, or give a task `to` one agent, by name or DID. Raises `AmpError` if there is no answer."""
+        """Ask the mesh, or give a task `to` one agent, by name or DID. Raises `AmpError` if there is no answer.
+
+        `on_text` gets the answer in pieces while it is written. `on_text_reset` withdraws the pieces so far.
+        `on_activity` gets a line for each step of the team.
+        """
+        listeners = Listeners(on_text, on_text_reset, on_activity)
         node = self._joined.node if self._joined else self._find()[0]
         options = {name: one for name, one in {"budget": budget, "vote": vote}.items() if one is not None}
         if options and to is not None:
             raise AmpError("AMP-1502", "`budget` and `vote` apply only to a team job. Do not combine them with `to`.")
         self._asking.append(as_text(content))
         try:
-            return await asyncio.wait_for(ask(node, content, to, files, {"fresh": fresh, **options}), timeout)
+            return await asyncio.wait_for(
+                ask(node, content, to, files, {"fresh": fresh, **options}, listeners), timeout
+            )
         except asyncio.TimeoutError:
             raise AmpError("AMP-1505", f"No answer came within {timeout} s.") from None
         finally:

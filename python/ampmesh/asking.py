@@ -8,10 +8,11 @@ from collections.abc import Iterable
 from contextlib import suppress
 from dataclasses import dataclass
 from pathlib import Path
-from typing import TypedDict
+from typing import Literal, TypedDict
 from urllib.parse import quote
 
 from .node import File, Node, media_type_of
+from .streaming import Listeners, read_events
 from .wire import AmpError, Content, Message, as_text, new_id
 
 
@@ -32,10 +33,17 @@ class Answer:
     is_complete: bool
     open: list[str]
     """Missing or disputed parts, one line each."""
+    outcome: Literal["answered", "partial", "not-found"] = "answered"
+    """`not-found`: the shared documents do not hold the answer."""
 
 
 async def ask(
-    node: Node, content: Content, to: str | None, files: Iterable[str | os.PathLike[str]], options: Message
+    node: Node,
+    content: Content,
+    to: str | None,
+    files: Iterable[str | os.PathLike[str]],
+    options: Message,
+    listeners: Listeners,
 ) -> Answer:
     base = "/a2a" if to is None else f"/a2a/agents/{quote(to, safe='')}"
 
@@ -49,11 +57,19 @@ async def ask(
         parts.append({"raw": raw, "filename": path.name, "mediaType": media_type_of(path.name)})
     message = {"messageId": new_id(), "role": "ROLE_USER", "parts": parts, "metadata": options}
     request = {"message": message, "configuration": {"returnImmediately": True}}
-    sending = asyncio.create_task(call("POST", f"{base}/message:send", request))
+    events = read_events(node, f"{base}/message:stream", {"message": message})
+
+    async def send() -> Message:
+        return await (anext(events) if listeners else call("POST", f"{base}/message:send", request))
+
+    sending = asyncio.create_task(send())
     pause = 0.02
     try:
         sent = await asyncio.shield(sending)
         task = sent.get("task") or {"status": {"state": "TASK_STATE_COMPLETED", "message": sent["message"]}}
+        if listeners:
+            async for update in events:
+                listeners.receive(update)
         while task["status"]["state"] in ("TASK_STATE_SUBMITTED", "TASK_STATE_WORKING"):
             await asyncio.sleep(pause := min(1, pause * 1.3))
             task = await call("GET", f"/a2a/tasks/{task['id']}?historyLength=0")
@@ -61,7 +77,9 @@ async def ask(
         with suppress(AmpError, KeyError):  # It has ended, or never began.
             await call("POST", f"/a2a/tasks/{(await sending)['task']['id']}:cancel", {})
         raise
-    return _read_answer(node, task, "AMP-1406" if to is None else "AMP-1407")
+    answer = _read_answer(node, task, "AMP-1406" if to is None else "AMP-1407")
+    listeners.show(answer.text)
+    return answer
 
 
 def _read_answer(node: Node, task: Message, code: str) -> Answer:
@@ -77,4 +95,5 @@ def _read_answer(node: Node, task: Message, code: str) -> Answer:
         if "url" in one
     ]
     authors = [one.get("name", one["did"]) for one in facts.get("authors", [])]
-    return Answer(content, as_text(content), authors, files, is_complete, facts.get("open", []))
+    outcome = facts.get("outcome", "answered" if is_complete else "partial")
+    return Answer(content, as_text(content), authors, files, is_complete, facts.get("open", []), outcome)

@@ -7,8 +7,11 @@ import os
 import re
 import urllib.error
 import urllib.request
+from collections.abc import Iterator
+from contextlib import contextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
+from typing import BinaryIO
 
 from .wire import AmpError, Message
 
@@ -36,12 +39,20 @@ class Node:
 
     def fetch(self, method: str, path: str, body: bytes | None = None, media_type: str = "application/json") -> bytes:
         """Blocks."""
+        with self.open(method, path, body, media_type) as response:
+            return response.read()
+
+    @contextmanager
+    def open(
+        self, method: str, path: str, body: bytes | None = None, media_type: str = "application/json"
+    ) -> Iterator[BinaryIO]:
+        """The response while it arrives. Blocks."""
         headers = {"authorization": f"Bearer {self.token}", "content-type": media_type}
         request = urllib.request.Request(self.origin + path, body, headers, method=method)
         try:
             # The token is not for a proxy of the environment.
             with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=120) as response:
-                return bytes(response.read())
+                yield response
         except urllib.error.HTTPError as error:
             said = error.read(500).decode(errors="replace")
             codes = re.findall(r"AMP-\d{4}", said) or ["AMP-1202" if error.code == 401 else "AMP-1502"]

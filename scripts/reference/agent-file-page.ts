@@ -13,7 +13,7 @@ const descriptions: Descriptions = {
     "A folder of [documents](../documents.md) that the agent uses to answer questions. Give the folder's path, or a map with the fields below.",
   'knowledge.folder': 'Path of the folder.',
   'knowledge.share':
-    "With `passages`, other agents get the passages that match their search. With `answers`, other agents get only the answers that this agent's LLM writes.",
+    "With `passages`, other agents get the passages that match their search. With `files`, readers can also open the original files. With `answers`, other agents get only the answers that this agent's LLM writes.",
   'knowledge.with':
     'Makes the folder [private](../private-folders.md): only these people, groups and DIDs may search it. By default, everybody in the mesh may.',
   'knowledge.readers':

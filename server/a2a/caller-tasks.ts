@@ -64,17 +64,24 @@ export function openCallerTasks(caller: IntegrationCaller, webhookHosts: readonl
   async function runJob({ id, origin, job = id }: BookedTask, question?: CallerQuestion) {
     const { signal } = jobs.set(id, new AbortController()).get(id)!;
     const onStep = (step: string) => jobs.has(id) && book.setState(id, 'WORKING', step);
+    let pieceCount = 0;
+    const showPiece = (piece: string, index: number) => jobs.has(id) && book.showPartial(id, piece, index);
     try {
       const { text, files, next, ...facts } = await askForCaller(delegate, {
         id: job,
         question,
         signal,
         onStep,
+        onActivity: onStep,
+        onText: (piece) => showPiece(piece, pieceCount++),
+        // An update without `append` replaces the artifact.
+        onTextReset: () => showPiece('', 0),
       });
       if (!jobs.has(id)) return;
       const { end, open } = facts;
       book.change(id, { next });
-      if (end === 'needs-input') return book.setState(id, 'INPUT_REQUIRED', text, { authors: facts.authors });
+      if (end === 'needs-input')
+        return book.setState(id, 'INPUT_REQUIRED', text, { authors: facts.authors, outcome: facts.outcome });
       const parts = files.map((file) => partOfFile(file, origin, file.from));
       book.setResult(id, text, parts, facts);
       if (end === 'complete') book.setState(id, 'COMPLETED');

@@ -4,14 +4,20 @@
  */
 
 import { setTimeout as pause } from 'node:timers/promises';
-import { composeAnswer, continueConversation } from '../../client/answer/index.ts';
-import { keepAnswer, readMeshState, recallAnswer } from '../../client/answer-cache/index.ts';
-import { startJob } from '../../client/ask/index.ts';
+import { composeAnswer, continueConversation, type JobAnswer } from '../../client/answer/index.ts';
+import {
+  keepAnswer,
+  readMeshState,
+  type RecalledResult,
+  recallAnswer,
+} from '../../client/answer-cache/index.ts';
+import { startJob, streamAnswer } from '../../client/ask/index.ts';
 import type { Agent } from '../../client/connection/index.ts';
-import { type JobLine, openJobs } from '../../client/detached/index.ts';
+import { type JobLine, listenToDraft, openJobs } from '../../client/detached/index.ts';
 import { hasOwnPermissions } from '../../client/documents/index.ts';
 import type { AskInit, JobResult } from '../../client/job/index.ts';
 import { AmpError, type ErrorCode } from '../../protocol/errors.ts';
+import type { Evidence } from '../../protocol/job/messages.ts';
 import type { FileReference } from '../../protocol/messages.ts';
 import { patchFileName } from '../../protocol/own-marks.ts';
 import { isPrivateJob } from '../../protocol/privacy/index.ts';
@@ -27,8 +33,11 @@ export interface CallerQuestion
   readonly isFresh?: boolean | undefined;
 }
 
-interface CallerJob {
+/** Unlike steps, the draft and the activities may quote a private folder, and must not be stored. */
+interface CallerJob extends Pick<AskInit, 'onText' | 'onTextReset' | 'onActivity'> {
   readonly id: string;
+  /** The job is of no use without its caller's connection, so it is not detached. */
+  readonly isAttached?: boolean;
   /** Absent for a job that was started before a restart. */
   readonly question: CallerQuestion | undefined;
   /** Cancels the job. */
@@ -39,6 +48,10 @@ interface CallerJob {
 
 export interface CallerAnswer {
   readonly end: JobResult['end'];
+  /** Earlier releases did not store it. */
+  readonly outcome?: JobAnswer['outcome'];
+  /** What the answer cites as [1], [2] and so on. */
+  readonly sources?: readonly Evidence[];
   /** Markdown. */
   readonly text: string;
   /** One line for each part that is missing or disputed. */
@@ -64,7 +77,12 @@ const hasCode = (error: unknown, ...codes: ErrorCode[]) =>
  * job
  */
 export async function askForCaller(delegate: Delegate, job: CallerJob): Promise<CallerAnswer> {
-  if (job.question === undefined) return answerOf(await awaitKept(delegate, job));
+  const result = await streamAnswer(job, (streamed) => findResult(delegate, streamed));
+  return { ...answerOf(result), ...(result.remembered && { cachedAt: result.remembered.at }) };
+}
+
+async function findResult(delegate: Delegate, job: CallerJob): Promise<RecalledResult> {
+  if (job.question === undefined) return awaitKept(delegate, job);
   const { isFresh = false, ...question } = job.question;
   const agent = await delegate.agent();
   // Other nodes store a detached job, and its runner does not have the caller's permissions.
@@ -73,12 +91,12 @@ export async function askForCaller(delegate: Delegate, job: CallerJob): Promise<
       'This job may use private folders, so it runs on this node and ends if the node stops.',
       Date.now(),
     );
-    return answerOf(await askDirectly(agent, question, job));
+    return askDirectly(agent, question, job);
   }
   const { answers, onProblem } = delegate;
   const init = { ...question, isFresh, answers, onProblem };
   const { earlier, restsOn, given } = await recallAnswer(agent, init);
-  if (earlier !== undefined) return { ...answerOf(earlier), cachedAt: earlier.remembered!.at };
+  if (earlier !== undefined) return earlier;
   const begun = { restsOn, ...(await readMeshState(agent)) };
   const result = await runJob(delegate, { ...question, ...given }, job);
   // The agent may have attached again during a long job.
@@ -86,12 +104,13 @@ export async function askForCaller(delegate: Delegate, job: CallerJob): Promise<
     .agent(false)
     .then((current) => keepAnswer(current, init, { ...begun, result }))
     .catch(onProblem);
-  return answerOf(result);
+  return result;
 }
 
 async function runJob(delegate: Delegate, question: CallerQuestion, job: CallerJob): Promise<JobResult> {
   const { id, onStep } = job;
   const agent = await delegate.agent();
+  if (job.isAttached === true) return askDirectly(agent, question, job);
   // If the keepers are reachable, they reply that the id is unknown.
   const probe = await openJobs(agent, { timeoutMs: timeoutMs })
     .show(id)
@@ -103,9 +122,14 @@ async function runJob(delegate: Delegate, question: CallerQuestion, job: CallerJ
     );
     return askDirectly(agent, question, job);
   }
-  const started = await openJobs(agent).start({ id, ...question });
-  onStep(describeRedundancy(started), Date.now());
-  return awaitKept(delegate, job);
+  const { draftTo, stop } = listenToDraft(agent, job);
+  try {
+    const started = await openJobs(agent).start({ id, ...question, ...(job.onText && { draftTo }) });
+    onStep(describeRedundancy(started), Date.now());
+    return await awaitKept(delegate, job);
+  } finally {
+    stop();
+  }
 }
 
 async function awaitKept(delegate: Delegate, { id, signal, onStep }: CallerJob): Promise<JobResult> {
@@ -135,13 +159,13 @@ async function awaitKept(delegate: Delegate, { id, signal, onStep }: CallerJob):
   }
 }
 
-async function askDirectly(agent: Agent, question: CallerQuestion, { id, signal, onStep }: CallerJob) {
+async function askDirectly(agent: Agent, question: CallerQuestion, job: CallerJob) {
+  const { id, signal, onStep, onText, onTextReset, onActivity } = job;
   const say = (who: string, what: string) => onStep(`${who} ${what}`, Date.now());
   let stopFollowing: (() => void) | undefined;
   return startJob(agent, {
     ...question,
-    id,
-    signal,
+    ...{ id, signal, onText, onTextReset, onActivity },
     onOffer: ({ name, offer }) => say(name, `offers: ${offer}`),
     onSpace(space) {
       stopFollowing?.();
@@ -152,7 +176,7 @@ async function askDirectly(agent: Agent, question: CallerQuestion, { id, signal,
 }
 
 function answerOf(result: JobResult): CallerAnswer {
-  const { text, open, parts } = composeAnswer(result);
+  const { text, open, parts, outcome } = composeAnswer(result);
   const authors = new Map(parts.map(({ by, contribution }) => [contribution.author, by]));
   const files = result.contributions.flatMap(({ attachments, author }) =>
     attachments.map((file) => [`${file.sha256} ${file.name}`, { ...file, from: author }] as const),
@@ -163,6 +187,8 @@ function answerOf(result: JobResult): CallerAnswer {
   );
   return {
     end: result.end,
+    outcome,
+    sources: result.view.team?.outcome?.sources ?? [],
     ...(result.spent?.tokens !== undefined && { tokens: result.spent.tokens }),
     text,
     open,

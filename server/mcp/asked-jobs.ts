@@ -23,11 +23,13 @@ export interface AssistantJob {
 /** The maximum number of running jobs per assistant. */
 const runningMax = 16;
 const stepsMax = 200;
+const draftCharsMax = 300;
 
 export function openAskedJobs(
   { store, onProblem }: IntegrationCaller,
   delegate: Delegate,
   onChange: (job: AssistantJob) => void,
+  onProgress: (job: string, line: string) => void,
 ) {
   const rows = openIntegrationRows<AssistantJob>(store, 'mcp-jobs', (job) => job.state !== 'running');
   const running = new Map<string, AbortController>();
@@ -53,7 +55,18 @@ export function openAskedJobs(
       // After a restart the job's steps are replayed, so skip duplicates.
       if (!steps.includes(line)) change(id, { steps: [...steps, line].slice(-stepsMax) });
     };
-    askForCaller(delegate, { id, question, signal, onStep })
+    let draft = '';
+    function onText(piece: string): void {
+      draft += piece;
+      // A client shows only the latest message, so each has the end of the draft.
+      onProgress(id, `Writing: ${draft.slice(-draftCharsMax).toWellFormed()}`);
+    }
+    function onTextReset(): void {
+      draft = '';
+      onProgress(id, 'The draft is being replaced');
+    }
+    const onActivity = (line: string) => onProgress(id, line);
+    askForCaller(delegate, { id, question, signal, onStep, onText, onTextReset, onActivity })
       .then(
         (answer) => ({ state: answer.end, answer }),
         (error: unknown) => ({ state: 'failed' as const, failure: reasonOf(error) }),

@@ -19,6 +19,7 @@ export function openAssistant(caller: IntegrationCaller) {
   const news = new EventEmitter<{
     message: [InboxMessage];
     job: [AssistantJob];
+    progress: [job: string, line: string];
     change: [];
   }>().setMaxListeners(0);
   const messages = openMessages(caller.store, caller.key.did);
@@ -42,10 +43,15 @@ export function openAssistant(caller: IntegrationCaller) {
     },
   });
   delegate.meanwhile(messages.catchUp);
-  const jobs = openAskedJobs(caller, delegate, (job) => {
-    news.emit('job', job);
-    news.emit('change');
-  });
+  const jobs = openAskedJobs(
+    caller,
+    delegate,
+    (job) => {
+      news.emit('job', job);
+      news.emit('change');
+    },
+    (job, line) => news.emit('progress', job, line),
+  );
 
   function onMessage(message: Delivered): void {
     if (message.type === 'cancel') messages.endTask(message.from, message.task);

@@ -113,6 +113,7 @@ export async function describeJob(job: AssistantJob, offset: number, locate: Loc
     lines.length === 0 ? [] : [fenceText({ origin, text: lines.map((one) => oneLine(one, 600)).join('\n') })];
   return [
     answer.cachedAt === undefined ? head : `${head} Cached since ${new Date(answer.cachedAt).toISOString()}.`,
+    ...(answer.outcome === undefined ? [] : [`Outcome: ${answer.outcome}.`]),
     text === ''
       ? 'The job produced no answer.'
       : fencePage(

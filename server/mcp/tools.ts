@@ -260,11 +260,12 @@ async function showJob(
   const { jobs, news, waitFor } = call.assistant;
   const isOver = () => jobs.find(id).state !== 'running';
   const report = (job: AssistantJob) => job.id === id && !isOver() && call.progress(job.steps.at(-1) ?? '');
-  news.on('job', report);
+  const pass = (job: string, line: string) => job === id && call.progress(line);
+  news.on('job', report).on('progress', pass);
   // The first step confirms that the mesh has stored the job.
   const isBegun = () => isOver() || jobs.find(id).steps.length > 0;
   await Promise.all([waitFor(isBegun, 30, call.signal), waitFor(isOver, input.wait, call.signal)]).finally(
-    () => news.off('job', report),
+    () => news.off('job', report).off('progress', pass),
   );
   call.signal.throwIfAborted();
   if (isOver()) jobs.markShown(id);

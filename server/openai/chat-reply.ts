@@ -1,17 +1,19 @@
 /** Writes a job's answer as an OpenAI chat completion, in one response or as server-sent events. */
 import type { Response } from 'express';
 import { oneLine } from '../../protocol/fence.ts';
+import type { Evidence } from '../../protocol/job/messages.ts';
 import type { CallerAnswer } from '../callers/ask-for-caller.ts';
-import type { ChatRequest } from './chat-request.ts';
+import { type ChatRequest, correctionMark } from './chat-request.ts';
+import type { JobListeners } from './open-jobs.ts';
 
 export interface ChatReply {
-  /** A line of the job's timeline. */
-  step(line: string): void;
+  readonly listeners: JobListeners;
   end(answer: CallerAnswer): void;
 }
 
 /** Proxies commonly close a response that is silent for 60 s. */
 const keepAliveMs = 15_000;
+const ignore = () => undefined;
 
 export function openChatReply(
   response: Response,
@@ -22,17 +24,22 @@ export function openChatReply(
   const head = { id: `chatcmpl-${job}`, created: Math.floor(Date.now() / 1_000), model: request.model };
   if (request.stream !== true)
     return {
-      step: () => undefined,
+      listeners: { onText: ignore, onTextReset: ignore, onActivity: ignore },
       end(answer) {
-        const message = { role: 'assistant', content: textOf(answer, origin), refusal: null };
+        const message = {
+          role: 'assistant',
+          content: answer.text + describeRest(answer, origin),
+          refusal: null,
+        };
         const choices = [{ index: 0, message, logprobs: null, finish_reason: finishReasonOf(answer) }];
-        response.json({ ...head, object: 'chat.completion', choices, usage: usageOf(answer) });
+        const extensions = { outcome: answer.outcome, sources: answer.sources?.map(toSource) };
+        response.json({ ...head, object: 'chat.completion', choices, usage: usageOf(answer), ...extensions });
       },
     };
 
   const send = (body: object) => sendEvent(response, { ...head, object: 'chat.completion.chunk', ...body });
-  const sendDelta = (delta: object, reason: string | null = null) =>
-    send({ choices: [{ index: 0, delta, finish_reason: reason }] });
+  const sendDelta = (delta: object, reason: string | null = null, extensions = {}) =>
+    send({ choices: [{ index: 0, delta, finish_reason: reason }], ...extensions });
   response.writeHead(200, {
     'content-type': 'text/event-stream',
     'cache-control': 'no-cache',
@@ -41,40 +48,75 @@ export function openChatReply(
   sendDelta({ role: 'assistant', content: '' });
   const timer = setInterval(() => response.writableEnded || response.write(': working\n\n'), keepAliveMs);
   response.once('close', () => clearInterval(timer));
+  /** The text that was sent since the last correction. */
+  let shown = '';
+  let draft = '';
   return {
-    // Chat UIs show this field as the model's thinking.
-    step: (line) => sendDelta({ reasoning_content: `${oneLine(line, 300)}\n` }),
+    listeners: {
+      // Chat UIs show this field as the model's thinking.
+      onActivity: (line) => sendDelta({ reasoning_content: `${oneLine(line, 300)}\n\n` }),
+      onTextReset() {
+        draft = '';
+      },
+      // A stream cannot take text back. A new draft needs a correction only from where it differs.
+      onText(piece) {
+        draft += piece;
+        if (!shown.startsWith(draft)) showDraft();
+      },
+    },
     end(answer) {
-      sendDelta({ content: textOf(answer, origin) });
-      sendDelta({}, finishReasonOf(answer));
+      draft = answer.text + describeRest(answer, origin);
+      showDraft();
+      // Open WebUI shows each such event as a source, which the citations open.
+      for (const data of answer.sources?.map(toSource) ?? [])
+        sendDelta({}, null, { event: { type: 'source', data } });
+      sendDelta({}, finishReasonOf(answer), { outcome: answer.outcome });
       if (request.stream_options?.include_usage === true) send({ choices: [], usage: usageOf(answer) });
       response.end('data: [DONE]\n\n');
     },
   };
+
+  function showDraft(): void {
+    const isInCode = (shown.match(/^```/gm)?.length ?? 0) % 2 === 1;
+    const content = draft.startsWith(shown)
+      ? draft.slice(shown.length)
+      : `${isInCode ? '\n```' : ''}${correctionMark}${draft}`;
+    shown = draft;
+    if (content !== '') sendDelta({ content });
+  }
 }
 
 export function sendEvent(response: Response, body: object): void {
   if (!response.writableEnded) response.write(`data: ${JSON.stringify(body)}\n\n`);
 }
 
+/** `length` makes clients offer to continue, which helps only if the job was cut short. */
 function finishReasonOf({ end }: CallerAnswer): 'stop' | 'length' {
-  return end === 'complete' || end === 'needs-input' ? 'stop' : 'length';
+  return end === 'complete' || end === 'needs-input' || end === 'incomplete' ? 'stop' : 'length';
 }
 
 /** Chat UIs show only the text, so it also names the files and what is missing. */
-function textOf(answer: CallerAnswer, origin: string): string {
-  const { text, open, files, end } = answer;
+function describeRest({ open, files, end, outcome }: CallerAnswer, origin: string): string {
   const list = (title: string, lines: readonly string[]) =>
     lines.length === 0 ? [] : [`${title}\n${lines.map((line) => `- ${oneLine(line, 600)}`).join('\n')}`];
   const links = files.map(
     ({ name, sha256, from }) => `${oneLine(name, 255)}: ${origin}/blobs/${sha256}?from=${from}`,
   );
-  return [
-    text,
-    ...(finishReasonOf(answer) === 'stop' ? [] : [`This answer is incomplete. The job ended as "${end}".`]),
-    ...list('Still open:', open),
-    ...list('Files (they need the same token):', links),
-  ].join('\n\n');
+  const isWhole = end === 'complete' || end === 'needs-input';
+  const gaps =
+    end === 'incomplete' && outcome === 'not-found'
+      ? ['*No shared document answers this.*']
+      : [
+          ...(isWhole ? [] : [`This answer is incomplete. The job ended as "${end}".`]),
+          ...list('Still open:', open),
+        ];
+  return ['', ...gaps, ...list('Files (they need the same token):', links)].join('\n\n');
+}
+
+/** The shape that Open WebUI reads. It merges sources that have the same id, so each has its number. */
+function toSource({ by, place, text }: Evidence, at: number) {
+  const name = place === undefined ? by : `${by}: ${place}`;
+  return { source: { name }, document: [text], metadata: [{ source: `${at + 1} ${name}`, name }] };
 }
 
 /** Agents report one number for all their calls, so it cannot be divided into input and output. */

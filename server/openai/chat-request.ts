@@ -40,6 +40,10 @@ export const chatRequestSchema = z.object({
 });
 export type ChatRequest = z.infer<typeof chatRequestSchema>;
 
+/** Separates a withdrawn draft from the text that replaces it. */
+export const correctionMark = '\n\n---\n\n**Correction.** The following replaces the text above.\n\n';
+const filesQuestion = 'Describe the attached files.';
+
 /** The limits of the MCP tool `ask` and of a team's brief. */
 const [questionCharsMax, turnsMax] = [60_000, 200];
 
@@ -54,11 +58,13 @@ export async function toQuestion(
       .join('\n')
       .toWellFormed();
     // A client's system prompt is the user's input to the agents, which keep their own instructions.
-    return { role: role === 'assistant' ? role : 'user', text };
+    return role === 'assistant' ? { role, text: text.split(correctionMark).at(-1)! } : { role: 'user', text };
   });
-  const { text: query } = turns.pop()!;
+  const { text: typed } = turns.pop()!;
+  const hasFile = messages.at(-1)!.content.some((one) => one.type !== 'text');
+  const query = typed.trim() === '' && hasFile ? filesQuestion : typed;
   if (messages.at(-1)!.role !== 'user' || query.trim() === '')
-    throw new AmpError('AMP-1502', 'The last message must be a user message with text.');
+    throw new AmpError('AMP-1502', 'The last message must be a user message with text or a file.');
   const conversation = turns.filter(({ text }) => text.trim() !== '');
   const parts = messages.flatMap(({ content }) => content).filter((one) => one.type !== 'text');
   if (
@@ -83,7 +89,8 @@ export async function toQuestion(
     query,
     files,
     vote,
-    isFresh: fresh,
+    // A chat UI regenerates an answer by sending the same request again.
+    isFresh: fresh ?? true,
     ...(budget && { budget }),
     ...(conversation.length > 0 && { conversation }),
   };

@@ -1,5 +1,6 @@
 /** Serves the mesh as a model: `/v1/models` and `/v1/chat/completions` of the OpenAI API. The API key is a node token. */
 
+import { hash } from 'node:crypto';
 import { promisify } from 'node:util';
 import express, { type Request, type Response } from 'express';
 import * as z from 'zod';
@@ -12,12 +13,11 @@ import type { Callers } from '../callers/callers.ts';
 import { type IntegrationCaller, openDelegate } from '../callers/delegate.ts';
 import { openChatReply, sendEvent } from './chat-reply.ts';
 import { chatRequestSchema, toQuestion } from './chat-request.ts';
+import { openChatJobs } from './open-jobs.ts';
 import { openPrivateTurns } from './private-turns.ts';
 
 /** The model name of the whole mesh. An agent of this name is reached by its DID. */
 const meshModel = 'ampmesh';
-/** Per token, as for A2A. */
-const jobsMax = 64;
 const readJson = promisify(express.json({ limit: '24mb', type: () => true }));
 const statusOf: Readonly<Record<string, number>> = {
   'AMP-1212': 403,
@@ -49,12 +49,12 @@ export function openOpenAiIntegration(callers: Callers): IntegrationHandler {
 
 function openCaller(caller: IntegrationCaller) {
   const delegate = openDelegate(caller, { onMessage: () => undefined, onReceipt: () => undefined });
-  const jobs = new Set<string>();
+  const jobs = openChatJobs();
   return {
     delegate,
     jobs,
     privateTurns: openPrivateTurns(caller.store),
-    isBusy: () => jobs.size > 0,
+    isBusy: jobs.isBusy,
     close: delegate.close,
   };
 }
@@ -74,7 +74,7 @@ function toModel(id: string) {
   return { id, object: 'model', created: 0, owned_by: 'ampmesh' };
 }
 
-/** Closing the connection cancels the job, which is how a chat UI's stop button works. */
+/** Closing a stream cancels the job, which is how a chat UI's stop button works. */
 async function complete(
   { delegate, jobs, privateTurns }: Caller,
   request: Request,
@@ -90,27 +90,30 @@ async function complete(
     const { path, message } = error.issues[0]!;
     throw new AmpError('AMP-1502', `${z.core.toDotPath(path)}: ${message}.`);
   }
-  if (jobs.size >= jobsMax)
-    throw new AmpError('AMP-2203', `This token already has ${jobsMax} running jobs, which is the limit.`);
   const id = makeId();
-  jobs.add(id);
-  try {
-    const agent = await delegate.agent();
-    const only = chat.model === meshModel ? {} : { only: [(await findAgentByName(agent, chat.model)).did] };
-    const asked = await toQuestion(agent, chat);
-    const conversation = privateTurns.label(asked.query, asked.conversation);
-    const question = { ...asked, ...only, ...(conversation.length > 0 && { conversation }) };
-    closed.signal.throwIfAborted();
-    const scheme = request.get('x-forwarded-proto') === 'https' ? 'https' : request.protocol;
-    const reply = openChatReply(response, chat, id, `${scheme}://${request.get('host')}`);
-    const answer = await askForCaller(delegate, { id, question, signal: closed.signal, onStep: reply.step });
-    privateTurns.remember(asked.query, answer.next?.conversation?.at(-1));
-    if (answer.text === '')
-      throw new AmpError('AMP-1407', `The job ended as "${answer.end}". ${answer.open.join(' ')}`);
-    reply.end(answer);
-  } finally {
-    jobs.delete(id);
-  }
+  const agent = await delegate.agent();
+  const only = chat.model === meshModel ? {} : { only: [(await findAgentByName(agent, chat.model)).did] };
+  const asked = await toQuestion(agent, chat);
+  const conversation = privateTurns.label(asked.query, asked.conversation);
+  const question = { ...asked, ...only, ...(conversation.length > 0 && { conversation }) };
+  closed.signal.throwIfAborted();
+  const scheme = request.get('x-forwarded-proto') === 'https' ? 'https' : request.protocol;
+  const { listeners, end } = openChatReply(response, chat, id, `${scheme}://${request.get('host')}`);
+  const isStream = chat.stream === true;
+  const key = hash('sha256', JSON.stringify([question, isStream, request.get('idempotency-key')]));
+  const answer = await jobs.attach({ key, isStream, closed: closed.signal, listeners }, async (job) => {
+    const made = await askForCaller(delegate, {
+      ...job,
+      id,
+      question,
+      isAttached: true,
+      onStep: () => undefined,
+    });
+    privateTurns.remember(asked.query, made.next?.conversation?.at(-1));
+    if (made.text !== '') return made;
+    throw new AmpError('AMP-1407', `The job ended as "${made.end}". ${made.open.join(' ')}`);
+  });
+  end(answer);
 }
 
 /** The official clients raise an `error` event of a stream as an exception. */
@@ -124,7 +127,7 @@ function sendError(thrown: unknown, response: Response): void {
     response.end();
     return;
   }
-  // The clients repeat a request after a 5xx by default, which would repeat the agents' side effects.
+  // OpenAI's clients obey this header. The retries of other clients get the same error, without a new job.
   response
     .status(status)
     .set('x-should-retry', String(status === 429))

@@ -34,6 +34,7 @@ export interface ModelCall {
   /** Integer Unix ms. */
   readonly atMs: number;
   endedAtMs: number | undefined;
+  firstTokenAtMs?: number;
   readonly prompt: ToolPrompt;
   /** The `Authorization` header. */
   readonly authorization: string | undefined;
@@ -104,7 +105,7 @@ export async function startModelServer(init: ModelServerInit = {}): Promise<Mode
     call.answerTokens = Math.ceil((text + (JSON.stringify(tool) ?? '')).length / charsPerToken);
     await wait(delayMs / 2);
     if (body.stream === true)
-      await stream(response, { body, call, text, tool, isCutOff, pauseMs: delayMs / 2, wait });
+      await stream(response, { ...reply, body, call, text, tool, isCutOff, pauseMs: delayMs / 2, wait });
     else {
       await wait(delayMs / 2);
       sendJson(response, 200, {
@@ -249,16 +250,17 @@ async function stream(
     readonly wait: (ms: number) => Promise<void>;
   },
 ): Promise<void> {
-  const { body, call, text, tool, isCutOff, pauseMs, wait } = told;
+  const { body, call, text, tool, isCutOff, pauseMs, wait, tokenMs } = told;
   const say = (event: object): boolean =>
     response.write(
       `data: ${JSON.stringify({ ...frameOf(body), object: 'chat.completion.chunk', ...event })}\n\n`,
     );
   response.writeHead(200, { 'content-type': 'text/event-stream' });
-  const pieces = text.match(new RegExp(`[\\s\\S]{1,${pieceLength}}`, 'g')) ?? [];
+  const pieces = text.match(tokenMs ? /\s*\S+/g : new RegExp(`[\\s\\S]{1,${pieceLength}}`, 'g')) ?? [];
+  call.firstTokenAtMs = Date.now();
   for (const piece of pieces) {
     say({ choices: [{ index: 0, delta: { role: 'assistant', content: piece }, finish_reason: null }] });
-    if (pauseMs > 0) await wait(pauseMs / pieces.length);
+    if (tokenMs || pauseMs > 0) await wait(tokenMs || pauseMs / pieces.length);
   }
   const made = { index: 0, id: `call-${call.prompt.results.length}`, type: 'function', function: tool };
   if (tool !== undefined) say({ choices: [{ index: 0, delta: { tool_calls: [made] } }] });

@@ -8,6 +8,8 @@ export interface ScriptedReply {
   readonly text: string;
   readonly tool?: { readonly name: string; readonly arguments: string } | undefined;
   readonly isCutOff?: boolean;
+  /** Streams the text word by word, with this pause after each. */
+  readonly tokenMs?: number;
 }
 
 export const callLine = (tool: string, input: object) => `call ${tool} ${JSON.stringify(input)}\n`;

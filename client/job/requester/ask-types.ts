@@ -47,6 +47,8 @@ export interface AskInit {
    * How `only` was chosen. With `by-name`, a command accepts the request regardless of its wording. @default 'by-name'
    */
   readonly chosen?: 'by-name' | 'by-guess';
+  /** Only these shared folders are searched and read. Each is its owner's name or DID. @default all */
+  readonly folders?: readonly string[] | undefined;
   /** Offers below this are not taken. @default 0.2 */
   readonly confidenceMin?: number;
   /**
@@ -77,6 +79,8 @@ export interface AskInit {
   readonly onText?: ((piece: string) => void) | undefined;
   /** The text so far is withdrawn, because a check, a tool call or a new lead replaces the draft. */
   readonly onTextReset?: (() => void) | undefined;
+  /** Receives what the team does, in plain words: "Reading page 4 of lease.pdf". A line may quote a private folder. */
+  readonly onActivity?: ((line: string) => void) | undefined;
   readonly onSpace?: (space: Space) => void;
   /** Receives failures that do not end the job, such as a failed invitation to a late agent. */
   readonly onProblem?: (problem: unknown) => void;
@@ -131,7 +135,7 @@ export interface JoinedJob {
 /** The user's earlier requests. A follow-up such as "Make it shorter" does not reveal the skills that it needs. */
 export function earlierRequests({ conversation = [] }: AskInit): string {
   const requests = conversation.filter(({ role }) => role === 'user').map(({ text }) => text);
-  return requests.join(' ').slice(0, 800).toWellFormed();
+  return requests.join(' ').slice(-800).toWellFormed();
 }
 
 /** The text by which agents and documents are found for a request. */

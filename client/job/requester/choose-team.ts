@@ -165,6 +165,11 @@ export function isOutbid(offer: JobOffer, others: readonly JobOffer[]): boolean 
   );
 }
 
+/** Whether the offer is of passages from a folder that the request excludes. */
+export function isOutsideFolders({ agent, provides }: JobOffer, { folders }: AskInit): boolean {
+  return folders?.includes(agent) === false && provides.some(({ id }) => id.startsWith(passagesPart));
+}
+
 async function rankBids(agent: Agent, init: AskInit, offers: readonly JobOffer[]) {
   if (offers.length === 0) return { ranked: [], topic: undefined };
   const whole = searchText(init);
@@ -224,6 +229,7 @@ function writeBrief(
     ...(passages.length > 0 && { passages: [...passages] }),
     ...(notes.length > 0 && { searchNotes: [...notes] }),
     ...(research && { research }),
+    ...(init.folders && { folders: [...init.folders] }),
     ...(vote && { vote }),
     ...(isByzantine && { isByzantine }),
     ...(each && { each }),

@@ -14,9 +14,10 @@ import { followClaims } from '../member/claims.ts';
 import { findAudience } from '../shortlist.ts';
 import { findRemainder } from '../spending.ts';
 import { type AskInit, askDeadlineMs, type JobResult } from './ask-types.ts';
-import { checkTeamOptions, chooseTeam, type Retrieve, type Team } from './choose-team.ts';
+import { checkTeamOptions, chooseTeam, isOutsideFolders, type Retrieve, type Team } from './choose-team.ts';
 import { describeResult } from './describe-result.ts';
 import { driveRequester, type RequesterDriver } from './drive-requester.ts';
+import { followActivity } from './follow-activity.ts';
 import { followDraft } from './follow-draft.ts';
 import { hire, isPlain, withoutDeclined } from './hire.ts';
 import { inviteWatcher } from './invite-watcher.ts';
@@ -182,6 +183,8 @@ async function formTeam({
   machine: { bidding },
 }: Run): Promise<Team | PassagesOnly> {
   const { retrieve, resumed } = hooks;
+  for (const offer of bidding.offers.values())
+    if (isOutsideFolders(offer, init)) bidding.offers.delete(offer.agent);
   const offers = [...bidding.offers.values()];
   const team =
     resumed === undefined || offers.length === 0
@@ -219,7 +222,9 @@ async function superviseTeam(run: Run, team: Team, space: Space): Promise<JobRes
 
   async function admit(offer: JobOffer): Promise<void> {
     asked.add(offer.agent);
-    if (await admission.invite(offer)) await (isPlain(offer) ? hirePlain(offer) : admission.addParts(offer));
+    if (isOutsideFolders(offer, init)) offers.delete(offer.agent);
+    else if (await admission.invite(offer))
+      await (isPlain(offer) ? hirePlain(offer) : admission.addParts(offer));
     else if (offer.bid !== undefined && offer.provides.length === 0) offers.delete(offer.agent);
   }
 
@@ -239,6 +244,7 @@ async function superviseTeam(run: Run, team: Team, space: Space): Promise<JobRes
   try {
     if (hooks.resumed !== undefined) await budget.recount(space, hooks.resumed.spentOutside);
     init.onSpace?.(space);
+    endings.push(followActivity(space, init));
     const { spent, spentOutside } = budget;
     hooks.onRunning?.({ id, space, offers: () => [...offers.values()], spent, spentOutside });
     endings.push(followClaims({ agent, space, onProblem }).stop);

@@ -111,18 +111,18 @@ function record(notebook: Notebook, result: DocumentToolResult): string {
   return text;
 }
 
-/** A tool call in plain words, for the job's timeline. */
+/** A tool call in plain words, for the job's timeline. A chat shows "is reading …" as "Reading …". */
 function describeActivity(
   name: string,
   { query, question, file, page, owner, path }: Readonly<Record<string, unknown>>,
 ): string {
   const where = [owner, path].filter(Boolean).join('/') || 'the shared documents';
   const activities: Record<string, string> = {
-    search_documents: `searches ${where} for “${query}”`,
-    list_documents: `lists the files in ${where}`,
-    read_document: `reads ${page ? `page ${page} of ` : ''}${file}`,
-    query_table: `queries ${file}`,
-    ask_each: `asks of each file in ${where}: ${question}`,
+    search_documents: `is searching ${where} for “${query}”`,
+    list_documents: `is listing the files in ${where}`,
+    read_document: `is reading ${page ? `page ${page} of ` : ''}${file}`,
+    query_table: `is querying ${file}`,
+    ask_each: `is asking of each file in ${where}: ${question}`,
   };
-  return activities[name] ?? 'calculates';
+  return activities[name] ?? 'is calculating';
 }

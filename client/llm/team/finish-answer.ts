@@ -10,6 +10,7 @@ import { readConflict } from './control-lines.ts';
 import { measureCoverage } from './coverage.ts';
 import { listFurtherSources } from './grounding.ts';
 import { findResult, type Member, postNote, teamOf } from './member.ts';
+import { listRecentTurns } from './prompts.ts';
 import { type Draft, toAnswer } from './write-answer.ts';
 
 const unsupportedMark = ' *(unsupported)*';
@@ -57,12 +58,16 @@ async function judgeDraft(member: Member, draft: Draft): Promise<{ text: string;
     ...(isTruncated ? [gap('The end of a text', 'an LLM reached its length limit or its budget')] : []),
   ];
   const pictures = (await listUnreadable(member)).filter(({ isMinor }) => isMinor).slice(0, 4);
+  const unreadTurns = (teamOf(member).conversation?.length ?? 0) - listRecentTurns(member).length;
   const notes = [
     ...checked.faults.slice(0, 16).map(({ problem }) => problem),
     ...(checked.isGeneral && sources.length === 0 ? [generalNote] : []),
     ...sources.flatMap(({ notices = [] }) => notices),
     ...pictures.map(({ file, reason }) => oneLine(`${file} ${reason}.`, 300)),
     ...(draft.limits ?? []).filter((limit) => !searchNotes.includes(limit)),
+    ...(unreadTurns > 0
+      ? [`The LLM did not get the first ${unreadTurns} messages of this long conversation.`]
+      : []),
     ...(plan?.passages === undefined ? [] : [searchedNote]),
   ];
   // Without a plan, the lead had nothing to read.

@@ -1,6 +1,6 @@
 /** The material of a team's prompts. No prompt names an id, a DID or a step of the protocol. */
 import { oneLine, revealHidden } from '../../../protocol/fence.ts';
-import type { Evidence } from '../../../protocol/job/messages.ts';
+import type { Evidence, Turn } from '../../../protocol/job/messages.ts';
 import {
   citePassage,
   labelOf,
@@ -8,11 +8,14 @@ import {
   partialSearchScoreMin,
   type ScoredExcerpt,
 } from '../../documents/index.ts';
-import { readWindow } from '../calling/fit-context-window.ts';
+import { promptShare, readWindow, windowTokensDefault } from '../calling/fit-context-window.ts';
 import { findOwnPassages } from '../documents/own-documents.ts';
 import type { ModelRequest } from '../model.ts';
 import { type Block, countTokens } from '../prompt.ts';
 import { type Member, teamOf } from './member.ts';
+
+/** The tokens of the label and the fence around a turn. */
+const turnFrameTokens = 12;
 
 export const fileRule =
   'Put each file that you make whole into one code block, with its path after the language: ```js src/app.js';
@@ -22,10 +25,23 @@ export function userWords({ job }: Member): string {
   return revealHidden(job.space.view().goal);
 }
 
+/** The latest turns that fit into a third of the prompt. The last question and its answer are always among them. */
+export function listRecentTurns(member: Member): readonly Turn[] {
+  const { conversation = [] } = teamOf(member);
+  const windows = member.init.models.map(({ window = windowTokensDefault }) => window);
+  let left = (Math.max(...windows) * promptShare) / 3;
+  const tooOld = conversation.findLastIndex(({ text }, at) => {
+    left -= countTokens(text) + turnFrameTokens;
+    return left < 0 && at < conversation.length - 2;
+  });
+  if (tooOld < 0) return conversation;
+  return conversation.slice(tooOld + (conversation[tooOld + 1]!.role === 'assistant' ? 2 : 1));
+}
+
 /** Earlier turns, and claims that the requester passed on. */
 export function describeBackground(member: Member, hasHistory = false): readonly Block[] {
   const { known } = member.job.space.view().context;
-  const turns = (hasHistory ? [] : (teamOf(member).conversation ?? [])).map(({ role, text }) => ({
+  const turns = (hasHistory ? [] : listRecentTurns(member)).map(({ role, text }) => ({
     label: role === 'user' ? 'the user wrote earlier' : 'you answered earlier',
     text: role === 'user' ? text : withoutCitations(text),
   }));
@@ -35,7 +51,7 @@ export function describeBackground(member: Member, hasHistory = false): readonly
 
 /** The earlier turns as chat turns, or `undefined` if they would take more than a quarter of the context window. */
 export async function listHistory(member: Member): Promise<ModelRequest['history']> {
-  const turns = (teamOf(member).conversation ?? []).map(({ role, text }) => ({
+  const turns = listRecentTurns(member).map(({ role, text }) => ({
     role,
     text: revealHidden(role === 'user' ? text : withoutCitations(text).split('\n\nSources: ')[0]!),
   }));
@@ -76,7 +92,8 @@ export async function describeOwnDocuments(member: Member, query: string): Promi
 /** Own passages for `query`, unless the requester's search has already ranked them against those of all owners. */
 export async function findFurtherPassages(member: Member, query: string): Promise<readonly ScoredExcerpt[]> {
   const { goal } = member.job.space.view();
-  const { passages = [], searchNotes } = teamOf(member);
+  const { passages = [], searchNotes, folders } = teamOf(member);
+  if (folders?.includes(member.self) === false) return [];
   if (query === goal && passages.some(({ by }) => by === member.job.agent.name)) return [];
   const found = await findOwnPassages(member.init.documents, query);
   const isRejected = query === goal && searchNotes?.includes(notFound) === true;

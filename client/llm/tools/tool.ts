@@ -19,7 +19,7 @@ export interface AgentTool extends ToolDescription {
     | undefined;
   /** Other agents that may call it: all, or these DIDs. */
   readonly sharedWith?: boolean | readonly string[];
-  /** Describes a call for the timeline, such as "reads lease.pdf". @default "calls NAME" */
+  /** Describes a call for the timeline, such as "is reading lease.pdf". @default "calls NAME" */
   describeCall?(input: Readonly<Record<string, unknown>>): string;
   /** Runs the tool. A thrown error is returned to the model as the result. */
   run(input: Readonly<Record<string, unknown>>, use: ToolUse): ToolResult | Promise<ToolResult>;

@@ -1,0 +1,59 @@
+/** One streamed question through each programmatic interface. `onText` is called for each piece of the answer. */
+import { Client, StreamableHTTPClientTransport } from '@modelcontextprotocol/client';
+import OpenAI from 'openai';
+import { ask, composeAnswer } from '../../client/index.ts';
+import type { ChatScene } from '../web-ui/chat-scene.ts';
+
+type Streamer = (question: string, onText: () => void) => Promise<{ text: string; outcome: unknown }>;
+
+export function listStreamers({ node: { httpUrl, agentToken }, watcher }: ChatScene) {
+  const headers = { authorization: `Bearer ${agentToken}` };
+  return {
+    library: async (query, onText) => composeAnswer(await ask(watcher, { query, onText })),
+    async openai(content, onText) {
+      const client = new OpenAI({ baseURL: `${httpUrl}/v1`, apiKey: agentToken });
+      const answer = { text: '', outcome: undefined as unknown };
+      const messages = [{ role: 'user' as const, content }];
+      for await (const chunk of await client.chat.completions.create({
+        model: 'ampmesh',
+        messages,
+        stream: true,
+      })) {
+        const piece = chunk.choices[0]!.delta.content;
+        if (piece) onText();
+        answer.text += piece ?? '';
+        answer.outcome ??= Object(chunk).outcome;
+      }
+      return answer;
+    },
+    async mcp(question, onText) {
+      const client = new Client({ name: 'test', version: '1' });
+      await client.connect(
+        new StreamableHTTPClientTransport(new URL(`${httpUrl}/mcp`), { requestInit: { headers } }),
+      );
+      const { content } = await client.callTool(
+        { name: 'ask', arguments: { question } },
+        { onprogress: ({ message }) => message?.startsWith('Writing: ') && onText() },
+      );
+      await client.close();
+      const text = content.map((part) => (part.type === 'text' ? part.text : '')).join();
+      return { text, outcome: /^Outcome: (.*)\.$/m.exec(text)?.[1] };
+    },
+    async a2a(text, onText) {
+      const message = { messageId: crypto.randomUUID(), role: 'ROLE_USER', parts: [{ text }] };
+      const { body } = await fetch(`${httpUrl}/a2a/message:stream`, {
+        method: 'POST',
+        headers: { ...headers, 'content-type': 'application/json' },
+        body: JSON.stringify({ message }),
+      });
+      let events = '';
+      for await (const piece of body!.pipeThrough(new TextDecoderStream())) {
+        if (piece.includes('artifactUpdate')) onText();
+        events += piece;
+      }
+      const last = events.split('\n').findLast((line) => line.includes('artifactUpdate'))!;
+      const { parts, metadata } = JSON.parse(last.slice('data:'.length)).artifactUpdate.artifact;
+      return { text: parts[0].text, outcome: metadata.outcome };
+    },
+  } satisfies Record<string, Streamer>;
+}
