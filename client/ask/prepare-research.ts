@@ -41,7 +41,9 @@ export async function prepareResearch(
     .flatMap(({ result }) => result.privateOwners ?? [])
     .filter((owner) => !isInJob(owner));
   const mayUse = (owner: string, isRestricted: boolean) =>
-    (only?.includes(owner) ?? true) && (init.folders?.includes(owner) ?? true) && (!isRestricted || isInJob({ agent: owner }));
+    (only?.includes(owner) ?? true) &&
+    (init.folders?.includes(owner) ?? true) &&
+    (!isRestricted || isInJob({ agent: owner }));
   // The chain that led to a passage names its files, and quotes them.
   const mayShow = ({ agent: owner, isRestricted, via = [] }: Passage) =>
     !via.some((step) => others.some(({ name }) => name === step.name)) &&

@@ -7,8 +7,8 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { composeAnswer, continueConversation, type JobAnswer } from '../../client/answer/index.ts';
 import {
   keepAnswer,
-  readMeshState,
   type RecalledResult,
+  readMeshState,
   recallAnswer,
 } from '../../client/answer-cache/index.ts';
 import { startJob, streamAnswer } from '../../client/ask/index.ts';
