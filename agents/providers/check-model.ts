@@ -1,8 +1,10 @@
 /** Tests a model with a few short calls, through the same code as a running agent. */
+
 import { randomInt } from 'node:crypto';
 import * as z from 'zod';
 import { reasonOf } from '../../client/connection/index.ts';
 import type { Model, ModelRequest } from '../../client/llm/index.ts';
+import { windowTokensDefault } from '../../client/llm/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { oneLine } from '../../protocol/fence.ts';
 import type { ModelChoice } from '../yaml/agent-fields.ts';
@@ -30,7 +32,7 @@ export async function* checkModel(
 ): AsyncGenerator<Finding> {
   const model = await openModel(choice, key);
   const { signal } = new AbortController();
-  const limit = Math.min(answerTokensMax, Math.floor(choice.window / 4));
+  const limit = Math.min(answerTokensMax, Math.floor((choice.window ?? windowTokensDefault) / 4));
   const ask: Ask = (request) => model({ system: '', answerTokensMax: limit, ...request, signal });
   const connection = await checkConnection(ask, choice, key);
   yield { check: 'connection', ...connection };
@@ -60,7 +62,8 @@ async function checkConnection(ask: Ask, choice: ModelChoice, key: string | unde
   }
 }
 
-function checkWindow(real: number | undefined, assumed: number): Verdict {
+function checkWindow(real: number | undefined, given: number | undefined): Verdict {
+  const assumed = given ?? real ?? windowTokensDefault;
   if (real === undefined)
     return {
       status: 'warning',

@@ -7,9 +7,12 @@ import { expect, onTestFinished, test } from 'vitest';
 import { createModelCalls } from '../../client/llm/calling/model-calls.ts';
 import { openModel } from './open-model.ts';
 
-const window = 4_096;
-
-async function openCuttingServer({ statesWindow = true, charsPerToken = 4 }) {
+async function openCuttingServer({
+  statesWindow = true,
+  charsPerToken = 4,
+  window = 4_096,
+  given = { window: 8_192 } as object,
+}) {
   const requests: { tokens: number; isCut: boolean }[] = [];
   const server = createServer(async (request, response) => {
     if (request.url === '/api/ps' && statesWindow)
@@ -30,7 +33,7 @@ async function openCuttingServer({ statesWindow = true, charsPerToken = 4 }) {
   onTestFinished(() => server.close().closeAllConnections());
   await once(server, 'listening');
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/v1`;
-  const choice = { url, name: 'q', window: 8_192, silence: 50 };
+  const choice = { url, name: 'q', ...given, silence: 50 };
   const calls = createModelCalls({
     models: [{ ...choice, call: await openModel(choice, undefined) }],
     budget: { reserve: () => ({ spare: { tokens: Infinity, cost: Infinity }, settle: () => undefined }) },
@@ -53,6 +56,12 @@ async function openCuttingServer({ statesWindow = true, charsPerToken = 4 }) {
 }
 
 const longNotes = 'filler text\n'.repeat(1_800);
+
+test('without a configured window, a prompt may fill the larger one that the server states', async () => {
+  const { ask, requests } = await openCuttingServer({ window: 32_768, given: {} });
+  await ask(longNotes.repeat(3));
+  expect(requests[0]!.tokens).toBeGreaterThan(16_000);
+});
 
 test('a prompt is fitted to the window that the server states', async () => {
   const { ask, requests } = await openCuttingServer({});

@@ -85,6 +85,7 @@ export async function fetchToolSupport({ url, name, headers }: Server): Promise<
 /** Adds `readWindow` to a model, and makes a call fail with AMP-2101 and `isPromptCut` if the server cut its prompt. */
 export function watchContextWindow(call: Model, server: Server): Model {
   let cached: { readonly atMs: number; readonly window: Promise<number | undefined> } | undefined;
+  let isLoaded = false;
 
   function readWindow(): Promise<number | undefined> {
     if (cached === undefined || Date.now() - cached.atMs > freshMs)
@@ -94,6 +95,9 @@ export function watchContextWindow(call: Model, server: Server): Model {
 
   async function checkedCall(request: ModelRequest): Promise<ModelAnswer> {
     const answer = await call(request);
+    // The call has loaded the model, so Ollama now states the window.
+    if (!isLoaded && (await cached?.window) === undefined) cached = undefined;
+    isLoaded = true;
     const readCount = promptTokensOf(answer);
     if (!(await mayBeCut(request, readCount))) return answer;
     // Token counts are estimates, so test it: a server that reads the whole prompt counts more tokens for a longer one.

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import {
   type Manner,
   type ModelServer,
@@ -59,6 +59,28 @@ test('a model that streams a long JSON key slowly does not time out', async () =
   expect(await model({ system: '', prompt: 'x', schema: { type: 'object' }, signal })).toMatchObject({
     text,
   });
+});
+
+test('a server may read a long prompt for longer than the idle timeout and the timeouts of fetch', async () => {
+  await using slow = createServer(async (_, response) => {
+    const chunk = (choice: object) => `data: ${JSON.stringify({ choices: [choice] })}\n\n`;
+    response.write(await sleep(1_600, chunk({ delta: { role: 'assistant' } })));
+    response.end(await sleep(1_600, chunk({ delta: { content: 'Read.' }, finish_reason: 'stop' })));
+  });
+  await once(slow.listen(0, '127.0.0.1'), 'listening');
+  const url = `http://127.0.0.1:${(slow.address() as AddressInfo).port}`;
+  // The first fetch creates the global dispatcher, whose 300 s are shortened here.
+  await fetch(`${server.url}/models`);
+  const key = Symbol.for('undici.globalDispatcher.1');
+  const usual = Reflect.get(globalThis, key);
+  const dispatch = (options: object, handler: object) =>
+    usual.dispatch({ headersTimeout: 1, bodyTimeout: 1, ...options }, handler);
+  Reflect.set(globalThis, key, { dispatch });
+  onTestFinished(() => void Reflect.set(globalThis, key, usual));
+  await expect(fetch(url)).rejects.toMatchObject({ cause: { code: 'UND_ERR_HEADERS_TIMEOUT' } });
+  const model = await openModel({ url, name: 'q', silence: 1 }, undefined);
+  const request = { system: '', prompt: 'word '.repeat(20_000), signal: new AbortController().signal };
+  expect(await model(request)).toMatchObject({ text: 'Read.' });
 });
 
 describe('a failure says what to do', () => {

@@ -15,6 +15,7 @@ import { AmpError } from '../../protocol/errors.ts';
 import { suggest } from '../../protocol/suggest.ts';
 import { type ModelChoice, providerUrls } from '../yaml/agent-fields.ts';
 import { fetchToolSupport, watchContextWindow } from './context-window.ts';
+import { patientFetch } from './patient-fetch.ts';
 import { collectReasoning, dropUnopenedThinking, type ReasoningEcho } from './reasoning.ts';
 
 /** Maximum length of a server's error message, so that it fits on one terminal line. */
@@ -22,8 +23,8 @@ const reasonLengthMax = 300;
 /** Timeout for the server's first response, ms. It is generous because the machine may be busy. */
 const greetingMs = 30_000;
 /**
- * The default timeout in seconds, and below it the maximum answer length. Both stop a model that repeats itself
- * endlessly.
+ * The default timeout in seconds, besides the time to read the prompt, and below it the maximum answer length. Both
+ * stop a model that repeats itself endlessly.
  */
 const timeoutDefault = 900;
 /** Each such part of a prompt may take one idle timeout. With the default, a server may read only 4 tokens a second. */
@@ -31,6 +32,7 @@ const tokensPerSilence = 500;
 /** A server may have been down when it was asked about tools, or may run another model by now. */
 const supportMs = 60_000;
 const answerLengthMax = 8_000_000;
+const timerMsMax = 2 ** 31 - 1;
 
 /** Overrides the sampling settings of the agent file. */
 export interface Sampling {
@@ -76,18 +78,23 @@ export async function openModel(
         : `${request.system}\n\nReply with JSON that matches this schema: ${JSON.stringify(schema)}`.trim();
     const maxOutputTokens = Math.min(maxTokens, request.answerTokensMax ?? Infinity);
     const silence = new AbortController();
-    const late = AbortSignal.timeout(Math.ceil(timeout * 1_000));
-    const ended = AbortSignal.any([signal, silence.signal, late]);
-    let timer: ReturnType<typeof setTimeout> | undefined;
-    const restartTimer = (ms = silenceMs): void => {
-      clearTimeout(timer);
-      timer = setTimeout(() => silence.abort(), Math.min(2 ** 31 - 1, ms));
-    };
-    // A server sends nothing while it reads the prompt.
+    // A server sends nothing, or only an empty first chunk, while it reads the prompt.
     const promptTokens = countTokens(
       JSON.stringify([system, request.prompt, request.history, request.turns, tools]),
     );
-    restartTimer(silenceMs * Math.max(1, promptTokens / tokensPerSilence));
+    const readingMs = silenceMs * Math.max(1, promptTokens / tokensPerSilence);
+    let readingUntilMs = Date.now() + readingMs;
+    const limitMs = Math.ceil(timeout * 1_000 + (choice.timeout === undefined ? readingMs : 0));
+    const late = AbortSignal.timeout(Math.min(timerMsMax, limitMs));
+    const ended = AbortSignal.any([signal, silence.signal, late]);
+    let timer: ReturnType<typeof setTimeout> | undefined;
+    const restartTimer = (isOutput: boolean): void => {
+      if (isOutput) readingUntilMs = 0;
+      clearTimeout(timer);
+      const ms = Math.max(silenceMs, readingUntilMs - Date.now());
+      timer = setTimeout(() => silence.abort(), Math.min(timerMsMax, ms));
+    };
+    restartTimer(false);
     try {
       const { fullStream } = ai.streamText({
         ...used,
@@ -116,7 +123,7 @@ export async function openModel(
               output: isSchemaSent ? ai.Output.object({ schema: ai.jsonSchema(schema) }) : ai.Output.json(),
             }),
       });
-      const answer = await readStream(fullStream, () => restartTimer(), request);
+      const answer = await readStream(fullStream, restartTimer, request);
       ended.throwIfAborted();
       return answer;
     } catch (error) {
@@ -124,7 +131,12 @@ export async function openModel(
       if (silence.signal.aborted)
         throw failed(choice, key, `sent nothing for ${choice.silence} s (field \`silence\`).`, {});
       if (late.aborted)
-        throw failed(choice, key, `did not finish within ${timeout} s (field \`timeout\`).`, {});
+        throw failed(
+          choice,
+          key,
+          `did not finish within ${choice.timeout ?? Math.round(limitMs / 1_000)} s (field \`timeout\`).`,
+          {},
+        );
       if (!ai.APICallError.isInstance(error)) throw failed(choice, key, `failed: ${reasonOf(error)}`, {});
       const { statusCode, isRetryable, responseHeaders, responseBody = '' } = error;
       if (
@@ -207,7 +219,7 @@ async function openProvider(
   key: string | undefined,
 ) {
   // Never `undefined`: the libraries would look for a key in the environment, and send it to this address.
-  const settings = { baseURL, apiKey: key ?? '', headers };
+  const settings = { baseURL, apiKey: key ?? '', headers, fetch: patientFetch };
   const missing = (cause: unknown): never => {
     const what = `The provider ${provider} needs a further package: npm install @ai-sdk/${provider}@4.`;
     throw new AmpError('AMP-1501', what, {}, cause);
@@ -272,7 +284,7 @@ function listMessages({ prompt, images = [], turns = [], history = [] }: ModelRe
 
 async function readStream(
   parts: AsyncIterable<TextStreamPart<ToolSet>>,
-  heard: () => void,
+  heard: (isOutput: boolean) => void,
   { onText, schema }: ModelRequest,
 ): Promise<ModelAnswer> {
   const reasoning = collectReasoning();
@@ -280,7 +292,7 @@ async function readStream(
   let text = '';
   let end: Omit<ModelAnswer, 'text'> | undefined;
   for await (const part of parts) {
-    heard();
+    heard(part.type.endsWith('-delta'));
     if (part.type === 'error') throw part.error;
     reasoning.add(part);
     if (part.type === 'text-delta') {

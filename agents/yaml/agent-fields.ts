@@ -73,7 +73,7 @@ const modelShape = {
   provider: oneOf(['openai', 'anthropic', 'google']).optional(),
   api: oneOf(['chat', 'responses']).optional(),
   key: secret.optional(),
-  window: whole(1_024, 10_000_000).default(8_192),
+  window: whole(1_024, 10_000_000).optional(),
   hosted: z.boolean({ error: 'must be true or false' }).optional(),
   images: z.boolean({ error: 'must be true or false' }).optional(),
   tools: z.boolean({ error: 'must be true or false' }).optional(),

@@ -18,7 +18,7 @@ test('a minimal file has a capability and a model', () => {
   expect(read(`can: Writes requirements\n${model}\n`)).toEqual({
     name: 'writer',
     can: 'Writes requirements',
-    model: { url: 'http://127.0.0.1:11434/v1', name: 'qwen3', window: 8_192, silence: 120 },
+    model: { url: 'http://127.0.0.1:11434/v1', name: 'qwen3', silence: 120 },
     budget: { callsAtOnce: 1 },
   });
 });

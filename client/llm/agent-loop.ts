@@ -74,7 +74,7 @@ interface AgentLoopComponents {
   readonly priority: CallPriority;
   readonly stepsMax: number;
   /** The maximum tokens of a tool's result that the model sees, based on the largest context window. */
-  readonly resultTokensMax: number;
+  readonly readResultTokensMax: () => Promise<number>;
   readonly untilResumed: (callContext: CallContext) => Promise<void>;
   readonly onProblem: (problem: string) => void;
 }
@@ -254,7 +254,8 @@ export function createAgentLoop(parts: AgentLoopComponents): AgentLoop {
       const { text, isError } = await parts.callTool(tools, call, use);
       if (!isError && !thought.tools?.includes(tools.find(({ name }) => name === call.name)!))
         thought.onOwnResult?.(text);
-      results.push(`${isError === true ? 'Error: ' : ''}${clipToTokens(text, parts.resultTokensMax)}`);
+      const shown = clipToTokens(text, await parts.readResultTokensMax());
+      results.push(`${isError === true ? 'Error: ' : ''}${shown}`);
       journal.save(key, progress);
       await callContext.onStep?.(
         `${call.name} ${clipToTokens(JSON.stringify(call.input ?? {}), 200)}\n${results.at(-1)}`,

@@ -9,7 +9,7 @@ import { createAgentLoop } from './agent-loop.ts';
 import type { Audit, CallContext } from './call-context.ts';
 import { type AgentBudget, openBudgetAccount } from './calling/agent-budget.ts';
 import type { ModelOption } from './calling/choose-model.ts';
-import { windowTokensDefault } from './calling/fit-context-window.ts';
+import { readWindow } from './calling/fit-context-window.ts';
 import { createModelCalls } from './calling/model-calls.ts';
 import { createSlots } from './calling/slots.ts';
 import { confine } from './confine.ts';
@@ -133,7 +133,7 @@ export function assembleAgentLoop(agent: Agent, init: ModelAgentInit) {
     untilResumed,
     onProblem,
     stepsMax: budget.steps ?? 25,
-    resultTokensMax: Math.max(...models.map(({ window = windowTokensDefault }) => window)),
+    readResultTokensMax: () => readWindow(init),
   });
   return {
     agentLoop,

@@ -8,6 +8,7 @@
 export { type ModelAgentInit, nameApart } from './assemble-agent-loop.ts';
 export type { Audit, AuditedCall } from './call-context.ts';
 export type { ModelOption } from './calling/choose-model.ts';
+export { windowTokensDefault } from './calling/fit-context-window.ts';
 export { agentLoopBuckets } from './journal.ts';
 export { isMemoryRow } from './memory/memory-store.ts';
 export type { Model, ModelAnswer, ModelRequest, ToolCall } from './model.ts';

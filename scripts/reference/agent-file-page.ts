@@ -40,7 +40,7 @@ const descriptions: Descriptions = {
     "The provider whose API the agent calls: `openai`, `anthropic` or `google`. If you omit `model.url`, the agent uses the provider's public URL.",
   'model.key':
     'Where to read the API key: `env:NAME` for an environment variable, or `file:PATH` for a file.',
-  'model.window': 'Context window, in tokens.',
+  'model.window': 'Context window, in tokens. The default is what the server states, or else 8192.',
   'model.hosted':
     'Whether a third party runs the model. By default, it is hosted unless its URL has a loopback or private IP address.',
   'model.tools':

@@ -12,8 +12,8 @@ export interface ModelOption {
   readonly endpoint?: string;
   /** Whether a third party runs the model. @default false if `endpoint` is a local or private address */
   readonly hosted?: boolean | undefined;
-  /** The context window in tokens, for input and output together. @default 8,192 */
-  readonly window?: number;
+  /** The context window in tokens, for input and output together. @default what the server states, or else 8,192 */
+  readonly window?: number | undefined;
   /** The greatest complexity, 1 to 10, that it is good for. @default 10 */
   readonly upTo?: number | undefined;
   /** The price per million input and output tokens. @default free */

@@ -46,16 +46,19 @@ export function measureContext({ system, blocks, tools = [], turns = [], history
 const frameTokens = 300;
 
 interface WindowFacts {
-  readonly models: readonly { readonly window?: number; readonly call: Model }[];
+  readonly models: readonly { readonly window?: number | undefined; readonly call: Model }[];
   readonly can: string;
   readonly instructions?: string | undefined;
 }
 
+/** A configured window is an upper limit. Without one, the server's applies. */
+export function chooseWindow(configured: number | undefined, served: number | undefined): number {
+  return Math.min(configured ?? served ?? windowTokensDefault, served ?? Infinity);
+}
+
 /** The largest context window of the agent's LLMs. */
 export async function readWindow({ models }: Pick<WindowFacts, 'models'>): Promise<number> {
-  const windows = models.map(async ({ window = windowTokensDefault, call }) =>
-    Math.min(window, (await call.readWindow?.()) ?? window),
-  );
+  const windows = models.map(async ({ window, call }) => chooseWindow(window, await call.readWindow?.()));
   return Math.max(...(await Promise.all(windows)));
 }
 

@@ -14,6 +14,7 @@ import { countTokens, listImages } from '../prompt.ts';
 import type { BudgetAccount } from './agent-budget.ts';
 import { type ModelOption, noRecord, priceOfCall, rankModels, type TrackRecord } from './choose-model.ts';
 import {
+  chooseWindow,
   fitWindow,
   measureContext,
   type PromptContent,
@@ -109,10 +110,10 @@ export function createModelCalls(parts: ModelCallsComponents): ModelCalls {
   /** Fits the prompt to the server's real window, and shortens it further if the server still cuts it. */
   async function callFitted(model: ModelOption, wanted: WantedCall, callContext: CallContext) {
     const { whole } = measureContext(wanted);
-    let { window = windowTokensDefault } = model;
+    let { window } = model;
     for (let attempt = 1; ; attempt++) {
       const served = whole > alwaysFittingTokens ? await model.call.readWindow?.() : undefined;
-      window = Math.min(window, served ?? Infinity);
+      window = chooseWindow(window, served);
       if (window === served && whole > window * promptShare)
         parts.onProblem(
           `shortens a prompt of about ${whole} tokens: the server runs ${model.name} with a context window of ${window}.`,
