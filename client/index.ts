@@ -216,6 +216,7 @@ export {
   type ModelOption,
   serveModel,
 } from './llm/index.ts';
+export { listModels, openAiAccessOf, type SharedModel } from './models/index.ts';
 export type {
   AddTaskInit,
   KeptState,
@@ -245,6 +246,7 @@ export {
   type Taken,
   type ThreadSummary,
 } from './space/index.ts';
+export { callTool, listTools, type SharedTool, type SharedToolResult, searchTools } from './tools/index.ts';
 export type {
   Coalition,
   CoalitionEnd,

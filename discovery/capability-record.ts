@@ -7,7 +7,7 @@ import type { Did } from '../protocol/brand.ts';
 import { accept, type Checked, refuse } from '../protocol/errors.ts';
 import { limits } from '../protocol/limits.ts';
 import * as f from '../protocol/message-fields.ts';
-import { documentsCapability, documentsTag } from '../protocol/own-marks.ts';
+import { documentsCapability, documentsTag, modelsTag, toolsTag } from '../protocol/own-marks.ts';
 import type { Keys } from '../protocol/ports.ts';
 import { attachmentSchema } from '../protocol/records.ts';
 import type { Verified } from '../protocol/signing.ts';
@@ -193,9 +193,23 @@ export function isAboutDocuments({ tags }: { readonly tags?: readonly string[] |
   return tags?.includes(documentsTag) === true;
 }
 
-/** Whether the record is one topic of an owner's summary. Lists of capabilities leave these out. */
+/** Returns the tag of a record that describes documents, models or a tool. Such a record is no offer to work. */
+export function resourceTagOf({
+  tags,
+}: {
+  readonly tags?: readonly string[] | undefined;
+}): string | undefined {
+  return tags?.find((tag) => tag === documentsTag || tag === modelsTag || tag === toolsTag);
+}
+
+/** Whether the record is a model, a tool or one topic of an owner's summary. Lists of capabilities leave these out. */
+export function isUnlisted(record: Pick<CapabilityRecord, 'tags' | 'capability'>): boolean {
+  return resourceTagOf(record) !== undefined && record.capability !== documentsCapability.capability;
+}
+
+/** Whether the record is one topic of an owner's summary. */
 export function isDocumentSummary(record: Pick<CapabilityRecord, 'tags' | 'capability'>): boolean {
-  return isAboutDocuments(record) && record.capability !== documentsCapability.capability;
+  return isAboutDocuments(record) && isUnlisted(record);
 }
 
 /** Returns the text from which a capability's vector is computed. */

@@ -3,7 +3,7 @@ import * as z from 'zod';
 import type { Did, NodeId } from '../protocol/brand.ts';
 import { accept, type Checked, refuse } from '../protocol/errors.ts';
 import * as f from '../protocol/message-fields.ts';
-import { type CapabilityRecord, examplesOf, isAboutDocuments } from './capability-record.ts';
+import { type CapabilityRecord, examplesOf, resourceTagOf } from './capability-record.ts';
 import { multilingualSpace, sentenceSpace } from './embed/index.ts';
 import { discoveryLimits } from './limits.ts';
 import type { RankFactors } from './rank.ts';
@@ -165,7 +165,7 @@ export function passesFilter(
   filter: QueryFilter | undefined,
 ): boolean {
   if (record.withdrawn === true || load === undefined) return false;
-  if (isAboutDocuments(record) && !isAboutDocuments(filter ?? {})) return false;
+  if (resourceTagOf(record) !== resourceTagOf(filter ?? {})) return false;
   if (filter === undefined) return true;
   return (
     load <= (filter.loadMax ?? 1) &&

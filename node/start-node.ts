@@ -28,6 +28,7 @@ import { createHttpApp, listen } from './http/server.ts';
 import { readTlsFiles } from './http/tls.ts';
 import { createModelService, readModelSettings } from './llm-scheduler/index.ts';
 import { cardOf, createMaintenance, prepareMemory, sortFramesByMesh } from './maintenance/index.ts';
+import { createModelSharing, type ModelSharing } from './model-sharing/index.ts';
 import { ownDid } from './node-identity.ts';
 import { embedderChoice, type NodeInit, readNodes, readSwarmKey } from './node-init.ts';
 import { checkObservabilitySettings, openObservability } from './observability/index.ts';
@@ -276,7 +277,11 @@ async function startOn(
   });
   peer.agents.serveChannels(channels);
   await channels.start();
-  const models = createModelService({ ...metrics, note: (event) => peer.events.note(event) }, modelRules);
+  const scheduler = createModelService({ ...metrics, note: (event) => peer.events.note(event) }, modelRules);
+  const models = await createModelSharing(
+    { peer, transport, keys, store, scheduler, nameOf: (node) => mesh.nameOf(node) },
+    { ...init, meshId },
+  );
   peer.agents.serveSlots(models);
   const parts: NodeParts = {
     store,
@@ -287,6 +292,7 @@ async function startOn(
     blobs,
     exchange,
     channels,
+    models,
     embedder,
     workStore,
   };
@@ -302,7 +308,13 @@ async function startOn(
     init,
   );
   const integrations = lazyIntegrations(
-    { ...init, observability, openIntegrations: init.openIntegrations ?? init.openDoors },
+    {
+      ...init,
+      observability,
+      models,
+      agentToken: tokens.agentToken,
+      openIntegrations: init.openIntegrations ?? init.openDoors,
+    },
     peer.events,
     (): readonly Server[] => servers,
   );
@@ -313,7 +325,7 @@ async function startOn(
       exchange,
       views: {
         ...views,
-        resources: models.view,
+        resources: scheduler.view,
         status: () => ({ ...views.status(), ...maintenance.status() }),
       },
       maintenance,
@@ -342,6 +354,7 @@ async function startOn(
       tokens: createTokenAdmin(peer.tokens, mesh, people),
       offices: { mesh, people, quotas, spaces: createSpaceAdmin(peer, mesh) },
       blobShares,
+      models,
       integration: integrations.integration,
       sessions: createPageSessions(store, did),
     },
@@ -401,6 +414,7 @@ interface NodeParts {
   readonly blobs: BlobStore;
   readonly exchange: BlobExchange;
   readonly channels: ChannelService;
+  readonly models: ModelSharing;
   readonly embedder: FallbackEmbedder;
   readonly workStore: NatsWorkStore | undefined;
 }
@@ -418,9 +432,11 @@ async function stopParts({
   clock,
   store,
   channels,
+  models,
   embedder,
   workStore,
 }: NodeParts): Promise<void> {
+  await models.stop();
   channels.stop();
   peer.stop();
   directory.stop();

@@ -2,7 +2,7 @@
  * The part of the error table for the services that are built on the mesh.
  *
  * Ranges: 20xx jobs and queues, 21xx LLM agents, 22xx integrations, 23xx maintenance, 24xx answer cache and ratings,
- * 25xx web UI, 26xx workflows.
+ * 25xx web UI, 26xx workflows, 27xx shared models and tools.
  */
 export const serviceErrors = {
   'AMP-2001': { name: 'no-majority', todo: 'Run `ampmesh doctor` to see how to repair it.' },
@@ -121,4 +121,21 @@ export const serviceErrors = {
   'AMP-2501': { name: 'link-spent', todo: 'Get a new link: `ampmesh open`.' },
   'AMP-2502': { name: 'job-not-shown', todo: 'Open the web UI of the node where the job was started.' },
   'AMP-2503': { name: 'changed-meanwhile', todo: 'Reload the web UI to see the current state.' },
+  'AMP-2701': {
+    name: 'no-such-model',
+    todo: 'Run `ampmesh models`. To share a model, run `ampmesh add ollama` on its machine.',
+  },
+  'AMP-2702': { name: 'not-shared-with-you', todo: 'Ask the owner to add you, and use your own token.' },
+  'AMP-2703': {
+    name: 'model-budget-used-up',
+    todo: 'Wait for the next day or month (UTC), or ask the owner of the model.',
+  },
+  'AMP-2704': {
+    name: 'model-server-failed',
+    todo: 'Run `ampmesh status` on the machine that shares the model.',
+  },
+  'AMP-2705': {
+    name: 'no-such-tool',
+    todo: 'Search for the tool first, as with `ampmesh tools "create a ticket"`.',
+  },
 } as const satisfies Record<`AMP-${string}`, { name: string; todo: string }>;

@@ -8,7 +8,13 @@ export async function openIntegrations(host: IntegrationHost): Promise<Integrati
   return {
     mcp: atFirstCall(async () => (await import('./mcp/http.ts')).openMcpIntegration(callers)),
     a2a: atFirstCall(async () => (await import('./a2a/http.ts')).openA2aIntegration(callers, host)),
-    openai: atFirstCall(async () => (await import('./openai/http.ts')).openOpenAiIntegration(callers)),
+    openai: atFirstCall(async () =>
+      (await import('./openai/shared-models.ts')).withSharedModels(
+        host.models,
+        atFirstCall(async () => (await import('./openai/http.ts')).openOpenAiIntegration(callers)),
+      ),
+    ),
+    lead: atFirstCall(async () => (await import('./callers/own-lead.ts')).openLeadIntegration(callers, host)),
     pageFiles: atFirstCall(async () => (await import('./web-api/files.ts')).openPageFiles()),
     page: atFirstCall(async () =>
       (await import('./web-api/routes.ts')).openPageIntegration(callers, host, (end) => (closePage = end)),

@@ -140,11 +140,13 @@ const modules: Record<string, readonly string[]> = {
   client: [
     'queue',
     'connection',
+    'models',
     'documents',
     'graph',
     'space',
     'decisions',
     'work',
+    'tools',
     'answer',
     'job',
     'answer-cache',

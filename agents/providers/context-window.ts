@@ -37,11 +37,19 @@ const checkedTokensMin = 512;
 const toleranceTokens = 8;
 const padding = ' .'.repeat(4 * toleranceTokens);
 
+/** llama.cpp's router answers only for a named model, and would otherwise load it. A single server ignores the query. */
+const propsOf = (name: string) => `/props?model=${encodeURIComponent(name)}&autoload=false`;
+
 /** Returns the window in tokens, or `undefined` if the server does not state it. Ollama states it only for a loaded model. */
 export async function fetchContextWindow({ url, name, headers }: Server): Promise<number | undefined> {
   const root = url.replace(/\/v1$/, '');
   // Ollama, llama.cpp, LM Studio, and vLLM or OpenRouter.
-  for (const address of [`${root}/api/ps`, `${root}/props`, `${root}/api/v0/models`, `${url}/models`]) {
+  for (const address of [
+    `${root}/api/ps`,
+    `${root}${propsOf(name)}`,
+    `${root}/api/v0/models`,
+    `${url}/models`,
+  ]) {
     const body = await fetch(address, { headers, redirect: 'error', signal: AbortSignal.timeout(requestMs) })
       .then((response) => response.json())
       .catch(() => undefined);
@@ -77,19 +85,23 @@ export async function fetchToolSupport({ url, name, headers }: Server): Promise<
       .catch((): z.infer<typeof abilitiesSchema> => ({}));
   const [ollama, llama] = await Promise.all([
     read('/api/show', { method: 'POST', body: JSON.stringify({ model: name }) }),
-    read('/props'),
+    read(propsOf(name)),
   ]);
   return ollama.capabilities?.includes('tools') ?? llama.chat_template_caps?.supports_tools;
 }
 
 /** Adds `readWindow` to a model, and makes a call fail with AMP-2101 and `isPromptCut` if the server cut its prompt. */
-export function watchContextWindow(call: Model, server: Server): Model {
+export function watchContextWindow(
+  call: Model,
+  server: Server,
+  fetchWindow = () => fetchContextWindow(server),
+): Model {
   let cached: { readonly atMs: number; readonly window: Promise<number | undefined> } | undefined;
   let isLoaded = false;
 
   function readWindow(): Promise<number | undefined> {
     if (cached === undefined || Date.now() - cached.atMs > freshMs)
-      cached = { atMs: Date.now(), window: fetchContextWindow(server) };
+      cached = { atMs: Date.now(), window: fetchWindow() };
     return cached.window;
   }
 

@@ -2,6 +2,7 @@
  * Opens an LLM on an OpenAI-compatible server (Ollama, vLLM, llama.cpp, LM Studio), or from Anthropic or Google. The
  * client libraries are loaded only here, so that other commands start quickly.
  */
+
 import type { ModelMessage, TextStreamPart, ToolSet } from 'ai';
 import * as z from 'zod';
 import {
@@ -12,6 +13,7 @@ import {
   type ToolCall,
 } from '../../client/llm/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { meshModelPrefix, modelHeaders } from '../../protocol/shared-models.ts';
 import { suggest } from '../../protocol/suggest.ts';
 import { type ModelChoice, providerUrls } from '../yaml/agent-fields.ts';
 import { fetchToolSupport, watchContextWindow } from './context-window.ts';
@@ -32,6 +34,8 @@ const tokensPerSilence = 500;
 /** A server may have been down when it was asked about tools, or may run another model by now. */
 const supportMs = 60_000;
 const answerLengthMax = 8_000_000;
+/** A call to a shared model may wait this long for its turn. The node notices a server that has gone. */
+const queueMs = 3_600_000;
 const timerMsMax = 2 ** 31 - 1;
 
 /** Overrides the sampling settings of the agent file. */
@@ -44,6 +48,8 @@ export async function openModel(
   choice: ModelChoice,
   key: string | undefined,
   sampling: Sampling = {},
+  /** Set for a shared model, whose abilities the mesh states. */
+  shared?: Required<Pick<Model, 'readWindow'>>,
 ): Promise<Model> {
   const ai = await import('ai');
   // Silence the SDK's warnings. They repeat on every call and name options that agent files do not have.
@@ -82,7 +88,7 @@ export async function openModel(
     const promptTokens = countTokens(
       JSON.stringify([system, request.prompt, request.history, request.turns, tools]),
     );
-    const readingMs = silenceMs * Math.max(1, promptTokens / tokensPerSilence);
+    const readingMs = silenceMs * Math.max(1, promptTokens / tokensPerSilence) + (shared ? queueMs : 0);
     let readingUntilMs = Date.now() + readingMs;
     const limitMs = Math.ceil(timeout * 1_000 + (choice.timeout === undefined ? readingMs : 0));
     const late = AbortSignal.timeout(Math.min(timerMsMax, limitMs));
@@ -103,6 +109,10 @@ export async function openModel(
         ...(request.temperature === undefined ? {} : { temperature: request.temperature }),
         ...(request.seed === undefined ? {} : { seed: request.seed }),
         messages: listMessages(request),
+        headers: {
+          ...(request.readers && { [modelHeaders.readers]: request.readers.join() || 'none' }),
+          ...(request.isBackground && { [modelHeaders.priority]: 'background' }),
+        },
         // Without `execute`: the library hands the calls back instead of making them.
         tools: Object.fromEntries(
           tools.map(({ name, description, input }) => [
@@ -164,7 +174,7 @@ export async function openModel(
       const retryAfterMs =
         readRetryAfter(responseHeaders?.['retry-after'], Date.now()) ?? readRetryInfo(responseBody);
       const facts = {
-        ...(isRetryable ? {} : { isFinal: true }),
+        ...(isRetryable && responseHeaders?.['x-should-retry'] !== 'false' ? {} : { isFinal: true }),
         ...(retryAfterMs === undefined ? {} : { retryAfterMs }),
       };
       const said = statusCode === undefined ? 'cannot be reached' : `answered ${statusCode}`;
@@ -180,6 +190,10 @@ export async function openModel(
   if ((provider ?? 'openai') !== 'openai' || choice.url === providerUrls.openai)
     return Object.assign(call, { canCallTools: async () => !refusesTools });
   const server = { ...choice, headers: headersOf(key, choice.headers) };
+  if (shared !== undefined)
+    return Object.assign(watchContextWindow(call, server, shared.readWindow), {
+      canCallTools: async () => !refusesTools,
+    });
   let support: { untilMs: number; found?: Promise<boolean | undefined> } = { untilMs: 0 };
   return Object.assign(watchContextWindow(call, server), {
     async canCallTools() {
@@ -290,6 +304,7 @@ async function readStream(
   const reasoning = collectReasoning();
   const calls: ToolCall[] = [];
   let text = '';
+  let machine: string | undefined;
   let end: Omit<ModelAnswer, 'text'> | undefined;
   for await (const part of parts) {
     heard(part.type.endsWith('-delta'));
@@ -304,12 +319,18 @@ async function readStream(
       const echo = part.providerMetadata === undefined ? {} : { echo: JSON.stringify(part.providerMetadata) };
       calls.push({ id: part.toolCallId, name: part.toolName, input: part.input, ...echo });
     }
+    if (part.type === 'finish-step') machine = part.response.headers?.[modelHeaders.machine];
     if (part.type !== 'finish') continue;
     if (part.finishReason === 'content-filter') throw new Error('its content filter stopped the answer');
     if (!isKnownFinish(part.finishReason, part.rawFinishReason))
       throw new Error(`its answer is incomplete (finish reason: ${part.rawFinishReason ?? 'none'})`);
     const { totalTokens = 0, outputTokens } = part.totalUsage;
-    end = { tokenCount: totalTokens, writtenCount: outputTokens, isCutOff: part.finishReason === 'length' };
+    end = {
+      tokenCount: totalTokens,
+      writtenCount: outputTokens,
+      isCutOff: part.finishReason === 'length',
+      ...(machine && { machine: decodeURIComponent(machine) }),
+    };
   }
   if (end === undefined) throw new Error('its stream closed before the answer was complete');
   const echo = reasoning.echo();
@@ -392,7 +413,8 @@ function failed(
   what: string,
   facts: Readonly<Record<string, unknown>>,
 ): AmpError {
-  const said = `The model ${name} at ${url} ${what}`.replace(/[^.]$/, '$&.');
+  const where = name.startsWith(meshModelPrefix) ? '' : ` at ${url}`;
+  const said = `The model ${name}${where} ${what}`.replace(/[^.]$/, '$&.');
   // Short header values are ordinary words, not secrets.
   const secrets = [...(key ? [key] : []), ...Object.values(headers).filter((value) => value.length >= 8)];
   return new AmpError(

@@ -12,19 +12,24 @@ interface FileToolsInit {
   readonly folder: string;
   readonly secrets: Secrets;
   readonly warn: (line: string) => void;
+  /** The tools are called for other programs, so they keep their names, and their results keep all content. */
+  readonly isRelayed?: boolean;
 }
 
 /** @throws AmpError AMP-2103 for a server that does not start, or lacks a tool that the file names */
-export async function openFileTools(entries: readonly ToolEntry[], { folder, secrets, warn }: FileToolsInit) {
+export async function openFileTools(
+  entries: readonly ToolEntry[],
+  { folder, secrets, warn, isRelayed = false }: FileToolsInit,
+) {
   /** Updated in place when a server's tools change, so that each answer starts with the current list. */
   const own: AgentTool[] = [];
   const byEntry = entries.map((): readonly AgentTool[] => []);
   const listeners = new Set<() => void>();
 
   function setTools(at: number, offered: readonly AgentTool[]): void {
-    const tools = permitTools(offered, entries[at]!, at);
+    const tools = permitTools(offered, entries[at]!, at, isRelayed);
     const names = tools.map((tool) => `${tool.name}${tool.needsApproval ? ' (asks a person)' : ''}`);
-    warn(`has the tools ${names.join(', ') || '(none)'}`);
+    if (!isRelayed) warn(`has the tools ${names.join(', ') || '(none)'}`);
     byEntry[at] = tools;
     own.splice(0, own.length, ...nameApart(byEntry.flat()));
     for (const listener of listeners) listener();
@@ -39,6 +44,7 @@ export async function openFileTools(entries: readonly ToolEntry[], { folder, sec
       const server = await openMcpTools(entry, folder, secrets, {
         onChange: (tools) => setTools(at, tools),
         onProblem: warn,
+        isRelayed,
       });
       servers.push(server);
       checkEntry(server.tools, entry, at);
@@ -87,7 +93,12 @@ function checkEntry(offered: readonly AgentTool[], entry: ToolEntry, at: number)
     );
 }
 
-function permitTools(offered: readonly AgentTool[], entry: ToolEntry, at: number): readonly AgentTool[] {
+function permitTools(
+  offered: readonly AgentTool[],
+  entry: ToolEntry,
+  at: number,
+  keepsNames = false,
+): readonly AgentTool[] {
   // Borrowed tools need no approval here, because the lending agent applies its own approval rules.
   const { only, reads, approve = entry.agent === undefined ? 'writes' : 'none' } = entry;
   const allowed = offered
@@ -96,7 +107,7 @@ function permitTools(offered: readonly AgentTool[], entry: ToolEntry, at: number
   return allowed.map((tool) => ({
     ...tool,
     // Restrict the name to what every provider accepts and what is a valid function name in generated code.
-    name: tool.name.replaceAll(/\W|^(?=\d)/g, '_').slice(0, 60),
+    name: keepsNames ? tool.name : tool.name.replaceAll(/\W|^(?=\d)/g, '_').slice(0, 60),
     needsApproval:
       typeof approve === 'string'
         ? approve === 'all' || (approve === 'writes' && tool.isWrite)

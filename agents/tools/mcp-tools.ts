@@ -2,9 +2,11 @@
  * The tools of one MCP server, run as a subprocess or reached over HTTP. A server that has exited is restarted at the
  * next call.
  */
+
 import {
   type CallToolResult,
   Client,
+  type Progress,
   ProtocolError,
   SdkError,
   SdkErrorCode,
@@ -14,6 +16,7 @@ import {
 import { StdioClientTransport } from '@modelcontextprotocol/client/stdio';
 import { errorTextOf } from '../../client/job/index.ts';
 import type { AgentTool, ToolResult } from '../../client/llm/index.ts';
+import { toText } from '../../client/tools/index.ts';
 import { readProjectVersion } from '../../node/package-info.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { oneLine } from '../../protocol/fence.ts';
@@ -29,6 +32,8 @@ interface ToolListener {
   /** The server sent `notifications/tools/list_changed`, and these are its tools now. */
   onChange(tools: readonly AgentTool[]): void;
   onProblem(problem: string): void;
+  /** Results keep the server's own content. */
+  readonly isRelayed?: boolean;
 }
 
 /** @throws AmpError AMP-2103 with the server's last output */
@@ -76,8 +81,9 @@ export async function openMcpTools(
       input,
       output: outputSchema,
       isWrite: annotations?.readOnlyHint !== true,
-      async run(given, { callContext }) {
-        const { data, ...result } = await call(name, given, callContext.signal);
+      async run(given, use) {
+        const { data, content, ...result } = await call(name, given, use);
+        if (listener?.isRelayed) return { ...result, data, content };
         return outputSchema === undefined ? result : { ...result, data };
       },
     };
@@ -116,16 +122,22 @@ export async function openMcpTools(
   async function call(
     name: string,
     input: Record<string, unknown>,
-    signal: AbortSignal,
+    { callContext: { signal }, onProgress }: Parameters<AgentTool['run']>[1],
   ): Promise<ToolResult> {
     let isSent = false;
+    const onprogress = ({ progress, total, message }: Progress) =>
+      onProgress?.({
+        progress,
+        ...(total !== undefined && { total }),
+        ...(message && { message: secrets.hide(oneLine(message, 1_000)) }),
+      });
     try {
       const client = await connect();
       isSent = true;
       // The SDK requests progress only if there is a listener. Each notification restarts the timeout.
       const result = await client.callTool(
         { name, arguments: input },
-        { signal, timeout: entry.timeout * 1_000, onprogress: () => undefined, resetTimeoutOnProgress: true },
+        { signal, timeout: entry.timeout * 1_000, onprogress, resetTimeoutOnProgress: true },
       );
       return JSON.parse(
         JSON.stringify(readResult(result), (_, one) => (typeof one === 'string' ? secrets.hide(one) : one)),
@@ -165,13 +177,7 @@ function splitWords(line: string): readonly string[] {
   );
 }
 
-function readResult({ content, structuredContent: data, isError }: CallToolResult): ToolResult {
-  const texts = content.map((part) => {
-    if (part.type === 'text') return part.text;
-    if (part.type === 'resource_link') return part.uri;
-    return part.type === 'resource' && 'text' in part.resource
-      ? part.resource.text
-      : `(${part.type}: it cannot be shown as text)`;
-  });
-  return { text: texts.length === 0 ? JSON.stringify(data ?? null) : texts.join('\n'), data, isError };
+function readResult(result: CallToolResult): ToolResult {
+  const { content, structuredContent: data, isError } = result;
+  return { text: toText(result), data, isError, content };
 }

@@ -5,6 +5,7 @@ import { readGpuMemory } from '../../node/llm-scheduler/model-settings.ts';
 import { didPattern } from '../../protocol/did.ts';
 import { parseDurationMs } from '../../protocol/duration.ts';
 import { callPriorities } from '../../protocol/model-slots.ts';
+import { meshModelPrefix } from '../../protocol/shared-models.ts';
 import { suggest } from '../../protocol/suggest.ts';
 import { audienceListSchema } from '../documents/audience-file.ts';
 
@@ -48,6 +49,9 @@ function fields<Shape extends z.ZodRawShape>(shape: Shape, form: string) {
 /** Stands for `model: auto` until `resolveModel` has found a server. The top-level domain `invalid` never resolves. */
 export const autoModel = { url: 'http://auto.invalid/v1', name: 'auto' } as const;
 
+/** Stands for the `/v1` of the agent's node, in the choice of a shared model. */
+export const meshUrl = 'http://mesh.invalid/v1';
+
 export const providerUrls = {
   openai: 'https://api.openai.com/v1',
   anthropic: 'https://api.anthropic.com/v1',
@@ -62,7 +66,7 @@ const headers = z
 
 const addressAdvice = 'must be the address of a model server, such as http://127.0.0.1:11434/v1';
 const modelAdvice = 'must have url and name: { url: http://127.0.0.1:11434/v1, name: qwen3 }';
-const modelShape = {
+export const modelShape = {
   url: z
     .url({ protocol: /^https?$/, error: addressAdvice })
     .refine((url) => !/^\w+:\/\/[^/]*@|\?/.test(url), {
@@ -95,47 +99,53 @@ const modelShape = {
 
 function withUrl<Said extends z.infer<z.ZodObject<typeof modelShape>>>(said: Said, context: z.RefinementCtx) {
   const url = said.url ?? (said.provider && providerUrls[said.provider]);
+  if (url === undefined && said.name.startsWith(meshModelPrefix))
+    return { ...said, url: meshUrl, name: said.name.slice(meshModelPrefix.length) };
   if (url === undefined) context.addIssue({ code: 'custom', path: ['url'], message: addressAdvice });
   return { ...said, url: url?.replace(/\/+$/, '') ?? '' };
 }
 
-const oneModel = fields(modelShape, modelAdvice).transform(withUrl);
+/** `mesh/NAME` is short for `{ name: mesh/NAME }`. */
+const fromMeshName = (given: unknown) =>
+  typeof given === 'string' && given.startsWith(meshModelPrefix) ? { name: given } : given;
+const oneModel = z.preprocess(fromMeshName, fields(modelShape, modelAdvice).transform(withUrl));
+
+export const meshModelChoice = (name: string): ModelChoice => oneModel.parse(`${meshModelPrefix}${name}`);
+
 const fallback = listOf(z.union([oneModel, modelShape.name])).optional();
 
 const toolNames = listOf(text('must be the name of a tool'));
-const toolEntry = fields(
-  {
-    mcp: z
-      .union([
-        text('must be the command that starts an MCP server, or its address', 10_000),
-        z.array(z.coerce.string()).min(1),
-      ])
-      .optional(),
-    agent: text('must be the name or the DID of an agent that shares its tools').optional(),
-    key: secret.optional(),
-    env: z
-      .record(z.string(), z.coerce.string(), { error: 'must name variables: { TOKEN: env:MY_TOKEN }' })
-      .optional(),
-    headers,
-    only: toolNames.optional(),
-    may: oneOf(['read', 'write']).default('write'),
-    reads: toolNames.optional(),
-    approve: z.union([oneOf(['writes', 'all', 'none']), z.array(z.string())]).optional(),
-    price: amount.optional(),
-    budget: fields(
-      { calls: whole(1, 1e6).optional(), cost: amount.optional() },
-      'must be like { calls: 20, cost: 0.50 }',
-    ).optional(),
-    timeout: seconds.default(60),
-    share: z
-      .union([
-        z.boolean({ error: 'must be true, false, or a list of DIDs' }),
-        z.array(z.string({ error: 'must be a DID' }).regex(didPattern)),
-      ])
-      .default(false),
-  },
-  'must be like "- mcp: COMMAND", or the path of an .mcp.json',
-)
+export const toolShape = {
+  mcp: z
+    .union([
+      text('must be the command that starts an MCP server, or its address', 10_000),
+      z.array(z.coerce.string()).min(1),
+    ])
+    .optional(),
+  agent: text('must be the name or the DID of an agent that shares its tools').optional(),
+  key: secret.optional(),
+  env: z
+    .record(z.string(), z.coerce.string(), { error: 'must name variables: { TOKEN: env:MY_TOKEN }' })
+    .optional(),
+  headers,
+  only: toolNames.optional(),
+  may: oneOf(['read', 'write']).default('write'),
+  reads: toolNames.optional(),
+  approve: z.union([oneOf(['writes', 'all', 'none']), z.array(z.string())]).optional(),
+  price: amount.optional(),
+  budget: fields(
+    { calls: whole(1, 1e6).optional(), cost: amount.optional() },
+    'must be like { calls: 20, cost: 0.50 }',
+  ).optional(),
+  timeout: seconds.default(60),
+  share: z
+    .union([
+      z.boolean({ error: 'must be true, false, or a list of DIDs' }),
+      z.array(z.string({ error: 'must be a DID' }).regex(didPattern)),
+    ])
+    .default(false),
+};
+const toolEntry = fields(toolShape, 'must be like "- mcp: COMMAND", or the path of an .mcp.json')
   .refine((one) => (one.mcp === undefined) !== (one.agent === undefined), {
     error: 'must have either mcp or agent',
   })
@@ -226,7 +236,7 @@ export const agentFields = fields(
     watch: listOf(text('must be commons, or the id of a space')).optional(),
     model: z
       .preprocess(
-        (given) => (given === 'auto' ? autoModel : given),
+        (given) => (given === 'auto' ? autoModel : fromMeshName(given)),
         fields({ ...modelShape, fallback }, modelAdvice).transform(withUrl),
       )
       .optional(),
@@ -240,6 +250,7 @@ export const agentFields = fields(
         listOf(oneOf(meshTools)),
       )
       .optional(),
+    sharedTools: z.boolean({ error: 'must be true or false' }).optional(),
     divide: z.boolean({ error: 'must be true or false' }).optional(),
     checkpoints: oneOf(['own', 'shared']).optional(),
     memory: z

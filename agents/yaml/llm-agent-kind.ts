@@ -10,6 +10,7 @@ import {
   type ModelOption,
   serveModel,
 } from '../../client/llm/index.ts';
+import { openAiAccessOf } from '../../client/models/index.ts';
 import { createWordSimilarity } from '../../node/adapters/embedders/open-words.ts';
 import { privacyGuarantee } from '../../protocol/privacy/index.ts';
 import { announceRecords } from '../documents/announce-summary.ts';
@@ -20,11 +21,13 @@ import { lastFileOf, pauseFileOf } from '../host/agent-home.ts';
 import type { AgentKind } from '../host/agent-kind.ts';
 import { openAuditLog } from '../host/audit-log.ts';
 import { placeAgents } from '../host/place-agents.ts';
+import { openMeshModel } from '../providers/mesh-model.ts';
 import { findTrouble } from '../providers/open-model.ts';
 import { openFileTools } from '../tools/file-tools.ts';
 import { createMeshTools } from '../tools/mesh-operations.ts';
 import { runInSandbox } from '../tools/sandbox.ts';
-import { resolveModel } from './local-model.ts';
+import { meshUrl } from './agent-fields.ts';
+import { checkAutoModel, resolveAutoModel } from './local-model.ts';
 import { openChoice, readCredentials } from './open-llm.ts';
 import { listModels, openSecrets, readAgentFile, readSaved } from './read-agent-file.ts';
 
@@ -37,7 +40,8 @@ export async function openModelKind(
   tell: (line: string) => void,
   text = readSaved(path, 'The agent’s file'),
 ): Promise<AgentKind> {
-  const file = await resolveModel(readAgentFile(path, text, tell));
+  const written = readAgentFile(path, text, tell);
+  const file = await resolveAutoModel(written);
   const { name, can, requires = [], priority = 'normal' } = file;
   const warn = (line: string) => tell(`${name}: ${line}`);
   const knowledge = file.knowledge && {
@@ -46,10 +50,15 @@ export async function openModelKind(
     folder: checkFolder(resolve(dirname(path), file.knowledge.folder)),
   };
   const secrets = openSecrets(path);
-  const models: ModelOption[] = [];
+  const models: ((agent: Agent) => ModelOption)[] = [];
   for (const choice of listModels(file)) {
+    if (choice.url === meshUrl) {
+      models.push((agent) => openMeshModel(choice, () => openAiAccessOf(agent)));
+      continue;
+    }
     const { key, headers } = readCredentials(choice, secrets);
-    models.push(await openChoice(choice, secrets));
+    const model = await openChoice(choice, secrets);
+    models.push(() => model);
     void findTrouble({ ...choice, headers }, key).then((trouble) => trouble !== undefined && warn(trouble));
     if (file.budget.cost !== undefined && choice.price === undefined)
       warn(
@@ -58,7 +67,11 @@ export async function openModelKind(
   }
   const tools = await openFileTools(file.tools ?? [], { folder: dirname(path), secrets, warn });
   const similarity = createWordSimilarity();
-  const resources = { models: models.slice(0, 16).map((model) => model.name.slice(0, 64)) };
+  const resources = {
+    models: listModels(file)
+      .slice(0, 16)
+      .map((model) => model.name.slice(0, 64)),
+  };
   // The version changes with the file, which invalidates cached answers.
   const version = { name: hash('sha256', JSON.stringify(file)).slice(0, 12), trafficShare: 1 };
   return {
@@ -75,7 +88,12 @@ export async function openModelKind(
     ],
     // Receive every broadcast; the agent decides whether to offer.
     threshold: 0,
-    place: (nodes) => placeAgents(file, nodes),
+    async place(nodes) {
+      const placed = await placeAgents(file, nodes);
+      if (file !== written && file.model?.url === meshUrl)
+        await checkAutoModel(() => ({ baseURL: `${placed[0]!.httpUrl}/v1`, apiKey: placed[0]!.token }));
+      return placed;
+    },
     serve(seat) {
       const { agent, store, folder, note: onNote, warn: onProblem, onDrain } = seat;
       const shared = knowledge && serveFolder(seat, knowledge);
@@ -92,7 +110,8 @@ export async function openModelKind(
         documents: shared?.source,
         attachmentReader,
         priority,
-        models,
+        models: models.map((open) => open(agent)),
+        sharedTools: file.sharedTools === false ? undefined : 'open',
         store,
         similarity,
         isPaused,

@@ -1,16 +1,17 @@
 /** Opens an LLM for `serveModel`, from the settings that an agent file has under `model`. */
 import type { ModelOption } from '../../client/llm/index.ts';
+import { openMeshModel } from '../providers/mesh-model.ts';
 import { openModel } from '../providers/open-model.ts';
-import type { ModelChoice } from './agent-fields.ts';
-import { resolveModel } from './local-model.ts';
+import { type ModelChoice, meshUrl } from './agent-fields.ts';
+import { findLocalAccess, resolveModel } from './local-model.ts';
 import { listModels, openSecrets, readAgentFile, type Secrets } from './read-agent-file.ts';
 
 /** The fields of `model` in an agent file. `key` says where the API key is: `env:NAME` or `file:PATH`. */
 export type LlmSettings = Pick<ModelChoice, 'name'> & Partial<ModelChoice>;
 
 /**
- * Opens an LLM on an OpenAI-compatible server, or from Anthropic or Google. `auto` takes the first LLM that Ollama,
- * LM Studio or llama.cpp serves on this machine.
+ * Opens an LLM on an OpenAI-compatible server, or from Anthropic or Google. `auto` takes the best LLM that Ollama,
+ * LM Studio or llama.cpp serves on this machine, or else a shared one. `{ name: 'mesh/NAME' }` names a shared model.
  *
  * @example
  * const llm = await openLlm({ provider: 'openai', name: 'gpt-5-mini', key: 'env:OPENAI_API_KEY' });
@@ -24,6 +25,7 @@ export async function openLlm(model: LlmSettings | 'auto'): Promise<ModelOption>
 }
 
 export async function openChoice(choice: ModelChoice, secrets: Secrets): Promise<ModelOption> {
+  if (choice.url === meshUrl) return openMeshModel(choice, findLocalAccess);
   const { key, headers } = readCredentials(choice, secrets);
   // The current models of these two providers all accept images.
   const { images = choice.provider === 'anthropic' || choice.provider === 'google' } = choice;
@@ -31,7 +33,10 @@ export async function openChoice(choice: ModelChoice, secrets: Secrets): Promise
 }
 
 /** Resolves the `env:` and `file:` references of a model. */
-export function readCredentials({ key, headers = {} }: ModelChoice, secrets: Secrets) {
+export function readCredentials(
+  { key, headers = {} }: Pick<ModelChoice, 'key' | 'headers'>,
+  secrets: Secrets,
+) {
   const resolved = Object.entries(headers).map(
     ([name, value]) => [name, secrets.read(value) ?? value] as const,
   );

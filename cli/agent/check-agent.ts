@@ -1,6 +1,6 @@
 /** `ampmesh agent check`: tests each model of an agent file, and says what to change. */
 import { checkModel, type Finding } from '../../agents/providers/check-model.ts';
-import { resolveModel } from '../../agents/yaml/local-model.ts';
+import { resolveModel, toDirectChoice } from '../../agents/yaml/local-model.ts';
 import { readCredentials } from '../../agents/yaml/open-llm.ts';
 import { listModels, openSecrets, readAgentFile, readSaved } from '../../agents/yaml/read-agent-file.ts';
 import { exitCodes } from '../exit.ts';
@@ -14,7 +14,7 @@ export async function checkAgent(path: string, flags: { readonly json?: boolean 
   const needing = toolFields.filter((field) => [file[field]].flat().some(Boolean));
   const show = flags.json === true ? () => undefined : print;
   const models = [];
-  for (const choice of listModels(file)) {
+  for (const choice of await Promise.all(listModels(file).map(toDirectChoice))) {
     const { key, headers } = readCredentials(choice, secrets);
     const findings: Finding[] = [];
     show(`${choice.name} at ${choice.url}`);

@@ -4,7 +4,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Command } from 'commander';
 import { openModel } from '../../agents/providers/open-model.ts';
-import { resolveModel } from '../../agents/yaml/local-model.ts';
+import { resolveModel, toDirectChoice } from '../../agents/yaml/local-model.ts';
 import { listModels, readAgentFile, readModelKey } from '../../agents/yaml/read-agent-file.ts';
 import { countOf } from '../../protocol/count-of.ts';
 import { AmpError } from '../../protocol/errors.ts';
@@ -124,7 +124,9 @@ async function chooseModel({ agent, url, model: name, temperature }: EvalFlags) 
   if (agent === undefined && (url === undefined || name === undefined))
     throw new AmpError('AMP-1502', 'Name the model: --url and --model, or --agent FILE.');
   const text = agent === undefined ? JSON.stringify({ can: 'Answers', model: { url, name } }) : undefined;
-  const choice = listModels(await resolveModel(readAgentFile(agent ?? 'flags.yaml', text)))[0]!;
+  const choice = await toDirectChoice(
+    listModels(await resolveModel(readAgentFile(agent ?? 'flags.yaml', text)))[0]!,
+  );
   if (temperature === undefined) return choice;
   if (!(Number(temperature) >= 0 && Number(temperature) <= 2))
     throw new AmpError('AMP-1502', '--temperature must be from 0 to 2.');

@@ -26,6 +26,7 @@ export const commandGroups: Readonly<Record<string, readonly CommandModule[]>> =
   ],
   Agents: [
     { names: ['agent'], load: async () => (await import('./agent.ts')).addAgentCommand },
+    { names: ['models', 'tools'], load: async () => (await import('./sharing.ts')).addSharingCommands },
     { names: ['mcp'], load: async () => (await import('./mcp.ts')).addMcpCommand },
     { names: ['conformance'], load: async () => (await import('./conformance.ts')).addConformanceCommand },
   ],

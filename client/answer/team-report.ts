@@ -67,6 +67,7 @@ export function reportTeam(view: JobView) {
     },
     /** How much of the cited files was read, and what the check of the answer found. */
     coverage: outcome?.coverage,
+    writtenBy: outcome?.writtenBy,
     warnings: outcome?.notes ?? [],
     sources: (team.outcome?.sources ?? []).map((source, at) => ({ number: at + 1, ...source })),
   };
@@ -116,6 +117,7 @@ export function describeGrounds(team: TeamView | undefined, certificateLink?: st
     ...(team.outcome?.coverage === undefined ? [] : [plain(team.outcome.coverage)]),
     ...(team.outcome?.notes ?? []).map(plain),
     ...(team.searchNotes ?? []).filter((note) => note !== notFound || !isSaid).map(plain),
+    ...(team.outcome?.writtenBy === undefined ? [] : [`Written by ${plain(team.outcome.writtenBy)}.`]),
     ...(counts === undefined
       ? []
       : [

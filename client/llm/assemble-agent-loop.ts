@@ -21,6 +21,7 @@ import { openToolApprovals } from './tools/approvals.ts';
 import { createCodeTools, type Sandbox } from './tools/code-tools.ts';
 import { createDivideTool } from './tools/divide-tool.ts';
 import { guardTools } from './tools/guard-tools.ts';
+import { openSharedTools, type SharedToolsScope } from './tools/mesh-tools.ts';
 import type { AgentTool } from './tools/tool.ts';
 
 export interface ModelAgentInit {
@@ -46,6 +47,8 @@ export interface ModelAgentInit {
   readonly tools?: readonly AgentTool[];
   /** Returns tools whose availability changes, such as those from `borrowTools`. It is called before each answer. */
   readonly findTools?: (signal: AbortSignal) => Promise<readonly AgentTool[]>;
+  /** Lets the model search and call the mesh's shared tools in jobs. @default none */
+  readonly sharedTools?: SharedToolsScope | undefined;
   /** If set, the model calls its tools from code that it writes and that runs in this sandbox. */
   readonly sandbox?: Sandbox | undefined;
   /** Lets the agent split its part of a job into tasks for other agents. Tasks are not split further. @default false */
@@ -103,13 +106,22 @@ export function assembleAgentLoop(agent: Agent, init: ModelAgentInit) {
   const memory =
     init.memory && openLongTermMemory({ agent, store, usage, similarity, summarise, onProblem }, init.memory);
 
-  async function listTools({ signal, job }: CallContext): Promise<readonly AgentTool[]> {
+  async function listSharedTools({ job, isPrivate, guest }: CallContext): Promise<readonly AgentTool[]> {
+    if (init.sharedTools === undefined || job === undefined || isPrivate || guest !== undefined) return [];
+    const found = await openSharedTools(agent, init.sharedTools);
+    const able = found.length === 0 ? [] : models.map(({ tools, call }) => tools ?? call.canCallTools?.());
+    return (await Promise.all(able)).every((one) => one === true) ? found : [];
+  }
+
+  async function listTools(callContext: CallContext): Promise<readonly AgentTool[]> {
+    const { signal, job } = callContext;
     const outer = nameApart([...(init.tools ?? []), ...((await init.findTools?.(signal)) ?? [])]);
     return nameApart([
       ...(memory?.tools ?? []),
       ...(init.search === true ? createDocumentTools(agent, init.documents) : []),
       ...(init.divide === true && job !== undefined ? [createDivideTool(agent, journal)] : []),
       ...(sandbox === undefined ? outer : createCodeTools(outer, sandbox, callTool)),
+      ...(await listSharedTools(callContext)),
     ]);
   }
 

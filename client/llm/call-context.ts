@@ -2,6 +2,7 @@
 
 import type { FileReference } from '../../protocol/messages.ts';
 import type { Delegation, GuestLimits } from '../../protocol/privacy/index.ts';
+import { toReaderKey } from '../../protocol/shared-models.ts';
 import type { Spending } from '../job/index.ts';
 
 /** The job, task or ballot on whose behalf LLM and tool calls are made. */
@@ -24,6 +25,8 @@ export interface CallContext {
   readonly isBilledAtEnd?: boolean;
   /** Reports the agent's current activity to the caller, in one line. */
   onDoing?(line: string): void;
+  /** Reports the shared model that answered a call, and its machine. */
+  onSharedModel?(writtenBy: string): void;
   /** Saves a finished step, so that the work can resume after a crash. */
   onStep?(text: string): Promise<void>;
   /** The result depends on a tool or on private memory, so it must not be cached. */
@@ -61,3 +64,8 @@ export type Audit = (
   call: AuditedCall,
   callContext: Pick<CallContext, 'id' | 'asker' | 'trace' | 'request'>,
 ) => Promise<void>;
+
+/** In a private job, the agents and model servers that the folders' owners have admitted. Otherwise `undefined`. */
+export function listReaders({ isPrivate, delegation }: Pick<CallContext, 'isPrivate' | 'delegation'>) {
+  return isPrivate === true ? (delegation?.readers.map(toReaderKey) ?? []) : undefined;
+}

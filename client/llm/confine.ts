@@ -13,7 +13,7 @@ const localHost =
   /^(localhost|(127|10)(\.\d+){3}|(192\.168|172\.(1[6-9]|2\d|3[01]))(\.\d+){2}|\[(::1|f[cd][\da-f]{2}:[\da-f:]+)\])$/;
 
 /** A model whose server is unknown counts as hosted. */
-export function isHostedModel({ hosted, endpoint = '' }: ModelOption): boolean {
+export function isHostedModel({ hosted, endpoint = '' }: Pick<ModelOption, 'hosted' | 'endpoint'>): boolean {
   return hosted ?? !localHost.test(URL.parse(endpoint)?.hostname ?? '');
 }
 

@@ -22,6 +22,10 @@ export interface ModelRequest {
   /** Override the model's sampling settings for this call. */
   readonly temperature?: number;
   readonly seed?: number;
+  /** Set in a private job: the only servers of shared models that may read the request. */
+  readonly readers?: readonly string[] | undefined;
+  /** Nobody waits for the answer, so a shared model lets other calls go first. */
+  readonly isBackground?: boolean | undefined;
   /** Receives the answer as it is streamed. */
   readonly onText?: (piece: string) => void;
   readonly signal: AbortSignal;
@@ -69,6 +73,9 @@ export interface ModelAnswer {
   readonly calls?: readonly ToolCall[];
   /** The model stopped at a limit of length, before its end. */
   readonly isCutOff?: boolean;
+  /** For a shared model: the machine that ran it, and both together in words. */
+  readonly machine?: string | undefined;
+  readonly writtenBy?: string | undefined;
 }
 
 /**
@@ -78,7 +85,7 @@ export interface ModelAnswer {
 export interface Model {
   (request: ModelRequest): Promise<ModelAnswer>;
   /** The context window that the server really runs with, in tokens, if it states one. */
-  readWindow?(): Promise<number | undefined>;
+  readWindow?(readers?: ModelRequest['readers']): Promise<number | undefined>;
   /** Whether it handles `tools`, `turns` and `history`, as far as its server has shown. */
-  canCallTools?(): Promise<boolean>;
+  canCallTools?(readers?: ModelRequest['readers']): Promise<boolean>;
 }

@@ -1,6 +1,7 @@
 import { longFeature } from '../../protocol/long-content/index.ts';
 import { embedderFeature } from '../../protocol/own-marks.ts';
 import { privacyFeature } from '../../protocol/privacy/index.ts';
+import { sharedModelsFeature } from '../../protocol/shared-models.ts';
 
 const features = [
   'amp/1',
@@ -19,6 +20,7 @@ const features = [
   'moderation',
   longFeature,
   privacyFeature,
+  sharedModelsFeature,
 ] as const;
 
 export const listFeatures = (embedder = 'builtin') => [...features, `${embedderFeature}${embedder}`];

@@ -111,6 +111,7 @@ export function runSession(
   let forgetToken: (() => void) | undefined;
 
   const link: AgentLink = {
+    address,
     get access() {
       return access;
     },

@@ -6,6 +6,7 @@ import type { Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { Request, Response } from 'express';
 import { agentPath } from '../gateway/gateway.ts';
+import type { ModelSharing } from '../model-sharing/index.ts';
 import type { Observability } from '../observability/index.ts';
 import type { integrationRoutes } from '../permissions/integration-operations.ts';
 import type { MeshPeer } from '../runtime/mesh-peer.ts';
@@ -22,6 +23,8 @@ export interface IntegrationHost {
   readonly webhooks?: readonly string[];
   readonly agentFolder?: string;
   readonly observability: Observability;
+  readonly models: ModelSharing;
+  readonly agentToken: string;
   /** The node's own socket, as this machine reaches it. */
   readonly agentUrl: string;
   onProblem(problem: unknown): void;

@@ -20,6 +20,7 @@ import type { BlobStore } from '../blobs/blob-store.ts';
 import { countPassed } from '../blobs/collect-buffers.ts';
 import { addressOf, type Guard, tooManyWrong } from '../gateway/guards.ts';
 import { choreSchema, type Maintenance, streamEvents } from '../maintenance/index.ts';
+import type { ModelSharing } from '../model-sharing/index.ts';
 import { type AdminServices, serveAdminRoutes } from '../operator/index.ts';
 import {
   type Access,
@@ -67,6 +68,7 @@ export interface HttpComponents {
   readonly blobs: BlobStore;
   readonly blobShares: BlobShares;
   readonly offices: AdminServices;
+  readonly models: ModelSharing;
   readonly exchange: BlobExchange;
   /** The node's status views. Each returns one JSON response. */
   readonly views: Readonly<
@@ -134,6 +136,12 @@ export function createHttpApp(components: HttpComponents, init: HttpInit): Expre
   });
   for (const name of Object.keys(plainViews) as (keyof typeof plainViews)[])
     serve(`GET /${name}`, (_request, response) => void response.json(views[name]()));
+  serve('GET /shared-models', async ({ query }, response) => {
+    response.json(await components.models.list(response.locals.access as Access, query.load !== undefined));
+  });
+  serve('GET /shared-models/usage', ({ query }, response) => {
+    response.json(components.models.usage(String(query.since ?? '')));
+  });
   serve('GET /events', (request, response) => sendEvents(events, request, response));
   serve(
     'GET /trail',

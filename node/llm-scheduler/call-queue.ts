@@ -2,29 +2,43 @@
 import { type CallPriority, callPriorities } from '../../protocol/model-slots.ts';
 
 /**
- * `round-robin` takes one call from each agent in turn. `priority` does so within each priority level, highest first.
+ * `round-robin` gives each slot to the caller with the fewest running calls, and among those to the one that has waited
+ * longest for its turn. `priority` does so within each priority level, highest first.
  */
 export type CallOrder = 'fifo' | 'round-robin' | 'priority';
 
-interface QueuedCall {
+export interface QueuedCall {
+  /** The agent or person that gets a fair share. */
   readonly agent: string;
   readonly priority: CallPriority;
+  /** While it returns false, other callers go first. */
+  canStart?(): boolean;
 }
 
 export interface CallQueue<Call> {
   readonly size: number;
   add(call: Call): void;
   remove(call: Call): void;
-  /** Removes and returns the next call. */
-  next(): Call | undefined;
+  /** Removes and returns the next call that can start. */
+  next(running?: Iterable<QueuedCall>): Call | undefined;
 }
 
+/** A caller whose last turn is forgotten counts as new. */
+const turnsMax = 10_000;
+
 export function createCallQueue<Call extends QueuedCall>(order: CallOrder): CallQueue<Call> {
-  /** One map of per-agent queues for each priority. The order of a map's keys is the round-robin order. */
+  /** One map of per-caller queues for each priority. */
   const levels = callPriorities.map(() => new Map<string, Set<Call>>());
   const lanesOf = (call: Call) => levels[order === 'priority' ? callPriorities.indexOf(call.priority) : 0]!;
-  const laneOf = (call: Call) => (order === 'fifo' ? '' : call.agent);
-  let size = 0;
+  const laneOf = (call: QueuedCall) => (order === 'fifo' ? '' : call.agent);
+  const lastTurns = new Map<string, number>();
+  let [size, turn] = [0, 0];
+
+  function remove(call: Call): void {
+    const lane = lanesOf(call).get(laneOf(call));
+    if (lane?.delete(call)) size -= 1;
+    if (lane?.size === 0) lanesOf(call).delete(laneOf(call));
+  }
 
   return {
     get size() {
@@ -35,21 +49,24 @@ export function createCallQueue<Call extends QueuedCall>(order: CallOrder): Call
       lanes.set(laneOf(call), (lanes.get(laneOf(call)) ?? new Set<Call>()).add(call));
       size += 1;
     },
-    remove(call) {
-      const lane = lanesOf(call).get(laneOf(call));
-      if (lane?.delete(call)) size -= 1;
-      if (lane?.size === 0) lanesOf(call).delete(laneOf(call));
-    },
-    next() {
-      const lanes = levels.find((level) => level.size > 0);
-      if (lanes === undefined) return undefined;
-      const [name, lane] = lanes.entries().next().value!;
-      const call = lane.values().next().value!;
-      lane.delete(call);
-      size -= 1;
-      lanes.delete(name);
-      if (lane.size > 0) lanes.set(name, lane);
-      return call;
+    remove,
+    next(running = []) {
+      const held = Map.groupBy(running, laneOf);
+      const heldBy = (call: Call) => held.get(laneOf(call))?.length ?? 0;
+      const turnOf = (call: Call) => lastTurns.get(laneOf(call)) ?? 0;
+      for (const lanes of levels) {
+        const call = [...lanes.values()]
+          .map((lane) => lane.values().next().value!)
+          .sort((a, b) => heldBy(a) - heldBy(b) || turnOf(a) - turnOf(b))
+          .find((first) => first.canStart?.() ?? true);
+        if (call === undefined) continue;
+        remove(call);
+        lastTurns.delete(laneOf(call));
+        lastTurns.set(laneOf(call), ++turn);
+        if (lastTurns.size > turnsMax) lastTurns.delete(lastTurns.keys().next().value!);
+        return call;
+      }
+      return undefined;
     },
   };
 }

@@ -1,5 +1,5 @@
 /** LLM support on a node: scheduling calls fairly, exporting their metrics, and reporting the machine's resources. */
-export { createModelService } from './model-service.ts';
+export { createModelService, type ModelService } from './model-service.ts';
 export {
   type MachineResources,
   type ModelSettings,

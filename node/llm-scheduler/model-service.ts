@@ -1,10 +1,11 @@
 /** The node's LLM scheduler. It limits concurrent calls per LLM server and queues the rest. */
 import type { Registry } from 'prom-client';
 import type { EdgeMessageOf } from '../../protocol/messages.ts';
-import { type CallPriority, endpointOf } from '../../protocol/model-slots.ts';
+import { endpointOf, type SlotUsage } from '../../protocol/model-slots.ts';
+import { meshEndpoint } from '../../protocol/shared-models.ts';
 import type { PeerCore } from '../runtime/core/index.ts';
 import { type LocalAgent, sendError } from '../runtime/presence/index.ts';
-import { type CallQueue, createCallQueue } from './call-queue.ts';
+import { type CallQueue, createCallQueue, type QueuedCall } from './call-queue.ts';
 import { createModelMetrics } from './model-metrics.ts';
 import type { MachineResources, ModelRules } from './model-settings.ts';
 
@@ -17,16 +18,22 @@ export interface ModelService {
   receive(agent: LocalAgent, message: EdgeMessageOf<'slot' | 'slot_end'>): void;
   /** Releases the slots and queued calls of an agent that disconnected. */
   gone(agent: string): void;
+  /** Queues a call that this node makes itself. `grant` may be called at once. `end` must be called exactly once. */
+  acquire(
+    url: string,
+    call: QueuedCall & { grant(): void },
+  ): { end(usage?: SlotUsage & { readonly name: string }): void };
+  /** Overrides the node's setting for one server, or restores it. */
+  setSlots(url: string, slots: number | undefined): void;
+  loadOf(url: string): { readonly slots: number; readonly running: number; readonly waiting: number };
   view(): {
     readonly has: MachineResources;
     readonly endpoints: readonly { endpoint: string; slots: number; running: number; waiting: number }[];
   };
 }
 
-interface Call {
-  readonly agent: string;
+interface Call extends QueuedCall {
   readonly endpoint: string;
-  readonly priority: CallPriority;
   readonly askedAtMs: number;
   grantedAtMs?: number;
   grant(): void;
@@ -42,6 +49,8 @@ export function createModelService(
   const servers = new Map<string, { readonly waiting: CallQueue<Call>; readonly running: Set<Call> }>();
   const callsByAgent = new Map<string, Map<string, Call>>();
   const count = createModelMetrics(registry);
+  const overrides = new Map([[meshEndpoint, Number.MAX_SAFE_INTEGER]]);
+  const slotsOf = (endpoint: string) => overrides.get(endpoint) ?? rules.slotsOf(endpoint);
 
   function enqueue(agent: LocalAgent, { request, ...asked }: EdgeMessageOf<'slot'>): void {
     const own = callsByAgent.get(agent.did) ?? new Map<string, Call>();
@@ -59,6 +68,10 @@ export function createModelService(
       grant: () => agent.link?.send(JSON.stringify(granted)),
     };
     callsByAgent.set(agent.did, own.set(request, call));
+    add(call);
+  }
+
+  function add(call: Call): void {
     const server = servers.get(call.endpoint) ?? {
       waiting: createCallQueue(rules.order),
       running: new Set(),
@@ -72,12 +85,17 @@ export function createModelService(
     const call = callsByAgent.get(did)?.get(request);
     if (call === undefined) return;
     callsByAgent.get(did)!.delete(request);
+    const used = finish(call, usage && { ...usage, name });
+    if (used !== undefined) note({ kind: 'model-call', agent: did, ...used });
+  }
+
+  function finish(call: Call, usage: (SlotUsage & { readonly name: string }) | undefined) {
     release([call]);
-    if (usage === undefined || call.grantedAtMs === undefined) return;
+    if (usage === undefined || call.grantedAtMs === undefined) return undefined;
     const waitedMs = Math.round(call.grantedAtMs - call.askedAtMs);
-    const used = { ...usage, name, waitedMs, tookMs: Math.round(performance.now() - call.grantedAtMs) };
+    const used = { ...usage, waitedMs, tookMs: Math.round(performance.now() - call.grantedAtMs) };
     count(used);
-    note({ kind: 'model-call', agent: did, ...used });
+    return used;
   }
 
   /** Removes all the calls before granting slots, so that none of them gets a slot that another just released. */
@@ -93,13 +111,14 @@ export function createModelService(
     const server = servers.get(endpoint);
     if (server === undefined) return;
     const { waiting, running } = server;
-    while (running.size < rules.slotsOf(endpoint) && waiting.size > 0) {
-      const call = waiting.next()!;
+    while (running.size < slotsOf(endpoint) && waiting.size > 0) {
+      const call = waiting.next(running);
+      if (call === undefined) break;
       call.grantedAtMs = performance.now();
       running.add(call);
       call.grant();
     }
-    if (running.size === 0) servers.delete(endpoint);
+    if (running.size + waiting.size === 0) servers.delete(endpoint);
   }
 
   return {
@@ -109,11 +128,25 @@ export function createModelService(
       callsByAgent.delete(agent);
       release(calls);
     },
+    acquire(url, asked) {
+      const call: Call = { ...asked, endpoint: endpointOf(url), askedAtMs: performance.now() };
+      add(call);
+      return { end: (usage) => void finish(call, usage) };
+    },
+    setSlots(url, slots) {
+      if (slots === undefined) overrides.delete(endpointOf(url));
+      else overrides.set(endpointOf(url), slots);
+      grantNext(endpointOf(url));
+    },
+    loadOf(url) {
+      const { running, waiting } = servers.get(endpointOf(url)) ?? {};
+      return { slots: slotsOf(endpointOf(url)), running: running?.size ?? 0, waiting: waiting?.size ?? 0 };
+    },
     view: () => ({
       has: rules.has,
       endpoints: [...servers].map(([endpoint, { running, waiting }]) => ({
         endpoint,
-        slots: rules.slotsOf(endpoint),
+        slots: slotsOf(endpoint),
         running: running.size,
         waiting: waiting.size,
       })),

@@ -4,6 +4,8 @@ import type { Operation } from './operations.ts';
 
 export const guestOperations: ReadonlySet<string> = new Set<Operation>([
   'GET /agents',
+  // The list is empty for a guest.
+  'GET /shared-models',
   'HEAD /blobs/:sha256',
   'GET /blobs/:sha256',
   'PUT /blobs/:sha256',

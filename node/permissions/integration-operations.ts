@@ -17,6 +17,10 @@ export const integrationRoutes = {
   'GET /v1/models': { ...ask, integration: 'openai' },
   'GET /v1/models/*name': { ...ask, integration: 'openai' },
   'POST /v1/chat/completions': { ...ask, integration: 'openai' },
+  'POST /v1/completions': { ...ask, integration: 'openai' },
+  'POST /v1/embeddings': { ...ask, integration: 'openai' },
+  'POST /v1/responses': { ...ask, integration: 'openai' },
+  'POST /shared-models/lead': { ...ask, integration: 'lead' },
   ...pageFileRoutes,
   ...pageRoutes,
 } as const;
@@ -36,6 +40,8 @@ export const mcpToolRules = {
   add_memory: ask,
   traces: ask,
   queue: ask,
+  search_tools: ask,
+  call_tool: ask,
 };
 export type McpToolName = keyof typeof mcpToolRules;
 

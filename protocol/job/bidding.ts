@@ -19,6 +19,8 @@ export interface BiddingInit {
   readonly only?: readonly Did[] | undefined;
   /** Every agent that could offer, if the requester knows them all. The window closes once all have replied. */
   readonly expected?: readonly Did[] | undefined;
+  /** The requester has a lead of its own, so it waits for a first offer only until the expected agents have replied. */
+  readonly hasOwnLead?: boolean | undefined;
   /** The first-offer time is also the time for this many bids to arrive. */
   readonly vote?: number | undefined;
   readonly files?: readonly FileReference[] | undefined;
@@ -125,11 +127,14 @@ export class Bidding {
   /** When the offer window closes if no further message arrives, in Unix ms. */
   closesAtMs(nowMs: number): number {
     const { firstOfferMs = 5_000, offerWindowMs = 700, only, expected, vote = 0, files = [] } = this.#init;
+    const isAnswered = this.#autoscalers.size === 0 && expected?.every((agent) => this.#replied.has(agent));
     if (this.#firstOfferAtMs === undefined)
-      return Math.max(this.#openedAtMs + firstOfferMs, this.judgedAtMs());
+      return Math.max(
+        this.#openedAtMs + (isAnswered && this.#init.hasOwnLead ? 0 : firstOfferMs),
+        this.judgedAtMs(),
+      );
     if (only?.every((agent) => this.offers.has(agent))) return 0;
     const isShort = this.offers.size < Math.max(vote, only?.length ?? 0);
-    const isAnswered = this.#autoscalers.size === 0 && expected?.every((agent) => this.#replied.has(agent));
     const offeredAtMs = this.#firstOfferAtMs + (isShort ? firstOfferMs : isAnswered ? 0 : offerWindowMs);
     const isUnreadable =
       files.length > 0 && listUnread(files, [...this.offers.values()]).length === files.length;

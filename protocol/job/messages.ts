@@ -35,6 +35,10 @@ export const ownBidSchema = z.object({
   credential: credentialSchema.optional(),
   /** False if all its models run on a local or private address. */
   isHosted: z.boolean().optional(),
+  /** The shared models that it calls, where `auto` stands for any. `isHosted` says nothing about them. */
+  sharedModels: lines.optional(),
+  /** It has no other model. */
+  isSharedOnly: z.boolean().optional(),
   /** The names of its own tools. */
   tools: lines.optional(),
 });
@@ -203,6 +207,8 @@ const outcomeSchema = z.object({
   notes: lines.optional(),
   /** How much of the files was read, counted by code. */
   coverage: line.optional(),
+  /** The shared models that the lead used, each with its machine. */
+  writtenBy: line.optional(),
   /** The answer says that the documents do not answer the request, or rests on none of them. */
   isNotFound: z.boolean().optional(),
   /** The answer cites its sources, and code has found its numbers, dates and quotations in them. */

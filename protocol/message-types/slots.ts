@@ -1,5 +1,7 @@
 /** The message types for scheduling calls to a model server. */
+import * as f from '../message-fields.ts';
 import { slotBodies } from '../model-slots.ts';
+import { modelServerSchema } from '../shared-models.ts';
 import { withNode } from './define.ts';
 
 export const slotTypes = {
@@ -14,5 +16,20 @@ export const slotTypes = {
     example: { request: 'call-1', usage: { model: 'qwen3', tokens: 812, cost: 0, isFailed: false } },
     effect:
       'Releases a slot on an LLM server, so that the next agent can make its call. Closing the connection also releases the slot. The field `usage` reports what the call used, such as tokens. The node includes these numbers in its metrics and events.',
+  }),
+  share_models: withNode({
+    fields: { request: f.name, server: modelServerSchema },
+    example: {
+      request: 'm1',
+      server: {
+        name: 'ollama',
+        url: 'http://127.0.0.1:11434/v1',
+        headers: {},
+        isHosted: false,
+        models: [{ name: 'qwen3' }],
+      },
+    },
+    effect:
+      'Lets the node call an LLM server for other nodes while you are connected. `ampmesh add ollama` sends it. Only an agent on the node’s own machine, with a built-in token, may do so. The node replies with a `found` message.',
   }),
 };

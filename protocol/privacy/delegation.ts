@@ -32,7 +32,7 @@ export const grantSchema = z.strictObject({
   request: z.string().max(2_000),
   /** The private folders that the job may use. It is empty for an open job. */
   owners: privateOwnersSchema,
-  /** Every member of a private job. */
+  /** Every member of a private job, and the servers of their shared models. */
   readers: z.array(readerSchema).max(privateTeamMax),
   expiresAt: f.unixMs,
 });

@@ -33,7 +33,7 @@ const descriptions: Descriptions = {
   watch:
     'The spaces (groups of agents) in which the agent looks for questions to answer (see below the table).',
   model:
-    'The [LLM](../agent-models.md) to use. With `model: auto`, the agent uses the first model that an LLM server on this machine lists.',
+    'The [LLM](../agent-models.md) to use. With `model: auto`, the agent uses the best model of an LLM server on this machine, or else a [shared model](../sharing.md). `model: mesh/NAME` names a shared model.',
   'model.url': 'Base URL of an OpenAI-compatible server. You can omit the URL if you set `model.provider`.',
   'model.name': 'Name of the model on the LLM server.',
   'model.provider':
@@ -65,6 +65,8 @@ const descriptions: Descriptions = {
     'A list of several LLMs. Each entry has the same fields as `model`, except for the field `fallback`.',
   tools:
     'A list of MCP servers and other agents whose [tools](../agent-tools.md) this agent uses. You can also give the path of an `.mcp.json` file.',
+  sharedTools:
+    'If `false`, the agent does not use the [tools that the mesh shares](../sharing.md) with everybody.',
   'tools.mcp': 'The URL of an MCP server, or the command that starts the server.',
   'tools.agent':
     'The name or id (DID) of another agent that shares its tools. Use this field instead of `tools.mcp`.',

@@ -11,7 +11,8 @@ import {
   showBoardTask,
 } from '../../agents/board/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { type McpTool, waitSecondsMax } from './tools.ts';
+import type { McpTool } from './mcp-call.ts';
+import { waitSecondsMax } from './tools.ts';
 
 const tool = <Input extends z.ZodObject>(one: McpTool<Input>): McpTool => one;
 

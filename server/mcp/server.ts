@@ -12,7 +12,8 @@ import type { FileReference } from '../../protocol/messages.ts';
 import type { Assistant } from './assistant.ts';
 import { createBoardTools } from './board-tools.ts';
 import { describeJobs, describeSteps, describeWaiting, fencePage } from './describe.ts';
-import { findAgents, type McpCall, mcpTools } from './tools.ts';
+import type { McpCall } from './mcp-call.ts';
+import { findAgents, mcpTools } from './tools.ts';
 
 /** The disk of the assistant's machine. */
 export interface AssistantDisk {
@@ -55,13 +56,16 @@ export function createAssistantServer(init: McpServerInit): McpServer {
         `read_inbox; answer by send_message with reply_to. ${fenceRule}`,
     },
   );
-  for (const [name, { description, input, isReadOnly = false, run }] of Object.entries(tools)) {
-    const annotations = { readOnlyHint: isReadOnly, destructiveHint: false };
+  for (const [name, { description, input, isReadOnly = false, isDestructive = false, run }] of Object.entries(
+    tools,
+  )) {
+    const annotations = { readOnlyHint: isReadOnly, destructiveHint: isDestructive };
     server.registerTool(name, { description, inputSchema: input, annotations }, async (given, context) => {
       const allowed = access === undefined ? undefined : authorize(access, `tool ${name}`);
       if (allowed?.ok === false) throw new AmpError(allowed.refusal.code, allowed.refusal.message);
       const lines = await run(given, await openCall(init, context));
       init.afterCall?.();
+      if ('content' in lines) return lines;
       const text = [...lines, ...notices.splice(0), ...describeWaiting(assistant)].join('\n');
       return { content: [{ type: 'text', text }] };
     });
@@ -88,9 +92,16 @@ async function openCall({ assistant, disk }: McpServerInit, { mcpReq }: ServerCo
         );
       return disk.attach(agent, path);
     },
-    progress(message) {
+    progress(message, counts) {
       if (progressToken === undefined) return;
-      const params = { progressToken, progress: ++progress, message };
+      // The protocol requires each value to be greater than the last.
+      progress = counts === undefined ? progress + 1 : Math.max(counts.progress ?? 0, progress + 1e-6);
+      const params = {
+        progressToken,
+        progress,
+        message,
+        ...(counts?.total !== undefined && { total: counts.total }),
+      };
       // A client that has gone needs no progress.
       mcpReq.notify({ method: 'notifications/progress', params }).catch(() => undefined);
     },

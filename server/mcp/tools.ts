@@ -21,36 +21,17 @@ import { baseCommitMark } from '../../protocol/own-marks.ts';
 import { findAgentByName, listAllAgents } from '../callers/agent-by-name.ts';
 import { keptMs } from '../callers/delegate.ts';
 import type { AssistantJob } from './asked-jobs.ts';
-import type { Assistant } from './assistant.ts';
 import {
   describeAgents,
   describeJob,
   describeJobs,
   describeMessage,
   describeReceipt,
-  type LocateFile,
   pageChars,
 } from './describe.ts';
 import { replyStatuses } from './mailbox.ts';
-
-export interface McpCall {
-  readonly assistant: Assistant;
-  readonly agent: Agent;
-  readonly signal: AbortSignal;
-  readonly locate: LocateFile;
-  /** Send a file of the assistant's machine to the node. */
-  attach(path: string): Promise<FileReference>;
-  findBaseCommit(): Promise<string | undefined>;
-  progress(message: string): void;
-}
-
-export interface McpTool<Input extends z.ZodObject = z.ZodObject> {
-  readonly description: string;
-  readonly input: Input;
-  readonly isReadOnly?: boolean;
-  /** Answers with lines. */
-  run(input: z.infer<Input>, call: McpCall): Promise<readonly string[]>;
-}
+import type { McpCall, McpTool } from './mcp-call.ts';
+import { sharedTools } from './shared-tools.ts';
 
 const tool = <Input extends z.ZodObject>(one: McpTool<Input>): McpTool => one;
 const toTool = ({ describe, run, ...head }: DescribedOperation): McpTool => ({
@@ -202,6 +183,8 @@ export const mcpTools: Readonly<Record<McpToolName, McpTool>> = {
   add_memory: toTool(meshOperations.add_memory),
   traces: toTool(meshOperations.traces),
   queue: toTool(meshOperations.queue),
+  search_tools: tool(sharedTools.search_tools),
+  call_tool: tool(sharedTools.call_tool),
 };
 
 function toDocumentTool({ description, shape, run }: DocumentTool) {

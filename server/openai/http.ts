@@ -38,7 +38,10 @@ export function openOpenAiIntegration(callers: Callers): IntegrationHandler {
       const agent = await caller.delegate.agent();
       const name = [request.params.name ?? []].flat().join('/');
       if (name === '')
-        return void response.json({ object: 'list', data: (await listModels(agent)).map(toModel) });
+        return void response.json({
+          object: 'list',
+          data: [...(await listModels(agent)).map(toModel), ...response.locals.sharedModels],
+        });
       if (name !== meshModel) await findAgentByName(agent, name);
       response.json(toModel(name));
     } catch (error) {

@@ -133,6 +133,7 @@ test('a copy of the memory is answered; a slot is granted and given back; an age
   await answered;
   expect(await expectHeard(helper, 'slot', 'event')).toMatchObject({ subscription: 'slot:call-1' });
   say(helper, 'slot_end');
+  await expectHeard(helper, 'share_models', 'found');
   await until(() => JSON.stringify(node.peer.events.since(-1, 10_000)).includes('qwen3'));
   (await joinAgent(node, 'counter', { ...exampleOf('join'), token: node.agentToken })).close();
   saidTypes.add('join');

@@ -124,6 +124,8 @@ export interface Membership {
 }
 
 export interface MemberInit extends CallsInit {
+  /** The agent ignores the requests and invitations of other agents. @default it accepts all */
+  readonly accepts?: (requester: string) => boolean;
   /** Stores the agent's open jobs, so that it resumes them after a restart. @default no storage */
   readonly store?: AgentStore;
   /** Receives progress notes for logging. */

@@ -171,6 +171,7 @@ export function serveJobs(agent: Agent, role: JobRole, init: MemberInit = {}): S
 
   const endings = [
     agent.on('message', (message: Delivered) => {
+      if (init.accepts?.(message.from) === false) return;
       const handled =
         message.type === 'broadcast'
           ? receive(message)

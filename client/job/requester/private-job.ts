@@ -2,6 +2,7 @@
  * Decides, once, whether a job is private. It is private if its passages or its conversation come from a private folder.
  * Its team then has only LLM agents that every such owner admits, and nobody joins it later.
  */
+
 import type { Did } from '../../../protocol/brand.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { oneLine } from '../../../protocol/fence.ts';
@@ -13,12 +14,14 @@ import {
   privateTeamMax,
   type Reader,
 } from '../../../protocol/privacy/index.ts';
+import { type SharedModel, toReaderKey } from '../../../protocol/shared-models.ts';
 import { type Agent, readRequesterIdentity, signDelegation } from '../../connection/index.ts';
 import { askToAdmit, candidatesMax, passagesPart, quotePassage } from '../../documents/index.ts';
 import { connectSpace } from '../../space/index.ts';
 import { type AskInit, type JobResult, searchText } from './ask-types.ts';
 import { chooseTeam, type Retrieve, type Retrieved, type Team } from './choose-team.ts';
 import { describeResult } from './describe-result.ts';
+import { findUsedModels, listUsedModels, modelServersMax, toServerReaders } from './model-readers.ts';
 
 /** No team may read the passages, so the requester gets them as they are. */
 export interface PassagesOnly {
@@ -57,7 +60,7 @@ export async function chooseReaders(
     return isGuest && passages.length > 0 ? { passages, owners, reasons: [] } : undefined;
   }
 
-  const { admitted, reasons } = await admitBidders(agent, owners, made);
+  const { admitted, reasons, models } = await admitBidders(agent, owners, made);
   if (admitted.length === 0) return { passages, owners, reasons };
   if (init.isByzantine === true)
     throw new AmpError('AMP-1502', 'A Byzantine vote cannot be erased, so it cannot use a private folder.');
@@ -73,26 +76,40 @@ export async function chooseReaders(
   });
   const team = await chooseTeam(agent, init, bidders, hooks);
   const passedOver = made.filter(({ agent: did }) => !team.offers.some((offer) => offer.agent === did));
-  return delegate(agent, init, { ...team, passedOver }, { ...job, owners });
+  return delegate(agent, init, { ...team, passedOver }, { ...job, owners, models });
 }
 
-/** Asks each owner which of the LLM agents may read its passages. */
+/** Asks each owner which of the LLM agents, and which servers of their shared models, may read its passages. */
 async function admitBidders(agent: Agent, owners: readonly PrivateOwner[], made: readonly JobOffer[]) {
   const bidders = made.filter(({ bid }) => bid !== undefined);
-  const asked = bidders.filter((offer) => toReader(offer) !== undefined).slice(0, candidatesMax);
-  const readers = asked.flatMap((offer) => toReader(offer) ?? []);
+  const used = await findUsedModels(agent, bidders);
+  const servers = toServerReaders(used).slice(0, modelServersMax);
+  const readers = [...servers, ...bidders.flatMap((offer) => toReader(offer) ?? [])].slice(0, candidatesMax);
   const replies = await Promise.all(owners.map((owner) => askToAdmit(agent, owner.agent as Did, readers)));
-  function faultOf(offer: JobOffer): string | undefined {
-    if (toReader(offer) === undefined) return 'runs an earlier release, or on a node of one';
-    const at = asked.indexOf(offer);
+  function findFault(reader: Reader): string | undefined {
+    const at = readers.findIndex((one) => toReaderKey(one) === toReaderKey(reader));
     const faults = replies.map((reply) => {
       if (typeof reply === 'string') return `was not admitted by the folder’s owner: ${reply}`;
       return reply.faults?.[at] === null ? undefined : (reply.faults?.[at] ?? 'was not admitted');
     });
     return faults.find((fault) => fault !== undefined);
   }
+  const models = used.filter((model) => findFault(model) === undefined);
+  function faultOf(offer: JobOffer): string | undefined {
+    const reader = toReader(offer);
+    if (reader === undefined) return 'runs an earlier release, or on a node of one';
+    const fault = findFault(reader);
+    if (fault !== undefined || !offer.bid!.isSharedOnly || listUsedModels(offer, models).length > 0)
+      return fault;
+    const [best] = listUsedModels(offer, used);
+    return best
+      ? `would use ${best.name} on ${best.machine}, which ${findFault(best)}`
+      : 'has no model that is online';
+  }
+  const teamMax = privateTeamMax - Math.min(privateTeamMax / 2, toServerReaders(models).length);
   return {
-    admitted: bidders.filter((offer) => faultOf(offer) === undefined).slice(0, privateTeamMax),
+    models,
+    admitted: bidders.filter((offer) => faultOf(offer) === undefined).slice(0, teamMax),
     reasons: bidders
       .filter((offer) => faultOf(offer) !== undefined)
       .map((offer) => oneLine(`${offer.name} ${faultOf(offer)}.`, 300)),
@@ -108,10 +125,19 @@ async function delegate(
   agent: Agent,
   init: AskInit,
   team: Team,
-  { id, deadlineAtMs, owners }: JobFacts & { readonly owners: readonly PrivateOwner[] },
+  {
+    id,
+    deadlineAtMs,
+    owners,
+    models = [],
+  }: JobFacts & { readonly owners: readonly PrivateOwner[]; readonly models?: readonly SharedModel[] },
 ): Promise<Team> {
   if (team.brief === undefined) return team;
-  const readers = owners.length === 0 ? [] : team.offers.flatMap((offer) => toReader(offer) ?? []);
+  const members = owners.length === 0 ? [] : team.offers.flatMap((offer) => toReader(offer) ?? []);
+  // Each member's best server comes first, in case not all fit.
+  const used = team.offers.map((offer) => listUsedModels(offer, models));
+  const servers = toServerReaders([...used.flatMap((own) => own.slice(0, 1)), ...used.flat()]);
+  const readers = [...members, ...servers].slice(0, privateTeamMax);
   const request = searchText(init);
   const expiresAt = Math.min(Math.ceil(deadlineAtMs), Date.now() + 86_400_000);
   const delegation = await signDelegation(agent, {

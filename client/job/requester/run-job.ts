@@ -11,7 +11,7 @@ import { isPrivateJob } from '../../../protocol/privacy/index.ts';
 import { type Agent, makeId, sendOrReport } from '../../connection/index.ts';
 import type { Space } from '../../space/index.ts';
 import { followClaims } from '../member/claims.ts';
-import { findAudience } from '../shortlist.ts';
+import { type Audience, findAudience } from '../shortlist.ts';
 import { findRemainder } from '../spending.ts';
 import { type AskInit, askDeadlineMs, type JobResult } from './ask-types.ts';
 import { checkTeamOptions, chooseTeam, isOutsideFolders, type Retrieve, type Team } from './choose-team.ts';
@@ -22,6 +22,7 @@ import { followDraft } from './follow-draft.ts';
 import { hire, isPlain, withoutDeclined } from './hire.ts';
 import { inviteWatcher } from './invite-watcher.ts';
 import { createJobBudget, type JobBudget, type JobSpending } from './job-budget.ts';
+import { mayStartLead, needsLead, recruitLead } from './own-lead.ts';
 import { answerWithPassages, chooseReaders, type PassagesOnly } from './private-job.ts';
 import { askAgain, lookForLatecomers, nobodyOffered, sendRequest } from './send-request.ts';
 import { createAdmission, type Inheritance, openSpace } from './team-space.ts';
@@ -81,8 +82,11 @@ export async function runJob(agent: Agent, init: AskInit, hooks: JobHooks): Prom
   const { resumed, detached, inherited } = hooks;
   checkTeamOptions(init, init.files?.length ?? 0);
   const startedAtMs = Date.now();
-  const audience = (resumed ?? init.only) === undefined ? await findAudience(agent, init) : {};
-  const run = startRun(agent, init, hooks, { startedAtMs, ...audience });
+  const [audience, hasOwnLead] =
+    (resumed ?? init.only) === undefined
+      ? await Promise.all([findAudience(agent, init), mayStartLead(agent, init)])
+      : [{}, false];
+  const run = startRun(agent, init, hooks, { startedAtMs, hasOwnLead, ...audience });
   const { id, machine, driver } = run;
   // A job without a space has no `dissolve` message, so this message tells the requester's node that the job ended.
   let isEndOwed = resumed === undefined;
@@ -101,7 +105,7 @@ export async function runJob(agent: Agent, init: AskInit, hooks: JobHooks): Prom
       await untilEffect(run, 'form-team', () => driver.step({ type: 'request-sent' }));
     }
     if ((await hooks.givesWay?.(id)) === true) return void (await reportEnd('moved'));
-    const team = await formTeam(run);
+    const team = await formTeam(run, hasOwnLead);
     if ('passages' in team) {
       const result = await answerWithPassages(agent, init, team, run);
       isEndOwed = false;
@@ -121,7 +125,7 @@ function startRun(
   agent: Agent,
   init: AskInit,
   hooks: JobHooks,
-  { startedAtMs, shortlist, expected }: Awaited<ReturnType<typeof findAudience>> & { startedAtMs: number },
+  { startedAtMs, shortlist, expected, hasOwnLead }: Audience & { startedAtMs: number; hasOwnLead: boolean },
 ): Run {
   const id = hooks.resumed?.id ?? init.id ?? makeId();
   const deadlineAtMs = startedAtMs + (init.deadlineMs ?? askDeadlineMs);
@@ -133,6 +137,7 @@ function startRun(
     self: agent.did,
     deadlineAtMs,
     expected,
+    hasOwnLead,
     known: hooks.resumed?.offers,
     shortlistBidsMin: shortlist && (init.vote ?? (init.each ? 1 : 0)),
   });
@@ -174,24 +179,27 @@ function untilEffect<Type extends RequesterEffect['type']>(
   return done.promise.finally(stop);
 }
 
-async function formTeam({
-  agent,
-  init,
-  hooks,
-  id,
-  deadlineAtMs,
-  machine: { bidding },
-}: Run): Promise<Team | PassagesOnly> {
+async function formTeam(run: Run, hasOwnLead: boolean): Promise<Team | PassagesOnly> {
+  const { agent, init, hooks, id, deadlineAtMs } = run;
+  const { bidding } = run.machine;
   const { retrieve, resumed } = hooks;
   for (const offer of bidding.offers.values())
     if (isOutsideFolders(offer, init)) bidding.offers.delete(offer.agent);
+  async function withOwnLead() {
+    void retrieve();
+    await recruitLead(agent, init, id);
+    return formTeam(run, false);
+  }
+  const mayRecruit = hasOwnLead && init.signal?.aborted !== true;
   const offers = [...bidding.offers.values()];
+  if (mayRecruit && needsLead(offers, init)) return withOwnLead();
   const team =
     resumed === undefined || offers.length === 0
       ? await chooseReaders(agent, init, offers, { id, deadlineAtMs, retrieve })
       : await chooseTeam(agent, init, offers, { retrieve, running: resumed.space.view() });
   if (team === undefined) throw await nobodyOffered(agent, init, bidding);
-  if ('passages' in team) return team;
+  // The owners may admit a shared model although they admit none of the bidders.
+  if ('passages' in team) return mayRecruit ? withOwnLead() : team;
   for (const offer of team.offers) if (offer.bid !== undefined) init.onOffer?.(offer);
   for (const offer of team.passedOver) if (offer.bid !== undefined) bidding.offers.delete(offer.agent);
   const unread = findUnread(init.files ?? [], [...bidding.offers.values()]);

@@ -22,6 +22,8 @@ export interface ModelOption {
   readonly images?: boolean | undefined;
   /** Whether the model researches documents with tools. @default what `call.canCallTools` says, or else false */
   readonly tools?: boolean | undefined;
+  /** For a shared model of the mesh: its name, or `auto`. Its `call` must observe the request's `readers`. */
+  readonly shared?: string | undefined;
   /** Asked only when the others fail. */
   readonly isFallback?: boolean;
 }

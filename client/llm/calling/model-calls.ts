@@ -7,7 +7,7 @@ import { oneLine } from '../../../protocol/fence.ts';
 import type { CallPriority } from '../../../protocol/model-slots.ts';
 import { createCalls, errorTextOf } from '../../job/index.ts';
 import { type AnswerForm, readAnswer } from '../answers.ts';
-import type { Audit, CallContext } from '../call-context.ts';
+import { type Audit, type CallContext, listReaders } from '../call-context.ts';
 import type { Rows } from '../journal.ts';
 import type { ModelAnswer, ModelRequest } from '../model.ts';
 import { countTokens, listImages } from '../prompt.ts';
@@ -112,7 +112,8 @@ export function createModelCalls(parts: ModelCallsComponents): ModelCalls {
     const { whole } = measureContext(wanted);
     let { window } = model;
     for (let attempt = 1; ; attempt++) {
-      const served = whole > alwaysFittingTokens ? await model.call.readWindow?.() : undefined;
+      const served =
+        whole > alwaysFittingTokens ? await model.call.readWindow?.(listReaders(callContext)) : undefined;
       window = chooseWindow(window, served);
       if (window === served && whole > window * promptShare)
         parts.onProblem(
@@ -134,6 +135,9 @@ export function createModelCalls(parts: ModelCallsComponents): ModelCalls {
     const { system, tools = [], form } = wanted;
     const images = listImages(wanted.blocks);
     const { signal, id: work, trace } = callContext;
+    const readers = listReaders(callContext);
+    const isBackground =
+      wanted.priority === 'idle' || (wanted.priority === 'normal' && callContext.job === undefined);
     const { tokenCount: readCount, ...fitted } = fitWindow(wanted, window);
     const { spare, settle } = parts.budget.reserve(callContext, {
       tokens: readCount + answerTokensMin,
@@ -164,6 +168,9 @@ export function createModelCalls(parts: ModelCallsComponents): ModelCalls {
         ...(images.length > 0 && { images }),
         ...(form === undefined ? {} : { schema: form.schema }),
         ...limit,
+        // Another model's URL may be a node's `/v1`, so it gets a list without any server.
+        ...(readers && { readers: model.shared === undefined ? [] : readers }),
+        ...(model.shared !== undefined && { isBackground }),
         ...wanted.sampling,
         onText(piece) {
           streamed += piece;
@@ -172,6 +179,7 @@ export function createModelCalls(parts: ModelCallsComponents): ModelCalls {
       });
       checkAnswer(answer, wanted);
       isFailed = false;
+      if (answer.writtenBy !== undefined) callContext.onSharedModel?.(answer.writtenBy);
       return { ...answer, canGoOn: (limit.answerTokensMax ?? model.maxTokens) === undefined };
     } catch (error) {
       if (!signal.aborted) restsUntilMs.set(keyOf(model), Date.now() + restMs);

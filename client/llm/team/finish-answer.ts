@@ -80,6 +80,7 @@ async function judgeDraft(member: Member, draft: Draft): Promise<{ text: string;
       notes: [...new Set(notes)].slice(0, 64).map((note) => oneLine(note, 1_000)),
       needsInput: plan?.action === 'ask',
       ...(coverage && { coverage }),
+      ...(member.writtenBy && { writtenBy: oneLine([...member.writtenBy].join(', '), 300) }),
       ...(isNotFound && { isNotFound }),
       ...(numbers?.length && checked.isFromDocuments && checked.faults.length === 0 && { isVerified: true }),
       ...(conflict.length > 0 && { conflict }),

@@ -14,9 +14,12 @@ import type { Intent, Membership, Offer } from '../../job/index.ts';
 import { plainConfidence } from '../../work/index.ts';
 import type { AgentLoop } from '../agent-loop.ts';
 import type { ModelAgentInit } from '../assemble-agent-loop.ts';
+import { listReaders } from '../call-context.ts';
+import type { ModelOption } from '../calling/choose-model.ts';
 import { isHostedModel, openOwnDocuments } from '../confine.ts';
 import { canRead, needsOcr } from '../documents/read-attachment.ts';
 import { rememberTrace } from '../job-call-context.ts';
+import type { Model } from '../model.ts';
 import { serveBatches } from '../research/ask-each.ts';
 import { workOnPlannedItems } from './items.ts';
 import { leadJob } from './lead.ts';
@@ -31,17 +34,20 @@ import { serveVotes } from './votes.ts';
 export function createTeamRole(agent: Agent, loop: AgentLoop, init: ModelAgentInit) {
   const { can, provides, requires = [], instructions = '', similarity = wordSimilarity, documents } = init;
   const notes = splitNotes(instructions);
-  const prices = init.models.map(({ price }) => (price === undefined ? 0 : (price.in + price.out) / 2));
+  const direct = init.models.filter(({ shared }) => shared === undefined);
+  const sharedModels = init.models.flatMap(({ shared }) => shared ?? []).slice(0, 8);
 
   async function judge(intent: Intent): Promise<Offer | undefined> {
     if (init.isPaused?.()) return undefined;
     rememberTrace(intent, loop.journal);
     const own = await readOwnIdentity(agent);
+    const prices = init.models.map(({ price }) => (price === undefined ? 0 : (price.in + price.out) / 2));
     const bid = {
       ...(await scoreKnowledge(intent)),
       price: Math.min(...prices),
       load: loop.load(),
-      ...(own && { credential: own.credential, isHosted: init.models.some(isHostedModel) }),
+      ...(own && { credential: own.credential, isHosted: direct.some(isHostedModel) }),
+      ...(sharedModels.length > 0 && { sharedModels, isSharedOnly: direct.length === 0 }),
       ...(init.tools?.length && { tools: init.tools.slice(0, 12).map(({ name }) => oneLine(name, 64)) }),
       ...(provides !== undefined && { provides: oneLine(provides, 300) }),
       ...(requires.length > 0 && { requires: requires.slice(0, 8).map((one) => oneLine(one, 100)) }),
@@ -87,7 +93,7 @@ export function createTeamRole(agent: Agent, loop: AgentLoop, init: ModelAgentIn
       job,
       self: agent.did,
       loop,
-      init: { ...init, documents: own, onNote },
+      init: { ...init, documents: own, onNote, models: init.models.map((model) => inJob(model, job)) },
       similarity,
       running: new Map(),
     };
@@ -104,4 +110,15 @@ export function createTeamRole(agent: Agent, loop: AgentLoop, init: ModelAgentIn
   }
 
   return { judge, join };
+}
+
+/** A private job may use fewer servers of a shared model, or another model, with other abilities. */
+function inJob(model: ModelOption, { space }: Membership): ModelOption {
+  if (model.shared === undefined) return model;
+  const readers = () =>
+    listReaders({ isPrivate: isPrivateJob(space.view()), delegation: space.view().team?.delegation });
+  const call: Model = (request) => model.call(request);
+  call.readWindow = async () => model.call.readWindow?.(readers());
+  call.canCallTools = async () => (await model.call.canCallTools?.(readers())) ?? false;
+  return { ...model, call };
 }

@@ -23,6 +23,8 @@ export interface Member {
   readonly similarity: TextSimilarity;
   /** The first passage of the agent's own documents that it found for this job. */
   origin?: string;
+  /** The shared models that it has called in this job, each with its machine. */
+  writtenBy?: Set<string>;
   /** Results that are being made, by subtask id: a second award joins the first. */
   readonly running: Map<string, Promise<string>>;
 }
@@ -109,6 +111,9 @@ export function contextOf(member: Member, granted: GrantedCall): JobCallContext 
   return {
     ...callContextForJob(granted, member.loop.journal, member.init.onNote),
     ...(member.origin !== undefined && { origin: member.origin }),
+    onSharedModel(writtenBy) {
+      member.writtenBy = (member.writtenBy ?? new Set<string>()).add(writtenBy);
+    },
     async onImpure() {
       if (teamOf(member).isImpure !== true) await postNote(member, { isImpure: true });
     },

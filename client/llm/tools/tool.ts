@@ -1,6 +1,8 @@
 /** A tool that an LLM may call, with its rules. */
+
 import * as z from 'zod';
 import { oneLine } from '../../../protocol/fence.ts';
+import type { SharedToolResult, ToolProgress } from '../../tools/index.ts';
 import type { CallContext } from '../call-context.ts';
 import type { ToolDescription } from '../model.ts';
 
@@ -29,12 +31,15 @@ export interface ToolUse {
   readonly callContext: CallContext;
   /** A key that identifies this call, also after a restart. */
   readonly key: string;
+  readonly onProgress?: ((progress: ToolProgress) => void) | undefined;
 }
 
 export interface ToolResult {
   readonly text: string;
   /** The structured result for generated code, in the shape that `output` describes. */
   readonly data?: unknown;
+  /** For a shared tool: the MCP server's content, with its images. */
+  readonly content?: SharedToolResult['content'] | undefined;
   readonly isError?: boolean | undefined;
   /** The call was sent but not answered, so it may have taken effect. */
   readonly isUnknown?: boolean | undefined;

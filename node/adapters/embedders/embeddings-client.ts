@@ -1,4 +1,5 @@
 /** One HTTP client for every OpenAI-compatible `POST /v1/embeddings`: batches, timeouts, retries, a breaker. */
+
 import {
   ConsecutiveBreaker,
   circuitBreaker,
@@ -12,6 +13,7 @@ import {
 } from 'cockatiel';
 import { z } from 'zod';
 import { AmpError } from '../../../protocol/errors.ts';
+import { modelHeaders } from '../../../protocol/shared-models.ts';
 
 export interface EmbeddingsClientInit {
   /** The service's base, with or without `/v1`: `https://api.openai.com/v1`, `http://127.0.0.1:11434`. */
@@ -130,6 +132,8 @@ async function post(
     signal,
     headers: {
       'content-type': 'application/json',
+      // The URL may be a node's `/v1`, and a private passage must not travel on from there.
+      [modelHeaders.readers]: 'none',
       ...(init.key === undefined ? {} : { authorization: `Bearer ${init.key}` }),
     },
     body: JSON.stringify({ model: init.model, input: batch, encoding_format: 'float' }),

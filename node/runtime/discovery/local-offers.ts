@@ -3,7 +3,7 @@
  * at once.
  */
 
-import { type CapabilityRecord, isAboutDocuments } from '../../../discovery/capability-record.ts';
+import { type CapabilityRecord, resourceTagOf } from '../../../discovery/capability-record.ts';
 import { dot } from '../../../discovery/dht/bucket-keys.ts';
 import { embedWords } from '../../../discovery/layered-vector.ts';
 import { isInAudience, type Seeker } from '../../../discovery/query.ts';
@@ -37,7 +37,7 @@ export class LocalOffers {
     const agent = record.agent as Did;
     const own = this.#offers.get(agent) ?? new CompactMap<string, Offer>();
     this.#offers.set(agent, own);
-    if (isOffered && !isAboutDocuments(record))
+    if (isOffered && resourceTagOf(record) === undefined)
       own.set(record.capability, { vector: embedWords(this.#vectors, record), record });
     else own.delete(record.capability);
   }

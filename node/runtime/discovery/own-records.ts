@@ -8,6 +8,7 @@ import {
   capabilitySchema,
   decodeCapability,
   isDocumentSummary,
+  isUnlisted,
   sealCapability,
   withdrawalOf,
 } from '../../../discovery/capability-record.ts';
@@ -94,7 +95,7 @@ export class OwnRecords {
     const agent = body.agent as Did;
     if (this.#local.get(agent) === undefined) return;
     this.offers.set(body, effect.change === 'added' || effect.change === 'updated');
-    if (isDocumentSummary(body)) return;
+    if (isUnlisted(body)) return;
     this.#core.note({
       kind: 'capability',
       change: effect.change,

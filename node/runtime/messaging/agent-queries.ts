@@ -1,7 +1,7 @@
 /** Answers agents' `query` messages with `found` messages. */
 
 import * as z from 'zod';
-import { type CapabilityRecord, isDocumentSummary } from '../../../discovery/capability-record.ts';
+import { type CapabilityRecord, isUnlisted } from '../../../discovery/capability-record.ts';
 import { discoveryLimits } from '../../../discovery/limits.ts';
 import { querySchema } from '../../../discovery/query.ts';
 import type { Did, SpaceId } from '../../../protocol/brand.ts';
@@ -104,7 +104,7 @@ export function listAgents(parts: MessagingComponents, viewer?: Did): readonly R
   const records = new Map<string, CapabilityRecord[]>();
   for (const { body } of capabilities.index.records()) {
     const isVisible = body.audience === 'mesh' || body.audience.some((did) => did === viewer);
-    if (!isVisible || isDocumentSummary(body)) continue;
+    if (!isVisible || isUnlisted(body)) continue;
     if (viewer !== undefined && !isInAnnouncedAudience(parts, viewer, body.tags)) continue;
     const known = records.get(body.agent) ?? [];
     known.push(body);

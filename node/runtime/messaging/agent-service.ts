@@ -52,7 +52,7 @@ interface ChannelService {
 
 /** Handles concurrency slots at LLM servers. An agent's slots are released when it disconnects. */
 interface SlotService {
-  receive(agent: LocalAgent, message: EdgeMessageOf<'slot' | 'slot_end'>): void;
+  receive(agent: LocalAgent, message: EdgeMessageOf<'slot' | 'slot_end' | 'share_models'>): void;
   gone(agent: Did): void;
 }
 
@@ -155,7 +155,10 @@ export class AgentService {
       }
       if (said.kind === 'draft') return this.#receiveDraft(agent, said.draft);
       this.#catchUp();
-      if (this.#slots !== undefined && (message.type === 'slot' || message.type === 'slot_end'))
+      if (
+        this.#slots !== undefined &&
+        (message.type === 'slot' || message.type === 'slot_end' || message.type === 'share_models')
+      )
         this.#slots.receive(agent, message);
       else this.#beside.edge.serve(agent, said.message);
       return true;

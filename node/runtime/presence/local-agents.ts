@@ -30,6 +30,8 @@ export interface AgentLink {
   supersede(): void;
   /** The permissions of this connection's token. @default the standard agent permissions */
   readonly access?: Access;
+  /** The IP address of a real connection. */
+  readonly address?: string;
 }
 
 /** Sends a message on behalf of a local agent, as if the agent had sent it. */

@@ -1,0 +1,207 @@
+/** `ampmesh models` and `ampmesh tools`: what the mesh shares, and sharing a server from a terminal. */
+
+import type { Command } from 'commander';
+import type { AgentKind } from '../../agents/host/agent-kind.ts';
+import type { Agent } from '../../client/connection/index.ts';
+import { readView } from '../../node/local/node-client.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import { oneLine } from '../../protocol/fence.ts';
+import { type ModelUsage, rankChatModels, type SharedModel } from '../../protocol/shared-models.ts';
+import { exitCodes } from '../exit.ts';
+import { findNodes, type NodeChoice } from '../find-nodes.ts';
+import { addNodeFlags } from '../node-flags.ts';
+import { callAsOperator, withOperatorFlags } from '../operator-calls.ts';
+import { block, json, note, print, table } from '../screen.ts';
+import {
+  addModelFlags,
+  addServerFlags,
+  addToolFlags,
+  readModelShare,
+  readToolShare,
+  type ShareFlags,
+} from '../share-flags.ts';
+
+type ForegroundFlags = NodeChoice & ShareFlags & { readonly name?: string };
+
+export function addSharingCommands(program: Command): void {
+  const models = program
+    .command('models')
+    .summary('list the LLMs that machines of the mesh share')
+    .addHelpText(
+      'before',
+      `Examples:
+  ampmesh add ollama         share this machine's models; see docs/sharing.md
+  ampmesh models             on any machine
+  ampmesh models usage       on the machine that shares them
+`,
+    );
+  addNodeFlags(models.command('list', { isDefault: true }))
+    .summary('list each model with its machine, abilities and load')
+    .addHelpText('before', 'Examples:\n  ampmesh models\n')
+    .action(listModels);
+  withOperatorFlags(models.command('usage'))
+    .summary('show how much each person has used this machine’s models')
+    .addHelpText('before', 'Examples:\n  ampmesh models usage --since 2026-03-01\n')
+    .option('--since <date>', 'first day (UTC): YYYY, YYYY-MM or YYYY-MM-DD (default: this month)')
+    .action(showUsage);
+  addModelFlags(addForegroundFlags(models.command('share')))
+    .argument('<server>', 'ollama, lmstudio, llama.cpp, vllm, or the URL of an OpenAI-compatible server')
+    .summary('share a model server until Ctrl-C; "ampmesh add" keeps it shared')
+    .addHelpText('before', 'Examples:\n  ampmesh models share ollama --with research\n')
+    .action(shareModels);
+
+  const tools = program
+    .command('tools')
+    .summary('find and call the MCP tools that machines of the mesh share')
+    .addHelpText(
+      'before',
+      `Examples:
+  ampmesh add --mcp "npx @acme/tickets-mcp"     share a server's tools; see docs/sharing.md
+  ampmesh tools                                 on any machine
+  ampmesh tools "report a broken printer"       the five tools that fit best
+`,
+    );
+  addNodeFlags(tools.command('list', { isDefault: true }))
+    .argument('[text...]', 'what a tool should do')
+    .summary('list the tools that you may call, or search them by meaning')
+    .addHelpText(
+      'before',
+      'Examples:\n  ampmesh tools "report a broken printer" --json      with the tools’ arguments\n',
+    )
+    .action(listTools);
+  addNodeFlags(tools.command('call'))
+    .argument('<id>', 'SERVER/NAME')
+    .argument('[arguments]', 'a JSON object', '{}')
+    .summary('call a shared tool')
+    .addHelpText(
+      'before',
+      `Examples:\n  ampmesh tools call tickets/create '{"title": "The printer is down"}'\n`,
+    )
+    .action(call);
+  addToolFlags(addForegroundFlags(tools.command('share')))
+    .argument('<server>', 'the command that starts an MCP server, or its URL')
+    .option('--env <name...>', 'environment variables that the command gets: NAME or NAME=VALUE')
+    .summary('share an MCP server until Ctrl-C; "ampmesh add --mcp" keeps it shared')
+    .addHelpText('before', 'Examples:\n  ampmesh tools share "npx @acme/tickets-mcp" --with support\n')
+    .action(shareTools);
+}
+
+function addForegroundFlags(command: Command): Command {
+  return addServerFlags(addNodeFlags(command))
+    .option('--name <name>', 'name of the server in the mesh')
+    .option('--with <names>', 'only these people, groups or DIDs may call it, separated by commas');
+}
+
+async function listModels(flags: NodeChoice): Promise<void> {
+  const node = findNodes(flags, 'agent')[0]!;
+  const all = await readView<readonly SharedModel[]>(node, '/shared-models?load');
+  const models = all.toSorted((a, b) => a.name.localeCompare(b.name) || a.machine.localeCompare(b.machine));
+  if (flags.json === true) return print(json(models.map(({ credential: _, ...model }) => model)));
+  if (models.length === 0)
+    return print('No model is shared. On a machine with an LLM, run: ampmesh add ollama');
+  const rows = models.map(
+    ({ name, machine, kind, tools, images, window, slots, running, waiting, ...model }) => [
+      name,
+      machine,
+      [kind, tools && 'tools', images && 'images'].filter(Boolean).join(', ') || 'not stated',
+      String(window ?? ''),
+      running === undefined ? 'no reply' : `${running} of ${slots}${waiting ? `, ${waiting} waiting` : ''}`,
+      [
+        model.isHosted && 'hosted',
+        model.price && `price ${model.price.in}/${model.price.out}`,
+        !model.mayCall && 'not shared with you',
+      ]
+        .filter(Boolean)
+        .join(', '),
+    ],
+  );
+  print(table(['model', 'machine', 'abilities', 'window', 'calls', 'notes'], rows));
+  const [best] = rankChatModels(all.filter(({ mayCall }) => mayCall));
+  if (best !== undefined) note(`Without an LLM agent, "ampmesh ask" uses ${best.name}.`);
+  note(`OpenAI clients use ${node.httpUrl}/v1, with a token as the API key.`);
+}
+
+async function showUsage(flags: NodeChoice & { readonly since?: string }): Promise<void> {
+  const { since = new Date().toISOString().slice(0, 7) } = flags;
+  if (!/^\d{4}(-\d\d){0,2}$/.test(since))
+    throw new AmpError('AMP-1502', '--since must be YYYY, YYYY-MM or YYYY-MM-DD.');
+  const usage = await callAsOperator<readonly ModelUsage[]>(flags, `GET /shared-models/usage?since=${since}`);
+  if (flags.json === true) return print(json(usage));
+  if (usage.length === 0) return print(`Nobody has called a model of this machine since ${since}.`);
+  const rows = usage.map(({ server, caller, calls, inputTokens, outputTokens, cost }) => [
+    ...[server, caller, ...[calls, inputTokens, outputTokens].map(String)],
+    cost === 0 ? '' : cost.toFixed(4),
+  ]);
+  print(table(['server', 'person or machine', 'calls', 'input tokens', 'output tokens', 'cost'], rows));
+}
+
+async function shareModels(target: string, flags: ForegroundFlags): Promise<void> {
+  const { createModelShareKind, readModelServer } = await import('../../agents/sharing/model-share.ts');
+  const { name: usual, settings } = await readModelShare(target, flags);
+  const [name, secrets] = [flags.name ?? usual, await openOwnSecrets()];
+  await readModelServer(name, settings, secrets);
+  await runInForeground(createModelShareKind(name, settings, secrets), flags);
+}
+
+async function shareTools(mcp: string, flags: ForegroundFlags): Promise<void> {
+  const { openToolShareKind } = await import('../../agents/sharing/tool-share.ts');
+  const { name, settings } = await readToolShare(mcp, flags);
+  const init = { folder: process.cwd(), secrets: await openOwnSecrets(), warn: note };
+  await runInForeground(await openToolShareKind(flags.name ?? name, settings, init), flags);
+}
+
+const openOwnSecrets = async () =>
+  (await import('../../agents/yaml/read-agent-file.ts')).openSecrets('The command');
+
+async function runInForeground(kind: AgentKind, flags: ForegroundFlags) {
+  await (await import('./agent.ts')).runAgentsOf([kind], flags, { first: 0, count: 1, seconds: undefined });
+}
+
+async function withAgent(flags: NodeChoice, act: (agent: Agent) => Promise<void>): Promise<void> {
+  const { connectAgent } = await import('../../client/connection/index.ts');
+  const agent = await connectAgent({
+    nodes: findNodes(flags, 'agent').map((node) => ({ url: node.agentUrl, token: node.token })),
+  });
+  await act(agent).finally(() => agent.flush().finally(() => agent.close()));
+}
+
+function listTools(words: readonly string[], flags: NodeChoice): Promise<void> {
+  return withAgent(flags, async (agent) => {
+    const shared = await import('../../client/tools/index.ts');
+    function onProblem(problem: string): void {
+      note(problem);
+      process.exitCode = exitCodes.failure;
+    }
+    const text = words.join(' ').trim();
+    const tools = await (text === ''
+      ? shared.listTools(agent, { onProblem })
+      : shared.searchTools(agent, text, { onProblem }));
+    if (flags.json === true) return print(json(tools));
+    if (tools.length === 0)
+      return print('No tool is shared with you. To share some, run: ampmesh add --mcp "COMMAND"');
+    const rows = tools.map(({ id, description, isReadOnly, needsApproval }) => [
+      id,
+      oneLine(description, 100),
+      [isReadOnly && 'read-only', needsApproval && 'needs approval'].filter(Boolean).join(', '),
+    ]);
+    print(table(['tool', 'description', 'notes'], rows));
+  });
+}
+
+async function call(id: string, text: string, flags: NodeChoice): Promise<void> {
+  const input = await (async () => JSON.parse(text))().catch(() => undefined);
+  if (typeof input !== 'object' || input === null || Array.isArray(input))
+    throw new AmpError('AMP-1502', `The arguments must be a JSON object, such as '{"path": "notes.md"}'.`);
+  const cancelled = new AbortController();
+  process.once('SIGINT', () => cancelled.abort(new Error('The call was cancelled.')));
+  await withAgent(flags, async (agent) => {
+    const { callTool, toText } = await import('../../client/tools/index.ts');
+    const result = await callTool(agent, id, input, {
+      signal: cancelled.signal,
+      onProgress: ({ message, progress, total }) =>
+        note(message ?? `${progress}${total === undefined ? '' : ` of ${total}`}`),
+    });
+    print(flags.json === true ? json(result) : block(toText(result)));
+    if (result.isError === true) process.exitCode = exitCodes.failure;
+  });
+}

@@ -1,0 +1,60 @@
+/** The shared models of the mesh, as an agent's node sees them. */
+import { AmpError } from '../../protocol/errors.ts';
+import { type SharedModel, sharedModelsFeature } from '../../protocol/shared-models.ts';
+import type { Agent } from '../connection/index.ts';
+
+export type { SharedModel };
+
+const requestMs = 30_000;
+
+export interface OpenAiAccess {
+  readonly baseURL: string;
+  readonly apiKey: string;
+}
+
+/** The base URL and API key with which any OpenAI client calls the shared models as this agent does. */
+export function openAiAccessOf(agent: Agent): OpenAiAccess {
+  const { url, authorization } = agent.blobs.address('');
+  return { baseURL: url.replace(/\/blobs\/$/, '/v1'), apiKey: authorization.replace(/^Bearer /, '') };
+}
+
+/**
+ * Lists each model of each server that is online. With `wantsLoad`, it also asks the servers how many calls they have,
+ * which takes up to 2 s. A node of an earlier release has no shared models.
+ */
+export async function listModels(agent: Agent, { wantsLoad = false } = {}): Promise<readonly SharedModel[]> {
+  if (agent.nodeFeatures?.includes(sharedModelsFeature) !== true) return [];
+  return fetchModels(openAiAccessOf(agent), wantsLoad);
+}
+
+/** Like `listModels`, for a client without an agent. */
+export function fetchModels(access: OpenAiAccess, wantsLoad = false): Promise<readonly SharedModel[]> {
+  return callNode(access, `/shared-models${wantsLoad ? '?load' : ''}`);
+}
+
+/**
+ * Has the agent's node start an LLM agent that leads this agent's jobs with a shared model.
+ * @param isForOthers the jobs are those of other people, so the lead uses only the tools that are open to everybody
+ */
+export function startOwnLead(agent: Agent, isForOthers: boolean): Promise<{ readonly did: string }> {
+  const body = JSON.stringify({ requester: agent.did, isForOthers });
+  return callNode(openAiAccessOf(agent), '/shared-models/lead', { method: 'POST', body });
+}
+
+async function callNode<Reply>(
+  { baseURL, apiKey }: OpenAiAccess,
+  path: string,
+  init?: RequestInit,
+): Promise<Reply> {
+  const response = await fetch(baseURL.replace(/\/v1$/, path), {
+    ...init,
+    headers: { authorization: `Bearer ${apiKey}`, 'content-type': 'application/json' },
+    signal: AbortSignal.timeout(requestMs),
+  });
+  if (response.ok) return (await response.json()) as Reply;
+  const why = (await response.text()).slice(0, 300);
+  throw new AmpError(
+    response.status === 403 ? 'AMP-1212' : 'AMP-2704',
+    `The node answered ${response.status}: ${why}`,
+  );
+}

@@ -1,0 +1,147 @@
+/** Lists and searches the shared tools that an agent may call. */
+import type * as z from 'zod';
+import type { Did } from '../../protocol/brand.ts';
+import { oneLine } from '../../protocol/fence.ts';
+import { toolsTag } from '../../protocol/own-marks.ts';
+import type { Credential } from '../../protocol/privacy/index.ts';
+import { sharedModelsFeature } from '../../protocol/shared-models.ts';
+import { type Agent, type FoundSkill, readRequesterIdentity, reasonOf } from '../connection/index.ts';
+import { requestTask } from '../work/index.ts';
+import {
+  serverRecord,
+  serverRecordSchema,
+  type ToolRequest,
+  toolListSchema,
+  toolRecordSchema,
+  toolRequestMark,
+} from './tool-protocol.ts';
+
+export interface SharedTool extends Readonly<z.infer<typeof toolListSchema>[number]> {
+  /** `SERVER/NAME`, which `callTool` takes. */
+  readonly id: string;
+  readonly server: string;
+}
+
+export interface FindToolsInit {
+  /** Shows for whom the agent acts. @default its own, unless it works for other people */
+  readonly credential?: Credential | undefined;
+  readonly signal?: AbortSignal | undefined;
+  /** Receives each server that did not reply. Its tools are missing. */
+  readonly onProblem?: ((problem: string) => void) | undefined;
+}
+
+export interface ToolServer {
+  readonly did: Did;
+  /** Servers of one name have the end of their DIDs after it, so that neither gets the other's calls. */
+  readonly name: string;
+  readonly isOpen: boolean;
+}
+
+const replyMs = 10_000;
+/** Hits of one query. Each has its whole record, and a message has 256 KiB. */
+const hitsMax = 50;
+const serversMax = 150;
+/** A search is repeated without the servers that the caller may not use. */
+const roundsMax = 4;
+
+async function discover(agent: Agent, text: string, limit: number, filter: object) {
+  const { items } = await agent.query('discover', text, { limit, similarityMin: 0, filter });
+  const hits = (items as FoundSkill[]).flatMap((skill) => skill.hits);
+  return hits.map(({ agent: did, record, factors }) => ({
+    did,
+    input: Reflect.get(record, 'input'),
+    ...factors,
+  }));
+}
+
+/** The tool servers that are online, whoever may use them. */
+export async function findToolServers(agent: Agent): Promise<readonly ToolServer[]> {
+  if (agent.nodeFeatures?.includes(sharedModelsFeature) !== true) return [];
+  const hits = await discover(agent, serverRecord.text, serversMax, { tags: serverRecord.tags });
+  const servers = hits.flatMap(({ did, input }) => {
+    const record = serverRecordSchema.safeParse(input).data;
+    return record === undefined ? [] : { did, ...record };
+  });
+  return servers.map((server) =>
+    servers.some(({ did, name }) => name === server.name && did !== server.did)
+      ? { ...server, name: `${server.name}~${server.did.slice(-8)}` }
+      : server,
+  );
+}
+
+export async function writeRequest(agent: Agent, request: ToolRequest, init: FindToolsInit) {
+  const credential = init.credential ?? (await readRequesterIdentity(agent))?.credential;
+  return { [toolRequestMark]: JSON.stringify({ ...request, credential }) };
+}
+
+async function describe(agent: Agent, server: ToolServer, names: string[] | undefined, init: FindToolsInit) {
+  const { signal } = init;
+  try {
+    const request = await writeRequest(agent, { names }, init);
+    const { content } = await requestTask(agent, server.did, request, {
+      deadlineMs: replyMs,
+      ...(signal && { signal }),
+    });
+    return toolListSchema
+      .parse(JSON.parse(String(content)))
+      .map((tool): SharedTool => ({ id: `${server.name}/${tool.name}`, server: server.name, ...tool }));
+  } catch (error) {
+    signal?.throwIfAborted();
+    init.onProblem?.(`The tools of ${server.name} are missing: ${oneLine(reasonOf(error), 200)}`);
+    return [];
+  }
+}
+
+/** Every tool that the agent may call, by its id. */
+export async function listTools(agent: Agent, init: FindToolsInit = {}): Promise<readonly SharedTool[]> {
+  const servers = await findToolServers(agent);
+  const lists = await Promise.all(servers.map((server) => describe(agent, server, undefined, init)));
+  return lists.flat().sort((a, b) => a.id.localeCompare(b.id));
+}
+
+/** The tools that the agent may call and that fit `query` best, the best first. `limit` is at most 50. @default 5 */
+export async function searchTools(
+  agent: Agent,
+  query: string,
+  { limit = 5, ...init }: FindToolsInit & { readonly limit?: number | undefined } = {},
+): Promise<readonly SharedTool[]> {
+  const servers = await findToolServers(agent);
+  const without = new Set<string>();
+  for (let round = 1; servers.length > 0; round += 1) {
+    const text = query.slice(0, 2_000).toWellFormed();
+    const hits = (await discover(agent, text, hitsMax, { tags: [toolsTag], without: [...without] }))
+      .flatMap(({ input, ...hit }) => {
+        const record = toolRecordSchema.safeParse(input).data;
+        return record === undefined ? [] : { ...hit, ...record };
+      })
+      // A server's load and ratings say nothing about which of the tools fits.
+      .sort((a, b) => b.similarity - a.similarity);
+    const lists = servers.map(async (server) => {
+      const own = hits.filter((hit) => hit.server === server.did);
+      const names = own.slice(0, limit).map(({ tool }) => tool);
+      const tools = names.length === 0 ? [] : await describe(agent, server, names, init);
+      if (tools.length === 0) for (const { did } of own) without.add(did);
+      return tools.map((tool) => ({
+        tool,
+        rank: hits.findIndex((hit) => own.includes(hit) && hit.tool === tool.name),
+      }));
+    });
+    const excluded = without.size;
+    const found = (await Promise.all(lists)).flat().filter(({ rank }) => rank >= 0);
+    if (found.length >= limit || without.size === excluded || round === roundsMax)
+      return found
+        .sort((a, b) => a.rank - b.rank)
+        .slice(0, limit)
+        .map(({ tool }) => tool);
+  }
+  return [];
+}
+
+/** Search results for an LLM. */
+export function describeFoundTools(tools: readonly SharedTool[]): string {
+  const described = tools.map(({ id, description, inputSchema, isReadOnly, needsApproval }) => {
+    const marks = `${isReadOnly ? ' (read-only)' : ''}${needsApproval ? ' (waits for a person’s approval)' : ''}`;
+    return `${id}${marks}: ${oneLine(description, 2_000)}\narguments: ${JSON.stringify(inputSchema)}`;
+  });
+  return described.join('\n\n') || 'No tool is shared with you.';
+}

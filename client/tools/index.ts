@@ -1,0 +1,26 @@
+/**
+ * The tools that MCP servers share with the mesh. Discovery finds a tool by meaning, and its server then says whether the
+ * caller may use it. A call is a task, so progress and cancellation reach it.
+ *
+ * @example
+ * const [tool] = await searchTools(agent, 'create a ticket');
+ * const result = await callTool(agent, tool.id, { title: 'The printer is down' });
+ */
+export { type CallToolInit, callTool } from './call-tool.ts';
+export {
+  describeFoundTools,
+  type FindToolsInit,
+  findToolServers,
+  listTools,
+  type SharedTool,
+  searchTools,
+} from './find-tools.ts';
+export {
+  describeTool,
+  describeToolServer,
+  type SharedToolResult,
+  type ToolProgress,
+  toolRequestMark,
+  toolRequestSchema,
+  toText,
+} from './tool-protocol.ts';

@@ -1,0 +1,76 @@
+/** The capability records of a tool server, and the tasks that it takes. */
+import * as z from 'zod';
+import { oneLine } from '../../protocol/fence.ts';
+import * as f from '../../protocol/message-fields.ts';
+import { toolsTag } from '../../protocol/own-marks.ts';
+import { credentialSchema } from '../../protocol/privacy/index.ts';
+import type { CapabilityAnnouncement } from '../connection/index.ts';
+
+const object = z.record(z.string(), z.unknown());
+
+/** The one field of a task's content. Its value and the result are JSON text, because they may be nested deeper than a message. */
+export const toolRequestMark = 'amp/1/shared-tools';
+export const toolRequestSchema = z.object({
+  credential: credentialSchema.optional(),
+  /** Without `call`, the task asks for descriptions: of these tools, or of all. */
+  names: z.array(z.string()).optional(),
+  call: z.object({ name: z.string(), input: object }).optional(),
+});
+export type ToolRequest = z.infer<typeof toolRequestSchema>;
+
+/** It is empty for a caller outside the audience. */
+export const toolListSchema = z.array(
+  z.object({
+    name: z.string().max(200),
+    description: z.string(),
+    inputSchema: object,
+    isReadOnly: z.boolean(),
+    needsApproval: z.boolean(),
+  }),
+);
+
+/** MCP's `CallToolResult`. */
+export const toolResultSchema = z.object({
+  content: z.array(z.looseObject({ type: z.string() })),
+  structuredContent: z.unknown().optional(),
+  isError: z.boolean().optional(),
+});
+export type SharedToolResult = z.infer<typeof toolResultSchema>;
+
+/** A result for a reader that takes only text. */
+export function toText({ content, structuredContent }: SharedToolResult): string {
+  const texts = content.map(
+    (part) =>
+      part.text ??
+      Object(part.resource).text ??
+      (part.type === 'resource_link' ? part.uri : `(${part.type}: it cannot be shown as text)`),
+  );
+  return texts.length === 0 ? JSON.stringify(structuredContent ?? null) : texts.join('\n');
+}
+
+export const toolProgressSchema = z.object({
+  message: z.string().optional(),
+  progress: z.number().optional(),
+  total: z.number().optional(),
+});
+export type ToolProgress = z.infer<typeof toolProgressSchema>;
+
+export const serverRecord = { text: 'Tool server', tags: [toolsTag, 'server'] } as const;
+export const serverRecordSchema = z.object({ name: f.name, isOpen: z.boolean() });
+export const toolRecordSchema = z.object({ server: f.did, tool: z.string() });
+
+export function describeToolServer(name: string, isOpen: boolean): CapabilityAnnouncement {
+  return { ...serverRecord, input: { name, isOpen } };
+}
+
+/** A record has 4 KiB, and a character may take three bytes. An embedding model reads no more anyway. */
+const descriptionCharsMax = 700;
+
+export function describeTool(
+  server: string,
+  tool: { readonly name: string; readonly description: string },
+): CapabilityAnnouncement {
+  const words = tool.name.replaceAll(/(?<=[a-z])(?=[A-Z])|[_.-]+/g, ' ');
+  const text = oneLine(`${words}: ${tool.description}`, descriptionCharsMax).toWellFormed();
+  return { text, tags: [toolsTag], input: { server, tool: tool.name } };
+}

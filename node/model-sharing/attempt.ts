@@ -1,0 +1,89 @@
+/** One call's request at one server, from the caller's side. */
+import type { ClientHttp2Stream, IncomingHttpHeaders } from 'node:http2';
+import type { NodeId } from '../../protocol/brand.ts';
+import type { InferenceRoute } from '../../protocol/shared-models.ts';
+import type { Tunnels } from './tunnel.ts';
+import { type CallHead, encodeHead, wireHeaders } from './wire.ts';
+
+export interface AttemptReply {
+  readonly headers: IncomingHttpHeaders;
+  readonly status: number;
+  /** It throws if the answer breaks off. */
+  readonly body: AsyncGenerator<Buffer>;
+}
+
+export interface AttemptListener {
+  /** `load` counts the calls that run or wait at the server. */
+  onState(state: 'queued' | 'granted', load: number): void;
+  /** Called once, however the attempt ends. */
+  onClose(): void;
+}
+
+/** NGHTTP2_CANCEL */
+const cancelCode = 8;
+
+export function startAttempt(
+  tunnels: Tunnels,
+  { node, route, head }: { readonly node: NodeId; readonly route: InferenceRoute; readonly head: CallHead },
+  listener: AttemptListener,
+) {
+  const reply = Promise.withResolvers<AttemptReply>();
+  let stream: ClientHttp2Stream | undefined;
+  let isClosed = false;
+  let end = encodeURIComponent('the connection to its machine was lost');
+
+  function close(error: unknown): void {
+    reply.reject(error);
+    if (!isClosed) listener.onClose();
+    isClosed = true;
+  }
+
+  async function* read(opened: ClientHttp2Stream): AsyncGenerator<Buffer> {
+    try {
+      yield* opened;
+    } catch (cause) {
+      throw new Error(decodeURIComponent(end), { cause });
+    }
+    if (end !== 'complete') throw new Error(decodeURIComponent(end));
+  }
+
+  tunnels
+    .connect(node)
+    .then((session) => {
+      if (isClosed) return;
+      const opened = session.request({
+        ':method': 'POST',
+        ':path': route,
+        [wireHeaders.head]: encodeHead(head),
+      });
+      stream = opened;
+      opened.on('headers', (headers) =>
+        listener.onState(
+          headers[':status'] === 100 ? 'granted' : 'queued',
+          Number(headers[wireHeaders.load]) || 0,
+        ),
+      );
+      opened.once('response', (headers) =>
+        reply.resolve({ headers, status: headers[':status']!, body: read(opened) }),
+      );
+      opened.once('trailers', (trailers) => {
+        end = String(trailers[wireHeaders.end]);
+      });
+      opened.on('error', close).once('close', () => close(new Error('closed')));
+    })
+    .catch(close);
+
+  return {
+    /** Rejects if the server's node is lost, or the attempt is cancelled, before it replies. */
+    reply: reply.promise,
+    send: (body: Buffer) => void stream?.end(body),
+    cancel() {
+      stream?.close(cancelCode);
+      // A stream with unread data would otherwise stay open.
+      stream?.resume();
+      close(new Error('cancelled'));
+    },
+  };
+}
+
+export type Attempt = ReturnType<typeof startAttempt>;

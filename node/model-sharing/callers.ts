@@ -1,0 +1,57 @@
+/** Who makes a call: the credential that the caller's node signs, and the identity that the serving node derives from it. */
+import type { Did, NodeId } from '../../protocol/brand.ts';
+import { toBase64Url } from '../../protocol/bytes.ts';
+import { signingBytes } from '../../protocol/canonical.ts';
+import type { Keys } from '../../protocol/ports.ts';
+import {
+  type Credential,
+  credentialDomain,
+  credentialLifetimeMs,
+  type Identity,
+} from '../../protocol/privacy/index.ts';
+import { checkSignature } from '../../protocol/signing.ts';
+import { BoundedCache } from '../adapters/bounded-cache.ts';
+import type { Access } from '../permissions/index.ts';
+import type { MeshPeer } from '../runtime/mesh-peer.ts';
+
+const cachedMax = 1_000;
+const renewalMs = 3_600_000;
+
+export function createCallerIdentities(peer: MeshPeer, keys: Keys, mesh: string) {
+  const signed = new BoundedCache<string, Credential>(cachedMax);
+  const verified = new BoundedCache<string, boolean>(cachedMax);
+
+  function resolve(signer: string): Identity {
+    const { people } = peer.tokens;
+    const record = people.ownerOf(signer);
+    const groups = record === undefined ? [] : people.groupsOf(record.name);
+    return { agent: signer, signer, person: record?.name, groups, limits: record?.limits };
+  }
+
+  return {
+    resolve,
+    sign(access: Access): Credential {
+      return signed.get(`${access.hash} ${Math.floor(peer.nowMs() / renewalMs)}`, () => {
+        const key = access.openKey?.() ?? { did: peer.self, sign: (bytes) => keys.sign(peer.self, bytes) };
+        const expiresAt = peer.nowMs() + credentialLifetimeMs;
+        const stated = { record: 'credential', mesh, agent: peer.self, signer: key.did, expiresAt } as const;
+        return { ...stated, sig: toBase64Url(key.sign(signingBytes(credentialDomain, stated))) };
+      });
+    },
+    /** Returns `undefined` unless the credential is valid and was made for the node `from`. */
+    verify(credential: Credential, from: NodeId): Identity | undefined {
+      const { agent, signer, expiresAt, sig } = credential;
+      if (agent !== from || credential.mesh !== mesh || expiresAt <= peer.nowMs()) return undefined;
+      const isValid = verified.get(`${agent} ${signer} ${expiresAt} ${sig}`, () =>
+        checkSignature(keys, {
+          signer: signer as Did,
+          bytes: signingBytes(credentialDomain, credential),
+          sig,
+        }),
+      );
+      return isValid ? resolve(signer) : undefined;
+    },
+  };
+}
+
+export type CallerIdentities = ReturnType<typeof createCallerIdentities>;

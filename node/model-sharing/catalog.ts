@@ -1,0 +1,45 @@
+/** The shared models that this node knows from capability records. */
+import type { CapabilityRecord } from '../../discovery/capability-record.ts';
+import type { NodeId } from '../../protocol/brand.ts';
+import { modelsTag } from '../../protocol/own-marks.ts';
+import { type AudienceRule, readAudienceTags } from '../../protocol/privacy/index.ts';
+import { type ModelFacts, type ModelOffer, modelOfferSchema } from '../../protocol/shared-models.ts';
+import type { MeshPeer } from '../runtime/mesh-peer.ts';
+
+/** One model at one server. */
+export interface CatalogEntry extends Omit<ModelOffer, 'models'> {
+  readonly node: NodeId;
+  readonly rule: AudienceRule;
+  readonly model: ModelFacts;
+}
+
+/** Reading every record for each call would cost too much in a large mesh. */
+const freshMs = 100;
+
+/** Returns a function that lists the models of all servers that are online. */
+export function createCatalog(peer: MeshPeer): () => readonly CatalogEntry[] {
+  const parsed = new WeakMap<CapabilityRecord, readonly CatalogEntry[]>();
+  let entries: CatalogEntry[] = [];
+  let readAtMs = -Infinity;
+  return () => {
+    if (performance.now() - readAtMs < freshMs) return entries;
+    readAtMs = performance.now();
+    entries = [];
+    const { index } = peer.capabilities;
+    for (const { body } of index.records()) {
+      if (!body.tags?.includes(modelsTag) || index.loadOf(body.agent, body.node, peer.nowMs()) === undefined)
+        continue;
+      if (!parsed.has(body)) parsed.set(body, readEntries(body));
+      entries.push(...parsed.get(body)!);
+    }
+    return entries;
+  };
+}
+
+function readEntries({ input, agent, node, tags }: CapabilityRecord): readonly CatalogEntry[] {
+  const offer = modelOfferSchema.safeParse(input).data;
+  // Prompts go to `node`, so that is whom the credential must name.
+  if (offer?.credential.agent !== agent || offer.credential.signer !== node) return [];
+  const { models, ...server } = offer;
+  return models.map((model) => ({ ...server, node: node as NodeId, rule: readAudienceTags(tags), model }));
+}

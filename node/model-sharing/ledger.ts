@@ -1,0 +1,172 @@
+/**
+ * The usage and budgets of one shared server. A call reserves the most that it can use. With a budget, the reservation is
+ * on disk before the call starts, so that a crash cannot forget it.
+ */
+import type { Store } from '../../protocol/ports.ts';
+import type { ModelFacts, ModelServer, ModelUsage } from '../../protocol/shared-models.ts';
+import type { Demand } from './wire.ts';
+
+export interface TokenCounts {
+  readonly input: number;
+  readonly output: number;
+}
+
+/** `outputMax` is the limit for each answer, if a budget requires one. */
+export interface Allowance extends TokenCounts {
+  readonly outputMax?: number;
+}
+
+type Row = { -readonly [Field in Exclude<keyof ModelUsage, 'server' | 'caller'>]: number };
+type Amount = { tokens: number; cost: number };
+
+/** One row for each server, day and caller. */
+const bucket = 'model-usage-1';
+const keptDays = 400;
+const flushMs = 1_000;
+/** The limit for an answer under a budget, if the caller sets none. Some hosted models refuse more. */
+const outputDefault = 16_384;
+const outputMin = 16;
+const windowDefault = 131_072;
+const everybody = '';
+const kinds = ['tokens', 'cost'] as const;
+
+const dayOf = (atMs: number) => new Date(atMs).toISOString().slice(0, 10);
+
+export function openLedger(
+  store: Store,
+  server: string,
+  nowMs: () => number,
+  onFatal: (error: unknown) => void,
+) {
+  /** This month's rows by day and caller. They include the reservations of running calls. */
+  const rows = new Map<string, Row>();
+  const reserved = new Map<string, Amount>();
+  /** By period and caller. */
+  const totals = new Map<string, Amount>();
+  const unsaved = new Map<string, Row>();
+  let timer: NodeJS.Timeout | undefined;
+
+  const oldest = dayOf(nowMs() - keptDays * 86_400_000);
+  const outdated = store.scan(bucket, `${server}\n`, `${server}\n${oldest}`, 100_000);
+  if (outdated.length > 0) store.commit(outdated.map(({ key }) => ({ bucket, key, value: null })));
+  for (const { day, caller, row } of readRows(store, dayOf(nowMs()).slice(0, 7), server))
+    add(day, caller, row);
+  unsaved.clear();
+
+  function add(day: string, caller: string, change: Row): void {
+    const key = `${server}\n${day}\n${caller}`;
+    const row = rows.get(key) ?? { calls: 0, inputTokens: 0, outputTokens: 0, cost: 0 };
+    for (const field of Object.keys(row) as (keyof Row)[]) row[field] += change[field];
+    rows.set(key, row);
+    unsaved.set(key, row);
+    for (const period of [day, day.slice(0, 7)])
+      for (const holder of [caller, everybody]) addAmount(totals, `${period} ${holder}`, change);
+  }
+
+  function flush(): void {
+    clearTimeout(timer);
+    timer = undefined;
+    if (unsaved.size > 0)
+      store.commit([...unsaved].map(([key, row]) => ({ bucket, key, value: JSON.stringify(row) })));
+    unsaved.clear();
+  }
+
+  function flushLater(): void {
+    try {
+      flush();
+    } catch (error) {
+      onFatal(error);
+    }
+  }
+
+  return {
+    flush,
+
+    /** Returns what the call may use, `wait` while other calls hold what it needs, or the budget that is used up. */
+    allow(
+      { budget }: ModelServer,
+      caller: string,
+      { price, window }: ModelFacts,
+      demand: Demand,
+    ): Allowance | 'wait' | { readonly usedUp: string } {
+      if (budget === undefined) return { input: 0, output: 0 };
+      const stored = demand.isContinued ? (window ?? windowDefault) : 0;
+      const wanted = demand.output ?? Math.min(outputDefault, Math.floor((window ?? Infinity) / 2));
+      const period = dayOf(nowMs()).slice(0, budget.per === 'day' ? 10 : 7);
+      let [input, outputMax, mustWait] = [demand.inputMax + stored, wanted, false];
+      for (const [holder, limit] of [[caller, budget.person] as const, [everybody, budget.total] as const])
+        for (const kind of kinds) {
+          if (limit?.[kind] === undefined) continue;
+          const [perInput, perOutput] =
+            kind === 'tokens' ? [1, 1] : [(price?.in ?? 0) / 1e6, (price?.out ?? 0) / 1e6];
+          const free = limit[kind] - (totals.get(`${period} ${holder}`)?.[kind] ?? 0);
+          const held = reserved.get(holder)?.[kind] ?? 0;
+          const priceOf = (read: number, written: number) =>
+            read * perInput + written * demand.answers * perOutput;
+          const least = Math.min(wanted, outputMin);
+          if (priceOf(demand.input + stored, least) > free + held) {
+            const whose = holder === everybody ? 'The' : 'Your';
+            const amount = kind === 'tokens' ? `${limit.tokens} tokens` : limit.cost;
+            return { usedUp: `${whose} budget of ${amount} a ${budget.per} does not cover this call.` };
+          }
+          if (priceOf(demand.inputMax + stored, wanted) <= free) continue;
+          mustWait ||= (reserved.get(holder)?.tokens ?? 0) > 0;
+          // The last call before the limit runs alone, with a shorter answer.
+          if (priceOf(input, least) > free) input = demand.input + stored;
+          if (priceOf(0, 1) > 0)
+            outputMax = Math.min(outputMax, Math.floor((free - priceOf(input, 0)) / priceOf(0, 1)));
+        }
+      if (mustWait) return 'wait';
+      return { input, output: outputMax * demand.answers, ...(demand.answers > 0 && { outputMax }) };
+    },
+
+    /** Returns a function that replaces the reservation by what was used. Without counts, no call was made. */
+    reserve(caller: string, { price }: ModelFacts, allowance: TokenCounts) {
+      const day = dayOf(nowMs());
+      const toRow = ({ input, output }: TokenCounts, sign: number): Row => ({
+        calls: sign,
+        inputTokens: sign * input,
+        outputTokens: sign * output,
+        cost: (sign * (input * (price?.in ?? 0) + output * (price?.out ?? 0))) / 1e6,
+      });
+      function hold(sign: number): void {
+        add(day, caller, toRow(allowance, sign));
+        for (const holder of [caller, everybody]) addAmount(reserved, holder, toRow(allowance, sign));
+      }
+      hold(1);
+      return (used?: TokenCounts): number => {
+        hold(-1);
+        if (used !== undefined) add(day, caller, toRow(used, 1));
+        timer ??= setTimeout(flushLater, flushMs).unref();
+        return used === undefined ? 0 : toRow(used, 1).cost;
+      };
+    },
+  };
+}
+
+export type Ledger = ReturnType<typeof openLedger>;
+
+function addAmount(amounts: Map<string, Amount>, key: string, change: Row): void {
+  const { tokens = 0, cost = 0 } = amounts.get(key) ?? {};
+  amounts.set(key, { tokens: tokens + change.inputTokens + change.outputTokens, cost: cost + change.cost });
+}
+
+function readRows(store: Store, since: string, server?: string) {
+  const [from, to] = server === undefined ? ['', ''] : [`${server}\n${since}`, `${server}\n~`];
+  return store.scan(bucket, from, to, Number.MAX_SAFE_INTEGER).flatMap(({ key, value }) => {
+    const [name = '', day = '', caller = ''] = key.split('\n');
+    return day < since ? [] : { server: name, day, caller, row: JSON.parse(value as string) as Row };
+  });
+}
+
+/** Sums the stored usage for each server and caller. `since` is a UTC day or month, such as 2026-03. */
+export function readUsage(store: Store, since: string): ModelUsage[] {
+  const groups = Map.groupBy(readRows(store, since), ({ server, caller }) => `${server}\n${caller}`);
+  return [...groups.values()].map((days) => {
+    const sum = (field: keyof Row) => days.reduce((total, { row }) => total + row[field], 0);
+    const { server, caller } = days[0]!;
+    const cost = Math.max(0, Math.round(sum('cost') * 1e9) / 1e9);
+    const tokens = { inputTokens: sum('inputTokens'), outputTokens: sum('outputTokens') };
+    return { server, caller, calls: sum('calls'), ...tokens, cost };
+  });
+}

@@ -1,0 +1,211 @@
+/** A node's shared models: the servers that its agents register, and the calls of its clients. */
+import * as z from 'zod';
+import type { NodeId } from '../../protocol/brand.ts';
+import { FairShare } from '../../protocol/fair-share.ts';
+import type { EdgeMessageOf } from '../../protocol/messages.ts';
+import type { Keys, Store } from '../../protocol/ports.ts';
+import { isInAudience } from '../../protocol/privacy/index.ts';
+import {
+  type InferenceRoute,
+  isSameModel,
+  type ModelServer,
+  type ModelUsage,
+  meshModelPrefix,
+  type SharedModel,
+  toReaderKey,
+} from '../../protocol/shared-models.ts';
+import { suggest } from '../../protocol/suggest.ts';
+import type { Libp2pTransport } from '../adapters/libp2p-transport-types.ts';
+import type { ModelService } from '../llm-scheduler/index.ts';
+import type { Access } from '../permissions/index.ts';
+import type { MeshPeer } from '../runtime/mesh-peer.ts';
+import { type LocalAgent, sendError } from '../runtime/presence/index.ts';
+import { createCallerIdentities } from './callers.ts';
+import { type CatalogEntry, createCatalog } from './catalog.ts';
+import { parseRequest, type RequestFields } from './inference-request.ts';
+import { type Ledger, openLedger, readUsage } from './ledger.ts';
+import { createProvider } from './provider.ts';
+import { createRouter, type ForwardedReply, toFailure } from './router.ts';
+import { openTunnels } from './tunnel.ts';
+import { parseJson, readAll, statusPath } from './wire.ts';
+
+interface ModelSharingComponents {
+  readonly peer: MeshPeer;
+  readonly transport: Libp2pTransport;
+  readonly keys: Keys;
+  readonly store: Store;
+  readonly scheduler: ModelService;
+  nameOf(node: string): string | undefined;
+}
+
+interface ModelSharingInit {
+  readonly meshId: string;
+  readonly name: string;
+  readonly onFatal: (error: unknown) => void;
+}
+
+export interface Caller {
+  readonly access: Access;
+  /** The only servers that may read the request. @default all */
+  readonly readers?: readonly string[] | undefined;
+  readonly isBackground: boolean;
+  /** It must abort when the caller has gone, and also after the answer. */
+  readonly signal: AbortSignal;
+}
+
+const statusMs = 2_000;
+const loadsSchema = z.record(z.string(), z.object({ running: z.int(), waiting: z.int() }));
+/** The memory for the requests of waiting calls. Each counts as at least 128 KiB, which allows 2,048 of them. */
+const [waitingBytesMax, callBytesMin] = [256 * 2 ** 20, 128 * 1024];
+
+export async function createModelSharing(parts: ModelSharingComponents, init: ModelSharingInit) {
+  const { peer, store, scheduler } = parts;
+  const servers = new Map<string, ModelServer>();
+  const ledgers = new Map<string, Ledger>();
+  const waitingBytes = new FairShare();
+  const catalog = createCatalog(peer);
+  const identities = createCallerIdentities(peer, parts.keys, init.meshId);
+  const nameOf = (caller: string) => (caller === peer.self ? init.name : (parts.nameOf(caller) ?? caller));
+  let isStopped = false;
+
+  function ledgerOf({ name }: ModelServer): Ledger {
+    const onFatal = (error: unknown) => void (isStopped || init.onFatal(error));
+    if (!ledgers.has(name))
+      ledgers.set(
+        name,
+        openLedger(store, name, () => peer.nowMs(), onFatal),
+      );
+    return ledgers.get(name)!;
+  }
+
+  const provider = createProvider({ servers, scheduler, identities, ledgerOf, nameOf });
+  const tunnels = await openTunnels(parts.transport, init.meshId, provider);
+  const route = createRouter(tunnels);
+
+  function flush(): void {
+    for (const ledger of ledgers.values()) ledger.flush();
+  }
+
+  /** The node will call this URL, and other nodes will trust the server as they trust this machine. */
+  function register(agent: LocalAgent, { request, server }: EdgeMessageOf<'share_models'>): void {
+    if (agent.link?.access?.hash !== undefined || !/^(127\.|::1$)/.test(agent.link?.address ?? '')) {
+      const message =
+        'Only a program on the node’s own machine, with a built-in token, may share a model server.';
+      return sendError(agent, { code: 'AMP-1212', message, path: '' }, request);
+    }
+    servers.set(agent.did, server);
+    scheduler.setSlots(server.url, server.slots);
+    const items = [{ machine: init.name, slots: scheduler.loadOf(server.url).slots }];
+    agent.link?.send(JSON.stringify({ type: 'found', request, what: 'share_models', items, complete: true }));
+  }
+
+  function unregister(agent: string): void {
+    const server = servers.get(agent);
+    servers.delete(agent);
+    if (server?.slots !== undefined) scheduler.setSlots(server.url, undefined);
+  }
+
+  async function readLoads(node: NodeId) {
+    const signal = AbortSignal.timeout(statusMs);
+    const read = async () => {
+      const stream = (await tunnels.connect(node)).request({ ':path': statusPath }, { signal });
+      return loadsSchema.parse(parseJson(await readAll(stream, 2 ** 20)));
+    };
+    const late = new Promise<undefined>((resolve) =>
+      signal.addEventListener('abort', () => resolve(undefined)),
+    );
+    // The list shows a server that does not reply without its load.
+    return Promise.race([read().catch(() => undefined), late]);
+  }
+
+  const mayCall = (access: Access) => {
+    const identity = identities.resolve(identities.sign(access).signer);
+    return ({ rule }: CatalogEntry) => access.limits === undefined && isInAudience(rule, identity);
+  };
+
+  function findServers(asked: string): readonly CatalogEntry[] {
+    const name = asked.startsWith(meshModelPrefix) ? asked.slice(meshModelPrefix.length) : asked;
+    return catalog().filter(({ model }) => isSameModel(model.name, name));
+  }
+
+  async function forward(path: InferenceRoute, body: Buffer, fields: RequestFields, caller: Caller) {
+    const { access, readers, signal } = caller;
+    const name = String(fields.model);
+    const isCallable = mayCall(access);
+    const mayRead = (server: CatalogEntry) => readers?.includes(toReaderKey(server)) ?? true;
+    const listServers = () => findServers(name).filter((one) => isCallable(one) && mayRead(one));
+    if (findServers(name).length === 0) {
+      const names = catalog()
+        .filter(isCallable)
+        .map(({ model }) => model.name);
+      const why = `No machine that is online shares the model "${name.slice(0, 200)}".${suggest(name, names)}`;
+      return toFailure(why, 404, 'AMP-2701');
+    }
+    if (!findServers(name).some(isCallable))
+      return toFailure(`The model ${name} is not shared with you.`, 403, 'AMP-2702');
+    if (listServers().length === 0)
+      return toFailure(
+        `No server of ${name} that is online may read text from this folder.`,
+        403,
+        'AMP-2702',
+      );
+    const credential = identities.sign(access);
+    const bytes = Math.max(callBytesMin, body.length);
+    if (!waitingBytes.fits(credential.signer, bytes, waitingBytesMax))
+      return toFailure('Too many of your calls are waiting.', 429, 'AMP-2203');
+    signal.throwIfAborted();
+    waitingBytes.add(credential.signer, bytes);
+    signal.addEventListener('abort', () => waitingBytes.add(credential.signer, -bytes));
+    const isBackground = caller.isBackground || fields.service_tier === 'flex';
+    return route({ route: path, body, fields, credential, isBackground, signal, listServers });
+  }
+
+  return {
+    parseRequest,
+    forward: forward as (...call: Parameters<typeof forward>) => Promise<ForwardedReply>,
+    isShared: (name: string) => name.startsWith(meshModelPrefix) || findServers(name).length > 0,
+
+    /** With `wantsLoad`, it asks each server's node for its calls. */
+    async list(access: Access, wantsLoad = false): Promise<SharedModel[]> {
+      const [entries, isCallable] = [access.limits === undefined ? catalog() : [], mayCall(access)];
+      const nodes = wantsLoad ? [...new Set(entries.map(({ node }) => node))] : [];
+      const loads = new Map(
+        await Promise.all(nodes.map(async (node) => [node, await readLoads(node)] as const)),
+      );
+      return entries.map((entry) => {
+        const { model, rule: _, ...server } = entry;
+        return {
+          ...model,
+          ...server,
+          mayCall: isCallable(entry),
+          ...loads.get(entry.node)?.[entry.credential.agent],
+        };
+      });
+    },
+
+    /** The usage of this node's servers since a UTC day or month. */
+    usage(since: string): ModelUsage[] {
+      flush();
+      return readUsage(store, since).map((row) => ({ ...row, caller: nameOf(row.caller) }));
+    },
+
+    /** The messages of local agents, for the scheduler too. */
+    receive(agent: LocalAgent, message: EdgeMessageOf<'slot' | 'slot_end' | 'share_models'>): void {
+      if (message.type === 'share_models') register(agent, message);
+      else scheduler.receive(agent, message);
+    },
+    gone(agent: string): void {
+      unregister(agent);
+      scheduler.gone(agent);
+    },
+    async stop(): Promise<void> {
+      tunnels.stop();
+      // The calls that this ends book what they have used.
+      await new Promise((resolve) => setTimeout(resolve, ledgers.size === 0 ? 0 : 50));
+      isStopped = true;
+      flush();
+    },
+  };
+}
+
+export type ModelSharing = Awaited<ReturnType<typeof createModelSharing>>;

@@ -1,0 +1,96 @@
+/** Calls an LLM server, and reads its answer: whole events only, with its usage, and without the owner's key. */
+import { Agent as HttpAgent, type IncomingMessage, request as requestHttp } from 'node:http';
+import type { ModelServer } from '../../protocol/shared-models.ts';
+import type { TokenCounts } from './ledger.ts';
+import { parseJson, readAll } from './wire.ts';
+
+/** The size limit of an answer that is not streamed, and of one event. */
+const answerBytesMax = 128 * 2 ** 20;
+/** Shorter values are placeholders such as "ollama". */
+const secretLengthMin = 8;
+const agentOptions = { keepAlive: true, timeout: 4_000 };
+
+const agents: { http?: HttpAgent; https?: HttpAgent } = {};
+
+/** It has no timeout, because a slow server may read a prompt for an hour. The caller's `signal` ends the call. */
+export async function post(
+  server: ModelServer,
+  route: string,
+  body: string,
+  signal: AbortSignal,
+): Promise<IncomingMessage> {
+  const https = server.url.startsWith('https:') ? await import('node:https') : undefined;
+  if (https === undefined) agents.http ??= new HttpAgent(agentOptions);
+  else agents.https ??= new https.Agent({ ...agentOptions, proxyEnv: process.env });
+  const agent = https === undefined ? agents.http : agents.https;
+  const headers = { ...server.headers, 'content-type': 'application/json', 'accept-encoding': 'identity' };
+  return new Promise((resolve, reject) => {
+    let isAnswered = false;
+    const sent = (https?.request ?? requestHttp)(`${server.url}${route}`, {
+      method: 'POST',
+      headers,
+      agent,
+      signal,
+    });
+    sent.once('response', (response) => {
+      isAnswered = true;
+      resolve(response);
+    });
+    sent.on('error', (error: NodeJS.ErrnoException) => {
+      // The server closed an idle connection just as it was used again.
+      if (!isAnswered && sent.reusedSocket && error.code === 'ECONNRESET')
+        resolve(post(server, route, body, signal));
+      else reject(error);
+    });
+    sent.end(body);
+  });
+}
+
+/** Texts are Latin-1, which keeps every byte as it is. */
+export function readAnswer(response: IncomingMessage, { headers }: ModelServer, hidesUsage: boolean) {
+  const secrets = Object.values(headers)
+    .map((value) => value.replace(/^Bearer /, ''))
+    .filter((value) => value.length >= secretLengthMin);
+  const hide = (text: string) => secrets.reduce((rest, secret) => rest.replaceAll(secret, '***'), text);
+  const isStream = response.headers['content-type']?.startsWith('text/event-stream') === true;
+  const seen: { usage?: TokenCounts | undefined; estimate: number } = { estimate: 0 };
+
+  /** Returns false for an event that has nothing but a usage that the caller did not ask for. */
+  function readUsage(json: string): boolean {
+    const event = Object(parseJson(json));
+    const usage = Object(event.usage ?? event.response?.usage);
+    const input = usage.prompt_tokens ?? usage.input_tokens;
+    const written = usage.completion_tokens ?? usage.output_tokens ?? 0;
+    // Gemini counts reasoning only in the total.
+    const output = Math.max(written, (usage.total_tokens ?? 0) - input);
+    if ([input, output].every((count) => Number.isSafeInteger(count) && count >= 0) && input + output > 0)
+      seen.usage = { input, output };
+    return !(hidesUsage && event.choices?.length === 0 && event.usage);
+  }
+
+  async function* readEvents(): AsyncGenerator<string> {
+    let rest = '';
+    for await (const chunk of response.setEncoding('latin1') as AsyncIterable<string>) {
+      rest += chunk;
+      if (rest.length > answerBytesMax) throw new Error('an event is too large');
+      if (!chunk.includes('\n')) continue;
+      const events = rest.split(/(?<=\n\r?\n)/);
+      rest = /\n\r?\n$/.test(rest.slice(-3)) ? '' : events.pop()!;
+      seen.estimate += events.length;
+      const kept = events.filter(
+        (event) => !/"usage":\s*\{/.test(event) || readUsage(event.slice(event.indexOf('data:') + 5)),
+      );
+      if (kept.length > 0) yield hide(kept.join(''));
+    }
+    if (rest !== '') yield hide(rest);
+  }
+
+  async function* readWhole(): AsyncGenerator<string> {
+    const text = (await readAll(response, answerBytesMax)).toString('latin1');
+    seen.estimate = Math.ceil(text.length / 4);
+    readUsage(text);
+    yield hide(text);
+  }
+
+  return { pieces: isStream ? readEvents() : readWhole(), seen };
+}

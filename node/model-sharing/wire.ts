@@ -1,0 +1,83 @@
+/**
+ * A call between two nodes is one HTTP/2 request. The caller sends only its head. The server replies 102 if the call must
+ * wait, and 100 when it has a slot. Only then does the prompt follow. A trailer says whether the answer is complete.
+ */
+import type { IncomingHttpHeaders } from 'node:http2';
+import * as z from 'zod';
+import type { ErrorCode } from '../../protocol/errors.ts';
+import { credentialSchema } from '../../protocol/privacy/index.ts';
+
+export const wireHeaders = {
+  head: 'amp-call',
+  /** The calls that run or wait at the server. */
+  load: 'amp-load',
+  /** The LLM server cannot be reached. */
+  down: 'amp-down',
+  /** A trailer: `complete`, or the percent-encoded reason why the answer is not. */
+  end: 'amp-end',
+} as const;
+export const statusPath = '/status';
+export const requestBytesMax = 24 * 2 ** 20;
+
+const count = z.int().min(0);
+
+/** What the budget needs to know of a request. */
+const demandSchema = z.object({
+  /** The most tokens that the prompt can have. */
+  inputMax: count,
+  /** A cautious estimate of them. */
+  input: count,
+  /** The caller's limit for one answer. */
+  output: count.optional(),
+  answers: count,
+  /** The server adds a stored conversation of unknown length. */
+  isContinued: z.boolean(),
+});
+export type Demand = z.infer<typeof demandSchema>;
+
+const headSchema = z.object({
+  /** The DID of the agent that announces the server. */
+  server: z.string(),
+  model: z.string(),
+  /** What the caller believes. A private prompt must not reach a server that has become hosted. */
+  isHosted: z.boolean(),
+  isBackground: z.boolean(),
+  /** Signed with the caller's token. Its `agent` is the caller's node, so that no other node can present it. */
+  credential: credentialSchema,
+  demand: demandSchema,
+});
+export type CallHead = z.infer<typeof headSchema>;
+
+export function encodeHead(head: CallHead): string {
+  return Buffer.from(JSON.stringify(head)).toString('base64url');
+}
+
+export function decodeHead(headers: IncomingHttpHeaders): CallHead | undefined {
+  return headSchema.safeParse(parseJson(Buffer.from(String(headers[wireHeaders.head]), 'base64url'))).data;
+}
+
+export function parseJson(text: Buffer | string): unknown {
+  try {
+    return JSON.parse(text.toString());
+  } catch {
+    return undefined;
+  }
+}
+
+/** An error as the OpenAI API writes it. */
+export function toErrorBody(status: number, code: ErrorCode, message: string) {
+  const type = status < 500 ? 'invalid_request_error' : 'server_error';
+  return { error: { message: `${code} ${message}`, type, param: null, code } };
+}
+
+/** @throws Error beyond `bytesMax` */
+export async function readAll(chunks: AsyncIterable<Buffer>, bytesMax: number): Promise<Buffer> {
+  const all: Buffer[] = [];
+  let bytes = 0;
+  for await (const chunk of chunks) {
+    bytes += chunk.length;
+    if (bytes > bytesMax) throw new Error(`the body has more than ${bytesMax} bytes`);
+    all.push(chunk);
+  }
+  return Buffer.concat(all);
+}

@@ -1,0 +1,125 @@
+/** Shared models: what a model server announces to the mesh, and what its owner tells only its own node. */
+import * as z from 'zod';
+import * as f from './message-fields.ts';
+import { credentialSchema, type Reader } from './privacy/index.ts';
+
+/** Among a node's features: it serves and calls shared models. */
+export const sharedModelsFeature = 'shared-models';
+/** Before a model's name: the model is one of the mesh. */
+export const meshModelPrefix = 'mesh/';
+/** The scheduler's name for all shared models. The nodes that serve them apply the limits. */
+export const meshEndpoint = 'mesh';
+export const modelsPerServerMax = 500;
+
+export const inferenceRoutes = ['/chat/completions', '/completions', '/embeddings', '/responses'] as const;
+export type InferenceRoute = (typeof inferenceRoutes)[number];
+
+export const modelHeaders = {
+  /** In a request: `background` lets all other calls go first. */
+  priority: 'x-ampmesh-priority',
+  /** In a request: the only servers that may read it, as `toReaderKey` writes them and with commas between them. */
+  readers: 'x-ampmesh-readers',
+  /** In a response, percent-encoded: the machine that ran the model. */
+  machine: 'x-ampmesh-machine',
+} as const;
+
+const amount = z.number().min(0).max(1e9);
+
+/** A field is absent if the server does not state it. */
+export const modelFactsSchema = z.object({
+  name: z.string().min(1).max(200),
+  kind: z.enum(['chat', 'embeddings']).optional(),
+  /** The context window in tokens. */
+  window: z.int().positive().optional(),
+  tools: z.boolean().optional(),
+  images: z.boolean().optional(),
+  /** The number of parameters. */
+  size: z.number().positive().optional(),
+  /** Per million input and output tokens. */
+  price: z.object({ in: amount, out: amount }).optional(),
+});
+export type ModelFacts = z.infer<typeof modelFactsSchema>;
+
+/** The field `input` of a capability record with the tag `modelsTag`. A server with many models has several records. */
+export const modelOfferSchema = z.object({
+  machine: f.name,
+  /** Signed by the node that serves the models. The owner of a private folder judges the server by it. */
+  credential: credentialSchema,
+  isHosted: z.boolean(),
+  slots: z.int().min(1),
+  models: z.array(modelFactsSchema),
+});
+export type ModelOffer = z.infer<typeof modelOfferSchema>;
+
+const limit = z.strictObject({ tokens: z.int().min(1).optional(), cost: amount.optional() });
+
+export const modelServerSchema = z.strictObject({
+  /** Usage is recorded under this name. */
+  name: f.name,
+  url: z.url({ protocol: /^https?$/ }).refine((url) => !/[?#]/.test(url)),
+  /** Sent with every call, such as `authorization`. */
+  headers: z.record(z.string(), z.string()),
+  isHosted: z.boolean(),
+  slots: z.int().min(1).max(1_000).optional(),
+  audience: z.array(z.string()).max(256).optional(),
+  budget: z
+    .strictObject({ per: z.enum(['day', 'month']), total: limit.optional(), person: limit.optional() })
+    .optional(),
+  models: z.array(modelFactsSchema).max(modelsPerServerMax),
+});
+export type ModelServer = z.infer<typeof modelServerSchema>;
+
+/** One model at one server. */
+export interface SharedModel extends ModelFacts, Omit<ModelOffer, 'models'> {
+  readonly node: string;
+  /** Whether the caller is in the server's audience. */
+  readonly mayCall: boolean;
+  /** The server's calls, if they were asked for and its node replied. */
+  readonly running?: number;
+  readonly waiting?: number;
+}
+
+export interface ModelUsage {
+  readonly server: string;
+  /** A person, or the machine of callers that are no known person. */
+  readonly caller: string;
+  readonly calls: number;
+  readonly inputTokens: number;
+  readonly outputTokens: number;
+  readonly cost: number;
+}
+
+/** Names a server by everything that a folder's owner has judged. */
+export function toReaderKey({ credential, isHosted }: Reader): string {
+  return `${credential.signer}/${credential.agent}/${isHosted ? 'hosted' : 'local'}`;
+}
+
+/** Ollama lists `qwen3` as `qwen3:latest`. */
+export function isSameModel(a: string, b: string): boolean {
+  return a.replace(/:latest$/, '') === b.replace(/:latest$/, '');
+}
+
+/** The last resort, for servers that state nothing but names. */
+const notForChat = /embed|minilm|rerank|whisper|(^|\/)bge-/i;
+
+/** The models that can chat, the best first: those with tools, then those of the team's own machines, then the largest. */
+export function rankChatModels<Model extends ModelFacts & { readonly isHosted?: boolean }>(
+  models: readonly Model[],
+): Model[] {
+  const keysOf = ({ tools, isHosted, size = 0, window = 0 }: Model) => [
+    Number(tools !== false),
+    Number(isHosted !== true),
+    size,
+    window,
+  ];
+  return models
+    .filter(({ kind, name }) => (kind === undefined ? !notForChat.test(name) : kind === 'chat'))
+    .map((model) => ({ model, keys: keysOf(model) }))
+    .sort((a, b) => b.keys.map((key, at) => key - a.keys[at]!).find((gap) => gap !== 0) ?? 0)
+    .map(({ model }) => model);
+}
+
+/** The models that a name stands for. For `auto`, these are all that can chat, the best first. */
+export function matchModels<Model extends ModelFacts>(models: readonly Model[], wanted: string): Model[] {
+  return wanted === 'auto' ? rankChatModels(models) : models.filter(({ name }) => isSameModel(name, wanted));
+}

@@ -1,0 +1,108 @@
+/** Forwards the requests for shared models. The other requests of `/v1` go on to the team models. */
+import { once } from 'node:events';
+import { promisify } from 'node:util';
+import express, { type Request, type Response } from 'express';
+import type { IntegrationHandler } from '../../node/http/integrations.ts';
+import { type ForwardedReply, type ModelSharing, toErrorBody } from '../../node/model-sharing/index.ts';
+import type { Access } from '../../node/permissions/index.ts';
+import {
+  inferenceRoutes,
+  isSameModel,
+  modelHeaders,
+  type SharedModel,
+} from '../../protocol/shared-models.ts';
+
+const readBytes = promisify(express.raw({ limit: '24mb', type: () => true }));
+const passedHeaders = ['content-type', 'retry-after', 'x-should-retry'];
+/** Such names belong to the team models, whatever a server calls its own. */
+const teamModel = /^ampmesh($|[/:-])/;
+
+export function withSharedModels(models: ModelSharing, team: IntegrationHandler): IntegrationHandler {
+  return async (request, response) => {
+    const access = response.locals.access as Access;
+    if (request.method !== 'POST') {
+      const listed = toModelObjects(await models.list(access));
+      const name = [request.params.name ?? []]
+        .flat()
+        .join('/')
+        .replace(/^mesh\//, '');
+      const one = listed.find(({ id }) => isSameModel(id, name));
+      if (one !== undefined) return void response.json(one);
+      response.locals.sharedModels = listed;
+      return team(request, response);
+    }
+    const route = inferenceRoutes.find((one) => request.route.path === `/v1${one}`)!;
+    const problem = await readBytes(request, response).catch((error: Error) => error.message);
+    const body: Buffer = Buffer.isBuffer(request.body) ? request.body : Buffer.alloc(0);
+    const fields = models.parseRequest(body);
+    if (fields === undefined)
+      return refuse(response, `Send JSON of at most 24 MB: ${problem ?? 'the body is no JSON object'}.`);
+    const name = String(fields.model);
+    const isShared = access.limits === undefined && !teamModel.test(name) && models.isShared(name);
+    if (!isShared && route === '/chat/completions') {
+      request.body = fields;
+      return team(request, response);
+    }
+    if (typeof fields.model !== 'string') return refuse(response, 'model: name a shared model.');
+    const closed = new AbortController();
+    if (response.closed) return;
+    response.once('close', () => closed.abort());
+    try {
+      const caller = { access, signal: closed.signal, ...readOptions(request) };
+      await relay(await models.forward(route, body, fields, caller), response, closed.signal);
+    } catch (error) {
+      if (closed.signal.aborted) return;
+      if (!response.headersSent) throw error;
+      breakOff(
+        response,
+        route === '/responses',
+        `The answer of ${name} broke off: ${(error as Error).message}.`,
+      );
+    }
+  };
+}
+
+function readOptions(request: Request) {
+  return {
+    readers: request.get(modelHeaders.readers)?.split(','),
+    isBackground: request.get(modelHeaders.priority) === 'background',
+  };
+}
+
+async function relay(
+  { status, headers, machine, body }: ForwardedReply,
+  response: Response,
+  signal: AbortSignal,
+) {
+  for (const name of passedHeaders) if (headers[name] !== undefined) response.setHeader(name, headers[name]);
+  if (machine !== undefined) response.setHeader(modelHeaders.machine, encodeURIComponent(machine));
+  // Another machine chose the content type, and this origin also serves the web UI.
+  response
+    .status(status)
+    .set({ 'cache-control': 'no-store', 'content-security-policy': 'sandbox', 'x-accel-buffering': 'no' });
+  for await (const piece of body) if (!response.write(piece)) await once(response, 'drain', { signal });
+  response.end();
+}
+
+/** The official clients raise an `error` event as an exception. Any other answer is cut, so that it cannot look complete. */
+function breakOff(response: Response, isResponses: boolean, why: string): void {
+  if (!String(response.getHeader('content-type')).startsWith('text/event-stream'))
+    return void response.destroy();
+  const { error } = toErrorBody(502, 'AMP-2704', why);
+  const event = isResponses ? { ...error, type: 'error', error } : { error };
+  response.end(`\n\n${isResponses ? 'event: error\n' : ''}data: ${JSON.stringify(event)}\n\n`);
+}
+
+function refuse(response: Response, why: string): void {
+  response.status(400).json(toErrorBody(400, 'AMP-1502', why));
+}
+
+/** One object for each name. A client that reads `context_length` gets what every server of the model has. */
+function toModelObjects(all: readonly SharedModel[]) {
+  const callable = all.filter(({ mayCall, name }) => mayCall && !teamModel.test(name));
+  return [...Map.groupBy(callable, ({ name }) => name.replace(/:latest$/, '')).values()].map((same) => {
+    const windows = same.flatMap(({ window }) => window ?? []);
+    const length = windows.length > 0 && { context_length: Math.min(...windows) };
+    return { id: same[0]!.name, object: 'model', created: 0, owned_by: 'ampmesh', ...length };
+  });
+}
