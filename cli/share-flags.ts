@@ -1,6 +1,8 @@
 /** The flags with which `ampmesh add`, `models share` and `tools share` share a model server or an MCP server. */
+
 import { type Command, Option } from 'commander';
 import type * as z from 'zod';
+import type { ModelShareSettings } from '../agents/sharing/share-settings.ts';
 import { AmpError } from '../protocol/errors.ts';
 
 export type ShareFlags = Readonly<
@@ -99,7 +101,7 @@ export async function readModelShare(target: string, flags: ShareFlags) {
   });
   const { hostname, port } = new URL(url);
   const host = /^(localhost|[\d.]+|\[.*\])$/.test(hostname) ? `models-${port || 80}` : hostname.slice(0, 56);
-  return { name: knownServers.has(target) ? target : host, settings };
+  return { name: knownServers.has(target) ? target : host, settings: settings as ModelShareSettings };
 }
 
 /** Ollama's variable may omit the scheme and the port, and often names all interfaces. */

@@ -111,7 +111,7 @@ export async function openModelKind(
         attachmentReader,
         priority,
         models: models.map((open) => open(agent)),
-        sharedTools: file.sharedTools === false ? undefined : 'open',
+        sharedToolsScope: file.sharedTools === false ? undefined : 'open',
         store,
         similarity,
         isPaused,

@@ -23,6 +23,7 @@ export type {
 export type { BlobClient } from './blobs.ts';
 export { connectAgent } from './connect-agent.ts';
 export type { NodeAddress } from './connection.ts';
+export { findLocalNodes } from './find-local-nodes.ts';
 export {
   actOnlyForOthers,
   hasIdentities,

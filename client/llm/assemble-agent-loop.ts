@@ -48,7 +48,7 @@ export interface ModelAgentInit {
   /** Returns tools whose availability changes, such as those from `borrowTools`. It is called before each answer. */
   readonly findTools?: (signal: AbortSignal) => Promise<readonly AgentTool[]>;
   /** Lets the model search and call the mesh's shared tools in jobs. @default none */
-  readonly sharedTools?: SharedToolsScope | undefined;
+  readonly sharedToolsScope?: SharedToolsScope | undefined;
   /** If set, the model calls its tools from code that it writes and that runs in this sandbox. */
   readonly sandbox?: Sandbox | undefined;
   /** Lets the agent split its part of a job into tasks for other agents. Tasks are not split further. @default false */
@@ -107,8 +107,9 @@ export function assembleAgentLoop(agent: Agent, init: ModelAgentInit) {
     init.memory && openLongTermMemory({ agent, store, usage, similarity, summarise, onProblem }, init.memory);
 
   async function listSharedTools({ job, isPrivate, guest }: CallContext): Promise<readonly AgentTool[]> {
-    if (init.sharedTools === undefined || job === undefined || isPrivate || guest !== undefined) return [];
-    const found = await openSharedTools(agent, init.sharedTools);
+    if (init.sharedToolsScope === undefined || job === undefined || isPrivate || guest !== undefined)
+      return [];
+    const found = await openSharedTools(agent, init.sharedToolsScope);
     const able = found.length === 0 ? [] : models.map(({ tools, call }) => tools ?? call.canCallTools?.());
     return (await Promise.all(able)).every((one) => one === true) ? found : [];
   }

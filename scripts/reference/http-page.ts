@@ -28,11 +28,19 @@ const descriptions: Readonly<Record<ApiRoute, string>> = {
   'GET /mcp': 'Open the event stream of an MCP session.',
   'DELETE /mcp': 'End an MCP session.',
   'GET /.well-known/agent-card.json': 'The [A2A](../a2a.md) agent card.',
+  'POST /v1/completions': 'Forward a text completion to a [shared model](../sharing.md).',
+  'POST /v1/embeddings': 'Forward a request for embeddings to a shared model.',
+  'POST /v1/responses': "Forward a request of OpenAI's Responses API to a shared model.",
+  'GET /shared-models': 'List each shared model with its server. `?load` adds the running and waiting calls.',
+  'GET /shared-models/usage':
+    "Show each person's use of this node's shared models, from the UTC day `?since`.",
+  'POST /shared-models/lead':
+    'Start an LLM agent with a shared model, for the jobs of one requester. `ask` uses it.',
   'GET /v1/models':
-    'List the models of the [OpenAI-compatible API](../openai-api.md). The mesh and each online agent appear as models.',
+    'List the models of the [OpenAI-compatible API](../openai-api.md). The mesh, each online agent and each shared model appear as models.',
   'GET /v1/models/*name': 'Describe one of the models that `GET /v1/models` lists.',
   'POST /v1/chat/completions':
-    "Send a question to the mesh or to one agent. The request has the format of OpenAI's Chat Completions API.",
+    "Send a question to the mesh, to one agent or to a shared model. The request has the format of OpenAI's Chat Completions API.",
   'POST /a2a': 'A2A over JSON-RPC.',
   'GET /a2a/*path': 'A2A over REST.',
   'POST /a2a/*path': 'A2A over REST.',

@@ -220,4 +220,9 @@ export const errorCauses: Readonly<Record<ErrorCode, string>> = {
   'AMP-2502':
     'The web UI cannot show the job, workflow run or task board. The node does not know it, or you lack permission to see it.',
   'AMP-2503': 'The web UI showed outdated information. The file, job or request has since changed or ended.',
+  'AMP-2701': 'No machine that is online shares a model of this name.',
+  'AMP-2702': 'You are not in the audience of the model, or no server of it may read a private folder.',
+  'AMP-2703': 'A budget of the shared model does not cover the call.',
+  'AMP-2704': 'The server of a shared model cannot be reached, or its answer broke off.',
+  'AMP-2705': 'No server that is online shares a tool with this id.',
 };

@@ -50,7 +50,7 @@ function openLead({ name, findNodes, onProblem }: IntegrationCaller, { agentToke
     const agent = await connectAgent({ nodes, name, key: await createAgentKey(), transient: true });
     const model = openMeshModel(meshModelChoice('auto'), () => ({ ...openAiAccessOf(agent), apiKey: token }));
     await model.call.readWindow?.();
-    const sharedTools = mayBid && name !== sharedName ? 'own' : 'open';
+    const sharedToolsScope = mayBid && name !== sharedName ? 'own' : 'open';
     const init = {
       can: 'Answers questions',
       models: [model],
@@ -58,7 +58,7 @@ function openLead({ name, findNodes, onProblem }: IntegrationCaller, { agentToke
       attachmentReader,
       onProblem,
     };
-    const lead = serveLead(agent, { ...init, sharedTools }, (did) => requesters.has(did));
+    const lead = serveLead(agent, { ...init, sharedToolsScope }, (did) => requesters.has(did));
     isBusy = lead.isBusy;
     agent.on('over', () => {
       lead.stop();

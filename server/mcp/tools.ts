@@ -1,4 +1,5 @@
 /** The MCP tools. Each needs a row in the permission table, or this file does not compile. */
+
 import * as z from 'zod';
 import { askOptions, type DescribedOperation, meshOperations } from '../../agents/tools/mesh-operations.ts';
 import type { Agent } from '../../client/connection/index.ts';
@@ -21,6 +22,7 @@ import { baseCommitMark } from '../../protocol/own-marks.ts';
 import { findAgentByName, listAllAgents } from '../callers/agent-by-name.ts';
 import { keptMs } from '../callers/delegate.ts';
 import type { AssistantJob } from './asked-jobs.ts';
+import type { Assistant } from './assistant.ts';
 import {
   describeAgents,
   describeJob,

@@ -17,6 +17,8 @@ const toolArguments: Record<McpToolName, object> = {
   add_memory: { text: 'Tea is hot' },
   traces: { location: 'tea' },
   queue: { name: 'tea', add: 'green' },
+  search_tools: { query: 'tea' },
+  call_tool: { id: 'kitchen/tea' },
 };
 
 /** For `tool NAME` and `a2a METHOD`. */
