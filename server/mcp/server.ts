@@ -60,7 +60,9 @@ export function createAssistantServer(init: McpServerInit): McpServer {
     tools,
   )) {
     const annotations = { readOnlyHint: isReadOnly, destructiveHint: isDestructive };
-    server.registerTool(name, { description, inputSchema: input, annotations }, async (given, context) => {
+    // The dialect is MCP's default, and naming it would cost each tool 17 tokens of the assistant's context.
+    const inputSchema = input.meta({ $schema: undefined });
+    server.registerTool(name, { description, inputSchema, annotations }, async (given, context) => {
       const allowed = access === undefined ? undefined : authorize(access, `tool ${name}`);
       if (allowed?.ok === false) throw new AmpError(allowed.refusal.code, allowed.refusal.message);
       const lines = await run(given, await openCall(init, context));

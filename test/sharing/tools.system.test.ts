@@ -1,4 +1,5 @@
 /** A real MCP server on one node, used from another. */
+
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Client, StreamableHTTPClientTransport } from '@modelcontextprotocol/client';
@@ -8,6 +9,7 @@ import { openToolShareKind } from '../../agents/sharing/tool-share.ts';
 import { openModelKind } from '../../agents/yaml/llm-agent-kind.ts';
 import { openSecrets } from '../../agents/yaml/read-agent-file.ts';
 import { type Agent, ask, callTool, composeAnswer, listTools, searchTools } from '../../client/index.ts';
+import type { PendingApproval } from '../../node/runtime/decisions/approval-service.ts';
 import { until } from '../harness/nodes.ts';
 import { startModelServer } from '../models/model-server.ts';
 import { callLine } from '../models/obedient-model.ts';
@@ -30,7 +32,8 @@ async function share(name: string, furtherCount: number, settings: Partial<ToolS
 }
 
 async function untilApproval(): Promise<string> {
-  const list = async (): Promise<{ id: string; verdict?: string }[]> => scene.operate(0, 'GET /approvals');
+  const list = async () =>
+    ((await scene.operate(0, 'GET /approvals')) as PendingApproval[]).filter(({ answer }) => !answer);
   await until(async () => (await list()).length > 0);
   return (await list())[0]!.id;
 }

@@ -61,7 +61,13 @@ export function serveTools(
       // A caller that has gone needs no progress.
       if (count <= progressPerSecondMax) partial(progress).catch(() => undefined);
     }
-    const onDoing = (message: string) => void (message.startsWith('calls ') || onProgress({ message }));
+    // The guard's own line names an address on this machine, which is of no use to the caller.
+    const onDoing = (line: string) => {
+      if (line.startsWith('waits'))
+        onProgress({
+          message: `${call.name} waits for a person: "ampmesh approvals" on the machine that shares it`,
+        });
+    };
     const callContext = { id, asker: from, request: `a call by ${caller.person ?? from}`, signal, onDoing };
     const tool = usable.filter(({ name }) => name === call.name);
     // The key makes a task that is delivered again return its first result.
