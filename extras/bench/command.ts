@@ -38,7 +38,7 @@ export function addCommand(program: Command): void {
     )
     .option(
       '--data <folder>',
-      'folder with labelled test data for the benchmarks "discovery" and "documents", or with documents for "reading"',
+      'folder with labelled test data for the benchmarks "discovery", "tools" and "documents", or with documents for "reading"',
     )
     .addOption(
       new Option(

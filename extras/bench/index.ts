@@ -45,6 +45,14 @@ export const benches: Readonly<Record<string, Bench>> = {
         ...ifTiny(flags, { lookupCount: 2, warmUpCount: 1 }),
       }),
   },
+  models: {
+    about: 'overhead of a shared model against direct calls and LiteLLM, and scheduling over three servers',
+    run: async (flags) => (await import('./sharing/models.ts')).runModelsBench(flags),
+  },
+  tools: {
+    about: 'how often a search finds the right shared tool',
+    run: async (flags) => (await import('./sharing/tools.ts')).runToolsBench(flags),
+  },
   ws: {
     about: 'messages per second between two agents of one node, against a bare signing relay',
     run: async (flags) =>

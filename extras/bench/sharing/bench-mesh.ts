@@ -1,0 +1,67 @@
+/** Two nodes as processes. The second shares servers, and the first is called. */
+import { mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { AgentKind } from '../../../agents/host/agent-kind.ts';
+import { runKind } from '../../../agents/host/run-kind.ts';
+import { homeFolder } from '../../../node/local/home-folder.ts';
+import { spawnNode } from '../../../node/local/spawn-node.ts';
+import { AmpError } from '../../../protocol/errors.ts';
+
+export interface SharingBenchInit {
+  readonly size?: string | undefined;
+  readonly data?: string | undefined;
+  readonly progress?: ((line: string) => void) | undefined;
+}
+
+const readyMsMax = 240_000;
+
+export type BenchMesh = Awaited<ReturnType<typeof startBenchMesh>>;
+
+export async function startBenchMesh(flags: readonly string[] = []) {
+  const folder = mkdtempSync(join(tmpdir(), 'ampmesh-bench-sharing-'));
+  const endings: (() => unknown)[] = [() => rmSync(folder, { recursive: true, force: true, maxRetries: 3 })];
+  async function stop(): Promise<void> {
+    for (const end of endings.splice(0).reverse()) await end();
+  }
+  async function start(name: string, bootstrap: readonly string[]) {
+    // The nodes use the user's copy of the embedding model, and the user's commands do not find them.
+    const data = join(folder, name);
+    linkModel(join(data, 'home'));
+    const node = await spawnNode({ name, data, mesh: 'bench', bootstrap, flags }).catch(async (error: unknown) => {
+      await stop();
+      throw error;
+    });
+    endings.push(node.kill);
+    return node;
+  }
+  const near = await start('near', []);
+  const far = await start('far', near.addresses);
+  const { AMPMESH_HOME: home } = process.env;
+  process.env.AMPMESH_HOME = folder;
+  endings.push(() => (home === undefined ? delete process.env.AMPMESH_HOME : Object.assign(process.env, { AMPMESH_HOME: home })));
+  return {
+    ...{ folder, near, far, stop },
+    atEnd: (end: () => unknown) => void endings.push(end),
+    share(kind: AgentKind): void {
+      const stopped = new AbortController();
+      const nodes = [{ ...far, token: far.agentToken }];
+      const ended = runKind({ kind, nodes, count: 1, signal: stopped.signal, warn: () => undefined });
+      endings.push(() => Promise.all([stopped.abort(), ended]));
+    },
+  };
+}
+
+function linkModel(home: string): void {
+  for (const folder of [home, homeFolder('model')]) mkdirSync(folder, { recursive: true });
+  symlinkSync(homeFolder('model'), join(home, 'model'), 'junction');
+}
+
+export async function waitUntil(what: string, holds: () => Promise<boolean>): Promise<void> {
+  const endMs = Date.now() + readyMsMax;
+  while (!(await holds().catch(() => false))) {
+    if (Date.now() > endMs) throw new AmpError('AMP-1505', `The benchmark waited in vain for ${what}.`);
+    await sleep(100);
+  }
+}
