@@ -29,10 +29,12 @@ export async function startBenchMesh(flags: readonly string[] = []) {
     // The nodes use the user's copy of the embedding model, and the user's commands do not find them.
     const data = join(folder, name);
     linkModel(join(data, 'home'));
-    const node = await spawnNode({ name, data, mesh: 'bench', bootstrap, flags }).catch(async (error: unknown) => {
-      await stop();
-      throw error;
-    });
+    const node = await spawnNode({ name, data, mesh: 'bench', bootstrap, flags }).catch(
+      async (error: unknown) => {
+        await stop();
+        throw error;
+      },
+    );
     endings.push(node.kill);
     return node;
   }
@@ -40,7 +42,9 @@ export async function startBenchMesh(flags: readonly string[] = []) {
   const far = await start('far', near.addresses);
   const { AMPMESH_HOME: home } = process.env;
   process.env.AMPMESH_HOME = folder;
-  endings.push(() => (home === undefined ? delete process.env.AMPMESH_HOME : Object.assign(process.env, { AMPMESH_HOME: home })));
+  endings.push(() =>
+    home === undefined ? delete process.env.AMPMESH_HOME : Object.assign(process.env, { AMPMESH_HOME: home }),
+  );
   return {
     ...{ folder, near, far, stop },
     atEnd: (end: () => unknown) => void endings.push(end),

@@ -11,12 +11,27 @@ import { openSecrets } from '../../../agents/yaml/read-agent-file.ts';
 import { medianOf, sum } from '../../../analysis/statistics.ts';
 import { fetchModels } from '../../../client/models/index.ts';
 import { readView } from '../../../node/local/node-client.ts';
-import { atLeast, atMost, type BenchPart, type BenchReport, describeMachine, round, skippedGoal } from '../report.ts';
+import {
+  atLeast,
+  atMost,
+  type BenchPart,
+  type BenchReport,
+  describeMachine,
+  round,
+  skippedGoal,
+} from '../report.ts';
 import { type BenchMesh, type SharingBenchInit, startBenchMesh, waitUntil } from './bench-mesh.ts';
 import { closeConnections, openStream, startPacedServer, type Target, timeStream } from './paced-server.ts';
 
 const sizes = {
-  normal: { callCount: 200, streamCount: 100, streamTokens: 500, stallMs: 10_000, floodCount: 1_000, windowMs: 15_000 },
+  normal: {
+    callCount: 200,
+    streamCount: 100,
+    streamTokens: 500,
+    stallMs: 10_000,
+    floodCount: 1_000,
+    windowMs: 15_000,
+  },
   tiny: { callCount: 3, streamCount: 3, streamTokens: 5, stallMs: 200, floodCount: 40, windowMs: 700 },
 };
 type Size = (typeof sizes)['normal'];
@@ -34,8 +49,15 @@ export async function runModelsBench({ size, progress }: SharingBenchInit): Prom
       progress?.(`part ${parts.length + 1} of 3`);
       parts.push(await measure(mesh, sizes[size === 'tiny' ? 'tiny' : 'normal']));
     }
-    const figures = Object.assign({}, ...parts.map((part) => part.figures), { loadAverage: round(loadavg()[0]!) });
-    return { bench: 'models', machine: describeMachine(), figures, goals: parts.flatMap((part) => part.goals) };
+    const figures = Object.assign({}, ...parts.map((part) => part.figures), {
+      loadAverage: round(loadavg()[0]!),
+    });
+    return {
+      bench: 'models',
+      machine: describeMachine(),
+      figures,
+      goals: parts.flatMap((part) => part.goals),
+    };
   } finally {
     await mesh.stop();
   }
@@ -43,9 +65,17 @@ export async function runModelsBench({ size, progress }: SharingBenchInit): Prom
 
 const targetOf = ({ near }: BenchMesh, key = near.agentToken): Target => ({ url: `${near.httpUrl}/v1`, key });
 const listAt = (mesh: BenchMesh, model: string) =>
-  fetchModels({ baseURL: targetOf(mesh).url, apiKey: targetOf(mesh).key }, true).then((all) => all.filter(({ name }) => name === model));
+  fetchModels({ baseURL: targetOf(mesh).url, apiKey: targetOf(mesh).key }, true).then((all) =>
+    all.filter(({ name }) => name === model),
+  );
 
-async function shareServers(mesh: BenchMesh, model: string, paces: readonly number[], concurrency: number, token?: string) {
+async function shareServers(
+  mesh: BenchMesh,
+  model: string,
+  paces: readonly number[],
+  concurrency: number,
+  token?: string,
+) {
   const servers = await Promise.all(paces.map((pace) => startPacedServer(model, pace, token)));
   for (const [at, { url, stop }] of servers.entries()) {
     mesh.atEnd(stop);
@@ -56,7 +86,10 @@ async function shareServers(mesh: BenchMesh, model: string, paces: readonly numb
 }
 
 /** The three ways take turns, so that a change of the machine's load hits all. */
-async function measureOverhead(mesh: BenchMesh, { callCount, streamCount, streamTokens }: Size): Promise<BenchPart> {
+async function measureOverhead(
+  mesh: BenchMesh,
+  { callCount, streamCount, streamTokens }: Size,
+): Promise<BenchPart> {
   const { url } = (await shareServers(mesh, 'paced', [tokenMs], streamCount))[0]!;
   const proxy = await startLiteLlm(mesh, url);
   const targets = [{ url, key: 'none' }, targetOf(mesh), ...(proxy === undefined ? [] : [proxy])];
@@ -80,11 +113,20 @@ async function measureOverhead(mesh: BenchMesh, { callCount, streamCount, stream
       addedFirstTokenMs: addedMs,
       directTokensPerSecond: round(direct!.rate),
       tokensPerSecond: round(own!.rate),
-      ...(other && { liteLlmAddedFirstTokenMs: round(other.ms - direct!.ms), liteLlmTokensPerSecond: round(other.rate) }),
+      ...(other && {
+        liteLlmAddedFirstTokenMs: round(other.ms - direct!.ms),
+        liteLlmTokensPerSecond: round(other.rate),
+      }),
     },
     goals: [
-      other ? atMost(name, round(addedMs / (other.ms - direct!.ms)), 1) : skippedGoal(name, '<= 1', 'pip install "litellm[proxy]"'),
-      atLeast(`token rate of ${streamCount} streams, against direct calls`, round(own!.rate / direct!.rate), 0.9),
+      other
+        ? atMost(name, round(addedMs / (other.ms - direct!.ms)), 1)
+        : skippedGoal(name, '<= 1', 'pip install "litellm[proxy]"'),
+      atLeast(
+        `token rate of ${streamCount} streams, against direct calls`,
+        round(own!.rate / direct!.rate),
+        0.9,
+      ),
     ],
   };
 }
@@ -98,7 +140,10 @@ async function startLiteLlm(mesh: BenchMesh, url: string): Promise<Target | unde
   await once(probe.close(), 'close');
   const [config, key] = [join(mesh.folder, 'litellm.json'), 'sk-only-for-this-benchmark'];
   const params = { model: 'openai/paced', api_base: url, api_key: 'none' };
-  const settings = { model_list: [{ model_name: 'paced', litellm_params: params }], general_settings: { master_key: key } };
+  const settings = {
+    model_list: [{ model_name: 'paced', litellm_params: params }],
+    general_settings: { master_key: key },
+  };
   writeFileSync(config, JSON.stringify(settings));
   const child = spawn('litellm', ['--config', config, '--host', '127.0.0.1', '--port', String(port)], {
     stdio: 'ignore',
@@ -137,9 +182,14 @@ async function measureScheduling(mesh: BenchMesh, { floodCount, windowMs }: Size
   const { token } = await readView<{ token: string }>(mesh.near, '/tokens', sent);
   const counts = { done: 0, failed: 0 };
   for (let count = 0; count < floodCount; count += 1)
-    timeStream(targetOf(mesh), 'pooled', callTokens).then(() => counts.done++, () => counts.failed++);
+    timeStream(targetOf(mesh), 'pooled', callTokens).then(
+      () => counts.done++,
+      () => counts.failed++,
+    );
   await waitUntil('the flood', async () =>
-    (await listAt(mesh, 'pooled')).every(({ waiting = 0 }) => waiting + counts.done >= floodCount - 4 * slots),
+    (await listAt(mesh, 'pooled')).every(
+      ({ waiting = 0 }) => waiting + counts.done >= floodCount - 4 * slots,
+    ),
   );
   const [doneBefore, startedAtMs] = [counts.done, performance.now()];
   await sleep(windowMs);
@@ -147,7 +197,11 @@ async function measureScheduling(mesh: BenchMesh, { floodCount, windowMs }: Size
   const combined = sum(paces.map((pace) => (slots * 1_000) / (pace * callTokens)));
 
   const delaysMs: number[] = [];
-  for (const endMs = performance.now() + windowMs / 2; performance.now() < endMs; await sleep(Math.random() * 500))
+  for (
+    const endMs = performance.now() + windowMs / 2;
+    performance.now() < endMs;
+    await sleep(Math.random() * 500)
+  )
     delaysMs.push(await timeStream(targetOf(mesh, token), 'pooled', callTokens));
 
   const begunCount = servers[0]!.state.runningCount;
@@ -155,10 +209,19 @@ async function measureScheduling(mesh: BenchMesh, { floodCount, windowMs }: Size
   await sleep(windowMs / 2);
   const [delayMs, lostCount] = [Math.max(...delaysMs), Math.max(0, counts.failed - begunCount)];
   return {
-    figures: { callsPerSecond: round(rate), combinedCallsPerSecond: round(combined), floodDelayMaxMs: round(delayMs), begunCallsAtKill: begunCount },
+    figures: {
+      callsPerSecond: round(rate),
+      combinedCallsPerSecond: round(combined),
+      floodDelayMaxMs: round(delayMs),
+      begunCallsAtKill: begunCount,
+    },
     goals: [
       atLeast('throughput of three unequal servers, against their sum', round(rate / combined), 0.9),
-      atMost('longest delay of another person by the flood, in calls', round(delayMs / (tokenMs * callTokens)), 1),
+      atMost(
+        'longest delay of another person by the flood, in calls',
+        round(delayMs / (tokenMs * callTokens)),
+        1,
+      ),
       atMost('waiting calls that failed when a server was killed', lostCount, 0),
     ],
   };

@@ -12,7 +12,8 @@ export async function startPacedServer(model: string, tokenMs: number, token = '
     if (incoming.method !== 'POST') return void response.writeHead(404).end();
     const { max_tokens: count } = (await json(incoming)) as { max_tokens: number };
     const head = { id: 'chatcmpl-1', object: 'chat.completion.chunk', created: 1, model };
-    const eventOf = (choice: object) => `data: ${JSON.stringify({ ...head, choices: [{ index: 0, ...choice }] })}\n\n`;
+    const eventOf = (choice: object) =>
+      `data: ${JSON.stringify({ ...head, choices: [{ index: 0, ...choice }] })}\n\n`;
     const piece = eventOf({ delta: { role: 'assistant', content: token }, finish_reason: null });
     const startedAtMs = performance.now();
     const closed = once(response, 'close');
@@ -39,7 +40,11 @@ export interface Target {
 const agent = new Agent({ keepAlive: true, timeout: 2_000 });
 let callCount = 0;
 
-export async function openStream({ url, key }: Target, model: string, tokens: number): Promise<IncomingMessage> {
+export async function openStream(
+  { url, key }: Target,
+  model: string,
+  tokens: number,
+): Promise<IncomingMessage> {
   const headers = { authorization: `Bearer ${key}`, 'content-type': 'application/json' };
   const messages = [{ role: 'user', content: `Question ${++callCount}` }];
   const sent = request(`${url}/chat/completions`, { method: 'POST', headers, agent });

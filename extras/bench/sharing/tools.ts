@@ -19,12 +19,15 @@ export async function runToolsBench({ data, size, progress }: SharingBenchInit):
   const all = readAgentSearchData(data ?? join(readPackageInfo().root, 'test/data/agent-search'));
   const labelled = all.queries.filter(({ relevant }) => Object.keys(relevant).length > 0);
   const queries = size === 'tiny' ? labelled.slice(0, 3) : labelled;
-  const described = all.agents.filter(({ id }) => size !== 'tiny' || queries.some(({ relevant }) => id in relevant));
+  const described = all.agents.filter(
+    ({ id }) => size !== 'tiny' || queries.some(({ relevant }) => id in relevant),
+  );
   // MCP allows few characters in a name.
   const tools = new Map(described.map((tool) => [tool.name.replaceAll(/[^\w.-]/g, '_'), tool]));
   const handler = createMcpHandler(() => {
     const server = new McpServer({ name: 'bench', version: '1' });
-    for (const [name, { description }] of tools) server.registerTool(name, { description }, () => ({ content: [] }));
+    for (const [name, { description }] of tools)
+      server.registerTool(name, { description }, () => ({ content: [] }));
     return server;
   });
   const mesh = await startBenchMesh(['--embedder', 'auto']);
@@ -33,13 +36,23 @@ export async function runToolsBench({ data, size, progress }: SharingBenchInit):
     mesh.atEnd(() => server.close().closeAllConnections());
     await once(server, 'listening');
     const mcp = `http://127.0.0.1:${(server.address() as AddressInfo).port}/mcp`;
-    mesh.share(await openToolShareKind('bench', { mcp }, { folder: mesh.folder, secrets: openSecrets('bench'), warn: () => undefined }));
+    mesh.share(
+      await openToolShareKind(
+        'bench',
+        { mcp },
+        { folder: mesh.folder, secrets: openSecrets('bench'), warn: () => undefined },
+      ),
+    );
     const agent = await connectAgent({ nodes: [{ url: mesh.near.agentUrl, token: mesh.near.agentToken }] });
     mesh.atEnd(agent.close);
     progress?.(`announcing ${tools.size} tools`);
     await waitUntil('the embeddings of all tools', async () => {
       const { explain } = await agent.query('discover', 'tool', { filter: { tags: [toolsTag] } });
-      return Number(explain?.recordCount) > tools.size && explain?.isMaybeIncomplete === false && (await listTools(agent)).length === tools.size;
+      return (
+        Number(explain?.recordCount) > tools.size &&
+        explain?.isMaybeIncomplete === false &&
+        (await listTools(agent)).length === tools.size
+      );
     });
     const [ranks, timesMs] = [[] as number[], [] as number[]];
     for (const { query, relevant } of queries) {
@@ -48,11 +61,18 @@ export async function runToolsBench({ data, size, progress }: SharingBenchInit):
       timesMs.push(performance.now() - startedAtMs);
       ranks.push(found.findIndex(({ name }) => (relevant[tools.get(name)!.id] ?? 0) > 0));
     }
-    const shareOf = (count: number) => round(ranks.filter((rank) => rank >= 0 && rank < count).length / ranks.length);
+    const shareOf = (count: number) =>
+      round(ranks.filter((rank) => rank >= 0 && rank < count).length / ranks.length);
     return {
       bench: 'tools',
       machine: describeMachine(),
-      figures: { tools: tools.size, requests: ranks.length, first: shareOf(1), amongFive: shareOf(5), searchMs: round(medianOf(timesMs)) },
+      figures: {
+        tools: tools.size,
+        requests: ranks.length,
+        first: shareOf(1),
+        amongFive: shareOf(5),
+        searchMs: round(medianOf(timesMs)),
+      },
       goals: [atLeast('requests with the right tool among the first five', shareOf(5), 0.75)],
     };
   } finally {
