@@ -102,6 +102,31 @@ describe('PDF', () => {
       expect(await textOf('a.pdf', drawPdf(pages))).toContain('1200 | 3400 | 5600\n7800 |  | 9100');
     });
 
+    test.each([
+      [0, 0.5, ['1200', '3400', '5600']],
+      [0, 2, ['120', '340', '560']],
+      [0, 4, ['1.5', '2.5', '3.5']],
+      [25, 0.5, ['12', '34']],
+    ])('are divided by their alignment, after %i pages, at a gap of %d points', async (count, gap, cells) => {
+      const step = cells[0]!.replace('.', '').length * 5.56 + (cells[0]!.includes('.') ? 2.78 : 0) + gap;
+      const rows = [cells, cells.toReversed(), cells.map((_, at) => `${at + 7}`)];
+      const drawn = rows.flatMap((row, at) =>
+        row.map((cell, column) => drawText(50 + step * column, 200 + 14 * at, cell)),
+      );
+      const pages = [...Array.from({ length: count }, () => prose), [...drawn, ...prose]];
+      expect(await textOf('a.pdf', drawPdf(pages))).toContain(rows.map((row) => row.join(' | ')).join('\n'));
+    });
+
+    test.each([
+      ['thin spaces', '[(12) -170 (340)] TJ', '12 340'],
+      ['spaces', '(12 340) Tj', '12 340'],
+      ['kerning', '[(12) -40 (340)] TJ', '12340'],
+      ['spaced digits', '0.7 Tc (12) Tj (340) Tj', '12340'],
+    ])('aligned numbers with %s stay whole', async (_, operation, number) => {
+      const rows = [600, 586, 572].map((y) => `BT /F 10 Tf 50 ${y} Td ${operation} ET`);
+      expect((await textOf('a.pdf', drawPdf([rows]))).split('\n')).toEqual([number, number, number]);
+    });
+
     test('a number that runs over a border stays whole', async () => {
       expect(await textOf('a.pdf', drawPdf([[...borders, drawText(50.56, 200, '123456')]]))).toBe('123456');
     });
@@ -241,6 +266,23 @@ describe('PDF', () => {
     ]);
     const text = await textOf('a.pdf', drawPdf(pages));
     expect([/DRAFT/g, /Page/g, /Total/g].map((pattern) => text.match(pattern)?.length)).toEqual([1, 1, 4]);
+  });
+
+  test('Arabic words stay apart at a space that kerning has narrowed', async () => {
+    const font =
+      '/FirstChar 32 /LastChar 36 /Widths [220 500 500 500 500] /Encoding << /Differences [33 /uni0631/uni0627/uni062F/uni0628] >>';
+    const page = ['BT /F 10 Tf 50 600 Td [($"$ ) 130 (!"#)] TJ ET'];
+    expect(await textOf('a.pdf', drawPdf([page], [], font))).toBe('دار باب');
+  });
+
+  test('a number in a page header stays, unless it is the position of the page', async () => {
+    const pages = [33, 34, 35].map((number) => [
+      drawText(50, 40, `Acme Ltd, invoice ${number}`),
+      drawText(50, 300, 'Text.'),
+      drawText(300, 810, `${number - 20}`),
+    ]);
+    const { excerpts } = await read('a.pdf', drawPdf(pages));
+    expect(excerpts.at(-1)).toMatchObject({ page: 3, text: 'Text.\ninvoice 35\n15' });
   });
 
   test('larger type makes headings, and the first is the title', async () => {

@@ -13,6 +13,8 @@ export interface Glyph {
   readonly left: number;
   readonly right: number;
   readonly y: number;
+  /** It begins a new text operation, as the first glyph of a cell does. */
+  readonly isFirst: boolean;
 }
 
 /** A vertical line. */
@@ -69,6 +71,7 @@ export async function readDrawing(page: PdfPage): Promise<Drawing> {
   function show(shown: readonly (number | { unicode: string; width: number; isSpace: boolean })[]): void {
     const { font, size, charSpace, wordSpace, stretch } = state;
     const toPage = multiply(state.matrix, line);
+    const firstAt = glyphs.length;
     for (const one of shown) {
       if (typeof one === 'number') offset -= (one / 1000) * size * stretch;
       else {
@@ -81,6 +84,7 @@ export async function readDrawing(page: PdfPage): Promise<Drawing> {
           left,
           right: left + toPage[0] * advance,
           y,
+          isFirst: glyphs.length === firstAt,
         });
         offset += advance + (charSpace + (one.isSpace ? wordSpace : 0)) * stretch;
       }

@@ -12,6 +12,10 @@ export interface Fragment {
   readonly font: string;
   /** A drawn line divides it from the piece before it. */
   readonly isAfterBorder?: boolean | undefined;
+  /** For a piece from right to left: a space is drawn between it and the next piece. */
+  readonly isBeforeSpace?: boolean | undefined;
+  /** For a part: no space was read before it. */
+  readonly isGlued?: boolean | undefined;
   /** The text between its wider spaces, which may turn out to be the borders of narrow columns. */
   readonly parts?: readonly Fragment[] | undefined;
 }
@@ -22,6 +26,8 @@ const numberGap = 0.45;
 /** Just over an ordinary space. */
 const partGap = 0.3;
 const wordGap = 0.13;
+/** Kerning may leave only this much of a space that is drawn. */
+const narrowSpace = 0.03;
 const rightToLeft = /[\p{sc=Arabic}\p{sc=Hebrew}\p{sc=Syriac}\p{sc=Thaana}]/u;
 const currency = /^\p{Sc}$/u;
 /** A bullet, or the number of a list item, clause or footnote. */
@@ -152,6 +158,8 @@ function cover(a: Fragment, b: Fragment, text: string): Fragment {
 
 function writePieces(pieces: readonly Fragment[], box: Fragment): string {
   const ordered = pieces.some(({ text }) => rightToLeft.test(text)) ? orderBidirectional(pieces) : pieces;
+  const afterSpace = new Map(pieces.flatMap((one, at) => (one.isBeforeSpace ? [[one, pieces[at + 1]]] : [])));
+  const isSpaced = (a: Fragment, b: Fragment) => afterSpace.get(a) === b || afterSpace.get(b) === a;
   let [text, run] = ['', ''];
   let runScript: 'super' | 'sub' | undefined;
   for (const [at, piece] of ordered.entries()) {
@@ -160,7 +168,8 @@ function writePieces(pieces: readonly Fragment[], box: Fragment): string {
     const script = rise > (isSmall ? 0.15 : 0.3) ? 'super' : isSmall && rise < -0.08 ? 'sub' : undefined;
     const gap = at === 0 ? 0 : gapBetween(ordered[at - 1]!, piece) / box.size;
     // Texts that are printed over each other are separate words too.
-    const space = gap > wordGap || gap < -1 ? ' ' : '';
+    const space =
+      gap > wordGap || gap < -1 || (gap > narrowSpace && isSpaced(ordered[at - 1]!, piece)) ? ' ' : '';
     if (script === runScript) run += space + piece.text;
     else [text, run, runScript] = [text + writeScript(run, runScript) + space, piece.text, script];
   }

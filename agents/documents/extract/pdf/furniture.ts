@@ -1,4 +1,4 @@
-/** Page headers and footers. Each is read once, where it first appears. */
+/** Page headers and footers. Each is read once, where it first appears. Of the others, only a changing number stays. */
 import { type Fragment, isOnSameLine } from './fragments.ts';
 
 export interface PageText {
@@ -7,6 +7,12 @@ export interface PageText {
   /** One list for each direction of writing, the main one first. */
   readonly layers: readonly (readonly Fragment[])[];
   readonly isRecognised?: boolean | undefined;
+}
+
+interface Candidate {
+  readonly line: readonly Fragment[];
+  /** `own` is the text that stays if the line is removed. */
+  readonly keys: readonly { readonly key: string; readonly own?: string | undefined }[];
 }
 
 /** The share of a page's height that is its top or bottom margin. */
@@ -20,7 +26,7 @@ export function removeFurniture(pages: readonly PageText[]): readonly PageText[]
   const candidates = pages.map(listCandidates);
   const counts = new Map<string, number>();
   for (const onPage of candidates)
-    for (const key of new Set(onPage.flatMap(({ keys }) => keys)))
+    for (const key of new Set(onPage.flatMap(({ keys }) => keys.map(({ key }) => key))))
       counts.set(key, (counts.get(key) ?? 0) + 1);
   const repeatsMin = pages.length > 3 ? 3 : 2;
   const seen = new Set<string>();
@@ -28,10 +34,11 @@ export function removeFurniture(pages: readonly PageText[]): readonly PageText[]
     const removed = new Set<Fragment>();
     const firsts: (readonly Fragment[])[] = [];
     for (const { line, keys } of candidates[at]!) {
-      const key = keys.find((one) => counts.get(one)! >= repeatsMin);
+      const { key, own } = keys.find((one) => counts.get(one.key)! >= repeatsMin) ?? {};
       if (key === undefined) continue;
       for (const fragment of line) removed.add(fragment);
       if (!seen.has(key)) firsts.push(line);
+      else if (own !== undefined) firsts.push([{ ...line[0]!, text: own, font: '', parts: undefined }]);
       seen.add(key);
     }
     const layers = page.layers.map((layer) => layer.filter((fragment) => !removed.has(fragment)));
@@ -40,7 +47,7 @@ export function removeFurniture(pages: readonly PageText[]): readonly PageText[]
 }
 
 /** Lines with equal keys are the same furniture. Only a page number may differ between them. */
-function listCandidates({ page, height, layers: [main = [], ...turned] }: PageText) {
+function listCandidates({ page, height, layers: [main = [], ...turned] }: PageText): Candidate[] {
   const lines: Fragment[][] = [];
   for (const fragment of main.toSorted((a, b) => a.y - b.y))
     if (lines.length > 0 && isOnSameLine(lines.at(-1)![0]!, fragment)) lines.at(-1)!.push(fragment);
@@ -58,14 +65,18 @@ function listCandidates({ page, height, layers: [main = [], ...turned] }: PageTe
     const numbered = [...text.slice(0, 300).matchAll(/(?<![\d.,])\d{1,4}(?![.,]?\d)/g)]
       .filter(([number]) => Math.abs(Number(number) - page) <= pageOffsetMax && line.length <= 3)
       .filter(() => line === lines.at(-1) || (isInMargin && (isOutermost || y > height / 2)))
-      .map(
-        ({ 0: number, index }) =>
-          `${text.slice(0, index)}#${Number(number) - page}#${text.slice(index + number.length)}`,
-      );
+      .map(({ 0: number, index }) => ({
+        key: `${text.slice(0, index)}#${Number(number) - page}#${text.slice(index + number.length)}`,
+        // A citation gives the position in the file. Any other number may be content, as in "Invoice 34".
+        own:
+          Number(number) === page
+            ? undefined
+            : /(\p{L}\S{0,20} )?\S*$/u.exec(text.slice(0, index))![0] + number,
+      }));
     // A row of three cells may be the header of a table.
     const isFixed = isInMargin && (line.length < 3 || y > height / 2);
-    return { line, keys: [...numbered, ...(isFixed ? [`${Math.round(y / 4)} ${text}`] : [])] };
+    return { line, keys: [...numbered, ...(isFixed ? [{ key: `${Math.round(y / 4)} ${text}` }] : [])] };
   });
   const watermarks = turned.filter((layer) => layer.length <= 2);
-  return [...inMargins, ...watermarks.map((line) => ({ line, keys: [write(line)] }))];
+  return [...inMargins, ...watermarks.map((line) => ({ line, keys: [{ key: write(line) }] }))];
 }

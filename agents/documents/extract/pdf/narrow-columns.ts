@@ -49,7 +49,12 @@ function splitAligned(
   for (const [at, part] of parts.entries()) {
     const last = cells.at(-1);
     if (last === undefined || startsColumn(part, parts[at - 1]!)) cells.push(part);
-    else cells[cells.length - 1] = { ...last, text: `${last.text} ${part.text}`, right: part.right };
+    else
+      cells[cells.length - 1] = {
+        ...last,
+        text: `${last.text}${part.isGlued ? '' : ' '}${part.text}`,
+        right: part.right,
+      };
   }
   return cells.length > 1 ? cells : [whole];
 }

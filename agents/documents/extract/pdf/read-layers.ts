@@ -1,6 +1,6 @@
 /** The positioned text of one PDF page, with the values of its form fields and its annotations. */
 import { writeCheckbox } from '../notation.ts';
-import { splitAtBorders } from './borders.ts';
+import { findTightParts, splitAtBorders } from './borders.ts';
 import { type Drawing, type Matrix, type PdfPage, transformPoint } from './drawing.ts';
 import { type Fragment, joinPieces } from './fragments.ts';
 import { createLigatureRepair } from './ligatures.ts';
@@ -46,10 +46,11 @@ export async function readLayers(
     if (item.str.trim() === '') {
       const piece = last?.pop();
       if (piece !== undefined)
-        last?.push({
-          ...piece,
-          text: item.dir === 'ltr' && isLeftToRight(piece) ? `${piece.text} ` : piece.text,
-        });
+        last?.push(
+          item.dir === 'ltr' && isLeftToRight(piece)
+            ? { ...piece, text: `${piece.text} ` }
+            : { ...piece, isBeforeSpace: true },
+        );
       continue;
     }
     const [a, b, c, d, e, f] = item.transform as unknown as Matrix;
@@ -65,7 +66,7 @@ export async function readLayers(
     byAngle.set(steps, last);
     last.push({ text: repair(item.str), left, right, y: y * cos - x * sin, size, font: item.fontName });
   }
-  const upright = joinPieces(splitAtBorders(byAngle.get(0) ?? [], drawing));
+  const upright = findTightParts(joinPieces(splitAtBorders(byAngle.get(0) ?? [], drawing)), drawing);
   const notes: Fragment[] = [];
   const annotations: Annotation[] = await page.getAnnotations();
   for (const [at, annotation] of annotations.entries()) {
@@ -96,7 +97,7 @@ export async function readLayers(
   return [...[upright, ...turned].sort((a, b) => countChars(b) - countChars(a)), notes];
 }
 
-/** In other scripts a space may belong on either side of a piece, so only the distance counts. */
+/** In other scripts the space that is drawn after a piece may be read before it. */
 const isLeftToRight = ({ text }: Fragment) => !/[\u0590-\u08ff\ufb1d-\ufeff]/.test(text);
 
 function writeAnnotation(annotation: Annotation): string {

@@ -5,7 +5,8 @@ import { inflateZipEntry, listZipEntries } from '../../../files/zip.ts';
 import { type Content, extractionLimits, listSome, type Reading, Unreadable } from '../extracted.ts';
 import { readMetadataDate } from '../metadata-date.ts';
 import { recognise } from '../read-image.ts';
-import { type Drawing, readDrawing } from './drawing.ts';
+import { gapMin } from './borders.ts';
+import { type Drawing, type PdfPage, readDrawing } from './drawing.ts';
 import type { PageText } from './furniture.ts';
 import { isGarbled } from './garbled-text.ts';
 import { layOut } from './lay-out.ts';
@@ -29,8 +30,8 @@ const pixelsMax = 70e6;
 const imagePixelsMin = 40_000;
 /** Reading a page's drawing doubles its cost. After these pages, it is read only if the text gives a reason. */
 const drawnPagesMin = 10;
-/** Such as `12 340`, `Total12`, `12(3)` and `1.502.50`. */
-const joinedCells = /\d[)%]? [-−(]?\p{Sc}?\d|\p{Ll}\d|\d[-(]\d+[.,]\d|\d\(|\d[.,]\d{4}/u;
+/** Such as `12 340`, `Total12`, `12(3)`, `1.502.50` and `12003400`. */
+const joinedCells = /\d[)%]? [-−(]?\p{Sc}?\d|\p{Ll}\d|\d[-(]\d+[.,]\d|\d\(|\d[.,]\d{4}|\d{5}/u;
 const noDrawing: Drawing = { glyphs: [], borders: [], pictureShare: 0, operationCount: 0 };
 
 let characterMaps: Buffer | undefined;
@@ -135,7 +136,7 @@ async function readPage(pdf: Pdf, number: number, hasImages: boolean, fonts: Set
     texts.join('').length >= scannedCharsMax &&
     !texts.some((text) => hasArabic(text) || joinedCells.test(text));
   const quick =
-    number <= drawnPagesMin || hasImages || fonts.size > knownCount
+    number <= drawnPagesMin || hasImages || fonts.size > knownCount || hasWideNumber(content.items)
       ? []
       : await readLayers(page, content, noDrawing);
   const drawn = isPlain(quick.flat().map(({ text }) => text)) ? noDrawing : await readDrawing(page);
@@ -160,6 +161,18 @@ async function readPage(pdf: Pdf, number: number, hasImages: boolean, fonts: Set
         ? 'pictures'
         : 'text',
   };
+}
+
+/** The digits of a font are equally wide, so a number that is wider than others has a gap inside. */
+function hasWideNumber(items: Awaited<ReturnType<PdfPage['getTextContent']>>['items']): boolean {
+  const numbers = items.flatMap((item) => ('str' in item && /^\d+$/.test(item.str) ? item : []));
+  return [...Map.groupBy(numbers, ({ fontName }) => fontName).values()].some((all) => {
+    const digit = all.reduce(
+      (least, { width, height, str }) => Math.min(least, width / height / str.length),
+      1,
+    );
+    return all.some(({ width, height, str }) => width / height - digit * str.length > gapMin);
+  });
 }
 
 /** The text of a page's images, or what to report instead. */
