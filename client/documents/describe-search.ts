@@ -27,12 +27,18 @@ export function hasRelevantPassage({
 
 /** Returns one sentence for each limitation of a search result, such as an owner that did not reply. */
 export function describeGaps(result: SearchResult): readonly string[] {
-  const { owners, unanswered, answersOnly } = result;
+  const { owners, unanswered, answersOnly, unmatchedFilter } = result;
   if (owners === 0 && unanswered.length === 0)
     return ['No agent shares documents with you. Share a folder with `ampmesh share FOLDER`.'];
   const withheld = answersOnly.filter(({ score }) => score >= relevantScoreMin);
+  const filters = Object.entries(unmatchedFilter ?? {}).map(
+    ([key, value]) => `${key} "${oneLine(value, 100)}"`,
+  );
   return [
-    ...(withheld.length > 0 || hasRelevantPassage(result) ? [] : [notFound]),
+    ...(filters.length > 0
+      ? [`No file matches the filter ${filters.join(' and ')}, so nothing was searched.`]
+      : []),
+    ...(filters.length + withheld.length > 0 || hasRelevantPassage(result) ? [] : [notFound]),
     ...describeLimits(result),
     ...withheld.map(
       ({ name }) =>

@@ -60,6 +60,8 @@ export interface SearchResult {
   readonly unreadBy: readonly { readonly agent: Did; readonly name: string; readonly count: number }[];
   /** Owners that are still indexing, each with its number of files that were not searched. */
   readonly pendingBy?: SearchResult['unreadBy'];
+  /** The search's filter, if no file of any owner that replied matches it. */
+  readonly unmatchedFilter?: DocumentFilter;
   /** The private folders that replied. */
   readonly privateOwners?: readonly (PrivateOwner & { readonly name: string })[];
   /** Owners that share answers only, with the score of their best passage. */
@@ -144,6 +146,10 @@ export async function searchDocuments(
       ? compareChoices(listPassages(replies))
       : await followLinks(replies, dids, ask);
   const gaps = await listGaps(agent, replies);
+  const searched = [...replies.values()].flatMap((reply) =>
+    typeof reply === 'string' || reply.isWithheld ? [] : reply,
+  );
+  const isUnmatched = searched.length > 0 && searched.every(({ matchCount }) => matchCount === 0);
   // An owner of release 0.3.0 does not say that it is private, but its record has an audience.
   const privateOwners = [...replies].flatMap(([did, reply]) =>
     typeof reply !== 'string' &&
@@ -158,6 +164,7 @@ export async function searchDocuments(
       ...label(passage.agent),
     })),
     ...(privateOwners.length > 0 && { privateOwners }),
+    ...(isUnmatched && { unmatchedFilter: filter }),
     ...gaps,
     unanswered: [...gaps.unanswered, ...offline.filter((owner) => !replies.has(owner.agent))],
     asked: replies.size,

@@ -149,6 +149,12 @@ test('filters apply to every owner, also to one that ignores them', async () => 
     passages: [],
     unanswered: [{ name: 'archive-0' }],
   });
+  const within = async (path: string) =>
+    describeSearch(await searchDocuments(asker, 'zebra', { path, owners: ['parts'] }));
+  expect(await within('vist.txt')).toBe(
+    'No file matches the filter path "vist.txt", so nothing was searched.',
+  );
+  expect(await within('visit.txt')).not.toContain('No file matches');
   for (const wrong of [{ owners: ['nobody'] }, { since: 'May' }, { path: '' }])
     await expect(searchDocuments(asker, 'ledger', wrong)).rejects.toMatchObject({ code: 'AMP-1502' });
 });

@@ -271,3 +271,12 @@ test('an index of release 0.3.0 answers by words and by vectors while its files 
   await untilRead();
   expect((await shared.search('fuel'))[0]).toMatchObject({ file: 'van.txt', title: 'Read again' });
 });
+
+test.each([
+  ['prose', 'The deposit is 1,200 EUR, or EUR 100 a month. Store: 12. It goes to Halvard.'],
+  ['a table', 'Store | Deposit (EUR) | Landlord\n12 | 1,200 | Halvard\n14 | 900 |'],
+  ['a CSV file', 'Store,Deposit,Currency,Landlord\n12,1200,EUR,Halvard\n14,900,EUR,\n15,700,EUR,'],
+])('in %s, a second search follows names, but not units or column headers', async (_, text) => {
+  const [best] = await searchPassages(indexOf({ 'rent.txt': [{ text }] }), 'deposit');
+  expect(best?.lead?.names).toEqual(['Halvard']);
+});

@@ -18,6 +18,8 @@ const places = {
 };
 /** Counting stops here, which bounds the cost of a common name. */
 const countedMax = 200;
+/** The passages that show how a name is used. */
+const sampledMax = 6;
 
 /** The number of passages that mention a name. */
 function countMentions({ db }: PassageIndex, name: string): number {
@@ -26,6 +28,40 @@ function countMentions({ db }: PassageIndex, name: string): number {
     toPhrase(name),
   );
 }
+
+/**
+ * Whether a capitalised term is mostly used like "EUR" and "Store": beside a number, in a table's first row or in
+ * most of its rows, or in lower case. Such a term is rare in a small folder, but it names no subject.
+ */
+function isLabel({ db }: PassageIndex, name: string): boolean {
+  if (/\d/.test(name)) return false;
+  const texts = db.column<string>(
+    `SELECT text FROM passages WHERE id IN (SELECT rowid FROM words WHERE words MATCH ? LIMIT ${sampledMax})`,
+    toPhrase(name),
+  );
+  const pattern = new RegExp(`(?<![\\p{L}\\d])${name.replaceAll('.', '\\.')}(?![\\p{L}\\d])`, 'giu');
+  const isOneWord = !name.includes(' ');
+  const uses = texts.flatMap((text) => {
+    const lines = text.split('\n');
+    const rowCount = lines.filter((line) => isRow(line) && line.includes(name)).length;
+    const fillsColumn = rowCount > Math.max(2, lines.length / 2);
+    return lines.flatMap((line, at) => {
+      const isHeader = isRow(line) && !isRow(lines[at - 1]) && isRow(lines[at + 1]);
+      return [...line.matchAll(pattern)].map(({ 0: word, index }) => {
+        const [before, after] = [line.slice(0, index).slice(-2), line.slice(index + word.length)];
+        return (
+          isHeader ||
+          (isOneWord &&
+            (fillsColumn || word === name.toLowerCase() || /\d $/.test(before) || /^:? [-−]?\d/.test(after)))
+        );
+      });
+    });
+  });
+  return uses.filter(Boolean).length > uses.length / 2;
+}
+
+/** The cells of a CSV file keep their separator, which has no space after it. */
+const isRow = (line = '') => /[|\t]|[^\d\s][,;]\S|[,;][^\d\s]/.test(line);
 
 /** @param asked `known` holds the names that need no search */
 export function findLead(
@@ -42,8 +78,11 @@ export function findLead(
     .map((name) => ({ name, count: countMentions(index, name) }))
     .filter(({ count }) => count <= rareMentionsMax)
     .sort((a, b) => a.count - b.count)
-    .slice(0, leadNamesMax)
-    .map(({ name }) => name);
+    .values()
+    .map(({ name }) => name)
+    .filter((name) => !isLabel(index, name))
+    .take(leadNamesMax)
+    .toArray();
   if (names.length === 0) return undefined;
   const covered = new Set(asked.terms.filter((term) => hasTerm(stems, term)).map(({ word }) => word));
   const isCovered = asked.terms.every(({ word }) => covered.has(word));
