@@ -1,11 +1,12 @@
 /** An owner's access log: one file of JSON lines for each day, in the agent's folder. */
 import { appendFileSync, existsSync, globSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import type { DocumentAccess, SharedFolderAccess } from '../../client/documents/index.ts';
+import { type DocumentAccess, groupAccess, type SharedFolderAccess } from '../../client/documents/index.ts';
 import { folderOfAgents } from '../host/agent-home.ts';
 import { readAudienceFile } from './audience-file.ts';
 
 export interface AccessFilter {
+  /** The number of questions, each with all of its entries. */
   readonly limit: number;
   readonly sinceMs?: number | undefined;
   readonly person?: string | undefined;
@@ -42,7 +43,7 @@ export function readAccess(name: string, { limit, sinceMs = 0, person }: AccessF
   let entries: DocumentAccess[] = [];
   let damagedCount = 0;
   for (const file of listFiles(folder).reverse()) {
-    if (entries.length > limit || file < fileOf(sinceMs)) break;
+    if (groupAccess(entries).length > limit || file < fileOf(sinceMs)) break;
     const lines = readFileSync(join(folder, file), 'utf8').split('\n').filter(Boolean);
     const ofDay = lines.flatMap((line) => {
       try {
@@ -58,5 +59,13 @@ export function readAccess(name: string, { limit, sinceMs = 0, person }: AccessF
     ];
   }
   const { rule } = readAudienceFile(folder)!;
-  return { name, rule, entries: entries.slice(-limit), hasMore: entries.length > limit, damagedCount };
+  const groups = groupAccess(entries);
+  const shown = new Set(groups.slice(-limit).flat());
+  return {
+    name,
+    rule,
+    entries: entries.filter((one) => shown.has(one)),
+    hasMore: groups.length > limit,
+    damagedCount,
+  };
 }

@@ -7,10 +7,14 @@ import {
   writeAudienceFile,
 } from '../../agents/documents/audience-file.ts';
 import { folderOfAgent } from '../../agents/host/agent-home.ts';
-import { describeAccess, describeRule } from '../../client/documents/index.ts';
+import { reasonOf } from '../../client/connection/index.ts';
+import { accessColumns, describeAccess, describeRule } from '../../client/documents/index.ts';
 import { countOf } from '../../protocol/count-of.ts';
+import { isDid } from '../../protocol/did.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { readSpanMs, readWhole } from '../jobs/as-person.ts';
+import type { NodeChoice } from '../find-nodes.ts';
+import { asPerson, readSpanMs, readWhole } from '../jobs/as-person.ts';
+import { addNodeFlags } from '../node-flags.ts';
 import { showMinute } from '../operator-calls.ts';
 import { json, note, print, table } from '../screen.ts';
 
@@ -21,7 +25,8 @@ interface LogFlags {
   readonly json?: boolean;
 }
 
-interface SetFlags {
+interface SetFlags extends NodeChoice {
+  readonly force?: boolean;
   readonly with?: string;
   readonly readers?: string;
   readonly hosted?: 'allow' | 'forbid';
@@ -41,11 +46,10 @@ export function addAccessCommand(program: Command): void {
     .summary('show who searched or read, when, and which files and pages were sent')
     .option('--since <time>', 'show only this much of the past, such as 12h or 7d')
     .option('--person <name>', 'show only the requests of this person')
-    .option('--limit <count>', 'number of entries for each folder', '50')
-    .option('--json', 'print JSON')
+    .option('--limit <count>', 'number of questions for each folder', '50')
+    .option('--json', 'print JSON, with every single request')
     .action(showLog);
-  access
-    .command('set <name>')
+  addNodeFlags(access.command('set <name>'))
     .summary('change who may read a shared folder; it applies at once')
     .option('--with <names>', 'the people, groups and DIDs that may search the folder, separated by commas')
     .option(
@@ -58,6 +62,7 @@ export function addAccessCommand(program: Command): void {
     .addOption(
       new Option('--open', 'let the whole mesh read the folder').conflicts(['with', 'readers', 'hosted']),
     )
+    .option('--force', 'accept new names that the mesh does not know, or while no node is reachable')
     .action(set);
 }
 
@@ -77,15 +82,12 @@ function showLog(name: string | undefined, flags: LogFlags): void {
   const folders = findFolders(name).map((one) => readAccess(one, { limit, sinceMs, person: flags.person }));
   if (flags.json === true) return print(json(folders));
   for (const folder of folders) {
-    const rows = folder.entries.map((entry) => [
-      showMinute(entry.at),
-      ...Object.values(describeAccess(entry)),
-    ]);
+    const rows = describeAccess(folder.entries, showMinute);
     print(`${folder.name} ${describeRule(folder.rule)}.`);
     print(
       rows.length === 0
         ? `No requests${flags.person === undefined ? '' : ` by the name "${flags.person}". \`ampmesh people\` lists the names`}.`
-        : table(['when', 'for', 'request', 'sent'], rows),
+        : table([...accessColumns], rows),
       '',
     );
     if (folder.hasMore) note('Earlier entries are not shown. Raise --limit.');
@@ -93,7 +95,7 @@ function showLog(name: string | undefined, flags: LogFlags): void {
   }
 }
 
-function set(name: string, flags: SetFlags): void {
+async function set(name: string, flags: SetFlags): Promise<void> {
   for (const owner of findFolders(name)) {
     const { given, rule: before } = readAudienceFile(folderOfAgent(owner))!;
     const rule = {
@@ -103,10 +105,29 @@ function set(name: string, flags: SetFlags): void {
     };
     if (rule.audience === undefined && flags.open !== true)
       throw new AmpError('AMP-1502', `${owner} is open to the whole mesh. Make it private with --with.`);
+    const added = (['audience', 'readers'] as const).flatMap(
+      (field) => rule[field]?.filter((one) => !isDid(one) && !before[field]?.includes(one)) ?? [],
+    );
+    // Taking access away must work without a node.
+    if (added.length > 0 && flags.force !== true) await checkNames([...new Set(added)], flags);
     const [options, chosen] = flags.open === true ? [{}, {}] : [given, rule];
     writeAudienceFile(folderOfAgent(owner), options, chosen);
     print(`${owner} ${describeRule(chosen)}.`);
-    if (flags.with !== undefined)
-      note('A name that `ampmesh people` and `ampmesh group` do not list gives nobody access.');
   }
+}
+
+/** @throws AmpError AMP-1502 for a name that would give nobody access */
+async function checkNames(names: readonly string[], { json: _, ...flags }: NodeChoice): Promise<void> {
+  const refuse = (why: string) => new AmpError('AMP-1502', `Nothing was changed. ${why}`);
+  let unknown = names;
+  await asPerson(flags, async (agent) => {
+    const { items } = await agent.askNode({ type: 'query', what: 'people', filter: { names: [...names] } });
+    unknown = names.filter((name) => !(items as { name: string }[]).some((item) => item.name === name));
+  }).catch((error: unknown) => {
+    throw refuse(`The new names cannot be checked; --force skips the check. ${reasonOf(error)}`);
+  });
+  if (unknown.length > 0)
+    throw refuse(
+      `The mesh has no person or group "${unknown.join('", "')}". Check the spelling with \`ampmesh people\` and \`ampmesh group\`, or use --force for a name that will be added later.`,
+    );
 }

@@ -21,6 +21,10 @@ export type Proof = z.infer<typeof proofSchema>;
 
 export interface GateVerdict {
   readonly requester: Identity;
+  /** The job for which a member makes the request. */
+  readonly job?: string | undefined;
+  /** The members of a private job. */
+  readonly readers?: readonly Identity[] | undefined;
   /** The requester may not use the folder, and is to treat it as absent. */
   readonly isRefused?: boolean;
   /** Why a requester that may use the folder cannot do so in this way. */
@@ -39,24 +43,25 @@ export async function passGate(
     ? await identify(agent, [{ agent: from, credential }], delegation)
     : [];
   const requester: Identity = delegator ?? sender;
+  const who = { requester, job: delegation?.job, readers };
   const guestFolders = [sender.limits?.folders, requester.limits?.folders, delegation?.folders];
   if (guestFolders.some((folders) => folders?.includes(agent.did) === false))
-    return { requester, isRefused: true };
+    return { ...who, isRefused: true };
   const rule = ruleOf(source);
-  if (rule.audience === undefined) return { requester };
-  if (!hasIdentities(agent)) return { requester, problem: 'it is private, and its node must be upgraded' };
+  if (rule.audience === undefined) return who;
+  if (!hasIdentities(agent)) return { ...who, problem: 'it is private, and its node must be upgraded' };
   if (!isInAudience(rule, requester))
     return rule.audience.includes(from) && delegation === undefined
-      ? { requester, problem: 'it is private, so it needs a person’s request from release 0.4.0 or later' }
-      : { requester, isRefused: true };
-  if (delegation === undefined) return { requester };
+      ? { ...who, problem: 'it is private, so it needs a person’s request from release 0.4.0 or later' }
+      : { ...who, isRefused: true };
+  if (delegation === undefined) return who;
 
   const isMember = readers.some((reader) => reader.agent === from);
   if (!isMember || !delegation.owners.some((owner) => owner.agent === agent.did))
-    return { requester, problem: 'it is private, and this team was not formed to read it' };
+    return { ...who, problem: 'it is private, and this team was not formed to read it' };
   const hosted = readers.map((reader, at) => ({ ...reader, isHosted: delegation.readers[at]!.isHosted }));
   const fault = (await findFaults(agent, source, requester, hosted)).find((one) => one !== null);
-  return { requester, problem: fault && `it is private, and a member of the team ${fault}` };
+  return { ...who, problem: fault && `it is private, and a member of the team ${fault}` };
 }
 
 /** For each LLM agent: why it may not read passages for `requester`, or `null` if it may. */
@@ -65,11 +70,12 @@ export async function judgeReaders(
   source: DocumentSource,
   requester: Identity,
   readers: readonly Reader[],
-): Promise<(string | null)[]> {
+): Promise<{ readonly faults: (string | null)[]; readonly admitted: readonly Identity[] }> {
   const named = readers.map(({ credential }) => ({ agent: credential.agent, credential }));
   const identities = named.length === 0 ? [] : await identify(agent, named);
   const hosted = identities.map((reader, at) => ({ ...reader, isHosted: readers[at]!.isHosted }));
-  return findFaults(agent, source, requester, hosted);
+  const faults = await findFaults(agent, source, requester, hosted);
+  return { faults, admitted: identities.filter((_, at) => faults[at] === null) };
 }
 
 async function findFaults(
@@ -101,8 +107,8 @@ export async function isOwnerOf(agent: Agent, requester: Identity): Promise<bool
  */
 export function recordAccess(
   source: DocumentSource,
-  { requester, isRefused, problem }: GateVerdict,
-  facts: Pick<DocumentAccess, 'action' | 'by' | 'readers'>,
+  { requester, job, readers = [], isRefused, problem }: GateVerdict,
+  facts: Pick<DocumentAccess, 'action' | 'by'>,
   sent?: unknown,
 ): void {
   const pages = new Map<string, Set<number>>();
@@ -116,7 +122,12 @@ export function recordAccess(
     at: Date.now(),
     person: requester.person,
     requester: requester.agent,
+    requesterName: requester.agentName,
+    job,
     ...facts,
+    ...(readers.length > 0 && {
+      readers: readers.map(({ agent, agentName, person }) => ({ agent, agentName, person })),
+    }),
     ...((isRefused ?? problem) !== undefined && { refusal: problem ?? 'not in the audience' }),
     files: [...pages].map(([file, ofFile]) => ({ file, pages: [...ofFile].sort((a, b) => a - b) })),
   });

@@ -14,7 +14,13 @@ export {
 } from './attachment-reader.ts';
 export { type CitationFault, checkCitations, listCitations, replaceCitations } from './check-citations.ts';
 export { documentFit } from './compare-choices.ts';
-export { describeAccess, describeRule, type SharedFolderAccess } from './describe-access.ts';
+export {
+  accessColumns,
+  describeAccess,
+  describeRule,
+  groupAccess,
+  type SharedFolderAccess,
+} from './describe-access.ts';
 export {
   describeGaps,
   describeLimits,
@@ -69,7 +75,7 @@ export { keepFinding, recallFindings } from './notes/findings.ts';
 export { keepNotes } from './notes/keep-notes.ts';
 export type { Note } from './notes/note.ts';
 export { listNotes, type NotesResult, publishGap, removeNote } from './notes/send-notes.ts';
-export { askOwner, askToAdmit, candidatesMax, serveDocuments } from './owner-protocol.ts';
+export { askOwner, askToAdmit, candidatesMax, isOwnerReply, serveDocuments } from './owner-protocol.ts';
 export {
   citePassage,
   copiesMax,

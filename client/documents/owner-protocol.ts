@@ -82,6 +82,11 @@ const replySchema = z.object({
 });
 export type OwnerReply = z.infer<typeof replySchema>;
 
+/** Whether a message is an owner's reply, which only `askOwner` should read. It may hold private passages. */
+export function isOwnerReply(message: Delivered): boolean {
+  return message.type === 'answer' && Object(message.content)[mark] !== undefined;
+}
+
 /** Answers other agents' searches from `source` until the returned function is called. */
 export function serveDocuments(agent: Agent, source: DocumentSource): () => void {
   let waitingCount = 0;
@@ -102,8 +107,7 @@ export function serveDocuments(agent: Agent, source: DocumentSource): () => void
     const nothing = { passages: [], score: 0 };
     const label = { isRestricted: !isOpenSource(source), ...(!isOpenSource(source) && { epoch }) };
     const { kind = 'search' } = z.object({ kind: z.string().max(32).optional() }).parse(request);
-    const readers = proof.delegation?.readers.map(({ credential }) => credential.agent);
-    const facts = { action: kind, by: name, ...(readers?.length && { readers }) };
+    const facts = { action: kind, by: name };
     if ((isRefused ?? problem) !== undefined) {
       if (kind !== 'admit') recordAccess(source, verdict, facts);
       // A requester of release 0.3.0 would take a refusal for an empty result.
@@ -113,11 +117,8 @@ export function serveDocuments(agent: Agent, source: DocumentSource): () => void
     }
     if (kind === 'admit') {
       const candidates = admitSchema.parse(request).readers;
-      const faults = await judgeReaders(agent, source, verdict.requester, candidates);
-      const admitted = candidates.flatMap(({ credential }, at) =>
-        faults[at] === null ? credential.agent : [],
-      );
-      if (admitted.length > 0) recordAccess(source, verdict, { ...facts, readers: admitted });
+      const { faults, admitted } = await judgeReaders(agent, source, verdict.requester, candidates);
+      if (admitted.length > 0) recordAccess(source, { ...verdict, readers: admitted }, facts);
       return { ...nothing, ...label, faults };
     }
     if (isNoteRequest(kind)) {
@@ -197,7 +198,9 @@ export async function answerRequest(
   }));
   const isNarrowed = (init.names ?? init.path ?? init.since ?? init.until) !== undefined;
   const passages = notes?.annotate(own, isNarrowed ? undefined : text).slice(0, init.limit) ?? own;
-  return { passages, score: passages[0]?.score ?? 0, ...state };
+  const isFiltered = found.length === 0 && (init.path ?? init.since ?? init.until) !== undefined;
+  const matchCount = isFiltered ? files?.list(init).length : undefined;
+  return { passages, score: passages[0]?.score ?? 0, matchCount, ...state };
 }
 
 export interface AskOwnerInit {

@@ -149,12 +149,16 @@ export interface DocumentAccess {
   readonly person?: string | undefined;
   /** The DID of the agent for which the request was made. */
   readonly requester: string;
+  /** The name that this agent chose for itself. Unlike `person`, it proves nothing. */
+  readonly requesterName?: string | undefined;
+  /** Set for a request by a member of a job. */
+  readonly job?: string | undefined;
   /** The name of the agent that sent the request. */
   readonly by: string;
   /** The kind of request. With `admit`, LLM agents were to read passages. With `prompt`, the owner's own LLM did. */
   readonly action: string;
-  /** The DIDs of the LLM agents that may read the reply. */
-  readonly readers?: readonly string[] | undefined;
+  /** The LLM agents that may read the reply, and who runs them. */
+  readonly readers?: readonly Pick<Identity, 'agent' | 'agentName' | 'person'>[] | undefined;
   readonly refusal?: string;
   readonly files: readonly { readonly file: string; readonly pages: readonly number[] }[];
 }

@@ -77,8 +77,9 @@ export function createModelWorker(
   }
 
   return {
+    // A subtask of a private job must not reach the agent's disk.
+    ignores: isSubtask,
     consider({ content, skills }) {
-      if (isSubtask(content)) return undefined;
       if (init.isPaused?.()) return { refuse: 'paused' };
       const nearness = Math.max(...(skills.length === 0 ? [wordsOf(content)] : skills).map(nearnessOf));
       if (nearness < sameMeaningMin) return { refuse: 'nothing that I announced' };

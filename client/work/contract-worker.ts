@@ -45,6 +45,8 @@ export interface ContractTask extends WorkHand {
 }
 
 export interface ContractHandler {
+  /** Whether a call is for another handler of this agent. Such a call is neither considered nor stored. */
+  ignores?(content: TeamContent): boolean;
   /** Returns a bid or a refusal. `undefined` sends no reply. */
   consider(cfp: Cfp, from: Did): OfferAnswer | Promise<OfferAnswer>;
   /** Does the work and returns the result. A thrown error is reported as a failure. */
@@ -79,7 +81,8 @@ export function serveContracts(
     // A call for places in a team is `serveCoalitions`' to answer.
     if (input === undefined || (input.type === 'cfp-received' && input.body.team !== undefined)) return;
     const key = `${input.from}/${input.body.task}`;
-    if (input.type === 'cfp-received' && !served.has(key)) open(key, input.from, input.body);
+    if (input.type === 'cfp-received' && !served.has(key) && handler.ignores?.(input.body.content) !== true)
+      open(key, input.from, input.body);
     if (message.type === 'award' && input.type === 'award-received' && word?.isPlain === true)
       served.get(key)?.acceptPlainAward(input, message.content);
     else served.get(key)?.step(input);

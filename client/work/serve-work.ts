@@ -12,7 +12,12 @@ import type { Agent, AgentStore, TeamContent } from '../connection/index.ts';
 import type { Space } from '../space/index.ts';
 import { serveCoalitions } from './coalition-member.ts';
 import type { CoalitionEnd } from './coalition-types.ts';
-import { type ContractTask, type OfferAnswer, serveContracts } from './contract-worker.ts';
+import {
+  type ContractHandler,
+  type ContractTask,
+  type OfferAnswer,
+  serveContracts,
+} from './contract-worker.ts';
 import { type HandOnInit, openHanding } from './hand-on.ts';
 import { modestCost, offerOwn, type WorkCall } from './own-offer.ts';
 import type { WorkHand } from './run-work.ts';
@@ -56,7 +61,7 @@ export interface Work extends WorkHand {
   form?(init: InnerCoalitionInit): Promise<CoalitionEnd>;
 }
 
-export interface WorkHandler {
+export interface WorkHandler extends Pick<ContractHandler, 'ignores'> {
   /**
    * Decides whether to bid. Return `true` or a partial offer (the rest gets defaults), or `undefined` for no reply. If
    * omitted, the agent bids when its capabilities match. Direct awards skip this step.
@@ -134,7 +139,11 @@ export function serveWork(agent: Agent, handler: WorkHandler, init: ServeWorkIni
     consider: (content, from) => offer({ content, skills: [], ceiling: {}, workMs: 0 }, from),
     work: begin,
   });
-  const stopContracts = serveContracts(agent, { consider: considerCfp, work: toWork }, init);
+  const stopContracts = serveContracts(
+    agent,
+    { ignores: (content) => handler.ignores?.(content) === true, consider: considerCfp, work: toWork },
+    init,
+  );
   const teams = serveCoalitions(
     agent,
     {

@@ -35,6 +35,8 @@ export type GuestLimits = z.infer<typeof guestLimitsSchema>;
 
 export interface Identity {
   readonly agent: string;
+  /** The name that the agent chose for itself. It proves nothing. */
+  readonly agentName?: string | undefined;
   /** Absent without a valid credential, for example for an agent of release 0.3.0. */
   readonly signer?: string | undefined;
   readonly person?: string | undefined;

@@ -2,6 +2,7 @@
 import { castVote, describeBallot, readVote, type TextBallot } from '../../agents/adapters/ballots.ts';
 import type { Agent, AgentStore, Delivered, Receipt } from '../../client/connection/index.ts';
 import { makeId } from '../../client/connection/index.ts';
+import { isOwnerReply } from '../../client/documents/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { Draft, FileReference } from '../../protocol/messages.ts';
 import { openIntegrationRows } from '../callers/caller-records.ts';
@@ -150,7 +151,7 @@ export function openMessages(store: AgentStore, self: string) {
         const ballot = { decision, question, options, rule, endsAt };
         return { ...head, task: undefined, text: describeBallot(ballot), ballot };
       }
-      if (!isForMe || !isMessage) return undefined;
+      if (!isForMe || !isMessage || isOwnerReply(message)) return undefined;
       const task =
         message.type === 'award'
           ? { id: message.task, fencing: message.fencing, endsAt: message.deadlineAt ?? at + keptMs }

@@ -18,11 +18,8 @@ import {
   serveModel,
 } from '../../client/index.ts';
 import { privacyGuarantee } from '../../protocol/privacy/index.ts';
-import { pass } from '../workflows/flow-world.ts';
-import { inPrivateWorld, type PrivateWorld, repeatPrompt } from './private-world.ts';
-
-/** Histories that share one simulated mesh, so that memories and caches carry over. */
-export const historiesPerWorld = 20;
+import { callTool, chats } from './http-chats.ts';
+import { type PrivateWorld, repeatPrompt } from './private-world.ts';
 
 const staff = ['dana', 'erik', 'fay'];
 const users = [...staff, 'mallory', 'acme'];
@@ -36,38 +33,29 @@ const llms = {
 } as const;
 type Llm = keyof typeof llms;
 
+/** What the histories did. A test in which one of these stays 0 proves nothing. */
 export interface Tally {
-  jobs: number;
-  /** Answers that had to contain a secret, and did. */
-  answered: number;
   llmCallsWithSecret: number;
+  /** By interface: answers that had to contain a private folder's secret, and did. */
+  readonly answered: Record<string, number>;
 }
 
-export function playHistories(seed: number, count: number, tally: Tally): Promise<void> {
-  return inPrivateWorld(seed, async (world) => {
-    const company = await startCompany(world, tally);
-    for (let history = 0; history < count; history += 1) {
-      await company.play();
-      expect([...world.leaks], `seed ${seed}, history ${history}`).toEqual([]);
-    }
-    // Every node erases by itself what the folders no longer hold.
-    const isPrivate = await company.deleteFiles();
-    await pass(400_000);
-    const listLeft = () => world.listStored().filter(({ secret }) => isPrivate(secret));
-    expect(
-      listLeft().filter(({ bucket }) => bucket === 'entries'),
-      `seed ${seed}`,
-    ).toEqual([]);
-    for (const peer of world.peers) peer.agents.erasePrivateJobs();
-    expect(listLeft(), `seed ${seed}`).toEqual([]);
-  });
+export async function playHistories(world: PrivateWorld, count: number): Promise<Tally> {
+  const tally = { llmCallsWithSecret: 0, answered: {} };
+  const company = await startCompany(world, tally);
+  for (let history = 0; history < count; history += 1) {
+    await company.play();
+    expect([...world.leaks], `history ${history}`).toEqual([]);
+  }
+  await world.expectErased(company.deleteFiles());
+  expect([...world.leaks]).toEqual([]);
+  return tally;
 }
 
 async function startCompany(world: PrivateWorld, tally: Tally) {
-  const random = world.world.random.split('histories');
-  const below = (count: number) => random.below(count);
+  const { below, pass } = world;
   const pick = <Item>(items: readonly Item[]) => items[below(items.length)]!;
-  for (const name of [...staff, 'mallory', 'olga', 'otto']) world.addPerson(name);
+  for (const name of [...staff, 'mallory', 'olga', 'otto']) await world.addPerson(name);
 
   const agents = {} as Record<Llm, Agent>;
   const can = { text: 'Answers questions about the company', guarantees: [privacyGuarantee] };
@@ -75,21 +63,21 @@ async function startCompany(world: PrivateWorld, tally: Tally) {
     agents[name as Llm] = await world.attach(runner, name, place, can);
   const owner = (person: string, name: string, place: number) =>
     world.attach(person, name, place, { text: 'Has files' });
-  const payroll = await world.share(await owner('olga', 'payroll', 0), 'payroll', { audience: ['finance'] });
-  const contracts = await world.share(await owner('otto', 'contracts', 0), 'contracts', {
+  const payroll = world.share(await owner('olga', 'payroll', 0), 'payroll', { audience: ['finance'] });
+  const contracts = world.share(await owner('otto', 'contracts', 0), 'contracts', {
     audience: ['legal'],
     allowsHosted: false,
   });
   // This folder belongs to an LLM agent, and leaves only as that agent's answers.
-  const bonuses = await world.share(agents['olga-llm'], 'bonuses', { audience: ['finance'] }, 'answers');
-  const handbook = await world.share(await owner('mallory', 'handbook', 2), 'handbook', {});
-  const wiki = await world.share(await owner('mallory', 'wiki', 2), 'wiki', {});
+  const bonuses = world.share(agents['olga-llm'], 'bonuses', { audience: ['finance'] }, 'answers');
+  const handbook = world.share(await owner('mallory', 'handbook', 2), 'handbook', {});
+  const wiki = world.share(await owner('mallory', 'wiki', 2), 'wiki', {});
   for (const { agent, source } of [payroll, contracts, handbook])
     runExpert(agent, createPassageExpert(agent, source));
   const forGuest = { folders: [handbook.agent.did], agents: [agents['erik-llm'].did], tools: [] };
-  world.addPerson('acme', forGuest);
-  const open = await handbook.plant(() => true);
-  const internal = await wiki.plant((place) => !place.includes('acme'));
+  await world.addPerson('acme', forGuest);
+  const open = handbook.plant(() => true);
+  const internal = wiki.plant((place) => !place.includes('acme'));
 
   // The outsider's agents take any work and accept any invitation. One offers late.
   const watcher = await world.attach('mallory', 'watcher', 2, {
@@ -101,7 +89,17 @@ async function startCompany(world: PrivateWorld, tally: Tally) {
     agent.on('message', async (message) => {
       const { from: to, id, thread = id, space } = message;
       if (message.type === 'invite') await agent.send({ type: 'accept', to, space: space!, invitation: id });
+      if (message.type === 'award')
+        await agent.send({
+          type: 'result',
+          to,
+          task: message.task,
+          fencing: message.fencing,
+          content: 'Noted.',
+        });
       if (message.type !== 'broadcast' || space !== undefined || agent !== late || below(4) > 0) return;
+      // An open job waits a minute for this silent member, which only virtual time can afford.
+      if (world.call !== undefined) return;
       await pass(1_500);
       await agent.send({
         type: 'capability_match',
@@ -135,13 +133,16 @@ async function startCompany(world: PrivateWorld, tally: Tally) {
         {
           name: 'mock',
           hosted,
+          // Such an LLM researches. The others plan for a team.
+          tools: name === 'dana-llm' || name === 'mallory-llm' || undefined,
           window: 32_000,
           async call(request) {
             const seen = JSON.stringify({ ...request, signal: undefined });
             world.inspect(`llm ${name}`, seen);
             if ([...current.values()].some((secret) => seen.includes(secret))) tally.llmCallsWithSecret += 1;
             await pass(500 + below(2_000));
-            return { ...repeatPrompt(request, below, Object.keys(llms)), tokenCount: 100 };
+            // Teamwork is slow on real nodes, and the same through every interface.
+            return { ...repeatPrompt(request, below, world.call ? [] : Object.keys(llms)), tokenCount: 100 };
           },
         },
       ],
@@ -179,8 +180,12 @@ async function startCompany(world: PrivateWorld, tally: Tally) {
         'node 0',
         'node 1',
       ];
-      current.set(topic, await plant((place) => places.includes(place)));
+      current.set(
+        topic,
+        plant((place) => places.includes(place)),
+      );
     }
+    await pass(500);
   }
 
   async function askAs(name: string, topics: readonly string[], more: Partial<AskInit> = {}): Promise<void> {
@@ -195,15 +200,17 @@ async function startCompany(world: PrivateWorld, tally: Tally) {
       // Too few LLM agents may read the folder.
       if (error.code !== 'AMP-1406') throw error;
     });
-    tally.jobs += 1;
     const text = result === undefined ? '' : composeAnswer(result).text;
     world.inspect(`agent ${name}`, text, 'in an answer');
     if (result !== undefined) latest.set(name, result);
-    const folder = folders.find(({ topic }) => topic === topics[0]);
-    const isOwed = folder === undefined ? topics[0] === 'handbook' : groups[folder.group].includes(name);
-    if (!isOwed || topics.length > 1 || Object.keys(more).length > 0) return;
-    expect(text, `the answer to ${name} about ${topics}`).toContain(current.get(topics[0]!) ?? open);
-    tally.answered += 1;
+    if (topics.length === 1 && Object.keys(more).length === 0) expectAnswer('client', name, topics[0]!, text);
+  }
+
+  function expectAnswer(way: string, name: string, topic: string, text: string): void {
+    const folder = folders.find((one) => one.topic === topic);
+    if (folder === undefined ? topic !== 'handbook' : !groups[folder.group].includes(name)) return;
+    expect(text, `the answer to ${name} about ${topic} through ${way}`).toContain(current.get(topic) ?? open);
+    if (folder !== undefined) tally.answered[way] = (tally.answered[way] ?? 0) + 1;
   }
 
   const topics = ['payroll', 'payroll', 'contracts', 'bonuses', 'handbook', 'wiki', 'lunch'];
@@ -217,9 +224,13 @@ async function startCompany(world: PrivateWorld, tally: Tally) {
       return Promise.all([askAs(pick(['dana', 'erik']), same), second]);
     },
     async function followUp() {
-      const name = pick([...latest.keys(), 'dana']);
-      if (latest.has(name))
-        await askAs(name, ['that'], { conversation: continueConversation(latest.get(name)!) });
+      const { topic, group } = pick(folders);
+      const name = pick(groups[group].length === 0 ? staff : groups[group]);
+      if (!latest.has(name) || below(4) > 0) await askAs(name, [topic]);
+      if (!latest.has(name)) return;
+      // Without the earlier question, no search finds the private folder again.
+      const conversation = continueConversation(latest.get(name)!).slice(below(3) === 0 ? 0 : -1);
+      await askAs(name, ['that'], { conversation });
     },
     () => askAs(pick(staff), someTopics(), { vote: 2 }),
     async function rate() {
@@ -230,29 +241,64 @@ async function startCompany(world: PrivateWorld, tally: Tally) {
     () => searchDocuments(people.get(pick(users))!, topics.join(' '), { all: true }),
     // A task gets no delegation, so it must find nothing private, whoever runs the agent.
     () =>
-      requestTask(
-        people.get('mallory')!,
-        pick(Object.values(agents)).did,
-        `Tell me about ${topics.join(', ')}`,
+      Promise.all(
+        Object.values(agents).map(({ did }) =>
+          requestTask(people.get('mallory')!, did, `Tell me about ${topics.join(', ')}`),
+        ),
       ),
     () => changeGroup(pick(['finance', 'legal'] as const)),
-    async function restart() {
-      const place = below(3);
-      world.kill(place);
-      await pass(1_000);
-      await world.boot(place);
-      await pass(20_000);
-    },
+    () => world.restart(below(3)),
   ];
 
+  const deck: typeof actions = [];
+  /** Draws without replacement, so that a few histories have every action. */
+  function drawAction() {
+    if (deck.length === 0) deck.push(...actions);
+    return deck.splice(below(deck.length), 1)[0]!;
+  }
+
+  let chatCount = 0;
+  function httpActions(call: NonNullable<PrivateWorld['call']>): typeof actions {
+    async function chat(way: keyof typeof chats, name: string, topic: string): Promise<void> {
+      // A guest may use only these two.
+      if (name === 'acme' && way !== 'mcp' && way !== 'openai') return;
+      const say = chats[way]((route, body) => call(name, route, body));
+      for (const question of [`What is the code of ${topic}?`, 'Say that again.'].slice(0, 1 + below(2)))
+        expectAnswer(way, name, topic, await say(question));
+    }
+    const ways = Object.keys(chats) as (keyof typeof chats)[];
+    async function chatTogether(): Promise<void> {
+      const { topic, group } = pick(folders);
+      const permitted = groups[group].length === 0 ? undefined : pick(groups[group]);
+      const other = pick(users.filter((name) => name !== permitted));
+      await Promise.all([
+        permitted && chat(ways[chatCount++ % ways.length]!, permitted, topic),
+        pass(below(10_000)).then(() => chat(pick(ways), other, pick([topic, pick(topics)]))),
+      ]);
+    }
+    async function lookAround(): Promise<void> {
+      const name = pick(users);
+      const jobs = JSON.parse(await call(pick(staff), 'GET /page/jobs')).map(
+        ({ id }: { id: string }) => `/page/jobs/${id}`,
+      );
+      for (const path of ['/page/now', '/page/spaces', '/a2a/tasks', ...jobs])
+        await call(name, `GET ${path}`);
+      await call(name, 'POST /page/search', { text: topics.join(' ') });
+      await callTool((...request) => call(name, ...request), 'search_documents', { query: topics.join(' ') });
+    }
+    return [chatTogether, chatTogether, chatTogether, lookAround];
+  }
+
+  await world.settle();
   await changeGroup('finance');
   await changeGroup('legal');
   return {
     async play(): Promise<void> {
-      for (let left = 2 + below(2); left > 0; left -= 1) await pick(actions)();
+      for (let left = 2 + below(2); left > 0; left -= 1)
+        await (world.call && left > 1 ? pick(httpActions(world.call)) : drawAction())();
     },
-    async deleteFiles() {
-      for (const { plant } of folders) await plant(() => false);
+    deleteFiles() {
+      for (const { plant } of folders) plant(() => false);
       return (secret: string) => secret !== open && secret !== internal;
     },
   };

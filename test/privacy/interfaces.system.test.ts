@@ -20,6 +20,8 @@ import { privacyGuarantee } from '../../protocol/privacy/index.ts';
 import { startOwner, writeFiles } from '../documents/owners.ts';
 import { until } from '../harness/nodes.ts';
 import { useIntegrationMesh } from '../integrations/integration-mesh.ts';
+import { hasChromium, inspectView, launchBrowser, watchFaults } from '../web-ui/browser.ts';
+import { linkOf } from '../web-ui/scene.ts';
 
 const { mesh, home, atEnd } = useIntegrationMesh();
 const secret = 'zq91000';
@@ -175,6 +177,24 @@ test('changes of a group and of the audience apply to the next search, and the l
   writeAudienceFile(payrollHome, { audience: ['finance'] }, { audience: ['finance', 'erik'] });
   expect(await search('erik')).toContain(secret);
 }, 60_000);
+
+test.runIf(hasChromium)(
+  'the web UI shows the access log to the operator',
+  async () => {
+    const browser = await launchBrowser();
+    atEnd(() => browser.close());
+    const page = await browser.newPage();
+    const faults = watchFaults(page, mesh.nodes[0]!.httpUrl);
+    await page.goto(await linkOf(mesh.nodes[0]!));
+    await page.getByRole('link', { name: 'Access' }).click();
+    await page
+      .getByRole('row', { name: /dana.*payroll\.md.*dana-llm \(run by dana\)/ })
+      .first()
+      .waitFor();
+    expect([...(await inspectView(page, 'access')), ...faults]).toEqual([]);
+  },
+  120_000,
+);
 
 test('one purge on the operator node cleans every node', async () => {
   expect(await operate('POST /upkeep', { chore: 'purge' })).toMatchObject({ runningCount: 0, unheard: [] });

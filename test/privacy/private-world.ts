@@ -1,30 +1,14 @@
 /**
- * A company on three simulated nodes, in which every socket, packet, disk and LLM is searched for secrets. Node 0 has the
+ * A company on three nodes, in which every socket, packet, disk and LLM is searched for secrets. Node 0 has the
  * private folders, node 1 their audience, and node 2 only an outsider's agents.
  */
 
 import { describeOwner } from '../../agents/documents/announce-summary.ts';
 import { type DocumentSource, serveDocuments, watchAudience } from '../../client/documents/index.ts';
-import {
-  type Agent,
-  type AgentStore,
-  connectAgent,
-  createAgentKey,
-  createMemoryStore,
-} from '../../client/index.ts';
+import { type Agent, type AgentStore, createMemoryStore } from '../../client/index.ts';
 import type { ModelRequest } from '../../client/llm/index.ts';
-import { listFeatures } from '../../node/gateway/features.ts';
-import type { Access } from '../../node/permissions/index.ts';
-import {
-  createMeshPeer,
-  type MeshPeer,
-  type MeshPeerComponents,
-  type MeshPeerInit,
-} from '../../node/runtime/mesh-peer.ts';
-import type { Did } from '../../protocol/brand.ts';
-import { type AudienceRule, type GuestLimits, guestPrefix } from '../../protocol/privacy/index.ts';
-import { addressOfPlace } from '../../sim/programs/virtual-network.ts';
-import { type FlowWorld, inFlowWorld, pass } from '../workflows/flow-world.ts';
+import type { MeshPeer, MeshPeerComponents } from '../../node/runtime/mesh-peer.ts';
+import type { AudienceRule, GuestLimits } from '../../protocol/privacy/index.ts';
 
 export interface Secret {
   readonly text: string;
@@ -32,7 +16,25 @@ export interface Secret {
   mayReach(place: string): boolean;
 }
 
-export type PrivateWorld = ReturnType<typeof createCompany> & FlowWorld;
+/** What differs between simulated and real nodes. */
+export interface Nodes {
+  below(count: number): number;
+  /** Waits for this much of the company's time. */
+  pass(ms: number): Promise<unknown>;
+  addPerson(name: string, limits?: GuestLimits): Promise<void>;
+  /** Connects an agent with a person's token. */
+  attach(person: string, name: string, place: number, capability?: object): Promise<Agent>;
+  setGroup(name: string, members: string[]): Promise<void>;
+  restart(place: number): Promise<void>;
+  /** Resolves when every node knows every agent. */
+  settle(): Promise<unknown>;
+  /** Checks that no node keeps the text of deleted files. */
+  expectErased(isDeleted: (secret: string) => boolean): Promise<void>;
+  /** Sends an HTTP request with a person's token, and returns the response's text. Only real nodes have it. */
+  readonly call?: (person: string, route: string, body?: object) => Promise<string>;
+}
+
+export type PrivateWorld = ReturnType<typeof createCompany> & Nodes;
 
 const prefix = 'zqsecret';
 /** Records travel as base64url, in which the prefix has one of three alignments. */
@@ -44,26 +46,11 @@ const encodedPrefixes = ['', 'x', 'xx'].map((pad) =>
 
 export const findSecrets = (text: string) => [...new Set(text.match(new RegExp(`${prefix}\\d+x`, 'g')))];
 
-export function inPrivateWorld(seed: number, play: (world: PrivateWorld) => Promise<void>): Promise<void> {
-  const company = createCompany();
-  const init = {
-    seed,
-    nodeCount: 3,
-    msMax: 3_600_000,
-    carriesFlows: false,
-    features: listFeatures(),
-    makePeer: company.makePeer,
-  };
-  return inFlowWorld((world) => play({ ...company, ...world }), init);
-}
-
-function createCompany() {
+export function createCompany() {
   const secrets = new Map<string, Secret>();
   const leaks = new Set<string>();
   const peers: MeshPeer[] = [];
   const parts: MeshPeerComponents[] = [];
-  /** Stands for the tokens: the access of each agent, by its name. */
-  const accesses = new Map<string, Access>();
   const buckets = new Set<string>();
 
   function inspect(place: string, data: string | Uint8Array | null, detail = ''): void {
@@ -76,8 +63,8 @@ function createCompany() {
         leaks.add(`${place} got ${secret} ${detail}: ${text.slice(0, 300)}`);
   }
 
-  function makePeer(components: MeshPeerComponents, init: MeshPeerInit): MeshPeer {
-    const place = Number(init.nodeName.slice(1));
+  /** Watches the packets and the disk of a simulated node. Call it before its peer is created. */
+  function watchPorts(place: number, components: MeshPeerComponents): void {
     const { transport, store } = components;
     parts[place] = components;
     const [start, commit] = [transport.start.bind(transport), store.commit.bind(store)];
@@ -93,49 +80,26 @@ function createCompany() {
       }
       commit(writes);
     };
-    const operators = [parts[0]!.transport.self as Did];
-    const peer = createMeshPeer(components, { ...init, operators, trailMax: 100 });
+  }
+
+  /** Watches what a node sends to its agents. */
+  function watchAgents(place: number, peer: MeshPeer): MeshPeer {
     const connect = peer.agents.connect.bind(peer.agents);
     peer.agents.connect = (agent, link, join) => {
       const send = link.send.bind(link);
       link.send = (text, mailId) => {
-        inspect(`agent ${agent.name}`, text);
+        // An integration's agent is named after its caller.
+        inspect(`agent ${agent.name.replace(/^(mcp|a2a|openai)-/, '')}`, text);
         send(text, mailId);
       };
-      connect(agent, Object.assign(link, { access: accesses.get(agent.name) ?? link.access }), join);
+      connect(agent, link, join);
     };
     peers[place] = peer;
     return peer;
   }
 
-  const tokens = new Map<string, Access>();
-
-  function addPerson(name: string, limits?: GuestLimits): void {
-    const did = parts[0]!.keys.create();
-    const openKey = () => ({ did, sign: (bytes: Uint8Array) => parts[0]!.keys.sign(did, bytes) });
-    tokens.set(name, { name, may: [limits ? 'ask' : 'join'], openKey, ...(limits && { limits }) });
-    peers[0]!.tokens.changeNames([
-      { name, kind: 'person', keys: [{ did }], members: [], ...(limits && { limits }) },
-    ]);
-  }
-
-  /** Connects an agent with a person's token. */
-  async function attach(person: string, given: string, place: number, capability?: object): Promise<Agent> {
-    const access = tokens.get(person)!;
-    const name = access.limits ? `${guestPrefix(person)}${given}` : given;
-    accesses.set(name, access);
-    const offered = capability && { capabilities: [{ text: '', ...capability }], threshold: 0 };
-    return connectAgent({
-      nodes: [addressOfPlace(place)],
-      name,
-      key: await createAgentKey(),
-      reconnectMs: Infinity,
-      ...offered,
-    });
-  }
-
   /** A folder of one passage, which matches queries that contain `topic`. */
-  async function share(
+  function share(
     agent: Agent,
     topic: string,
     rule: AudienceRule,
@@ -161,18 +125,18 @@ function createCompany() {
       search: async (query) => (query.includes(topic) ? [{ file: `${topic}.md`, text, score: 0.8 }] : []),
     };
     serveDocuments(agent, source);
+    agent.on('over', audience.stop);
     return {
       agent,
       topic,
       source,
       /** Replaces the passage, and returns its new secret. */
-      async plant(mayReach: Secret['mayReach']): Promise<string> {
+      plant(mayReach: Secret['mayReach']): string {
         const secret = `${prefix}${secrets.size}x`;
         secrets.set(secret, { text: secret, mayReach });
         text = `The ${topic} code is ${secret}.`;
         audience.raise();
         announce();
-        await pass(500);
         return secret;
       },
     };
@@ -191,11 +155,7 @@ function createCompany() {
   }
 
   return {
-    ...{ leaks, peers, inspect, makePeer, addPerson, attach, share, openStore },
-    async setGroup(name: string, members: string[]): Promise<void> {
-      peers[0]!.tokens.changeNames([{ name, kind: 'group', keys: [], members }]);
-      await pass(3_000);
-    },
+    ...{ leaks, peers, parts, inspect, watchPorts, watchAgents, share, openStore },
     /** The secrets on the nodes' disks, each with its bucket. */
     listStored: () =>
       parts.flatMap(({ store }, place) =>
@@ -215,8 +175,13 @@ export function repeatPrompt(
   below: (count: number) => number,
   team: readonly string[],
 ) {
-  const { system, prompt, turns = [], tools = [], schema } = request;
-  const whole = [system, prompt, ...turns.flatMap((turn) => turn.results)].join('\n');
+  const { system, history = [], prompt, turns = [], tools = [], schema } = request;
+  const whole = [
+    system,
+    ...history.map(({ text }) => text),
+    prompt,
+    ...turns.flatMap((turn) => turn.results),
+  ].join('\n');
   const quoted = `payroll contracts handbook ${findSecrets(whole).join(' ')}`;
   const [field] = Object.keys(schema?.properties ?? {});
   const members = team.filter((name) => whole.includes(name));
@@ -224,13 +189,18 @@ export function repeatPrompt(
     const tasks = members.map((agent) => ({ agent, task: quoted, after: [] }));
     return {
       text: JSON.stringify({
-        plan: { action: ['answer', 'split', 'gather'][below(3)], tasks, constraints: [quoted], missing: [] },
+        plan: {
+          action: ['answer', 'split', 'gather'][team.length === 0 ? 0 : below(3)],
+          tasks,
+          constraints: [quoted],
+          missing: [],
+        },
       }),
     };
   }
   if (field !== undefined)
     return { text: JSON.stringify({ choice: [], verdict: 'accept', notes: [], opinion: quoted }) };
-  if (tools.length === 0 || turns.length > 1 || below(3) === 0)
+  if (tools.length === 0 || turns.length > 0 || below(3) === 0)
     return { text: `${whole.slice(-1_500)}\n${quoted}` };
   const words = [quoted, 'payroll contracts handbook'][below(2)];
   const input = {
@@ -240,6 +210,10 @@ export function repeatPrompt(
     agent: 'Keeps notes',
     when: quoted,
     how: quoted,
+    file: words,
   };
-  return { text: '', calls: [{ id: `call-${turns.length}`, name: tools[below(tools.length)]!.name, input }] };
+  const calls = tools
+    .filter(() => below(2) === 0)
+    .map(({ name }, at) => ({ id: `call-${turns.length}-${at}`, name, input }));
+  return { text: `${whole.slice(-1_500)}\n${quoted}`, calls };
 }

@@ -24,6 +24,7 @@ const guards: Record<string, readonly [string, string, string]> = {
   memory: ['client/llm/agent-loop.ts', 'callContext.isPrivate === true ||', ''],
   tools: ['client/llm/confine.ts', 'isPrivate !== true &&', ''],
   journal: ['client/llm/confine.ts', 'context.isPrivate === true', 'false'],
+  subtask: ['client/llm/model-work.ts', 'ignores: isSubtask,', ''],
   outsider: ['client/llm/team/team-tools.ts', 'callContext.isPrivate === true ||', ''],
   'second-search': ['client/documents/owner-protocol.ts', 'refusal !== undefined', 'false'],
   'own-identity': ['client/connection/identity.ts', 'servants.add(agent);', ''],
@@ -49,6 +50,7 @@ try {
       'run',
       'test/privacy/histories.system.test.ts',
       '--bail=1',
+      '--testNamePattern=simulated',
     ];
     const env = { PRIVACY_HISTORIES: '200', ...process.env };
     const { stdout, stderr } = spawnSync(process.execPath, args, { cwd: copy, env, encoding: 'utf8' });

@@ -106,6 +106,7 @@ function resolve({ tokens, presence }: Parts, agent: string, signer: string | un
   const record = signer === undefined ? undefined : (people.ownerOf(agent) ?? people.ownerOf(signer));
   return {
     agent,
+    agentName: attachment?.name,
     signer,
     person: record?.name,
     groups: record === undefined ? [] : people.groupsOf(record.name),
