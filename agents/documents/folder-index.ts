@@ -162,10 +162,17 @@ export class FolderIndex {
     for (const file of removed) index.remove(file);
     this.pendingCount = changed.filter(({ file }) => !stamps.has(file)).length;
     this.#isReading = changed.length > 0;
-    for (const [at, listed] of changed.entries()) {
-      const extracted = await extractListed(listed, (file, content) =>
+    const read = (listed: ListedFile | undefined) =>
+      listed &&
+      extractListed(listed, (file, content) =>
         extract(file, content, { skipsHidden: true, converters, signal: this.#stopped.signal }),
       );
+    // Two files are read at once, and stored in order.
+    let next = read(changed[0]);
+    for (const [at, listed] of changed.entries()) {
+      const current = next!;
+      next = read(changed[at + 1]);
+      const extracted = await current;
       if (this.#stopped.signal.aborted) return false;
       index.put(listed.file, `${version} ${listed.stamp}`, extracted, listed);
       if (!stamps.has(listed.file)) this.pendingCount -= 1;

@@ -37,12 +37,13 @@ export function addEvalCommand(program: Command): void {
       'before',
       `Examples:
   ampmesh eval examples/eval/simple.yaml --url http://127.0.0.1:11434/v1 --model qwen3 --strategy one,team:4,vote:5
+  ampmesh eval examples/company/cases.yaml --agent writer.yaml --strategy owners
   ampmesh eval ./hotpot --agent writer.yaml --limit 20 --record calls.jsonl
 
 CASES is a YAML list of { ask, expect, avoid, answers, facts, attach }, a JSON Lines file of { question, answers, sources },
 or a folder with questions.jsonl. An answer is right when its first 300 characters contain what is expected.
 Strategies: one (a plain call), facts (a plain call with all facts), vote:N (N agents vote), team:N (N agents; each fact
-is known to one of them), owners (an agent for each folder owner-* beside the cases), owner:N (only the N-th).
+is known to one of them), owners (an agent for each folder beside the cases), owner:N (only the N-th).
 Each strategy is compared with the first one.
 `,
     )

@@ -11,11 +11,14 @@ export function readCases(path: string): readonly EvalCase[] {
   return cases;
 }
 
-/** The folders `owner-*` beside the cases, in the order of their numbers. */
+/** The folders `owner-*` beside the cases, in the order of their numbers. Without any, every folder there counts. */
 export function listOwnerFolders(path: string): readonly string[] {
   const folder = statSync(path).isDirectory() ? path : dirname(path);
-  return readdirSync(folder, { withFileTypes: true })
-    .filter((entry) => entry.isDirectory() && entry.name.startsWith('owner-'))
+  const all = readdirSync(folder, { withFileTypes: true }).filter(
+    (entry) => entry.isDirectory() && !/^(\.|ampmesh-eval$)/.test(entry.name),
+  );
+  const owners = all.filter(({ name }) => name.startsWith('owner-'));
+  return (owners.length > 0 ? owners : all)
     .map(({ name }) => resolve(folder, name))
     .sort((a, b) => a.localeCompare(b, 'en', { numeric: true }));
 }

@@ -24,31 +24,43 @@ export function openRecording(
     throw new AmpError('AMP-1502', `There is no recording ${file}.`);
   const calls = new Map<string, RecordedAnswer>(file === undefined ? [] : readAnswers(file));
   const used = { calls: 0, tokens: 0, replayedMs: 0, unrecorded: 0 };
-  const modelOf: Recording['modelOf'] = (caller) => async (request) => {
-    const { system, prompt, schema, tools = [], turns } = request;
-    const question = {
-      model: modelName,
-      system,
-      prompt,
-      more: { caller, schema, tools: tools.map(({ name }) => name), turns },
-    };
-    let answer = calls.get(idOf(question));
-    used.calls += 1;
-    used.replayedMs += answer?.tookMs ?? 0;
-    if (answer === undefined) {
-      if (model === undefined) {
-        used.unrecorded += 1;
-        throw new AmpError('AMP-1507', `${file} does not hold this call.`, { isFinal: true });
-      }
-      const startedAtMs = Date.now();
-      answer = { ...(await model(request)), tookMs: Date.now() - startedAtMs };
-      if (file !== undefined) {
-        calls.set(idOf(question), answer);
-        recordAnswer(file, question, answer);
-      }
+  /** A replay must take the same path as the recorded run, so the server's reply is recorded too. */
+  async function canCallTools(): Promise<boolean> {
+    const question = { model: modelName, prompt: '', more: { canCallTools: true } };
+    const id = idOf(question);
+    if (!calls.has(id) && (await model?.canCallTools?.()) === true) {
+      calls.set(id, { text: 'true', tokenCount: 0 });
+      if (file !== undefined) recordAnswer(file, question, calls.get(id)!);
     }
-    used.tokens += answer.tokenCount;
-    return answer;
-  };
-  return { modelOf, used };
+    return calls.has(id);
+  }
+  const callAs =
+    (caller: string): Model =>
+    async (request) => {
+      const { system, prompt, schema, tools = [], turns } = request;
+      const question = {
+        model: modelName,
+        system,
+        prompt,
+        more: { caller, schema, tools: tools.map(({ name }) => name), turns },
+      };
+      let answer = calls.get(idOf(question));
+      used.calls += 1;
+      used.replayedMs += answer?.tookMs ?? 0;
+      if (answer === undefined) {
+        if (model === undefined) {
+          used.unrecorded += 1;
+          throw new AmpError('AMP-1507', `${file} does not hold this call.`, { isFinal: true });
+        }
+        const startedAtMs = Date.now();
+        answer = { ...(await model(request)), tookMs: Date.now() - startedAtMs };
+        if (file !== undefined) {
+          calls.set(idOf(question), answer);
+          recordAnswer(file, question, answer);
+        }
+      }
+      used.tokens += answer.tokenCount;
+      return answer;
+    };
+  return { modelOf: (caller) => Object.assign(callAs(caller), { canCallTools }), used };
 }

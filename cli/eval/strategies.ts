@@ -73,7 +73,7 @@ export function readStrategy(
   if (roles.length > 0) return (modelFor) => startTeam(modelFor, {}, () => roles);
   throw new AmpError(
     'AMP-1502',
-    `There is no strategy "${name}". The strategies are: one, facts, vote:2 to vote:32, team:1 to team:${agentsMax}. If there are folders named owner-* next to the cases, you can also use owners and owner:N.`,
+    `There is no strategy "${name}". The strategies are: one, facts, vote:2 to vote:32, team:1 to team:${agentsMax}. If there are folders of documents next to the cases, you can also use owners and owner:N.`,
   );
 }
 

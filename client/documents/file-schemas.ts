@@ -5,6 +5,8 @@ import type { DocumentFilter } from './search-filter.ts';
 export const listedFilesMax = 2_000;
 export const readPassagesMax = 50;
 export const resultRowsMax = 200;
+/** The files that can be queried. */
+export const tableName = /\.(csv|tsv|xls[xmb]?|ods)$/i;
 
 const count = z.int().min(0);
 const position = z.int().min(1).optional();

@@ -64,6 +64,7 @@ export {
   readSchema,
   resultRowsMax,
   type TableResult,
+  tableName,
 } from './file-schemas.ts';
 export { findLinks, type LinksResult } from './find-links.ts';
 export { findOwners } from './find-owners.ts';

@@ -1,6 +1,7 @@
-/** Runs extraction on a thread of its own, so that no file can block the agent or exhaust its memory. */
+/** Runs extraction on threads of its own, so that no file can block the agent or exhaust its memory. */
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
+import { availableParallelism } from 'node:os';
 import { extname } from 'node:path';
 import { Worker } from 'node:worker_threads';
 import { type Extracted, tooLargeReason } from '../../../client/documents/index.ts';
@@ -21,9 +22,21 @@ const idleMs = 10_000;
 /** A thread's resource limits do not cover buffers, so the memory of the process is polled. */
 const memoryCheckMs = 100;
 
-let worker: Worker | undefined;
-let idleTimer: NodeJS.Timeout | undefined;
-let queue: Promise<unknown> = Promise.resolve();
+/** A smaller file is read sooner than a second thread starts. */
+const spareBytesMin = 100_000;
+
+interface Thread {
+  readonly memoryBytesMax: number;
+  worker?: Worker | undefined;
+  idleTimer?: NodeJS.Timeout;
+  /** The files that it reads or has yet to read. */
+  fileCount: number;
+  queue: Promise<unknown>;
+}
+
+const main: Thread = { memoryBytesMax, fileCount: 0, queue: Promise.resolve() };
+/** Memory is measured for the whole process, so this thread gives up first, and leaves its file to the main one. */
+const spare: Thread = { ...main, memoryBytesMax: memoryBytesMax / 2 };
 
 /** The passages of a file. Never rejects: what cannot be read is named in `unread`. */
 export function extractDocument(
@@ -37,21 +50,42 @@ export function extractDocument(
 ): Promise<Extracted> {
   const unreadable = (reason: string) => ({ excerpts: [], unread: [{ file: name, reason }] });
   if (bytes.length > fileBytesMax) return Promise.resolve(unreadable(tooLargeReason));
-  const extracted = queue
-    .then(() => extractOnThread({ name, bytes, skipsHidden, converters }, signal))
-    .catch((error: Error) => {
-      endWorker();
-      return unreadable(`could not be read: ${String(error.cause ?? error.message)}`);
-    });
-  queue = extracted.then(() => undefined);
-  return extracted;
+  const readOn = (thread: Thread) => enqueue(thread, { name, bytes, skipsHidden, converters }, signal);
+  const isSpareUseful =
+    main.fileCount > 0 &&
+    spare.fileCount === 0 &&
+    bytes.length >= spareBytesMin &&
+    availableParallelism() > 1;
+  return (isSpareUseful ? readOn(spare).catch(() => readOn(main)) : readOn(main)).catch((error: Error) =>
+    unreadable(`could not be read: ${String(error.cause ?? error.message)}`),
+  );
 }
 
-async function extractOnThread(request: ExtractRequest, signal: AbortSignal | undefined): Promise<Extracted> {
+function enqueue(
+  thread: Thread,
+  request: ExtractRequest,
+  signal: AbortSignal | undefined,
+): Promise<Extracted> {
+  thread.fileCount += 1;
+  const extracted = thread.queue.then(() => extractOnThread(thread, request, signal));
+  thread.queue = extracted
+    .catch(() => endWorker(thread))
+    .then(() => {
+      thread.fileCount -= 1;
+    });
+  return thread.queue.then(() => extracted);
+}
+
+async function extractOnThread(
+  thread: Thread,
+  request: ExtractRequest,
+  signal: AbortSignal | undefined,
+): Promise<Extracted> {
   signal?.throwIfAborted();
-  clearTimeout(idleTimer);
+  clearTimeout(thread.idleTimer);
   const program = new URL(`./extract-worker${extname(import.meta.url)}`, import.meta.url);
-  worker ??= new Worker(program, { env: {}, execArgv: [] });
+  thread.worker ??= new Worker(program, { env: {}, execArgv: [] });
+  const { worker } = thread;
   const limit = new AbortController();
   const stopped = AbortSignal.any([limit.signal, ...(signal === undefined ? [] : [signal])]);
   const toolsStopped = AbortSignal.any([stopped, AbortSignal.timeout(toolTimeMsMax)]);
@@ -61,7 +95,7 @@ async function extractOnThread(request: ExtractRequest, signal: AbortSignal | un
   const watchdog = setInterval(() => {
     if (isWaiting) return;
     if (performance.now() > deadlineMs) limit.abort(`it takes more than ${timeMsMax / 1_000} s`);
-    if (process.memoryUsage.rss() - startBytes > memoryBytesMax)
+    if (process.memoryUsage.rss() - startBytes > thread.memoryBytesMax)
       limit.abort(`it needs more than ${showMebibytes(memoryBytesMax)} of memory`);
   }, memoryCheckMs);
   try {
@@ -70,7 +104,7 @@ async function extractOnThread(request: ExtractRequest, signal: AbortSignal | un
       const reply: Extracted | ToolCall = (await once(worker, 'message', { signal: stopped }))[0];
       if ('excerpts' in reply) {
         worker.unref();
-        idleTimer = setTimeout(endWorker, idleMs).unref();
+        thread.idleTimer = setTimeout(endWorker, idleMs, thread).unref();
         return reply;
       }
       const leftMs = deadlineMs - performance.now();
@@ -89,7 +123,7 @@ export function readerStamp(converters: Converters = {}): string {
   return `${extractionVersion}-${tools.digest('hex').slice(0, 8)}`;
 }
 
-function endWorker(): void {
-  void worker?.terminate();
-  worker = undefined;
+function endWorker(thread: Thread): void {
+  void thread.worker?.terminate();
+  thread.worker = undefined;
 }

@@ -12,6 +12,7 @@ import {
   describeToolResult,
   documentTools,
   labelOf,
+  tableName,
 } from '../../documents/index.ts';
 import { readWindow } from '../calling/fit-context-window.ts';
 import { countTokens } from '../prompt.ts';
@@ -43,10 +44,30 @@ export async function canResearch(member: Member): Promise<boolean> {
 export async function chooseFirstPassages(member: Member): Promise<readonly Evidence[]> {
   const { research, passages = [] } = teamOf(member);
   let left = Math.min(firstTokensMax, (await readRoom(member)) * shares.firstPassages);
-  return [...passages, ...(research?.passages ?? [])].filter((passage, at) => {
+  // More rows of a long table only tempt an LLM to add up a sample.
+  const distinct = [...passages, ...(research?.passages ?? [])].filter(
+    (one, at, all) =>
+      !isLongTable(one) ||
+      at ===
+        all.findIndex((other) => isLongTable(other) && other.owner === one.owner && other.file === one.file),
+  );
+  return distinct.filter((passage, at) => {
     left -= countTokens(labelOf(passage) + passage.text);
     return left >= 0 || at === 0;
   });
+}
+
+const isLongTable = ({ file = '', passageCount = 0 }: Evidence) => tableName.test(file) && passageCount > 2;
+
+/** Follows the request, because after many sources a small LLM no longer follows the rules before them. */
+export function describeNextStep(sources: readonly Evidence[]): string {
+  const tables = sources.flatMap((one, at) => (isLongTable(one) ? `[${at + 1}]` : []));
+  return [
+    ...(tables.length === 0
+      ? []
+      : [`Of the table in ${tables.join('')} you see only a few rows. query_table reads all.`]),
+    'Call a tool if a fact is missing. Otherwise answer in as few words as the request allows, and cite like [1].',
+  ].join(' ');
 }
 
 /** The tokens that one call may use. A research makes several calls, so one gets only a part of the budget. */

@@ -1,12 +1,13 @@
 /** How much the team has read. Code counts it, because an LLM does not know what it was not shown. */
+
 import { countOf } from '../../../protocol/count-of.ts';
 import { oneLine } from '../../../protocol/fence.ts';
 import type { Evidence, Gap } from '../../../protocol/job/messages.ts';
+import { tableName } from '../../documents/index.ts';
 import { measureBatch } from '../research/ask-each.ts';
 import { type Member, teamOf } from './member.ts';
 
 const filesShownMax = 8;
-const tableName = /\.(csv|tsv|xls[xmb]?|ods)$/i;
 
 /** `seen` are all sources that the LLM had, and `used` those of its answer. */
 export function measureCoverage(member: Member, seen: readonly Evidence[], used: readonly Evidence[]) {

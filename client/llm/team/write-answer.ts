@@ -11,7 +11,12 @@ import type { Action } from '../../job/index.ts';
 import { digestJson } from '../journal.ts';
 import type { Block } from '../prompt.ts';
 import { isSameSource } from '../research/notebook.ts';
-import { canResearch, chooseFirstPassages, describeResearch } from '../research/research.ts';
+import {
+  canResearch,
+  chooseFirstPassages,
+  describeNextStep,
+  describeResearch,
+} from '../research/research.ts';
 import { describeAttachments, fitsWindow } from './attachments.ts';
 import type { Material } from './check-draft.ts';
 import { conflictRule, missingRule, researchRules } from './control-lines.ts';
@@ -35,6 +40,8 @@ import { writeResearch } from './write-research.ts';
 /** Instructions up to this length are cheap enough to repeat after the question. */
 const repeatedCharsMax = 300;
 const keepFilesRule = `Files in the sources are delivered as they are: do not repeat them unless they need a fix. ${fileRule}`;
+/** Without any instruction, a small LLM retells its passages and buries the answer. */
+const briefRule = 'Answer from the text above. If one short sentence is enough, write only that.';
 const notRun = 'The code in this answer was not run or tested.';
 
 /** The passages of the requester's search, then every result of another part or subtask, then the sources of those. */
@@ -184,6 +191,7 @@ async function describeResearchTask(
       : [{ label: 'not done; tell the user', text: gaps.map(({ text }) => text).join('\n') }]),
     'The user’s request:',
     userWords(member),
+    describeNextStep(sources),
   ];
 }
 
@@ -225,6 +233,7 @@ export async function describeAnswerTask(
     ...(isLookup ? [] : [rules.join('\n'), 'The user’s request:']),
     userWords(member),
     ...(isRepeated ? [instructions] : []),
+    ...(hasPassages && isLookup && instructions === '' ? [briefRule] : []),
   ];
 }
 

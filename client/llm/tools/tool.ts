@@ -52,7 +52,10 @@ export function defineTool<Shape extends z.ZodRawShape>(
   run: (input: z.infer<z.ZodObject<Shape>>, use: ToolUse) => string | Promise<string>,
 ): AgentTool {
   const schema = z.object(shape);
-  const { $schema: _, ...input } = z.toJSONSchema(schema, { io: 'input' });
+  // llama.cpp turns a schema into a grammar, and drops the whole grammar if a text may be long.
+  const override = ({ jsonSchema }: { jsonSchema: { maxLength?: number } }) =>
+    void delete jsonSchema.maxLength;
+  const { $schema: _, ...input } = z.toJSONSchema(schema, { io: 'input', override });
   return {
     ...head,
     input,
