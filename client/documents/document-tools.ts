@@ -106,7 +106,9 @@ export const documentTools = {
     async run(request, context) {
       // Short sections make short passages, so more of them may fit.
       const limit = Math.min(readPassagesMax, 4 * context.passagesMax);
-      const { passages: all, matchCount } = await readDocument(context.agent, { ...request, limit }, context);
+      const { passages: all, matchCount } = await withLabel(request, (one) =>
+        readDocument(context.agent, { ...one, limit }, context),
+      );
       let left = context.passagesMax * passageBytes;
       const passages = all.filter((passage, at) => {
         left -= utf8(labelOf(toEvidence(passage)) + passage.text).length;
@@ -125,10 +127,8 @@ export const documentTools = {
       'Run a SQL SELECT (DuckDB) over all rows of a shared CSV file or sheet. The table is named t.',
     shape: { file: z.string(), sql: z.string(), sheet: text, owner: text },
     async run(request, context) {
-      const { agent, name, file, version, schema, columns, rows, isCut } = await queryTable(
-        context.agent,
-        request,
-        context,
+      const { agent, name, file, version, schema, columns, rows, isCut } = await withLabel(request, (one) =>
+        queryTable(context.agent, one, context),
       );
       const shown = rows.slice(0, context.passagesMax * filesPerPassage);
       const lines = [columns, ...shown].map((row) => row.map((value) => value ?? 'NULL').join(' | '));
@@ -155,6 +155,16 @@ export const documentTools = {
     },
   }),
 };
+
+/** LLMs often copy a file's name from a source's label, which begins with the owner. */
+function withLabel<Request extends { readonly file: string }, Result>(
+  request: Request,
+  send: (request: Request) => Promise<Result>,
+): Promise<Result> {
+  const [, owner, file] = /^([^:]{1,64}): (.+)$/.exec(request.file) ?? [];
+  const sent = send(request);
+  return file === undefined ? sent : sent.catch(() => send({ ...request, owner, file }));
+}
 
 /** An `owner` narrows the owners that the caller allows. */
 export function withFilter(

@@ -19,6 +19,7 @@ import type { LongTermMemory } from './memory/long-term-memory.ts';
 import type { ModelRequest, ToolTurn } from './model.ts';
 import { type Block, clipToTokens, measureBlocks } from './prompt.ts';
 import type { CallTool } from './tools/guard-tools.ts';
+import { readWrittenCall } from './tools/read-written-call.ts';
 import type { AgentTool } from './tools/tool.ts';
 
 export interface Thought {
@@ -188,7 +189,8 @@ export function createAgentLoop(parts: AgentLoopComponents): AgentLoop {
         tools = [];
         return call();
       });
-      const { text, calls: wanted = [], record } = reply;
+      const written = reply.calls?.length ? undefined : readWrittenCall(reply.text, tools);
+      const { text, calls: wanted = [], record } = written ? { ...reply, text: '', calls: [written] } : reply;
       const isText = wanted.length === 0 || tools.length === 0;
       const begun = turns
         .slice(turns.findLastIndex(({ feedback }) => feedback) + 1)

@@ -141,3 +141,15 @@ test('a failed subtask is planned again, a member leads others, and the passages
     { roles, reply },
   );
 });
+
+test('a tool call that arrives as text is run, and may name its file as a source’s label does', () => {
+  const written =
+    '{"name": "read_document", "arguments": {"file": "legal-0: lease.pdf", "page": 2}}\nIt is 5 EUR.';
+  const reply = (call: Call) => (call.results.length === 0 ? written : `It is 900 EUR ${cite(call, '900')}.`);
+  return research(reply, async ({ ask }) => {
+    await share('legal-0', lease);
+    expect((await ask(question)).text).toMatch(
+      /^It is 900 EUR \[1\]\.\n\nSources: \[1\] legal-0: lease.pdf, page 2/,
+    );
+  });
+});
