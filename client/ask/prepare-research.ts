@@ -8,6 +8,7 @@ import {
   relevantScoreMin,
   type SearchResult,
   searchDocuments,
+  tableName,
   toEvidence,
 } from '../documents/index.ts';
 import type { AskInit } from '../job/index.ts';
@@ -16,6 +17,9 @@ const passagesMax = 12;
 const laterMax = 3;
 /** A passage with less than this share of the best score is rarely needed. */
 const shareOfBestMin = 0.6;
+
+/** Rows of a table are full of names that have nothing to do with the question. */
+const isLinked = (via: Passage['via']) => via?.every(({ file }) => !tableName.test(file)) === true;
 
 export interface FirstSearch {
   readonly text: string;
@@ -61,7 +65,7 @@ export async function prepareResearch(
     ...relevant.map((one) => findLater(agent, init, one)),
   ]);
   const best = relevant.flatMap(({ result: { passages } }) =>
-    passages.filter(({ score, via }) => via !== undefined || score >= shareOfBestMin * passages[0]!.score),
+    passages.filter(({ score, via }) => isLinked(via) || score >= shareOfBestMin * passages[0]!.score),
   );
   const found = [...later.flat(), ...best.sort((a, b) => b.score - a.score)].filter(mayShow);
   const all = [...used.map(toBriefed), ...recalled, ...found.map(toBriefed)];

@@ -61,11 +61,9 @@ const isLongTable = ({ file = '', passageCount = 0 }: Evidence) => tableName.tes
 
 /** Follows the request, because after many sources a small LLM no longer follows the rules before them. */
 export function describeNextStep(sources: readonly Evidence[]): string {
-  const tables = sources.flatMap((one, at) => (isLongTable(one) ? `[${at + 1}]` : []));
+  const tables = sources.flatMap((one, at) => (isLongTable(one) ? `[${at + 1}]` : [])).join('');
   return [
-    ...(tables.length === 0
-      ? []
-      : [`Of the table in ${tables.join('')} you see only a few rows. query_table reads all.`]),
+    ...(tables === '' ? [] : [`You see only a few rows of ${tables}. query_table reads all, with "SELECT … FROM t".`]),
     'Call a tool if a fact is missing. Otherwise answer in as few words as the request allows, and cite like [1].',
   ].join(' ');
 }
