@@ -118,9 +118,9 @@ const guides: Readonly<Record<string, Guide>> = {
     shows: ['NATS'],
   },
   asking: {
-    files: { ...writer, 'notes.txt': 'Green tea only.' },
+    files: { ...writer, 'notes.txt': 'Green tea only.', 'tickets.txt': 'The app crashes.\nPlease add a dark mode.\n' },
     before: ['ampmesh agent run writer.yaml'],
-    shows: ['Scripted answer', 'Scripted answer'],
+    shows: ['Scripted answer', 'Scripted answer', 'Sources:', 'leave.md', 'Vote:', 'tickets.txt, line 2'],
   },
   agents: {
     files: {
@@ -184,10 +184,6 @@ const guides: Readonly<Record<string, Guide>> = {
     // A queue that is empty and has no settings disappears by itself.
     typed: { 'ampmesh queue delete': 'ampmesh queue add thumbnails b.png && ampmesh queue delete' },
     shows: ['HELLO', 'WORLD', 'Deleted thumbnails'],
-  },
-  teams: {
-    files: { 'tickets.txt': 'The app crashes.\nPlease add a dark mode.\n' },
-    shows: ['Sources:', 'leave.md', 'Vote:', 'tickets.txt, line 2'],
   },
   'web-ui': { shows: ['#code='] },
   'workflow-loops': {

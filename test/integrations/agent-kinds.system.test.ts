@@ -31,7 +31,7 @@ const claims = new Map<KindName, string>();
 const reasons = {
   a2a: 'The A2A protocol carries only tasks and messages. For other operations, an A2A agent can call the node’s [MCP endpoint](assistants.md#connect-over-http).',
   recursion:
-    'A YAML agent can ask other agents only [as part of its current job](teams.md), using that job’s budget. To prevent endless chains of jobs, a YAML agent cannot start a new job.',
+    'A YAML agent can ask other agents only [as part of its current job](asking.md#how-a-team-answers), using that job’s budget. To prevent endless chains of jobs, a YAML agent cannot start a new job.',
   worker:
     'Each queue has its own format for tasks and results, so you must write a worker program for that format. Your worker can forward each task to an agent of any kind.',
   vote: 'The operation `ask` has the option `vote`, but the LLM agents then vote on their own answers. To supply the choices yourself, run `ampmesh decisions ask`.',
