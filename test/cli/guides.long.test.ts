@@ -118,7 +118,11 @@ const guides: Readonly<Record<string, Guide>> = {
     shows: ['NATS'],
   },
   asking: {
-    files: { ...writer, 'notes.txt': 'Green tea only.', 'tickets.txt': 'The app crashes.\nPlease add a dark mode.\n' },
+    files: {
+      ...writer,
+      'notes.txt': 'Green tea only.',
+      'tickets.txt': 'The app crashes.\nPlease add a dark mode.\n',
+    },
     before: ['ampmesh agent run writer.yaml'],
     shows: ['Scripted answer', 'Scripted answer', 'Sources:', 'leave.md', 'Vote:', 'tickets.txt, line 2'],
   },

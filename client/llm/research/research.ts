@@ -63,7 +63,9 @@ const isLongTable = ({ file = '', passageCount = 0 }: Evidence) => tableName.tes
 export function describeNextStep(sources: readonly Evidence[]): string {
   const tables = sources.flatMap((one, at) => (isLongTable(one) ? `[${at + 1}]` : [])).join('');
   return [
-    ...(tables === '' ? [] : [`You see only a few rows of ${tables}. query_table reads all, with "SELECT … FROM t".`]),
+    ...(tables === ''
+      ? []
+      : [`You see only a few rows of ${tables}. query_table reads all, with "SELECT … FROM t".`]),
     'Call a tool if a fact is missing. Otherwise answer in as few words as the request allows, and cite like [1].',
   ].join(' ');
 }
