@@ -39,25 +39,31 @@ function isLabel({ db }: PassageIndex, name: string): boolean {
     `SELECT text FROM passages WHERE id IN (SELECT rowid FROM words WHERE words MATCH ? LIMIT ${sampledMax})`,
     toPhrase(name),
   );
-  const pattern = new RegExp(`(?<![\\p{L}\\d])${name.replaceAll('.', '\\.')}(?![\\p{L}\\d])`, 'giu');
   const isOneWord = !name.includes(' ');
   const uses = texts.flatMap((text) => {
     const lines = text.split('\n');
-    const rowCount = lines.filter((line) => isRow(line) && line.includes(name)).length;
+    const rowCount = lines.filter((line) => line.includes(name) && isRow(line)).length;
     const fillsColumn = rowCount > Math.max(2, lines.length / 2);
-    return lines.flatMap((line, at) => {
-      const isHeader = isRow(line) && !isRow(lines[at - 1]) && isRow(lines[at + 1]);
-      return [...line.matchAll(pattern)].map(({ 0: word, index }) => {
-        const [before, after] = [line.slice(0, index).slice(-2), line.slice(index + word.length)];
-        return (
-          isHeader ||
-          (isOneWord &&
-            (fillsColumn || word === name.toLowerCase() || /\d $/.test(before) || /^:? [-−]?\d/.test(after)))
-        );
-      });
-    });
+    return lines.flatMap((line, at) =>
+      [name, name.toLowerCase()].flatMap((form) =>
+        findUses(line, form).map(([before, after]) => {
+          const isHeader = isRow(line) && !isRow(lines[at - 1]) && isRow(lines[at + 1]);
+          const isBesideNumber = /\d $/.test(before) || /^:? [-−]?\d/.test(after);
+          return isHeader || (isOneWord && (fillsColumn || isBesideNumber || form !== name));
+        }),
+      ),
+    );
   });
   return uses.filter(Boolean).length > uses.length / 2;
+}
+
+/** The characters around each use of a word. Compiling a regular expression for each name would triple a search's cost. */
+function findUses(line: string, word: string): (readonly [string, string])[] {
+  const parts = line.split(word);
+  return parts
+    .slice(1)
+    .map((after, at) => [parts[at]!.slice(-2), after.slice(0, 4)] as const)
+    .filter(([before, after]) => !/[\p{L}\d]$/u.test(before) && !/^[\p{L}\d]/u.test(after));
 }
 
 /** The cells of a CSV file keep their separator, which has no space after it. */
