@@ -2,7 +2,7 @@
 import { expect } from 'vitest';
 import { createPassageExpert } from '../../agents/documents/passage-expert.ts';
 import { createMeshTools } from '../../agents/tools/mesh-operations.ts';
-import { searchDocuments } from '../../client/documents/index.ts';
+import { correctAnswer, publishGap, readAnswerBasis, searchDocuments } from '../../client/documents/index.ts';
 import {
   type Agent,
   type AskInit,
@@ -233,6 +233,17 @@ async function startCompany(world: PrivateWorld, tally: Tally) {
       await askAs(name, ['that'], { conversation });
     },
     () => askAs(pick(staff), someTopics(), { vote: 2 }),
+    async function leaveNotes() {
+      const name = pick(staff);
+      const result = latest.get(name);
+      if (result === undefined) return;
+      const basis = readAnswerBasis(result.view);
+      // These folders keep no notes. What counts is which of them gets the corrected answer.
+      await correctAnswer(people.get(name)!, basis, composeAnswer(result).text.slice(-500)).catch((error) => {
+        if (error.code !== 'AMP-1502') throw error;
+      });
+      await publishGap(people.get(name)!, basis.question);
+    },
     async function rate() {
       const name = pick(staff);
       if (latest.get(name)?.joined === undefined && latest.has(name))

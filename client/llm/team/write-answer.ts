@@ -1,10 +1,12 @@
 /** The lead writes the one answer from the team's evidence. */
+
 import { oneLine } from '../../../protocol/fence.ts';
 import type { Contribution } from '../../../protocol/job/job-view.ts';
 import type { Evidence, Gap } from '../../../protocol/job/messages.ts';
 import { listCurrent } from '../../../protocol/job/roles.ts';
 import { teamAnswer } from '../../../protocol/job/team.ts';
 import type { FileReference } from '../../../protocol/messages.ts';
+import { isPrivateJob } from '../../../protocol/privacy/index.ts';
 import { readableText } from '../../answer/index.ts';
 import { checkCitations, labelOf, replaceCitations } from '../../documents/index.ts';
 import type { Action } from '../../job/index.ts';
@@ -237,6 +239,12 @@ export async function describeAnswerTask(
   ];
 }
 
+function writeInline([name, text]: readonly [string, string]): string {
+  const longest = (text.match(/`+/g) ?? []).reduce((most, { length }) => Math.max(most, length), 2);
+  const fence = '`'.repeat(longest + 1);
+  return `${fence}${name}\n${text.trimEnd()}\n${fence}`;
+}
+
 /**
  * Converts the draft to a contribution that carries the team's files. If two files have the same name, the later one
  * wins.
@@ -256,8 +264,12 @@ export async function toAnswer(
   const written = new Map(
     [...parts, own].flatMap(({ files }) => files).map((file) => [file.name, file.text]),
   );
+  // A node's files are never erased, so those of a private job stay in the text of its answer.
+  const inline = isPrivateJob(member.job.space.view()) ? [...written] : [];
   const files = await Promise.all(
-    [...written].map(([name, text]) => agent.blobs.put(name, 'text/plain', new TextEncoder().encode(text))),
+    (inline.length > 0 ? [] : [...written]).map(([name, text]) =>
+      agent.blobs.put(name, 'text/plain', new TextEncoder().encode(text)),
+    ),
   );
   const attachments = [...extra, ...files];
   const hasCode = own.hasCode || parts.some((part) => part.hasCode && part.files.length > 0);
@@ -265,7 +277,9 @@ export async function toAnswer(
   const footer = [links && `Files: ${links}`, hasCode ? notRun : ''].filter((one) => one !== '');
   // A revised draft may repeat the footer of its earlier version.
   const body = own.text.split('\n\n').filter((one) => !footer.includes(one.trim()));
-  const content = [body.join('\n\n'), ...footer].filter((one) => one !== '').join('\n\n');
+  const content = [body.join('\n\n'), ...inline.map(writeInline), ...footer]
+    .filter((one) => one !== '')
+    .join('\n\n');
   const references = results.map(({ id }) => id);
   const type = references.length === 0 ? 'proposal' : 'build_on';
   return { type, content, meets: [teamAnswer.id], references, attachments, cacheable: true };
