@@ -120,7 +120,7 @@ test.each<Place>(['old on old', 'old on new', 'new on old'])(
     expect(found.text).toMatch(
       place === 'new on old' ? /Nothing relevant/ : /payroll-0 was not searched: it is private/,
     );
-    const asked = await run(place, ['ask', question]);
+    const asked = await run(place, ['ask', question, '--as-me']);
     expect(found.text + asked.text + JSON.stringify(llm.calls)).not.toContain(secret);
   },
 );
@@ -136,7 +136,7 @@ test('a folder that the old release shares with a DID answers it, and a new clie
     (await run('new on new', ['search', 'pension plan', '--as-me'])).text.includes('zq555'),
   );
   expect(
-    (await run('new on new', ['ask', 'Which number has the pension plan of Otto Falk?'])).text,
+    (await run('new on new', ['ask', 'Which number has the pension plan of Otto Falk?', '--as-me'])).text,
   ).toContain('zq555');
   expect(JSON.stringify(llm.calls)).not.toContain('zq555');
 });
