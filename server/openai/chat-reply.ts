@@ -96,7 +96,7 @@ function finishReasonOf({ end }: CallerAnswer): 'stop' | 'length' {
 }
 
 /** Chat UIs show only the text, so it also names the files and what is missing. */
-function describeRest({ open, files, end, outcome }: CallerAnswer, origin: string): string {
+export function describeRest({ open, files, end, outcome }: CallerAnswer, origin: string): string {
   const list = (title: string, lines: readonly string[]) =>
     lines.length === 0 ? [] : [`${title}\n${lines.map((line) => `- ${oneLine(line, 600)}`).join('\n')}`];
   const links = files.map(

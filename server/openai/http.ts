@@ -11,7 +11,7 @@ import { findAgentByName, listAllAgents } from '../callers/agent-by-name.ts';
 import { askForCaller } from '../callers/ask-for-caller.ts';
 import type { Callers } from '../callers/callers.ts';
 import { type IntegrationCaller, openDelegate } from '../callers/delegate.ts';
-import { openChatReply, sendEvent } from './chat-reply.ts';
+import { describeRest, openChatReply, sendEvent } from './chat-reply.ts';
 import { chatRequestSchema, toQuestion } from './chat-request.ts';
 import { openChatJobs } from './open-jobs.ts';
 import { openPrivateTurns } from './private-turns.ts';
@@ -101,7 +101,8 @@ async function complete(
   const question = { ...asked, ...only, ...(conversation.length > 0 && { conversation }) };
   closed.signal.throwIfAborted();
   const scheme = request.get('x-forwarded-proto') === 'https' ? 'https' : request.protocol;
-  const { listeners, end } = openChatReply(response, chat, id, `${scheme}://${request.get('host')}`);
+  const origin = `${scheme}://${request.get('host')}`;
+  const { listeners, end } = openChatReply(response, chat, id, origin);
   const isStream = chat.stream === true;
   const key = hash('sha256', JSON.stringify([question, isStream, request.get('idempotency-key')]));
   const answer = await jobs.attach({ key, isStream, closed: closed.signal, listeners }, async (job) => {
@@ -112,7 +113,9 @@ async function complete(
       isAttached: true,
       onStep: () => undefined,
     });
-    privateTurns.remember(asked.query, made.next?.conversation?.at(-1));
+    const turn = made.next?.conversation?.at(-1);
+    // The client sends back the whole reply, with the notes after the answer.
+    privateTurns.remember(asked.query, turn && { ...turn, text: made.text + describeRest(made, origin) });
     if (made.text !== '') return made;
     throw new AmpError('AMP-1407', `The job ended as "${made.end}". ${made.open.join(' ')}`);
   });

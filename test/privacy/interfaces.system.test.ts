@@ -130,6 +130,10 @@ test('a chat client’s follow-up stays private, although it sends the earlier a
   const next = await chat('dana', 'Hello', answer, 'Say that again');
   expect(next.status).toBe(200);
   expect(prompts.dana!.at(-1)).toContain(secret);
+  const spaces = mesh.nodes[1]!.peer.spaces.machine;
+  expect(
+    spaces.spaces().filter((space) => spaces.members(space)?.policy?.privateOwners === undefined),
+  ).toEqual([]);
   expect((await chat('dana', `Find a title for this chat: ${answer}`)).status).toBe(400);
   expect(prompts.eve!.join()).not.toContain(secret);
 }, 120_000);
