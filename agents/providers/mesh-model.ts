@@ -48,7 +48,8 @@ export function openMeshModel(choice: ModelChoice, access: () => OpenAiAccess): 
   }
 
   const call: Model = async (request) => {
-    const found = (await find(request.readers)).map(([one]) => one!.name);
+    const servers = await find(request.readers);
+    const found = servers.map(([one]) => one!.name);
     if (found.length === 0 && choice.name === 'auto')
       throw new AmpError('AMP-1507', 'No shared model that may take this call is online.');
     // Without a match, the node says what is wrong with the name.
@@ -59,7 +60,11 @@ export function openMeshModel(choice: ModelChoice, access: () => OpenAiAccess): 
       request.onText?.(piece);
     };
     const attempt = async (one: string) => {
-      const { machine, ...answer } = await (await open(one))({ ...request, onText });
+      // A model without tools is usually small, and strays from its passages at a server's default temperature.
+      const isSmall =
+        choice.name === 'auto' && servers.flat().some(({ name, tools }) => name === one && tools === false);
+      const sampling = isSmall && choice.temperature === undefined && { temperature: 0 };
+      const { machine, ...answer } = await (await open(one))({ ...sampling, ...request, onText });
       return { ...answer, writtenBy: `${one.replace(/:latest$/, '')} on ${machine}` };
     };
     return others.reduce(

@@ -2,10 +2,18 @@
 import OpenAI from 'openai';
 
 const client = new OpenAI({ maxRetries: 0 });
-const ask = (model: string, content: string) => ({ model, messages: [{ role: 'user' as const, content }], temperature: 0, max_tokens: 40 });
+const ask = (model: string, content: string) => ({
+  model,
+  messages: [{ role: 'user' as const, content }],
+  temperature: 0,
+  max_tokens: 40,
+});
 const schema = { type: 'object', properties: { city: { type: 'string' } }, required: ['city'] };
 
-const stream = await client.chat.completions.create({ ...ask('smollm2', 'Name three rivers.'), stream: true });
+const stream = await client.chat.completions.create({
+  ...ask('smollm2', 'Name three rivers.'),
+  stream: true,
+});
 const pieces = (await Array.fromAsync(stream)).map(({ choices }) => choices[0]!.delta.content ?? '');
 const called = await client.chat.completions.create({
   ...ask('smollm2-tools', 'What is the weather in Paris?'),
@@ -17,7 +25,12 @@ const formed = await client.chat.completions.create({
   response_format: { type: 'json_schema', json_schema: { name: 'capital', schema } },
 });
 const embedded = await client.embeddings.create({ model: 'vectors', input: 'tea' });
-const response = await client.responses.create({ model: 'smollm2', input: 'Say hello.', temperature: 0, max_output_tokens: 16 });
+const response = await client.responses.create({
+  model: 'smollm2',
+  input: 'Say hello.',
+  temperature: 0,
+  max_output_tokens: 16,
+});
 console.log(
   JSON.stringify({
     pieces,

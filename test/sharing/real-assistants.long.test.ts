@@ -11,7 +11,10 @@ import { configureAgents, installAgents, startScriptedModel } from '../board/rea
 import { nodesAsProcesses, until } from '../harness/nodes.ts';
 
 const mesh = nodesAsProcesses();
-const server = join(import.meta.dirname, '../../node_modules/@modelcontextprotocol/server-filesystem/dist/index.js');
+const server = join(
+  import.meta.dirname,
+  '../../node_modules/@modelcontextprotocol/server-filesystem/dist/index.js',
+);
 let command: string;
 let path: string;
 
@@ -26,10 +29,14 @@ test.each([
   ['qwen', '--approval-mode', 'yolo'],
   ['opencode', 'run'],
 ])('%s finds a tool, whose call waits for approval', { timeout: 900_000 }, async (program, ...flags) => {
-  const [files, home] = ['files-', 'home-'].map((name) => mkdtempSync(join(mesh.folder, name))) as [string, string];
+  const [files, home] = ['files-', 'home-'].map((name) => mkdtempSync(join(mesh.folder, name))) as [
+    string,
+    string,
+  ];
   const file = join(files, 'note.txt');
   const model = await startScriptedModel(({ toolResults: [found, written] }) => {
-    if (found === undefined) return { tool: 'search_tools', input: { query: 'create a new file with this content' } };
+    if (found === undefined)
+      return { tool: 'search_tools', input: { query: 'create a new file with this content' } };
     const id = new RegExp(`${program}/write_file`).exec(found)?.[0];
     if (id === undefined || written !== undefined) return `Result: ${written ?? found}`;
     return { tool: 'call_tool', input: { id, arguments: { path: file, content: 'Tea' } } };
@@ -44,18 +51,32 @@ test.each([
     return text(child.stdout);
   }
   void run(0, 'node', command, 'tools', 'share', `node "${server}" "${files}"`, '--name', program);
-  await until(async () => (await run(1, 'node', command, 'tools', 'write a file')).includes(`${program}/write_file`));
+  await until(async () =>
+    (await run(1, 'node', command, 'tools', 'write a file')).includes(`${program}/write_file`),
+  );
   await run(1, 'node', command, 'mcp', 'install', '--yes');
 
   const said = run(1, program, ...flags, 'Write a note');
   let [waiting, isOver] = [undefined as PendingApproval | undefined, false];
-  void said.then(() => (isOver = true));
+  void said.then(() => {
+    isOver = true;
+  });
   await until(async () => {
     waiting = (await readView<PendingApproval[]>(mesh.nodes[0]!, '/approvals')).find(({ answer }) => !answer);
     return waiting !== undefined || isOver;
   });
-  expect([waiting?.question ?? (await said), existsSync(file)]).toEqual([expect.stringContaining('write_file with'), false]);
+  expect([waiting?.question ?? (await said), existsSync(file)]).toEqual([
+    expect.stringContaining('write_file with'),
+    false,
+  ]);
   const body = JSON.stringify({ verdict: 'approve' });
-  await readView(mesh.nodes[0]!, `/approvals/${waiting!.id}`, { method: 'POST', headers: { 'content-type': 'application/json' }, body });
-  expect([await said, readFileSync(file, 'utf8')]).toEqual([expect.stringContaining('Successfully wrote'), 'Tea']);
+  await readView(mesh.nodes[0]!, `/approvals/${waiting!.id}`, {
+    method: 'POST',
+    headers: { 'content-type': 'application/json' },
+    body,
+  });
+  expect([await said, readFileSync(file, 'utf8')]).toEqual([
+    expect.stringContaining('Successfully wrote'),
+    'Tea',
+  ]);
 });

@@ -42,7 +42,10 @@ export async function prepareOllama(): Promise<void> {
   }
   // `ollama create` uploads no subfolder, so the pooling settings move into the model's own file.
   const edit = (file: string, from: string, to: string) =>
-    writeFileSync(join(folder, 'weights', file), readFileSync(join(folder, 'weights', file), 'utf8').replace(from, to));
+    writeFileSync(
+      join(folder, 'weights', file),
+      readFileSync(join(folder, 'weights', file), 'utf8').replace(from, to),
+    );
   edit('modules.json', '"1_Pooling"', '"."');
   edit('config.json', '{', '{ "pooling_mode_mean_tokens": true,');
   const probe = createServer().listen(0, '127.0.0.1');
@@ -52,7 +55,12 @@ export async function prepareOllama(): Promise<void> {
   const env = { ...process.env, ...ollamaEnv, OLLAMA_HOST: host };
   const server = spawn(ollama, ['serve'], { env, stdio: 'ignore' });
   try {
-    await until(() => fetch(`http://${host}`).then(({ ok }) => ok, () => false));
+    await until(() =>
+      fetch(`http://${host}`).then(
+        ({ ok }) => ok,
+        () => false,
+      ),
+    );
     // The name of the embedding model does not say what it is.
     const models = { vectors: 'FROM ./weights', 'smollm2-tools': `FROM smollm2\nTEMPLATE """${template}"""` };
     for (const [name, text] of Object.entries(models)) {

@@ -14,13 +14,15 @@ export async function startPacedServer(model: string, tokenMs: number, token = '
     const head = { id: 'chatcmpl-1', object: 'chat.completion.chunk', created: 1, model };
     const eventOf = (choice: object) =>
       `data: ${JSON.stringify({ ...head, choices: [{ index: 0, ...choice }] })}\n\n`;
-    const piece = eventOf({ delta: { role: 'assistant', content: token }, finish_reason: null });
+    // LiteLLM ends a stream whose chunks are all the same.
+    const pieceOf = (at: number) =>
+      eventOf({ delta: { role: 'assistant', content: `${token}${at}` }, finish_reason: null });
     const startedAtMs = performance.now();
     const closed = once(response, 'close');
     state.runningCount += 1;
     response.writeHead(200, { 'content-type': 'text/event-stream' });
     for (let at = 0; at < count && !response.closed; at += 1) {
-      if (!response.write(piece)) await Promise.race([once(response, 'drain'), closed]);
+      if (!response.write(pieceOf(at))) await Promise.race([once(response, 'drain'), closed]);
       const waitMs = startedAtMs + (at + 1) * tokenMs - performance.now();
       if (waitMs > 0) await sleep(waitMs);
     }
