@@ -1,5 +1,6 @@
 /** Runs a command's action through a short-lived agent connection. */
 import { type Agent, type AgentKey, connectAgent, createAgentKey } from '../client/index.ts';
+import { isAgentNamed } from '../protocol/agent-name.ts';
 import type { Did } from '../protocol/brand.ts';
 import { AmpError } from '../protocol/errors.ts';
 import { suggest } from '../protocol/suggest.ts';
@@ -31,7 +32,7 @@ export async function findNamed(agent: Agent, names: readonly string[]): Promise
     const found = online.filter((one) => one.name === name || one.did === name).map((one) => one.did);
     if (found.length > 0) return found;
     // "books" for "books-0".
-    const ofKind = online.find((one) => one.name.replace(/-\d+$/, '') === name);
+    const ofKind = online.find((one) => isAgentNamed(one.name, name));
     if (ofKind !== undefined) return [ofKind.did];
     throw new AmpError(
       'AMP-1502',

@@ -1,6 +1,7 @@
 /** Chooses the nodes that a command uses, from its flags, the environment and the current folder. */
-import { existsSync } from 'node:fs';
+import { existsSync, realpathSync } from 'node:fs';
 import { dirname, join } from 'node:path';
+import { homeFolder } from '../node/local/home-folder.ts';
 import {
   accessOf,
   type CommandSpeaker,
@@ -12,6 +13,7 @@ import {
 import { listStarting } from '../node/local/starting-nodes.ts';
 import { AmpError } from '../protocol/errors.ts';
 import { describeNode, type LocalNode, nodesOfProject, originOf } from '../protocol/local-node.ts';
+import { hasService, type ServiceStatus } from '../server/service/service-client.ts';
 import { note, noteOnce } from './screen.ts';
 
 export interface NodeChoice {
@@ -42,7 +44,7 @@ export function findNodes(
     environment.AMPMESH_TOKEN ??
     readTokenFile(environment.AMPMESH_TOKEN_FILE);
   if (named === undefined) {
-    if (running.length === 0) throw new AmpError('AMP-1503', 'No node is running on this machine.');
+    if (running.length === 0) throw describeMissingNode();
     const own = nodesOfProject(running, process.cwd(), { existsSync, dirname, join }, '--node');
     if (choice.json !== true) noteOnce(`Node ${describeNode(own[0]!)}`);
     const mayMove = speaker === 'agent' && token === undefined;
@@ -62,9 +64,30 @@ export function findNodes(
 }
 
 /**
+ * For commands that report on the service: its node, `undefined` while that is down, or `other` if the user means another
+ * node.
+ */
+export function findServiceNode(
+  choice: NodeChoice,
+  service: ServiceStatus | undefined,
+): NodeAccess | 'other' | undefined {
+  // The service's node ends with the service, but after a power cut another program may have its process id.
+  const running = listLocalNodes().filter(
+    ({ folder }) => service !== undefined || folder !== realpathSync(homeFolder()),
+  );
+  const own = running.find(({ pid }) => pid === service?.node.pid);
+  const isNamed = (choice.node ?? process.env.AMPMESH_NODE) !== undefined;
+  const isInProject = running.some((node) => node !== own && node.folder === process.cwd());
+  if (!isNamed && !isInProject && (service !== undefined || running.length === 0))
+    return own && findNodes({ ...choice, node: own.httpUrl }, 'operator')[0];
+  const chosen = findNodes(choice, 'operator')[0]!;
+  return chosen.httpUrl === own?.httpUrl ? chosen : 'other';
+}
+
+/**
  * Waits while a node is starting, because it may be the intended one. It does not wait if a matching node already runs.
  */
-function waitForStartingNode(named: string | undefined): void {
+export function waitForStartingNode(named?: string): void {
   const names = named?.split(',').map((one) => one.trim());
   const isMeant = (node: LocalNode) => names?.includes(node.name) ?? node.folder === process.cwd();
   const isStarting = () => listStarting().some(isAlive);
@@ -78,6 +101,13 @@ function waitForStartingNode(named: string | undefined): void {
   while (process.uptime() * 1_000 < graceMs && isMissing() && !isStarting()) pause();
   if (mustWait()) note('A node is starting; waiting for it.');
   while (mustWait()) pause();
+}
+
+export function describeMissingNode(): AmpError {
+  const todo = hasService()
+    ? 'Start its service with "ampmesh up". "ampmesh status" shows what is wrong.'
+    : undefined;
+  return new AmpError('AMP-1503', 'No node is running on this machine.', {}, undefined, todo);
 }
 
 function toAccess(

@@ -1,5 +1,6 @@
 /** The command line: `ampmesh <command>`. Data goes to stdout, messages to stderr. */
 import { Command, CommanderError } from 'commander';
+import { followSupervisor } from '../node/local/follow-supervisor.ts';
 import { markStarting } from '../node/local/starting-nodes.ts';
 import { readProjectVersion } from '../node/package-info.ts';
 import { suggest } from '../protocol/suggest.ts';
@@ -9,6 +10,7 @@ import { note } from './screen.ts';
 
 export async function main(args: readonly string[]): Promise<void> {
   process.stdout.on('error', endWithReader);
+  followSupervisor();
   // Before its modules load, which is most of the time that a start takes.
   if (args[0] === 'node' && !args.includes('--help')) markStarting();
   const program = await createProgram(args[0]);
@@ -60,7 +62,8 @@ export async function createProgram(name: string | undefined): Promise<Command> 
     'before',
     `Examples:
   ampmesh demo                                        start a local mesh and run three example jobs
-  ampmesh node                                        run a node on this machine
+  ampmesh up                                          create a mesh, and keep this machine in it
+  ampmesh add ~/Documents                             let the mesh search a folder
   ampmesh ask "what stands out in this data?" --attach sales.csv
 `,
   );

@@ -156,3 +156,9 @@ export function noteOnce(line: string): void {
   if (!noted.has(line)) note(line);
   noted.add(line);
 }
+
+/** Tells a person who runs a command in the foreground how to keep it running. */
+export function noteService(): void {
+  if (process.stderr.isTTY)
+    noteOnce('This runs until Ctrl-C. "ampmesh add" keeps it running, also after a reboot.');
+}

@@ -7,19 +7,20 @@ import type { Did, NodeId } from '../protocol/brand.ts';
 import { toHex } from '../protocol/bytes.ts';
 import type { JsonObject } from '../protocol/json.ts';
 import { createEd25519Keys } from './adapters/ed25519-keys.ts';
-import { type FallbackEmbedder, openEmbedder, openWordVectors } from './adapters/embedders/index.ts';
-import { createLibp2pDirectory, type Libp2pDirectory } from './adapters/libp2p-directory.ts';
+import { openEmbedder, openWordVectors } from './adapters/embedders/index.ts';
+import type { InvitationReply } from './adapters/invitation-protocol.ts';
+import { createLibp2pDirectory } from './adapters/libp2p-directory.ts';
 import { createLibp2pTransport } from './adapters/libp2p-transport.ts';
 import type { Libp2pTransport } from './adapters/libp2p-transport-types.ts';
-import { type NatsWorkStore, openWorkStore } from './adapters/nats/index.ts';
+import { openWorkStore } from './adapters/nats/index.ts';
 import { createSecureRng } from './adapters/secure-rng.ts';
 import { openSqliteStore, type SqliteStore } from './adapters/sqlite-store.ts';
 import { createSystemClock, type SystemClock } from './adapters/system-clock.ts';
-import { type BlobExchange, createBlobExchange } from './blobs/blob-exchange.ts';
+import { createBlobExchange } from './blobs/blob-exchange.ts';
 import { createBlobPorts } from './blobs/blob-port.ts';
 import { type BlobStore, createBlobStore } from './blobs/blob-store.ts';
-import { type ChannelService, createChannelService, createLibp2pChannelTransport } from './channels/index.ts';
-import { agentPath, createGateway, type Gateway } from './gateway/gateway.ts';
+import { createChannelService, createLibp2pChannelTransport } from './channels/index.ts';
+import { agentPath, createGateway } from './gateway/gateway.ts';
 import { createGuard } from './gateway/guards.ts';
 import { lazyIntegrations } from './http/integrations.ts';
 import { createNodeMetrics } from './http/metrics.ts';
@@ -28,11 +29,17 @@ import { createHttpApp, listen } from './http/server.ts';
 import { readTlsFiles } from './http/tls.ts';
 import { createModelService, readModelSettings } from './llm-scheduler/index.ts';
 import { cardOf, createMaintenance, prepareMemory, sortFramesByMesh } from './maintenance/index.ts';
-import { createModelSharing, type ModelSharing } from './model-sharing/index.ts';
+import { createModelSharing } from './model-sharing/index.ts';
 import { ownDid } from './node-identity.ts';
 import { embedderChoice, type NodeInit, readNodes, readSwarmKey } from './node-init.ts';
 import { checkObservabilitySettings, openObservability } from './observability/index.ts';
-import { createPeopleAdmin, createSpaceAdmin, createTokenAdmin, MembershipAdmin } from './operator/index.ts';
+import {
+  createInvitationAdmin,
+  createPeopleAdmin,
+  createSpaceAdmin,
+  createTokenAdmin,
+  MembershipAdmin,
+} from './operator/index.ts';
 import { accessByOwn, type OwnTokens, openOwnTokens } from './own-tokens.ts';
 import { createBlobShares, QuotaWatch } from './quotas/index.ts';
 import { meshIdOf, topicsOf } from './runtime/core/index.ts';
@@ -40,6 +47,8 @@ import { isBeaconPublication } from './runtime/discovery/index.ts';
 import { createMeshPeer, type MeshPeer } from './runtime/mesh-peer.ts';
 import { createNodeViews } from './runtime/node-views.ts';
 import { createAttachmentValidator } from './runtime/presence/index.ts';
+import type { Isolation } from './runtime/replication/index.ts';
+import { type NodeParts, stopAll, stopParts } from './stop-node.ts';
 
 /** Messages retained for `why`: as many as events, at about 400 bytes each on disk. */
 const trailMessagesMax = 20_000;
@@ -180,6 +189,7 @@ async function startOn(
       card: cardOf(init.name, init.embedder),
       mayConnect: (node): boolean => mesh.mayConnect(node),
       onNamed: (node, name): void => mesh.noteName(node, name),
+      onInvitation: (request): Promise<InvitationReply> => invitations.redeem(request),
       metrics: metrics.registry,
     },
   );
@@ -210,7 +220,7 @@ async function startOn(
       keepers: readNodes('keepers', init.keepers),
       neverKeeper: init.neverKeeper,
       workStore,
-      findIsolation: () => transport.links.findIsolation(),
+      findIsolation: (): Isolation | undefined => transport.links.findIsolation() ?? mesh.findIsolation(),
       get wakeThreshold() {
         return init.wakeThreshold;
       },
@@ -235,6 +245,7 @@ async function startOn(
   );
   const mesh = new MembershipAdmin({ peer, store }, init);
   const people = createPeopleAdmin(peer, mesh);
+  const invitations = createInvitationAdmin({ peer, store, mesh });
   const quotas = new QuotaWatch(peer);
   const blobShares = createBlobShares({ blobs, store, quotas });
   peer.start();
@@ -326,6 +337,8 @@ async function startOn(
       views: {
         ...views,
         resources: scheduler.view,
+        agents: () =>
+          views.agents().map((agent) => ({ ...agent, nodeName: mesh.nameOf(String(agent.node)) })),
         status: () => ({ ...views.status(), ...maintenance.status() }),
       },
       maintenance,
@@ -352,7 +365,7 @@ async function startOn(
         }),
       dial: async (address) => transport.dial(address),
       tokens: createTokenAdmin(peer.tokens, mesh, people),
-      offices: { mesh, people, quotas, spaces: createSpaceAdmin(peer, mesh) },
+      offices: { mesh, people, invitations, quotas, spaces: createSpaceAdmin(peer, mesh) },
       blobShares,
       models,
       integration: integrations.integration,
@@ -405,60 +418,11 @@ async function startOn(
   };
 }
 
-interface NodeParts {
-  readonly store: SqliteStore;
-  readonly clock: SystemClock;
-  readonly transport: Libp2pTransport;
-  readonly directory: Libp2pDirectory;
-  readonly peer: MeshPeer;
-  readonly blobs: BlobStore;
-  readonly exchange: BlobExchange;
-  readonly channels: ChannelService;
-  readonly models: ModelSharing;
-  readonly embedder: FallbackEmbedder;
-  readonly workStore: NatsWorkStore | undefined;
-}
-
-async function stopAll(parts: NodeParts, gateway: Gateway, servers: readonly Server[]): Promise<void> {
-  await gateway.stop();
-  await Promise.all(servers.map(closeServer));
-  await stopParts(parts);
-}
-
-async function stopParts({
-  peer,
-  directory,
-  transport,
-  clock,
-  store,
-  channels,
-  models,
-  embedder,
-  workStore,
-}: NodeParts): Promise<void> {
-  await models.stop();
-  channels.stop();
-  peer.stop();
-  directory.stop();
-  await workStore?.close();
-  await embedder.stop();
-  await transport.stop();
-  clock.stop();
-  store.close();
-}
-
 function nameConnections(transport: Libp2pTransport) {
   const names = new Map(transport.links.neighbours().map(({ node, name }) => [node, name]));
   return transport
     .connectionList()
     .map((connection) => ({ ...connection, name: names.get(connection.node) }));
-}
-
-function closeServer(server: Server): Promise<void> {
-  return new Promise((resolve) => {
-    server.close(() => resolve());
-    server.closeAllConnections();
-  });
 }
 
 /** The node of the agent that mentioned the file first, then every neighbour. */

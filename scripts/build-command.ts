@@ -18,6 +18,7 @@ const programs = [
   'agents/documents/extract/extract-worker.ts',
   'agents/documents/tables/query-worker.ts',
   'agents/autoscaler/managed-agent.ts',
+  'server/service/part-host.ts',
   'extras/bench/ws-*.ts',
   'extras/bench/swarm-run.ts',
   'node/adapters/embedders/sentence-server.ts',

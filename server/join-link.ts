@@ -10,6 +10,8 @@ export interface JoinFacts {
   readonly operators?: readonly string[];
   /** Only `multilingual` travels in a link, since it must be the same on every node. */
   readonly embedder?: 'multilingual';
+  /** The secret of an invitation, which the node of the first address has issued. */
+  readonly invitation?: string;
 }
 
 const prefix = 'ampmesh:join#';
@@ -41,6 +43,7 @@ export function readJoinLink(link: string): JoinFacts {
     ...(swarmKey === undefined ? {} : { swarmKey }),
     ...(operators === undefined ? {} : { operators }),
     ...(facts.embedder === 'multilingual' && { embedder: facts.embedder }),
+    ...(typeof facts.invitation === 'string' && { invitation: facts.invitation }),
   };
 }
 

@@ -65,6 +65,7 @@ export async function settleNode(sources: SettingSources, link?: JoinFacts): Pro
       ? before
       : {
           ...link,
+          ...{ invitation: undefined },
           format: 1,
           name:
             origins.name === 'default'
@@ -151,7 +152,8 @@ async function listenToAll(
   return [`/ip4/0.0.0.0/tcp/${port}`, ...(isIp6 ? [`/ip6/::/tcp/${port}`] : [])];
 }
 
-async function tryPort(wanted: number): Promise<number> {
+/** Returns the port if it is free, or a free one for 0. */
+export async function tryPort(wanted: number): Promise<number> {
   const server = createServer((socket) => socket.destroy()).listen(wanted);
   await once(server, 'listening');
   const { port } = server.address() as AddressInfo;

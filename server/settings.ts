@@ -7,6 +7,7 @@ import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { multiaddr } from '@multiformats/multiaddr';
 import { type FileValue, readSavedText, readSettingsFile } from '../agents/files/settings-file.ts';
+import { hostFolder } from '../node/local/home-folder.ts';
 import type { NodeInit } from '../node/node-init.ts';
 import { durationUnitsMs, parseDurationMs } from '../protocol/duration.ts';
 import { AmpError } from '../protocol/errors.ts';
@@ -390,6 +391,7 @@ function findValue(
 /** Earlier releases ignored `AMPMESH_HOME` here. Their node must not start again with a new identity. */
 function findDefaultData({ AMPMESH_HOME: home }: SettingSources['environment']): string {
   const usual = join(homedir(), '.ampmesh', 'node');
+  if (existsSync(hostFolder())) return join(hostFolder(), 'node');
   if (!home) return usual;
   return existsSync(usual) && !existsSync(join(home, 'node')) ? usual : join(home, 'node');
 }

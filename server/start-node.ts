@@ -2,11 +2,12 @@
 import { existsSync, realpathSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { within } from '../client/connection/index.ts';
-import { publishLocalNode } from '../node/local/local-nodes.ts';
+import { forgetEarlierRuns, publishLocalNode } from '../node/local/local-nodes.ts';
 import type { MeshEvent } from '../node/runtime/core/index.ts';
 import { type RunningNode, startNode as startPeer } from '../node/start-node.ts';
 import { AmpError } from '../protocol/errors.ts';
 import { suggest } from '../protocol/suggest.ts';
+import { acceptInvitation } from './accept-invitation.ts';
 import { openIntegrations } from './integrations.ts';
 import { runDetachedWork } from './job-runner.ts';
 import { chooseLinkAddresses, type JoinFacts, writeJoinLink } from './join-link.ts';
@@ -70,6 +71,7 @@ export async function startResolvedNode(
   { joined, onEvent, onProblem, onFatal = crash, onReloaded }: ResolvedNodeInit,
 ): Promise<CompleteNode> {
   const startedAtMs = Date.now();
+  if (joined !== undefined) await acceptInvitation(joined, values);
   const node = await startPeer({
     ...values,
     openIntegrations,
@@ -86,6 +88,7 @@ export async function startResolvedNode(
   const link = joinLinkOf(node.transport.addresses(), values);
   const config = sources.file !== undefined && existsSync(sources.file) ? resolve(sources.file) : undefined;
   const { agentUrl, httpUrl, tokenFile, agentTokenFile, stop: stopPeer } = node;
+  forgetEarlierRuns(tokenFile);
   const unpublish = publishLocalNode({
     name: values.name,
     pid: process.pid,

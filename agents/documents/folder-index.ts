@@ -1,5 +1,5 @@
 /** Keeps the index of a folder current: reads what changed, embeds it in the background, and watches for edits. */
-import { constants, type FSWatcher, watch } from 'node:fs';
+import { constants, existsSync, type FSWatcher, watch } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { setTimeout as sleep, setImmediate as yieldTurn } from 'node:timers/promises';
 import { reasonOf } from '../../client/connection/index.ts';
@@ -13,7 +13,8 @@ import {
 import { quantizeDense } from '../../discovery/embed/index.ts';
 import { extractDocument, readerStamp } from './extract/extract-document.ts';
 import { type Converters, extractionLimits } from './extract/extracted.ts';
-import { type ListedFile, listFolder } from './list-folder.ts';
+import { findAbsence } from './folder-presence.ts';
+import { type ListedFile, type Listing, listFolder } from './list-folder.ts';
 import type { PassageIndex } from './passage-index.ts';
 import { searchPassages } from './search/search-passages.ts';
 import { importEarlierIndex, isStillValid } from './upgrade-index.ts';
@@ -40,6 +41,8 @@ export interface FolderIndexInit {
   readonly onChange: () => void;
   readonly onProgress: (task: 'reading' | 'embedding', done: number, total: number) => void;
   readonly onProblem: (problem: string) => void;
+  /** With this, a folder that is missing or not mounted keeps its index, and is not searched until it returns. */
+  readonly presence?: { readonly markFile: string; onAbsence(problem: string | undefined): void };
 }
 
 /** Lets an editor finish saving before the folder is listed. */
@@ -70,6 +73,7 @@ export class FolderIndex {
   #isReading = true;
   /** False while the index may hold text that must not be served any more. */
   #isChecked = false;
+  #absence: string | undefined;
   /** Files that are listed and not searchable yet. */
   pendingCount = 0;
   /** True once the embedding model has failed to open or to answer. */
@@ -92,6 +96,7 @@ export class FolderIndex {
   async search(query: string, init: SourceSearchInit = {}): Promise<readonly ScoredExcerpt[]> {
     if (
       !this.#hasRead &&
+      this.#absence === undefined &&
       (!this.#isChecked || this.pendingCount > 0) &&
       performance.now() < this.#startMs + queryMs
     )
@@ -123,6 +128,7 @@ export class FolderIndex {
   }
 
   #assertChecked(): void {
+    if (this.#absence !== undefined) throw new Error('its folder is not available');
     if (!this.#isChecked) throw new Error('it is still reading its documents');
   }
 
@@ -145,6 +151,7 @@ export class FolderIndex {
     // The constructor's caller must have this object before any callback runs.
     await Promise.resolve();
     const { files, folders, unread } = listFolder(folder);
+    if (this.#isAbsent({ files, folders, unread })) return this.#watch([]);
     const isWatched = this.#watch(folders);
     if (!this.#isChecked) await this.#checkStored(files);
     const { converters, extract = extractDocument } = this.#init;
@@ -174,6 +181,8 @@ export class FolderIndex {
       next = read(changed[at + 1]);
       const extracted = await current;
       if (this.#stopped.signal.aborted) return false;
+      // A file that has vanished, perhaps with its drive, is left to the next scan.
+      if (extracted.excerpts.length === 0 && !existsSync(listed.path)) return false;
       index.put(listed.file, `${version} ${listed.stamp}`, extracted, listed);
       if (!stamps.has(listed.file)) this.pendingCount -= 1;
       onProgress('reading', at + 1, changed.length);
@@ -191,6 +200,15 @@ export class FolderIndex {
     this.#wakeEmbedder.resolve();
     onChange();
     return isWatched;
+  }
+
+  #isAbsent(listing: Listing): boolean {
+    const { folder, presence } = this.#init;
+    const absence = presence && findAbsence(folder, listing, presence.markFile);
+    if (absence !== this.#absence) presence?.onAbsence(absence);
+    this.#absence = absence;
+    if (absence !== undefined) this.#isChecked = false;
+    return absence !== undefined;
   }
 
   /** The stored index may hold files that were deleted, changed or ignored since the last run. */

@@ -96,6 +96,7 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
       }),
     );
     if (!hasRead) return;
+    seat.onHealth?.({ summary: space === undefined ? `${counts}, search by words` : counts });
     note(`shares ${counts} (${space === undefined ? 'search by words' : `hybrid search, ${space}`})`);
     if (choice.kind === 'builtin' || space !== undefined || hasEmbedderFailed || !hasPassages)
       ready.resolve();
@@ -141,6 +142,14 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
     onProgress: (task, done, total) =>
       progress?.(task === 'reading' ? 'reads files' : 'embeds passages', done, total),
     onProblem: warn,
+    presence: {
+      markFile: join(seat.folder, 'indexed-folder'),
+      onAbsence(problem) {
+        seat.onHealth?.({ problem });
+        if (problem === undefined) note('has its folder again');
+        else (seat.onHealth ? note : warn)(`keeps its index, but answers no search: ${problem}`);
+      },
+    },
   });
   const audience = watchAudience(agent, { store, rule, onChange, onProblem: warn });
   const files = shareFiles(knowledge, folderIndex, () => version);

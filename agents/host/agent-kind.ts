@@ -42,6 +42,8 @@ export interface AgentSeat {
   onDrain(drain: () => Promise<unknown>): void;
   /** Shows a progress bar, which disappears when `done` reaches `total`. */
   progress?(task: string, done: number, total: number): void;
+  /** Changes what `ampmesh status` shows. A `problem` lasts until it is reported as `undefined`. */
+  readonly onHealth?: ((health: { summary?: string; problem?: string | undefined }) => void) | undefined;
 }
 
 /** A kind of agent that is selected by flags instead of a file. */

@@ -10,6 +10,8 @@ export interface RunKindInit {
   readonly nodes: readonly NodeAccess[];
   /** Agents are called `<name>-<number>`. @default the kind's */
   readonly name?: string | undefined;
+  /** The name in the mesh, if it differs from that of the agent's folder. */
+  readonly meshName?: string | undefined;
   /** Number of the first agent. @default the lowest numbers that do not run on this machine */
   readonly first?: number | undefined;
   readonly count: number;
@@ -22,6 +24,11 @@ export interface RunKindInit {
   readonly progress?: AgentSeat['progress'];
   /** Receives warnings for the agent's author. */
   readonly warn: (name: string, line: string) => void;
+  /** Receives the loss and the return of the node. @default warn */
+  readonly onConnection?: (name: string, line: string) => void;
+  /** Called once, when all agents have joined. */
+  readonly onServing?: (agents: readonly RanAgent[]) => void;
+  readonly onHealth?: AgentSeat['onHealth'];
 }
 
 export interface RanAgent {
@@ -62,7 +69,7 @@ export async function runKind(init: RunKindInit): Promise<readonly RanAgent[]> {
           followAddress(nodes[((kind.place === undefined ? at : 0) + turn) % nodes.length]!),
         ),
         reconnectMs,
-        name,
+        name: init.meshName ?? name,
         key: await keepKey(home),
         capabilities: kind.capabilities,
         ...(kind.threshold === undefined ? {} : { threshold: kind.threshold }),
@@ -70,7 +77,7 @@ export async function runKind(init: RunKindInit): Promise<readonly RanAgent[]> {
       });
       actOnlyForOthers(agent);
       endings.push(() => agent.close());
-      agents.push({ name, did: agent.did });
+      agents.push({ name: init.meshName ?? name, did: agent.did });
       agent.on('lost', ended.reject);
       const note = (line: string) => init.note?.(name, line);
       const warn = (line: string) => init.warn(name, line);
@@ -82,8 +89,11 @@ export async function runKind(init: RunKindInit): Promise<readonly RanAgent[]> {
         );
       note(`joined as ${agent.did}`);
       const names = nodes.map((node) => node.name).join(', ');
-      agent.on('down', () => warn(`lost the connection to its node; retrying for an hour: ${names}`));
-      agent.on('up', () => warn('has a node again'));
+      const { onConnection = init.warn } = init;
+      agent.on('down', () =>
+        onConnection(name, `lost the connection to its node; retrying for an hour: ${names}`),
+      );
+      agent.on('up', () => onConnection(name, 'has a node again'));
       endings.push(
         kind.serve({
           agent,
@@ -92,10 +102,12 @@ export async function runKind(init: RunKindInit): Promise<readonly RanAgent[]> {
           note,
           warn,
           progress,
+          onHealth: init.onHealth,
           onDrain: (one) => void drains.push(one),
         }),
       );
     }
+    init.onServing?.(agents);
     if (init.drain?.aborted) drain();
     init.drain?.addEventListener('abort', drain);
     if (!init.signal.aborted) await ended.promise;

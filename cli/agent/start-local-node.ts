@@ -1,14 +1,17 @@
 /** `ampmesh node` as a process, for agents and assistants that are started where no node runs. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { closeSync, mkdirSync, openSync, readFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { closeSync, existsSync, mkdirSync, openSync, readFileSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { fileURLToPath } from 'node:url';
 import { folderOfAgents } from '../../agents/host/agent-home.ts';
+import { homeFolder } from '../../node/local/home-folder.ts';
 import { listLocalNodes } from '../../node/local/local-nodes.ts';
-import { commandFlags } from '../../node/local/spawn-node.ts';
+import { findLastNode, readMachineMesh } from '../../node/local/machine-mesh.ts';
+import { commandArguments } from '../../node/local/own-command.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { hasService } from '../../server/service/service-client.ts';
+import { describeMissingNode, waitForStartingNode } from '../find-nodes.ts';
 import { note } from '../screen.ts';
 
 interface LocalNodeInit {
@@ -27,7 +30,8 @@ const startMs = 60_000;
  */
 export async function startOwnNode(signal: AbortSignal): Promise<() => Promise<void>> {
   const data = join(dirname(folderOfAgents()), 'agents-node');
-  const flags = ['--name', 'agents', '--data', data, '--port', '0'];
+  const flags = findMeshFlags() ?? ['--name', 'agents', '--data', data, '--port', '0'];
+  if (listLocalNodes().length > 0) return async () => undefined;
   const { node, isOwn, stop } = await startLocalNode(flags, {
     logFile: join(data, 'log'),
     isLasting: false,
@@ -35,7 +39,7 @@ export async function startOwnNode(signal: AbortSignal): Promise<() => Promise<v
   });
   if (isOwn)
     note(
-      `No node was running, so a temporary one was started at ${node.httpUrl}. The node stops when these agents stop. To ask them: ampmesh ask "…"`,
+      `No node was running, so a temporary one was started at ${node.httpUrl}, in mesh "${node.mesh}". The node stops when these agents stop. To ask them: ampmesh ask "…"`,
     );
   return stop;
 }
@@ -44,9 +48,27 @@ export async function startOwnNode(signal: AbortSignal): Promise<() => Promise<v
 export async function startLastingNode(): Promise<string> {
   const home = dirname(folderOfAgents());
   const { AMPMESH_CONFIG: config, AMPMESH_DATA: data } = process.env;
-  const flags = (config ?? data) === undefined ? ['--data', join(home, 'node')] : [];
+  const flags = findMeshFlags() ?? ((config ?? data) === undefined ? ['--data', join(home, 'node')] : []);
+  if (listLocalNodes().length > 0) return "This machine's node has started.";
   const { node } = await startLocalNode(flags, { logFile: join(home, 'node.log'), isLasting: true });
   return `No node was running, so one was started in mesh "${node.mesh}" at ${node.httpUrl}. It keeps running; stop it with "kill ${node.pid}".`;
+}
+
+/**
+ * The flags that start the node of this machine's mesh, or `undefined` if it belongs to none.
+ * @throws AmpError AMP-1503 if only the user can start that node
+ */
+function findMeshFlags(): readonly string[] | undefined {
+  const { AMPMESH_CONFIG: config, AMPMESH_DATA: data = homeFolder('node') } = process.env;
+  const isProject = config === undefined && existsSync('ampmesh.yaml');
+  const isSaved = config !== undefined || existsSync(join(data, 'mesh.json'));
+  if (!hasService() && !isProject && !isSaved && readMachineMesh() === undefined) return undefined;
+  waitForStartingNode();
+  if (listLocalNodes().length > 0) return [];
+  if (hasService()) throw describeMissingNode();
+  if (isProject) return ['--config', resolve('ampmesh.yaml')];
+  if (isSaved) return config === undefined ? ['--data', data] : [];
+  return Object.entries(findLastNode() ?? {}).flatMap(([name, value]) => [`--${name}`, value]);
 }
 
 /** Resolves once any local node is running. @throws AmpError AMP-1503 with the node's last output */
@@ -54,9 +76,9 @@ async function startLocalNode(flags: readonly string[], init: LocalNodeInit) {
   const { logFile, isLasting, signal } = init;
   mkdirSync(dirname(logFile), { recursive: true, mode: 0o700 });
   const log = openSync(logFile, isLasting ? 'a' : 'w', 0o600);
-  const command = fileURLToPath(new URL('../ampmesh.js', import.meta.url));
-  const child = spawn(process.execPath, [...commandFlags(), command, 'node', ...flags], {
+  const child = spawn(process.execPath, commandArguments('node', ...flags), {
     detached: isLasting,
+    windowsHide: true,
     stdio: ['ignore', log, log],
   });
   closeSync(log);

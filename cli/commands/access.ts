@@ -66,8 +66,9 @@ export function addAccessCommand(program: Command): void {
     .action(set);
 }
 
-/** `payroll` stands for `payroll-0` and any further instance. */
-function findFolders(wanted: string | undefined): readonly string[] {
+/** `payroll` and `dana/payroll` stand for `payroll-0` and any further instance. */
+function findFolders(given: string | undefined): readonly string[] {
+  const wanted = given?.replace(/^[^/]+\//, '');
   const all = listSharedFolders();
   const found = all.filter((name) => [undefined, name, name.replace(/-\d+$/, '')].includes(wanted));
   if (found.length > 0) return found;

@@ -16,7 +16,7 @@ import { addServeFolderCommand } from '../agent/serve-folder-command.ts';
 import { startOwnNode } from '../agent/start-local-node.ts';
 import { exitCodes } from '../exit.ts';
 import { findNodes, type NodeChoice } from '../find-nodes.ts';
-import { json, note, print, progressBar } from '../screen.ts';
+import { json, note, noteService, print, progressBar } from '../screen.ts';
 import { collect, onePoint } from '../sim/grid-flags.ts';
 
 interface RunFlags {
@@ -210,6 +210,7 @@ export async function runAgentsOf(
     if ((flags.node ?? process.env.AMPMESH_NODE) === undefined && listLocalNodes().length === 0)
       stopNode = await startOwnNode(abort.signal);
     const nodes = findNodes(flags, 'agent');
+    noteService();
     runs = kinds.map((kind) =>
       runKind({
         kind,

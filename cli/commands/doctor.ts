@@ -9,10 +9,17 @@ import type { Checkup } from '../../node/maintenance/index.ts';
 import { countOf } from '../../protocol/count-of.ts';
 import { AmpError, multilingualAdvice } from '../../protocol/errors.ts';
 import { embedderFeature } from '../../protocol/own-marks.ts';
+import {
+  awaitService,
+  hasService,
+  listServiceFaults,
+  type ServiceStatus,
+} from '../../server/service/service-client.ts';
 import { exitCodes } from '../exit.ts';
-import { findNodes } from '../find-nodes.ts';
+import { findNodes, findServiceNode } from '../find-nodes.ts';
 import { type OperatorFlags, withOperatorFlags } from '../operator-calls.ts';
 import { json, print, table } from '../screen.ts';
+import { printProblems } from './status.ts';
 
 interface Status {
   readonly name: string;
@@ -55,7 +62,11 @@ export function addDoctorCommand(program: Command): void {
       const peerCount = Number(flags.peers ?? 0);
       if (!Number.isInteger(peerCount) || peerCount < 0)
         throw new AmpError('AMP-1502', `--peers must be a whole number, not "${flags.peers}".`);
-      const node = findNodes(flags, 'operator')[0]!;
+      const service = await awaitService((now) => !isStarting(now), settleMs);
+      const own = hasService() ? findServiceNode(flags, service) : 'other';
+      const faults = own === 'other' ? [] : listServiceFaults(service);
+      if (own === undefined) return reportStopped(faults, flags);
+      const node = own === 'other' ? findNodes(flags, 'operator')[0]! : own;
       const limited = { signal: AbortSignal.timeout(answerMs) };
       const status = await readView<Status>(node, '/status', limited);
       if (status.release === undefined)
@@ -65,7 +76,7 @@ export function addDoctorCommand(program: Command): void {
         );
       const checkup = await probeQueues(node, await checkUp(node, peerCount));
       const count = checkup.neighbours.length;
-      const problems = [...checkup.problems, ...findMore(status, checkup)];
+      const problems = [...faults, ...checkup.problems, ...findMore(status, checkup)];
       if (count < peerCount)
         problems.push({
           kind: 'peers',
@@ -91,12 +102,21 @@ export function addDoctorCommand(program: Command): void {
           }),
         );
       printCheckup(status, checkup, node.agentUrl);
-      for (const { level, what, todo } of problems)
-        print(`${level === 'fault' ? 'FAULT' : 'note '}  ${what}`, `       ${todo}`);
+      printProblems(problems);
       if (ok && checkup.isIsolated)
         print('This node is not connected to its mesh yet. Run this command again in ten seconds.');
       else if (ok) print(`No fault; connected to ${countOf(count, 'other node')}.`);
     });
+}
+
+const isStarting = (service: ServiceStatus | undefined) =>
+  service !== undefined && [service.node, ...service.parts].some(({ state }) => state === 'starting');
+
+function reportStopped(problems: readonly Finding[], flags: OperatorFlags): void {
+  process.exitCode = exitCodes.unreachable;
+  if (flags.json === true) return print(json({ ok: false, problems }));
+  print("This machine's node is not running.");
+  printProblems(problems);
 }
 
 /** Polls until the node has enough peers and has settled. Its health report is a snapshot, and has no event stream. */
@@ -155,13 +175,13 @@ function findMore(
     note(
       'loopback',
       'Only this machine can reach this node.',
-      'To connect several machines, run "ampmesh init --address …", or join an existing mesh.',
+      'To connect several machines, run "ampmesh up", or join an existing mesh.',
     );
   else if (neighbours.length === 0 && problems.length === 0)
     note(
       'first',
       'No other node is connected yet.',
-      '"ampmesh link" prints the join link for other machines. If this node has just joined, run this command again in ten seconds.',
+      '"ampmesh invite" prints a link for another machine. If this node has just joined, run this command again in ten seconds.',
     );
   if (
     toleratedLosses?.queues === 0 &&

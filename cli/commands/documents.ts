@@ -1,9 +1,7 @@
 /** `ampmesh share`, `search` and `whoami`: federated search over documents that stay on their owners' machines. */
 
 import { basename, resolve } from 'node:path';
-import { type Command, Option } from 'commander';
-import type { SummaryKind } from '../../agents/documents/announce-summary.ts';
-import { readAudienceFlag } from '../../agents/documents/audience-file.ts';
+import type { Command } from 'commander';
 import {
   checkFilter,
   citePassage,
@@ -15,28 +13,14 @@ import {
   searchDocuments,
 } from '../../client/documents/index.ts';
 import { countOf } from '../../protocol/count-of.ts';
-import { AmpError } from '../../protocol/errors.ts';
 import { asAgent } from '../as-agent.ts';
 import { exitCodes } from '../exit.ts';
 import type { NodeChoice } from '../find-nodes.ts';
+import { addFolderFlags, type FolderFlags, readFolderFlags } from '../folder-flags.ts';
 import { readSpanMs, readWhole } from '../jobs/as-person.ts';
 import { addNodeFlags } from '../node-flags.ts';
 import { openPersonKey } from '../person-key.ts';
 import { block, json, note, print } from '../screen.ts';
-import { createConvertOption, readConverters } from './read.ts';
-
-interface ShareFlags extends NodeChoice {
-  readonly name?: string;
-  readonly with?: string;
-  readonly readers?: string;
-  readonly hosted?: 'allow' | 'forbid';
-  readonly files?: boolean;
-  readonly keepLog?: string;
-  readonly summary: SummaryKind;
-  readonly convert?: readonly string[];
-  readonly embeddings?: string;
-  readonly embeddingsModel?: string;
-}
 
 interface SearchFlags extends NodeChoice, DocumentFilter {
   readonly owner?: string;
@@ -50,7 +34,7 @@ interface SearchFlags extends NodeChoice, DocumentFilter {
 const weakShownMax = 3;
 
 export function addDocumentCommands(program: Command): void {
-  addNodeFlags(program.command('share'))
+  addFolderFlags(addNodeFlags(program.command('share')))
     .argument(
       '<folder>',
       'a folder with Markdown, text, HTML, PDF, Word, spreadsheet, slide or source code files',
@@ -58,45 +42,12 @@ export function addDocumentCommands(program: Command): void {
     .summary('let the mesh search a folder; the files stay on this machine')
     .addHelpText(
       'before',
-      'Examples:\n  ampmesh share ./contracts       serves passages until Ctrl-C; see docs/documents.md\n',
+      'Examples:\n  ampmesh share ./contracts       serves passages until Ctrl-C; see docs/documents.md\n  ampmesh add ./contracts         keeps the folder shared, also after a reboot\n',
     )
     .option(
       '--name <name>',
       'name of the shared folder in the mesh. ampmesh appends a number, so "handbook" becomes "handbook-0" (default: the name of the folder)',
     )
-    .option(
-      '--with <names>',
-      'make the folder private: only these people, groups or DIDs may search it. Separate them with commas (see docs/private-folders.md)',
-    )
-    .option(
-      '--readers <names>',
-      'whose LLM agents may read a private folder, besides yours and those of the person who asks',
-    )
-    .addOption(
-      new Option('--hosted <rule>', 'whether hosted models may read a private folder').choices([
-        'allow',
-        'forbid',
-      ]),
-    )
-    .option(
-      '--files',
-      'also let readers open the original files, including what ampmesh does not read in them',
-    )
-    .option('--keep-log <days>', 'how long to keep the access log (default: 90)')
-    .addOption(
-      new Option(
-        '--summary <kind>',
-        'what the mesh learns about the folder\'s topics. "words" publishes keywords and embeddings. "vectors" publishes only embeddings',
-      )
-        .choices(['words', 'vectors', 'none'])
-        .default('words'),
-    )
-    .option(
-      '--embeddings <url>',
-      'let this OpenAI-compatible server compute the embeddings. It receives every passage and query. A key is read from AMPMESH_EMBEDDER_KEY',
-    )
-    .option('--embeddings-model <name>', 'the embedding model of that server')
-    .addOption(createConvertOption())
     .action(share);
   addNodeFlags(program.command('search'))
     .argument('<text...>', 'a question or keywords')
@@ -128,44 +79,22 @@ export function addDocumentCommands(program: Command): void {
     .action(async () => print((await openPersonKey()).did));
 }
 
-async function share(given: string, flags: ShareFlags): Promise<void> {
+async function share(given: string, flags: FolderFlags & NodeChoice): Promise<void> {
   const { checkFolder } = await import('../../agents/documents/serve-folder.ts');
   const { createShareKind } = await import('../../agents/documents/share-kind.ts');
   const { runAgentsOf } = await import('./agent.ts');
   const folder = checkFolder(resolve(given));
-  const keepLogDays = readWhole('--keep-log', flags.keepLog);
-  if (keepLogDays !== undefined && (keepLogDays < 1 || keepLogDays > 36_500))
-    throw new AmpError('AMP-1502', '--keep-log must be from 1 to 36500 days.');
-  const access = {
-    with: readAudienceFlag('--with', flags.with),
-    readers: readAudienceFlag('--readers', flags.readers),
-    hosted: flags.hosted && flags.hosted === 'allow',
-    keepLogDays,
-  };
   const name =
     basename(folder)
       .replaceAll(/^[^\p{L}\p{N}]+|[^\p{L}\p{N} ._-]/gu, '')
       .slice(0, 56) || 'documents';
-  const knowledge = {
-    folder,
-    share: flags.files === true ? 'files' : 'passages',
-    ...access,
-    summary: flags.summary,
-    converters: await readConverters(flags.convert),
-    embeddings: readEmbeddings(flags),
-  } as const;
+  const { share = 'passages', ...options } = await readFolderFlags(flags);
+  const knowledge = { folder, share, ...options } as const;
   await runAgentsOf([createShareKind(name, knowledge)], flags, {
     first: 0,
     count: 1,
     seconds: undefined,
   });
-}
-
-function readEmbeddings({ embeddings: url, embeddingsModel: model }: ShareFlags) {
-  if (url === undefined && model === undefined) return undefined;
-  if (url !== undefined && model !== undefined && /^https?:$/.test(URL.parse(url)?.protocol ?? ''))
-    return { url, model };
-  throw new AmpError('AMP-1502', 'Give both --embeddings, an http or https URL, and --embeddings-model.');
 }
 
 async function search(words: readonly string[], flags: SearchFlags): Promise<void> {

@@ -10,6 +10,13 @@ export interface CommandModule {
 
 /** The modules by `--help` heading. Only the called command's module is loaded, so a node starts without the simulator. */
 export const commandGroups: Readonly<Record<string, readonly CommandModule[]>> = {
+  'Set up this machine': [
+    {
+      names: ['up', 'down', 'invite', 'add', 'remove', 'logs', 'service'],
+      load: async () => (await import('./service.ts')).addServiceCommands,
+    },
+    { names: ['status'], load: async () => (await import('./status.ts')).addStatusCommand },
+  ],
   'Ask and search': [
     { names: ['demo'], load: () => loadExtraCommand('demo', 'demo/command') },
     { names: ['ask'], load: async () => (await import('./ask.ts')).addAskCommand },
@@ -53,7 +60,7 @@ export const commandGroups: Readonly<Record<string, readonly CommandModule[]>> =
     { names: ['config'], load: async () => (await import('./config.ts')).addConfigCommand },
     { names: ['doctor'], load: async () => (await import('./doctor.ts')).addDoctorCommand },
     {
-      names: ['status', 'peers', 'agents', 'mail', 'events', 'discover'],
+      names: ['peers', 'agents', 'mail', 'events', 'discover'],
       load: async () => (await import('./inspect.ts')).addLookCommands,
     },
     {

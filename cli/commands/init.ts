@@ -7,11 +7,7 @@ import { dirname, join, resolve } from 'node:path';
 import type { Command } from 'commander';
 import { stringify } from 'yaml';
 import { createAgentKey } from '../../client/connection/index.ts';
-import { createEd25519Keys } from '../../node/adapters/ed25519-keys.ts';
-import { createSecureRng } from '../../node/adapters/secure-rng.ts';
-import { openSqliteStore } from '../../node/adapters/sqlite-store.ts';
-import { ownDid } from '../../node/node-identity.ts';
-import type { NodeId } from '../../protocol/brand.ts';
+import { openNodeKey } from '../../node/local/node-key.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { writeJoinLink } from '../../server/join-link.ts';
 import { command, json, print } from '../screen.ts';
@@ -66,7 +62,7 @@ async function runInit(flags: InitFlags): Promise<void> {
     throw new AmpError('AMP-1502', `${file} already exists. Remove it, or choose another --dir.`, { file });
   const announce = (flags.address ?? '127.0.0.1').split(',').map((host) => toMultiaddr(host.trim(), port));
   const data = join(folder, '.ampmesh', flags.name);
-  const did = createIdentity(data);
+  const did = openNodeKey(data);
   const recoveryKey = await createAgentKey();
   const operators = [did, recoveryKey.did];
   const swarmKey = flags.closed === true ? randomBytes(32).toString('hex') : undefined;
@@ -108,7 +104,9 @@ async function runInit(flags: InitFlags): Promise<void> {
       : 'Only holders of the join link can connect. To require an invitation as well (invite-only), run "ampmesh mesh close".',
     `Move ${recoveryFile} to a safe place off this machine. If this node is lost, that key can make any other node an operator.`,
     '',
-    'Run it:',
+    'Keep it running, also after a reboot:',
+    command('ampmesh', 'up', '--config', file),
+    'Or run it in this terminal:',
     command('ampmesh', 'node', '--config', file),
     'Other machines join with',
     command('ampmesh', 'node', '--join', link),
@@ -124,29 +122,18 @@ async function runInit(flags: InitFlags): Promise<void> {
 }
 
 /** Loopback listens on loopback alone. Any other address may be a router's, so its whole family is listened on. */
-function listenFor(announce: readonly string[], port: number): readonly string[] {
+export function listenFor(announce: readonly string[], port: number): readonly string[] {
   const everywhere = (one: string) => `${one.startsWith('/ip6/') ? '/ip6/::' : '/ip4/0.0.0.0'}/tcp/${port}`;
   const all = announce.map((one) => one.replace(/^\/dns\/localhost\//i, '/ip4/127.0.0.1/'));
   const open = all.filter((one) => !/^\/(ip4\/127\.|ip6\/[0:]+:0*1\/)/.test(one)).map(everywhere);
   return [...new Set([...open, ...all.filter((one) => !open.includes(everywhere(one)))])];
 }
 
-function toMultiaddr(host: string, port: number): string {
+export function toMultiaddr(host: string, port: number): string {
   if (isIP(host) !== 0) return `/ip${isIP(host)}/${host}/tcp/${port}`;
   if (/^[a-z\d.-]+$/i.test(host) && /[a-z]/i.test(host)) return `/dns/${host}/tcp/${port}`;
   throw new AmpError(
     'AMP-1502',
     `--address must be an IP address or a host name, without a port, not "${host}".`,
   );
-}
-
-/** Creates the node's key pair in its data folder. */
-function createIdentity(data: string): NodeId {
-  mkdirSync(data, { recursive: true, mode: 0o700 });
-  const store = openSqliteStore({ file: join(data, 'node.sqlite') });
-  try {
-    return ownDid(store, createEd25519Keys({ store, rng: createSecureRng() }).create);
-  } finally {
-    store.close();
-  }
 }

@@ -1,8 +1,7 @@
-/** `ampmesh status|peers|agents|events|discover|mail`: inspects a running node. Each command supports `--json`. */
+/** `ampmesh peers|agents|events|discover|mail`: inspects a running node. Each command supports `--json`. */
 
 import type { Command } from 'commander';
 import { AmpError, connectAgent, createAgentKey, printableLine } from '../../client/index.ts';
-import type { Problem } from '../../node/adapters/peers/index.ts';
 import type { CommandSpeaker, NodeAccess } from '../../node/local/local-nodes.ts';
 import { readView } from '../../node/local/node-client.ts';
 import type { MeshEvent } from '../../node/runtime/core/index.ts';
@@ -29,19 +28,6 @@ function addLook(program: Command, name: string, summary: string, example: strin
 export function addLookCommands(program: Command): void {
   addLook(
     program,
-    'status',
-    "show a node's status",
-    '  ampmesh status\n  ampmesh status --json | jq .mail',
-  ).action(async (flags: NodeChoice) => {
-    const status = await readView<{ problems?: Problem[] }>(firstNode(flags), '/status');
-    if (flags.json === true) return print(json(status));
-    const { problems = [], ...facts } = status;
-    for (const [key, value] of Object.entries(facts))
-      print(`${key.padEnd(18)} ${typeof value === 'object' ? json(value) : String(value)}`);
-    for (const { level, what, todo } of problems) print(`${level.padEnd(18)} ${what} ${todo}`);
-  });
-  addLook(
-    program,
     'peers',
     'list the nodes that a node is connected to',
     '  ampmesh peers\n  ampmesh peers --node n1 --json',
@@ -61,33 +47,45 @@ export function addLookCommands(program: Command): void {
     'agents',
     'list the agents in the mesh',
     '  ampmesh agents\n  ampmesh agents --json | jq ".[].name"',
-  ).action(async (flags: NodeChoice) => {
-    const agents = await readView<
-      { name: string; did: string; node: string; isOnline: boolean; capabilities: string[] }[]
-    >(firstNode(flags), '/agents');
-    // A token that may list agents need not be allowed to see the nodes.
-    const [status, peers = []] = await Promise.all([
-      readView<{ did: string; name: string; index?: { mode?: string } }>(firstNode(flags), '/status'),
-      readView<{ node: string; name?: string }[]>(firstNode(flags), '/peers'),
-    ]).catch(() => []);
-    const nameOf = (node: string) =>
-      node === status?.did ? status.name : peers.find((one) => one.node === node)?.name;
-    if (status?.index?.mode === 'dht')
-      note(
-        'This mesh uses the DHT, so only agents that this node has met are listed. Use `ampmesh discover`.',
+  )
+    .option('--all', 'also list requesters and other clients that offer nothing. --json always lists them')
+    .action(async (flags: NodeChoice & { readonly all?: boolean }) => {
+      const agents = await readView<
+        {
+          name: string;
+          did: string;
+          node: string;
+          nodeName?: string;
+          isOnline: boolean;
+          isRequester?: boolean;
+          capabilities: string[];
+        }[]
+      >(firstNode(flags), '/agents');
+      // A token that may list agents need not be allowed to see the nodes.
+      const [status, peers = []] = await Promise.all([
+        readView<{ did: string; name: string; index?: { mode?: string } }>(firstNode(flags), '/status'),
+        readView<{ node: string; name?: string }[]>(firstNode(flags), '/peers'),
+      ]).catch(() => []);
+      const nameOf = (node: string) =>
+        node === status?.did ? status.name : peers.find((one) => one.node === node)?.name;
+      if (status?.index?.mode === 'dht')
+        note(
+          'This mesh uses the DHT, so only agents that this node has met are listed. Use `ampmesh discover`.',
+        );
+      if (flags.json === true) return print(json(agents));
+      printTable(
+        ['name', 'agent', 'node', 'online', 'can'],
+        agents
+          .filter((one) => flags.all === true || one.isRequester !== true)
+          .map((one) => [
+            one.name ?? '',
+            shortDid(one.did),
+            withName(one.node, one.nodeName ?? nameOf(one.node)),
+            one.isOnline ? 'yes' : 'no',
+            printableLine(one.capabilities[0] ?? '', 60),
+          ]),
       );
-    if (flags.json === true) return print(json(agents));
-    printTable(
-      ['name', 'agent', 'node', 'online', 'can'],
-      agents.map((one) => [
-        one.name ?? '',
-        shortDid(one.did),
-        withName(one.node, nameOf(one.node)),
-        one.isOnline ? 'yes' : 'no',
-        printableLine(one.capabilities[0] ?? '', 60),
-      ]),
-    );
-  });
+    });
   addLook(
     program,
     'mail',

@@ -1,16 +1,13 @@
 /** `ampmesh link|backup|restore|compact|purge|forget`: node maintenance. */
 
-import { cpSync, existsSync, fchmodSync, fstatSync } from 'node:fs';
+import { cpSync, existsSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import type { Command } from 'commander';
 import { folderOfAgents } from '../../agents/host/agent-home.ts';
-import { listLocalNodes } from '../../node/local/local-nodes.ts';
 import type { Purged } from '../../node/maintenance/index.ts';
 import type { PeopleChanged } from '../../node/operator/index.ts';
 import { countOf } from '../../protocol/count-of.ts';
-import { AmpError } from '../../protocol/errors.ts';
-import type { LocalNode } from '../../protocol/local-node.ts';
-import { chooseLinkAddresses, readJoinLink, writeJoinLink } from '../../server/join-link.ts';
+import { writeJoinLink } from '../../server/join-link.ts';
 import {
   readBackupList,
   restoreAgents,
@@ -19,9 +16,9 @@ import {
   writeBackup,
 } from '../backup-folder.ts';
 import { exitCodes } from '../exit.ts';
-import { findNodes } from '../find-nodes.ts';
 import { callAsOperator, type OperatorFlags, showMinute, withOperatorFlags } from '../operator-calls.ts';
-import { command, file, json, note, print } from '../screen.ts';
+import { findJoinFacts, findOwnNode, printSecret } from '../own-node.ts';
+import { command, json, note, print } from '../screen.ts';
 import { showSize } from './doctor.ts';
 
 export function addMaintenanceCommands(program: Command): void {
@@ -82,32 +79,8 @@ export function addMaintenanceCommands(program: Command): void {
   });
 }
 
-/** These commands read a node's own files. */
-function findOwnNode(flags: OperatorFlags): LocalNode & { readonly link: string } {
-  const { httpUrl } = findNodes(flags, 'operator')[0]!;
-  const node = listLocalNodes().find((one) => one.httpUrl === httpUrl);
-  if (node?.link === undefined)
-    throw new AmpError(
-      'AMP-1502',
-      `Run this command on the machine of ${httpUrl}, as the user who runs that node. The node must run this release.`,
-    );
-  return { ...node, link: node.link };
-}
-
 async function printLink(flags: OperatorFlags): Promise<void> {
-  const node = findOwnNode(flags);
-  const ask = <Answer>(route: string) => callAsOperator<Answer>({ ...flags, node: node.httpUrl }, route);
-  const { addresses } = await ask<{ addresses: string[] }>('GET /status');
-  // Only an address that this node has dialled is known to accept connections.
-  const dialled = (await ask<{ address: string; direction: string }[]>('GET /peers'))
-    .filter(({ direction, address }) => direction === 'outbound' && /\/p2p\/\w+$/.test(address))
-    .map(({ address }) => address);
-  const link = writeJoinLink({
-    ...readJoinLink(node.link),
-    bootstrap: chooseLinkAddresses([...addresses, ...dialled]),
-  });
-  if (fstatSync(1).isFile()) fchmodSync(1, 0o600);
-  print(file(link, 'json'));
+  printSecret(writeJoinLink(await findJoinFacts(flags)));
   note('Anyone with this link can join the mesh. Treat it like a password.');
 }
 

@@ -1,6 +1,8 @@
 /** `ampmesh node`: runs one node until it is stopped. */
 import { existsSync } from 'node:fs';
+import { resolve } from 'node:path';
 import type { Command } from 'commander';
+import { findLastNode, rememberMachineMesh } from '../../node/local/machine-mesh.ts';
 import type { RunningNode } from '../../node/start-node.ts';
 import { isLoopbackAddress, writeJoinLink } from '../../server/join-link.ts';
 import { readJoinArgument, settleNode } from '../../server/joined-mesh.ts';
@@ -52,8 +54,9 @@ export function addNodeCommand(program: Command): void {
   command.action(async (flags: Record<string, unknown>) => runNode(flags));
 }
 
-async function runNode(flags: Record<string, unknown>): Promise<void> {
+async function runNode(given: Record<string, unknown>): Promise<void> {
   const startedAtMs = Date.now();
+  const flags = { ...(await findOwnMesh(given)), ...given };
   const joined = typeof flags.join === 'string' ? readJoinArgument(flags.join) : undefined;
   // Every user of a machine can read a command line, until the process writes over it.
   if (String(flags.join).startsWith('ampmesh:') || flags.swarmKey !== undefined)
@@ -93,6 +96,8 @@ async function runNode(flags: Record<string, unknown>): Promise<void> {
       process.exit(1);
     },
   });
+  if (![...node.transport.addresses(), ...values.bootstrap].every(isLoopbackAddress))
+    rememberMachineMesh({ mesh: values.mesh, data: values.data, config: file && resolve(file) });
   tuneCompiler();
   limitHeapGrowth();
   if (
@@ -143,6 +148,14 @@ async function runNode(flags: Record<string, unknown>): Promise<void> {
   process.once('SIGINT', () => void stop('SIGINT'));
 }
 
+/** A node that is given no mesh and no folder continues as this machine's last one, instead of starting a mesh of its own. */
+async function findOwnMesh(flags: Record<string, unknown>): Promise<Record<string, unknown>> {
+  const isGiven = (name: string) => (flags[name] ?? process.env[toVariable(name)]) !== undefined;
+  if (['config', 'join', 'data', 'mesh', 'bootstrap', 'swarmKey', 'mdns', 'listen'].some(isGiven)) return {};
+  const { origins } = await settleNode({ flags, environment: process.env });
+  return (origins.mesh === 'default' && findLastNode()) || {};
+}
+
 function printBanner(node: RunningNode, values: NodeSettings, readyMs: number): void {
   const addresses = node.transport.addresses();
   const list = (label: string, items: readonly string[]) =>
@@ -161,6 +174,7 @@ function printBanner(node: RunningNode, values: NodeSettings, readyMs: number): 
       ? ['Nodes on other machines reach it at', ...list('', outside)]
       : ['Only this machine can reach it. To allow others, add --listen /ip4/0.0.0.0/tcp/4001']),
     '',
+    'To keep it running without this terminal, also after a reboot: ampmesh up',
     'Next, in another terminal:',
     commandLine('ampmesh', 'doctor'),
     `${commandLine('ampmesh', 'open')}    # a link to the web UI`,

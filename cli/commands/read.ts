@@ -1,11 +1,12 @@
 /** `ampmesh read`: prints the text that the mesh sees in a file. */
 import { readFile, stat } from 'node:fs/promises';
 import { basename } from 'node:path';
-import { type Command, Option } from 'commander';
+import type { Command } from 'commander';
 import type { Converters } from '../../agents/documents/extract/extracted.ts';
 import { citePassage, fileBytesMax, tooLargeReason } from '../../client/documents/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { exitCodes } from '../exit.ts';
+import { createConvertOption } from '../folder-flags.ts';
 import { block, json, note, print } from '../screen.ts';
 
 interface ReadFlags {
@@ -13,12 +14,6 @@ interface ReadFlags {
   readonly hidden?: boolean;
   readonly json?: boolean;
 }
-
-export const createConvertOption = () =>
-  new Option(
-    '--convert <type=command>',
-    'read a file type through another program, as in "wpd=libreoffice" or "rst=pandoc -t gfm {input}". Repeat the flag for more types',
-  ).argParser((value: string, before: readonly string[] = []) => [...before, value]);
 
 export async function readConverters(given: readonly string[] = []): Promise<Converters> {
   const { checkConverters } = await import('../../agents/documents/extract/run-tool.ts');

@@ -3,6 +3,7 @@
 import type { Command } from 'commander';
 import type { AttachedAgent } from '../../client/connection/index.ts';
 import type { RevokedToken, ShownToken } from '../../node/operator/index.ts';
+import { isAgentNamed } from '../../protocol/agent-name.ts';
 import { parseDurationMs } from '../../protocol/duration.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { GuestLimits } from '../../protocol/privacy/index.ts';
@@ -93,10 +94,16 @@ async function readLimits(flags: TokenFlags): Promise<GuestLimits | undefined> {
   if ((flags.folders ?? flags.agents ?? flags.tools) === undefined) return undefined;
   const online = (await callAsOperator<AttachedAgent[]>(flags, 'GET /agents')).filter((one) => one.isOnline);
   const find = (wanted: string): readonly string[] => {
-    const found = online.filter(({ did, name }) => [did, name, name.replace(/-\d+$/, '')].includes(wanted));
+    const found = online.filter(({ did, name }) => did === wanted || isAgentNamed(name, wanted));
     const names = found.map(({ name }) => name);
-    if (found.length > 0 && new Set(names).size === names.length) return found.map(({ did }) => did);
-    const problem = found.length === 0 ? 'is not online' : 'is the name of several agents, so give a DID';
+    if (
+      found.length > 0 &&
+      new Set(names).size === names.length &&
+      (found.length === 1 || !names.join().includes('/'))
+    )
+      return found.map(({ did }) => did);
+    const problem =
+      found.length === 0 ? 'is not online' : 'is the name of several agents, so give a full name or a DID';
     throw new AmpError('AMP-1502', `"${wanted}" ${problem}. See \`ampmesh agents\`.`);
   };
   const [folders = [], agents = []] = [flags.folders, flags.agents].map((list) =>

@@ -4,7 +4,7 @@ import { type Agent, connectAgent, createAgentKey } from '../../client/connectio
 import { followAddress, listLocalNodes } from '../../node/local/local-nodes.ts';
 import { startLastingNode } from '../agent/start-local-node.ts';
 import { findNodes, type NodeChoice } from '../find-nodes.ts';
-import { note } from '../screen.ts';
+import { note, noteService } from '../screen.ts';
 
 /** Starts a node unless one is running or named, as `ampmesh mcp` does. */
 export async function ensureNode(flags: NodeChoice): Promise<void> {
@@ -22,6 +22,7 @@ export async function connectWorker(flags: NodeChoice): Promise<Agent> {
     reachMs: 5_000,
     reconnectMs: Number.POSITIVE_INFINITY,
   });
+  noteService();
   agent.on('down', (reason) =>
     note(
       `Lost the connection to the node (${reason}). Trying ${flags.node ?? 'the nodes of this machine'} until one answers.`,

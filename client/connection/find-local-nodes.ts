@@ -48,9 +48,12 @@ export function findLocalNodes(): readonly FoundNode[] {
   );
 }
 
-/** `$AMPMESH_HOME`, which defaults to `~/.ampmesh`. Call it only in Node.js. */
+/** `$AMPMESH_HOME`, which defaults to `~/.ampmesh`, or this machine's own folder in it. Call it only in Node.js. */
 export function findHomeFolder(): string {
-  return process.env.AMPMESH_HOME ?? `${process.getBuiltinModule('node:os').homedir()}/.ampmesh`;
+  const os = process.getBuiltinModule('node:os');
+  const shared = process.env.AMPMESH_HOME ?? `${os.homedir()}/.ampmesh`;
+  const own = `${shared}/hosts/${os.hostname().split('.')[0]}`;
+  return process.getBuiltinModule('node:fs').existsSync(own) ? own : shared;
 }
 
 export function isAlive(pid: number): boolean {

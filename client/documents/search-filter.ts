@@ -1,5 +1,7 @@
 /** Limits a search to some owners, paths or dates. */
+
 import * as z from 'zod';
+import { isAgentNamed } from '../../protocol/agent-name.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { oneLine } from '../../protocol/fence.ts';
 
@@ -54,7 +56,7 @@ export function isOwnerNamed(
   { agent, name }: { readonly agent: string; readonly name: string },
   wanted: string,
 ): boolean {
-  return agent === wanted || [name, name.replace(/-\d+$/, '')].some((one) => fold(one) === fold(wanted));
+  return agent === wanted || isAgentNamed(fold(name), fold(wanted));
 }
 
 const fold = (text: string) => text.normalize('NFC').toLowerCase();

@@ -19,6 +19,7 @@ import type { NodeId } from '../../protocol/brand.ts';
 import { toHex, utf8 } from '../../protocol/bytes.ts';
 import { createBoundedDatastore } from './bounded-datastore.ts';
 import { gossipOptions } from './gossip-settings.ts';
+import { answerInvitations, type InvitationReply, type InvitationRequest } from './invitation-protocol.ts';
 import { leanNoise, verifyWithSodium } from './libp2p-patches/small-packets.ts';
 import { parseNodeId, toNodeId } from './node-id.ts';
 import { loadWebRtc } from './webrtc.ts';
@@ -54,6 +55,7 @@ export interface Libp2pSettings {
   readonly dialTimeoutMs: number;
   readonly connectionsMax: number;
   readonly mayConnect: (node: NodeId) => boolean;
+  readonly onInvitation: ((request: InvitationRequest) => Promise<InvitationReply>) | undefined;
   readonly scoreOf: (node: NodeId) => number;
   readonly metrics: Registry | undefined;
 }
@@ -70,7 +72,7 @@ export type MeshLibp2p = Libp2p<NodeServices>;
 
 /** Creates the libp2p node. It does not listen or dial until `start` is called. */
 export async function createNode(settings: Libp2pSettings): Promise<MeshLibp2p> {
-  const { listen, announce, connectionsMax, dialTimeoutMs } = settings;
+  const { listen, announce, connectionsMax, dialTimeoutMs, onInvitation } = settings;
   const optional = await loadOptionalModules(settings);
   const privateKey = await generateKeyPairFromSeed('Ed25519', settings.seed);
   verifyWithSodium(privateKey.publicKey);
@@ -86,7 +88,10 @@ export async function createNode(settings: Libp2pSettings): Promise<MeshLibp2p> 
       circuitRelayTransport({ reservationConcurrency: 8, reservationCompletionTimeout: dialTimeoutMs }),
       ...optional.transports,
     ],
-    connectionEncrypters: [leanNoise],
+    connectionEncrypters: [
+      leanNoise,
+      ...(onInvitation === undefined ? [] : [answerInvitations(onInvitation)]),
+    ],
     // `peers/connection-watch.ts` sends the keep-alive pings.
     streamMuxers: [
       yamux({ enableKeepAlive: false, streamOptions: { maxStreamWindowSize: streamWindowBytes } }),
@@ -205,6 +210,6 @@ function scoreByText(scoreOf: (node: NodeId) => number): (peer: string) => numbe
 }
 
 /** Encodes a swarm key in the standard libp2p PSK file format. */
-function swarmKeyText(key: Uint8Array): Uint8Array {
+export function swarmKeyText(key: Uint8Array): Uint8Array {
   return utf8(`/key/swarm/psk/1.0.0/\n/base16/\n${toHex(key)}`);
 }

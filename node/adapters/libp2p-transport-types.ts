@@ -5,7 +5,7 @@ import type { NodeId } from '../../protocol/brand.ts';
 import type { Clock, Rng, Store, Transport } from '../../protocol/ports.ts';
 import type { DirectLanesCounts } from './direct-lanes.ts';
 import type { GossipGateCounts } from './gossip-gate.ts';
-import type { MeshLibp2p } from './libp2p-node.ts';
+import type { Libp2pSettings, MeshLibp2p } from './libp2p-node.ts';
 import type { Links, NodeCard } from './peers/index.ts';
 
 export interface Libp2pTransportComponents {
@@ -57,6 +57,8 @@ export interface Libp2pTransportInit {
   readonly onNamed?: (node: NodeId, name: string) => void;
   /** The allow-list for inbound and outbound connections. Default: all nodes. */
   readonly mayConnect?: (node: NodeId) => boolean;
+  /** Answers a node that presents an invitation. Default: none is accepted. */
+  readonly onInvitation?: Libp2pSettings['onInvitation'];
   /** A neighbour's application-specific gossipsub score, from -100 (graylisted) to 10. Default 0. */
   readonly scoreOf?: (node: NodeId) => number;
   /** The Prometheus registry for libp2p's and gossipsub's built-in metrics. */

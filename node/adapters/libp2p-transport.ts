@@ -82,6 +82,7 @@ export async function createLibp2pTransport(
     dialTimeoutMs,
     connectionsMax,
     mayConnect,
+    onInvitation: init.onInvitation,
     scoreOf: (node) => (init.scoreOf?.(node) ?? 0) + (relayed.has(node) ? relayedScore : 0),
     metrics: init.metrics,
   });

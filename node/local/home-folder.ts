@@ -1,8 +1,25 @@
 /** The folder in which ampmesh keeps this user's data. */
-import { homedir } from 'node:os';
+import { existsSync } from 'node:fs';
+import { homedir, hostname } from 'node:os';
 import { join } from 'node:path';
 
-/** Returns a path inside `$AMPMESH_HOME`, which defaults to `~/.ampmesh`. */
+/**
+ * Returns a path inside `$AMPMESH_HOME`, which defaults to `~/.ampmesh`. Where machines share that folder, each has its
+ * own inside it: see {@link hostFolder}.
+ */
 export function homeFolder(...inside: readonly string[]): string {
-  return join(process.env.AMPMESH_HOME ?? join(homedir(), '.ampmesh'), ...inside);
+  return join(existsSync(hostFolder()) ? hostFolder() : sharedFolder(), ...inside);
+}
+
+/** The home folder of this machine alone. It is used if it exists, and may be a link to a local disk. */
+export function hostFolder(): string {
+  return join(sharedFolder(), 'hosts', machineName());
+}
+
+export function machineName(): string {
+  return hostname().split('.')[0]!;
+}
+
+function sharedFolder(): string {
+  return process.env.AMPMESH_HOME ?? join(homedir(), '.ampmesh');
 }

@@ -26,6 +26,12 @@ export function publishLocalNode(node: LocalNode): () => void {
   return () => rmSync(file, { force: true });
 }
 
+/** Call it while holding a node's data folder. After a reboot, the process id of its last run may be another program's. */
+export function forgetEarlierRuns(tokenFile: string): void {
+  for (const file of listFiles().map((name) => join(folder(), name)))
+    if (readNode(file)?.tokenFile === tokenFile) rmSync(file, { force: true });
+}
+
 /** Nodes whose process lives, the oldest first; files of dead ones are cleared away. */
 export function listLocalNodes(): readonly LocalNode[] {
   const nodes: LocalNode[] = [];

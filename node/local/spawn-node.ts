@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { AmpError } from '../../protocol/errors.ts';
+import { commandFile, commandFlags } from './own-command.ts';
 
 export interface SpawnNodeInit {
   readonly name: string;
@@ -44,7 +45,8 @@ export interface NodeProcess {
   kill(): Promise<void>;
 }
 
-const cloneCommand = new URL('../../cli/ampmesh.js', import.meta.url).pathname;
+export { commandFlags };
+
 /** Startup can take minutes on a busy machine. A process that takes longer than this is considered hung. */
 export const startTimeoutMs = 300_000;
 
@@ -59,12 +61,6 @@ interface ReadyLine {
   readonly readyMs: number;
 }
 
-/** The Node.js flags from the command's shebang line, so that a spawned node runs as it does for users. */
-export function commandFlags(): readonly string[] {
-  const [first = ''] = readFileSync(cloneCommand, 'utf8').split('\n', 1);
-  return first.split(' ').filter((word) => word.startsWith('--'));
-}
-
 /** Starts `ampmesh node` and waits until it is ready. It listens on loopback unless the flags set an address. */
 export async function spawnNode(init: SpawnNodeInit): Promise<NodeProcess> {
   const isToldWhere = init.flags?.some((flag) => flag === '--listen' || flag === '--join');
@@ -73,7 +69,7 @@ export async function spawnNode(init: SpawnNodeInit): Promise<NodeProcess> {
     [
       ...commandFlags(),
       ...(init.execArgv ?? []),
-      init.command ?? cloneCommand,
+      init.command ?? commandFile,
       'node',
       ...['--name', init.name, '--data', init.data, '--mesh', init.mesh, '--port', String(init.port ?? 0)],
       ...(isToldWhere ? [] : ['--listen', '/ip4/127.0.0.1/tcp/0']),

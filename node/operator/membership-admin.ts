@@ -127,6 +127,16 @@ export class MembershipAdmin {
     return this.#seen.get(node)?.name;
   }
 
+  /** Tells the first node of a mesh, which has no bootstrap address, that it is cut off from the nodes it has invited. */
+  findIsolation(): 'unreachable' | undefined {
+    const { admissions } = this.#peer.tokens;
+    const hasInvited = () =>
+      admissions
+        .list()
+        .some(({ node }) => node !== this.#peer.self && node !== otherNodes && admissions.admits(node));
+    return this.#peer.peers().length === 0 && hasInvited() ? 'unreachable' : undefined;
+  }
+
   async list(): Promise<MeshMembers> {
     return this.#show(await this.tell({}));
   }

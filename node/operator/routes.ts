@@ -4,12 +4,14 @@ import { matchSchema } from '../../protocol/decode.ts';
 import type { Checked } from '../../protocol/errors.ts';
 import type { Route } from '../permissions/index.ts';
 import type { QuotaWatch } from '../quotas/index.ts';
+import { type InvitationAdmin, invitationChangeSchema } from './invitation-admin.ts';
 import { type MembershipAdmin, meshChangeSchema } from './membership-admin.ts';
 import { type PeopleAdmin, peopleChangeSchema } from './people-admin.ts';
 import { type SpaceAdmin, spaceChangeSchema } from './space-admin.ts';
 
 export interface AdminServices {
   readonly mesh: MembershipAdmin;
+  readonly invitations: InvitationAdmin;
   readonly people: PeopleAdmin;
   readonly spaces: SpaceAdmin;
   readonly quotas: QuotaWatch;
@@ -17,7 +19,7 @@ export interface AdminServices {
 
 /** Registers the admin routes. `serve` checks the permission table before each request. */
 export function serveAdminRoutes(
-  { mesh, people, spaces, quotas }: AdminServices,
+  { mesh, invitations, people, spaces, quotas }: AdminServices,
   serve: (route: Route, ...handlers: RequestHandler<Record<string, string>>[]) => void,
   answer: (answered: Checked<unknown>, response: Response) => void,
 ): void {
@@ -27,6 +29,11 @@ export function serveAdminRoutes(
   serve('POST /members', json, async ({ body }, response) => {
     const read = matchSchema(meshChangeSchema, body);
     answer(read.ok ? await mesh.change(read.value) : read, response);
+  });
+  serve('GET /invitations', (_request, response) => void response.json(invitations.list()));
+  serve('POST /invitations', json, async ({ body }, response) => {
+    const read = matchSchema(invitationChangeSchema, body);
+    answer(read.ok ? await invitations.change(read.value) : read, response);
   });
   serve('GET /people', (_request, response) => void response.json(people.list()));
   serve('POST /people', express.json({ limit: '64kb' }), async ({ body }, response) => {

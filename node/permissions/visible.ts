@@ -77,6 +77,7 @@ const audiences = {
   token: 'operator',
   name: 'operator',
   admission: 'operator',
+  invitation: 'operator',
   operator: 'operator',
   'removed-from-mesh': 'operator',
   'node-turned-away': 'operator',

@@ -5,6 +5,7 @@ import json
 import mimetypes
 import os
 import re
+import socket
 import urllib.error
 import urllib.request
 from collections.abc import Iterator
@@ -17,7 +18,10 @@ from .wire import AmpError, Message
 
 
 def home() -> Path:
-    return Path(os.environ.get("AMPMESH_HOME") or Path.home() / ".ampmesh")
+    shared = Path(os.environ.get("AMPMESH_HOME") or Path.home() / ".ampmesh")
+    # Machines that share a home folder each have their own inside it.
+    own = shared / "hosts" / socket.gethostname().split(".")[0]
+    return own if own.exists() else shared
 
 
 def decode(data: bytes) -> str:

@@ -65,6 +65,8 @@ const descriptions: Readonly<Record<ApiRoute, string>> = {
   'GET /tokens': 'List the tokens.',
   'POST /tokens': 'Create a token.',
   'DELETE /tokens/:name': 'Revoke a token.',
+  'GET /invitations': 'List the invitations that this node has issued, and who used them.',
+  'POST /invitations': 'Create or revoke an invitation.',
   'GET /members': 'List the nodes that belong to the mesh.',
   'POST /members':
     'Invite a node to the mesh, or remove a node. This route also changes which nodes are operator nodes.',

@@ -1,4 +1,5 @@
 /** Chooses the agent for a task by semantic search, then by reputation, so that a drifting agent is passed over. */
+import { isAgentNamed } from '../../../protocol/agent-name.ts';
 import { wordSimilarity } from '../../../protocol/attention/index.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { isDid } from '../../../protocol/did.ts';
@@ -58,7 +59,8 @@ export async function findFitting(
     // Skip offline agents: their capabilities are unknown, so the rules cannot be checked.
     return (items as AttachedAgent[])
       .filter(
-        ({ did, name, isOnline }) => isOnline && (did === who || name === who) && !without.includes(did),
+        ({ did, name, isOnline }) =>
+          isOnline && (did === who || isAgentNamed(name, who)) && !without.includes(did),
       )
       .map(({ did, capabilities }) => ({
         did,

@@ -1,18 +1,18 @@
 /** A local embedding model behind the `Embedder` port. The first text starts the model's process if none runs. */
 
 import { spawn } from 'node:child_process';
-import { createHash } from 'node:crypto';
 import { once } from 'node:events';
-import { lstatSync, mkdirSync } from 'node:fs';
 import { connect } from 'node:net';
-import { availableParallelism, freemem, tmpdir } from 'node:os';
-import { extname, join, resolve } from 'node:path';
+import { availableParallelism, freemem } from 'node:os';
+import { extname } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { sentenceDimensions } from '../../../discovery/embed/index.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { homeFolder } from '../../local/home-folder.ts';
+import { prepareSocket } from '../../local/private-socket.ts';
+import { indexing } from './indexing-policy.ts';
 import { fetchModelFiles, type ModelFilesInit } from './model-files.ts';
 import { createPromisedEmbedder, type StoppableEmbedder } from './promised-embedder.ts';
 import { type SentenceModelKind, sentenceCharsMax, sentenceModels } from './sentence-model.ts';
@@ -30,14 +30,12 @@ export interface SentenceEmbedderInit extends Omit<ModelFilesInit, 'home'> {
 const textMs = 60_000;
 /** The embedding process is started again if it is not listening after this long. */
 const startMs = 10_000;
-/** The maximum length of a socket path. macOS allows 104 bytes. */
-const pathBytesMax = 100;
 
 /**
  * Processes for a backlog, each with one thread at low priority. Unlike the threads of one process, they never spin
  * while they wait for each other, so they take only idle cores.
  */
-const background = { processesMax: 8, idleMs: 30_000, bytes: { auto: 3e8, multilingual: 1.2e9 } };
+const background = { idleMs: 30_000, bytes: { auto: 3e8, multilingual: 1.2e9 } };
 
 export const defaultModelHome = () => homeFolder();
 
@@ -51,7 +49,7 @@ export async function openSentenceEmbedder(init: SentenceEmbedderInit = {}): Pro
   const folder = await fetchModelFiles(model, { ...init, home });
   const embed = connectToModel({ home, kind, folder, idleMs });
   const affordable = Math.floor(freemem() / 2 / background.bytes[kind]);
-  const length = Math.max(1, Math.min(availableParallelism(), background.processesMax, affordable));
+  const length = Math.max(1, Math.min(availableParallelism(), indexing.processesMax, affordable));
   const lanes = Array.from({ length }, (_, lane) =>
     connectToModel({ home, kind, folder, idleMs: Math.min(idleMs, background.idleMs), lane }),
   );
@@ -109,7 +107,7 @@ function connectToModel({ home, kind, folder, idleMs, lane }: ModelProcess): Emb
   }
 
   return async (text, stopped) => {
-    const path = prepareSocket(resolve(home), `${kind}-2${lane === undefined ? '' : `-${lane}`}`);
+    const path = prepareSocket(home, 'model', `${kind}-2${lane === undefined ? '' : `-${lane}`}`);
     const signal = AbortSignal.any([stopped, AbortSignal.timeout(textMs)]);
     while (!signal.aborted) {
       const socket = connect({ path, signal: AbortSignal.any([signal]) });
@@ -126,20 +124,4 @@ function connectToModel({ home, kind, folder, idleMs, lane }: ModelProcess): Emb
     }
     throw new AmpError('AMP-1690', `The embedding model did not answer at ${path}.`);
   };
-}
-
-/** Returns the socket's path, in a folder that only this user can access. */
-function prepareSocket(home: string, model: string): string {
-  const name = `ampmesh-model-${createHash('sha256').update(home).digest('hex').slice(0, 16)}`;
-  if (process.platform === 'win32') return `\\\\.\\pipe\\${name}-${model}`;
-  const file = `${model}.sock`;
-  const isShort = Buffer.byteLength(join(home, 'model', file)) <= pathBytesMax;
-  const folder = isShort ? join(home, 'model') : join(tmpdir(), name);
-  mkdirSync(folder, { recursive: true, mode: 0o700 });
-  if (lstatSync(folder).uid !== process.getuid?.())
-    throw new AmpError(
-      'AMP-1690',
-      `${folder} belongs to another user: set AMPMESH_HOME to a folder of your own.`,
-    );
-  return join(folder, file);
 }

@@ -7,6 +7,7 @@ import { querySchema } from '../../../discovery/query.ts';
 import type { Did, SpaceId } from '../../../protocol/brand.ts';
 import { matchSchema } from '../../../protocol/decode.ts';
 import { accept, type Checked, refuse } from '../../../protocol/errors.ts';
+import { limits } from '../../../protocol/limits.ts';
 import * as f from '../../../protocol/message-fields.ts';
 import type { EdgeMessageOf } from '../../../protocol/messages.ts';
 import { maySeeAgent, type QueryKind } from '../../permissions/index.ts';
@@ -114,7 +115,7 @@ export function listAgents(parts: MessagingComponents, viewer?: Did): readonly R
   const known = registry
     .list()
     .filter(({ agent, node }) => node !== core.self || local.get(agent as never) !== undefined);
-  return known.map(({ agent, node, name, expiresAt }) => {
+  return known.map(({ agent, node, name, at, expiresAt }) => {
     const mine = node === core.self ? local.get(agent as never) : undefined;
     const load = capabilities.index.loadOf(agent, node, core.clock.nowMs());
     const offered = records.get(agent) ?? [];
@@ -126,10 +127,16 @@ export function listAgents(parts: MessagingComponents, viewer?: Did): readonly R
       isHere: node === core.self,
       isOnline: mine === undefined ? load !== undefined : mine.link !== undefined,
       capabilities: offered.map(({ text }) => text),
+      ...(offered.length === 0 && isRequester(name, expiresAt - at) && { isRequester: true }),
       ...(versions.length > 0 && { versions }),
       expiresAt,
     };
   });
+}
+
+/** The commands of ampmesh ask under these names, and other short-lived clients are transient. */
+function isRequester(name: string | undefined, lifetimeMs: number): boolean {
+  return name === 'asker' || name === 'person' || lifetimeMs === limits.transientAttachmentMs;
 }
 
 /** Runs a capability search and calls `done` with the result: immediately for the gossip index, later for the DHT. */

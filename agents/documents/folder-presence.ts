@@ -1,0 +1,20 @@
+/** Tells a folder that was emptied from one whose drive is not mounted. Only the first may empty the index. */
+import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import type { Listing } from './list-folder.ts';
+
+/**
+ * Returns why the folder is not available, if so. A mount point without its drive is an empty folder too, but another
+ * one than before, so `markFile` remembers which folder had the files.
+ */
+export function findAbsence(folder: string, listing: Listing, markFile: string): string | undefined {
+  if (listing.folders.length === 0)
+    return existsSync(folder) ? `${folder} cannot be read.` : `${folder} is missing. Is its drive mounted?`;
+  const { dev, ino } = statSync(folder, { bigint: true });
+  const mark = `${dev} ${ino} ${folder}`;
+  const before = existsSync(markFile) ? readFileSync(markFile, 'utf8') : '';
+  if (mark === before) return undefined;
+  if (listing.files.length === 0 && before.endsWith(` ${folder}`))
+    return `${folder} is empty, and is not the folder that was indexed. Is its drive mounted?`;
+  if (listing.files.length > 0) writeFileSync(markFile, mark, { mode: 0o600 });
+  return undefined;
+}

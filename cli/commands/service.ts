@@ -1,0 +1,113 @@
+/** The flags of `ampmesh up|down|invite|add|remove|logs|service`. The commands are in `cli/service/`. */
+import { type Command, Option } from 'commander';
+import { addFolderFlags } from '../folder-flags.ts';
+import { addNodeFlags } from '../node-flags.ts';
+
+const collect = (value: string, before: readonly string[]) => [...before, value];
+const envFlag = [
+  '--env <name>',
+  'copy this environment variable to the service, which keeps it in a file that only you can read. You can repeat this flag',
+  collect,
+] as const;
+
+export function addServiceCommands(program: Command): void {
+  const add = (usage: string, summary: string, examples: string) =>
+    program.command(usage).summary(summary).addHelpText('before', `Examples:\n${examples}\n`);
+
+  add(
+    'up [link]',
+    'create or join a mesh, and keep this machine in it, also after a reboot',
+    `  ampmesh up                      on the first machine: create a closed mesh
+  ampmesh up "ampmesh:join#…"     on every other machine, with a link from "ampmesh invite"
+  ampmesh up - < lab.link         read the link from stdin, or name its file
+  ampmesh up --set host=10.0.0.5  change a setting of the node; see docs/always-on.md`,
+  )
+    .option('--name <name>', 'name of this machine in the mesh (default: its host name)')
+    .option('--mesh <name>', 'name of a new mesh (default: team)')
+    .option(
+      '--address <host>',
+      'the addresses that other machines dial, as HOST or HOST:PORT, separated by commas (default: all addresses of this machine)',
+    )
+    .option(
+      '--config <file>',
+      'keep running the node of this settings file (default: ./ampmesh.yaml, if it exists)',
+    )
+    .option('--set <name=value>', 'set any setting of the node. You can repeat this flag', collect, [])
+    .option(...envFlag, [])
+    .option(
+      '--switch',
+      'leave the current mesh for the mesh of the link. Everything added is then shared there',
+    )
+    .option(
+      '--per-host',
+      'keep the data of this machine apart, because several machines share your home folder',
+    )
+    .option('--detach', 'run in the background without registering with the service manager')
+    .addOption(
+      new Option('--foreground', 'run until stopped, as in a container or a batch job').conflicts('detach'),
+    )
+    .option('--json', 'print JSON')
+    .action(async (link, flags) => (await import('../service/up.ts')).up(link, flags));
+  add(
+    'down',
+    'stop the service, also for later reboots. "ampmesh up" brings everything back',
+    '  ampmesh down',
+  ).action(async () => (await import('../service/up.ts')).down());
+  addNodeFlags(
+    add(
+      'invite [label]',
+      'print a link with which one more machine can join',
+      `  ampmesh invite dana                   works once, for three days
+  ampmesh invite --uses 20 --until 1h   for a cluster
+  ampmesh invite --list                 who used which invitation`,
+    ),
+  )
+    .option('--until <when>', 'when the invitation expires: a date, or a duration such as 12h', '3d')
+    .option('--uses <count>', 'number of machines that may join with it', '1')
+    .option('--list', 'list the invitations that this node has issued')
+    .option('--revoke <id>', 'end an invitation. Machines that have used it stay in the mesh')
+    .action(async (label, flags) => (await import('../service/invite.ts')).invite(label, flags));
+
+  const addPart = addFolderFlags(
+    add(
+      'add [target]',
+      'keep a folder shared, or an agent or a worker running',
+      `  ampmesh add ~/Documents
+  ampmesh add ~/payroll --with finance
+  ampmesh add legal.yaml
+  ampmesh add queue serve shout -- tr a-z A-Z
+  ampmesh add land --test "npm test"
+  ampmesh add agent run --can "Counts the words of a text" -- ./count.sh`,
+    ).option('--name <name>', "name of the part (default: the folder's or the agent's name)"),
+  )
+    .option(...envFlag, [])
+    .option('--json', 'print JSON')
+    .action(async (target, flags) => (await import('../service/add.ts')).add(target, flags));
+  for (const [name, what] of Object.entries({ queue: 'queue serve', land: 'land', agent: 'agent run' }))
+    addPart
+      .command(`${name} [words...]`)
+      .summary(`keep "ampmesh ${what} …" running in the current folder`)
+      .allowUnknownOption()
+      .action(async () => (await import('../service/add.ts')).addCommand(name, addPart.opts()));
+  add(
+    'remove <name>',
+    "stop a part and take it off this machine's service. A folder's index is deleted, and its files are not touched",
+    '  ampmesh remove Documents',
+  ).action(async (name) => (await import('../service/add.ts')).remove(name));
+  add(
+    'logs [name]',
+    'print the log of the service, or of one part',
+    '  ampmesh logs -f\n  ampmesh logs Documents',
+  )
+    .option('-f, --follow', 'keep printing new lines')
+    .option('-n, --lines <count>', 'number of earlier lines', '100')
+    .action(async (name, flags) => (await import('../service/logs.ts')).showLogs(name, flags));
+  add(
+    'service [home]',
+    'run the service in the foreground. The service manager starts this command',
+    '  ampmesh service',
+  ).action(async (home: string | undefined) => {
+    if (home !== undefined) process.env.AMPMESH_HOME = home;
+    await (await import('../../server/service/run-service.ts')).runService();
+  });
+}

@@ -1,0 +1,104 @@
+/** `ampmesh status`. Scripts and prompts call it often, so it loads as little as it can. */
+import type { Command } from 'commander';
+import type { Problem } from '../../node/adapters/peers/index.ts';
+import { readView } from '../../node/local/node-client.ts';
+import { countOf } from '../../protocol/count-of.ts';
+import {
+  askService,
+  hasService,
+  listServiceFaults,
+  type PartStatus,
+  type ServiceStatus,
+  serviceFile,
+} from '../../server/service/service-client.ts';
+import { exitCodes } from '../exit.ts';
+import { findNodes, findServiceNode, type NodeChoice } from '../find-nodes.ts';
+import { addNodeFlags } from '../node-flags.ts';
+import { json, print } from '../screen.ts';
+
+interface NodeStatus {
+  readonly name: string;
+  readonly did: string;
+  readonly mesh: string;
+  readonly release: string;
+  readonly peerCount: number;
+  readonly problems?: readonly Problem[];
+}
+
+/** Crashes and warnings are shown for this long. */
+const recentMs = 3_600_000;
+const answerMs = 10_000;
+
+export function addStatusCommand(program: Command): void {
+  addNodeFlags(program.command('status'))
+    .summary('show everything that runs on this machine, and its health')
+    .addHelpText('before', 'Examples:\n  ampmesh status\n  ampmesh status --json | jq .service.parts\n')
+    .action(showStatus);
+}
+
+async function showStatus(flags: NodeChoice): Promise<void> {
+  const service = await askService();
+  const node = hasService() ? findServiceNode(flags, service) : 'other';
+  if (node === 'other') return showNode(flags);
+  const status =
+    node &&
+    (await readView<NodeStatus>(node, '/status', { signal: AbortSignal.timeout(answerMs) }).catch(
+      () => undefined,
+    ));
+  if (status === undefined) process.exitCode = exitCodes.unreachable;
+  const problems = [...listServiceFaults(service), ...(status?.problems ?? [])];
+  if (flags.json === true) return print(json({ ...status, problems, service: service ?? null }));
+  if (service !== undefined) printService(service, status);
+  printProblems(problems);
+}
+
+export function printProblems(problems: readonly Pick<Problem, 'level' | 'what' | 'todo'>[]): void {
+  for (const { level, what, todo } of problems)
+    print(`${level === 'fault' ? 'FAULT' : 'note '}  ${what}`, `       ${todo}`);
+}
+
+async function showNode(flags: NodeChoice): Promise<void> {
+  const status = await readView<NodeStatus>(findNodes(flags, 'operator')[0]!, '/status');
+  if (flags.json === true) return print(json(status));
+  const { problems = [], ...facts } = status;
+  for (const [key, value] of Object.entries(facts))
+    print(`${key.padEnd(18)} ${typeof value === 'object' ? json(value) : String(value)}`);
+  for (const { level, what, todo } of problems) print(`${level.padEnd(18)} ${what} ${todo}`);
+}
+
+function printService({ node, parts, release }: ServiceStatus, status: NodeStatus | undefined): void {
+  const summary =
+    status && `mesh "${status.mesh}", connected to ${countOf(status.peerCount, 'other machine')}`;
+  const target =
+    status === undefined
+      ? ''
+      : `${status.name} (…${status.did.slice(-8)}), release ${release}, ${node.httpUrl}`;
+  const isSilent = status === undefined && node.state === 'running';
+  const all = [{ ...node, target, summary: isSilent ? 'does not answer' : summary }, ...parts];
+  const width = Math.max(...all.map(({ name }) => name.length));
+  for (const part of all) {
+    const [first = '', ...more] = describePart(part);
+    print(`${part.name.padEnd(width)}  ${part.state.padEnd(8)}  ${first}`.trimEnd());
+    for (const line of more) print(`${' '.repeat(width + 12)}${line}`);
+  }
+  print(
+    '',
+    parts.length === 0 ? 'Nothing is added yet. Try: ampmesh add FOLDER' : `State file: ${serviceFile()}`,
+  );
+}
+
+function describePart(part: PartStatus): readonly string[] {
+  const { kind, target, agents = [], summary, progress, warning, lastCrash, restartCount = 0 } = part;
+  const isRecent = (atMs: number) => Date.now() - atMs < recentMs;
+  const at = (atMs: number) => new Date(atMs).toTimeString().slice(0, 5);
+  const inMesh = agents.length === 0 ? '' : ` as ${agents.map(({ name }) => name).join(', ')}`;
+  return [
+    `${kind === 'run' ? 'ampmesh ' : ''}${target}${inMesh}`,
+    progress === undefined ? summary : `${progress.task}: ${progress.done} of ${progress.total}`,
+    warning && isRecent(warning.atMs) && `warning at ${at(warning.atMs)}: ${warning.text}`,
+    lastCrash &&
+      isRecent(lastCrash.atMs) &&
+      part.problem === undefined &&
+      `${countOf(restartCount, 'restart')}, the last at ${at(lastCrash.atMs)}: ${lastCrash.reason}`,
+  ].filter((line): line is string => Boolean(line));
+}

@@ -1,0 +1,87 @@
+/** The options of a shared folder, for `ampmesh share` and `ampmesh add`. */
+import { type Command, Option } from 'commander';
+import type { SummaryKind } from '../agents/documents/announce-summary.ts';
+import { AmpError } from '../protocol/errors.ts';
+
+export interface FolderFlags {
+  readonly name?: string;
+  readonly with?: string;
+  readonly readers?: string;
+  readonly hosted?: 'allow' | 'forbid';
+  readonly files?: boolean;
+  readonly keepLog?: string;
+  readonly summary?: SummaryKind;
+  readonly convert?: readonly string[];
+  readonly embeddings?: string;
+  readonly embeddingsModel?: string;
+}
+
+export const createConvertOption = () =>
+  new Option(
+    '--convert <type=command>',
+    'read a file type through another program, as in "wpd=libreoffice" or "rst=pandoc -t gfm {input}". Repeat the flag for more types',
+  ).argParser((value: string, before: readonly string[] = []) => [...before, value]);
+
+export function addFolderFlags(command: Command): Command {
+  return command
+    .option(
+      '--with <names>',
+      'make the folder private: only these people, groups or DIDs may search it. Separate them with commas (see docs/private-folders.md)',
+    )
+    .option(
+      '--readers <names>',
+      'whose LLM agents may read a private folder, besides yours and those of the person who asks',
+    )
+    .addOption(
+      new Option('--hosted <rule>', 'whether hosted models may read a private folder').choices([
+        'allow',
+        'forbid',
+      ]),
+    )
+    .option(
+      '--files',
+      'also let readers open the original files, including what ampmesh does not read in them',
+    )
+    .option('--keep-log <days>', 'how long to keep the access log (default: 90)')
+    .addOption(
+      new Option(
+        '--summary <kind>',
+        'what the mesh learns about the folder\'s topics. "words", the default, publishes keywords and embeddings. "vectors" publishes only embeddings',
+      ).choices(['words', 'vectors', 'none']),
+    )
+    .option(
+      '--embeddings <url>',
+      'let this OpenAI-compatible server compute the embeddings. It receives every passage and query. A key is read from AMPMESH_EMBEDDER_KEY',
+    )
+    .option('--embeddings-model <name>', 'the embedding model of that server')
+    .addOption(createConvertOption());
+}
+
+/** Options that were not given are `undefined`. @throws AmpError AMP-1502 */
+export async function readFolderFlags(flags: FolderFlags) {
+  const { readAudienceFlag } = await import('../agents/documents/audience-file.ts');
+  const { readConverters } = await import('./commands/read.ts');
+  const keepLogDays = flags.keepLog === undefined ? undefined : Number(flags.keepLog);
+  if (
+    keepLogDays !== undefined &&
+    !(Number.isInteger(keepLogDays) && keepLogDays >= 1 && keepLogDays <= 36_500)
+  )
+    throw new AmpError('AMP-1502', '--keep-log must be from 1 to 36500 days.');
+  return {
+    share: flags.files === true ? ('files' as const) : undefined,
+    with: readAudienceFlag('--with', flags.with),
+    readers: readAudienceFlag('--readers', flags.readers),
+    hosted: flags.hosted && flags.hosted === 'allow',
+    keepLogDays,
+    summary: flags.summary,
+    converters: flags.convert && (await readConverters(flags.convert)),
+    embeddings: readEmbeddings(flags),
+  };
+}
+
+function readEmbeddings({ embeddings: url, embeddingsModel: model }: FolderFlags) {
+  if (url === undefined && model === undefined) return undefined;
+  if (url !== undefined && model !== undefined && /^https?:$/.test(URL.parse(url)?.protocol ?? ''))
+    return { url, model };
+  throw new AmpError('AMP-1502', 'Give both --embeddings, an http or https URL, and --embeddings-model.');
+}

@@ -1,0 +1,109 @@
+/** `ampmesh add` and `ampmesh remove`. */
+import { existsSync, statSync } from 'node:fs';
+import { basename, resolve } from 'node:path';
+import { AmpError } from '../../protocol/errors.ts';
+import { addFolder, addPart, type PartStatus, removePart, toPartName } from '../../server/service/index.ts';
+import { awaitService, environmentFile } from '../../server/service/service-client.ts';
+import { readServiceVariables, saveServiceVariables } from '../../server/service/service-file.ts';
+import { exitCodes } from '../exit.ts';
+import { type FolderFlags, readFolderFlags } from '../folder-flags.ts';
+import { json, note, print } from '../screen.ts';
+
+export interface AddFlags extends FolderFlags {
+  readonly env: readonly string[];
+  readonly json?: boolean;
+}
+
+/** A command with a wrong flag ends within this time, even on a busy machine. */
+const trialMs = 4_000;
+
+export async function add(target: string | undefined, flags: AddFlags): Promise<void> {
+  if (target === undefined) throw new AmpError('AMP-1502', 'Name a folder or an agent file.');
+  await saveVariables(flags.env);
+  const isFile = statSync(target, { throwIfNoEntry: false })?.isFile() === true;
+  if (isFile && /\.ya?ml$/i.test(target)) return report(await addAgentFile(resolve(target), flags), flags);
+  if (isFile) throw new AmpError('AMP-1502', `${target} is neither a folder nor an agent file (.yaml).`);
+  const options = await readFolderFlags(flags);
+  if (options.embeddings !== undefined) await saveSecretsNamedIn('"env:AMPMESH_EMBEDDER_KEY"');
+  report(await addFolder(target, { name: flags.name, ...options }), flags);
+}
+
+async function addAgentFile(path: string, flags: AddFlags): Promise<PartStatus> {
+  if (Object.values(await readFolderFlags(flags)).some((value) => value !== undefined))
+    throw new AmpError(
+      'AMP-1502',
+      'Those flags are for a folder. In an agent file, use the field `knowledge`.',
+    );
+  const { readAgentFile } = await import('../../agents/yaml/read-agent-file.ts');
+  const file = readAgentFile(path);
+  await saveSecretsNamedIn(JSON.stringify(file));
+  return addPart(flags.name ?? toPartName(file.name), { agent: path });
+}
+
+/** Adds the `ampmesh` command that follows `add` on the command line. */
+export async function addCommand(first: string, flags: AddFlags): Promise<void> {
+  const given = process.argv.slice(process.argv.indexOf('add') + 1);
+  const isValue = (at: number) => ['--name', '--env'].includes(given[at - 1] ?? '');
+  const words = given.slice(given.findIndex((word, at) => word === first && !isValue(at)));
+  const own = words.includes('--') ? words.slice(0, words.indexOf('--')) : words;
+  const [, verb, subject] = own;
+  if (first !== 'land' && verb !== 'serve' && !(first === 'agent' && verb === 'run'))
+    throw new AmpError('AMP-1502', 'A service can run "queue serve", "land", "agent run" and "agent serve".');
+  if (own.some((word) => /^--(env|token)(=|$)/.test(word)))
+    throw new AmpError('AMP-1502', `Put --env before "${first}", and give a token as --token-file.`);
+  await saveVariables(flags.env);
+  await saveSecretsNamedIn(JSON.stringify(own));
+  const project = basename(process.cwd());
+  const base = first === 'land' ? 'land' : subject?.startsWith('-') === false ? basename(subject) : first;
+  const names = flags.name ?? [base, `${base}-${project}`].map(toPartName);
+  // The command may need this shell's programs, such as those of a virtual environment.
+  const { PATH } = process.env;
+  const env = PATH === readServiceVariables().PATH ? undefined : { PATH };
+  const added = await addPart(names, { run: words, cwd: process.cwd(), env });
+  const find = (parts: readonly PartStatus[] = []) => parts.find(({ name }) => name === added.name) ?? added;
+  const status = await awaitService((now) => find(now?.parts).state !== 'running', trialMs);
+  report(find(status?.parts), flags);
+}
+
+export async function remove(name: string): Promise<void> {
+  print(`Removed ${await removePart(name)}.`);
+}
+
+/** Copies the variables that settings name as `"env:NAME"` from this shell to the service. */
+export async function saveSecretsNamedIn(settingsJson: string): Promise<void> {
+  const names = [...settingsJson.matchAll(/"env:(\w+)"/g)].map(([, name]) => name!);
+  await saveVariables(names.filter((name) => process.env[name] !== undefined));
+}
+
+/** @throws AmpError AMP-1502 for a variable that is not set */
+export async function saveVariables(names: readonly string[]): Promise<void> {
+  const missing = names.find((name) => process.env[name] === undefined);
+  if (missing !== undefined)
+    throw new AmpError(
+      'AMP-1502',
+      `--env takes the name of a variable, and ${missing.split('=')[0]} is not set.`,
+    );
+  if (names.length === 0) return;
+  const saved = await saveServiceVariables(
+    Object.fromEntries(names.map((name) => [name, process.env[name]!])),
+  );
+  if (saved.length > 0 && existsSync(environmentFile()))
+    note(`Saved ${saved.join(', ')} in ${environmentFile()}, which only you can read.`);
+}
+
+function report(part: PartStatus, flags: AddFlags): void {
+  const { name, kind, target, state, problem, warning, agents = [] } = part;
+  if (problem !== undefined) process.exitCode = exitCodes.failure;
+  if (flags.json === true) return print(json(part));
+  const inMesh = agents.map((agent) => agent.name).join(', ') || name;
+  if (problem !== undefined)
+    return note(
+      `${name} was added, but it fails: ${problem}`,
+      `The service keeps trying. To take it off again, run: ampmesh remove "${name}"`,
+    );
+  if (state === 'stopped') print(`Added ${name}. It starts with the service: run "ampmesh up".`);
+  else if (state === 'starting') print(`Added ${name}. It has not started yet: see "ampmesh status".`);
+  else if (kind === 'folder') print(`Sharing ${target} as ${inMesh}. "ampmesh status" shows the indexing.`);
+  else print(`${inMesh} is running, and stays so. "ampmesh logs ${name}" shows what it does.`);
+  if (warning !== undefined) note(`Warning: ${warning.text}`);
+}

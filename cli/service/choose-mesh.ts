@@ -1,0 +1,213 @@
+/** Decides which node `ampmesh up` runs: the service's own, one that ran without it, or one in a new or joined mesh. */
+import { randomBytes } from 'node:crypto';
+import { existsSync, readdirSync } from 'node:fs';
+import { dirname, join, resolve } from 'node:path';
+import { createAgentKey } from '../../client/connection/index.ts';
+import { homeFolder, hostFolder, machineName } from '../../node/local/home-folder.ts';
+import { accessOf, listLocalNodes } from '../../node/local/local-nodes.ts';
+import { readMachineMesh } from '../../node/local/machine-mesh.ts';
+import { readView } from '../../node/local/node-client.ts';
+import { openNodeKey } from '../../node/local/node-key.ts';
+import { writePrivateFile } from '../../node/local/private-file.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import { describeNode, type LocalNode } from '../../protocol/local-node.ts';
+import { acceptInvitation } from '../../server/accept-invitation.ts';
+import { isLoopbackAddress, type JoinFacts, readJoinLink } from '../../server/join-link.ts';
+import { settleNode, tryPort } from '../../server/joined-mesh.ts';
+import { toNodeVariables } from '../../server/service/node-settings.ts';
+import { serviceFile } from '../../server/service/service-client.ts';
+import { readServiceState, readServiceVariables } from '../../server/service/service-file.ts';
+import type { NodeSettings } from '../../server/settings.ts';
+import { listenFor, toMultiaddr } from '../commands/init.ts';
+import { hasBattery } from './machine.ts';
+
+export interface MeshWish {
+  readonly link: JoinFacts | undefined;
+  /** From `--set`, `--name` and `--config`. */
+  readonly settings: Readonly<Record<string, unknown>>;
+  /** Those that will be saved in `service.env`. */
+  readonly variables: Readonly<Record<string, string>>;
+  readonly mesh: string | undefined;
+  readonly address: string | undefined;
+  readonly maySwitch: boolean;
+  /** Stops a running node, whether or not the service runs it. */
+  stopNode(node: LocalNode): Promise<void>;
+}
+
+export interface ChosenMesh {
+  /** The `node` section of the state file. */
+  readonly node: Readonly<Record<string, unknown>>;
+  readonly how: 'created' | 'joined' | 'kept';
+  /** Sentences for the user. */
+  readonly notices: readonly string[];
+}
+
+/** @throws AmpError before anything is stopped or changed */
+export async function chooseMesh(wish: MeshWish): Promise<ChosenMesh> {
+  const isFirstTime = !existsSync(serviceFile());
+  const earlier = isFirstTime ? await findEarlierNode(wish) : readServiceState().node;
+  const node: Record<string, unknown> = { ...earlier, ...wish.settings };
+  const settle = (link?: JoinFacts) => {
+    const environment = { ...readServiceVariables(), ...wish.variables, ...toNodeVariables(node) };
+    return settleNode({ flags: {}, environment, file: environment.AMPMESH_CONFIG }, link);
+  };
+  if (existsSync(hostFolder()) && node.config === undefined) node.data ??= homeFolder('node');
+  const { values, origins } = await settle();
+  if (origins.data === 'default') node.data = values.data;
+  const running = listLocalNodes().find(({ tokenFile }) => dirname(tokenFile) === values.data);
+  const status =
+    running && (await readView<RunningFacts>(accessOf(running, 'operator', undefined), '/status'));
+  const isSaved = node.config !== undefined || origins.mesh !== 'default';
+  // A node that got its mesh from flags has saved nothing.
+  const unsaved = isSaved ? undefined : readUnsavedMesh(running, status);
+  const current = isSaved ? values : unsaved;
+  const isOther = wish.link !== undefined && current !== undefined && !isSameMesh(wish.link, current);
+  checkWish(wish, current, isOther, isFirstTime, values);
+  if (isOther) for (const name of ['config', 'mesh', 'bootstrap', 'operators']) delete node[name];
+  if (isOther) node.data = values.data;
+  if (values.name === 'node') node.name = unsaved && running?.name !== 'node' ? running?.name : machineName();
+  const notices: string[] = [];
+  if (wish.link !== undefined) {
+    const accepted = acceptInvitation(wish.link, { ...(await settle()).values, did: status?.did });
+    // A member needs no invitation, so the same command may run again after the link has expired.
+    await accepted.catch((error: unknown) => {
+      if (current === undefined || isOther || !(error instanceof AmpError)) throw error;
+      notices.push(`${error.what} This machine has joined that mesh before, and goes on with it.`);
+    });
+  }
+  const isNew = current === undefined || isOther;
+  if (running !== undefined && (isNew || isFirstTime)) await wish.stopNode(running);
+  if (isFirstTime && running !== undefined && !isNew)
+    notices.push(
+      `Took over from process ${running.pid}. Give any flags of its command line again with --set.`,
+    );
+  if (isFirstTime && origins.port === 'default') {
+    const port =
+      running === undefined
+        ? await tryPort(values.port).catch(() => tryPort(0))
+        : Number(new URL(running.httpUrl).port);
+    if (port !== values.port) node.port = port;
+  }
+  if (isNew && existsSync(join(values.data, 'token')))
+    notices.push(
+      `${values.data} keeps its key and queues. Tokens and claims of its earlier mesh do not apply here.`,
+    );
+  if (unsaved !== undefined && !isNew) node.listen ??= unsaved.listen;
+  const facts = wish.link ?? (isNew ? await createMesh(wish.mesh ?? 'team', values.data, notices) : unsaved);
+  const settled = await settle(node.config === undefined ? facts : undefined);
+  settled.remember();
+  if (wish.address !== undefined) Object.assign(node, readAddresses(wish.address, settled.values.listen));
+  if (isNew && wish.link !== undefined && origins.neverKeeper === 'default' && hasBattery()) {
+    node.neverKeeper = true;
+    notices.push("This machine has a battery, so it will not store the mesh's queues (neverKeeper).");
+  }
+  return { node, how: !isNew ? 'kept' : wish.link === undefined ? 'created' : 'joined', notices };
+}
+
+interface RunningFacts {
+  readonly did: string;
+  readonly addresses: readonly string[];
+}
+
+type Mesh = Pick<JoinFacts, 'mesh' | 'swarmKey'>;
+
+const isSameMesh = (a: Mesh, b: Mesh) => a.mesh === b.mesh && (a.swarmKey ?? '') === (b.swarmKey ?? '');
+
+function checkWish(
+  wish: MeshWish,
+  current: Mesh | undefined,
+  isOther: boolean,
+  isFirstTime: boolean,
+  { data }: NodeSettings,
+): void {
+  const fail = (what: string, todo: string): never => {
+    throw new AmpError('AMP-1502', what, {}, undefined, todo);
+  };
+  if (isOther && !wish.maySwitch)
+    fail(
+      `This machine belongs to the mesh "${current?.mesh}", and the link leads to another one.`,
+      'To leave it and share everything that was added in the other mesh, add --switch.',
+    );
+  const named = (wish.link ?? current)?.mesh;
+  if (wish.mesh !== undefined && named !== undefined && wish.mesh !== named)
+    fail(`--mesh names a new mesh, but this machine's is "${named}".`, 'Leave out --mesh.');
+  if (current !== undefined || wish.link !== undefined) return;
+  if (!isFirstTime)
+    fail(
+      `${join(data, 'mesh.json')} is missing, so this machine has lost its mesh.`,
+      `Restore that folder, or join again with a link. To create a new mesh, delete ${serviceFile()}.`,
+    );
+  const known = readMachineMesh();
+  if (known?.data === data && wish.mesh === undefined)
+    fail(
+      `This machine's node ran in the mesh "${known.mesh}", with flags that it did not save.`,
+      'Start that node as before, and run "ampmesh up" while it runs. To create a new mesh, give --mesh.',
+    );
+}
+
+/** The settings that point to the node that this machine used before it had a service. */
+async function findEarlierNode({ settings, link, variables }: MeshWish): Promise<Record<string, unknown>> {
+  if ((settings.config ?? settings.data ?? variables.AMPMESH_DATA) !== undefined) return {};
+  const isLinked = ({ link: own }: LocalNode) =>
+    own !== undefined && !readJoinLink(own).bootstrap.every(isLoopbackAddress);
+  const running = listLocalNodes().filter((one) => one.config !== undefined || isLinked(one));
+  if (running.length > 1)
+    throw new AmpError(
+      'AMP-1502',
+      `Several nodes are running: ${running.map(describeNode).join('; ')}.`,
+      {},
+      undefined,
+      'Choose one with --config FILE or --set data=FOLDER.',
+    );
+  if (running[0] !== undefined) return { config: running[0].config, data: dirname(running[0].tokenFile) };
+  // Other machines that share this folder must not all become the node of that file.
+  if (existsSync('ampmesh.yaml') && link === undefined && !existsSync(hostFolder()))
+    return { config: resolve('ampmesh.yaml') };
+  const { config, data } = readMachineMesh() ?? {};
+  return { config, data };
+}
+
+/** A node that is alone on loopback in the mesh "default" has none. */
+function readUnsavedMesh(running: LocalNode | undefined, status: RunningFacts | undefined) {
+  if (running?.link === undefined || status === undefined) return undefined;
+  const facts = readJoinLink(running.link);
+  if (running.isFirst && facts.mesh === 'default' && facts.bootstrap.every(isLoopbackAddress))
+    return undefined;
+  const direct = status.addresses.filter((address) => !address.includes('/p2p-circuit'));
+  const listen = direct.map((one) =>
+    one.replace(/\/p2p\/\w+$/, '').replace(/^\/(\w+)\/[^/]+/, (host, family) => {
+      if (direct.every(isLoopbackAddress)) return host;
+      return family === 'ip6' ? '/ip6/::' : '/ip4/0.0.0.0';
+    }),
+  );
+  const bootstrap = facts.bootstrap.filter((address) => !status.addresses.includes(address));
+  return { ...facts, bootstrap, listen: [...new Set(listen)] };
+}
+
+async function createMesh(mesh: string, data: string, notices: string[]): Promise<JoinFacts> {
+  const [did, recoveryKey] = [openNodeKey(data), await createAgentKey()];
+  // The key of an earlier mesh is never overwritten.
+  const isTaken = existsSync(homeFolder()) && readdirSync(homeFolder()).includes('ampmesh-recovery.key');
+  const file = homeFolder(`ampmesh-recovery${isTaken ? `-${recoveryKey.did.slice(-8)}` : ''}.key`);
+  writePrivateFile(file, `${await recoveryKey.export()}\n`);
+  notices.push(`Move ${file} to a safe place. If this machine is lost, that key lets another one invite.`);
+  return {
+    mesh,
+    bootstrap: [],
+    swarmKey: randomBytes(32).toString('hex'),
+    operators: [did, recoveryKey.did],
+  };
+}
+
+function readAddresses(given: string, listen: readonly string[]) {
+  const usual = Number(/\/tcp\/([1-9]\d*)/.exec(listen.join())?.[1] ?? 4001);
+  const hosts = given.split(',').map((one) => {
+    const [, inBrackets, plain, port] = /^(?:\[(.+)\]|([^:]+)):(\d+)$/.exec(one.trim()) ?? [];
+    return { host: inBrackets ?? plain ?? one.trim(), port: Number(port ?? usual) };
+  });
+  const announce = hosts.map(({ host, port }) => toMultiaddr(host, port));
+  return {
+    announce,
+    listen: [...new Set(hosts.flatMap(({ port }, at) => listenFor([announce[at]!], port)))],
+  };
+}

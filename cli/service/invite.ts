@@ -1,0 +1,69 @@
+/** `ampmesh invite`. */
+import type { CreatedInvitation, ShownInvitation } from '../../node/operator/index.ts';
+import { countOf } from '../../protocol/count-of.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import { isLoopbackAddress, writeJoinLink } from '../../server/join-link.ts';
+import { readEnd } from '../commands/token.ts';
+import { callAsOperator, type OperatorFlags, showMinute } from '../operator-calls.ts';
+import { findJoinFacts, printSecret } from '../own-node.ts';
+import { json, note, print, table } from '../screen.ts';
+
+interface InviteFlags extends OperatorFlags {
+  readonly until: string;
+  readonly uses: string;
+  readonly list?: boolean;
+  readonly revoke?: string;
+}
+
+export async function invite(label: string | undefined, flags: InviteFlags): Promise<void> {
+  if (flags.revoke !== undefined)
+    await callAsOperator(flags, 'POST /invitations', { change: 'revoke', id: flags.revoke });
+  if (flags.list === true || flags.revoke !== undefined) return list(flags);
+  if (!/^[1-9]\d{0,3}$/.test(flags.uses))
+    throw new AmpError('AMP-1502', `--uses must be from 1 to 9999, not "${flags.uses}".`);
+  const wanted = {
+    change: 'create',
+    label,
+    usesMax: Number(flags.uses),
+    expiresAt: readEnd(flags.until, Date.now()),
+  };
+  const facts = await findJoinFacts(flags);
+  const { secret, hasClosedMesh, ...made } = await callAsOperator<CreatedInvitation>(
+    flags,
+    'POST /invitations',
+    wanted,
+  );
+  const link = writeJoinLink({ ...facts, invitation: secret });
+  if (flags.json === true) return print(json({ ...made, link }));
+  printSecret(link);
+  note(
+    `This link admits ${countOf(made.usesMax, 'machine')} until ${showMinute(made.expiresAt)}. Treat it like a password.`,
+    'On the other machine, while this one is running: ampmesh up "LINK"',
+  );
+  if (hasClosedMesh)
+    note('The mesh is now invite-only. Its members stay, and "ampmesh link" alone admits nobody.');
+  if (facts.bootstrap.every(isLoopbackAddress))
+    note('Only this machine can reach this node. To change that, run: ampmesh up --address ADDRESS');
+}
+
+async function list(flags: InviteFlags): Promise<void> {
+  const all = await callAsOperator<readonly ShownInvitation[]>(flags, 'GET /invitations');
+  if (flags.json === true) return print(json(all));
+  const rows = all.map((one) => [
+    one.id,
+    one.label ?? '',
+    describeState(one),
+    one.uses.map(({ name, node, at }) => `${name} (…${node.slice(-8)}) at ${showMinute(at)}`).join(', '),
+  ]);
+  print(
+    rows.length === 0
+      ? 'This node has issued no invitation.'
+      : table(['id', 'for', 'state', 'used by'], rows),
+  );
+}
+
+function describeState({ uses, usesMax, isRevoked, expiresAt }: ShownInvitation): string {
+  if (uses.length >= usesMax) return 'used';
+  if (isRevoked) return 'revoked';
+  return expiresAt <= Date.now() ? 'expired' : `${usesMax - uses.length} left until ${showMinute(expiresAt)}`;
+}

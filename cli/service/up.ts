@@ -1,0 +1,222 @@
+/** `ampmesh up` and `ampmesh down`. */
+import { existsSync, mkdirSync } from 'node:fs';
+import { resolve } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { homeFolder, hostFolder } from '../../node/local/home-folder.ts';
+import { accessOf, isAlive, listLocalNodes } from '../../node/local/local-nodes.ts';
+import { readView } from '../../node/local/node-client.ts';
+import { readProjectVersion } from '../../node/package-info.ts';
+import { countOf } from '../../protocol/count-of.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import type { LocalNode } from '../../protocol/local-node.ts';
+import { isLoopbackAddress } from '../../server/join-link.ts';
+import { readJoinArgument } from '../../server/joined-mesh.ts';
+import { findServiceManager, startDetached } from '../../server/service/autostart.ts';
+import { toNodeVariables } from '../../server/service/node-settings.ts';
+import { askService, awaitService, hasService, serviceFile } from '../../server/service/service-client.ts';
+import { editServiceFile, saveServiceVariables } from '../../server/service/service-file.ts';
+import { type SettingName, settings, toVariable } from '../../server/settings.ts';
+import { exitCodes } from '../exit.ts';
+import { command, json, note, print } from '../screen.ts';
+import { saveVariables } from './add.ts';
+import { type ChosenMesh, chooseMesh } from './choose-mesh.ts';
+import { printLogLine } from './logs.ts';
+import { hasNetworkHome, isPrivateAddress } from './machine.ts';
+
+interface UpFlags {
+  readonly name?: string;
+  readonly mesh?: string;
+  readonly address?: string;
+  readonly config?: string;
+  readonly set: readonly string[];
+  readonly env: readonly string[];
+  readonly switch?: boolean;
+  readonly perHost?: boolean;
+  readonly detach?: boolean;
+  readonly foreground?: boolean;
+  readonly json?: boolean;
+}
+
+interface NodeStatus {
+  readonly name: string;
+  readonly did: string;
+  readonly mesh: string;
+  readonly addresses: readonly string[];
+  readonly peerCount: number;
+}
+
+/** A service does not get the shell's environment, so `up` saves these. */
+const savedVariables =
+  /^(PATH|LANG|LC_ALL|(HTTPS?|NO)_PROXY|NODE_EXTRA_CA_CERTS|HF_ENDPOINT|HF_HUB_OFFLINE|AMPMESH_(?!HOME|NODE$|TOKEN|CONFIG|TEST_)\w+)$/i;
+const startMs = 90_000;
+const connectMs = 20_000;
+const noManager =
+  'It runs in the background, but no service manager starts it after a reboot or a crash. Run "ampmesh up" then, for example from an "@reboot" line of crontab.';
+
+export async function up(given: string | undefined, flags: UpFlags): Promise<void> {
+  const link = given === undefined ? undefined : readJoinArgument(given);
+  // Every user of a machine can read a command line, until the process writes over it.
+  process.title = 'ampmesh up';
+  if (flags.perHost === true || (hasNetworkHome() && !hasService() && !existsSync(homeFolder('node'))))
+    mkdirSync(hostFolder(), { recursive: true, mode: 0o700 });
+  const { node: wanted, secrets } = readSettingFlags(flags);
+  const fromShell = Object.entries(process.env).filter(([name]) => savedVariables.test(name));
+  const variables = { ...(Object.fromEntries(fromShell) as Record<string, string>), ...secrets };
+  const { mesh, address, switch: maySwitch = false } = flags;
+  await saveVariables(flags.env);
+  const chosen = await chooseMesh({ link, settings: wanted, variables, mesh, address, maySwitch, stopNode });
+  await saveServiceVariables(variables);
+  await editServiceFile((document, { node: before }) => {
+    for (const name of Object.keys(before))
+      if (chosen.node[name] === undefined) document.deleteIn(['node', name]);
+    for (const [name, value] of Object.entries(chosen.node))
+      if (value !== undefined && JSON.stringify(value) !== JSON.stringify(before[name]))
+        document.setIn(['node', name], document.createNode(value));
+  });
+  if (flags.foreground === true) {
+    if (chosen.notices.length > 0) note(...chosen.notices);
+    return (await import('../../server/service/run-service.ts')).runService(printLogLine);
+  }
+  const startup = await start(flags);
+  const status = await awaitNode(chosen.how === 'joined');
+  if (chosen.how === 'joined' && status.peerCount === 0) process.exitCode = exitCodes.failure;
+  const { name, did, addresses, peerCount } = status;
+  if (flags.json === true)
+    return print(
+      json({
+        name,
+        did,
+        mesh: status.mesh,
+        addresses,
+        peerCount,
+        file: serviceFile(),
+        startup,
+        notices: chosen.notices,
+      }),
+    );
+  printResult(chosen, status, startup);
+}
+
+export async function down(): Promise<void> {
+  const manager = hasService() ? findServiceManager() : undefined;
+  const isInstalled = manager?.isInstalled() === true;
+  const wasRunning = await stopService();
+  if (isInstalled) manager?.uninstall();
+  print(
+    wasRunning || isInstalled
+      ? 'The service has stopped, and does not start with the machine. "ampmesh up" brings everything back.'
+      : 'The service is not running.',
+  );
+}
+
+function readSettingFlags({ set, name, config = process.env.AMPMESH_CONFIG }: UpFlags) {
+  const node: Record<string, unknown> = { ...(name && { name }), ...(config && { config: resolve(config) }) };
+  const secrets: Record<string, string> = {};
+  for (const one of set) {
+    const [, flag, value = ''] = /^([\w-]+)=(.*)$/s.exec(one) ?? [];
+    if (flag === undefined)
+      throw new AmpError('AMP-1502', '--set takes NAME=VALUE, as in --set relay=false.');
+    const key = flag.replaceAll(/-(\w)/g, (_, letter) => letter.toUpperCase());
+    toNodeVariables({ [key]: value });
+    const { isSecret, isPath } = settings[key as SettingName] ?? { isPath: true };
+    if (isSecret) secrets[toVariable(key)] = value;
+    else node[key] = isPath && /^[^~]/.test(value) ? resolve(value) : value;
+  }
+  return { node, secrets };
+}
+
+/** Returns whether it was running. */
+async function stopService(): Promise<boolean> {
+  const pid = (await askService())?.pid;
+  if (pid === undefined) return false;
+  await askService('stop');
+  await awaitExit(pid);
+  return true;
+}
+
+async function stopNode({ pid }: LocalNode): Promise<void> {
+  if ((await askService())?.node.pid === pid) return void (await stopService());
+  process.kill(pid, 'SIGTERM');
+  await awaitExit(pid);
+}
+
+async function awaitExit(pid: number): Promise<void> {
+  for (const untilMs = performance.now() + 30_000; isAlive(pid); await sleep(50))
+    if (performance.now() > untilMs) throw new AmpError('AMP-1505', `Process ${pid} does not stop.`);
+}
+
+/** Returns a sentence that says when the service runs. */
+async function start({ detach }: UpFlags): Promise<string> {
+  const manager = detach === true ? undefined : findServiceManager();
+  const running = await askService();
+  // After an upgrade, or to hand a detached service to the manager.
+  const mustRestart = running?.release !== readProjectVersion() || manager?.isInstalled() === false;
+  if (mustRestart) await stopService();
+  else await askService('reload');
+  if (manager !== undefined) return manager.install();
+  if (mustRestart) await startDetached();
+  return noManager;
+}
+
+/** @throws AmpError AMP-1503 with the reason if the node does not start */
+async function awaitNode(needsPeer: boolean): Promise<NodeStatus> {
+  const service = await awaitService(
+    (now) => now?.node.httpUrl !== undefined || now?.node.problem !== undefined,
+    startMs,
+  );
+  const node = listLocalNodes().find(({ pid }) => pid === service?.node.pid);
+  if (node === undefined) {
+    const why =
+      service?.node.problem ??
+      (service === undefined ? 'The service did not start.' : 'It is still starting.');
+    const todo = `See "ampmesh logs". The settings are in ${serviceFile()}.`;
+    throw new AmpError('AMP-1503', `The node is not up. ${why}`, {}, undefined, todo);
+  }
+  for (const untilMs = performance.now() + connectMs; ; await sleep(100)) {
+    const status = await readView<NodeStatus>(accessOf(node, 'operator', undefined), '/status');
+    if (!needsPeer || status.peerCount > 0 || performance.now() > untilMs) return status;
+  }
+}
+
+function printResult(
+  { how, notices }: ChosenMesh,
+  { name, mesh, addresses, peerCount }: NodeStatus,
+  startup: string,
+): void {
+  const what = {
+    created: `has created the closed mesh "${mesh}"`,
+    joined:
+      peerCount > 0
+        ? `has joined the mesh "${mesh}", and is connected to ${countOf(peerCount, 'other machine')}`
+        : `is set up for the mesh "${mesh}", but reaches no other machine. "ampmesh doctor" tells why`,
+    kept: `is up in the mesh "${mesh}"`,
+  };
+  print(`${name} ${what[how]}.`, startup, ...describeReach(addresses, how), ...notices);
+  if (how === 'kept') return;
+  print('', 'Next:');
+  if (how === 'created') print(`${command('ampmesh', 'invite')}          # a link for one more machine`);
+  print(
+    `${command('ampmesh', 'add', 'FOLDER')}      # share a folder, or run an agent file`,
+    command('ampmesh', 'status'),
+  );
+}
+
+function describeReach(addresses: readonly string[], how: ChosenMesh['how']): readonly string[] {
+  const outer = addresses
+    .filter((address) => !isLoopbackAddress(address) && !address.includes('/p2p-circuit'))
+    .map((address) => address.split('/'))
+    .map(([, family, host = '', , port]) => ({
+      host,
+      port,
+      text: family === 'ip6' ? `[${host}]:${port}` : `${host}:${port}`,
+    }));
+  if (outer.length === 0)
+    return ['Only this machine can reach it. To allow others, run: ampmesh up --address ADDRESS'];
+  const dial = `Other machines dial ${[...new Set(outer.map(({ text }) => text))].join(' or ')} (TCP).`;
+  if (how === 'joined') return [`${dial} If a NAT or firewall prevents that, they use a relay.`];
+  if (!outer.every(({ host }) => isPrivateAddress(host))) return [`${dial} Allow that port in the firewall.`];
+  return [
+    `${dial} That works only inside this network or VPN.`,
+    `For machines outside, forward port ${outer[0]!.port} on the router, and run: ampmesh up --address PUBLIC_ADDRESS,${outer[0]!.host}`,
+  ];
+}

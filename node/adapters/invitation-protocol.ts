@@ -1,0 +1,81 @@
+/**
+ * The protocol `/amp/invitation/1`, with which a new node redeems an invitation. libp2p negotiates it in place of the
+ * encryption protocol, because a node that is not a member yet must get no connection on which it could open streams.
+ * Each side sends one JSON frame. The frames hold no secret, and the swarm key encrypts them.
+ */
+import { createHash, createHmac } from 'node:crypto';
+import type { ConnectionEncrypter, MessageStream } from '@libp2p/interface';
+import * as z from 'zod';
+import { readUtf8, utf8 } from '../../protocol/bytes.ts';
+import * as f from '../../protocol/message-fields.ts';
+import { encodeFrames, FrameReader } from './frame-reader.ts';
+
+const protocol = '/amp/invitation/1';
+const frameBytesMax = 2_048;
+const exchangeMs = 15_000;
+
+const requestSchema = z.object({
+  id: z.string().max(64),
+  node: f.did,
+  name: f.name,
+  proof: z.string().max(64),
+});
+const replySchema = z.object({ refusal: z.string().max(500).optional() });
+export type InvitationRequest = z.infer<typeof requestSchema>;
+export type InvitationReply = z.infer<typeof replySchema>;
+
+export const idOfInvitation = (secret: string) =>
+  createHash('sha256').update(secret).digest('hex').slice(0, 12);
+
+/** The proof names the node, so whoever records it cannot admit another one. */
+export function proveInvitation(secret: string, node: string, name: string): InvitationRequest {
+  const proof = createHmac('sha256', secret).update(`${protocol}\n${node}\n${name}`).digest('base64url');
+  return { id: idOfInvitation(secret), node, name, proof };
+}
+
+/** The inviting node's side. */
+export function answerInvitations(answer: (request: InvitationRequest) => Promise<InvitationReply>) {
+  return asEncrypter('secureInbound', async (stream, signal) => {
+    writeJson(stream, await answer(requestSchema.parse(await readJson(stream, signal))));
+    // The other side hangs up when it has the reply.
+    await readJson(stream, signal);
+  });
+}
+
+/** The new node's side. */
+export function presentInvitation(request: InvitationRequest, onReply: (reply: InvitationReply) => void) {
+  return asEncrypter('secureOutbound', async (stream, signal) => {
+    writeJson(stream, request);
+    onReply(replySchema.parse(await readJson(stream, signal)));
+  });
+}
+
+function asEncrypter(
+  side: 'secureInbound' | 'secureOutbound',
+  exchange: (stream: MessageStream, signal: AbortSignal) => Promise<void>,
+): () => ConnectionEncrypter {
+  const end = () => Promise.reject(new Error('an invitation opens no connection'));
+  return () => ({
+    protocol,
+    secureInbound: end,
+    secureOutbound: end,
+    [side]: (stream: MessageStream) => exchange(stream, AbortSignal.timeout(exchangeMs)).then(end),
+  });
+}
+
+function readJson(stream: MessageStream, signal: AbortSignal): Promise<unknown> {
+  const { promise, resolve, reject } = Promise.withResolvers<Uint8Array>();
+  const reader = new FrameReader(frameBytesMax);
+  stream.addEventListener('message', ({ data }) => {
+    const frames = reader.push(data.subarray());
+    if (frames === undefined) reject(new Error('a frame is too long'));
+    else if (frames[0] !== undefined) resolve(frames[0]);
+  });
+  stream.addEventListener('close', () => reject(new Error('the connection closed')));
+  signal.addEventListener('abort', () => reject(signal.reason));
+  return promise.then((frame) => JSON.parse(readUtf8(frame) ?? ''));
+}
+
+function writeJson(stream: MessageStream, value: object): void {
+  stream.send(encodeFrames([utf8(JSON.stringify(value))]));
+}

@@ -1,0 +1,63 @@
+/** Stops the parts of a node, in the order in which they depend on each other. */
+import type { Server } from 'node:http';
+import type { FallbackEmbedder } from './adapters/embedders/index.ts';
+import type { Libp2pDirectory } from './adapters/libp2p-directory.ts';
+import type { Libp2pTransport } from './adapters/libp2p-transport-types.ts';
+import type { NatsWorkStore } from './adapters/nats/index.ts';
+import type { SqliteStore } from './adapters/sqlite-store.ts';
+import type { SystemClock } from './adapters/system-clock.ts';
+import type { BlobExchange } from './blobs/blob-exchange.ts';
+import type { BlobStore } from './blobs/blob-store.ts';
+import type { ChannelService } from './channels/index.ts';
+import type { Gateway } from './gateway/gateway.ts';
+import type { ModelSharing } from './model-sharing/index.ts';
+import type { MeshPeer } from './runtime/mesh-peer.ts';
+
+export interface NodeParts {
+  readonly store: SqliteStore;
+  readonly clock: SystemClock;
+  readonly transport: Libp2pTransport;
+  readonly directory: Libp2pDirectory;
+  readonly peer: MeshPeer;
+  readonly blobs: BlobStore;
+  readonly exchange: BlobExchange;
+  readonly channels: ChannelService;
+  readonly models: ModelSharing;
+  readonly embedder: FallbackEmbedder;
+  readonly workStore: NatsWorkStore | undefined;
+}
+
+export async function stopAll(parts: NodeParts, gateway: Gateway, servers: readonly Server[]): Promise<void> {
+  await gateway.stop();
+  await Promise.all(servers.map(closeServer));
+  await stopParts(parts);
+}
+
+export async function stopParts({
+  peer,
+  directory,
+  transport,
+  clock,
+  store,
+  channels,
+  models,
+  embedder,
+  workStore,
+}: NodeParts): Promise<void> {
+  await models.stop();
+  channels.stop();
+  peer.stop();
+  directory.stop();
+  await workStore?.close();
+  await embedder.stop();
+  await transport.stop();
+  clock.stop();
+  store.close();
+}
+
+function closeServer(server: Server): Promise<void> {
+  return new Promise((resolve) => {
+    server.close(() => resolve());
+    server.closeAllConnections();
+  });
+}

@@ -1,0 +1,19 @@
+/** The IPC messages between the supervisor and a process that hosts parts. */
+import type { LocalNode } from '../../protocol/local-node.ts';
+import type { PartHealth } from './service-client.ts';
+import type { ServiceState } from './service-file.ts';
+
+/** The complete wanted state of one host. */
+export interface HostOrder extends Pick<ServiceState, 'parts' | 'indexProcesses'> {
+  readonly node: LocalNode;
+  readonly owner: string;
+  readonly variables: Readonly<Record<string, string>>;
+  /** Failing parts skip their backoff. */
+  readonly isRetry: boolean;
+}
+
+export type HostReport =
+  | { readonly type: 'ready' }
+  | { readonly type: 'log'; readonly part: string; readonly line: string }
+  /** Without `health`, the part has stopped and released its files. */
+  | { readonly type: 'health'; readonly part: string; readonly health?: PartHealth | undefined };

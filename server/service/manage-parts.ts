@@ -1,0 +1,193 @@
+/** Lists, adds and removes the parts of this machine, for the command line and the web UI. */
+import { existsSync, realpathSync, statSync } from 'node:fs';
+import { basename, dirname, resolve } from 'node:path';
+import { machineName } from '../../node/local/home-folder.ts';
+import { accessOf, listLocalNodes } from '../../node/local/local-nodes.ts';
+import { readView } from '../../node/local/node-client.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import { suggest } from '../../protocol/suggest.ts';
+import { describeEntry, openPart, partKinds } from './part-kinds.ts';
+import type { FolderSettings } from './parts/folder-part.ts';
+import {
+  askService,
+  awaitService,
+  type PartStatus,
+  type ServiceStatus,
+  serviceFile,
+} from './service-client.ts';
+import {
+  editServiceFile,
+  type PartEntry,
+  partNameAdvice,
+  partNamePattern,
+  readServiceState,
+  reservedNames,
+  resolveStatePath,
+  type ServiceState,
+} from './service-file.ts';
+import { defaultOwner } from './supervisor.ts';
+
+/** How long adding waits for a part to start. Indexing is not waited for. */
+const startMs = 20_000;
+const removeMs = 30_000;
+
+/** Returns `undefined` on a machine on which `ampmesh up` has never run. */
+export async function listParts(): Promise<readonly PartStatus[] | undefined> {
+  const status = await askService();
+  if (status !== undefined) return status.parts.filter(({ kind }) => kind !== 'removed');
+  if (!existsSync(serviceFile())) return undefined;
+  return Object.entries(readServiceState().parts).map(([name, entry]) => stopped(name, entry));
+}
+
+/**
+ * Saves a part, and returns its status once it runs or fails. A part with the same target is replaced.
+ * @param names The first is used that no other target has.
+ * @throws AmpError AMP-1501 for invalid settings, AMP-1502 if all names are taken
+ */
+export async function addPart(names: string | readonly string[], entry: PartEntry): Promise<PartStatus> {
+  requireService();
+  const saved: PartEntry = JSON.parse(JSON.stringify(entry));
+  if (describeEntry(saved).kind !== 'run') {
+    const { kind, settings } = await openPart(saved);
+    await kind.check?.(settings);
+  }
+  const name = await editServiceFile((document, { parts }) => {
+    const chosen = chooseName([names].flat(), saved, parts);
+    document.setIn(['parts', chosen], document.createNode(saved));
+    return chosen;
+  });
+  if ((await askService('reload')) === undefined) return stopped(name, saved);
+  const find = (status: ServiceStatus | undefined) => status?.parts.find((part) => part.name === name);
+  const isSettled = (status: ServiceStatus | undefined) =>
+    status?.node.state === 'failing' || find(status)?.state !== 'starting';
+  // The host needs a moment to drop the health of the part's earlier settings.
+  await new Promise((done) => setTimeout(done, 100));
+  return find(await awaitService(isSettled, startMs)) ?? stopped(name, saved);
+}
+
+/**
+ * Shares a folder as `OWNER/NAME`. Adding it again changes the given options, and keeps the others.
+ * @throws AmpError AMP-1502 unless `path` is a folder
+ */
+export async function addFolder(
+  path: string,
+  { name, ...options }: Omit<FolderSettings, 'folder'> & { readonly name?: string | undefined } = {},
+): Promise<PartStatus> {
+  requireService();
+  const folder = path.startsWith('~') ? resolveStatePath(path) : resolve(path);
+  const info = statSync(folder, { throwIfNoEntry: false });
+  if (info?.isDirectory() !== true)
+    throw new AmpError('AMP-1502', `${folder} ${info === undefined ? 'does not exist' : 'is not a folder'}.`);
+  const { parts, owner = defaultOwner() } = readServiceState();
+  const known = Object.keys(parts).find((one) => isSameTarget(parts[one]!, { folder }));
+  const usual = [
+    toPartName(basename(folder)),
+    toPartName(`${basename(dirname(folder))}-${basename(folder)}`),
+  ];
+  const names = name === undefined ? (known === undefined ? usual : [known]) : [name];
+  const chosen = chooseName(names, { folder }, parts);
+  const isTaken = known === undefined && (await isNameUsedElsewhere(`${owner}/${chosen}`));
+  return addPart(chosen, {
+    ...parts[chosen],
+    folder,
+    ...(isTaken && { owner: `${owner}@${machineName()}`.slice(0, 32) }),
+    ...JSON.parse(JSON.stringify(options)),
+  });
+}
+
+/**
+ * Stops a part and removes it from the state file. `wanted` is its name, its name in the mesh, or its path.
+ * @returns the part's name
+ * @throws AmpError AMP-1502 if there is no such part
+ */
+export async function removePart(wanted: string): Promise<string> {
+  requireService();
+  const before = await askService();
+  const inMesh = before?.parts.find(({ agents }) => agents?.some(({ name }) => name === wanted))?.name;
+  const [name, entry] = await editServiceFile((document, { parts }) => {
+    const names = Object.keys(parts);
+    const isAtPath = (one: string) =>
+      isSameTarget(parts[one]!, { [describeEntry(parts[one]!).kind]: resolve(wanted) });
+    const found = names.find((one) => one === wanted) ?? inMesh ?? names.find(isAtPath);
+    if (found === undefined || !names.includes(found))
+      throw new AmpError(
+        'AMP-1502',
+        `This machine has no part "${wanted}".${suggest(wanted, names)}`,
+        {},
+        undefined,
+        '"ampmesh status" lists the parts.',
+      );
+    // A name such as 2026 is a number in YAML.
+    if (!document.deleteIn(['parts', found])) document.deleteIn(['parts', Number(found)]);
+    return [found, parts[found]!] as const;
+  });
+  await askService('reload');
+  const isGone = (status: ServiceStatus | undefined) => !status?.parts.some((part) => part.name === name);
+  if (!isGone(await awaitService(isGone, removeMs)))
+    throw new AmpError('AMP-1505', `${name} was removed from ${serviceFile()}, but has not stopped yet.`);
+  const agents = before?.parts.find((part) => part.name === name)?.agents ?? [];
+  (await partKinds[describeEntry(entry).kind]?.())?.cleanUp?.(name);
+  // Searches would otherwise report the folder as offline.
+  for (const { did } of agents) await callNode('/upkeep', { chore: 'forget', agent: did });
+  return name;
+}
+
+/** Turns a file's or folder's name into a part's, as `ampmesh share` does. */
+export function toPartName(text: string): string {
+  return text.replaceAll(/^[^\p{L}\p{N}]+|[^\p{L}\p{N} ._-]/gu, '').slice(0, 56) || 'documents';
+}
+
+function requireService(): void {
+  if (existsSync(serviceFile())) return;
+  const todo = 'Run "ampmesh up" to create a mesh, or "ampmesh up LINK" to join one.';
+  throw new AmpError('AMP-1502', 'This machine has no service yet.', {}, undefined, todo);
+}
+
+function chooseName(names: readonly string[], entry: PartEntry, parts: ServiceState['parts']): string {
+  const valid = names.filter((name) => partNamePattern.test(name) && !reservedNames.includes(name));
+  if (valid.length === 0)
+    throw new AmpError('AMP-1502', `"${names[0]}" cannot name a part. ${partNameAdvice}`);
+  // Each part has a folder with its name, and file systems may ignore case.
+  const holderOf = (name: string) =>
+    Object.keys(parts).find((one) => one.toLowerCase() === name.toLowerCase());
+  const chosen = valid.find(
+    (name) => holderOf(name) === undefined || isSameTarget(parts[holderOf(name)!]!, entry),
+  );
+  if (chosen !== undefined) return holderOf(chosen) ?? chosen;
+  const { target } = describeEntry(parts[holderOf(valid[0]!)!]!);
+  const todo = `Choose another name with --name, or first run: ampmesh remove "${valid[0]}"`;
+  throw new AmpError('AMP-1502', `The name "${valid[0]}" belongs to ${target}.`, {}, undefined, todo);
+}
+
+function isSameTarget(a: PartEntry, b: PartEntry): boolean {
+  const [one, other] = [a, b].map((entry) => {
+    const { kind, target } = describeEntry(entry);
+    const path = resolveStatePath(target);
+    return `${kind} ${entry.cwd} ${existsSync(path) ? realpathSync(path) : path}`;
+  });
+  return one === other;
+}
+
+async function isNameUsedElsewhere(name: string): Promise<boolean> {
+  const agents = await callNode<{ name: string; isHere: boolean }[]>('/agents');
+  return agents?.some((agent) => agent.name === name && !agent.isHere) === true;
+}
+
+/** Returns `undefined` if the service's node is down or refuses. */
+async function callNode<Answer>(path: string, body?: object): Promise<Answer | undefined> {
+  const pid = (await askService())?.node.pid;
+  const node = listLocalNodes().find((one) => one.pid === pid);
+  if (node === undefined) return undefined;
+  const post = {
+    method: 'POST',
+    headers: { 'content-type': 'application/json' },
+    body: JSON.stringify(body),
+  };
+  return readView<Answer>(accessOf(node, 'operator', undefined), path, body && post).catch(() => undefined);
+}
+
+const stopped = (name: string, entry: PartEntry): PartStatus => ({
+  name,
+  ...describeEntry(entry),
+  state: 'stopped',
+});

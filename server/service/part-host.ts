@@ -1,0 +1,41 @@
+/**
+ * The process that runs folders, agents, models and tools. They share it because most of a process's memory is code.
+ * An uncaught error restarts only the part in whose calls it occurred.
+ */
+import module from 'node:module';
+import { indexing } from '../../node/adapters/embedders/indexing-policy.ts';
+import { followSupervisor } from '../../node/local/follow-supervisor.ts';
+import { accessOf } from '../../node/local/local-nodes.ts';
+import type { HostOrder, HostReport } from './host-messages.ts';
+import { currentPart, HostedPart } from './hosted-part.ts';
+
+const parts = new Map<string, HostedPart>();
+const send = (report: HostReport) => void (process.connected && process.send?.(report, () => undefined));
+
+function follow({ parts: entries, node, owner, variables, indexProcesses, isRetry }: HostOrder): void {
+  Object.assign(process.env, variables);
+  indexing.processesMax = indexProcesses;
+  for (const name of Object.keys(entries))
+    if (!parts.has(name)) parts.set(name, new HostedPart(name, accessOf(node, 'agent', undefined), send));
+  for (const [name, part] of parts)
+    void part.update(Object.hasOwn(entries, name) ? { entry: entries[name]!, owner } : undefined, isRetry);
+}
+
+function blame(error: unknown): void {
+  const fail = currentPart.getStore();
+  if (fail === undefined) throw error;
+  fail(error);
+}
+
+process.title = 'ampmesh parts';
+module.enableCompileCache();
+indexing.isLowPriority = true;
+process.on('uncaughtException', blame).on('unhandledRejection', blame);
+process.on('SIGTERM', async () => {
+  await Promise.all([...parts.values()].map((part) => part.update(undefined)));
+  process.exit();
+});
+process.on('message', (order: HostOrder | string) => typeof order === 'object' && follow(order));
+followSupervisor();
+process.channel?.ref();
+send({ type: 'ready' });

@@ -1,0 +1,34 @@
+/** The table of part kinds. Each is loaded on first use, so that the supervisor stays small. */
+import { AmpError } from '../../protocol/errors.ts';
+import type { PartKind } from './part-kind.ts';
+import type { PartEntry } from './service-file.ts';
+
+/** The key is the field that names the kind in the state file, and that holds the part's target. */
+export const partKinds: Readonly<Record<string, () => Promise<PartKind<unknown>>>> = {
+  folder: async () => (await import('./parts/folder-part.ts')).folderPart,
+  agent: async () => (await import('./parts/agent-part.ts')).agentPart,
+};
+
+/** `run` is an `ampmesh` command, such as a queue worker. It has a process of its own. */
+const kindNames = [...Object.keys(partKinds), 'run'];
+
+export const unknownKind = `It needs one of these fields: ${kindNames.join(', ')}.`;
+
+/** The first field of an entry that names a kind decides. */
+export function describeEntry(entry: PartEntry): { readonly kind: string; readonly target: string } {
+  const kind = Object.keys(entry).find((field) => kindNames.includes(field));
+  return { kind: kind ?? 'unknown', target: kind === undefined ? '' : [entry[kind]].flat().join(' ') };
+}
+
+/**
+ * Loads the kind of an entry and checks its settings.
+ * @throws AmpError AMP-1501, or the error of the kind's own check
+ */
+export async function openPart({ isolate: _, ...entry }: PartEntry) {
+  const kind = await partKinds[describeEntry(entry).kind]?.();
+  if (kind === undefined) throw new AmpError('AMP-1501', unknownKind);
+  const read = kind.schema.safeParse(entry);
+  if (read.success) return { kind, settings: read.data };
+  const { path, message } = read.error.issues[0]!;
+  throw new AmpError('AMP-1501', `${path.length > 0 ? `${path.join('.')}: ` : ''}${message}.`);
+}

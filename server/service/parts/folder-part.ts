@@ -1,0 +1,56 @@
+/** A shared folder as a part of the service. Its agent has the same key and index as under `ampmesh share`. */
+import { globSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import * as z from 'zod';
+import { audienceListSchema } from '../../../agents/documents/audience-file.ts';
+import { checkConverters } from '../../../agents/documents/extract/run-tool.ts';
+import { folderOfAgent } from '../../../agents/host/agent-home.ts';
+import { limits } from '../../../protocol/limits.ts';
+import type { PartKind } from '../part-kind.ts';
+import { resolveStatePath } from '../service-file.ts';
+
+const schema = z
+  .strictObject({
+    folder: z.string().min(1),
+    /** Replaces the state file's `owner` in this folder's name. */
+    owner: z
+      .string()
+      .regex(/^[^/\p{C}]{1,32}$/u)
+      .optional(),
+    share: z.enum(['passages', 'files']).optional(),
+    with: audienceListSchema.optional(),
+    readers: audienceListSchema.optional(),
+    hosted: z.boolean().optional(),
+    keepLogDays: z.int().min(1).max(36_500).optional(),
+    summary: z.enum(['words', 'vectors', 'none']).optional(),
+    converters: z.record(z.string(), z.string()).optional(),
+    embeddings: z.strictObject({ url: z.url({ protocol: /^https?$/ }), model: z.string() }).optional(),
+  })
+  .refine((one) => one.with !== undefined || (one.readers === undefined && one.hosted !== false), {
+    error: 'Only a private folder can limit its LLMs. Name its audience with `with`',
+  });
+
+export type FolderSettings = z.infer<typeof schema>;
+
+export const folderNameInMesh = (owner: string, name: string) =>
+  `${owner}/${name}`.slice(0, limits.nameLengthMax).toWellFormed();
+
+export const folderPart: PartKind<FolderSettings> = {
+  schema,
+  check: ({ converters = {} }) => void checkConverters(Object.entries(converters)),
+  async run({ owner, folder, share = 'passages', converters = {}, ...settings }, context) {
+    const { createShareKind } = await import('../../../agents/documents/share-kind.ts');
+    const kind = createShareKind(context.name, {
+      ...settings,
+      folder: resolveStatePath(folder),
+      share,
+      converters: checkConverters(Object.entries(converters)),
+    });
+    await context.runAgents(kind, { meshName: folderNameInMesh(owner ?? context.owner, context.name) });
+  },
+  /** The index holds the folder's text. The key, the audience and the access log stay. */
+  cleanUp(name) {
+    const folder = folderOfAgent(`${name}-0`);
+    for (const file of globSync('documents-*.db*', { cwd: folder })) rmSync(join(folder, file));
+  },
+};

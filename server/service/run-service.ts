@@ -1,0 +1,69 @@
+/** The service's own process: the supervisor, its control socket and its log. */
+import { once } from 'node:events';
+import { rmSync, unwatchFile, watchFile } from 'node:fs';
+import { createServer } from 'node:net';
+import { openSqliteStore } from '../../node/adapters/sqlite-store.ts';
+import { homeFolder } from '../../node/local/home-folder.ts';
+import { markStarted, markStarting } from '../../node/local/starting-nodes.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import { controlSocket, environmentFile, hasService, serviceFile } from './service-client.ts';
+import { openServiceLog } from './service-log.ts';
+import { Supervisor } from './supervisor.ts';
+
+/** Files are polled, because editors replace them and network file systems send no events. */
+const pollMs = 2_000;
+
+/**
+ * Runs until a signal or `ampmesh down`.
+ * @throws AmpError AMP-1502 if the service runs already, or was never set up
+ */
+export async function runService(onLine?: (line: string) => void): Promise<void> {
+  if (!hasService())
+    throw new AmpError('AMP-1502', `${serviceFile()} does not exist. Run "ampmesh up" first.`);
+  const lock = takeLock();
+  process.title = 'ampmesh service';
+  // Commands wait for the node from now on.
+  markStarting();
+  const log = openServiceLog(onLine);
+  const supervisor = new Supervisor(log);
+  const [asked, stopped] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+  const server = createServer((socket) => {
+    socket.on('error', () => socket.destroy());
+    socket.once('data', async (data) => {
+      const request = String(data).trim();
+      if (request === 'reload') supervisor.reload(true);
+      if (request === 'stop') {
+        asked.resolve();
+        await stopped.promise;
+      }
+      socket.end(JSON.stringify(supervisor.status()));
+    });
+  });
+  if (process.platform !== 'win32') rmSync(controlSocket(), { force: true });
+  await once(server.listen(controlSocket()), 'listening');
+  for (const signal of ['SIGTERM', 'SIGINT']) process.on(signal, () => asked.resolve());
+  process.on('SIGHUP', () => supervisor.reload(true));
+  const files = [serviceFile(), environmentFile()];
+  for (const file of files) watchFile(file, { interval: pollMs }, () => supervisor.reload(true));
+  log('service', `Release ${supervisor.status().release} starts as process ${process.pid}.`);
+  supervisor.reload();
+  if (supervisor.status().node.state === 'stopped') markStarted();
+
+  await asked.promise;
+  log('service', 'Stopping.');
+  for (const file of files) unwatchFile(file);
+  await supervisor.stop();
+  server.close();
+  lock.close();
+  stopped.resolve();
+}
+
+/** A database's lock ends with its process on every system, unlike a file with a process id. */
+function takeLock() {
+  try {
+    return openSqliteStore({ file: homeFolder('service', 'lock.sqlite') });
+  } catch (error) {
+    if (!(error instanceof AmpError && error.code === 'AMP-1302')) throw error;
+    throw new AmpError('AMP-1502', `The service is already running: ${error.what}`, error.facts, error);
+  }
+}

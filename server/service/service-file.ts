@@ -1,0 +1,165 @@
+/** The service's state file, `service.yaml`, and its variables and secrets in `service.env`. */
+import { existsSync, mkdirSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { homedir } from 'node:os';
+import { resolve } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { parseEnv } from 'node:util';
+import { type Document, isMap } from 'yaml';
+import { homeFolder } from '../../node/local/home-folder.ts';
+import { writePrivateFile } from '../../node/local/private-file.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import { suggest } from '../../protocol/suggest.ts';
+import { describeYamlProblem, parseYamlFile } from '../../protocol/text/yaml-file.ts';
+import { environmentFile, serviceFile } from './service-client.ts';
+
+/** One field names the part's kind and holds its target, as in `{ folder: '/srv/docs', with: ['legal'] }`. */
+export type PartEntry = Readonly<Record<string, unknown>>;
+
+export interface ServiceState {
+  /** Settings of the node. `config` is the path of a further settings file. */
+  readonly node: Readonly<Record<string, unknown>>;
+  /** The first half of the names of this machine's folders, as in `dana/Documents`. */
+  readonly owner?: string | undefined;
+  /** How many processes embed the passages of a large folder. */
+  readonly indexProcesses: number;
+  readonly parts: Readonly<Record<string, PartEntry>>;
+}
+
+export const partNamePattern = /^[\p{L}\p{N}][\p{L}\p{N} ._-]{0,55}$/u;
+/** `ampmesh logs` uses these for the service's own processes. */
+export const reservedNames = ['node', 'service', 'parts'];
+
+const fields = ['node', 'owner', 'indexProcesses', 'parts'];
+const fileBytesMax = 2 ** 20;
+/** An edit takes milliseconds, so an older lock was left by a process that was killed. */
+const lockMs = 5_000;
+const template = `# What runs on this machine. The service applies changes within seconds, and "ampmesh status" shows errors.
+# Secrets belong in service.env, beside this file.
+node: {}
+parts: {}
+`;
+
+/** @throws AmpError AMP-1501 with line and column. The settings of each part are checked when it starts. */
+export function readServiceState(text = readServiceText()): ServiceState {
+  const yaml = parse(text);
+  const fail = (path: readonly string[], what: string): never => {
+    throw new AmpError('AMP-1501', describeYamlProblem(serviceFile(), yaml.locate(path, what)));
+  };
+  const state = yaml.toJson();
+  if (!isRecord(state)) return fail([], 'The file must have the fields "node" and "parts".');
+  for (const field of Object.keys(state))
+    if (!fields.includes(field)) fail([field], `"${field}" is not a field.${suggest(field, fields)}`);
+  const { node, owner, indexProcesses = 1 } = state;
+  // A file that was cut short must not remove every part.
+  const parts = 'parts' in state ? (state.parts ?? {}) : undefined;
+  if (!isRecord(node)) return fail(['node'], '"node" must hold settings, as "name: value" lines.');
+  if (!isRecord(parts))
+    return fail(['parts'], '"parts" must hold one "name: settings" for each part, or {}.');
+  if (owner !== undefined && (typeof owner !== 'string' || !/^[^/\p{C}]{1,32}$/u.test(owner)))
+    return fail(['owner'], '"owner" must be a name of up to 32 characters, without "/".');
+  if (typeof indexProcesses !== 'number' || !Number.isInteger(indexProcesses) || indexProcesses < 1)
+    return fail(['indexProcesses'], '"indexProcesses" must be 1 or more.');
+  for (const [name, entry] of Object.entries(parts)) {
+    if (!partNamePattern.test(name) || reservedNames.includes(name))
+      fail(['parts', name], `"${name}" cannot name a part. ${partNameAdvice}`);
+    if (!isRecord(entry)) fail(['parts', name], `"${name}" must hold settings, such as "folder: ~/${name}".`);
+  }
+  return { node, owner, indexProcesses, parts: parts as ServiceState['parts'] };
+}
+
+export const partNameAdvice = `Use up to 56 letters, digits, spaces and ._- and none of: ${reservedNames.join(', ')}.`;
+
+/** @throws AmpError AMP-1501 */
+export function readServiceText(): string {
+  const size = statSync(serviceFile(), { throwIfNoEntry: false })?.size;
+  if (size === undefined)
+    throw new AmpError('AMP-1501', `${serviceFile()} does not exist.`, {}, undefined, 'Run "ampmesh up".');
+  if (size > fileBytesMax) throw new AmpError('AMP-1501', `${serviceFile()} is larger than 1 MiB.`);
+  return readFileSync(serviceFile(), 'utf8');
+}
+
+/**
+ * Changes the state file, or creates it. Comments are kept, and concurrent edits wait for each other.
+ * @throws AmpError AMP-1501 if the file is invalid before or after the change
+ */
+export async function editServiceFile<Result>(
+  change: (document: Document, state: ServiceState) => Result,
+): Promise<Result> {
+  const unlock = await lock();
+  try {
+    const text = existsSync(serviceFile()) ? readServiceText() : template;
+    const { document } = parse(text);
+    const state = readServiceState(text);
+    if (!isMap(document.get('parts'))) document.set('parts', document.createNode({}));
+    const result = change(document, state);
+    for (const map of [document.get('node'), document.get('parts')]) if (isMap(map)) map.flow = false;
+    const changed = document.toString({ lineWidth: 0 });
+    readServiceState(changed);
+    writePrivateFile(serviceFile(), changed);
+    return result;
+  } finally {
+    unlock();
+  }
+}
+
+export function readServiceVariables(): Readonly<Record<string, string>> {
+  if (!existsSync(environmentFile())) return {};
+  return parseEnv(readFileSync(environmentFile(), 'utf8')) as Record<string, string>;
+}
+
+/** Adds variables to `service.env`, and returns the names of those that changed. @throws AmpError AMP-1502 */
+export async function saveServiceVariables(variables: Readonly<Record<string, string>>): Promise<string[]> {
+  const unlock = await lock();
+  try {
+    const before = readServiceVariables();
+    const changed = Object.keys(variables).filter((name) => before[name] !== variables[name]);
+    const lines = Object.entries({ ...before, ...variables }).map(([name, value]) => {
+      const line = ["'", '`', '"']
+        .map((quote) => `${name}=${quote}${value}${quote}`)
+        .find((one) => parseEnv(one)[name] === value);
+      if (line === undefined) throw new AmpError('AMP-1502', `The value of ${name} cannot be saved.`);
+      return `${line}\n`;
+    });
+    if (changed.length > 0) writePrivateFile(environmentFile(), lines.join(''));
+    return changed;
+  } finally {
+    unlock();
+  }
+}
+
+/** Resolves a path of the state file: `~` is the user's home, and a relative path starts at the file's folder. */
+export function resolveStatePath(path: string): string {
+  return resolve(
+    homeFolder(),
+    path.replace(/^~(?=[/\\]|$)/, () => homedir()),
+  );
+}
+
+function parse(text: string) {
+  return parseYamlFile(text.replace(/^\ufeff/, ''), {
+    textKeys: ['run', 'env', 'swarmKey', 'mesh'],
+    fail(problem) {
+      throw new AmpError('AMP-1501', describeYamlProblem(serviceFile(), problem));
+    },
+  });
+}
+
+async function lock(): Promise<() => void> {
+  const folder = homeFolder('service', 'editing');
+  const unlock = () => rmSync(folder, { recursive: true, force: true });
+  mkdirSync(homeFolder('service'), { recursive: true, mode: 0o700 });
+  for (; ; await sleep(20)) {
+    try {
+      mkdirSync(folder);
+      return unlock;
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error;
+      const madeAtMs = statSync(folder, { throwIfNoEntry: false })?.mtimeMs ?? Date.now();
+      if (Math.abs(Date.now() - madeAtMs) > lockMs) unlock();
+    }
+  }
+}
+
+function isRecord(value: unknown): value is Record<string, unknown> {
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
+}

@@ -1,0 +1,304 @@
+/**
+ * Keeps the processes of this machine equal to its state file: the node, one host for all folders, agents, models and
+ * tools, and one process for each command.
+ */
+import { existsSync, readFileSync } from 'node:fs';
+import { userInfo } from 'node:os';
+import { extname } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { isDeepStrictEqual } from 'node:util';
+import { homeFolder, machineName } from '../../node/local/home-folder.ts';
+import { listLocalNodes } from '../../node/local/local-nodes.ts';
+import { commandArguments, commandFlags } from '../../node/local/own-command.ts';
+import { writePrivateFile } from '../../node/local/private-file.ts';
+import { markStarted } from '../../node/local/starting-nodes.ts';
+import { readProjectVersion } from '../../node/package-info.ts';
+import type { LocalNode } from '../../protocol/local-node.ts';
+import { crashLoopCount, describeFailure, stableMs } from './backoff.ts';
+import type { HostOrder, HostReport } from './host-messages.ts';
+import { checkNodeMesh, toNodeVariables } from './node-settings.ts';
+import { describeEntry } from './part-kinds.ts';
+import type { PartHealth, PartStatus, ServiceStatus } from './service-client.ts';
+import {
+  type PartEntry,
+  readServiceState,
+  readServiceText,
+  readServiceVariables,
+  resolveStatePath,
+  type ServiceState,
+} from './service-file.ts';
+import { describeNodeLine } from './service-log.ts';
+import { type Launch, SupervisedProcess, type SupervisedProcessInit } from './supervised-process.ts';
+
+const sharedHost = 'parts';
+/** The variables that a node reads. Others may change without restarting it. */
+const nodeVariable = /^(AMPMESH_|HF_|NODE_|SSL_)|_PROXY$/i;
+/** Parts that have run this long in a process of their own did not cause the crashes of the shared one. */
+const isolationMs = 2 * stableMs;
+
+export class Supervisor {
+  readonly #log: (part: string, line: string) => void;
+  readonly #startedAtMs = Date.now();
+  readonly #release = readProjectVersion();
+  /** By key: `node`, `parts`, `host NAME` or `run NAME`. */
+  readonly #processes = new Map<string, SupervisedProcess>();
+  readonly #stopping = new Map<string, Promise<void>>();
+  /** The latest health of each hosted part, with the key of its host. */
+  readonly #reports = new Map<string, { readonly key: string; readonly health: PartHealth }>();
+  readonly #isolated = new Set<string>();
+  #state: ServiceState | undefined;
+  #variables: Readonly<Record<string, string>> = {};
+  #fileProblem: string | undefined;
+  /** The node's latest registration. Parts start once there is one. */
+  #node: LocalNode | undefined;
+  #isStopped = false;
+
+  constructor(log: (part: string, line: string) => void) {
+    this.#log = log;
+  }
+
+  /** Reads the files again. While the state file is invalid, its last valid content applies, also after a reboot. */
+  reload(isRetry = false): void {
+    const lastValid = homeFolder('service', 'last-valid.yaml');
+    const before = this.#fileProblem;
+    try {
+      this.#variables = readServiceVariables();
+      const text = readServiceText();
+      this.#state = readCheckedState(text);
+      this.#fileProblem = undefined;
+      if (!existsSync(lastValid) || readFileSync(lastValid, 'utf8') !== text)
+        writePrivateFile(lastValid, text);
+    } catch (error) {
+      this.#fileProblem = describeFailure(error);
+      if (this.#fileProblem !== before) this.#log('service', this.#fileProblem);
+      if (this.#state === undefined) this.#state = readLastValid(lastValid);
+    }
+    this.#reconcile(isRetry);
+  }
+
+  status(): ServiceStatus {
+    const node = this.#processes.get('node');
+    const health = node?.health ?? { state: 'stopped' };
+    const isReady = node?.pid !== undefined && node.pid === this.#node?.pid;
+    const parts = this.#state?.parts ?? {};
+    const leaving = [...this.#reports.keys(), ...[...this.#stopping.keys()].flatMap(commandOfKey)];
+    return {
+      pid: process.pid,
+      release: this.#release,
+      startedAtMs: this.#startedAtMs,
+      fileProblem: this.#fileProblem,
+      node: {
+        ...{ name: 'node', kind: 'node', target: this.#node?.name ?? '', pid: node?.pid, ...health },
+        state: health.state === 'running' && !isReady ? 'starting' : health.state,
+        httpUrl: isReady ? this.#node?.httpUrl : undefined,
+      },
+      parts: [
+        ...Object.entries(parts).map(([name, entry]) => this.#describePart(name, entry)),
+        ...[...new Set(leaving)]
+          .filter((name) => !Object.hasOwn(parts, name))
+          .map((name) => ({ name, kind: 'removed', target: '', state: 'stopped' }) as const),
+      ],
+    };
+  }
+
+  /** Stops the parts first, so that they can report their last work through the node. */
+  async stop(): Promise<void> {
+    this.#isStopped = true;
+    for (const key of this.#processes.keys()) if (key !== 'node') this.#stopProcess(key);
+    await Promise.all([...this.#stopping].flatMap(([key, stopped]) => (key === 'node' ? [] : [stopped])));
+    this.#stopProcess('node');
+    await Promise.all(this.#stopping.values());
+  }
+
+  #describePart(name: string, entry: PartEntry): PartStatus {
+    const key = this.#keyOf(name, entry);
+    const running = this.#processes.get(key);
+    const own = running?.health ?? { state: 'starting' };
+    const head = { name, ...describeEntry(entry), pid: running?.pid };
+    if (key.startsWith('run ') || own.state !== 'running') return { ...head, ...own };
+    const report = this.#reports.get(name);
+    const health: PartHealth = report?.key === key ? report.health : { state: 'starting' };
+    const restartCount = (own.restartCount ?? 0) + (health.restartCount ?? 0);
+    return { ...head, ...health, restartCount, lastCrash: health.lastCrash ?? own.lastCrash };
+  }
+
+  #keyOf(name: string, entry: PartEntry): string {
+    if (describeEntry(entry).kind === 'run') return `run ${name}`;
+    return entry.isolate === true || this.#isolated.has(name) ? `host ${name}` : sharedHost;
+  }
+
+  #reconcile(isRetry = false): void {
+    if (this.#state === undefined || this.#isStopped) return;
+    const parts = Object.entries(this.#node === undefined ? {} : this.#state.parts);
+    const wanted = new Set(['node', ...parts.map(([name, entry]) => this.#keyOf(name, entry))]);
+    for (const [key, { launched }] of this.#processes)
+      if (!wanted.has(key) || (launched !== undefined && this.#isOutdated(key, launched)))
+        this.#stopProcess(key);
+    for (const key of wanted) {
+      if (!this.#processes.has(key)) this.#startProcess(key);
+      if (isRetry) this.#processes.get(key)?.retryNow();
+      this.#order(key, isRetry);
+    }
+  }
+
+  /** A new variable is usually the secret of a new part, and restarts no other part. */
+  #isOutdated(key: string, before: Launch): boolean {
+    let now: Launch;
+    try {
+      now = this.#launch(key);
+    } catch {
+      return true;
+    }
+    const names =
+      key === 'node'
+        ? Object.keys({ ...before.env, ...now.env }).filter((name) => nodeVariable.test(name))
+        : Object.keys(before.env).filter((name) => name !== 'PATH' && name !== 'AMPMESH_NODE');
+    return (
+      !isDeepStrictEqual([before.args, before.cwd], [now.args, now.cwd]) ||
+      names.some((name) => before.env[name] !== now.env[name])
+    );
+  }
+
+  #launch(key: string): Launch {
+    const { node, parts } = this.#state!;
+    const settings = toNodeVariables(node);
+    const [cwd, shared] = [homeFolder(), { ...process.env, ...this.#variables }];
+    if (key === 'node') return { args: commandArguments('node'), cwd, env: { ...shared, ...settings } };
+    const { AMPMESH_EMBEDDER_MODELS_FOLDER: models } = settings;
+    const env = {
+      ...shared,
+      ...(models !== undefined && { AMPMESH_EMBEDDER_MODELS_FOLDER: models }),
+      AMPMESH_NODE: this.#node?.httpUrl,
+    };
+    const [name] = commandOfKey(key);
+    if (name !== undefined) return launchCommand(parts[name]!, env);
+    const program = fileURLToPath(new URL(`part-host${extname(import.meta.url)}`, import.meta.url));
+    return { args: [...commandFlags(), program], cwd, env };
+  }
+
+  #startProcess(key: string): void {
+    const name = key.replace(/^(run|host) /, '');
+    const init: SupervisedProcessInit = {
+      launch: () => {
+        const launch = this.#launch(key);
+        if (key === 'node') checkNodeMesh(launch.env);
+        return launch;
+      },
+      onLine: (line) => this.#log(name, key === 'node' ? describeNodeLine(line) : line),
+      onStart: () => key === 'node' && this.#awaitNode(started),
+      onMessage: (message) => this.#hear(key, message as HostReport),
+      onCrash: (reason) => {
+        this.#log(name, `${reason} It starts again shortly.`);
+        this.#forgetReports(key);
+        if (key === 'node') markStarted();
+        if (key === sharedHost && started.backoff.crashesInRow >= crashLoopCount) this.#isolate();
+      },
+    };
+    const started: SupervisedProcess = new SupervisedProcess(
+      init,
+      this.#stopping.get(key) ?? Promise.resolve(),
+    );
+    this.#processes.set(key, started);
+  }
+
+  #stopProcess(key: string): void {
+    const stopped: Promise<void> = Promise.all([
+      this.#stopping.get(key),
+      this.#processes.get(key)?.stop(),
+    ]).then(() => {
+      if (this.#stopping.get(key) === stopped) this.#stopping.delete(key);
+      this.#forgetReports(key);
+    });
+    this.#processes.delete(key);
+    this.#stopping.set(key, stopped);
+  }
+
+  /** A node announces itself only in the registry, so that is polled while it starts. */
+  #awaitNode(node: SupervisedProcess, pid = node.pid): void {
+    if (node.pid !== pid) return;
+    const found = listLocalNodes().find((one) => one.pid === pid);
+    if (found === undefined) return void setTimeout(() => this.#awaitNode(node, pid), 100);
+    this.#node = found;
+    markStarted();
+    this.#reconcile(true);
+  }
+
+  #partsOf(key: string): ServiceState['parts'] {
+    const all = Object.entries(this.#state?.parts ?? {});
+    return Object.fromEntries(all.filter(([name, entry]) => this.#keyOf(name, entry) === key));
+  }
+
+  #order(key: string, isRetry: boolean): void {
+    if (key !== sharedHost && !key.startsWith('host ')) return;
+    const { owner = defaultOwner(), indexProcesses } = this.#state!;
+    const order = { parts: this.#partsOf(key), node: this.#node!, variables: this.#variables, isRetry };
+    this.#processes.get(key)?.send({ ...order, owner, indexProcesses } satisfies HostOrder);
+  }
+
+  #hear(key: string, report: HostReport): void {
+    if (report.type === 'ready') this.#order(key, false);
+    else if (report.type === 'log') this.#log(report.part, report.line);
+    else if (report.health !== undefined) this.#reports.set(report.part, { key, health: report.health });
+    else if (this.#reports.get(report.part)?.key === key) this.#reports.delete(report.part);
+  }
+
+  #forgetReports(key: string): void {
+    for (const [part, report] of this.#reports) if (report.key === key) this.#reports.delete(part);
+  }
+
+  /** A crash of the shared process does not show which part caused it. Apart, the others keep serving. */
+  #isolate(): void {
+    const names = Object.keys(this.#partsOf(sharedHost));
+    if (names.length < 2) return;
+    this.#log('service', 'The shared process keeps crashing, so each part gets its own until it is stable.');
+    for (const name of names) this.#isolated.add(name);
+    this.#reconcile();
+    setTimeout(() => {
+      for (const name of this.#isolated)
+        if (!this.#processes.get(`host ${name}`)?.health.restartCount) this.#isolated.delete(name);
+      this.#reconcile();
+    }, isolationMs).unref();
+  }
+}
+
+/** Many machines run as root, so the machine's name says more there. */
+export function defaultOwner(): string {
+  try {
+    const { uid, username } = userInfo();
+    return (uid === 0 ? machineName() : username).slice(0, 32);
+  } catch {
+    // A container's user may have no entry in the user database.
+    return machineName().slice(0, 32);
+  }
+}
+
+const commandOfKey = (key: string): string[] => (key.startsWith('run ') ? [key.slice(4)] : []);
+
+function readCheckedState(text: string): ServiceState {
+  const state = readServiceState(text);
+  toNodeVariables(state.node);
+  return state;
+}
+
+function readLastValid(file: string): ServiceState | undefined {
+  try {
+    return readCheckedState(readFileSync(file, 'utf8'));
+  } catch {
+    // There never was a valid file. The status names the error of the current one.
+    return undefined;
+  }
+}
+
+function launchCommand({ run, cwd = '~', env = {}, ...rest }: PartEntry, shared: Launch['env']): Launch {
+  const [unknown] = Object.keys(rest);
+  if (unknown !== undefined)
+    throw new Error(`"${unknown}" is not a field of a command: use run, cwd and env.`);
+  if (!Array.isArray(run) || run.length === 0 || typeof cwd !== 'string' || typeof env !== 'object')
+    throw new Error('"run" must be a list of words, "cwd" a folder, and "env" "NAME: value" lines.');
+  const own = Object.entries(env ?? {}).map(([name, value]) => [name, String(value)]);
+  return {
+    args: commandArguments(...run.map(String)),
+    cwd: resolveStatePath(cwd),
+    env: { ...shared, ...Object.fromEntries(own) },
+  };
+}

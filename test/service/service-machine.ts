@@ -1,0 +1,108 @@
+/** A machine with a home folder of its own, on which `ampmesh` is typed as people type it. */
+import { type ChildProcess, type SpawnOptions, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { text } from 'node:stream/consumers';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { commandFlags } from '../../node/local/own-command.ts';
+import type { PartStatus, ServiceStatus } from '../../server/service/service-client.ts';
+import type { Namespace } from '../cluster/hosts/network.ts';
+import { bin } from '../harness/command.ts';
+
+export interface MachineStatus {
+  readonly did?: string;
+  readonly mesh?: string;
+  readonly problems: readonly { readonly what: string }[];
+  readonly service: ServiceStatus | null;
+}
+
+export class ServiceMachine {
+  readonly home: string;
+  readonly env: NodeJS.ProcessEnv;
+  /** The `ampmesh` that is installed. */
+  command = bin;
+  readonly #host: Namespace | undefined;
+
+  constructor(home: string, host?: Namespace) {
+    this.home = home;
+    this.#host = host;
+    const { PATH, NODE_COMPILE_CACHE } = process.env;
+    this.env = { PATH, NODE_COMPILE_CACHE, HOME: home, AMPMESH_EMBEDDER: 'builtin', AMPMESH_MODEL_URLS: '' };
+    mkdirSync(home, { recursive: true });
+  }
+
+  /** Returns the file's path. */
+  write(name: string, content: string): string {
+    const path = join(this.home, name);
+    mkdirSync(dirname(path), { recursive: true });
+    writeFileSync(path, content);
+    return path;
+  }
+
+  spawn(words: readonly string[], options: SpawnOptions = {}): ChildProcess {
+    return this.spawnProgram([process.execPath, ...commandFlags(), this.command, ...words], options);
+  }
+
+  spawnProgram(command: readonly string[], options: SpawnOptions = {}): ChildProcess {
+    const all = { cwd: this.home, env: this.env, ...options };
+    return this.#host?.spawn(command, all) ?? spawn(command[0]!, command.slice(1), all);
+  }
+
+  async try(...words: readonly string[]): Promise<{ code: number; out: string; said: string }> {
+    const child = this.spawn(words, { stdio: ['ignore', 'pipe', 'pipe'] });
+    const [out, notes, [code]] = await Promise.all([
+      text(child.stdout!),
+      text(child.stderr!),
+      once(child, 'exit'),
+    ]);
+    return { code, out, said: out + notes };
+  }
+
+  /** Returns the output, and throws if the command fails. */
+  async run(...words: readonly string[]): Promise<string> {
+    const { code, out, said } = await this.try(...words);
+    if (code !== 0) throw new Error(`ampmesh ${words[0]} ended with ${code}: ${said}`);
+    return out;
+  }
+
+  async status(): Promise<MachineStatus> {
+    return JSON.parse((await this.try('status', '--json')).out);
+  }
+
+  /** Polls the status, and throws with the last one after a minute. */
+  async until(holds: (status: MachineStatus) => unknown): Promise<MachineStatus> {
+    for (const untilMs = Date.now() + 60_000; ; await sleep(300)) {
+      const status = await this.status();
+      if (holds(status)) return status;
+      if (Date.now() > untilMs) throw new Error(`Never ${holds}: ${JSON.stringify(status)}`);
+    }
+  }
+
+  async untilPart(name: string, holds: (part: PartStatus) => unknown): Promise<PartStatus> {
+    const find = ({ service }: MachineStatus) => service?.parts.find((part) => part.name === name);
+    return find(await this.until((status) => find(status) !== undefined && holds(find(status)!)))!;
+  }
+
+  /** Repeats a command until its output matches, as while nodes reconnect. */
+  async untilOutput(wanted: RegExp, ...words: readonly string[]): Promise<string> {
+    for (const untilMs = Date.now() + 60_000; ; await sleep(500)) {
+      const { out, said } = await this.try(...words);
+      if (wanted.test(out)) return out;
+      if (Date.now() > untilMs) throw new Error(`Never ${wanted}: ${said}`);
+    }
+  }
+
+  /** The process ids of the service and of everything that it runs. */
+  async listPids(): Promise<readonly number[]> {
+    const { service } = await this.status();
+    const all = service ? [service, service.node, ...service.parts] : [];
+    return [...new Set(all.flatMap(({ pid }) => pid ?? []))];
+  }
+
+  /** A power cut. */
+  async killAll(): Promise<void> {
+    const pids = await this.listPids();
+    for (const signal of ['SIGSTOP', 'SIGKILL']) for (const pid of pids) process.kill(pid, signal);
+  }
+}
