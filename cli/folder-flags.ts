@@ -1,6 +1,7 @@
 /** The options of a shared folder, for `ampmesh share` and `ampmesh add`. */
 import { type Command, Option } from 'commander';
 import type { SummaryKind } from '../agents/documents/announce-summary.ts';
+import type { Converters } from '../agents/documents/extract/extracted.ts';
 import { AmpError } from '../protocol/errors.ts';
 
 export interface FolderFlags {
@@ -21,6 +22,11 @@ export const createConvertOption = () =>
     '--convert <type=command>',
     'read a file type through another program, as in "wpd=libreoffice" or "rst=pandoc -t gfm {input}". Repeat the flag for more types',
   ).argParser((value: string, before: readonly string[] = []) => [...before, value]);
+
+export async function readConverters(given: readonly string[] = []): Promise<Converters> {
+  const { checkConverters } = await import('../agents/documents/extract/run-tool.ts');
+  return checkConverters(given.map((one) => [one.replace(/=.*/s, ''), one.replace(/^[^=]*=?/, '')]));
+}
 
 export function addFolderFlags(command: Command): Command {
   return command
@@ -60,7 +66,6 @@ export function addFolderFlags(command: Command): Command {
 /** Options that were not given are `undefined`. @throws AmpError AMP-1502 */
 export async function readFolderFlags(flags: FolderFlags) {
   const { readAudienceFlag } = await import('../agents/documents/audience-file.ts');
-  const { readConverters } = await import('./commands/read.ts');
   const keepLogDays = flags.keepLog === undefined ? undefined : Number(flags.keepLog);
   if (
     keepLogDays !== undefined &&

@@ -2,22 +2,16 @@
 import { readFile, stat } from 'node:fs/promises';
 import { basename } from 'node:path';
 import type { Command } from 'commander';
-import type { Converters } from '../../agents/documents/extract/extracted.ts';
 import { citePassage, fileBytesMax, tooLargeReason } from '../../client/documents/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { exitCodes } from '../exit.ts';
-import { createConvertOption } from '../folder-flags.ts';
+import { createConvertOption, readConverters } from '../folder-flags.ts';
 import { block, json, note, print } from '../screen.ts';
 
 interface ReadFlags {
   readonly convert?: readonly string[];
   readonly hidden?: boolean;
   readonly json?: boolean;
-}
-
-export async function readConverters(given: readonly string[] = []): Promise<Converters> {
-  const { checkConverters } = await import('../../agents/documents/extract/run-tool.ts');
-  return checkConverters(given.map((one) => [one.replace(/=.*/s, ''), one.replace(/^[^=]*=?/, '')]));
 }
 
 export function addReadCommand(program: Command): void {
