@@ -1,6 +1,8 @@
 /** The agent that shares one LLM server. It registers the server with its node, which takes the calls, and announces its models. */
+
 import { type Agent, readOwnIdentity, reasonOf } from '../../client/connection/index.ts';
 import { isHostedModel } from '../../client/llm/index.ts';
+import { countOf } from '../../protocol/count-of.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { modelsTag } from '../../protocol/own-marks.ts';
 import { toAudienceTags } from '../../protocol/privacy/index.ts';
@@ -88,11 +90,17 @@ export async function readModelServer(
   return { name, url, headers, isHosted, slots, audience: settings.with, budget, models };
 }
 
+type OnHealth = (health: {
+  readonly summary: string | undefined;
+  readonly problem: string | undefined;
+}) => void;
+
 /** While the server is down, the agent keeps running and announces no model. */
 export function createModelShareKind(
   name: string,
   settings: ModelShareSettings,
   secrets: Secrets,
+  onHealth?: OnHealth,
 ): AgentKind {
   return {
     name,
@@ -107,11 +115,15 @@ export function createModelShareKind(
         'A model server is shared through a node on the same machine, at a loopback address.',
       );
     },
-    serve: (seat) => keepShared(seat, () => readModelServer(name, settings, secrets)),
+    serve: (seat) => keepShared(seat, () => readModelServer(name, settings, secrets), onHealth),
   };
 }
 
-function keepShared({ agent, note, warn }: AgentSeat, read: () => Promise<ModelServer>): () => void {
+function keepShared(
+  { agent, note, warn }: AgentSeat,
+  read: () => Promise<ModelServer>,
+  onHealth?: OnHealth,
+): () => void {
   /** Ollama states a model's window only while it is loaded. */
   const windows = new Map<string, number>();
   let timer: NodeJS.Timeout | undefined;
@@ -141,6 +153,7 @@ function keepShared({ agent, note, warn }: AgentSeat, read: () => Promise<ModelS
         server.audience,
       ),
     );
+    onHealth?.({ summary: countOf(server.models.length, 'model'), problem: undefined });
     return server.isHosted ? pollMs.hosted : pollMs.local;
   }
 
@@ -157,6 +170,7 @@ function keepShared({ agent, note, warn }: AgentSeat, read: () => Promise<ModelS
           if (problem !== reasonOf(error)) warn(reasonOf(error));
           [problem, registered] = [reasonOf(error), ''];
           announce(agent, []);
+          onHealth?.({ summary: undefined, problem });
           return pollMs.down;
         },
       );

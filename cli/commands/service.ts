@@ -1,7 +1,9 @@
 /** The flags of `ampmesh up|down|invite|add|remove|logs|service`. The commands are in `cli/service/`. */
+
 import { type Command, Option } from 'commander';
 import { addFolderFlags } from '../folder-flags.ts';
 import { addNodeFlags } from '../node-flags.ts';
+import { addModelFlags, addServerFlags, addToolFlags } from '../share-flags.ts';
 
 const collect = (value: string, before: readonly string[]) => [...before, value];
 const envFlag = [
@@ -75,6 +77,8 @@ export function addServiceCommands(program: Command): void {
       `  ampmesh add ~/Documents
   ampmesh add ~/payroll --with finance
   ampmesh add legal.yaml
+  ampmesh add ollama
+  ampmesh add --mcp "npx @acme/tickets-mcp" --with support
   ampmesh add queue serve shout -- tr a-z A-Z
   ampmesh add land --test "npm test"
   ampmesh add agent run --can "Counts the words of a text" -- ./count.sh`,
@@ -83,6 +87,8 @@ export function addServiceCommands(program: Command): void {
     .option(...envFlag, [])
     .option('--json', 'print JSON')
     .action(async (target, flags) => (await import('../service/add.ts')).add(target, flags));
+  addPart.option('--mcp <server>', 'share the tools of this MCP server: its command or URL');
+  addToolFlags(addModelFlags(addServerFlags(addPart)));
   for (const [name, what] of Object.entries({ queue: 'queue serve', land: 'land', agent: 'agent run' }))
     addPart
       .command(`${name} [words...]`)

@@ -1,4 +1,5 @@
 /** `ampmesh add` and `ampmesh remove`. */
+
 import { existsSync, statSync } from 'node:fs';
 import { basename, resolve } from 'node:path';
 import { AmpError } from '../../protocol/errors.ts';
@@ -8,9 +9,12 @@ import { readServiceVariables, saveServiceVariables } from '../../server/service
 import { exitCodes } from '../exit.ts';
 import { type FolderFlags, readFolderFlags } from '../folder-flags.ts';
 import { json, note, print } from '../screen.ts';
+import { isModelServer } from '../share-flags.ts';
+import { readServerPart, refuseServerFlags } from './add-server.ts';
 
 export interface AddFlags extends FolderFlags {
   readonly env: readonly string[];
+  readonly mcp?: string;
   readonly json?: boolean;
 }
 
@@ -18,7 +22,15 @@ export interface AddFlags extends FolderFlags {
 const trialMs = 4_000;
 
 export async function add(target: string | undefined, flags: AddFlags): Promise<void> {
-  if (target === undefined) throw new AmpError('AMP-1502', 'Name a folder or an agent file.');
+  if (flags.mcp !== undefined || (target !== undefined && isModelServer(target) && !existsSync(target))) {
+    const { name, entry } = await readServerPart(target, flags);
+    await saveVariables(flags.env);
+    await saveSecretsNamedIn(JSON.stringify(entry));
+    return report(await addPart(name, entry), flags);
+  }
+  if (target === undefined)
+    throw new AmpError('AMP-1502', 'Name a folder, an agent file or a model server, or give --mcp.');
+  refuseServerFlags(flags);
   await saveVariables(flags.env);
   const isFile = statSync(target, { throwIfNoEntry: false })?.isFile() === true;
   if (isFile && /\.ya?ml$/i.test(target)) return report(await addAgentFile(resolve(target), flags), flags);

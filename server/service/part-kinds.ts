@@ -7,6 +7,8 @@ import type { PartEntry } from './service-file.ts';
 export const partKinds: Readonly<Record<string, () => Promise<PartKind<unknown>>>> = {
   folder: async () => (await import('./parts/folder-part.ts')).folderPart,
   agent: async () => (await import('./parts/agent-part.ts')).agentPart,
+  models: async () => (await import('./parts/models-part.ts')).modelsPart,
+  mcp: async () => (await import('./parts/mcp-part.ts')).mcpPart,
 };
 
 /** `run` is an `ampmesh` command, such as a queue worker. It has a process of its own. */

@@ -1,0 +1,57 @@
+/** Model servers and MCP servers as parts of the service, by the commands of docs/sharing.md. */
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { startModelServer } from '../models/model-server.ts';
+import { ServiceMachine } from '../service/service-machine.ts';
+
+test('added servers work, show their health, and keep the key out of the state file', async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'ampmesh-sharing-'));
+  const machine = new ServiceMachine(join(folder, 'home'));
+  const model = await startModelServer({
+    scripts: { reader: () => ({ text: 'Every employee has 30 vacation days [1].' }) },
+  });
+  onTestFinished(async () => {
+    await machine.run('down');
+    await model.stop();
+    rmSync(folder, { recursive: true, force: true, maxRetries: 3 });
+  });
+  machine.write('Documents/leave.md', 'Every employee has 30 vacation days.\n');
+  await machine.run('up', '--detach', '--address', '127.0.0.1', '--set', 'port=0');
+  await machine.run('add', 'Documents');
+  machine.env.PROVIDER_KEY = 'sk-zq7-provider';
+  await machine.run(
+    'add',
+    model.url,
+    '--name',
+    'llm',
+    '--only',
+    'reader',
+    '--key',
+    'env:PROVIDER_KEY',
+    '--budget',
+    'tokens=900000',
+  );
+  delete machine.env.PROVIDER_KEY;
+  await machine.run(
+    'add',
+    '--mcp',
+    `"${process.execPath}" "${join(import.meta.dirname, 'ticket-server.ts')}" log`,
+    '--name',
+    'tickets',
+  );
+  await machine.untilOutput(/reader/, 'models');
+  await machine.untilOutput(/leave\.md/, 'search', 'vacation days');
+  await machine.untilOutput(/zq4711/, 'tools', 'call', 'tickets/status');
+  await machine.untilOutput(
+    /Sources: \[1\][\s\S]*Written by reader on /,
+    'ask',
+    'How many vacation days does an employee have?',
+  );
+  await machine.untilOutput(/llm.*\d+/, 'models', 'usage');
+  expect(model.calls[0]!.authorization).toBe('Bearer sk-zq7-provider');
+  expect(readFileSync(join(machine.home, '.ampmesh/service.yaml'), 'utf8')).not.toContain('sk-zq7');
+  await model.stop();
+  await machine.untilOutput(/No model server answers/, 'status');
+});
