@@ -3,17 +3,16 @@
 import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type AgentKey, createAgentKey, readAgentKey } from '../../client/connection/index.ts';
-import { openSqliteStore } from '../../node/adapters/sqlite-store.ts';
+import { openSqliteStore, type SqliteStore } from '../../node/adapters/sqlite-store.ts';
 import { homeFolder } from '../../node/local/home-folder.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import type { Store } from '../../protocol/ports.ts';
 
 export interface AgentHome {
   /** The agent's name including its number, such as `writer-0`. */
   readonly name: string;
   readonly folder: string;
   /** The agent's store. Closing it releases the folder's lock. */
-  readonly store: Store;
+  readonly store: SqliteStore;
 }
 
 export function folderOfAgents(): string {

@@ -97,7 +97,7 @@ export async function runKind(init: RunKindInit): Promise<readonly RanAgent[]> {
       endings.push(
         kind.serve({
           agent,
-          store: fromStore(home.store),
+          store: { ...fromStore(home.store), compact: () => home.store.compact() },
           folder,
           note,
           warn,

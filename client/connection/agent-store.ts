@@ -10,6 +10,8 @@ export interface AgentStore {
   save(bucket: string, key: string, value: string | null): void;
   /** Lists the keys of a bucket in byte order. */
   keys(bucket: string): readonly string[];
+  /** Removes deleted values from the store's files. */
+  compact?(): void;
 }
 
 /** Creates an in-memory store, whose contents are lost when the program ends. */

@@ -37,6 +37,8 @@ export function keepNotes({ owner, store, files, onNote }: NoteKeeperInit): Note
   function remove(gone: readonly Stored[]): void {
     for (const { id } of gone) store.save(bucket, id, null);
     notes = notes.filter((one) => !gone.includes(one));
+    // What a person wrote may quote a private file.
+    if (gone.some(({ type }) => type !== 'finding')) store.compact?.();
   }
 
   const isUnchanged = (one: Pointer) =>
