@@ -133,6 +133,6 @@ export function copyAssets(folder: string): void {
       recursive: true,
       filter: (path) =>
         !/\.(ts|md)$/.test(path) ||
-        /\/(data|examples\/team)\/|\/studies\/[\w-]+\.ts$|-program\.ts$/.test(path),
+        /\/(data|examples\/(team|company))\/|\/studies\/[\w-]+\.ts$|-program\.ts$/.test(path),
     });
 }

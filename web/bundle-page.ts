@@ -12,6 +12,7 @@ export async function bundlePage(path: string): Promise<string> {
     entryPoints: [path],
     bundle: true,
     format: 'esm',
+    loader: { '.woff2': 'binary' },
     minify: true,
     write: false,
     plugins: [

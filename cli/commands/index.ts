@@ -19,6 +19,7 @@ export const commandGroups: Readonly<Record<string, readonly CommandModule[]>> =
   ],
   'Ask and search': [
     { names: ['demo'], load: () => loadExtraCommand('demo', 'demo/command') },
+    { names: ['chat'], load: async () => (await import('./chat.ts')).addChatCommand },
     { names: ['ask'], load: async () => (await import('./ask.ts')).addAskCommand },
     {
       names: ['share', 'search', 'whoami'],

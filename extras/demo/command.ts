@@ -18,6 +18,7 @@ import { type DemoMesh, startDemoMesh } from '../demo/demo-mesh.ts';
 import { type DemoTeam, startDemoTeam, teamQuestion } from '../demo/demo-team.ts';
 import { runLatencyDemo } from '../demo/latency-demo.ts';
 import { type AppCheck, startAndCall } from '../demo/run-app.ts';
+import { runCompanyDemo } from './company-demo.ts';
 
 interface DemoFlags {
   readonly once?: boolean;
@@ -58,10 +59,11 @@ const jobs: Readonly<Record<string, DemoJob>> = {
 export function addCommand(program: Command): void {
   program
     .command('demo [jobs...]')
-    .summary('run three example jobs on five local nodes with about thirty agents')
+    .summary('start an example mesh on this machine, and ask it')
     .addHelpText(
       'before',
       `Examples:
+  ampmesh demo company          a company's files on three nodes, with a link to the chat (npm start)
   ampmesh demo                  the data, SaaS and team jobs; stays up for your own "ampmesh ask"
   ampmesh demo saas --once      only the SaaS job, then exit
   ampmesh demo team             owners of documents answer; with a local LLM they bid and vote
@@ -89,12 +91,20 @@ async function runDemo(names: readonly string[], flags: DemoFlags): Promise<void
   // Five agents of its own, kills among them: it brings its mesh along.
   if (names.length === 1 && names[0] === 'latency')
     return runLatencyDemo({ out: resolve(flags.out), isJson: flags.json === true });
+  if (names.length === 1 && names[0] === 'company')
+    return runCompanyDemo({
+      out: resolve(flags.out),
+      isJson: flags.json === true,
+      stopped: flags.once ? undefined : signalled(),
+    });
+  // `npm start -- saas` names another demo after `company`.
+  if (names[0] === 'company') return runDemo(names.slice(1), flags);
   const chosen = (names.length === 0 ? ['data', 'saas', 'team'] : names).map((name) => {
     const job = jobs[name];
     if (job === undefined)
       throw new AmpError(
         'AMP-1502',
-        `There is no demo "${name}"; there are ${Object.keys(jobs).join(', ')}.`,
+        `There is no demo "${name}"; there are ${Object.keys(jobs).join(', ')}, company, latency.`,
       );
     return job;
   });

@@ -25,6 +25,8 @@ export interface DemoMesh {
 export interface DemoMeshInit {
   readonly folder: string;
   readonly nodeCount: number;
+  /** @default n1, n2 and so on */
+  readonly names?: readonly string[];
   readonly mesh: string;
   /** A multiplier for the agents' simulated work times. */
   readonly pace: number;
@@ -124,7 +126,7 @@ function startNodeProcess(
   number: number,
   bootstrap: readonly string[],
 ): Promise<NodeProcess> {
-  const name = `n${number}`;
+  const name = init.names?.[number - 1] ?? `n${number}`;
   const command = init.programOf?.(number);
   const place = { name, data: join(init.folder, name), mesh: init.mesh, bootstrap };
   return spawnNode({ ...place, isShared: true, ...(command && { command }) }).catch(failAsTimeout);

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { createShareKind } from '../../agents/documents/share-kind.ts';
+import type { AgentKind } from '../../agents/host/agent-kind.ts';
 import { openModelKind } from '../../agents/yaml/llm-agent-kind.ts';
 import { addModelAdvice, findLocalModel } from '../../agents/yaml/local-model.ts';
 import { findOwners } from '../../client/documents/index.ts';
@@ -34,14 +35,41 @@ export async function startDemoTeam(
       ? `\nNo local LLM was found, so ${names.length} document owners join without one, and the answer is their cited passages.\n${addModelAdvice}`
       : `\n${names.length} agents with documents join. They use the local model ${model.name} at ${model.url}.`,
   );
-  const endings: (() => unknown)[] = [];
-  const agents: Agent[] = [];
-  for (const [at, name] of names.entries()) {
-    const kind =
+  const kinds = await Promise.all(
+    names.map((name) =>
       model === undefined
         ? createShareKind(name, { folder: join(examples, name), share: 'passages' })
-        : await openModelKind(join(examples, `${name}.yaml`), say);
-    const { capabilities, threshold } = kind;
+        : openModelKind(join(examples, `${name}.yaml`), say),
+    ),
+  );
+  const stop = await hostAgents(kinds, {
+    nodes,
+    folder,
+    say,
+    question: teamQuestion,
+    ownerCount: names.length,
+  });
+  return { vote: model && names.length, stop };
+}
+
+interface HostInit {
+  readonly nodes: readonly NodeAccess[];
+  readonly folder: string;
+  readonly say: (line: string) => void;
+  /** The agents are ready when each can rank the other owners for this question. */
+  readonly question: string;
+  readonly ownerCount: number;
+}
+
+/** Runs the agents in this process, in turn on each node. Returns a function that stops them. */
+export async function hostAgents(
+  kinds: readonly AgentKind[],
+  { nodes, folder, say, question, ownerCount }: HostInit,
+) {
+  const endings: (() => unknown)[] = [];
+  const agents: Agent[] = [];
+  for (const [at, kind] of kinds.entries()) {
+    const { name, capabilities, threshold } = kind;
     const turns = [...nodes.slice(at % nodes.length), ...nodes.slice(0, at % nodes.length)];
     const agent = await connectAgent({
       ...{ name, capabilities, key: await createAgentKey(), ...(threshold !== undefined && { threshold }) },
@@ -59,18 +87,14 @@ export async function startDemoTeam(
     agents.push(agent);
   }
   const knowsOthers = async (agent: Agent) =>
-    (await findOwners(agent, teamQuestion)).filter(({ similarity }) => similarity > 0).length >=
-    names.length - 1;
+    (await findOwners(agent, question)).filter(({ similarity }) => similarity > 0).length >= ownerCount - 1;
   for (
     let count = 0;
     count < announced.timesMax && (await Promise.all(agents.map(knowsOthers))).includes(false);
     count += 1
   )
     await pause(announced.everyMs);
-  return {
-    vote: model && names.length,
-    async stop() {
-      for (const end of endings) await end();
-    },
+  return async () => {
+    for (const end of endings) await end();
   };
 }

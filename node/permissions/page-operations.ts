@@ -17,11 +17,18 @@ export const sessionRoutes = {
 export const pageFileRoutes = {
   'GET /': files,
   'GET /page/script.js': files,
+  'GET /page/pdf.js': files,
   'GET /page/frame': files,
 } as const;
 
 export const pageRoutes = {
   'GET /page/now': look,
+  'GET /page/chats': ask,
+  'GET /page/chats/:id': ask,
+  'POST /page/chats': ask,
+  'GET /page/folders': ask,
+  'GET /page/tools': ask,
+  'POST /page/original': ask,
   'GET /page/agents': ask,
   'GET /page/agents/:id': ask,
   'GET /page/jobs': ask,

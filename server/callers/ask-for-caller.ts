@@ -34,7 +34,7 @@ export interface CallerQuestion
 }
 
 /** Unlike steps, the draft and the activities may quote a private folder, and must not be stored. */
-interface CallerJob extends Pick<AskInit, 'onText' | 'onTextReset' | 'onActivity'> {
+interface CallerJob extends Pick<AskInit, 'onText' | 'onTextReset' | 'onActivity' | 'onSpace'> {
   readonly id: string;
   /** The job is of no use without its caller's connection, so it is not detached. */
   readonly isAttached?: boolean;
@@ -168,6 +168,7 @@ async function askDirectly(agent: Agent, question: CallerQuestion, job: CallerJo
     ...{ id, signal, onText, onTextReset, onActivity },
     onOffer: ({ name, offer }) => say(name, `offers: ${offer}`),
     onSpace(space) {
+      job.onSpace?.(space);
       stopFollowing?.();
       // The caller's records of these steps are stored on disk.
       stopFollowing = isPrivateJob(space.view()) ? undefined : followJob({ space, say });

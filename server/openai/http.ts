@@ -108,6 +108,7 @@ async function complete(
   const answer = await jobs.attach({ key, isStream, closed: closed.signal, listeners }, async (job) => {
     const made = await askForCaller(delegate, {
       ...job,
+      ...privateTurns.watch(asked.query, job),
       id,
       question,
       isAttached: true,

@@ -1,9 +1,16 @@
 /** A chat client sends earlier answers back as plain text. This restores the labels of those from private folders. */
 import { hash } from 'node:crypto';
 import type { AgentStore } from '../../client/connection/index.ts';
+import type { AskInit } from '../../client/job/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { Turn } from '../../protocol/job/messages.ts';
-import { mergeOwners, type PrivateOwner } from '../../protocol/privacy/index.ts';
+import {
+  isPrivateJob,
+  mergeOwners,
+  type PrivateOwner,
+  privateOwnersOf,
+} from '../../protocol/privacy/index.ts';
+import type { JobListeners } from './open-jobs.ts';
 
 const bucket = 'private-turns-1';
 /** The start of an answer by which a quotation of it is recognised. A shorter answer may occur in any text. */
@@ -14,6 +21,22 @@ export function openPrivateTurns(store: AgentStore) {
   const keyOf = (text: string) => hash('sha256', text.trim(), 'base64url');
   const labelOf = (text = ''): PrivateOwner[] => JSON.parse(store.load(bucket, keyOf(text)) ?? '[]');
   let openings: string[] = [];
+  let growing = '';
+
+  function addLabel(text: string, owners: readonly PrivateOwner[]): void {
+    store.save(bucket, keyOf(text), JSON.stringify(mergeOwners([...labelOf(text), ...owners])));
+  }
+
+  /** A growing draft replaces its own shorter opening. */
+  function addOpening(text: string): void {
+    const opening = text.trim().slice(0, openingChars.max).split('\n')[0]!;
+    if (opening.length < openingChars.min || openings.includes(opening)) return;
+    openings = [...openings.filter((one) => one !== growing || !opening.startsWith(one)), opening].slice(
+      -openingsMax,
+    );
+    growing = opening;
+  }
+
   return {
     /**
      * Labels each answer that is known by its text or, if the client has changed that, by its question.
@@ -35,14 +58,28 @@ export function openPrivateTurns(store: AgentStore) {
     },
     remember(query: string, answer: Turn | undefined): void {
       if (answer?.privateOwners === undefined) return;
-      for (const text of [query, answer.text])
-        store.save(
-          bucket,
-          keyOf(text),
-          JSON.stringify(mergeOwners([...labelOf(text), ...answer.privateOwners])),
-        );
-      const opening = answer.text.trim().slice(0, openingChars.max).split('\n')[0]!;
-      if (opening.length >= openingChars.min) openings = [...openings, opening].slice(-openingsMax);
+      for (const text of [query, answer.text]) addLabel(text, answer.privateOwners);
+      addOpening(answer.text);
+    },
+    /** A client also keeps a draft that was stopped or replaced, so each is remembered before it is sent. */
+    watch(query: string, job: JobListeners): Pick<AskInit, 'onSpace' | 'onText' | 'onTextReset'> {
+      let isPrivate = false;
+      let text = '';
+      return {
+        onSpace(space) {
+          isPrivate = isPrivateJob(space.view());
+          if (isPrivate) addLabel(query, privateOwnersOf(space.view()));
+        },
+        onText(piece) {
+          text = (text + piece).slice(0, 2 * openingChars.max);
+          if (isPrivate) addOpening(text);
+          job.onText(piece);
+        },
+        onTextReset() {
+          text = '';
+          job.onTextReset();
+        },
+      };
     },
   };
 }

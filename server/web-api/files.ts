@@ -1,8 +1,10 @@
 /** Serves the web UI's HTML, its script, and the sandbox frame for agents' files. None of them contains mesh data. */
 import { hash } from 'node:crypto';
+import { readFile } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
 import type { IntegrationHandler } from '../../node/http/integrations.ts';
 import { bundlePage } from '../../web/bundle-page.ts';
+import { chatStyle } from '../../web/ui/chat/chat-style.ts';
 import { nodePageStyle } from '../../web/ui/style.ts';
 import { pageStyle } from '../../web/widgets/page-style.ts';
 
@@ -11,10 +13,10 @@ const icon = `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 24 24" fill="
 const page = `<!doctype html>
 <html lang="en">
 <meta charset="utf-8">
-<meta name="viewport" content="width=device-width, initial-scale=1">
+<meta name="viewport" content="width=device-width, initial-scale=1, interactive-widget=resizes-content">
 <title>ampmesh</title>
 <link rel="icon" href="data:image/svg+xml,${encodeURIComponent(icon)}">
-<style>${pageStyle}${nodePageStyle}</style>
+<style>${pageStyle}${nodePageStyle}${chatStyle}</style>
 <script type="module" src="page/script.js"></script>
 <body><noscript>This page needs JavaScript.</noscript><div id="page"></div></body>
 </html>`;
@@ -48,6 +50,9 @@ export async function openPageFiles(): Promise<IntegrationHandler> {
       'cache-control': 'no-cache',
     });
     if (route.path === '/page/script.js') response.set({ etag }).type('js').send(script);
+    // The PDF reader of the document index also draws a page in the browser. It is loaded when a PDF is opened.
+    else if (route.path === '/page/pdf.js')
+      response.type('js').send(await readFile(new URL(import.meta.resolve('unpdf/pdfjs'))));
     else response.type('html').send(isFrame ? frame : page);
   };
 }

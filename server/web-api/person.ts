@@ -9,6 +9,7 @@ import { jobMessage } from '../../protocol/job/messages.ts';
 import type { InboxItem } from '../../web/api-types.ts';
 import { openIntegrationRows } from '../callers/caller-records.ts';
 import { type IntegrationCaller, openDelegate } from '../callers/delegate.ts';
+import { openChats } from './chat/chats.ts';
 
 export interface PageViewer extends Viewer {
   readonly name: string;
@@ -53,6 +54,7 @@ export function openPerson(caller: IntegrationCaller, { peer, journal, notify }:
       level === 'dead' && caller.onProblem(`A message of ${name} was not delivered: ${reason}`),
   });
   delegate.meanwhile(() => undefined);
+  const chats = openChats(peer, store, delegate, asks);
 
   function receive(message: Delivered): void {
     const { id, from: to, space, thread } = message;
@@ -142,6 +144,7 @@ export function openPerson(caller: IntegrationCaller, { peer, journal, notify }:
     did,
     partId,
     asks,
+    chats,
     promised,
     inbox,
     settle,
@@ -164,6 +167,7 @@ export function openPerson(caller: IntegrationCaller, { peer, journal, notify }:
     isBusy: () => asks.size > 0 || skill !== '',
     close(): void {
       clearInterval(signs);
+      chats.close();
       delegate.close();
     },
   };

@@ -16,12 +16,24 @@ import { accessOfCall, type Callers } from '../callers/callers.ts';
 import { fileOrderSchema, openAgentFolder } from './agent-folder.ts';
 import { showAgent, showAgents } from './agents.ts';
 import { listBoards, showBoard } from './boards.ts';
+import { chatActSchema } from './chat/chats.ts';
+import { streamChat } from './chat/stream-chat.ts';
 import { listFlowRuns, showFlowRun } from './flows.ts';
 import { openJobViews } from './jobs.ts';
 import { listMemories, lookIntoMemory, memoryLookSchema } from './memory.ts';
 import { openNow } from './overview.ts';
 import { openPerson, type PageViewer } from './person.ts';
-import { filesAs, filesSchema, linksAs, linksSchema, searchAs, searchSchema } from './search.ts';
+import {
+  filesAs,
+  filesSchema,
+  linksAs,
+  linksSchema,
+  originalSchema,
+  searchAs,
+  searchSchema,
+  sendOriginal,
+} from './search.ts';
+import { listFolders, listToolServers } from './shared.ts';
 import { watchTraffic } from './traffic.ts';
 import { actSchema, perform } from './user-actions.ts';
 
@@ -44,6 +56,16 @@ export function openPageIntegration(
 
   const answers: Record<keyof typeof pageRoutes, (viewer: PageViewer, request: Request) => unknown> = {
     'GET /page/now': showNow,
+    'GET /page/chats': ({ person }, { query }) =>
+      person!.chats.list(typeof query.q === 'string' ? query.q : ''),
+    'GET /page/chats/:id': (viewer, { params, res }) =>
+      streamChat(observability, viewer, String(params.id), res!),
+    'POST /page/chats': async ({ person }, request) =>
+      person!.chats.perform(await read(request, chatActSchema)),
+    'GET /page/folders': (viewer) => listFolders(observability, viewer),
+    'GET /page/tools': listToolServers,
+    'POST /page/original': async (viewer, request) =>
+      sendOriginal(viewer, await read(request, originalSchema), request.res!),
     'GET /page/agents': (viewer) => showAgents(observability, viewer, { traffic, people }),
     'GET /page/agents/:id': (viewer, { params }) => showAgent(observability, viewer, jobs, String(params.id)),
     'GET /page/jobs': (viewer) => jobs.list(viewer).map((head) => jobs.summarise(viewer, head)),
@@ -82,6 +104,7 @@ export function openPageIntegration(
       const route =
         `${request.method.replace('HEAD', 'GET')} ${request.route.path}` as keyof typeof pageRoutes;
       const answer = await answers[route]({ access, name, person, agent: person?.did, isMember }, request);
+      if (response.headersSent) return;
       const text = JSON.stringify(answer ?? {});
       // If the content is unchanged, send 204, so that the browser does not render it again.
       const version = hash('sha1', text, 'base64url');

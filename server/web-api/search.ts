@@ -1,9 +1,11 @@
 /** Federated document search for the web UI and the Python package. */
+import type { Response } from 'express';
 import * as z from 'zod';
 import {
   citePassage,
   describeGaps,
   describePassage,
+  downloadDocument,
   findLinks,
   listDocuments,
   querySchema,
@@ -32,6 +34,7 @@ export const filesSchema = z.union([
   z.object({ read: readSchema.extend({ owner }) }),
   z.object({ query: querySchema.extend({ owner }) }),
 ]);
+export const originalSchema = readSchema.pick({ file: true }).extend({ owner });
 export type ShownSearch = Awaited<ReturnType<typeof searchAs>>;
 
 export async function searchAs({ person }: PageViewer, { text, ...init }: z.infer<typeof searchSchema>) {
@@ -49,6 +52,16 @@ export async function filesAs({ person }: PageViewer, request: z.infer<typeof fi
   const agent = await person!.agent();
   if ('list' in request) return listDocuments(agent, request.list);
   return 'read' in request ? readDocument(agent, request.read) : queryTable(agent, request.query);
+}
+
+/** The type keeps a browser from showing the file as a page of this origin. */
+export async function sendOriginal(
+  { person }: PageViewer,
+  wanted: z.infer<typeof originalSchema>,
+  response: Response,
+) {
+  const bytes = await downloadDocument(await person!.agent(), wanted);
+  response.set('x-content-type-options', 'nosniff').type('application/octet-stream').end(bytes);
 }
 
 export async function linksAs({ person }: PageViewer, { text, limit }: z.infer<typeof linksSchema>) {

@@ -1,4 +1,6 @@
 /** One streamed question through each programmatic interface. `onText` is called for each piece of the answer. */
+import { spawn, spawnSync } from 'node:child_process';
+import { fileURLToPath } from 'node:url';
 import { Client, StreamableHTTPClientTransport } from '@modelcontextprotocol/client';
 import OpenAI from 'openai';
 import { ask, composeAnswer } from '../../client/index.ts';
@@ -6,7 +8,16 @@ import type { ChatScene } from '../web-ui/chat-scene.ts';
 
 type Streamer = (question: string, onText: () => void) => Promise<{ text: string; outcome: unknown }>;
 
-export function listStreamers({ node: { httpUrl, agentToken }, watcher }: ChatScene) {
+const python = '/usr/bin/python3';
+export const hasPython = spawnSync(python, ['-c', 'import websockets']).status === 0;
+const pythonProgram = `
+import asyncio, sys
+from ampmesh import Agent
+answer = asyncio.run(Agent("reader").ask(sys.argv[1], on_text=lambda piece: print(piece, end="")))
+print("\\n" + answer.outcome)
+`;
+
+export function listStreamers({ node: { httpUrl, agentToken }, watcher, mesh }: ChatScene) {
   const headers = { authorization: `Bearer ${agentToken}` };
   return {
     library: async (query, onText) => composeAnswer(await ask(watcher, { query, onText })),
@@ -54,6 +65,24 @@ export function listStreamers({ node: { httpUrl, agentToken }, watcher }: ChatSc
       const last = events.split('\n').findLast((line) => line.includes('artifactUpdate'))!;
       const { parts, metadata } = JSON.parse(last.slice('data:'.length)).artifactUpdate.artifact;
       return { text: parts[0].text, outcome: metadata.outcome };
+    },
+    async python(question, onText) {
+      const env = {
+        PYTHONPATH: fileURLToPath(new URL('../../python', import.meta.url)),
+        AMPMESH_NODE: httpUrl,
+        AMPMESH_TOKEN: agentToken,
+        AMPMESH_HOME: mesh.folder,
+      };
+      const child = spawn(python, ['-B', '-u', '-c', pythonProgram, question], {
+        env,
+        stdio: ['ignore', 'pipe', 'inherit'],
+      });
+      let printed = '';
+      for await (const piece of child.stdout.setEncoding('utf8')) {
+        onText();
+        printed += piece;
+      }
+      return { text: printed, outcome: printed.trim().split('\n').at(-1) };
     },
   } satisfies Record<string, Streamer>;
 }

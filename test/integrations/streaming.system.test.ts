@@ -12,7 +12,7 @@ import { writeFiles } from '../documents/owners.ts';
 import { until } from '../harness/nodes.ts';
 import { type ChatScene, startChatScene, twoOwnerQuestion } from '../web-ui/chat-scene.ts';
 import { answerFromSources } from '../web-ui/company-model.ts';
-import { listStreamers } from './streamers.ts';
+import { hasPython, listStreamers } from './streamers.ts';
 
 const user = (content: string) => ({ role: 'user' as const, content });
 const deposit = 'How big is the deposit in the lease?';
@@ -31,7 +31,7 @@ afterAll(async () => {
   await scene?.stop();
 }, 60_000);
 
-test.each(['library', 'openai', 'mcp', 'a2a'] as const)(
+test.each(['library', 'openai', 'mcp', 'a2a', ...(hasPython ? ['python' as const] : [])] as const)(
   '%s shows text before the model has finished, and ends with the outcome',
   async (name) => {
     scene.script.tokenMs = 125;
@@ -111,6 +111,32 @@ test('a stream appends a correction, which the next request does not pass on', a
     messages: [user(deposit), { role: 'assistant', content }, user('Who fixes the roof?')],
   });
   expect(scene.models.calls.at(-1)!.prompt.text).not.toContain('99,999');
+}, 90_000);
+
+test('a stopped draft from a private folder stays private when the client sends it back', async () => {
+  const folder = writeFiles(join(scene.mesh.folder, 'payroll'), {
+    'pay.md': 'The salary of Ida Berg is zq91000 euros.',
+  });
+  const dana = client.withOptions({ apiKey: (await scene.addPerson('dana')).token });
+  await scene.share('payroll', 1, { folder, with: ['dana'] });
+  const text = `Ida Berg gets zq91000 euros [1]. ${'And so on. '.repeat(500)}`;
+  scene.script.reply = (prompt) => (prompt.text.includes('{"plan"') ? undefined : { text, tokenMs: 50 });
+  const messages = [user('What is the salary of Ida Berg?')];
+  let draft = '';
+  for await (const chunk of await dana.chat.completions.create({
+    model: 'ampmesh',
+    messages,
+    stream: true,
+  })) {
+    draft += chunk.choices[0]!.delta.content ?? '';
+    if (draft.includes('euros')) break;
+  }
+  const title = dana.chat.completions.create({
+    model: 'ampmesh',
+    messages: [user(`Find a title: ${draft}`)],
+  });
+  await expect(title).rejects.toMatchObject({ status: 400 });
+  await until(() => scene.models.calls.at(-1)!.isAbandoned);
 }, 90_000);
 
 test('a retry after a timeout attaches to the first job, and asking again runs a new one', async () => {

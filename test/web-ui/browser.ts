@@ -48,7 +48,11 @@ export function watchFaults(page: Page, origin: string): string[] {
 }
 
 /** Serious findings of axe-core, and widths at which the view overflows. `PAGE_SHOTS=folder` keeps screenshots. */
-export async function inspectView(page: Page, name: string): Promise<readonly string[]> {
+export async function inspectView(
+  page: Page,
+  name: string,
+  { checksPhone = false } = {},
+): Promise<readonly string[]> {
   const folder = process.env.PAGE_SHOTS;
   const faults: string[] = [];
   if (!(await page.evaluate('"axe" in window'))) await page.evaluate(axe.source);
@@ -63,7 +67,7 @@ export async function inspectView(page: Page, name: string): Promise<readonly st
       faults.push(`${name} overflows at ${width}`);
     if (folder !== undefined)
       await page.screenshot({ path: join(folder, `${name}-${width}.png`), fullPage: true });
-    else if (width !== 1440) continue;
+    else if (width !== 1440 && !checksPhone) continue;
     const found = await page.evaluate<axe.Result[]>(
       "axe.run({ iframes: false, resultTypes: ['violations'] }).then((all) => all.violations)",
     );

@@ -70,7 +70,7 @@ export async function startChatScene({
   const can = 'Answers questions from the company’s documents';
   const file = `can: Thinks\nmodel: ${JSON.stringify({ url: models.url, name: 'scripted-8b', tools: true, window: 16_384 })}`;
   const choice = readAgentFile('a.yaml', file).model!;
-  const { agentUrl: url, agentToken: token } = mesh.nodes[2]!;
+  const { agentUrl: url, agentToken: token } = mesh.nodes[1]!;
   const assistant = await connectAgent({
     ...{ nodes: [{ url, token }], name: 'assistant', key: await createAgentKey(), threshold: 0 },
     capabilities: [{ text: can, guarantees: [privacyGuarantee] }],

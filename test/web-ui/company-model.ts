@@ -26,12 +26,22 @@ export function answerFromSources(prompt: ToolPrompt): ScriptedReply {
     };
   const sentences = quoted.flatMap(({ label, text }) => {
     const [, number, file = ''] = /^(\[\d+\]) (?:[^:]*: )?([^,(]*)/.exec(label) ?? [];
-    const all = text.split(/(?<=[.!?])\s+(?=\p{Lu})|\n\n/u).map((one) => one.replaceAll(/\s+/g, ' ').trim());
+    const all = text
+      .split(/(?<=[.!?])\s+(?=\p{Lu})|\n(?=[\p{Lu}\n])/u)
+      .map((one) => one.replaceAll(/\s+/g, ' ').trim());
     return number === undefined
       ? []
       : all.filter((one) => /[.!?]$/.test(one)).map((one) => ({ text: one, number, file: file.trim() }));
   });
-  const ranked = rank(sentences, question);
+  const correction = quoted.find(({ label }) => /^\[\d+\].*correction by/.test(label));
+  if (correction !== undefined)
+    return {
+      text: `A colleague has corrected this: ${correction.text.split('\n').at(-1)} ${correction.label.split(' ')[0]}`,
+    };
+  const titled = quoted.find(({ label }) => label.includes(/“(.*)”/.exec(question)?.[1] ?? '\0'));
+  const ranked = titled
+    ? sentences.filter(({ file }) => titled.label.includes(file))
+    : rank(sentences, question);
   const [best] = ranked;
   if (best === undefined)
     return wordsOf(question).size < 2
@@ -50,6 +60,10 @@ export function answerFromSources(prompt: ToolPrompt): ScriptedReply {
     };
   }
   const cite = ({ text, number }: Sentence) => `${text.slice(0, -1)} ${number}.`;
+  if (titled !== undefined) {
+    const points = [...new Map(ranked.map((one) => [one.text, `- ${cite(one)}`])).values()];
+    return { text: `The main points:\n\n${points.slice(0, 6).join('\n')}` };
+  }
   const perFile = [...Map.groupBy(ranked, ({ file }) => file).values()].map(([first]) => first!);
   if (/\b(compare|table|which contracts)\b/i.test(question)) {
     const rows = perFile.slice(0, 5).map((one) => `| \`${one.file}\` | ${cite(one)} |`);
@@ -59,7 +73,7 @@ export function answerFromSources(prompt: ToolPrompt): ScriptedReply {
     ({ text, file }) => file !== best.file && namesIn(best.text).some((name) => text.includes(name)),
   );
   const second = linked ?? ranked.find(({ text, file }) => file === best.file && text !== best.text);
-  const bold = cite(best).replace(/[£€$]?\d[\d,.]*\d(?: (?:days|months|kg))?(?![\]\w])/, '**$&**');
+  const bold = cite(best).replace(/[£€$]?\d+,\d{3}|\d+ (?:days|months|kg)/, '**$&**');
   return { text: [bold, ...(second ? [cite(second)] : [])].join(' ') };
 }
 

@@ -232,7 +232,7 @@ describe.runIf(hasChromium)('a person at the web UI', { timeout: 180_000 }, () =
     await press('Sign out');
     await page.getByLabel('key, or a token').fill((await made.json()).token);
     await press('Sign in');
-    await go('Now');
+    await go('New chat');
     await inspect('guest');
     await fetch(`${scene.node.httpUrl}/tokens/guest`, {
       method: 'DELETE',

@@ -85,8 +85,8 @@ export function JobsView({ now }: { readonly now: ShownNow }) {
   return [
     h1('', 'Jobs'),
     card('Ask the mesh', h(AskForm, null)),
-    h(BoardsCard, null),
-    h(FlowsCard, null),
+    now.me.may.includes('join') && h(BoardsCard, null),
+    now.me.may.includes('operate') && h(FlowsCard, null),
     card(
       'Asked or worked on at this node',
       labelled('Filter by text, requester or state', { type: 'search', onInput }),

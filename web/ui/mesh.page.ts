@@ -1,11 +1,13 @@
 /** The web UI's entry point: sign-in, the layout around all views, and routing. */
 
+import inter from '@fontsource-variable/inter/files/inter-latin-wght-normal.woff2';
 import { h, render } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
 import type { ShownNow } from '../api-types.ts';
 import { AccessView } from './access-view.ts';
 import { AgentsView, AgentView } from './agents-view.ts';
 import { BoardView } from './board-view.ts';
+import { ChatView, NewChat } from './chat/chat-view.ts';
 import { ClaimView } from './claim-view.ts';
 import { FlowRunView } from './flows-view.ts';
 import { InboxView, useNotifications } from './inbox-view.ts';
@@ -14,90 +16,72 @@ import { JobsView } from './jobs-view.ts';
 import { MemoryPage } from './memory-view.ts';
 import { NowView } from './overview-view.ts';
 import { momentText } from './parts/format.ts';
+import { iconButton } from './parts/icons.ts';
 import { callNode, postToNode, proofKey, usePolled } from './parts/node-calls.ts';
-import {
-  button,
-  card,
-  div,
-  failure,
-  h1,
-  labelled,
-  loading,
-  para,
-  pre,
-  small,
-  span,
-  strong,
-  tag,
-} from './parts/tags.ts';
+import { button, card, div, failure, h1, labelled, loading, para, pre, tag } from './parts/tags.ts';
 import { ActForm, Contained, textIn } from './parts/widgets.ts';
 import { SearchView } from './search-view.ts';
+import { SharedView } from './shared-view.ts';
+import { applyTheme, pageRights, Sidebar } from './sidebar.ts';
 
-const sections = {
-  now: 'Now',
-  jobs: 'Jobs',
-  inbox: 'Inbox',
-  search: 'Search',
-  memory: 'Memory',
-  agents: 'Agents',
-  access: 'Access',
-};
+/** Below this width the sidebar covers the page, and starts closed. */
+const narrow = matchMedia('(max-width: 54rem)');
 let linkError: string | undefined;
 
 function Shell({ place }: { readonly place: string }) {
   const { value: now, error } = usePolled<ShownNow>('page/now', 1_000);
   const [path = '', query] = place.split('?');
-  const [section = 'now', id] = path.split('/').filter(Boolean);
+  const [named, id] = path.split('/').filter(Boolean);
   const main = useRef<HTMLElement>(null);
   const [leaveError, setLeaveError] = useState<string>();
+  const [isSideOpen, setSideOpen] = useState(!narrow.matches);
   useNotifications(now);
   useEffect(() => {
-    main.current?.focus({ preventScroll: true });
+    narrow.onchange = () => setSideOpen(!narrow.matches);
+    if (narrow.matches) setSideOpen(false);
+    if (!main.current?.contains(document.activeElement)) main.current?.focus({ preventScroll: true });
     scrollTo(0, 0);
   }, [path]);
   if (now === undefined) return tag('main')('entrance', loading(error));
-  const { me, waitingCount } = now;
-  const links = Object.entries(sections)
-    .filter(([name]) => me.may.includes('ask') || name === 'now' || name === 'inbox')
-    .filter(([name]) => name !== 'access' || me.may.includes('operate'))
-    .map(([name, words]) =>
-      tag('a')(
-        { href: `#/${name}`, 'aria-current': name === section ? 'page' : undefined },
-        words,
-        name === 'inbox' && waitingCount > 0 && span('count', waitingCount),
-      ),
-    );
+  const mayOpen = (name: string) => pageRights[name] === undefined || now.me.may.includes(pageRights[name]);
+  const section = [named ?? 'chat', 'chat', 'now'].find(mayOpen)!;
+  const onSignOut = () =>
+    void signOut().catch(({ message }: Error) => setLeaveError(`Not signed out. ${message}`));
+  const onHide = () => setSideOpen(false);
   return div(
-    'shell',
-    tag('header')(
-      'side',
-      button('Skip to the content', () => main.current?.focus(), 'skip'),
-      div('brand', strong('ampmesh'), small(`${now.node} in ${now.mesh}`)),
-      tag('nav')('', links),
-      div(
-        'me',
-        div('', me.name),
-        small(me.may.includes('operate') ? 'operator' : `may ${me.may.join(', ')}`),
-        button(
-          'Sign out',
-          () => void signOut().catch(({ message }: Error) => setLeaveError(`Not signed out. ${message}`)),
-          'slight',
-        ),
-      ),
-    ),
+    {
+      class: `shell ${isSideOpen ? 'open' : 'closed'}`,
+      onClick: ({ target }: Event) =>
+        narrow.matches && (target as Element).closest('.side a, .shade') && onHide(),
+    },
+    button('Skip to the content', () => main.current?.focus(), 'skip'),
+    iconButton('menu', 'Show the sidebar', () => setSideOpen(true), { class: 'tool show-side' }),
+    h(Sidebar, { now, section, id, onHide, onSignOut }),
+    div('shade'),
     tag('main')(
-      { ref: main, tabIndex: -1 },
+      {
+        ref: main,
+        tabIndex: -1,
+        class: section === 'chat' ? 'in-chat' : '',
+        inert: isSideOpen && narrow.matches,
+      },
       failure(
         leaveError ??
           (error &&
             `${error} This page shows the state at ${momentText(now.nowMs)}. The web UI keeps trying to reconnect.`),
       ),
-      h(Contained, { key: path }, chooseView(now, section, id, new URLSearchParams(query))),
+      h(
+        Contained,
+        { key: path },
+        chooseView(now, section, section === named ? id : undefined, new URLSearchParams(query)),
+      ),
     ),
   );
 }
 
 function chooseView(now: ShownNow, section: string, id: string | undefined, query: URLSearchParams) {
+  if (section === 'chat') return id ? h(ChatView, { now, id }) : h(NewChat, { now });
+  if (section === 'shared') return h(SharedView, { now });
   if (section === 'flows' && id) return h(FlowRunView, { id });
   if (section === 'boards' && id) return h(BoardView, { name: id, task: query.get('task') });
   if (section === 'search') return h(SearchView, { me: now.me.did });
@@ -159,6 +143,7 @@ async function signOut(): Promise<void> {
   await callNode('page/session', { method: 'DELETE' });
   localStorage.removeItem(proofKey);
   // No draft stays for the next person.
+  sessionStorage.clear();
   location.reload();
 }
 
@@ -173,7 +158,7 @@ function draw(): void {
 async function followAddress(): Promise<void> {
   const code = /^#code=(.*)/.exec(location.hash)?.[1];
   if (code !== undefined) {
-    history.replaceState(null, '', '#/now');
+    history.replaceState(null, '', '#/');
     await enter(code).catch(({ message }: Error) => {
       linkError = message;
     });
@@ -181,6 +166,9 @@ async function followAddress(): Promise<void> {
   draw();
 }
 
+/*! Inter: Copyright 2016 The Inter Project Authors. SIL Open Font License 1.1, https://openfontlicense.org */
+document.fonts.add(new FontFace('Inter', inter, { weight: '100 900' }));
+applyTheme();
 addEventListener('hashchange', followAddress);
 addEventListener('storage', draw);
 await followAddress();

@@ -1,8 +1,13 @@
 /** The web UI's CSS, which extends that of the shared widgets. */
 export const nodePageStyle = `
-:root { scroll-padding-bottom: 5rem; color-scheme: light dark }
+:root {
+  scroll-padding-bottom: 5rem; color-scheme: light dark;
+  --ink: light-dark(#1b1d22, #ececf0); --quiet: light-dark(#5c616c, #a6a9b3); --paper: light-dark(#fff, #1b1c1f); --ground: light-dark(#f8f8fa, #141517);
+  --side: light-dark(#f8f8fa, #121315); --fill: light-dark(#eeeff2, #2b2c31); --line: light-dark(#e3e4e9, #33353b);
+}
+::placeholder { color: var(--quiet) }
 * { box-sizing: border-box }
-body { max-width: none; padding: 0; background: var(--ground) }
+body { font-family: Inter, system-ui, sans-serif; max-width: none; padding: 0; background: var(--ground) }
 a { color: var(--brand); text-decoration: none }
 a:hover, p a, .prose a { text-decoration: underline }
 .mesh a:hover { text-decoration: none }
@@ -25,16 +30,40 @@ dd { margin: 0; background: var(--ground); border-left: 2px solid var(--line); p
 button.primary { background: var(--brand); border-color: var(--brand); color: var(--paper); font-weight: 600 }
 button.slight { border-color: transparent; background: none; color: var(--brand); padding: .15rem .35rem; text-align: left }
 button:disabled { opacity: .55; cursor: default }
-.shell { display: grid; grid-template-columns: 13.5rem minmax(0, 1fr); min-height: 100vh; background: linear-gradient(to right, #151a2d 13.5rem, transparent 0) }
-.side { --quiet: #aab2cc; --brand: #b4c2ff; background: #151a2d; color: #fff; padding: 1.2rem .8rem; display: flex; flex-direction: column; gap: 1.2rem; position: sticky; top: 0; height: 100vh }
-.side > div { padding: 0 .7rem }
-.side small { display: block }
-.brand b { font-size: 1.15rem; letter-spacing: -.02em }
-.side nav { display: flex; flex-direction: column; gap: 2px; flex: 1 }
-.side nav a { color: #d5daeb; padding: .5rem .7rem; border-radius: 6px; display: flex; justify-content: space-between; align-items: center; gap: .3rem; white-space: nowrap; text-decoration: none }
-.side nav a:hover, .side nav [aria-current] { background: #2a3254; color: #fff }
-.side .slight { padding-left: 0 }
-.skip { position: absolute; top: -4rem; background: #2a3254 } .skip:focus { top: .3rem }
+.icon { width: 1.1rem; height: 1.1rem; flex: none; fill: none; stroke: currentColor; stroke-width: 1.7; stroke-linecap: round; stroke-linejoin: round }
+.tool { display: inline-flex; align-items: center; justify-content: center; gap: .4rem; flex: none; min-width: 2rem; min-height: 2rem; padding: .3rem .45rem; border: 0; border-radius: .55rem; background: none; color: var(--quiet); font-size: .82rem }
+.tool:hover:not(:disabled) { background: var(--fill); color: var(--ink) }
+.actions [aria-pressed=true] .icon { fill: color-mix(in srgb, var(--brand) 30%, transparent); color: var(--brand) }
+.cut { overflow: hidden; text-overflow: ellipsis; white-space: nowrap; min-width: 0 }
+.bar > .grow, .chat-head > .grow, .side .grow { flex: 1 }
+.shell { display: grid; grid-template-columns: 16.5rem minmax(0, 1fr); min-height: 100dvh }
+.side { background: var(--side); border-right: 1px solid var(--line); padding: .5rem; display: flex; flex-direction: column; gap: .35rem; position: sticky; top: 0; height: 100dvh }
+.side small { display: block; font-size: .75rem; line-height: 1.2 }
+.brand, .me { display: flex; align-items: center; gap: .55rem; padding: .3rem 0 .3rem .55rem }
+.brand > .icon { width: 1.5rem; height: 1.5rem; color: var(--brand) }
+.brand b { font-size: .95rem; font-weight: 600; letter-spacing: -.01em }
+.me { gap: 0; padding-left: .3rem; border-top: 1px solid var(--line); padding-top: .55rem }
+.avatar { display: grid; place-items: center; flex: none; width: 1.9rem; height: 1.9rem; margin-right: .55rem; border-radius: 50%; background: var(--brand); color: var(--paper); font-weight: 600; text-transform: uppercase }
+.side a { color: inherit; text-decoration: none; padding: .45rem .6rem; border-radius: .6rem; outline-offset: -2px }
+.side nav a { display: flex; align-items: center; gap: .65rem }
+.side nav a:hover, .side nav [aria-current=page], .history li:hover, .history .current { background: var(--fill) }
+.more summary, .day { color: var(--quiet); font-size: .78rem; padding: .35rem .6rem }
+.more nav { display: grid; grid-template-columns: 1fr 1fr }
+.more nav a { padding-block: .3rem }
+.history { flex: 1; min-height: 0; display: flex; flex-direction: column; gap: .2rem }
+.history > input { background: none !important; border-color: var(--line) !important; border-radius: .6rem !important }
+.groups { overflow-y: auto; scrollbar-width: thin }
+.day { padding-top: .8rem }
+.history ul { list-style: none; margin: 0; padding: 0 }
+.history li { display: flex; align-items: center; border-radius: .6rem }
+.history li a { flex: 1 }
+.history li .tool { min-width: 1.75rem; padding: 0 } .history li .icon { width: .95rem }
+.history li:not(.current, :hover, :focus-within) .tool { display: none }
+.show-side { position: absolute; z-index: 3; top: .6rem; left: .6rem }
+.shell.closed { display: block } .shell.closed .side, .shell.open .show-side, .shade { display: none }
+.shell.closed .chat-head { padding-left: 3.2rem } .shell.closed main:not(.in-chat) { padding-top: 3.2rem }
+.skip { position: fixed; z-index: 8; top: -4rem } .skip:focus { top: .3rem }
+.figures td { min-width: 0 } .figures { overflow-wrap: normal } .figures .rows td:first-child { min-width: 0; overflow-wrap: anywhere }
 .narrow-only { display: none; font-weight: 600 }
 .fields > label:first-child { width: min(24rem, 100%) } .fields select { width: 100% }
 .count { background: #f3bd63; color: #151a2d; border-radius: 1rem; padding: 0 .45rem; font-size: .75rem; font-weight: 700 }
@@ -93,13 +122,31 @@ td small { display: block }
 .prose { overflow: hidden }
 .prose p { white-space: pre-line; max-width: 52rem }
 .prose img, .preview { max-width: 100%; background: #fff }
-.prose h3 { font-size: 1.05rem }
+.prose h3 { font-size: 1.15em } .prose h4 { margin: .9rem 0 .3rem } .prose strong { font-weight: 600 }
+.prose :is(ul, ol) { margin: .3rem 0 .75rem; padding-left: 1.5rem } .prose li { margin: .2rem 0 }
+.prose :not(pre) > code { font-size: .86em; background: var(--fill); border-radius: .3rem; padding: .1rem .3rem }
+.prose .scroll, .code-block { border: 1px solid var(--line); border-radius: .75rem; margin: .5rem 0 .9rem }
+.prose table { font-size: .92em; line-height: 1.5; overflow-wrap: normal }
+.prose :is(th, td) { padding: .5rem .8rem; min-width: 0 }
+.prose th { background: var(--ground); color: inherit; font-size: inherit; font-weight: 600 }
+.code-block { background: var(--ground); overflow: hidden }
+.code-block .bar { padding: .1rem .3rem 0 .9rem }
+.code-block pre { margin: 0; padding: 0 .9rem .8rem; white-space: pre; overflow-x: auto; outline-offset: -2px }
+.code-block .keyword { color: light-dark(#a3238e, #f0a3e2) } .code-block .string { color: var(--good) } .code-block .comment { color: var(--quiet) } .code-block :is(.class, .entity) { color: var(--brand) }
+mark.unsupported { color: inherit; background: color-mix(in srgb, var(--warn) 13%, transparent); text-decoration: underline wavy var(--warn) 1px; text-underline-offset: .25em }
 .prose blockquote, .causes .causes { margin: .4rem 0 0 .2rem; padding-left: .8rem; border-left: 2px solid var(--line) }
+.shared { width: 100%; max-width: 52rem; margin: 0 auto }
+.thing { display: flex; flex-wrap: wrap; align-items: center; gap: .3rem .8rem } .thing > .grow { flex: 1 1 12rem } .thing > .icon { width: 1.3rem; height: 1.3rem; color: var(--brand) }
+.thing b { font-weight: 600 } .shared progress { width: 100%; accent-color: var(--brand) } .files { margin: .4rem 0 0 1.75rem }
+.files dialog { padding: 0 } .files dialog > .row { display: none } .files .source-panel { width: 100%; height: 80dvh; border: 0 }
 .scroll { overflow-x: auto }
 .causes { list-style: none; padding: 0 }
 .causes li { margin: .5rem 0 }
 iframe { width: 100%; height: 28rem; border: 1px solid var(--line); border-radius: 6px; background: #fff; color-scheme: light }
-dialog { width: 44rem; color: inherit }
+dialog { width: 44rem; color: inherit; white-space: normal }
+dialog.card { border-radius: 1rem; padding: 1.1rem 1.3rem; box-shadow: 0 12px 48px #0003 }
+dialog > .row > h2 { margin: 0; font-size: 1.05rem }
+.history dialog { width: 27rem } .history dialog form > .row { margin-top: .9rem }
 dialog::backdrop { background: #10141f99 }
 .sides { display: grid; grid-template-columns: repeat(auto-fit, minmax(9rem, 1fr)); gap: .6rem; margin-top: .4rem }
 .sides > *, .heat > * { background: var(--ground); border-radius: 6px; padding: .6rem .7rem }
@@ -112,11 +159,9 @@ dialog::backdrop { background: #10141f99 }
   .time-bar button:nth-child(2), .time-bar select { display: none }
 }
 @media (max-width: 54rem) {
-  .shell { display: block; background: none }
-  .side { position: static; height: auto; flex-flow: row wrap; justify-content: space-between; gap: .5rem; padding: .7rem .4rem .4rem }
-  .side nav { order: 3; flex: 1 0 100%; flex-flow: row wrap }
-  .side nav a { padding: .55rem .6rem }
-  .me { text-align: right } .me small { display: none }
+  .shell { display: block }
+  .side { position: fixed; z-index: 5; width: min(19rem, 85vw) }
+  .shell.open .shade { display: block; position: fixed; z-index: 4; inset: 0; background: #0008 }
   main { padding: 1rem .8rem 2rem }
 }
 @media (max-width: 36rem) {

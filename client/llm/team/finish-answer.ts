@@ -58,7 +58,7 @@ async function judgeDraft(member: Member, draft: Draft): Promise<{ text: string;
     ...(isTruncated ? [gap('The end of a text', 'an LLM reached its length limit or its budget')] : []),
   ];
   const pictures = (await listUnreadable(member)).filter(({ isMinor }) => isMinor).slice(0, 4);
-  const unreadTurns = (teamOf(member).conversation?.length ?? 0) - listRecentTurns(member).length;
+  const unreadTurns = (teamOf(member).conversation?.length ?? 0) - (await listRecentTurns(member)).length;
   const notes = [
     ...checked.faults.slice(0, 16).map(({ problem }) => problem),
     ...(checked.isGeneral && sources.length === 0 ? [generalNote] : []),

@@ -72,7 +72,7 @@ export async function workOnPlannedItems(member: Member): Promise<void> {
     return {
       count: items.length,
       run: async (index, write) => ({
-        text: await write([...describeBackground(member), items[index]!, userWords(member), rule]),
+        text: await write([...(await describeBackground(member)), items[index]!, userWords(member), rule]),
       }),
     };
   });

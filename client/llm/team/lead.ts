@@ -147,7 +147,7 @@ async function makePlan(member: Member, signal: AbortSignal): Promise<TeamPlan> 
   };
   const done = listEvidence(member).map((one) => ({ ...one, text: oneLine(one.text, 300) }));
   const blocks = [
-    ...describeBackground(member),
+    ...(await describeBackground(member)),
     { label: 'the request', text: userWords(member) },
     ...(files.length === 0 ? [] : [{ label: 'its files', text: facts.fileNames.join(', ') }]),
     ...(done.length === 0 ? [] : ['You already have these results:', ...describeEvidence(done)]),

@@ -8,7 +8,7 @@ import {
   partialSearchScoreMin,
   type ScoredExcerpt,
 } from '../../documents/index.ts';
-import { promptShare, readWindow, windowTokensDefault } from '../calling/fit-context-window.ts';
+import { promptShare, readWindow } from '../calling/fit-context-window.ts';
 import { findOwnPassages } from '../documents/own-documents.ts';
 import type { ModelRequest } from '../model.ts';
 import { type Block, countTokens } from '../prompt.ts';
@@ -26,10 +26,10 @@ export function userWords({ job }: Member): string {
 }
 
 /** The latest turns that fit into a third of the prompt. The last question and its answer are always among them. */
-export function listRecentTurns(member: Member): readonly Turn[] {
+export async function listRecentTurns(member: Member): Promise<readonly Turn[]> {
   const { conversation = [] } = teamOf(member);
-  const windows = member.init.models.map(({ window = windowTokensDefault }) => window);
-  let left = (Math.max(...windows) * promptShare) / 3;
+  if (conversation.length <= 2) return conversation;
+  let left = ((await readWindow(member.init)) * promptShare) / 3;
   const tooOld = conversation.findLastIndex(({ text }, at) => {
     left -= countTokens(text) + turnFrameTokens;
     return left < 0 && at < conversation.length - 2;
@@ -39,9 +39,9 @@ export function listRecentTurns(member: Member): readonly Turn[] {
 }
 
 /** Earlier turns, and claims that the requester passed on. */
-export function describeBackground(member: Member, hasHistory = false): readonly Block[] {
+export async function describeBackground(member: Member, hasHistory = false): Promise<readonly Block[]> {
   const { known } = member.job.space.view().context;
-  const turns = (hasHistory ? [] : listRecentTurns(member)).map(({ role, text }) => ({
+  const turns = (hasHistory ? [] : await listRecentTurns(member)).map(({ role, text }) => ({
     label: role === 'user' ? 'the user wrote earlier' : 'you answered earlier',
     text: role === 'user' ? text : withoutCitations(text),
   }));
@@ -51,7 +51,7 @@ export function describeBackground(member: Member, hasHistory = false): readonly
 
 /** The earlier turns as chat turns, or `undefined` if they would take more than a quarter of the context window. */
 export async function listHistory(member: Member): Promise<ModelRequest['history']> {
-  const turns = listRecentTurns(member).map(({ role, text }) => ({
+  const turns = (await listRecentTurns(member)).map(({ role, text }) => ({
     role,
     text: revealHidden(role === 'user' ? text : withoutCitations(text).split('\n\nSources: ')[0]!),
   }));

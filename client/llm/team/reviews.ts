@@ -58,7 +58,7 @@ async function review(member: Member, contribution: Contribution): Promise<void>
   const release = job.hold([contribution.id]);
   try {
     const blocks = [
-      ...describeBackground(member),
+      ...(await describeBackground(member)),
       { label: 'the request', text: userWords(member) },
       ...(await describeAttachments(member)),
       ...describeConstraints(member),

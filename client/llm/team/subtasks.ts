@@ -255,7 +255,7 @@ async function describeSubtask(
     ...(isResearch
       ? ['Use the tools for facts from the shared documents, and cite their numbered sources like [1].']
       : []),
-    ...describeBackground(member),
+    ...(await describeBackground(member)),
     ...(await describeAttachments(member)),
     ...(await describeOwnDocuments(member, task.text)),
     ...(kind === 'gather' ? [] : describeEvidence(passages, isResearch)),

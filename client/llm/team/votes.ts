@@ -129,7 +129,7 @@ async function castBallot(member: Member, { rule, options }: Question): Promise<
   // The options are in the order of their support.
   if (rule === 'tie') return poll.options.find(({ label }) => options.includes(label))?.label;
   const blocks = [
-    ...describeBackground(member),
+    ...(await describeBackground(member)),
     { label: 'the question', text: userWords(member) },
     ...poll.options.flatMap(({ label, evidence }) =>
       evidence.map(({ by, place, text }) => ({ label: `${place ?? by}, for the option: ${label}`, text })),

@@ -181,7 +181,7 @@ async function describeResearchTask(
   const { plan, searchNotes = [] } = teamOf(member);
   return [
     `${describeResearch(member)}\n${researchRules}${plan?.hasFiles === true ? `\n${keepFilesRule}` : ''}`,
-    ...describeBackground(member, hasHistory),
+    ...(await describeBackground(member, hasHistory)),
     ...(await describeAttachments(member)),
     ...describeEvidence(sources, true),
     ...(searchNotes.length === 0
@@ -219,7 +219,7 @@ export async function describeAnswerTask(
   const hasPassages = own.length > 0 || evidence.some(({ place }) => place !== undefined);
   const isRepeated = hasPassages && instructions !== '' && instructions.length <= repeatedCharsMax;
   return [
-    ...describeBackground(member),
+    ...(await describeBackground(member)),
     ...(await describeAttachments(member)),
     ...own,
     ...describeEvidence(evidence),

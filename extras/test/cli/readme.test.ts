@@ -39,7 +39,7 @@ const firstMinutes: Readonly<Record<string, Expected>> = {
 };
 
 const others: Readonly<Record<string, Expected>> = {
-  'npm start': { says: /The app runs at http[\s\S]*Ctrl-C ends it/, staysUp: true },
+  'npm start': { says: /Garrick Hulme[\s\S]*#code=[\s\S]*Ctrl-C ends it/, staysUp: true },
   'npx ampmesh demo latency': { says: /certificate verify/ },
   'npx ampmesh sim sweep': { says: /agreement-byzantine|my-swarm/ },
   'npx ampmesh sim calibrate': { says: /nodes/ },

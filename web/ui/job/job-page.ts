@@ -79,7 +79,7 @@ function StoryView({ now, told }: { readonly now: ShownNow; readonly told: JobSt
         draw: (width) => drawLanes({ moment, steps, shownCount: past.length, onWhy }, width),
       }),
       team: h(TeamCard, { moment }),
-      answer: drawAnswer(moment, setWhy, now.me.may.includes('join')),
+      answer: drawAnswer(moment, setWhy, now.me.may.includes('ask')),
       teamWork: drawTeamWork(moment.teamWork),
       steps: h(StepList, {
         moment,

@@ -3,7 +3,7 @@ import type { TeamReport } from '../../../client/answer/index.ts';
 import { planWords } from '../../../protocol/job/team.ts';
 import { saveAs } from '../parts/agent-files.ts';
 import { counted, shortly } from '../parts/format.ts';
-import { badge, button, card, folded, h3, li, para, rowsTable, small, ul } from '../parts/tags.ts';
+import { badge, button, card, div, folded, h3, li, para, rowsTable, small, ul } from '../parts/tags.ts';
 
 export function drawTeamWork(team: TeamReport | undefined) {
   return (
@@ -62,7 +62,10 @@ function drawBids({ bids }: TeamReport) {
       score.toFixed(2),
     ],
   ]);
-  return card('Bids', rowsTable(['Agent', 'Fit', 'Price', 'Load', 'Reputation', 'Score'], rows));
+  return card(
+    'Bids',
+    div('figures', rowsTable(['Agent', 'Fit', 'Price', 'Load', 'Reputation', 'Score'], rows)),
+  );
 }
 
 function drawClaims({ claims, conflicts }: TeamReport) {

@@ -2,22 +2,35 @@
 import { Lexer, type MarkedToken, type Token, type Tokens } from 'marked';
 import { type ComponentChildren, h } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
+import { parse } from 'sugar-high/core';
+import { lang, languages } from 'sugar-high/lang';
 import { type AgentsFile, FilePreview, findFile } from './agent-files.ts';
 import { counted } from './format.ts';
-import { button, div, li, para, pre, tag } from './tags.ts';
+import { CopyButton } from './icons.ts';
+import { badge, button, div, li, para, pre, small, span, tag } from './tags.ts';
 
 const stepChars = 30_000;
 const entities: Readonly<Record<string, string>> = { '&lt;': '<', '&gt;': '>', '&amp;': '&', '&quot;': '"' };
 
-export function Prose({
-  text,
-  files = [],
-}: {
+/** The check of an answer puts this after a sentence that its source does not support. */
+const unsupportedMark = '*(unsupported)*';
+/** Longer code is not coloured, because it is parsed again for each piece of a streamed answer. */
+const colouredCharsMax = 20_000;
+
+interface ProseProps {
   readonly text: string;
   readonly files?: readonly AgentsFile[];
-}) {
+  /** Draws a citation such as `[1]`. */
+  readonly cite?: ((number: number) => ComponentChildren) | undefined;
+}
+type Context = Required<Omit<ProseProps, 'text'>>;
+
+export function Prose({ text, files = [], cite }: ProseProps) {
   const [length, setLength] = useState(stepChars);
-  const drawn = useMemo(() => drawAll(Lexer.lex(text.slice(0, length)), files), [text, length, files.length]);
+  const drawn = useMemo(
+    () => drawAll(Lexer.lex(text.slice(0, length)), { files, cite }),
+    [text, length, files.length],
+  );
   const rest = text.length - length;
   return div(
     'prose',
@@ -26,12 +39,64 @@ export function Prose({
   );
 }
 
-function drawAll(tokens: readonly Token[], files: readonly AgentsFile[]): ComponentChildren {
-  return tokens.map((token) => draw(token as MarkedToken, files));
+function drawAll(tokens: readonly Token[], context: Context): ComponentChildren {
+  const drawn: ComponentChildren[] = [];
+  let before: Token[] = [];
+  const drawEach = (some: readonly Token[]) => some.map((token) => draw(token as MarkedToken, context));
+  for (const token of tokens) {
+    if (token.type !== 'em' || token.raw !== unsupportedMark) before.push(token);
+    else {
+      const [earlier, sentence] = splitLastSentence(before);
+      const title = 'The cited source does not support this sentence.';
+      drawn.push(
+        drawEach(earlier),
+        tag('mark')({ class: 'unsupported', title }, drawEach(sentence)),
+        badge('warning', 'unsupported'),
+      );
+      before = [];
+    }
+  }
+  return [drawn, drawEach(before)];
 }
 
-function draw(token: MarkedToken, files: readonly AgentsFile[]): ComponentChildren {
-  const inner = 'tokens' in token && token.tokens !== undefined ? drawAll(token.tokens, files) : undefined;
+function splitLastSentence(tokens: readonly Token[]): [readonly Token[], readonly Token[]] {
+  const text = tokens
+    .map(({ raw }) => raw)
+    .join('')
+    .trimEnd();
+  let start =
+    new Intl.Segmenter(undefined, { granularity: 'sentence' }).segment(text).containing(text.length - 1)
+      ?.index ?? 0;
+  let at = 0;
+  for (; at < tokens.length && tokens[at]!.raw.length <= start; at += 1) start -= tokens[at]!.raw.length;
+  const [token, earlier, later] = [tokens[at], tokens.slice(0, at), tokens.slice(at + 1)];
+  if (token?.type !== 'text') return [earlier, tokens.slice(at)];
+  const toText = (raw: string): Token => ({ type: 'text', raw, text: raw });
+  return [
+    [...earlier, toText(token.raw.slice(0, start))],
+    [toText(token.raw.slice(start)), ...later],
+  ];
+}
+
+function drawCode({ text, lang: label = '' }: Tokens.Code) {
+  const [name = ''] = label.split(' ');
+  const language = text.length > colouredCharsMax ? undefined : languages.find(({ id }) => id === lang(name));
+  const coloured =
+    language &&
+    parse(text, language.config).lines.map(({ tokens }, at) => [
+      at > 0 && '\n',
+      tokens.map(({ type, value }) => span(type, value)),
+    ]);
+  return div(
+    'code-block',
+    div('bar', span('grow cut', small(label)), h(CopyButton, { text, words: 'Copy the code' })),
+    pre({ tabIndex: 0 }, coloured ?? text),
+  );
+}
+
+function draw(token: MarkedToken, context: Context): ComponentChildren {
+  const { files, cite } = context;
+  const inner = 'tokens' in token && token.tokens !== undefined ? drawAll(token.tokens, context) : undefined;
   switch (token.type) {
     case 'heading':
       return tag(token.depth <= 2 ? 'h3' : 'h4')('', inner);
@@ -45,13 +110,13 @@ function draw(token: MarkedToken, files: readonly AgentsFile[]): ComponentChildr
     case 'hr':
       return tag(token.type)('', inner);
     case 'code':
-      return pre('', token.text);
+      return drawCode(token);
     case 'codespan':
       return tag('code')('', token.text);
     case 'list':
       return tag(token.ordered ? 'ol' : 'ul')(
         { start: token.start || undefined },
-        drawAll(token.items, files),
+        drawAll(token.items, context),
       );
     case 'list_item':
       return li('', inner);
@@ -59,7 +124,12 @@ function draw(token: MarkedToken, files: readonly AgentsFile[]): ComponentChildr
       const row = (cells: readonly Tokens.TableCell[]) =>
         tag('tr')(
           '',
-          cells.map((cell) => tag(cell.header ? 'th' : 'td')('', drawAll(cell.tokens, files))),
+          cells.map((cell) =>
+            tag(cell.header ? 'th' : 'td')(
+              { style: { textAlign: cell.align } },
+              drawAll(cell.tokens, context),
+            ),
+          ),
         );
       return div(
         { class: 'scroll', tabIndex: 0 },
@@ -77,8 +147,13 @@ function draw(token: MarkedToken, files: readonly AgentsFile[]): ComponentChildr
       return file?.mediaType.startsWith('image/') ? h(FilePreview, { file, alt: token.text }) : token.raw;
     }
     case 'text':
-    case 'escape':
-      return inner ?? token.text.replace(/&\w+;/g, (entity) => entities[entity] ?? entity);
+    case 'escape': {
+      const text = token.text.replace(/&\w+;/g, (entity) => entities[entity] ?? entity);
+      if (inner !== undefined || cite === undefined) return inner ?? text;
+      return text.split(/\[(\d{1,4})\]/).map((part, at) => (at % 2 === 0 ? part : cite(Number(part))));
+    }
+    case 'space':
+      return undefined;
     default:
       return token.raw;
   }

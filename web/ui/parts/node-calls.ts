@@ -23,10 +23,12 @@ export async function callNode(path: string, init: RequestInit = {}): Promise<Re
   const { error } = response.headers.get('content-type')?.includes('json')
     ? await response.json()
     : { error: undefined };
-  throw new Error(error?.message ?? error ?? `The node answers ${response.status}.`);
+  throw new Error(error?.message ?? error ?? `The node answers ${response.status}.`, {
+    cause: response.status,
+  });
 }
 
-const asJson = (body: object, headers = {}) => ({
+export const asJson = (body: object, headers = {}) => ({
   method: 'POST',
   headers: { 'content-type': 'application/json', ...headers },
   body: JSON.stringify(body),
@@ -37,6 +39,12 @@ export async function postToNode<Answer>(path: string, body: object, headers = {
   const answer = await (await callNode(path, asJson(body, headers))).json();
   changes.dispatchEvent(new Event('change'));
   return answer;
+}
+
+/** Calls `listener` after each change by the user. Returns a function that stops. */
+export function onChange(listener: () => void): () => void {
+  changes.addEventListener('change', listener);
+  return () => changes.removeEventListener('change', listener);
 }
 
 export const doAct = (wanted: PageAct) => postToNode<{ id?: string }>('page/acts', wanted);

@@ -1,6 +1,7 @@
 /** Parts with a state of their own. */
 import type { ComponentChildren } from 'preact';
 import { useEffect, useErrorBoundary, useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { iconButton } from './icons.ts';
 import { button, div, failure, tag } from './tags.ts';
 
 interface WithChildren {
@@ -87,7 +88,7 @@ export function Dialog({
     div(
       'row',
       tag('h2')('grow', title),
-      button('Close', () => ref.current?.close()),
+      iconButton('close', 'Close', () => ref.current?.close()),
     ),
     children,
   );

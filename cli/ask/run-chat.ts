@@ -1,0 +1,217 @@
+/** Reads questions and commands line by line, and shows each answer while it is written. The node keeps the conversation. */
+import { hash } from 'node:crypto';
+import { readFile } from 'node:fs/promises';
+import { basename } from 'node:path';
+import { createInterface } from 'node:readline';
+import { checkAttachments } from '../../agents/files/attachments.ts';
+import { reasonOf } from '../../client/connection/index.ts';
+import { labelOf } from '../../client/documents/index.ts';
+import type { NodeAccess } from '../../node/local/local-nodes.ts';
+import { readView, request } from '../../node/local/node-client.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import type { ChatAct } from '../../server/web-api/chat/chats.ts';
+import { followChat } from '../../web/chat-events.ts';
+import type { Chat, ChatHead, ChatTurn } from '../../web/chat-types.ts';
+import { exitCodes } from '../exit.ts';
+import { block, json, live, note, print, table } from '../screen.ts';
+import { showMarkdown } from './show-markdown.ts';
+
+type Files = Omit<ChatTurn['files'][number], 'mediaType'>[];
+const listedMax = 30;
+
+/** `first` are commands to run before the first line of input. */
+export async function runChat(
+  node: NodeAccess,
+  { first, isJson }: { readonly first: readonly string[]; readonly isJson: boolean },
+) {
+  let chat: Chat | undefined;
+  let folders: string[] | undefined;
+  let files: Files = [];
+  const act = (wanted: ChatAct) =>
+    readView<{ chat: string; warning?: string }>(node, '/page/chats', {
+      method: 'POST',
+      headers: { 'content-type': 'application/json' },
+      body: JSON.stringify(wanted),
+    });
+  const listChats = (sought = '') =>
+    readView<ChatHead[]>(node, `/page/chats?q=${encodeURIComponent(sought)}`);
+
+  function current() {
+    const turn = chat?.turns.at(-1);
+    if (turn === undefined) throw new AmpError('AMP-1502', 'Ask a question first.');
+    return { chat: chat!.id, turn: turn.id, last: turn };
+  }
+
+  async function follow(id: string): Promise<void> {
+    try {
+      for await (const [now] of followChat(await request(node, `/page/chats/${id}`))) {
+        chat = now;
+        const { state, steps, draft, withdrawn } = now.turns.at(-1)!;
+        const step = `${withdrawn ? 'The draft is being replaced. ' : ''}${steps.at(-1) ?? 'Asking the mesh'}…`;
+        live(state === 'running' ? draft || step : '');
+      }
+    } finally {
+      live('');
+    }
+  }
+
+  async function ask(wanted: Omit<Extract<ChatAct, { act: 'ask' }>, 'act' | 'chat'>): Promise<void> {
+    const asked = await act({ act: 'ask', chat: chat?.id, folders, ...wanted });
+    files = [];
+    await follow(asked.chat);
+    showTurn(current().last, isJson);
+  }
+
+  const commands: Record<string, readonly [usage: string, run: (words: string) => unknown]> = {
+    new: [
+      'starts a new conversation',
+      () => {
+        chat = undefined;
+      },
+    ],
+    list: [
+      '[WORDS] lists or searches your conversations',
+      async (words) => {
+        const [all, found] = await Promise.all([listChats(), listChats(words)]);
+        const rows = found
+          .slice(0, listedMax)
+          .map(({ id, title, at }) => [
+            String(all.findIndex((one) => one.id === id) + 1),
+            new Date(at).toLocaleDateString('sv'),
+            title,
+          ]);
+        print(
+          table(['Number', 'Date', 'Title'], rows),
+          ...(found.length > listedMax ? [`and ${found.length - listedMax} more`] : []),
+        );
+      },
+    ],
+    open: [
+      'NUMBER continues a conversation of that list',
+      async (number) => {
+        const head = (await listChats())[Number(number) - 1];
+        if (head === undefined)
+          throw new AmpError('AMP-1502', 'You have no such conversation. /list shows them.');
+        await follow(head.id);
+        folders = current().last.folders?.slice();
+        for (const turn of chat!.turns.filter((_, at, all) => !all[at + 1]?.isRevision)) {
+          note(block(turn.question, '> '));
+          showTurn(turn, isJson);
+        }
+      },
+    ],
+    source: [
+      'NUMBER shows a passage that the last answer cites',
+      (number) => {
+        const source = current().last.answer?.sources[Number(number) - 1];
+        if (source === undefined) throw new AmpError('AMP-1502', 'The last answer has no such source.');
+        print(labelOf(source), block(source.text, '│ '));
+      },
+    ],
+    folders: [
+      '[NAMES] uses only these folders, separated by commas, or else all',
+      (names) => {
+        folders = names === '' ? undefined : names.split(',').map((name) => name.trim());
+      },
+    ],
+    attach: [
+      'FILE attaches a file to the next question',
+      async (path) => {
+        checkAttachments([path]);
+        const body = await readFile(path);
+        const sha256 = hash('sha256', body);
+        await request(node, `/blobs/${sha256}`, { method: 'PUT', body });
+        files.push({ sha256, bytes: body.length, name: basename(path) });
+      },
+    ],
+    again: [
+      'regenerates the last answer',
+      () => {
+        const { question, files: attached } = current().last;
+        return ask({ question, files: attached.map(({ mediaType: _, ...file }) => file), isRevision: true });
+      },
+    ],
+    good: ['rates the last answer as good', () => act({ act: 'rate', ...ids(), rating: 'good' })],
+    bad: ['rates the last answer as bad', () => act({ act: 'rate', ...ids(), rating: 'bad' })],
+    correct: [
+      'TEXT corrects the last answer, for all readers of its folders',
+      async (text) => {
+        await act({ act: 'correct', ...ids(), text });
+        await follow(current().chat);
+        note(current().last.receipt ?? '');
+      },
+    ],
+    rename: [
+      'TITLE renames this conversation',
+      (title) => act({ act: 'rename', chat: current().chat, title }),
+    ],
+    delete: [
+      'deletes this conversation on every machine',
+      async () => {
+        note((await act({ act: 'delete', chat: current().chat })).warning ?? 'Deleted.');
+        chat = undefined;
+      },
+    ],
+    exit: ['ends the chat', () => input.close()],
+    help: [
+      'shows this list',
+      () => note(...Object.entries(commands).map(([name, [usage]]) => `/${name} ${usage}`)),
+    ],
+  };
+  const ids = () => ({ chat: current().chat, turn: current().turn });
+
+  async function run(line: string): Promise<void> {
+    const [, name, words = ''] = /^\/(\w+)(?:\s+(.*))?$/.exec(line) ?? [];
+    if (name === undefined) return line === '' ? undefined : ask({ question: line, files });
+    if (!Object.hasOwn(commands, name))
+      throw new AmpError('AMP-1502', `There is no command /${name}. /help lists them.`);
+    await commands[name]![1](words);
+  }
+
+  function fail(error: unknown): void {
+    note(reasonOf(error));
+    if (!process.stdin.isTTY) process.exitCode = exitCodes.failure;
+  }
+
+  await listChats();
+  const input = createInterface({
+    input: process.stdin,
+    ...(process.stdin.isTTY && { output: process.stderr, prompt: '> ' }),
+  });
+  const lines = input[Symbol.asyncIterator]();
+  let isOpen = true;
+  input.on('close', () => {
+    isOpen = false;
+  });
+  input.on('SIGINT', () =>
+    chat?.turns.at(-1)?.state === 'running'
+      ? void act({ act: 'stop', chat: chat.id }).catch(fail)
+      : input.close(),
+  );
+  if (process.stdin.isTTY)
+    note('Ask a question. /help lists the commands, Ctrl-C stops an answer, Ctrl-D exits.');
+  for (const line of first) await run(line).catch(fail);
+  if (isOpen) input.prompt();
+  for await (const line of lines) {
+    await run(line.trim()).catch(fail);
+    if (isOpen) input.prompt();
+  }
+}
+
+function showTurn(turn: ChatTurn, isJson: boolean): void {
+  const { state, answer, draft, error } = turn;
+  if (!process.stdin.isTTY && (answer?.outcome ?? state) !== 'answered') process.exitCode = exitCodes.failure;
+  if (isJson) return print(json(turn));
+  if (answer ?? draft) print('', block(showMarkdown(answer?.text ?? draft!, process.stdout)), '');
+  const ending = {
+    answered: [],
+    done: [],
+    partial: answer?.needsInput ? [] : ['Partly answered.', ...(answer?.open ?? [])],
+    'not-found': ['No shared document answers this.'],
+    stopped: ['Stopped. The text is unfinished and unchecked.'],
+    failed: [error ?? ''],
+    erased: ['This answer came from a private folder, and has been erased.'],
+    running: ['The node stopped sending this answer. /open 1 shows it again.'],
+  }[answer?.outcome ?? state];
+  if (ending.length > 0) note(...ending, '');
+}

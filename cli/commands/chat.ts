@@ -1,0 +1,33 @@
+/** `ampmesh chat`: the web UI's conversations, in the terminal. */
+import type { Command } from 'commander';
+import { findNodes } from '../find-nodes.ts';
+import { type OperatorFlags, withOperatorFlags } from '../operator-calls.ts';
+
+interface ChatFlags extends OperatorFlags {
+  readonly continue?: boolean;
+  readonly folders?: string;
+}
+
+export function addChatCommand(program: Command): void {
+  withOperatorFlags(program.command('chat'))
+    .summary('hold a conversation with the mesh, as in the web UI')
+    .option('--continue', 'continue your latest conversation')
+    .option('--folders <names>', 'use only these shared folders. Give their names, separated by commas')
+    .addHelpText(
+      'before',
+      `Examples:
+  ampmesh chat                 type /help for the commands; Ctrl-C stops an answer, Ctrl-D exits
+  ampmesh chat --continue
+
+The web UI shows the same conversations after "ampmesh open" with the same token.
+`,
+    )
+    .action(async (flags: ChatFlags) => {
+      const { runChat } = await import('../ask/run-chat.ts');
+      const first = [
+        ...(flags.continue ? ['/open 1'] : []),
+        ...(flags.folders ? [`/folders ${flags.folders}`] : []),
+      ];
+      await runChat(findNodes(flags, 'operator')[0]!, { first, isJson: flags.json === true });
+    });
+}

@@ -1,0 +1,194 @@
+/** One person's conversations: asking, following, rating, correcting and deleting. */
+import * as z from 'zod';
+import { mediaTypeOfName } from '../../../agents/files/attachments.ts';
+import { rateAnswer } from '../../../client/answer-cache/index.ts';
+import { type AgentStore, makeId, reasonOf } from '../../../client/connection/index.ts';
+import { correctAnswer, publishGap } from '../../../client/documents/index.ts';
+import { moderateSpace } from '../../../client/space/index.ts';
+import type { MeshPeer } from '../../../node/runtime/mesh-peer.ts';
+import { AmpError } from '../../../protocol/errors.ts';
+import { oneLine } from '../../../protocol/fence.ts';
+import type { Turn } from '../../../protocol/job/messages.ts';
+import { limits } from '../../../protocol/limits.ts';
+import * as f from '../../../protocol/message-fields.ts';
+import type { ChatHead } from '../../../web/chat-types.ts';
+import type { Delegate } from '../../callers/delegate.ts';
+import { type KeptTurn, openChatStore, restoreTurn } from './chat-store.ts';
+import { type RunningTurn, runTurn } from './run-turn.ts';
+
+const chat = f.messageId;
+const askAct = z.object({
+  act: z.literal('ask'),
+  /** Absent for the first question of a conversation. */
+  chat: chat.optional(),
+  question: z.string().trim().min(1).max(20_000),
+  files: z
+    .array(f.fileReference.omit({ mediaType: true }))
+    .max(limits.attachmentsMax)
+    .default([]),
+  folders: z.array(z.string().max(200)).min(1).max(64).optional(),
+  /** Replaces the last question and its answer. */
+  isRevision: z.boolean().optional(),
+});
+const turnAct = z.discriminatedUnion('act', [
+  z.object({ act: z.literal('rate'), chat, turn: f.messageId, rating: z.enum(['good', 'bad']) }),
+  z.object({ act: z.literal('correct'), chat, turn: f.messageId, text: z.string() }),
+  z.object({ act: z.literal('publish-gap'), chat, turn: f.messageId }),
+]);
+export const chatActSchema = z.discriminatedUnion('act', [
+  askAct,
+  turnAct,
+  z.object({ act: z.enum(['stop', 'delete']), chat }),
+  z.object({ act: z.literal('rename'), chat, title: z.string().trim().min(1).max(200) }),
+]);
+export type ChatAct = z.input<typeof chatActSchema>;
+export type Chats = ReturnType<typeof openChats>;
+
+const most = { chats: 2_000, turns: 100, running: 16 } as const;
+const titleChars = 80;
+
+/** `asks` are the person's running jobs, which the job page can stop too. */
+export function openChats(
+  peer: MeshPeer,
+  rows: AgentStore,
+  delegate: Delegate,
+  asks: Map<string, AbortController>,
+) {
+  const store = openChatStore(rows);
+  const running = new Map<string, RunningTurn>();
+  let isClosed = false;
+
+  /** A running turn is as it was stored at its start. */
+  async function listTurns(id: string): Promise<KeptTurn[]> {
+    const agent = await delegate.agent();
+    const restore = (turn: KeptTurn): KeptTurn | Promise<KeptTurn> =>
+      turn.state === 'running' && running.get(id)?.current().id !== turn.id
+        ? { ...turn, state: 'failed', error: 'The node stopped before the answer was complete.' }
+        : restoreTurn(peer, agent, turn);
+    return Promise.all(store.listTurns(store.find(id).id).map(restore));
+  }
+
+  async function ask({ chat: id, question, files, folders, isRevision }: z.infer<typeof askAct>) {
+    const agent = await delegate.agent();
+    const earlier = id === undefined ? [] : await listTurns(id);
+    const head = id === undefined ? { id: makeId(), title: oneLine(question, titleChars) } : store.find(id);
+    const refusal =
+      (running.has(head.id) && 'Wait for the answer, or stop it.') ||
+      (asks.size >= most.running &&
+        `You already have ${most.running} running jobs. Wait for one, or stop it.`) ||
+      (earlier.length >= most.turns && `A conversation can have ${most.turns} questions. Start a new one.`) ||
+      (id === undefined &&
+        store.list().length >= most.chats &&
+        `You have ${most.chats} conversations. Delete some.`);
+    if (refusal) throw new AmpError('AMP-1203', refusal);
+    const attached = files.map((file) => ({ ...file, mediaType: mediaTypeOfName(file.name) }));
+    const turn: KeptTurn = {
+      ...{ id: makeId(), at: Date.now(), question, files: attached, folders, state: 'running', steps: [] },
+      isRevision: isRevision && earlier.length > 0,
+    };
+    const current = [...earlier, turn].filter((_, at, all) => all[at + 1]?.isRevision !== true);
+    const allFiles = new Map(current.flatMap((one) => one.files).map((file) => [file.name, file]));
+    if (allFiles.size > limits.attachmentsMax)
+      throw new AmpError(
+        'AMP-1502',
+        `A conversation can have ${limits.attachmentsMax} files. Start a new one.`,
+      );
+    store.put({ ...head, at: turn.at });
+    store.putTurn(head.id, turn);
+    const run = runTurn(peer, agent, turn, {
+      conversation: current.flatMap(toTurns),
+      files: [...allFiles.values()],
+    });
+    running.set(head.id, run);
+    asks.set(turn.id, run.stop);
+    run.ended
+      .then((last) => {
+        running.delete(head.id);
+        asks.delete(turn.id);
+        if (!isClosed) store.putTurn(head.id, last);
+      })
+      .catch(delegate.onProblem);
+    return { chat: head.id };
+  }
+
+  /** The conversation is deleted even if a job cannot be erased. The result says so. */
+  async function remove(id: string) {
+    await stop(id);
+    const spaces = store.listTurns(store.find(id).id).flatMap(({ space }) => space ?? []);
+    const agent = await delegate.agent();
+    store.remove(id);
+    const erase = (space: string) =>
+      moderateSpace(agent, space)
+        .erase()
+        .then(
+          ({ unheard }) => (unheard.length > 0 ? 'a node is offline or runs an older release' : undefined),
+          reasonOf,
+        );
+    const problem = (await Promise.all(spaces.map(erase))).find((one) => one !== undefined);
+    return { warning: problem && `Deleted here, but its jobs may remain on other nodes: ${problem}.` };
+  }
+
+  async function stop(id: string): Promise<void> {
+    running.get(id)?.stop.abort();
+    await running.get(id)?.ended;
+  }
+
+  async function respond(wanted: z.infer<typeof turnAct>): Promise<void> {
+    const agent = await delegate.agent();
+    const turn = (await listTurns(wanted.chat)).find(({ id }) => id === wanted.turn);
+    if (turn?.answer === undefined) throw new AmpError('AMP-2503', 'This question has no answer.');
+    const { answer, job = '', space = '' } = turn;
+    if (wanted.act === 'rate') {
+      const contributions = answer.authors.map((author) => ({ author }));
+      await rateAnswer(agent, { id: job, space, contributions }, wanted.rating === 'good' ? 1 : 0);
+      return store.putTurn(wanted.chat, { ...turn, rating: wanted.rating });
+    }
+    const { notes, unanswered } = await (wanted.act === 'correct'
+      ? correctAnswer(agent, answer.basis, wanted.text)
+      : publishGap(agent, turn.question, turn.folders));
+    const owners = [...new Set(notes.map(({ name }) => name))].join(', ');
+    const receipt = [
+      wanted.act === 'correct'
+        ? `Your correction is saved in ${owners}. Later answers will use it.`
+        : `The owners of ${owners} can now see that this answer is missing.`,
+      ...unanswered.map(({ name, reason }) => `It did not reach ${name}: ${reason}.`),
+    ].join(' ');
+    store.putTurn(wanted.chat, { ...turn, receipt });
+  }
+
+  return {
+    find: store.find,
+    listTurns,
+    running: (id: string) => running.get(id),
+    /** Private answers are not stored, so only their questions are searched. */
+    list(sought: string): readonly ChatHead[] {
+      const has = (text = '') => text.toLowerCase().includes(sought.toLowerCase());
+      return store
+        .list()
+        .filter(
+          ({ id, title }) =>
+            has(title) || store.listTurns(id).some((one) => has(one.question) || has(one.answer?.body)),
+        )
+        .map((head) => ({ ...head, ...(running.has(head.id) && { isRunning: true }) }));
+    },
+    perform(wanted: z.infer<typeof chatActSchema>): unknown {
+      if (wanted.act === 'ask') return ask(wanted);
+      if (wanted.act === 'rename') return store.put({ ...store.find(wanted.chat), title: wanted.title });
+      if ('turn' in wanted) return respond(wanted);
+      return wanted.act === 'stop' ? stop(wanted.chat) : remove(wanted.chat);
+    },
+    close(): void {
+      isClosed = true;
+      for (const run of running.values()) run.stop.abort();
+    },
+  };
+}
+
+function toTurns({ question, answer }: KeptTurn): readonly Turn[] {
+  if (answer === undefined) return [];
+  const { text, privateOwners } = answer;
+  return [
+    { role: 'user', text: question },
+    { role: 'assistant', text, ...(privateOwners && { privateOwners }) },
+  ];
+}

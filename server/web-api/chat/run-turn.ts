@@ -1,0 +1,116 @@
+/** Runs the job of one question on the node, so that it continues while no browser is open. */
+import { EventEmitter } from 'node:events';
+import { askOrRecall } from '../../../client/ask/index.ts';
+import { type Agent, reasonOf } from '../../../client/connection/index.ts';
+import {
+  citePassage,
+  notFound,
+  passagesPart,
+  quotePassage,
+  searchDocuments,
+  toEvidence,
+} from '../../../client/documents/index.ts';
+import type { AskInit, JobResult } from '../../../client/job/index.ts';
+import type { MeshPeer } from '../../../node/runtime/mesh-peer.ts';
+import { AmpError } from '../../../protocol/errors.ts';
+import { oneLine } from '../../../protocol/fence.ts';
+import { isPrivateJob } from '../../../protocol/privacy/index.ts';
+import { applyEvent } from '../../../web/chat-events.ts';
+import type { ChatEvent } from '../../../web/chat-types.ts';
+import type { KeptTurn } from './chat-store.ts';
+import { describeAnswer } from './describe-answer.ts';
+
+export interface RunningTurn {
+  current(): KeptTurn;
+  /** `turn` events carry the turn as it is kept. */
+  readonly events: EventEmitter<{ event: [ChatEvent] }>;
+  readonly stop: AbortController;
+  /** It never rejects. */
+  readonly ended: Promise<KeptTurn>;
+}
+
+const stepsMax = 200;
+
+export function runTurn(
+  peer: MeshPeer,
+  agent: Agent,
+  first: KeptTurn,
+  { conversation, files }: Required<Pick<AskInit, 'conversation' | 'files'>>,
+): RunningTurn {
+  const events: RunningTurn['events'] = new EventEmitter().setMaxListeners(0) as RunningTurn['events'];
+  const stop = new AbortController();
+  let turn = first;
+
+  function emit(event: ChatEvent): void {
+    if (stop.signal.aborted) return;
+    turn = applyEvent(turn, event) as KeptTurn;
+    events.emit('event', event);
+  }
+
+  function addStep(step: string): void {
+    if (turn.steps.length < stepsMax && turn.steps.at(-1) !== step) emit({ step });
+  }
+
+  async function run(): Promise<KeptTurn> {
+    const { id, question: query, folders } = turn;
+    const result = await askOrRecall(agent, {
+      ...{ id, query, folders, files, signal: stop.signal },
+      ...(conversation?.length && { conversation }),
+      // A chat has its own history, and asking again is a wish for a new answer.
+      isFresh: true,
+      isWatched: false,
+      onText: (piece) => emit({ piece }),
+      onTextReset: () => emit({ isReset: true }),
+      onActivity: addStep,
+      onProblem: (problem) => addStep(oneLine(reasonOf(problem), 300)),
+      onSpace(space) {
+        turn = {
+          ...turn,
+          job: turn.job ?? id,
+          space: space.id,
+          isPrivate: turn.isPrivate || isPrivateJob(space.view()),
+        };
+        emit({ turn });
+      },
+    });
+    const ended = { ...turn, job: result.id, space: result.space, isPrivate: isPrivateJob(result.view) };
+    if (stop.signal.aborted) return { ...ended, state: 'stopped' };
+    const answer = describeAnswer(peer, result, await findQuoted(agent, turn, result));
+    if (answer.text === '') throw new Error(`The agents gave no answer. ${answer.open.join(' ')}`);
+    const reasons = result.view.team === undefined && ended.isPrivate ? answer.open : undefined;
+    return { ...ended, state: 'done', draft: undefined, answer, reasons };
+  }
+
+  const ended = run()
+    .catch(
+      (error: unknown): KeptTurn =>
+        stop.signal.aborted
+          ? { ...turn, state: 'stopped' }
+          : { ...turn, state: 'failed', draft: undefined, error: explain(error) },
+    )
+    .then((last) => ({ ...last, withdrawn: undefined, durationMs: Date.now() - first.at }));
+  return { current: () => turn, events, stop, ended };
+}
+
+/** Without an LLM, owners answer with quoted passages. Their places are looked up, so that the user can open them. */
+async function findQuoted(agent: Agent, { question, folders }: KeptTurn, { contributions }: JobResult) {
+  const quoted = contributions
+    .filter(({ meets }) => meets[0]?.startsWith(passagesPart))
+    .map(({ content }) => content);
+  if (quoted.length === 0) return [];
+  const { passages } = await searchDocuments(agent, question.slice(0, 2_000), {
+    owners: folders,
+    limit: 50,
+    all: true,
+  });
+  return passages
+    .filter((one) => quoted.join().includes(quotePassage(one.text, citePassage(one))))
+    .map(toEvidence);
+}
+
+/** The advice in the error is for the command line. */
+function explain(error: unknown): string {
+  if (!(error instanceof AmpError)) return reasonOf(error);
+  if (error.code !== 'AMP-1406' || Object(error.facts.troubles).length > 0) return error.what;
+  return `${error.what.includes(notFound) ? `${notFound} ` : ''}No agent offers to help with this. The mesh may have no LLM online.`;
+}

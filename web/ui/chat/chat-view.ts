@@ -1,0 +1,141 @@
+/** The chat: an empty page with the question box, or one conversation with its open source. */
+import { h } from 'preact';
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
+import type { Evidence } from '../../../protocol/job/messages.ts';
+import type { ShownNow } from '../../api-types.ts';
+import type { Chat, ChatTurn } from '../../chat-types.ts';
+import { saveAs } from '../parts/agent-files.ts';
+import { counted } from '../parts/format.ts';
+import { icon, iconButton, labelledButton } from '../parts/icons.ts';
+import { div, failure, h1, pageLink, para, small } from '../parts/tags.ts';
+import { actInChat, useChat, useFolders } from './chat-calls.ts';
+import { Composer } from './composer.ts';
+import { SourcePanel } from './source-panel.ts';
+import { TurnView } from './turn-view.ts';
+
+/** Within this distance of the end, the view follows a growing answer. */
+const followPx = 80;
+
+export function NewChat({ now }: { readonly now: ShownNow }) {
+  const { value: folders } = useFolders();
+  const [error, setError] = useState<string>();
+  const fileCount = folders?.reduce((sum, one) => sum + (one.fileCount ?? 0), 0) ?? 0;
+  const examples = (folders ?? []).filter(({ example, isPrivate }) => example && !isPrivate).slice(0, 3);
+  const ask = (question: string) =>
+    actInChat({ act: 'ask', question }).then(
+      ({ chat }) => location.assign(`#/chat/${chat}`),
+      ({ message }: Error) => setError(message),
+    );
+  return div(
+    'welcome',
+    h1('', icon('logo'), 'What do you want to know?'),
+    para(
+      'quiet',
+      folders === undefined
+        ? '\u00a0'
+        : folders.length === 0
+          ? [`No folder is shared with you in ${now.mesh} yet. `, pageLink('shared', 'See what is shared')]
+          : [
+              'Answers cite ',
+              pageLink(
+                'shared',
+                `${counted(fileCount, 'file')} in ${counted(folders.length, 'shared folder')}`,
+              ),
+              '.',
+            ],
+    ),
+    h(Composer, { chat: undefined, placeholder: 'Ask a question', isRunning: false, folders: undefined }),
+    failure(error),
+    div(
+      'examples',
+      examples.map(({ example }) =>
+        labelledButton('spark', `Summarise “${example}”`, () => void ask(`Summarise “${example}”`)),
+      ),
+    ),
+  );
+}
+
+export function ChatView({ now, id }: { readonly now: ShownNow; readonly id: string }) {
+  const { value: chat, error } = useChat(id);
+  const [source, setSource] = useState<{ source: Evidence; claim: string }>();
+  const scroller = useRef<HTMLDivElement>(null);
+  const [isAtEnd, setAtEnd] = useState(true);
+  const turns = chat?.turns ?? [];
+  const last = turns.at(-1);
+  const toEnd = () => scroller.current?.scrollTo({ top: scroller.current.scrollHeight });
+  useLayoutEffect(
+    () => void (isAtEnd && toEnd()),
+    [last?.draft, last?.state, last?.steps.length, now.waitingCount],
+  );
+  useLayoutEffect(toEnd, [turns.length]);
+  useEffect(() => {
+    if (chat !== undefined) document.title = `${chat.title} · ampmesh`;
+    return () => void Object.assign(document, { title: 'ampmesh' });
+  }, [chat?.title]);
+  function onScroll(): void {
+    const { scrollHeight, scrollTop, clientHeight } = scroller.current!;
+    setAtEnd(scrollHeight - scrollTop - clientHeight < followPx);
+  }
+  if (chat === undefined && error !== undefined)
+    return div('welcome', failure(error), pageLink('chat', 'Start a new chat'));
+  const groups = groupVersions(turns);
+  return div(
+    'chat',
+    div(
+      'conversation',
+      div(
+        'chat-head',
+        h1('cut grow', chat?.title ?? 'Loading…'),
+        chat &&
+          iconButton('download', 'Save as Markdown', () => saveAs(`${chat.title}.md`, toMarkdown(chat))),
+      ),
+      div(
+        { class: 'turns', ref: scroller, onScroll },
+        groups.map((versions) =>
+          h(TurnView, {
+            ...{ key: versions.at(-1)!.id, now, chat: id, versions, isLast: versions === groups.at(-1) },
+            onOpen: (opened, claim) => setSource({ source: opened, claim }),
+          }),
+        ),
+      ),
+      div(
+        'chat-foot',
+        !isAtEnd && iconButton('down', 'Go to the end', toEnd, { class: 'tool to-end' }),
+        failure(error),
+        h(Composer, {
+          chat: id,
+          placeholder: last?.answer?.needsInput ? 'Write your reply' : 'Ask a follow-up',
+          isRunning: last?.state === 'running',
+          folders: last?.folders,
+        }),
+        div('hint', small('An LLM can be wrong. Click a number to check its source.')),
+      ),
+    ),
+    source &&
+      h(SourcePanel, {
+        key: `${source.source.place} ${source.source.text}`,
+        ...source,
+        onClose: () => setSource(undefined),
+      }),
+  );
+}
+
+/** Each question with the versions that replaced it. */
+function groupVersions(turns: readonly ChatTurn[]): readonly ChatTurn[][] {
+  const groups: ChatTurn[][] = [];
+  for (const turn of turns) {
+    if (turn.isRevision && groups.length > 0) groups.at(-1)!.push(turn);
+    else groups.push([turn]);
+  }
+  return groups;
+}
+
+function toMarkdown({ title, turns }: Chat): string {
+  const latest = groupVersions(turns).map((versions) => versions.at(-1)!);
+  const parts = latest.flatMap(({ question, answer, state }) => [
+    `## ${question}`,
+    answer?.text ?? `(${state})`,
+    ...(answer?.open ?? []),
+  ]);
+  return `${[`# ${title}`, ...parts].join('\n\n')}\n`;
+}

@@ -1,0 +1,173 @@
+/** The box in which a question is written, with its attachments and the choice of folders. */
+import { h } from 'preact';
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
+import { counted } from '../parts/format.ts';
+import { icon, iconButton } from '../parts/icons.ts';
+import { button, checkable, div, failure, loading, para, small, span, tag } from '../parts/tags.ts';
+import { uploadFiles, useDroppedFiles } from '../parts/upload.ts';
+import { actInChat, useFolders } from './chat-calls.ts';
+
+interface ComposerProps {
+  /** Absent before the first question. */
+  readonly chat: string | undefined;
+  readonly placeholder: string;
+  readonly isRunning: boolean;
+  /** The folders of the latest question. */
+  readonly folders: readonly string[] | undefined;
+}
+
+/** Unsent questions outlive a change of view and a reload. */
+const draftKey = (chat = 'new') => `ampmesh-draft-${chat}`;
+/** On a touch screen, Enter makes a new line, and focus would open the keyboard over the answer. */
+const hasKeyboard = () => matchMedia('(pointer: fine), (pointer: none)').matches;
+
+export function Composer({ chat, placeholder, isRunning, folders: earlier }: ComposerProps) {
+  const field = useRef<HTMLTextAreaElement>(null);
+  const picker = useRef<HTMLInputElement>(null);
+  const [text, setText] = useState(sessionStorage.getItem(draftKey(chat)) ?? '');
+  const [files, setFiles] = useState<readonly File[]>([]);
+  const [chosen, setChosen] = useState<readonly string[]>();
+  const [{ isBusy, error }, setState] = useState<{ isBusy?: boolean; error?: string }>({});
+  const add = (more: readonly File[]) => setFiles((old) => [...old, ...more]);
+  const isOver = useDroppedFiles(add);
+  const folders = chosen ?? earlier ?? [];
+  const fail = ({ message }: Error) => setState({ error: message });
+  useEffect(() => void (hasKeyboard() && field.current?.focus()), []);
+  useLayoutEffect(() => {
+    field.current!.style.height = 'auto';
+    field.current!.style.height = `${field.current!.scrollHeight}px`;
+    sessionStorage.setItem(draftKey(chat), text);
+  }, [text]);
+
+  async function send(): Promise<void> {
+    const question = field.current!.value.trim() || (files.length > 0 ? 'Describe the attached files.' : '');
+    if (question === '' || isBusy || isRunning) return;
+    setState({ isBusy: true });
+    const limits = folders.length > 0 && { folders: [...folders] };
+    const asked = await actInChat({ act: 'ask', chat, question, files: await uploadFiles(files), ...limits });
+    sessionStorage.removeItem(draftKey(chat));
+    setText('');
+    setFiles([]);
+    setState({});
+    location.assign(`#/chat/${asked.chat}`);
+  }
+
+  function onSubmit(event: Event): void {
+    event.preventDefault();
+    send().catch(fail);
+  }
+
+  function stop(): void {
+    field.current?.focus();
+    actInChat({ act: 'stop', chat: chat! }).catch(fail);
+  }
+
+  function onKeyDown(event: KeyboardEvent): void {
+    if (event.key === 'Enter' && !event.shiftKey && !event.isComposing && hasKeyboard()) onSubmit(event);
+    if (event.key === 'Escape' && isRunning) stop();
+  }
+
+  function onPaste(event: ClipboardEvent): void {
+    // Office programs put a picture beside copied text.
+    if (!event.clipboardData?.types.includes('text/plain')) add([...(event.clipboardData?.files ?? [])]);
+  }
+
+  function onPicked(): void {
+    add([...picker.current!.files!]);
+    picker.current!.value = '';
+  }
+
+  const isEmpty = text.trim() === '' && files.length === 0;
+  return tag('form')(
+    { class: 'composer', onSubmit },
+    isOver && div('drop-cover', icon('file'), 'Drop files to attach them'),
+    files.length > 0 &&
+      div(
+        'chips',
+        files.map((file) =>
+          span(
+            'chip',
+            icon('file'),
+            span('cut', file.name),
+            iconButton('close', `Remove ${file.name}`, () => setFiles(files.filter((one) => one !== file))),
+          ),
+        ),
+      ),
+    tag('textarea')({
+      ...{
+        ref: field,
+        rows: 1,
+        value: text,
+        placeholder,
+        'aria-label': 'Your question',
+        dir: 'auto',
+        onKeyDown,
+        onPaste,
+      },
+      onInput: () => setText(field.current!.value),
+    }),
+    div(
+      'bar',
+      tag('input')({ ref: picker, type: 'file', multiple: true, hidden: true, onChange: onPicked }),
+      iconButton('plus', 'Attach files', () => picker.current!.click()),
+      h(FolderChoice, { chosen: folders, onChoose: setChosen }),
+      span('grow', isBusy && files.length > 0 && small('Uploading…')),
+      isRunning
+        ? iconButton('stop', 'Stop', stop, { class: 'send' })
+        : tag('button')(
+            { class: 'send', title: 'Send', 'aria-label': 'Send', disabled: isEmpty || isBusy },
+            icon('up'),
+          ),
+    ),
+    failure(error),
+  );
+}
+
+function FolderChoice({
+  chosen,
+  onChoose,
+}: {
+  readonly chosen: readonly string[];
+  onChoose(names: readonly string[]): void;
+}) {
+  const ref = useRef<HTMLDetailsElement>(null);
+  const [isOpen, setOpen] = useState(false);
+  const { value: folders, error } = useFolders(isOpen);
+  useEffect(() => {
+    const close = ({ target }: Event) =>
+      ref.current?.contains(target as Node) || ref.current?.removeAttribute('open');
+    addEventListener('pointerdown', close);
+    return () => removeEventListener('pointerdown', close);
+  }, []);
+  function onKeyDown({ key }: KeyboardEvent): void {
+    if (key !== 'Escape') return;
+    ref.current!.open = false;
+    ref.current!.querySelector('summary')!.focus();
+  }
+  const names = [...new Set([...(folders ?? []).map(({ name }) => name), ...chosen])];
+  const toggle = (name: string) =>
+    onChoose(chosen.includes(name) ? chosen.filter((one) => one !== name) : [...chosen, name]);
+  return tag('details')(
+    { ref, class: 'menu', onKeyDown, onToggle: () => setOpen(ref.current!.open) },
+    tag('summary')(
+      chosen.length === 0 ? 'tool' : 'tool chosen',
+      icon('folder'),
+      span('cut', chosen.length > 2 ? counted(chosen.length, 'folder') : chosen.join(', ') || 'All folders'),
+    ),
+    isOpen &&
+      div(
+        { class: 'popup', role: 'group', 'aria-label': 'Folders to use' },
+        para(
+          '',
+          small(
+            folders?.length === 0 ? 'Nobody shares a folder with you yet.' : 'Answer only from these folders',
+          ),
+        ),
+        folders === undefined && loading(error),
+        names.map((name) =>
+          checkable(name, { type: 'checkbox', checked: chosen.includes(name), onChange: () => toggle(name) }),
+        ),
+        chosen.length > 0 && button('Use all folders', () => onChoose([]), 'slight'),
+      ),
+  );
+}

@@ -1,0 +1,293 @@
+/** One question with its answer: the team's steps, the text, the sources, and what the user can do with it. */
+import { type ComponentChildren, h } from 'preact';
+import { useState } from 'preact/hooks';
+import { listCitations } from '../../../client/documents/index.ts';
+import type { Evidence } from '../../../protocol/job/messages.ts';
+import type { ChatAct } from '../../../server/web-api/chat/chats.ts';
+import type { ShownNow } from '../../api-types.ts';
+import type { ChatAnswer, ChatTurn } from '../../chat-types.ts';
+import { ApprovalCard, drawInboxItem } from '../inbox-view.ts';
+import { FileList } from '../parts/agent-files.ts';
+import { counted, durationText, momentText, shortly } from '../parts/format.ts';
+import { CopyButton, type IconName, icon, iconButton, labelledButton } from '../parts/icons.ts';
+import { Prose } from '../parts/markdown.ts';
+import {
+  button,
+  div,
+  failure,
+  labelled,
+  li,
+  para,
+  small,
+  span,
+  strong,
+  type Tone,
+  tag,
+  ul,
+} from '../parts/tags.ts';
+import { ActForm, Dialog, textIn, useFirst } from '../parts/widgets.ts';
+import { actInChat } from './chat-calls.ts';
+import { drawHow } from './how-picture.ts';
+import { nameSource } from './source-panel.ts';
+
+interface TurnProps {
+  readonly now: ShownNow;
+  readonly chat: string;
+  /** The oldest first. */
+  readonly versions: readonly ChatTurn[];
+  readonly isLast: boolean;
+  /** `claim` is the part of the answer that cites the source. */
+  onOpen(source: Evidence, claim: string): void;
+}
+
+const notice = (tone: Tone, name: IconName, ...children: ComponentChildren[]) =>
+  div(`notice ${tone}`, icon(name), div('', ...children));
+
+function focusForm(box: HTMLElement | null): void {
+  // The element is not yet in the document.
+  queueMicrotask(() => box?.querySelector<HTMLElement>('textarea, button')?.focus());
+  queueMicrotask(() => box?.scrollIntoView({ block: 'nearest' }));
+}
+
+export function TurnView({ now, chat, versions, isLast, onOpen }: TurnProps) {
+  const [shownAt, setShownAt] = useState(versions.length - 1);
+  const [form, setForm] = useState<'edit' | 'correct' | 'gap' | 'how'>();
+  const [error, setError] = useState<string>();
+  const turn = versions[shownAt]!;
+  const { id, question, files, folders, state, answer, draft, withdrawn, space } = turn;
+  const isRunning = state === 'running';
+  const mayRedo = isLast && versions.at(-1)!.state !== 'running';
+  const act = (wanted: ChatAct) =>
+    void actInChat(wanted).then(
+      () => setError(undefined),
+      ({ message }: Error) => setError(message),
+    );
+  const redo = (text: string): ChatAct => ({
+    ...{ act: 'ask', chat, question: text, isRevision: true, folders: folders && [...folders] },
+    files: files.map(({ mediaType: _, ...file }) => file),
+  });
+  const rate = (rating: 'good' | 'bad', words: string) =>
+    iconButton(rating, words, () => act({ act: 'rate', chat, turn: id, rating }), {
+      'aria-pressed': turn.rating === rating,
+    });
+
+  function drawForm(send: string, toAct: (text: string) => ChatAct, ...children: ComponentChildren[]) {
+    async function onSend(pressed: string, fields: FormData): Promise<void> {
+      if (pressed === 'send') await actInChat(toAct(textIn(fields, 'text') ?? ''));
+      setForm(undefined);
+    }
+    return div(
+      { class: 'inline-form', key: form, ref: focusForm },
+      h(ActForm, { buttons: { send, cancel: 'Cancel' }, onSend }, ...children),
+    );
+  }
+
+  return tag('article')(
+    { class: 'turn', 'aria-label': shortly(question, 80), 'aria-busy': isRunning },
+    form === 'edit'
+      ? drawForm(
+          'Ask again',
+          redo,
+          labelled('Edit your question', { name: 'text', rows: 3, required: true, defaultValue: question }),
+        )
+      : div(
+          'asked',
+          div({ class: 'bubble said', dir: 'auto', title: momentText(turn.at) }, question),
+          div(
+            'chips',
+            div(
+              'on-hover',
+              h(CopyButton, { text: question, words: 'Copy the question' }),
+              mayRedo && iconButton('pencil', 'Edit the question', () => setForm('edit')),
+            ),
+            folders && span('chip', icon('folder'), span('cut', `Only ${folders.join(', ')}`)),
+            files.map(({ name }) => span('chip', icon('file'), span('cut', name))),
+          ),
+        ),
+    drawSteps(turn),
+    isRunning &&
+      withdrawn &&
+      tag('details')(
+        { class: 'withdrawn', open: !draft },
+        tag('summary')('', 'The team replaces this draft'),
+        tag('del')('said', withdrawn),
+      ),
+    draft &&
+      div(isRunning ? 'writing' : '', h(Prose, { text: draft, cite: (number) => span('cite', number) })),
+    isRunning &&
+      space !== undefined && [
+        now.approvals
+          .filter((one) => (one.work ?? one.space) === space)
+          .map((approval) =>
+            h(ApprovalCard, {
+              key: approval.id,
+              approval,
+              nameOf: (did) => (did === now.me.did ? 'you' : 'an agent'),
+            }),
+          ),
+        now.inbox.filter((item) => item.space === space).map(drawInboxItem),
+      ],
+    answer &&
+      h(AnswerView, {
+        answer,
+        onOpen,
+        onGap: turn.isPrivate || turn.receipt ? undefined : () => setForm('gap'),
+      }),
+    state === 'stopped' &&
+      notice(
+        'plain',
+        'stop',
+        draft ? 'Stopped. This text is unfinished, and was not checked against its sources.' : 'Stopped.',
+      ),
+    state === 'failed' && div({ role: 'alert' }, notice('fault', 'warning', turn.error)),
+    state === 'erased' &&
+      notice(
+        'plain',
+        'lock',
+        'This answer came from a private folder, and has been erased. That happens when the folder or its audience changes.',
+      ),
+    turn.receipt && div({ role: 'status' }, notice('good', 'check', turn.receipt)),
+    !isRunning &&
+      div(
+        'actions',
+        versions.length > 1 && [
+          iconButton('left', 'Earlier version', () => setShownAt(shownAt - 1), { disabled: shownAt === 0 }),
+          small(`${shownAt + 1}/${versions.length}`),
+          iconButton('right', 'Later version', () => setShownAt(shownAt + 1), {
+            disabled: shownAt === versions.length - 1,
+          }),
+        ],
+        (answer ?? draft) && h(CopyButton, { text: answer?.text ?? draft!, words: 'Copy the answer' }),
+        answer && [rate('good', 'Good answer'), rate('bad', 'Bad answer')],
+        mayRedo && (answer ? iconButton : labelledButton)('again', 'Regenerate', () => act(redo(question))),
+        answer && [
+          labelledButton('pencil', 'Correct this', () => setForm('correct')),
+          labelledButton('logo', 'How was this answered?', () => setForm('how')),
+        ],
+        turn.isPrivate &&
+          span({ class: 'chip', title: 'This answer uses a private folder.' }, icon('lock'), 'Private'),
+      ),
+    failure(error),
+    form === 'correct' &&
+      drawForm(
+        'Save the correction',
+        (text) => ({ act: 'correct', chat, turn: id, text }),
+        labelled('What is the right answer, and how do you know?', {
+          name: 'text',
+          rows: 2,
+          required: true,
+          maxLength: 2_000,
+        }),
+        para(
+          '',
+          small(
+            'Later answers will cite your correction. Everybody who may read the cited folders can see it, with your name and this question.',
+          ),
+        ),
+      ),
+    form === 'gap' &&
+      drawForm(
+        'Send',
+        () => ({ act: 'publish-gap', chat, turn: id }),
+        para(
+          '',
+          'The owners of the shared folders and their readers will see this question, with your name.',
+        ),
+      ),
+    form === 'how' &&
+      h(
+        Dialog,
+        { title: 'How was this answered?', onClose: () => setForm(undefined) },
+        drawHow(turn, answer!),
+      ),
+  );
+}
+
+function drawSteps({ steps, state, draft, durationMs = 0 }: ChatTurn) {
+  const isRunning = state === 'running';
+  const doing = draft ? 'Writing' : (steps.at(-1) ?? 'Asking the mesh');
+  const summary = isRunning
+    ? span({ class: 'cut shimmer', role: 'status' }, `${doing}…`)
+    : span('', `${counted(steps.length, 'step')} in ${durationText(durationMs)}`);
+  return (
+    (isRunning || steps.length > 0) &&
+    tag('details')(
+      'steps',
+      tag('summary')('', icon('logo'), summary, icon('right')),
+      tag('ol')(
+        '',
+        steps.map((step) => li('', step)),
+      ),
+    )
+  );
+}
+
+function AnswerView({
+  answer,
+  onOpen,
+  onGap,
+}: Pick<TurnProps, 'onOpen'> & { readonly answer: ChatAnswer; readonly onGap: (() => void) | undefined }) {
+  const { body, sources, outcome, open, notes, files, needsInput } = answer;
+  const [shown, more] = useFirst(sources, 6);
+  function show(number: number): void {
+    const sentences = [...new Intl.Segmenter(undefined, { granularity: 'sentence' }).segment(body)].map(
+      ({ segment }) => segment,
+    );
+    onOpen(
+      sources[number - 1]!,
+      sentences.filter((one) => listCitations(one).includes(number)).join(' ') || body,
+    );
+  }
+  function cite(number: number) {
+    const source = sources[number - 1];
+    if (source === undefined) return `[${number}]`;
+    const label = `Source ${number}: ${nameSource(source).title}`;
+    return tag('button')(
+      {
+        class: 'cite',
+        'aria-label': label,
+        title: `${label}\n${shortly(source.text, 300)}`,
+        onClick: () => show(number),
+      },
+      number,
+    );
+  }
+  const cards = shown.map((source, at) => {
+    const { title, where } = nameSource(source);
+    return li(
+      '',
+      tag('button')(
+        { class: 'source', onClick: () => show(at + 1) },
+        span('cite', at + 1),
+        strong(title),
+        small(where),
+      ),
+    );
+  });
+  return [
+    h(Prose, { text: body, files, cite }),
+    needsInput && notice('busy', 'inbox', 'The team needs your reply to go on.'),
+    outcome === 'partial' &&
+      !needsInput &&
+      notice(
+        'warning',
+        'warning',
+        strong('Partly answered'),
+        ul(
+          '',
+          open.map((line) => li('', line)),
+        ),
+      ),
+    outcome === 'not-found' &&
+      notice(
+        'warning',
+        'search',
+        strong('No shared document answers this. '),
+        onGap && button('Tell the owners', onGap, 'slight'),
+      ),
+    files.length > 0 && div('card', h(FileList, { files })),
+    cards.length > 0 && ul({ class: 'sources', 'aria-label': 'Sources' }, cards),
+    more,
+    notes.length > 0 && div('notes', h(Prose, { text: notes.join('\n\n') })),
+  ];
+}

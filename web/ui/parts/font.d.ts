@@ -1,0 +1,5 @@
+/** The bundler embeds a font as its bytes. */
+declare module '*.woff2' {
+  const bytes: Uint8Array<ArrayBuffer>;
+  export default bytes;
+}

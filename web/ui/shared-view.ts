@@ -1,0 +1,200 @@
+/** What the mesh shares with the user: folders, models and tools, with their owners and their state. */
+import { h } from 'preact';
+import { useState } from 'preact/hooks';
+import type { ListResult } from '../../client/documents/index.ts';
+import type { SharedModel } from '../../protocol/shared-models.ts';
+import type { SharedFolder, ToolServers } from '../../server/web-api/shared.ts';
+import type { ShownNow } from '../api-types.ts';
+import { SourcePanel } from './chat/source-panel.ts';
+import { counted } from './parts/format.ts';
+import { icon } from './parts/icons.ts';
+import { usePolled } from './parts/node-calls.ts';
+import {
+  badge,
+  button,
+  card,
+  div,
+  failure,
+  folded,
+  h1,
+  li,
+  loading,
+  para,
+  small,
+  span,
+  strong,
+  tag,
+  ul,
+} from './parts/tags.ts';
+import { Dialog, useFirst } from './parts/widgets.ts';
+
+/** Each listing is an entry in every owner's access log, so the page asks often only while a folder is indexed. */
+const everyMs = { indexing: 3_000, idle: 60_000 };
+
+export function SharedView({ now }: { readonly now: ShownNow }) {
+  const [isIndexing, setIndexing] = useState(false);
+  const { value: folders, error } = usePolled<readonly SharedFolder[]>(
+    'page/folders',
+    everyMs[isIndexing ? 'indexing' : 'idle'],
+  );
+  if (isIndexing !== (folders?.some(({ pendingCount }) => pendingCount) ?? false)) setIndexing(!isIndexing);
+  return div(
+    'stack shared',
+    div(
+      '',
+      h1('', 'Shared'),
+      para('quiet', `What you can use in ${now.mesh}. Files stay on their owners’ machines.`),
+    ),
+    card(
+      'Folders',
+      folders === undefined && loading(error),
+      folders?.length === 0 && para('quiet', 'Nobody shares a folder with you yet.'),
+      ul(
+        'list',
+        folders?.map((folder) => h(FolderRow, { key: folder.did, folder })),
+      ),
+    ),
+    h(Models, {}),
+    h(Tools, {}),
+  );
+}
+
+/** The node names another machine only to a viewer who may `watch`. */
+const describeMachine = (name: string) => `on ${name.startsWith('…') ? 'another machine' : name}`;
+
+function FolderRow({ folder }: { readonly folder: SharedFolder }) {
+  const { name, machine, isPrivate, fileCount = 0, pendingCount = 0, unreadCount = 0, problem } = folder;
+  const [isOpen, setOpen] = useState(false);
+  const facts = [describeMachine(machine), problem ?? counted(fileCount, 'file')];
+  return li(
+    '',
+    div(
+      'thing',
+      icon(isPrivate ? 'lock' : 'folder'),
+      div('grow', strong(name), div('', small(facts.join(' · ')))),
+      div(
+        'row',
+        isPrivate && badge('plain', 'Private'),
+        unreadCount > 0 && badge('warning', `${counted(unreadCount, 'file')} unreadable`),
+        pendingCount > 0
+          ? badge('busy', `Indexing, ${pendingCount} left`)
+          : problem === undefined
+            ? badge('good', 'Ready')
+            : badge('warning', 'Not listed'),
+        fileCount > 0 &&
+          tag('button')(
+            {
+              class: 'slight',
+              'aria-expanded': isOpen,
+              'aria-label': `Files of ${name}`,
+              onClick: () => setOpen(!isOpen),
+            },
+            'Files',
+          ),
+      ),
+    ),
+    pendingCount > 0 &&
+      tag('progress')({ value: fileCount, max: fileCount + pendingCount, 'aria-label': `Indexing ${name}` }),
+    isOpen && h(FileRows, { folder }),
+  );
+}
+
+function FileRows({ folder: { did: owner, name: by } }: { readonly folder: SharedFolder }) {
+  const { value, error } = usePolled<ListResult>('page/files', 600_000, { list: { owners: [owner] } });
+  const [shown, more] = useFirst(value?.files ?? [], 20);
+  const [file, setFile] = useState<string>();
+  const onClose = () => setFile(undefined);
+  if (value === undefined) return loading(error);
+  const hiddenCount = value.matchCount - value.files.length;
+  return div(
+    'files',
+    shown.map((one) =>
+      div(
+        'row',
+        span(
+          'grow',
+          button(one.file, () => setFile(one.file), 'slight'),
+        ),
+        small(one.date),
+      ),
+    ),
+    more || (hiddenCount > 0 && small(`${hiddenCount} more files are not listed. A search finds them.`)),
+    file &&
+      h(
+        Dialog,
+        { title: by, onClose },
+        h(SourcePanel, { source: { by, owner, file, text: '' }, claim: '', onClose }),
+      ),
+  );
+}
+
+function Models() {
+  const { value: models, error } = usePolled<readonly SharedModel[]>('shared-models?load', 10_000);
+  const [shown, more] = useFirst(models ?? [], 20);
+  const rows = shown.map(
+    ({ name, machine, kind, window, tools, images, isHosted, mayCall, running = 0, waiting = 0 }) => {
+      const facts = [
+        `on ${machine}`,
+        kind === 'embeddings' && 'embeddings',
+        window && counted(window, 'token'),
+        tools && 'calls tools',
+        images && 'reads images',
+      ];
+      const state =
+        running + waiting === 0
+          ? badge('good', 'Ready')
+          : badge('busy', `${running} running, ${waiting} waiting`);
+      return li(
+        'thing',
+        icon('spark'),
+        div('grow', strong(name), div('', small(facts.filter(Boolean).join(' · ')))),
+        div(
+          'row',
+          isHosted && badge('plain', 'Hosted'),
+          mayCall ? state : badge('plain', 'Not shared with you'),
+        ),
+      );
+    },
+  );
+  return card(
+    'Models',
+    models === undefined && loading(error),
+    models?.length === 0 &&
+      para('quiet', 'Nobody shares a model server. Agents may still have LLMs of their own.'),
+    ul('list', rows),
+    more,
+  );
+}
+
+function Tools() {
+  const { value, error } = usePolled<ToolServers>('page/tools', everyMs.idle);
+  const rows = value?.servers.map(({ name, tools }) =>
+    li(
+      '',
+      div('thing', icon('tool'), div('grow', strong(name)), badge('good', 'Ready')),
+      div(
+        'files',
+        folded(
+          counted(tools.length, 'tool'),
+          tools.map((tool) =>
+            para(
+              '',
+              tool.name,
+              ' ',
+              tool.needsApproval && badge('plain', 'Needs approval'),
+              ' ',
+              small(tool.description),
+            ),
+          ),
+        ),
+      ),
+    ),
+  );
+  return card(
+    'Tools',
+    value === undefined && loading(error),
+    rows?.length === 0 && para('quiet', 'Nobody shares tools with you.'),
+    ul('list', rows),
+    value?.problems.map(failure),
+  );
+}

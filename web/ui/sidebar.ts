@@ -1,0 +1,90 @@
+/** The sidebar: the pages that the user's token allows, their conversations, and their session. */
+import { h } from 'preact';
+import type { Right } from '../../node/permissions/index.ts';
+import type { ShownNow } from '../api-types.ts';
+import { ChatList } from './chat/chat-list.ts';
+import { type IconName, icon, iconButton } from './parts/icons.ts';
+import { div, small, span, strong, tag } from './parts/tags.ts';
+
+interface SidebarProps {
+  readonly now: ShownNow;
+  readonly section: string;
+  readonly id: string | undefined;
+  onHide(): void;
+  onSignOut(): void;
+}
+
+const themeKey = 'ampmesh-theme';
+
+/** The permission that each page needs. */
+export const pageRights: Readonly<Record<string, Right>> = {
+  ...{ chat: 'ask', search: 'ask', shared: 'ask', jobs: 'ask', memory: 'ask', agents: 'ask' },
+  ...{ boards: 'join', flows: 'operate', access: 'operate' },
+};
+
+export function applyTheme(): void {
+  document.documentElement.style.colorScheme = localStorage.getItem(themeKey) ?? '';
+}
+
+function toggleTheme(): void {
+  const system = matchMedia('(prefers-color-scheme: dark)').matches ? 'dark' : 'light';
+  const next = (localStorage.getItem(themeKey) ?? system) === 'dark' ? 'light' : 'dark';
+  if (next === system) localStorage.removeItem(themeKey);
+  else localStorage.setItem(themeKey, next);
+  applyTheme();
+}
+
+export function Sidebar({
+  now: { me, node, mesh, waitingCount },
+  section,
+  id,
+  onHide,
+  onSignOut,
+}: SidebarProps) {
+  const may = (right: Right) => me.may.includes(right);
+  const link = (name: string, words: string, picture?: IconName) =>
+    (pageRights[name] === undefined || may(pageRights[name])) &&
+    tag('a')(
+      { href: `#/${name}`, 'aria-current': name === section && !(name === 'chat' && id) && 'page' },
+      picture && icon(picture),
+      span('grow', words),
+      name === 'inbox' && waitingCount > 0 && span('count', waitingCount),
+    );
+  const isMonitor = may('watch') || !may('ask');
+  return tag('header')(
+    'side',
+    div(
+      'brand',
+      icon('logo'),
+      div('grow cut', strong('ampmesh'), small(`${node} in ${mesh}`)),
+      iconButton('menu', 'Hide the sidebar', onHide),
+    ),
+    tag('nav')(
+      { 'aria-label': 'Pages' },
+      link('chat', 'New chat', 'pencil'),
+      link('search', 'Search documents', 'search'),
+      link('shared', 'Shared', 'folder'),
+      (waitingCount > 0 || may('join') || may('approve')) && link('inbox', 'Inbox', 'inbox'),
+    ),
+    may('ask') ? h(ChatList, { current: section === 'chat' ? id : undefined }) : div('history'),
+    tag('details')(
+      { class: 'more', open: isMonitor || undefined },
+      tag('summary')('', 'Behind the scenes'),
+      tag('nav')(
+        { 'aria-label': 'Monitoring' },
+        isMonitor && link('now', 'Now'),
+        link('jobs', 'Jobs'),
+        link('memory', 'Memory'),
+        link('agents', 'Agents'),
+        link('access', 'Access'),
+      ),
+    ),
+    div(
+      'me',
+      span({ class: 'avatar', 'aria-hidden': true }, [...me.name][0]),
+      div('grow cut', me.name, small(may('operate') ? 'operator' : `may ${me.may.join(', ')}`)),
+      iconButton('theme', 'Switch between light and dark', toggleTheme),
+      iconButton('leave', 'Sign out', onSignOut),
+    ),
+  );
+}
