@@ -87,7 +87,9 @@ export async function runCompanyDemo({ out, isJson, stopped }: CompanyDemoInit):
           jobs: [{ name: 'company', ...summariseJob(result, question, answer), files }],
         }),
       );
-    say(['', showMarkdown(answer.text, process.stdout), ...answer.open].join('\n'));
+    // Without an LLM to combine them, each owner's passages are shown.
+    const text = model ? answer.text : answer.parts.map((part) => part.text).join('\n\n');
+    say(['', showMarkdown(text, process.stdout), ...answer.open].join('\n'));
     if (stopped === undefined) return;
     say(`\nAsk your own questions in the chat: ${link}`);
     say(
