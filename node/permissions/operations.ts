@@ -222,6 +222,7 @@ export type Operation = keyof typeof operations;
 /** The operation that each `ampmesh` command needs on a node, or `undefined` for commands that only use local files. */
 export const commands = {
   ask: 'say broadcast',
+  chat: 'POST /page/chats',
   jobs: 'say queue',
   queue: 'say queue',
   task: 'say queue',
