@@ -43,6 +43,8 @@ export const pageRoutes = {
   'POST /page/files': ask,
   'POST /page/document-links': ask,
   'POST /page/acts': ask,
+  'GET /page/own-folders': operate,
+  'POST /page/own-folders': operate,
   'GET /page/access': operate,
   'GET /page/files': operate,
   'POST /page/files/:name': operate,

@@ -22,6 +22,7 @@ import { listFlowRuns, showFlowRun } from './flows.ts';
 import { openJobViews } from './jobs.ts';
 import { listMemories, lookIntoMemory, memoryLookSchema } from './memory.ts';
 import { openNow } from './overview.ts';
+import { changeOwnFolders, folderChangeSchema, listOwnFolders } from './own-folders.ts';
 import { openPerson, type PageViewer } from './person.ts';
 import {
   filesAs,
@@ -86,6 +87,9 @@ export function openPageIntegration(
     'POST /page/document-links': async (viewer, request) => linksAs(viewer, await read(request, linksSchema)),
     'POST /page/acts': async (viewer, request) =>
       perform(observability, viewer, await read(request, actSchema)),
+    'GET /page/own-folders': (viewer) => listOwnFolders(viewer, host.agentUrl),
+    'POST /page/own-folders': async (viewer, request) =>
+      changeOwnFolders(viewer, host.agentUrl, await read(request, folderChangeSchema)),
     'GET /page/access': () => listSharedFolders().map((name) => readAccess(name, { limit: 100 })),
     'GET /page/files': folder.list,
     'POST /page/files/:name': async (_viewer, request) =>

@@ -20,7 +20,7 @@ print("\\n" + answer.outcome)
 export function listStreamers({ node: { httpUrl, agentToken }, watcher, mesh }: ChatScene) {
   const headers = { authorization: `Bearer ${agentToken}` };
   return {
-    library: async (query, onText) => composeAnswer(await ask(watcher, { query, onText })),
+    library: async (query, onText) => composeAnswer(await ask(watcher, { query, onText: () => onText() })),
     async openai(content, onText) {
       const client = new OpenAI({ baseURL: `${httpUrl}/v1`, apiKey: agentToken });
       const answer = { text: '', outcome: undefined as unknown };

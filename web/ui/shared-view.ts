@@ -6,6 +6,7 @@ import type { SharedModel } from '../../protocol/shared-models.ts';
 import type { SharedFolder, ToolServers } from '../../server/web-api/shared.ts';
 import type { ShownNow } from '../api-types.ts';
 import { SourcePanel } from './chat/source-panel.ts';
+import { OwnFoldersCard } from './own-folders.ts';
 import { counted } from './parts/format.ts';
 import { icon } from './parts/icons.ts';
 import { usePolled } from './parts/node-calls.ts';
@@ -54,6 +55,7 @@ export function SharedView({ now }: { readonly now: ShownNow }) {
         folders?.map((folder) => h(FolderRow, { key: folder.did, folder })),
       ),
     ),
+    now.me.may.includes('operate') && h(OwnFoldersCard, {}),
     h(Models, {}),
     h(Tools, {}),
   );

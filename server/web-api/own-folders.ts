@@ -1,0 +1,42 @@
+/** The folders that this machine's service shares, for the owner of the machine. */
+import * as z from 'zod';
+import { AmpError } from '../../protocol/errors.ts';
+import { addFolder, listParts, removePart } from '../service/index.ts';
+import { askService } from '../service/service-client.ts';
+import type { PageViewer } from './person.ts';
+
+export const folderChangeSchema = z.union([
+  z.object({
+    add: z.string().min(1).max(4_096),
+    with: z.array(z.string()).optional(),
+    share: z.enum(['passages', 'files']),
+  }),
+  z.object({ remove: z.string().max(200) }),
+]);
+export type OwnFolders = Awaited<ReturnType<typeof listOwnFolders>>;
+
+/** An issued token works on every node, so it must not open their disks. Another node may belong to another mesh. */
+async function findRefusal({ access }: PageViewer, agentUrl: string): Promise<string | undefined> {
+  if (access.hash !== undefined) return 'To change the folders, run "ampmesh open" on this node’s machine.';
+  const httpUrl = (await askService())?.node.httpUrl;
+  const isOwn = httpUrl !== undefined && new URL(httpUrl).port === new URL(agentUrl).port;
+  return isOwn ? undefined : 'To add folders here, start this machine’s node with "ampmesh up".';
+}
+
+export async function listOwnFolders(viewer: PageViewer, agentUrl: string) {
+  const refusal = await findRefusal(viewer, agentUrl);
+  const parts = refusal === undefined ? await listParts() : undefined;
+  return { refusal, folders: parts?.filter(({ kind }) => kind === 'folder') ?? [] };
+}
+
+export async function changeOwnFolders(
+  viewer: PageViewer,
+  agentUrl: string,
+  change: z.infer<typeof folderChangeSchema>,
+) {
+  const refusal = await findRefusal(viewer, agentUrl);
+  if (refusal !== undefined) throw new AmpError('AMP-1212', refusal);
+  if ('remove' in change) return { removed: await removePart(change.remove) };
+  const { add, ...options } = change;
+  return addFolder(add, options);
+}

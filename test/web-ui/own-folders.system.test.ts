@@ -1,0 +1,33 @@
+/** The Shared page's routes add and remove a folder through a real service, and only with the node's own key. */
+import { globSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { ServiceMachine } from '../service/service-machine.ts';
+import { callRoute } from './scene.ts';
+
+test('the owner of a machine adds and removes a folder, and an issued token cannot', async () => {
+  const machine = new ServiceMachine(mkdtempSync(join(tmpdir(), 'ampmesh-own-folders-')));
+  onTestFinished(async () => {
+    await machine.try('down');
+    rmSync(machine.home, { recursive: true, force: true });
+  }, 90_000);
+  const add = dirname(machine.write('Notes/a.md', 'Tea is served at four.'));
+  await machine.run('up', '--detach', '--address', '127.0.0.1', '--set', 'port=0');
+  const httpUrl = (await machine.status()).service!.node.httpUrl!;
+  const [keyFile] = globSync(join(machine.home, '.ampmesh/**/token'));
+  const owner = { httpUrl, token: readFileSync(keyFile!, 'utf8').trim() };
+  const call = async (who: typeof owner, body?: object) =>
+    (await callRoute(who, '/page/own-folders', body)).json();
+  const made = await callRoute(owner, '/tokens', {
+    name: 'it',
+    may: ['operate'],
+    expiresAt: Date.now() + 600_000,
+  });
+  const other = { httpUrl, token: (await made.json()).token };
+  expect(await call(other, { add, share: 'files' })).toMatchObject({ code: 'AMP-1212' });
+  expect(await call(owner, { add, share: 'files' })).toMatchObject({ name: 'Notes', state: 'running' });
+  expect((await call(owner)).folders).toMatchObject([{ target: add }]);
+  await call(owner, { remove: 'Notes' });
+  expect(await call(owner)).toEqual({ folders: [] });
+}, 120_000);
