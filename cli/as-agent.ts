@@ -1,5 +1,5 @@
 /** Runs a command's action through a short-lived agent connection. */
-import { type Agent, type AgentKey, connectAgent, createAgentKey } from '../client/index.ts';
+import { type Agent, type AgentKey, connectAgent, createAgentKey } from '../client/connection/index.ts';
 import { isAgentNamed } from '../protocol/agent-name.ts';
 import type { Did } from '../protocol/brand.ts';
 import { AmpError } from '../protocol/errors.ts';
@@ -10,11 +10,11 @@ import { findNodes } from './find-nodes.ts';
 export type AgentFlags = Omit<MemoryFlags, 'space'>;
 
 /** Connects as an agent, runs `act`, and disconnects. It uses a new key unless one is given. */
-export async function asAgent(
+export async function asAgent<Result>(
   flags: AgentFlags,
   key: AgentKey | undefined,
-  act: (agent: Agent) => Promise<void>,
-): Promise<void> {
+  act: (agent: Agent) => Promise<Result>,
+): Promise<Result> {
   const nodes = findNodes(flags, 'agent').map((node) => ({ url: node.agentUrl, token: node.token }));
   const agent = await connectAgent({
     nodes,
@@ -22,7 +22,7 @@ export async function asAgent(
     key: key ?? (await createAgentKey()),
     reconnectMs: 15_000,
   });
-  await act(agent).finally(() => agent.close());
+  return act(agent).finally(() => agent.close());
 }
 
 /** The agents that are online under each name or DID. @throws AmpError AMP-1502 for a name that none has. */

@@ -140,6 +140,8 @@ function write(stream: NodeJS.WriteStream, lines: readonly Line[]): void {
 }
 
 function wrap(text: string, columns: number | undefined, first: string, next: string): readonly string[] {
+  const isShort = (width: number) => first.length + text.length <= width && /^[ -~…]*$/.test(text);
+  if (columns !== undefined && isShort(columns)) return [`${first}${text}`.trimEnd()];
   if (columns === undefined || columns <= next.length * 2) return [`${first}${text}`.trimEnd()];
   const [head = '', ...rest] = wrapAnsi(text, columns - first.length, { hard: true, trim: false }).split(
     '\n',

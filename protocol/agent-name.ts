@@ -7,3 +7,8 @@ export function isAgentNamed(name: string, wanted: string): boolean {
   const others = folder === undefined ? [name.replace(/-\d+$/, '')] : [folder, `${folder}-0`];
   return [name, ...others].includes(wanted);
 }
+
+/** The commands of ampmesh ask and search under these names, each time with a new key. */
+export function isRequesterName(name: string | undefined): boolean {
+  return name === 'asker' || name === 'person';
+}

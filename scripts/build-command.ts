@@ -5,6 +5,7 @@
 import { copyFileSync, cpSync, globSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import type { Plugin } from 'esbuild';
 import { extraModules } from '../node/load-extra.ts';
 import { bundlePage } from '../web/bundle-page.ts';
 
@@ -50,6 +51,26 @@ const banner = `import { createRequire as createRequireForBundle } from 'node:mo
 const require = createRequireForBundle(import.meta.url);
 const distUrl = import.meta.url.replace(/^(.*\\/dist\\/).*/, '$1');`;
 
+/** These export one function, which most commands never call, and take longer to load than Node.js takes to start. */
+const loadOnFirstCall: Plugin = {
+  name: 'load-on-first-call',
+  setup(hooks) {
+    hooks.onResolve({ filter: /^(string-width|wrap-ansi|cli-table3)$/ }, ({ path, importer, kind }) =>
+      kind === 'import-statement' && !importer.includes('node_modules')
+        ? { path, namespace: 'lazy' }
+        : undefined,
+    );
+    hooks.onLoad({ filter: /./, namespace: 'lazy' }, ({ path }) => ({
+      resolveDir: root,
+      contents: `let loaded;
+        export default function (...args) {
+          loaded ??= require('${path}').default ?? require('${path}');
+          return new.target ? new loaded(...args) : loaded(...args);
+        }`,
+    }));
+  },
+};
+
 /**
  * Write the programs into `dist` in `folder`, and `cli/ampmesh.js`, the places in the published package.
  * @returns the path of the command.
@@ -78,6 +99,7 @@ export async function buildCommand(folder: string): Promise<string> {
     alias: { 'jsonc-parser': 'jsonc-parser/lib/esm/main.js' },
     banner: { js: banner },
     plugins: [
+      loadOnFirstCall,
       {
         name: 'own-address',
         setup(hooks) {

@@ -12,6 +12,7 @@ import type { NodeInit } from '../node/node-init.ts';
 import { durationUnitsMs, parseDurationMs } from '../protocol/duration.ts';
 import { AmpError } from '../protocol/errors.ts';
 import { suggest } from '../protocol/suggest.ts';
+import { convertKind, type Setting } from './setting-kinds.ts';
 
 /** The node's options that users can set. */
 export interface NodeSettings
@@ -34,21 +35,6 @@ export interface NodeSettings
 }
 
 export type SettingName = keyof NodeSettings;
-type SettingKind = 'text' | 'choice' | 'list' | 'count' | 'share' | 'switch';
-
-export interface Setting {
-  readonly kind: SettingKind;
-  readonly fallback: string | number | boolean | readonly string[];
-  readonly about: string;
-  /** The words that a `choice` takes. */
-  readonly choices?: readonly string[];
-  /** Never shown or logged. */
-  readonly isSecret?: boolean;
-  /** `~` at its beginning is the home folder. */
-  readonly isPath?: boolean;
-  /** A further constraint on the value, or on each item of a list. */
-  readonly must?: { readonly be: string; readonly fits: (text: string) => boolean };
-}
 
 const beMultiaddr = { be: 'addresses like /ip4/192.0.2.1/tcp/4001', fits: isMultiaddr };
 const beFilled = { be: 'a text that is not empty', fits: (text: string) => text.trim() !== '' };
@@ -306,6 +292,12 @@ export const settings: Readonly<Record<SettingName, Setting>> = {
     about:
       "number of days after which the node deletes its data about an offline agent. With 0, the node keeps the data forever. This setting applies only to agents that hold their own private key. Normally, the node holds an agent's key",
   },
+  keepHistoryDays: {
+    kind: 'count',
+    fallback: 0,
+    about:
+      'number of days after which the node deletes ended jobs and dissolved spaces with their messages and claims, and events and dead letters. With 0, there is no limit by age. `ampmesh up` sets 30 for a new node',
+  },
   agentSilenceMs: {
     kind: 'count',
     fallback: 120_000,
@@ -457,35 +449,6 @@ function inOwnUnit(name: SettingName, given: unknown): unknown {
   const unitMs = name.endsWith('Ms') ? 1 : name.endsWith('Days') ? durationUnitsMs.d : undefined;
   const ms = typeof given === 'string' ? parseDurationMs(given) : undefined;
   return unitMs === undefined || ms === undefined ? given : String(ms / unitMs);
-}
-
-function convertKind(
-  { kind, choices = [] }: Setting,
-  given: unknown,
-  fail: (wanted: string) => never,
-): unknown {
-  const number = typeof given === 'string' && given.trim() !== '' ? Number(given) : Number.NaN;
-  switch (kind) {
-    case 'text':
-      return typeof given === 'string' ? given : fail('a text');
-    case 'choice':
-      return choices.includes(given as string) ? given : fail(`one of ${choices.join(', ')}`);
-    case 'list': {
-      const parts = typeof given === 'string' ? given.split(',') : given;
-      if (!Array.isArray(parts) || !parts.every((part) => typeof part === 'string'))
-        return fail('a list of texts');
-      const items = parts.flatMap((part) => part.split('\n')).map((item) => item.trim());
-      if (items.some((item) => /^- |(^|\s)#/.test(item)))
-        return fail('a list: leave out the "|" before its items');
-      return items.filter((item) => item !== '');
-    }
-    case 'switch':
-      return /^(true|false|1|0)$/.test(String(given)) ? /true|1/.test(String(given)) : fail('true or false');
-    case 'count':
-      return Number.isSafeInteger(number) && number >= 0 ? number : fail('a whole number, 0 or more');
-    case 'share':
-      return number >= 0 && number <= 1 ? number : fail('a number from 0 to 1');
-  }
 }
 
 function isMultiaddr(text: string): boolean {

@@ -1,5 +1,5 @@
 /** Runs a user's program for one task. The program and its child processes end with the task, or with this process. */
-import { spawn } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { limits } from '../../protocol/limits.ts';
@@ -22,7 +22,7 @@ export function startMemberProcess([program, ...args]: readonly string[], { sign
   signal.throwIfAborted();
   const { AMPMESH_TOKEN: _secret, ...env } = { ...process.env, ...init.env };
   const hasGroups = process.platform !== 'win32';
-  const child = spawn(program!, args, { ...init, env, detached: hasGroups });
+  const child = spawn(program!, args, { ...init, env, detached: hasGroups, windowsHide: true });
   const unwatch = child.pid === undefined ? undefined : watchProcessGroup(child.pid);
   let complaint = '';
   let startCode: string | undefined;
@@ -34,8 +34,12 @@ export function startMemberProcess([program, ...args]: readonly string[], { sign
   child.stdin.on('error', () => undefined);
 
   function send(name: NodeJS.Signals): void {
+    if (child.pid === undefined) return;
+    // Windows has no process groups, and would end only the shell that has started the program.
+    if (!hasGroups && child.exitCode === null)
+      spawnSync('taskkill', ['/pid', String(child.pid), '/t', '/f'], { windowsHide: true });
     try {
-      if (child.pid !== undefined) process.kill(hasGroups ? -child.pid : child.pid, name);
+      if (hasGroups) process.kill(-child.pid, name);
     } catch {
       // Every process of the group has exited.
     }

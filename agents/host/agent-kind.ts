@@ -40,6 +40,8 @@ export interface AgentSeat {
   warn(line: string): void;
   /** Registers a graceful shutdown: `drain` starts no more work, and resolves when the running work is reported. */
   onDrain(drain: () => Promise<unknown>): void;
+  /** Registers a function that deletes records from before a time. It is called hourly, if the agent has a retention period. */
+  onExpiry?(expire: (beforeMs: number) => void | Promise<void>): void;
   /** Shows a progress bar, which disappears when `done` reaches `total`. */
   progress?(task: string, done: number, total: number): void;
   /** Changes what `ampmesh status` shows. A `problem` lasts until it is reported as `undefined`. */

@@ -8,6 +8,7 @@ import {
   fstatSync,
   ftruncateSync,
   openSync,
+  readFileSync,
   readSync,
 } from 'node:fs';
 import { join } from 'node:path';
@@ -15,6 +16,7 @@ import { createInterface } from 'node:readline';
 import type { Agent } from '../../client/connection/index.ts';
 import { errorTextOf } from '../../client/job/index.ts';
 import type { Audit, AuditedCall } from '../../client/llm/index.ts';
+import { writePrivateFile } from '../../node/local/private-file.ts';
 import type { Did } from '../../protocol/brand.ts';
 import { toBase64Url } from '../../protocol/bytes.ts';
 import { signingBytes } from '../../protocol/canonical.ts';
@@ -77,7 +79,27 @@ export function openAuditLog(
       );
     return written;
   };
-  return { record, flush: () => written };
+  /** Replaces the older lines with a signed one that holds the hash of the last of them, so that the chain still verifies. */
+  function dropBefore(beforeMs: number): Promise<void> {
+    const dropped = written.then(async () => {
+      const lines = readFileSync(file, 'utf8').split('\n').slice(0, -1);
+      const isCut = (line: string) => line.startsWith('{"cut"');
+      const keptAt = lines.findIndex((line) => !isCut(line) && JSON.parse(line).at >= beforeMs);
+      const lastGone = lines[(keptAt < 0 ? lines.length : keptAt) - 1];
+      if (lastGone === undefined || isCut(lastGone)) return;
+      // With no line left, the next one follows the new first line instead.
+      const body = { cut: beforeMs, next: keptAt < 0 ? null : hash('sha256', lastGone) };
+      const first = JSON.stringify({
+        ...body,
+        sig: toBase64Url((await agent.sign(signingBytes(domain, body)))!),
+      });
+      writePrivateFile(file, [first, ...(keptAt < 0 ? [] : lines.slice(keptAt)), ''].join('\n'));
+      if (keptAt < 0) last = first;
+    });
+    written = dropped.catch(() => undefined);
+    return dropped;
+  }
+  return { record, dropBefore, flush: () => written };
 }
 
 /** Half a line, which a power cut may leave, is removed. */
@@ -103,22 +125,22 @@ export async function* readAuditLog(
 ): AsyncGenerator<AuditLine> {
   const file = auditFileOf(folder);
   if (!existsSync(file)) return;
-  let last = '';
+  let before = hash('sha256', '');
   let number = 0;
   for await (const text of createInterface({ input: createReadStream(file), crlfDelay: Infinity })) {
     number += 1;
-    let line: AuditLine;
+    let line: AuditLine & { readonly cut?: number; readonly next?: string | null };
     try {
       line = JSON.parse(text);
       const { sig, ...body } = line;
       if (!checkSignature(keys, { signer, sig, bytes: signingBytes(domain, body) }))
         throw new Error('the agent did not sign this');
-      if (line.before !== hash('sha256', last))
+      if (line.cut === undefined ? line.before !== before : number > 1)
         throw new Error('a line before this one is missing or was changed');
     } catch (error) {
       throw new AmpError('AMP-2105', `${file}:${number}: ${errorTextOf(error)}.`, { file, line: number });
     }
-    last = text;
-    yield line;
+    before = line.next ?? hash('sha256', text);
+    if (line.cut === undefined) yield line;
   }
 }

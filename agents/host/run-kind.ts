@@ -1,6 +1,7 @@
 /** Runs agents of one kind on real nodes until they are stopped. */
-import { actOnlyForOthers, connectAgent, fromStore } from '../../client/connection/index.ts';
+import { actOnlyForOthers, connectAgent, fromStore, reasonOf } from '../../client/connection/index.ts';
 import { followAddress, type NodeAccess } from '../../node/local/local-nodes.ts';
+import { durationUnitsMs } from '../../protocol/duration.ts';
 import { type AgentHome, isRunningElsewhere, keepKey, openAgentHome } from './agent-home.ts';
 import type { AgentKind, AgentSeat } from './agent-kind.ts';
 
@@ -28,6 +29,10 @@ export interface RunKindInit {
   readonly onConnection?: (name: string, line: string) => void;
   /** Called once, when all agents have joined. */
   readonly onServing?: (agents: readonly RanAgent[]) => void;
+  /** The timeout of the first connection. @default 3,000 */
+  readonly reachMs?: number;
+  /** The retention period of the agents' records. @default 0: none */
+  readonly keepDays?: number | undefined;
   readonly onHealth?: AgentSeat['onHealth'];
 }
 
@@ -73,7 +78,7 @@ export async function runKind(init: RunKindInit): Promise<readonly RanAgent[]> {
         key: await keepKey(home),
         capabilities: kind.capabilities,
         ...(kind.threshold === undefined ? {} : { threshold: kind.threshold }),
-        reachMs,
+        reachMs: init.reachMs ?? reachMs,
       });
       actOnlyForOthers(agent);
       endings.push(() => agent.close());
@@ -103,6 +108,7 @@ export async function runKind(init: RunKindInit): Promise<readonly RanAgent[]> {
           warn,
           progress,
           onHealth: init.onHealth,
+          onExpiry: (expire) => void endings.push(expireHourly(home, init.keepDays, expire, warn)),
           onDrain: (one) => void drains.push(one),
         }),
       );
@@ -117,6 +123,29 @@ export async function runKind(init: RunKindInit): Promise<readonly RanAgent[]> {
     init.drain?.removeEventListener('abort', drain);
     for (const end of endings.reverse()) await end();
   }
+}
+
+/** Returns a function that stops it. */
+function expireHourly(
+  { store }: AgentHome,
+  keepDays: number | undefined,
+  expire: (beforeMs: number) => void | Promise<void>,
+  warn: (line: string) => void,
+): () => Promise<void> {
+  let running = Promise.resolve();
+  function run(): void {
+    if (!keepDays) return;
+    running = running
+      .then(() => expire(Date.now() - keepDays * durationUnitsMs.d))
+      .then(store.compactIfSparse)
+      .catch((error: unknown) => warn(`cannot delete its old records: ${reasonOf(error)}`));
+  }
+  run();
+  const timer = setInterval(run, durationUnitsMs.h).unref();
+  return () => {
+    clearInterval(timer);
+    return running;
+  };
 }
 
 /** Opens the agents' folders in order, skipping those in use. A second run of the same file thus adds an agent. */

@@ -8,6 +8,7 @@ import {
   type AgentTool,
   describeToolCapabilities,
   type ModelOption,
+  pruneJournal,
   serveModel,
 } from '../../client/llm/index.ts';
 import { openAiAccessOf } from '../../client/models/index.ts';
@@ -30,6 +31,9 @@ import { meshUrl } from './agent-fields.ts';
 import { checkAutoModel, resolveAutoModel } from './local-model.ts';
 import { openChoice, readCredentials } from './open-llm.ts';
 import { listModels, openSecrets, readAgentFile, readSaved } from './read-agent-file.ts';
+
+/** Its tables are large, so the agents of a process share them. */
+let sharedSimilarity: ReturnType<typeof createWordSimilarity> | undefined;
 
 /**
  * Check the file, and start the servers of its tools.
@@ -66,7 +70,8 @@ export async function openModelKind(
       );
   }
   const tools = await openFileTools(file.tools ?? [], { folder: dirname(path), secrets, warn });
-  const similarity = createWordSimilarity();
+  sharedSimilarity ??= createWordSimilarity();
+  const similarity = sharedSimilarity;
   const resources = {
     models: listModels(file)
       .slice(0, 16)
@@ -100,6 +105,10 @@ export async function openModelKind(
       if (shared === undefined) announceRecords(agent, store, []);
       writeFileSync(lastFileOf(folder), text, { mode: 0o600 });
       const log = openAuditLog(folder, agent, onProblem);
+      seat.onExpiry?.((beforeMs) => {
+        pruneJournal(store);
+        return log.dropBefore(beforeMs);
+      });
       const isPaused = () => existsSync(pauseFileOf(folder));
       if (isPaused()) onProblem(`is paused. To resume it, run: ampmesh agent resume ${agent.name}`);
       const [borrow, meshTools] = [tools.borrowFor(agent), createMeshTools(agent, file.mesh ?? [])];

@@ -19,6 +19,7 @@ import { exitCodes } from '../exit.ts';
 import { findNodes, findServiceNode } from '../find-nodes.ts';
 import { type OperatorFlags, withOperatorFlags } from '../operator-calls.ts';
 import { json, print, table } from '../screen.ts';
+import { duckDbAdvice, hasDuckDb } from '../service/machine.ts';
 import { printProblems } from './status.ts';
 
 interface Status {
@@ -290,6 +291,7 @@ function printCheckup(
     listOcrLanguages().length > 0
       ? `OCR      Tesseract on this machine reads scans in ${listOcrLanguages().join(', ')}`
       : `OCR      off, so scans and photos are not read. ${ocrAdvice}`,
+    ...(hasDuckDb() ? [] : [`tables   ${duckDbAdvice}`]),
     `formats  for other file types, install a converter such as LibreOffice: see docs/reference/file-formats.md`,
     rows.length === 0
       ? 'peers    none'

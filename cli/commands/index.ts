@@ -22,9 +22,10 @@ export const commandGroups: Readonly<Record<string, readonly CommandModule[]>> =
     { names: ['chat'], load: async () => (await import('./chat.ts')).addChatCommand },
     { names: ['ask'], load: async () => (await import('./ask.ts')).addAskCommand },
     {
-      names: ['share', 'search', 'whoami'],
+      names: ['share', 'whoami'],
       load: async () => (await import('./documents.ts')).addDocumentCommands,
     },
+    { names: ['search'], load: async () => (await import('./search.ts')).addSearchCommand },
     { names: ['read'], load: async () => (await import('./read.ts')).addReadCommand },
     { names: ['why'], load: async () => (await import('./why.ts')).addWhyCommand },
     { names: ['rate', 'trial'], load: async () => (await import('./rate.ts')).addRateCommands },

@@ -1,7 +1,7 @@
 /** `ampmesh status`. Scripts and prompts call it often, so it loads as little as it can. */
 import type { Command } from 'commander';
 import type { Problem } from '../../node/adapters/peers/index.ts';
-import { readView } from '../../node/local/node-client.ts';
+import { readLocalView, readView } from '../../node/local/node-client.ts';
 import { countOf } from '../../protocol/count-of.ts';
 import {
   askService,
@@ -27,7 +27,6 @@ interface NodeStatus {
 
 /** Crashes and warnings are shown for this long. */
 const recentMs = 3_600_000;
-const answerMs = 10_000;
 
 export function addStatusCommand(program: Command): void {
   addNodeFlags(program.command('status'))
@@ -40,11 +39,10 @@ async function showStatus(flags: NodeChoice): Promise<void> {
   const service = await askService();
   const node = hasService() ? findServiceNode(flags, service) : 'other';
   if (node === 'other') return showNode(flags);
-  const status =
-    node &&
-    (await readView<NodeStatus>(node, '/status', { signal: AbortSignal.timeout(answerMs) }).catch(
-      () => undefined,
-    ));
+  const status = node && (await readLocalView<NodeStatus>(node, '/status'));
+  // A token that was given may be refused, which has its own error.
+  if (node && !status && (flags.token ?? flags.tokenFile ?? process.env.AMPMESH_TOKEN) !== undefined)
+    return showNode(flags);
   if (status === undefined) process.exitCode = exitCodes.unreachable;
   const problems = [...listServiceFaults(service), ...(status?.problems ?? [])];
   if (flags.json === true) return print(json({ ...status, problems, service: service ?? null }));
@@ -58,7 +56,9 @@ export function printProblems(problems: readonly Pick<Problem, 'level' | 'what' 
 }
 
 async function showNode(flags: NodeChoice): Promise<void> {
-  const status = await readView<NodeStatus>(findNodes(flags, 'operator')[0]!, '/status');
+  const node = findNodes(flags, 'operator')[0]!;
+  const quick = node.keyFile === undefined ? undefined : await readLocalView<NodeStatus>(node, '/status');
+  const status = quick ?? (await readView<NodeStatus>(node, '/status'));
   if (flags.json === true) return print(json(status));
   const { problems = [], ...facts } = status;
   for (const [key, value] of Object.entries(facts))

@@ -7,12 +7,20 @@ export type HookCommand = readonly string[];
 
 const ownPattern = /ampmesh.* mcp hook /;
 
-export function showHookCommand(command: HookCommand, { format }: HookSettings, event: string): string {
-  const quote = (word: string) =>
-    process.platform === 'win32' ? `"${word}"` : `'${word.replaceAll("'", "'\\''")}'`;
-  return [...command, '--format', format, event]
-    .map((word) => (/^[\w@/.:-]+$/.test(word) ? word : quote(word)))
-    .join(' ');
+export function showHookCommand(
+  command: HookCommand,
+  { format }: HookSettings,
+  event: string,
+  platform = process.platform,
+): string {
+  const words = [...command, '--format', format, event];
+  const join = (all: readonly string[], quote: (word: string) => string) =>
+    all.map((word) => (/^[\w@/.:-]+$/.test(word) ? word : quote(word))).join(' ');
+  if (platform !== 'win32') return join(words, (word) => `'${word.replaceAll("'", "'\\''")}'`);
+  // An assistant may use PowerShell, cmd or Git Bash. PowerShell takes a quoted first word for a string, and Bash drops
+  // the backslashes of an unquoted one, so a program with a space in its path is left to PATH.
+  const [program = '', ...args] = words.map((word) => word.replaceAll('\\', '/'));
+  return join([/^[\w/.:-]+$/.test(program) ? program : 'node', ...args], (word) => `"${word}"`);
 }
 
 /** The text with these hooks, or without ampmesh's hooks. @throws Error for settings of an unexpected shape */

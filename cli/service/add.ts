@@ -11,6 +11,7 @@ import { type FolderFlags, readFolderFlags } from '../folder-flags.ts';
 import { json, note, print } from '../screen.ts';
 import { isModelServer } from '../share-flags.ts';
 import { readServerPart, refuseServerFlags } from './add-server.ts';
+import { duckDbAdvice, hasDuckDb } from './machine.ts';
 
 export interface AddFlags extends FolderFlags {
   readonly env: readonly string[];
@@ -38,6 +39,7 @@ export async function add(target: string | undefined, flags: AddFlags): Promise<
   const options = await readFolderFlags(flags);
   if (options.embeddings !== undefined) await saveSecretsNamedIn('"env:AMPMESH_EMBEDDER_KEY"');
   report(await addFolder(target, { name: flags.name, ...options }), flags);
+  if (flags.json !== true && !hasDuckDb()) note(duckDbAdvice);
 }
 
 async function addAgentFile(path: string, flags: AddFlags): Promise<PartStatus> {

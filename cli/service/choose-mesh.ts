@@ -92,6 +92,18 @@ export async function chooseMesh(wish: MeshWish): Promise<ChosenMesh> {
     notices.push(
       `${values.data} keeps its key and queues. Tokens and claims of its earlier mesh do not apply here.`,
     );
+  if (isFirstTime && origins.keepHistoryDays === 'default') {
+    // Stored data is never given a limit without its owner's word.
+    if (existsSync(join(values.data, 'token')))
+      notices.push(
+        'The node keeps old jobs for ever. To limit that, run: ampmesh up --set keepHistoryDays=30',
+      );
+    else
+      Object.assign(node, {
+        keepHistoryDays: 30,
+        ...(origins.keepFilesDays === 'default' && { keepFilesDays: 30 }),
+      });
+  }
   if (unsaved !== undefined && !isNew) node.listen ??= unsaved.listen;
   const facts = wish.link ?? (isNew ? await createMesh(wish.mesh ?? 'team', values.data, notices) : unsaved);
   const settled = await settle(node.config === undefined ? facts : undefined);

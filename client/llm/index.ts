@@ -10,7 +10,7 @@ export type { Audit, AuditedCall } from './call-context.ts';
 export type { ModelOption } from './calling/choose-model.ts';
 export { windowTokensDefault } from './calling/fit-context-window.ts';
 export { isHostedModel } from './confine.ts';
-export { agentLoopBuckets } from './journal.ts';
+export { agentLoopBuckets, pruneJournal } from './journal.ts';
 export { isMemoryRow } from './memory/memory-store.ts';
 export type { Model, ModelAnswer, ModelRequest, ToolCall } from './model.ts';
 export { countTokens } from './prompt.ts';

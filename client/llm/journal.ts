@@ -60,10 +60,16 @@ export function openJournal(store: AgentStore): Journal {
       rows.save(key, value === undefined ? undefined : { atMs, value });
       if (atMs - sweptAtMs < hourMs) return;
       sweptAtMs = atMs;
-      for (const old of store.keys(agentLoopBuckets.journal))
-        if (atMs - rows.load<{ atMs: number }>(old)!.atMs > retentionMs) rows.save(old, undefined);
+      pruneJournal(store);
     },
   };
+}
+
+/** Deletes the rows of work that ended long ago. */
+export function pruneJournal(store: AgentStore): void {
+  const rows = openRows(store, agentLoopBuckets.journal);
+  for (const old of store.keys(agentLoopBuckets.journal))
+    if (Date.now() - rows.load<{ atMs: number }>(old)!.atMs > retentionMs) rows.save(old, undefined);
 }
 
 /** SHA-256 of the canonical JSON, hexadecimal. */

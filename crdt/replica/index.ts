@@ -11,6 +11,7 @@ export {
   frameBucket,
   newerFormatOf,
   persistFrame,
+  proofBucket,
   readCheckpointRow,
   readRow,
   spaceRange,

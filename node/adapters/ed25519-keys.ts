@@ -18,7 +18,7 @@ import { readPrivateKey } from './signing/private-key.ts';
 import { SigningThread } from './signing/signing-thread.ts';
 import { findSodium } from './sodium.ts';
 
-const keysBucket = 'keys';
+export const keysBucket = 'keys';
 const signatureBytes = 64;
 /** Cached key objects, each about 1 KiB off-heap. Heuristic: the agents of a mid-sized mesh in 4 MiB. */
 const publicKeysMax = 4_096;

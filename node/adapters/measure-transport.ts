@@ -4,7 +4,9 @@
  *
  * `node node/adapters/measure-transport.ts` prints a table.
  */
+
 import { type ChildProcess, spawn } from 'node:child_process';
+import { tmpdir } from 'node:os';
 import { createInterface } from 'node:readline';
 import type { NodeId } from '../../protocol/brand.ts';
 import { utf8 } from '../../protocol/bytes.ts';
@@ -107,7 +109,7 @@ async function startNode(
   const { createEd25519Keys, createLibp2pTransport, createSecureRng, createSystemClock, openSqliteStore } =
     await import('./index.ts');
   const [clock, rng] = [createSystemClock(), createSecureRng()];
-  const store = openSqliteStore({ file: `/tmp/ampmesh-measure-${process.pid}/node.sqlite` });
+  const store = openSqliteStore({ file: `${tmpdir()}/ampmesh-measure-${process.pid}/node.sqlite` });
   const keys = createEd25519Keys({ store, rng });
   const seed = keys.exportSeed(keys.create());
   const topics = ['/amp/1/measure/commons'];

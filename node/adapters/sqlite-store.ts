@@ -28,6 +28,8 @@ const applicationId = 0x61_6d_70_6d;
 const schemaVersion = 1;
 /** The WAL is truncated to this size after a checkpoint. Heuristic: 64 commits of the largest message. */
 const walBytesMax = 64 * 1024 * 1024;
+/** Rewriting this much takes a second or two. A larger file reuses its free pages until `ampmesh compact`. */
+const quickCompactionBytesMax = 128 * 1024 * 1024;
 /** SQLITE_BUSY and SQLITE_LOCKED: another process has the file open. */
 const busyCodes = new Set([5, 6]);
 /** SQLITE_CORRUPT and SQLITE_NOTADB. */
@@ -54,6 +56,8 @@ export interface SqliteStore extends Store {
   copyTo(file: string): void;
   /** Give unused pages back to the file system. */
   compact(): void;
+  /** Compacts if most of the file is unused, and little enough is used for that to take a moment. */
+  compactIfSparse(): void;
 }
 
 /**
@@ -105,6 +109,11 @@ export function openSqliteStore(init: SqliteStoreInit): SqliteStore {
       }
     },
     compact: () => reading(init.file, () => database.exec('VACUUM; PRAGMA wal_checkpoint(TRUNCATE)')),
+    compactIfSparse() {
+      const read = (name: string) => Number(database.prepare(`PRAGMA ${name}`).get()?.[name]);
+      const usedBytes = (read('page_count') - read('freelist_count')) * read('page_size');
+      if (usedBytes < quickCompactionBytesMax && store.bytes() > 2 * usedBytes + 2 ** 16) store.compact();
+    },
     get(bucket, key) {
       assert(isOpen, 'the store is closed');
       const row = reading(init.file, () => statements.get.get(bucket, key));

@@ -1,12 +1,39 @@
 /** Reads a node's HTTP side for the command line. */
+import { json } from 'node:stream/consumers';
 import { findCertificateError } from '../../protocol/certificate-error.ts';
 import { AmpError, type ErrorCode, errorTable } from '../../protocol/errors.ts';
 import type { NodeAccess } from './local-nodes.ts';
+
+const localTimeoutMs = 30_000;
 
 /** @throws AmpError AMP-1503 when the node does not answer, AMP-1202 when it refuses the token. */
 export async function readView<T>(node: NodeAccess, path: string, init: RequestInit = {}): Promise<T> {
   const response = await request(node, path, init);
   return (await response.json()) as T;
+}
+
+/**
+ * Like {@link readView}, for a node on this machine and a command that must start quickly: loading `fetch` takes as long
+ * as starting Node.js. It posts `body`, if there is one. Returns `undefined` after any failure.
+ */
+export function readLocalView<T>(node: NodeAccess, path: string, body?: object): Promise<T | undefined> {
+  // An import would load `fetch` too, for the module's WebSocket.
+  const http = process.getBuiltinModule('node:http');
+  const headers = { authorization: `Bearer ${node.token}`, 'content-type': 'application/json' };
+  const init = {
+    method: body === undefined ? 'GET' : 'POST',
+    headers,
+    agent: false,
+    timeout: localTimeoutMs,
+  };
+  return new Promise((resolve) => {
+    const fail = () => resolve(undefined);
+    const sent = http.request(`${node.httpUrl}${path}`, init, (response) =>
+      json(response).then((value) => resolve(response.statusCode === 200 ? (value as T) : undefined), fail),
+    );
+    sent.on('error', fail).on('timeout', () => sent.destroy());
+    sent.end(JSON.stringify(body));
+  });
 }
 
 export async function request(node: NodeAccess, path: string, init: RequestInit = {}): Promise<Response> {

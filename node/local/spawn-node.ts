@@ -1,5 +1,5 @@
 /** Starts a real node as a child process, for benchmarks and for tests that kill, overload or inspect it. */
-import { type ChildProcess, spawn } from 'node:child_process';
+import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
@@ -37,7 +37,7 @@ export interface NodeProcess {
   readonly addresses: readonly string[];
   readonly readyMs: number;
   readonly isAlive: boolean;
-  /** Resident memory now, in bytes (Linux). */
+  /** Resident memory now, in bytes (Linux and macOS). */
   residentBytes(): number;
   /** SIGTERM; resolves with the exit code. */
   stop(): Promise<number | null>;
@@ -151,6 +151,8 @@ export function readFirstLine<T>(
 }
 
 export function readResidentBytes(pid: number): number {
+  if (process.platform === 'darwin')
+    return Number(execFileSync('ps', ['-o', 'rss=', '-p', String(pid)])) * 1024;
   const line = /VmRSS:\s+(\d+) kB/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'));
   return Number(line?.[1] ?? 0) * 1024;
 }

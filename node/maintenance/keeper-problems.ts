@@ -1,6 +1,7 @@
 /** Health checks for the replicated log that stores jobs, queues and workflow runs. */
 import { countSpareKeepers, describeRedundancy } from '../../protocol/raft/redundancy.ts';
 import type { Problem } from '../adapters/peers/index.ts';
+import type { MeshPeer } from '../runtime/mesh-peer.ts';
 import { missingWorkStore, type ReplicationModule } from '../runtime/replication/index.ts';
 
 /** Returns how many more keepers may fail, or `null` if this node knows no group with a leader. */
@@ -31,6 +32,20 @@ export function findKeeperProblems(keeping: ReplicationModule): readonly Problem
   const what = 'Jobs and queues are stopped: no leader has been heard since the last restart.';
   const todo = `Start the nodes that store them: ${machine.group?.names?.join(', ') ?? 'the keepers'}. If they are lost, follow "Lost quorum" in docs/runbooks.md.`;
   return [{ kind: 'keepers', level: 'fault', what, todo }, ...found];
+}
+
+/** A node becomes the only keeper when it creates the first queue alone, or when it is the last of its mesh to stop. */
+export function findLoneKeeper(
+  { keeping, self }: MeshPeer,
+  isolation: string | undefined,
+): readonly Problem[] {
+  const [keeper, ...others] = keeping.listKeepers();
+  if (isolation === undefined || keeper?.node !== self || others.length > 0) return [];
+  if (keeping.made?.machine.group?.external !== undefined) return [];
+  const what =
+    'This machine is cut off from its mesh, and holds the only copy of the jobs and queues that it knows.';
+  const todo = 'Connect it again. To keep them off a laptop, run there: ampmesh up --set neverKeeper=true';
+  return [{ kind: 'keepers', level: 'note', what, todo }];
 }
 
 function findStoreProblems(keeping: ReplicationModule): readonly Problem[] {

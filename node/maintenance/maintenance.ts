@@ -6,11 +6,13 @@ import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { Gauge, type Registry } from 'prom-client';
 import * as z from 'zod';
+import { isRequesterName } from '../../protocol/agent-name.ts';
 import { AmpError, accept, type Checked, refuse } from '../../protocol/errors.ts';
 import { limits } from '../../protocol/limits.ts';
 import type { Clock } from '../../protocol/ports.ts';
 import { keeperBuckets, workStoreKinds } from '../../protocol/raft/index.ts';
 import type { Attachment } from '../../protocol/records.ts';
+import { keysBucket } from '../adapters/ed25519-keys.ts';
 import type { FallbackEmbedder } from '../adapters/embedders/index.ts';
 import type { Libp2pTransport } from '../adapters/libp2p-transport-types.ts';
 import type { Problem } from '../adapters/peers/index.ts';
@@ -19,7 +21,7 @@ import type { BlobStore } from '../blobs/blob-store.ts';
 import type { MembershipAdmin } from '../operator/index.ts';
 import type { MeshPeer } from '../runtime/mesh-peer.ts';
 import type { LocalAgent } from '../runtime/presence/index.ts';
-import { countToleratedKeeperLosses, findKeeperProblems } from './keeper-problems.ts';
+import { countToleratedKeeperLosses, findKeeperProblems, findLoneKeeper } from './keeper-problems.ts';
 import { release } from './node-card.ts';
 import { freeDiskBytes, watchProblems } from './problem-watch.ts';
 import { purgeNode } from './purge.ts';
@@ -29,6 +31,8 @@ const dayMs = 24 * 3_600_000;
 /** A few frames are always in transit while agents write. */
 const reportedLagMin = 100;
 const sweepEveryMs = 3_600_000;
+/** A laptop may never run for an hour at a time. */
+const firstSweepMs = 30_000;
 
 export interface MaintenanceSettings {
   /** Number of events retained, and of messages recorded for the `why` command. @default 20,000 */
@@ -39,6 +43,8 @@ export interface MaintenanceSettings {
   readonly keepFilesDays?: number;
   /** An agent with its own key is deleted after being absent for this many days. @default 0: never */
   readonly keepAgentsDays?: number;
+  /** Ended jobs, events and dead letters are deleted after this many days. @default 0: never */
+  readonly keepHistoryDays?: number;
   /** An agent that answers no ping for this long is disconnected. Ten times as long on loopback. @default 120,000 */
   readonly agentSilenceMs?: number;
   /** STUN servers for WebRTC, `host:port`. @default none */
@@ -57,6 +63,7 @@ const liveSettings = [
   'messagesPerSecondMax',
   'keepFilesDays',
   'keepAgentsDays',
+  'keepHistoryDays',
   'logLevel',
 ];
 
@@ -74,7 +81,7 @@ export interface MaintenanceComponents {
   readonly peer: MeshPeer;
   readonly blobs: BlobStore;
   readonly registry: Registry;
-  readonly mesh: Pick<MembershipAdmin, 'countToleratedLosses' | 'tell'>;
+  readonly mesh: Pick<MembershipAdmin, 'countToleratedLosses' | 'tell' | 'findIsolation'>;
   readonly embedder: FallbackEmbedder;
 }
 
@@ -99,11 +106,16 @@ export function createMaintenance(
   const problems = watchProblems(
     { clock, links, events: peer.events, registry, isRemoved },
     init.data,
-    () => [...findKeeperProblems(peer.keeping), ...findGraphLag(peer.commonsLag)],
+    () => [
+      ...findKeeperProblems(peer.keeping),
+      ...findLoneKeeper(peer, mesh.findIsolation() ?? links.findIsolation()),
+      ...findGraphLag(peer.commonsLag),
+    ],
   );
   // Left by a backup that was interrupted.
   for (const name of globSync('snapshot-*.sqlite', { cwd: init.data })) rmSync(join(init.data, name));
-  sweepLater();
+  let onExpiry: ((beforeMs: number) => void) | undefined;
+  sweepLater(firstSweepMs);
   peer.tokens.onPurge = () => {
     try {
       return purge().runningCount === 0;
@@ -135,29 +147,40 @@ export function createMaintenance(
     };
   }
 
-  function sweepLater(): void {
-    clock.setTimer(clock.nowMs() + sweepEveryMs, () => {
-      sweep();
-      sweepLater();
+  function sweepLater(delayMs: number): void {
+    clock.setTimer(clock.nowMs() + delayMs, () => {
+      const isDone = sweep().spaceCount === 0;
+      if (isDone && init.keepHistoryDays && freeDiskBytes(init.data) > 3 * store.bytes())
+        store.compactIfSparse();
+      sweepLater(isDone ? sweepEveryMs : 100);
     });
   }
 
+  function isStale({ link, isHosted, attachment, name }: LocalAgent): boolean {
+    if (link !== undefined || isHosted) return false;
+    if (isTransient(attachment)) return attachment.expiresAt < clock.nowMs();
+    const asRequester = isRequesterName(name) ? before(init.keepHistoryDays) : 0;
+    return attachment.expiresAt < Math.max(asRequester, before(init.keepAgentsDays));
+  }
+
+  function before(days = 0): number {
+    return days === 0 ? 0 : clock.nowMs() - days * dayMs;
+  }
+
   function sweep() {
-    const before = (days = 0) => (days === 0 ? 0 : clock.nowMs() - days * dayMs);
-    const stale = peer.local
-      .list()
-      .filter(
-        ({ link, isHosted, attachment }) =>
-          link === undefined &&
-          !isHosted &&
-          attachment.expiresAt < (isTransient(attachment) ? clock.nowMs() : before(init.keepAgentsDays)),
-      );
+    const stale = peer.local.list().filter(isStale);
     for (const agent of stale) forget(agent);
+    store.commit(
+      stale.map(({ attachment }) => ({ bucket: keysBucket, key: attachment.sessionKey, value: null })),
+    );
+    const historyMs = before(init.keepHistoryDays);
+    if (historyMs > 0) onExpiry?.(historyMs);
     const removed = {
+      spaceCount: historyMs > 0 ? peer.agents.expireHistory(historyMs) : 0,
       agentCount: stale.length,
       fileCount: blobs.removeOlder(before(init.keepFilesDays), (sha256) => peer.keeping.holdsFile(sha256)),
     };
-    if (removed.agentCount + removed.fileCount > 0)
+    if (removed.agentCount + removed.fileCount + removed.spaceCount > 0)
       peer.events.note({ kind: 'upkeep', chore: 'retention', ...removed });
     return removed;
   }
@@ -252,6 +275,10 @@ export function createMaintenance(
   }
 
   return {
+    /** Sets the listener that deletes history outside the runtime. */
+    onExpiry(listener: (beforeMs: number) => void): void {
+      onExpiry = listener;
+    },
     status: () => ({ release, ...describeDurability(), problems: problems() }),
     async checkup() {
       await links.askAll();

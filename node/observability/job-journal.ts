@@ -140,6 +140,10 @@ export class JobJournal {
     if (this.#heads.size > jobsMax) this.#forgetOldest();
   }
 
+  dropBefore(beforeMs: number): void {
+    this.#forget([...this.#heads.values()].filter(({ lastAt }) => lastAt < beforeMs));
+  }
+
   /** Evicts jobs over the limit: merely observed jobs first, running jobs last. */
   #forgetOldest(): void {
     const worth = ({ end, space, isAskedHere }: JobHead) =>

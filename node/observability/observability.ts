@@ -33,7 +33,10 @@ interface ObservabilityComponents {
   readonly registry: Registry;
   readonly mesh: MembershipAdmin;
   readonly transport: { readonly links: Links };
-  readonly maintenance: { status(): { readonly problems: readonly Problem[] } };
+  readonly maintenance: {
+    onExpiry(listener: (beforeMs: number) => void): void;
+    status(): { readonly problems: readonly Problem[] };
+  };
 }
 
 interface ObservabilityInit extends ObservabilitySettings {
@@ -120,6 +123,7 @@ export async function openObservability(parts: ObservabilityComponents, init: Ob
     clock.setTimer(clock.nowMs() + lookMs, look);
   }
 
+  parts.maintenance.onExpiry((beforeMs) => journal.dropBefore(beforeMs));
   const endings = [
     peer.events.watch(seeEvent),
     peer.trail.watch((message, way) => {

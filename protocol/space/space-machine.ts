@@ -69,6 +69,8 @@ export type SpaceInput =
       readonly isHolder: boolean;
     })
   | (MachineInput & { readonly type: 'erased'; readonly space: SpaceId })
+  /** Like `erased`, and the membership record goes too. */
+  | (MachineInput & { readonly type: 'expired'; readonly space: SpaceId })
   /** The other nodes known to hold the space. This is the response to `find-holders`. */
   | (MachineInput & {
       readonly type: 'holders-found';
@@ -126,6 +128,8 @@ export class SpaceMachine implements Machine<SpaceInput, SpaceEffect> {
         return this.#answerPacket(input.node, input.packet, input.isHolder, input.atMs);
       case 'erased':
         return this.#erase(input.space);
+      case 'expired':
+        return this.#expire(input.space);
       case 'holders-found':
         return this.#greet(input.space, input.nodes);
       case 'loaded':
@@ -183,6 +187,12 @@ export class SpaceMachine implements Machine<SpaceInput, SpaceEffect> {
         (key) => ({ type: 'persist', bucket: entryBucket, key: `${id}|${key}`, value: null }) as const,
       ),
     ];
+  }
+
+  #expire(id: SpaceId): readonly SpaceEffect[] {
+    const erased = this.#erase(id);
+    this.#spaces.delete(id);
+    return [...erased, { type: 'persist', bucket: membersBucket, key: id, value: null }];
   }
 
   #unpark(space: SpaceContent, atMs: number): readonly SpaceEffect[] {
@@ -286,6 +296,8 @@ export class SpaceMachine implements Machine<SpaceInput, SpaceEffect> {
       if (space.members === undefined || space.isErased || space.nextSyncAtMs > atMs) continue;
       space.idleRounds += 1;
       space.nextSyncAtMs = atMs + Math.min(syncCapMs, syncFirstMs * 2 ** Math.min(space.idleRounds, 10));
+      if (space.members.closed === true && space.idleRounds >= closedRoundsMax)
+        space.nextSyncAtMs = Number.POSITIVE_INFINITY;
       effects.push({ type: 'find-holders', space: space.id, members: membersOf(space) });
     }
     return effects.concat(this.#armForAll());
@@ -371,6 +383,8 @@ export class SpaceMachine implements Machine<SpaceInput, SpaceEffect> {
  */
 const syncFirstMs = 500;
 const syncCapMs = 30_000;
+/** A dissolved space then syncs only when a node connects, so that old jobs cost an idle node nothing: 13 minutes. */
+const closedRoundsMax = 30;
 const parkedMax = 256;
 /** Returns why a membership record is rejected, or `undefined` if it is accepted. */
 function judgeMembers(known: SpaceContent | undefined, record: Members, hash: string): string | undefined {

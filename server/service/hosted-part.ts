@@ -15,6 +15,7 @@ import type { PartEntry } from './service-file.ts';
 export interface PartOrder {
   readonly entry: PartEntry;
   readonly owner: string;
+  readonly keepDays: number;
 }
 
 type Opened = Awaited<ReturnType<typeof openPart>> & PartOrder;
@@ -89,7 +90,7 @@ export class HostedPart {
     }
   }
 
-  #start({ kind, settings, owner }: Opened): void {
+  #start({ kind, settings, ...order }: Opened): void {
     const stop = new AbortController();
     let failure: unknown;
     const fail = (error: unknown) => {
@@ -101,7 +102,7 @@ export class HostedPart {
     this.#health = { state: 'starting' };
     this.#report({});
     const ended = currentPart
-      .run(fail, async () => kind.run(settings, this.#createContext(owner, stop.signal)))
+      .run(fail, async () => kind.run(settings, this.#createContext(order, stop.signal)))
       .then(
         () => failure ?? (stop.signal.aborted ? undefined : 'It ended by itself.'),
         (error: unknown) => failure ?? error,
@@ -132,7 +133,7 @@ export class HostedPart {
     this.#report({});
   }
 
-  #createContext(owner: string, signal: AbortSignal): PartContext {
+  #createContext({ owner, keepDays }: PartOrder, signal: AbortSignal): PartContext {
     const [name, node] = [this.#name, relocateNode(this.#node)];
     const log = (line: string) => this.#log(line);
     const report = (health: Partial<PartHealth>) => void (signal.aborted || this.#report(health));
@@ -150,6 +151,9 @@ export class HostedPart {
         onConnection: (_, line) => log(line),
         onServing: (agents) => report({ state: 'running', agents }),
         onHealth: report,
+        keepDays,
+        // Other parts may keep this process busy while they load.
+        reachMs: drainMs,
         progress: (task, done, total) =>
           report({
             progress:

@@ -12,13 +12,24 @@ import { currentPart, HostedPart } from './hosted-part.ts';
 const parts = new Map<string, HostedPart>();
 const send = (report: HostReport) => void (process.connected && process.send?.(report, () => undefined));
 
-function follow({ parts: entries, node, owner, variables, indexProcesses, isRetry }: HostOrder): void {
+function follow({
+  parts: entries,
+  node,
+  owner,
+  keepDays,
+  variables,
+  indexProcesses,
+  isRetry,
+}: HostOrder): void {
   Object.assign(process.env, variables);
   indexing.processesMax = indexProcesses;
   for (const name of Object.keys(entries))
     if (!parts.has(name)) parts.set(name, new HostedPart(name, accessOf(node, 'agent', undefined), send));
   for (const [name, part] of parts)
-    void part.update(Object.hasOwn(entries, name) ? { entry: entries[name]!, owner } : undefined, isRetry);
+    void part.update(
+      Object.hasOwn(entries, name) ? { entry: entries[name]!, owner, keepDays } : undefined,
+      isRetry,
+    );
 }
 
 function blame(error: unknown): void {

@@ -14,6 +14,7 @@ import { writePrivateFile } from '../../node/local/private-file.ts';
 import { markStarted } from '../../node/local/starting-nodes.ts';
 import { readProjectVersion } from '../../node/package-info.ts';
 import type { LocalNode } from '../../protocol/local-node.ts';
+import { resolveSettings } from '../settings.ts';
 import { crashLoopCount, describeFailure, stableMs } from './backoff.ts';
 import type { HostOrder, HostReport } from './host-messages.ts';
 import { checkNodeMesh, toNodeVariables } from './node-settings.ts';
@@ -230,9 +231,11 @@ export class Supervisor {
 
   #order(key: string, isRetry: boolean): void {
     if (key !== sharedHost && !key.startsWith('host ')) return;
-    const { owner = defaultOwner(), indexProcesses } = this.#state!;
+    const { owner = defaultOwner(), indexProcesses, node } = this.#state!;
+    const keepDays = resolveSettings({ flags: {}, environment: toNodeVariables(node) }).values
+      .keepHistoryDays;
     const order = { parts: this.#partsOf(key), node: this.#node!, variables: this.#variables, isRetry };
-    this.#processes.get(key)?.send({ ...order, owner, indexProcesses } satisfies HostOrder);
+    this.#processes.get(key)?.send({ ...order, owner, keepDays, indexProcesses } satisfies HostOrder);
   }
 
   #hear(key: string, report: HostReport): void {

@@ -13,6 +13,7 @@ import {
   readDocument,
   readSchema,
   relevantScoreMin,
+  type SearchResult,
   searchDocuments,
 } from '../../client/documents/index.ts';
 import type { PageViewer } from './person.ts';
@@ -38,7 +39,11 @@ export const originalSchema = readSchema.pick({ file: true }).extend({ owner });
 export type ShownSearch = Awaited<ReturnType<typeof searchAs>>;
 
 export async function searchAs({ person }: PageViewer, { text, ...init }: z.infer<typeof searchSchema>) {
-  const result = await searchDocuments(await person!.agent(), text, init);
+  return showSearch(await searchDocuments(await person!.agent(), text, init));
+}
+
+/** Adds the texts that the web UI and `ampmesh search` show. */
+export function showSearch(result: SearchResult) {
   const passages = result.passages.map((passage) => ({
     ...passage,
     citation: citePassage(passage),

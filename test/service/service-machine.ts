@@ -106,3 +106,9 @@ export class ServiceMachine {
     for (const signal of ['SIGSTOP', 'SIGKILL']) for (const pid of pids) process.kill(pid, signal);
   }
 }
+
+/** A model that repeats the last line of each numbered source in its prompt, and cites it. */
+export function citeAll({ text: prompt }: { readonly text: string }) {
+  const sources = [...prompt.matchAll(/^``` (\[\d+\]).*\n(?:.*\n)*?(.*)\.\n```/gm)];
+  return { text: sources.map(([, number, line]) => `${line} ${number}.`).join(' ') };
+}

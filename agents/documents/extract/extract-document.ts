@@ -5,6 +5,7 @@ import { availableParallelism } from 'node:os';
 import { extname } from 'node:path';
 import { Worker } from 'node:worker_threads';
 import { type Extracted, tooLargeReason } from '../../../client/documents/index.ts';
+import { indexing } from '../../../node/adapters/embedders/indexing-policy.ts';
 import {
   type Converters,
   type ExtractRequest,
@@ -16,7 +17,7 @@ import {
 } from './extracted.ts';
 import { listOcrLanguages, runTool } from './run-tool.ts';
 
-const { fileBytesMax, timeMsMax, toolTimeMsMax, memoryBytesMax } = extractionLimits;
+const { fileBytesMax, toolTimeMsMax, memoryBytesMax } = extractionLimits;
 /** The worker thread exits after this idle time, which frees its memory. */
 const idleMs = 10_000;
 /** A thread's resource limits do not cover buffers, so the memory of the process is polled. */
@@ -82,9 +83,11 @@ async function extractOnThread(
   signal: AbortSignal | undefined,
 ): Promise<Extracted> {
   signal?.throwIfAborted();
+  // At low priority, a busy machine gives the thread a tenth of a core.
+  const timeMsMax = extractionLimits.timeMsMax * (indexing.isLowPriority ? 10 : 1);
   clearTimeout(thread.idleTimer);
   const program = new URL(`./extract-worker${extname(import.meta.url)}`, import.meta.url);
-  thread.worker ??= new Worker(program, { env: {}, execArgv: [] });
+  thread.worker ??= new Worker(program, { env: {}, execArgv: [], workerData: indexing.isLowPriority });
   const { worker } = thread;
   const limit = new AbortController();
   const stopped = AbortSignal.any([limit.signal, ...(signal === undefined ? [] : [signal])]);

@@ -134,6 +134,7 @@ function run(
   const child = spawn(program, args, {
     env: { ...process.env, OMP_THREAD_LIMIT: program === 'tesseract' ? '1' : process.env.OMP_THREAD_LIMIT },
     detached: isGroup,
+    windowsHide: true,
   });
   const chunks: Buffer[] = [];
   let [outputBytes, complaint] = [0, ''];

@@ -23,7 +23,7 @@ process.once('message', async (query: TableQuery) => {
 async function run(query: TableQuery): Promise<TableResult> {
   const { DuckDBInstance, StatementType } = await import('@duckdb/node-api').catch(() => {
     throw new Error(
-      'its owner cannot run queries. The owner can add that with "npm install @duckdb/node-api"',
+      'its owner cannot run queries. The owner can add that with "npm install --global @duckdb/node-api"',
     );
   });
   const instance = await DuckDBInstance.create(':memory:', {

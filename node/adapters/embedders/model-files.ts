@@ -100,6 +100,14 @@ async function fetchOnce(model: SentenceModel, file: string, init: ModelFilesIni
   }
 }
 
+/** Node's own `fetch` ignores `HTTPS_PROXY`, `HTTP_PROXY` and `NO_PROXY`. */
+async function fetchThroughProxy(url: string, signal: AbortSignal) {
+  if (!Object.entries(process.env).some(([name, value]) => /^https?_proxy$/i.test(name) && value))
+    return fetch(url, { signal });
+  const { default: undici } = await import('undici');
+  return undici.fetch(url, { signal, dispatcher: new undici.EnvHttpProxyAgent() });
+}
+
 async function* download(
   model: SentenceModel,
   file: string,
@@ -110,7 +118,10 @@ async function* download(
   const timer = setTimeout(() => stalled.abort(new Error(`${hub} sent nothing for a minute`)), idleMs);
   try {
     const signal = AbortSignal.any([stalled.signal, ...(init.signal === undefined ? [] : [init.signal])]);
-    const response = await fetch(`${hub}/${model.name}/resolve/${model.revision}/${file}`, { signal });
+    const response = await fetchThroughProxy(
+      `${hub}/${model.name}/resolve/${model.revision}/${file}`,
+      signal,
+    );
     if (!response.ok || response.body === null)
       throw new Error(`${hub} answered ${response.status} for ${file}`);
     const totalBytes = Number(response.headers.get('content-length'));

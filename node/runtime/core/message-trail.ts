@@ -83,15 +83,27 @@ export class MessageTrail {
     this.#parts.turn.persist(trailBucket, key, JSON.stringify(this.#gathered));
     this.#addRow(this.#gathered.length);
     this.#gathered = [];
-    while (this.#storedCount > this.#init.messagesMax && this.#rows.length > 1) {
-      const first = this.#seq - this.#storedCount + 1;
-      this.#storedCount -= this.#rows.shift()!;
-      this.#parts.turn.persist(
-        trailBucket,
-        `${padded(first)}-${padded(this.#seq - this.#storedCount)}`,
-        null,
-      );
+    while (this.#storedCount > this.#init.messagesMax && this.#rows.length > 1) this.#dropOldest();
+  }
+
+  /** Deletes the messages that are older. */
+  dropBefore(beforeMs: number): void {
+    this.#parts.turn.flush();
+    while (this.#rows.length > 0) {
+      const row = this.#parts.store.get(trailBucket, this.#oldestKey());
+      if (row !== undefined && (JSON.parse(row as string) as MeshEvent[]).at(-1)!.atMs >= beforeMs) return;
+      this.#dropOldest();
     }
+  }
+
+  #oldestKey(): string {
+    const first = this.#seq - this.#storedCount + 1;
+    return `${padded(first)}-${padded(first + this.#rows[0]! - 1)}`;
+  }
+
+  #dropOldest(): void {
+    this.#parts.turn.persist(trailBucket, this.#oldestKey(), null);
+    this.#storedCount -= this.#rows.shift()!;
   }
 
   #addRow(count: number): void {

@@ -14,6 +14,10 @@ export class RoundRobin {
     this.#fanOut = fanOut;
   }
 
+  forget(space: SpaceId): void {
+    this.#turnOf.delete(space);
+  }
+
   /** Returns the next `count` items of `all` in rotation, or all of them if there are no more than `count`. */
   next<One>(space: SpaceId, all: readonly One[], count: number = this.#fanOut): readonly One[] {
     if (all.length <= count) return all;

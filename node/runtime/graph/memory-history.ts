@@ -31,6 +31,17 @@ export function listStoredSpaces(store: Store): readonly SpaceId[] {
   }
 }
 
+/** Lists the authors of all stored frames. It reads one row for each author of each space. */
+export function listStoredAuthors(store: Store): ReadonlySet<string> {
+  const authors = new Set<string>();
+  for (let from = ''; ; ) {
+    const [space, author] = store.scan(frameBucket, from, '', 1)[0]?.key.split('/') ?? [];
+    if (author === undefined) return authors;
+    authors.add(author);
+    from = `${space}/${author}0`;
+  }
+}
+
 /** Sorts frames by their author's timestamp, then by author, epoch and sequence number. */
 export function byTime(frames: readonly Frame[]): readonly Frame[] {
   return [...frames].sort(

@@ -12,6 +12,13 @@ import {
   writeCuts,
 } from '../../../crdt/exchange/index.ts';
 import { type CertifiedClaim, choosePolicy, type Independence, type Policy } from '../../../crdt/index.ts';
+import {
+  checkpointBucket,
+  frameBucket,
+  proofBucket,
+  spaceRange,
+  writerBucket,
+} from '../../../crdt/replica/index.ts';
 import type { Did, NodeId, SpaceId } from '../../../protocol/brand.ts';
 import { accept, type Checked, refuse } from '../../../protocol/errors.ts';
 import type { JsonObject } from '../../../protocol/json.ts';
@@ -22,11 +29,12 @@ import type { DecisionOutcome } from '../decisions/index.ts';
 import type { LocalAgent, PresenceModule, Speaker } from '../presence/index.ts';
 import { readCertified } from './memory-certificates.ts';
 import { createMemoryExchange } from './memory-exchange.ts';
-import { listStoredSpaces } from './memory-history.ts';
+import { listStoredAuthors, listStoredSpaces } from './memory-history.ts';
 import { createMemoryInspector, type MemoryInspector } from './memory-inspector.ts';
 import type { ChangeMembers } from './memory-scopes.ts';
 import type { SemanticSearchComponents } from './memory-semantic-search.ts';
 import { createMemorySpace, type MemorySpace } from './memory-space.ts';
+import { vectorBucket } from './memory-vectors.ts';
 import { createVouchers, readOwners } from './memory-vouchers.ts';
 import { createMemoryWatch } from './memory-watch.ts';
 import { serveMemory } from './serve-memory.ts';
@@ -66,6 +74,10 @@ export interface MemoryService extends MemoryInspector {
   /** Handles a verified decision outcome, which may certify a claim as a fact. */
   learnDecision(outcome: DecisionOutcome): void;
   space(space: SpaceId): MemorySpace | undefined;
+  /** Deletes this node's copy of the knowledge graph of a space. */
+  deleteSpace(space: SpaceId): void;
+  /** Deletes the attachment records that expired before this time and that no stored frame needs. */
+  dropVouchers(beforeMs: number): void;
   start(): void;
   stop(): void;
 }
@@ -262,6 +274,22 @@ export function createMemoryService(
       find: (id) => (id === 'commons' || (isOver(id) && isOurs(id)) ? open(id) : spaces.get(id)),
     }),
     space: (id) => spaces.get(id),
+    deleteSpace(id) {
+      if (spaces.has(id)) {
+        spaces.get(id)?.close();
+        // Closing writes rows, which the scan below must see.
+        core.turn.flush();
+      }
+      spaces.delete(id);
+      certified.delete(id);
+      for (const bucket of [frameBucket, proofBucket, checkpointBucket, writerBucket, vectorBucket])
+        for (const { key } of core.store.scan(bucket, ...spaceRange(id), Number.MAX_SAFE_INTEGER))
+          core.turn.persist(bucket, key, null);
+    },
+    dropVouchers(beforeMs) {
+      const authors = listStoredAuthors(core.store);
+      vouchers.drop(({ agent, expiresAt }) => expiresAt < beforeMs && !authors.has(agent));
+    },
     start,
     stop() {
       for (const space of spaces.values()) space.close();

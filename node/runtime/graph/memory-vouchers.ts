@@ -35,6 +35,7 @@ export interface Vouchers extends KnownAttachments {
   admitAttachments(attachments: readonly Attachment[]): boolean;
   /** Lists the stored records of one author, or of all authors. */
   list(author?: Did): readonly Attachment[];
+  drop(isUnneeded: (attachment: Attachment) => boolean): void;
 }
 
 /** `onAuthor` is called when a new attachment record is stored for an author. */
@@ -73,6 +74,15 @@ export function createVouchers(
 
   return {
     admitAttachments,
+    drop(isUnneeded) {
+      for (const [author, known] of byAuthor) {
+        for (const { sessionKey } of [...known.values()].filter(isUnneeded)) {
+          known.delete(sessionKey);
+          core.turn.persist(voucherBucket, `${author}/${sessionKey}`, null);
+        }
+        if (known.size === 0) byAuthor.delete(author);
+      }
+    },
     list: (author) =>
       (author === undefined
         ? [...byAuthor.values()]

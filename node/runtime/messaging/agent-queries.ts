@@ -4,6 +4,7 @@ import * as z from 'zod';
 import { type CapabilityRecord, isUnlisted } from '../../../discovery/capability-record.ts';
 import { discoveryLimits } from '../../../discovery/limits.ts';
 import { querySchema } from '../../../discovery/query.ts';
+import { isRequesterName } from '../../../protocol/agent-name.ts';
 import type { Did, SpaceId } from '../../../protocol/brand.ts';
 import { matchSchema } from '../../../protocol/decode.ts';
 import { accept, type Checked, refuse } from '../../../protocol/errors.ts';
@@ -134,9 +135,9 @@ export function listAgents(parts: MessagingComponents, viewer?: Did): readonly R
   });
 }
 
-/** The commands of ampmesh ask under these names, and other short-lived clients are transient. */
+/** Other short-lived clients are transient. */
 function isRequester(name: string | undefined, lifetimeMs: number): boolean {
-  return name === 'asker' || name === 'person' || lifetimeMs === limits.transientAttachmentMs;
+  return isRequesterName(name) || lifetimeMs === limits.transientAttachmentMs;
 }
 
 /** Runs a capability search and calls `done` with the result: immediately for the gossip index, later for the DHT. */

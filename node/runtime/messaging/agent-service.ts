@@ -20,6 +20,7 @@ import type { CommonsService } from './commons-service.ts';
 import type { DraftService } from './draft-service.ts';
 import type { EdgeService } from './edge-service.ts';
 import { eraseOutdated, erasePrivateJobs, eraseSpace } from './erase-service.ts';
+import { expireHistory } from './expire-history.ts';
 import { isInvitation, type MembershipService } from './membership-service.ts';
 import type { MessageRouter } from './message-router.ts';
 import type { MessagingComponents } from './messaging-components.ts';
@@ -354,6 +355,10 @@ export class AgentService {
 
   eraseOutdated(): void {
     eraseOutdated(this.#parts);
+  }
+
+  expireHistory(beforeMs: number): number {
+    return expireHistory(this.#parts, beforeMs);
   }
 
   erasePrivateJobs(): ReturnType<typeof erasePrivateJobs> {

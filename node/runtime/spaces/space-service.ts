@@ -54,6 +54,10 @@ export class SpaceService implements TimerOwner {
   readonly #holdersOf = new CompactMap<SpaceId, Holders>();
   readonly #turns: RoundRobin;
   readonly rollCall: ConfirmedSender;
+  /** Spaces that ended before this time are not taken back from nodes that keep them for longer. */
+  expiredBeforeMs = 0;
+  /** Such spaces that another node has offered. Its digests would otherwise fetch them again and again. */
+  #declined: Set<string> | undefined;
 
   constructor(parts: SpaceServiceComponents) {
     this.#parts = parts;
@@ -270,7 +274,11 @@ export class SpaceService implements TimerOwner {
     const isOurs = record.members.some(
       (member) => this.#parts.presence.local.get(member.agent as Did) !== undefined,
     );
-    if (isOurs || this.machine.members(record.space as SpaceId) !== undefined) this.#see(record);
+    const isKnown = this.machine.members(record.space as SpaceId) !== undefined;
+    if (!isKnown && this.isExpired(record)) {
+      if (this.#declined === undefined || this.#declined.size >= declinedMax) this.#declined = new Set();
+      this.#declined.add(record.space);
+    } else if (isOurs || isKnown) this.#see(record);
     return true;
   }
 
@@ -294,6 +302,22 @@ export class SpaceService implements TimerOwner {
 
   erase(space: SpaceId): void {
     this.#step({ type: 'erased', space, atMs: this.#core.clock.nowMs() });
+  }
+
+  /** Whether a space has ended, and its membership has not changed since `expiredBeforeMs`. */
+  isExpired(record: Members | undefined): boolean {
+    if (record === undefined || record.at >= this.expiredBeforeMs) return false;
+    // A requester that was killed never dissolves the space of its job.
+    return (
+      record.closed === true ||
+      record.members.some(({ agent, name }) => name === 'asker' && agent === record.owners[0])
+    );
+  }
+
+  forget(space: SpaceId): void {
+    this.#step({ type: 'expired', space, atMs: this.#core.clock.nowMs() });
+    this.#holdersOf.delete(space);
+    this.#turns.forget(space);
   }
 
   /** Returns the entries of the space in order, excluding quarantined ones. */
@@ -356,6 +380,7 @@ export class SpaceService implements TimerOwner {
       body.digests.some((one) => this.#turnAway(node, one.space as SpaceId, one.version))
     )
       return;
+    if (body.kind === 'digest' && body.digests.every(({ space }) => this.#declined?.has(space))) return;
     const isHolder = body.kind === 'pull' && this.holders(body.space as SpaceId).includes(node);
     this.#step({
       type: 'packet',
@@ -411,3 +436,4 @@ const nobody: readonly NodeId[] = [];
 const fanOut = 3;
 /** Maximum number of cached envelopes of deferred entries. */
 const openedMax = 512;
+const declinedMax = 100_000;
