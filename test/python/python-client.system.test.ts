@@ -1,4 +1,4 @@
-/** An agent in another language: the README's script, as it stands there, takes part in a job of a real node. */
+/** An agent in another language: the Python guide's script, as it stands there, takes part in a job of a real node. */
 import { type ChildProcess, execFile, execFileSync, spawn } from 'node:child_process';
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -14,7 +14,7 @@ import { reportMissing } from '../tiers.ts';
 const run = promisify(execFile);
 const python = '/usr/bin/python3';
 const script = new URL('../../examples/python/agent.py', import.meta.url).pathname;
-const readme = new URL('../../README.md', import.meta.url).pathname;
+const readme = new URL('../../docs/python.md', import.meta.url).pathname;
 const source = readFileSync(script, 'utf8').trim();
 const missing = findMissing();
 if (missing !== undefined) reportMissing(`python client: ${missing}`);
@@ -99,7 +99,7 @@ describe.skipIf(missing !== undefined)('a plain Python client', () => {
   }
 });
 
-describe('the script in the README', () => {
+describe('the script in the guide', () => {
   it('has at most 20 lines', () => {
     expect(source.split('\n').length).toBeLessThanOrEqual(20);
   });

@@ -14,9 +14,9 @@ beforeAll(async () => {
   carryJobs();
 }, 300_000);
 
-test("the README's example runs", async () => {
+test("the guide's example runs", async () => {
   const [, example] = /```python\n(from ampmesh [\s\S]*?)```/.exec(
-    readFileSync(fromRoot('README.md'), 'utf8'),
+    readFileSync(fromRoot('docs/python.md'), 'utf8'),
   )!;
   writeFileSync(join(mesh.folder, 'example.py'), example!);
   writeFileSync(join(mesh.folder, 'notes.txt'), 'one two three');

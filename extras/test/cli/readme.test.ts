@@ -14,7 +14,7 @@ import { startMesh, type TestMesh } from '../agents/mesh.ts';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-readme-'));
-const readme = ['README.md', 'sim/README.md']
+const readme = ['README.md', 'docs/tour.md', 'sim/README.md']
   .map((page) => readFileSync(join(root, page), 'utf8'))
   .join('\n');
 
@@ -43,15 +43,6 @@ const others: Readonly<Record<string, Expected>> = {
   'npx ampmesh demo latency': { says: /certificate verify/ },
   'npx ampmesh sim sweep': { says: /agreement-byzantine|my-swarm/ },
   'npx ampmesh sim calibrate': { says: /nodes/ },
-  'npx ampmesh init': { says: /ampmesh:join#/ },
-  'npx ampmesh node --config': { says: /"msg":"ready"/, staysUp: true },
-  'npx ampmesh node --join': {
-    says: /"msg":"ready"[\s\S]*"msg":"peer-up"/,
-    staysUp: true,
-    env: { AMPMESH_PORT: '0', AMPMESH_DATA: 'other-machine', AMPMESH_LISTEN: '/ip4/127.0.0.1/tcp/0' },
-  },
-  'npx ampmesh share': { says: /passages/, staysUp: true },
-  'npx ampmesh search': { says: /leave\.md/ },
   'npx ampmesh queue add': { says: /\S+\n\S+/ },
   'npx ampmesh queue serve': { says: /shout/, staysUp: true },
   'npx ampmesh queue result': { says: /HELLO[\s\S]*WORLD/ },
@@ -68,7 +59,9 @@ const allBlocks = [...readme.matchAll(/^```sh\n([\s\S]*?)^```$/gm)].map(([, text
 );
 /** These need a git repository and a coding agent, so `test/board/guide.system.test.ts` runs them as part of the guide. */
 const boardBlock = allBlocks.find(([first]) => first?.startsWith('ampmesh task'))!;
-const blocks = allBlocks.filter((block) => block !== boardBlock);
+/** These need several machines, so `test/service/three-machines.system.test.ts` runs them. */
+const teamBlock = allBlocks.find(([first]) => first === 'ampmesh up');
+const blocks = allBlocks.filter((block) => block !== boardBlock && block !== teamBlock);
 const isFirst = (block: readonly string[]) => block.some((line) => expectedOf(line, firstMinutes));
 
 function expectedOf(line: string, rows: Readonly<Record<string, Expected>>): Expected | undefined {
