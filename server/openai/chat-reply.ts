@@ -90,9 +90,11 @@ export function sendEvent(response: Response, body: object): void {
   if (!response.writableEnded) response.write(`data: ${JSON.stringify(body)}\n\n`);
 }
 
-/** `length` makes clients offer to continue, which helps only if the job was cut short. */
-function finishReasonOf({ end }: CallerAnswer): 'stop' | 'length' {
-  return end === 'complete' || end === 'needs-input' || end === 'incomplete' ? 'stop' : 'length';
+/** Released programs recognise a partial answer by `length`. "Not found" is a whole answer, with nothing to continue. */
+function finishReasonOf({ end, outcome }: CallerAnswer): 'stop' | 'length' {
+  const isWhole =
+    end === 'complete' || end === 'needs-input' || (end === 'incomplete' && outcome === 'not-found');
+  return isWhole ? 'stop' : 'length';
 }
 
 /** Chat UIs show only the text, so it also names the files and what is missing. */
