@@ -1,6 +1,8 @@
 /** `ampmesh add ollama`, `add URL` and `add --mcp`. */
+
 import { AmpError } from '../../protocol/errors.ts';
 import { toPartName } from '../../server/service/index.ts';
+import { note } from '../screen.ts';
 import { readModelShare, readToolShare, type ShareFlags } from '../share-flags.ts';
 
 const commonFlags = ['name', 'with', 'key', 'only', 'env', 'json'];
@@ -27,22 +29,25 @@ export function refuseServerFlags(flags: object): void {
   );
 }
 
-/** Returns the part's name and entry. A model server is tried first, so that a mistake is reported at once. */
+/** Returns the part's name and entry. The server is tried first, so that a mistake is reported at once. */
 export async function readServerPart(target: string | undefined, flags: ServerFlags) {
   const own = [...commonFlags, ...(flags.mcp === undefined ? modelFlags : toolFlags)];
   refuseFlag(
     listGiven(flags).find((name) => !own.includes(name)),
     'this kind of server',
   );
+  const { openSecrets } = await import('../../agents/yaml/read-agent-file.ts');
+  const secrets = openSecrets('The command');
   if (flags.mcp !== undefined) {
     if (target !== undefined) throw new AmpError('AMP-1502', 'Put the whole command after --mcp in quotes.');
     const { name, settings } = await readToolShare(flags.mcp, flags);
+    const { openToolShareKind } = await import('../../agents/sharing/tool-share.ts');
+    await (await openToolShareKind(name, settings, { folder: process.cwd(), secrets, warn: note })).close?.();
     return { name: flags.name ?? toPartName(name), entry: { ...settings, cwd: process.cwd() } };
   }
   const { name, settings } = await readModelShare(target!, flags);
   const { readModelServer } = await import('../../agents/sharing/model-share.ts');
-  const { openSecrets } = await import('../../agents/yaml/read-agent-file.ts');
-  await readModelServer(name, settings, openSecrets('The command'));
+  await readModelServer(name, settings, secrets);
   const { url, ...options } = settings;
   return { name: flags.name ?? toPartName(name), entry: { models: url, ...options } };
 }

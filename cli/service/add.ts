@@ -118,6 +118,9 @@ function report(part: PartStatus, flags: AddFlags): void {
   if (state === 'stopped') print(`Added ${name}. It starts with the service: run "ampmesh up".`);
   else if (state === 'starting') print(`Added ${name}. It has not started yet: see "ampmesh status".`);
   else if (kind === 'folder') print(`Sharing ${target} as ${inMesh}. "ampmesh status" shows the indexing.`);
-  else print(`${inMesh} is running, and stays so. "ampmesh logs ${name}" shows what it does.`);
+  else
+    print(
+      `${inMesh} is running, and will restart with the service. "ampmesh logs ${name}" shows what it does.`,
+    );
   if (warning !== undefined) note(`Warning: ${warning.text}`);
 }

@@ -1,6 +1,8 @@
 /** Lists, adds and removes the parts of this machine, for the command line and the web UI. */
+
 import { existsSync, realpathSync, statSync } from 'node:fs';
 import { basename, dirname, resolve } from 'node:path';
+import { isDeepStrictEqual } from 'node:util';
 import { machineName } from '../../node/local/home-folder.ts';
 import { accessOf, listLocalNodes } from '../../node/local/local-nodes.ts';
 import { readView } from '../../node/local/node-client.ts';
@@ -51,8 +53,10 @@ export async function addPart(names: string | readonly string[], entry: PartEntr
     const { kind, settings } = await openPart(saved);
     await kind.check?.(settings);
   }
+  let isChanged = false;
   const name = await editServiceFile((document, { parts }) => {
     const chosen = chooseName([names].flat(), saved, parts);
+    isChanged = parts[chosen] !== undefined && !isDeepStrictEqual(parts[chosen], saved);
     document.setIn(['parts', chosen], document.createNode(saved));
     return chosen;
   });
@@ -60,8 +64,9 @@ export async function addPart(names: string | readonly string[], entry: PartEntr
   const find = (status: ServiceStatus | undefined) => status?.parts.find((part) => part.name === name);
   const isSettled = (status: ServiceStatus | undefined) =>
     status?.node.state === 'failing' || find(status)?.state !== 'starting';
-  // The host needs a moment to drop the health of the part's earlier settings.
-  await new Promise((done) => setTimeout(done, 100));
+  // Until the part has stopped, its health is that of its earlier settings.
+  if (isChanged) await awaitService((status) => find(status)?.state !== 'running', 5_000);
+  else await new Promise((done) => setTimeout(done, 100));
   return find(await awaitService(isSettled, startMs)) ?? stopped(name, saved);
 }
 

@@ -34,13 +34,12 @@ test('added servers work, show their health, and keep the key out of the state f
     'tokens=900000',
   );
   delete machine.env.PROVIDER_KEY;
-  await machine.run(
-    'add',
-    '--mcp',
-    `"${process.execPath}" "${join(import.meta.dirname, 'ticket-server.ts')}" log`,
-    '--name',
-    'tickets',
-  );
+  const server = `"${process.execPath}" "${join(import.meta.dirname, 'ticket-server.ts')}" log`;
+  const addTickets = (...flags: string[]) =>
+    machine.run('add', '--mcp', server, '--name', 'tickets', ...flags);
+  await addTickets();
+  // The working part stays as it is.
+  await expect(addTickets('--reads', 'statsu')).rejects.toThrow(/statsu/);
   await machine.untilOutput(/reader/, 'models');
   await machine.untilOutput(/leave\.md/, 'search', 'vacation days');
   await machine.untilOutput(/zq4711/, 'tools', 'call', 'tickets/status');
