@@ -42,7 +42,9 @@ export function startAttempt(
     try {
       yield* opened;
     } catch (cause) {
-      throw new Error(decodeURIComponent(end), { cause });
+      // If the whole answer arrived before reading began, Node yields it and then reports a premature close.
+      if (end === 'complete' && opened.readableLength === 0) return;
+      throw new Error(end === 'complete' ? 'its end was lost' : decodeURIComponent(end), { cause });
     }
     if (end !== 'complete') throw new Error(decodeURIComponent(end));
   }

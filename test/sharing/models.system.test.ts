@@ -189,6 +189,17 @@ test('cancelling stops the generation, and a reader that stops holds the server 
   await until(() => server.calls[0]!.response.closed);
 });
 
+test('short answers to many simultaneous calls arrive whole', async () => {
+  const [server] = await share('quick', [1], { concurrency: 16 });
+  server.onCall = (one) => setTimeout(() => one.finish('zq-whole'), 20);
+  const ask = async (at: number) =>
+    (await call(at % 3, route, chat('quick', 'Hi', { stream: at % 2 === 0 }))).text();
+  for (let round = 0; round < 12; round++) {
+    const texts = await Promise.all(Array.from({ length: 60 }, (_, at) => ask(at)));
+    expect(texts.filter((text) => !text.includes('zq-whole') || text.includes('AMP-'))).toEqual([]);
+  }
+});
+
 test('budgets hold under concurrency and across a restart, and the key stays on its machine', async () => {
   const key = 'sk-zq7-provider-key';
   vi.stubEnv('PROVIDER_KEY', key);
