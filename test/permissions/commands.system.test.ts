@@ -1,14 +1,17 @@
 /** Each command of the table of rights, run against a node with each kind of token. */
+
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { Readable } from 'node:stream';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { exitCodes } from '../../cli/exit.ts';
 import { commands, mayRole } from '../../node/permissions/index.ts';
+import { openIntegrations } from '../../server/integrations.ts';
 import { createRepository } from '../board/repositories.ts';
 import { nodesInProcess } from '../harness/nodes.ts';
 import { runCommand } from './scene.ts';
 
-const mesh = nodesInProcess();
+const mesh = nodesInProcess({ openIntegrations });
 const startedIn = process.cwd();
 const behaviour = join(mesh.folder, 'idle.mjs');
 const someId = '01890a5d-ac96-774b-bcce-b302099a8057';
@@ -24,6 +27,7 @@ const needs: Readonly<Record<string, readonly string[]>> = {
   'decisions ask': ['Now?', '--option', 'yes', 'no', '--who', 'paints'],
   'agent run': [behaviour, '--for', '0.3'],
   rate: ['good'],
+  correct: ['It is blue.'],
   trial: ['a', 'b', '--cases', join(mesh.folder, 'cases.yaml')],
   why: [someId],
   forget: ['nobody'],
@@ -55,8 +59,9 @@ afterAll(() => {
 });
 
 // `mcp` serves its stdin with any token and refuses tool by tool; `table.test.ts` asks for each tool.
+// `invite` takes no token, but reads the node's own data folder; `table.test.ts` checks its route.
 const talking = Object.entries(commands).flatMap(([name, operation]) =>
-  operation === undefined || name === 'mcp' ? [] : [{ name, operation }],
+  operation === undefined || name === 'mcp' || name === 'invite' ? [] : [{ name, operation }],
 );
 
 test.each(talking)(
@@ -65,6 +70,8 @@ test.each(talking)(
     for (const [role, token] of tokens) {
       // A permitted `share` runs until it is stopped; `test/documents/` covers that.
       if (name === 'share' && mayRole(role, operation)) continue;
+      // `chat` reads questions until its input ends.
+      if (name === 'chat') vi.spyOn(process, 'stdin', 'get').mockReturnValueOnce(Readable.from([]) as never);
       const { code, text } = await runCommand(
         { ...mesh.nodes[0]!, token },
         ...name.split(' '),
