@@ -179,11 +179,12 @@ async function startMesh(
     key: await client.createAgentKey(),
   });
   endings.push(agent.close);
-  const isReady = async () =>
-    (await agent.listAgents()).some(({ name }) => name.startsWith('clerk')) &&
-    (await client.searchDocuments(agent, questionOf(lockerCount - 1))).passages.some(({ text }) =>
-      text.includes(codeOf(lockerCount - 1)),
-    );
+  async function isReady(): Promise<boolean> {
+    if (!(await agent.listAgents()).some(({ name }) => name.startsWith('clerk'))) return false;
+    // A folder answers while it is still being read.
+    const { passages, pendingBy = [] } = await client.searchDocuments(agent, questionOf(lockerCount - 1));
+    return pendingBy.length === 0 && passages.some(({ text }) => text.includes(codeOf(lockerCount - 1)));
+  }
   for (const endMs = Date.now() + readyMsMax; !(await isReady()); await sleep(200))
     if (Date.now() > endMs) throw new AmpError('AMP-1505', `The mesh of ${command} did not become ready.`);
   return async (locker: number) => {
