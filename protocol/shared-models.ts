@@ -48,6 +48,8 @@ export const modelOfferSchema = z.object({
   isHosted: z.boolean(),
   slots: z.int().min(1),
   models: z.array(modelFactsSchema),
+  /** The server does not answer. `models` are its last ones, or else the server's name. */
+  isDown: z.boolean().optional(),
 });
 export type ModelOffer = z.infer<typeof modelOfferSchema>;
 

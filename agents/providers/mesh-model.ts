@@ -10,7 +10,7 @@ import {
   toReaderKey,
 } from '../../protocol/shared-models.ts';
 import type { ModelChoice } from '../yaml/agent-fields.ts';
-import { openModel } from './open-model.ts';
+import { openModel, sharedModelAdvice } from './open-model.ts';
 
 const freshMs = 1_000;
 /** With `auto`, the further models that are tried when one cannot take a call. */
@@ -51,7 +51,13 @@ export function openMeshModel(choice: ModelChoice, access: () => OpenAiAccess): 
     const servers = await find(request.readers);
     const found = servers.map(([one]) => one!.name);
     if (found.length === 0 && choice.name === 'auto')
-      throw new AmpError('AMP-1507', 'No shared model that may take this call is online.');
+      throw new AmpError(
+        'AMP-1507',
+        'No shared model that may take this call is online.',
+        {},
+        undefined,
+        sharedModelAdvice,
+      );
     // Without a match, the node says what is wrong with the name.
     const [name = choice.name, ...others] = found.slice(0, 1 + alternativesMax);
     let hasWritten = false;

@@ -406,6 +406,8 @@ function readRetryInfo(body: string): number | undefined {
   return seconds === undefined ? undefined : Math.ceil(Number(seconds) * 1_000);
 }
 
+export const sharedModelAdvice = 'Run `ampmesh models` to see the state of its server.';
+
 /** Builds the error for a failed call. It omits the cause and redacts the API key, which some servers echo. */
 function failed(
   { url, name, headers = {} }: ModelChoice,
@@ -413,7 +415,8 @@ function failed(
   what: string,
   facts: Readonly<Record<string, unknown>>,
 ): AmpError {
-  const where = name.startsWith(meshModelPrefix) ? '' : ` at ${url}`;
+  const isShared = name.startsWith(meshModelPrefix);
+  const where = isShared ? '' : ` at ${url}`;
   const said = `The model ${name}${where} ${what}`.replace(/[^.]$/, '$&.');
   // Short header values are ordinary words, not secrets.
   const secrets = [...(key ? [key] : []), ...Object.values(headers).filter((value) => value.length >= 8)];
@@ -421,6 +424,8 @@ function failed(
     'AMP-1507',
     secrets.reduce((text, secret) => text.replaceAll(secret, '***'), said),
     facts,
+    undefined,
+    isShared ? sharedModelAdvice : undefined,
   );
 }
 

@@ -1,9 +1,11 @@
 /** The agent that shares one LLM server. It registers the server with its node, which takes the calls, and announces its models. */
 
+import { hostname } from 'node:os';
 import { type Agent, readOwnIdentity, reasonOf } from '../../client/connection/index.ts';
 import { isHostedModel } from '../../client/llm/index.ts';
 import { countOf } from '../../protocol/count-of.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { limits } from '../../protocol/limits.ts';
 import { modelsTag } from '../../protocol/own-marks.ts';
 import { toAudienceTags } from '../../protocol/privacy/index.ts';
 import {
@@ -95,7 +97,7 @@ type OnHealth = (health: {
   readonly problem: string | undefined;
 }) => void;
 
-/** While the server is down, the agent keeps running and announces no model. */
+/** While the server is down, the agent keeps running and announces that. */
 export function createModelShareKind(
   name: string,
   settings: ModelShareSettings,
@@ -115,21 +117,39 @@ export function createModelShareKind(
         'A model server is shared through a node on the same machine, at a loopback address.',
       );
     },
-    serve: (seat) => keepShared(seat, () => readModelServer(name, settings, secrets), onHealth),
+    serve: (seat) =>
+      keepShared(
+        seat,
+        { name, audience: settings.with },
+        () => readModelServer(name, settings, secrets),
+        onHealth,
+      ),
   };
 }
 
 function keepShared(
   { agent, note, warn }: AgentSeat,
+  { name, audience }: Pick<ModelServer, 'name' | 'audience'>,
   read: () => Promise<ModelServer>,
   onHealth?: OnHealth,
 ): () => void {
   /** Ollama states a model's window only while it is loaded. */
   const windows = new Map<string, number>();
   let timer: NodeJS.Timeout | undefined;
-  let [registered, problem, slots, machine] = ['', '', 1, ''];
+  let [registered, problem] = ['', ''];
+  let offer: Omit<ModelOffer, 'credential'> = {
+    machine: hostname().slice(0, limits.nameLengthMax),
+    isHosted: false,
+    slots: 1,
+    models: [{ name }],
+  };
   let isStopped = false;
   let updating = Promise.resolve();
+
+  async function announceOffer(state: Pick<ModelOffer, 'isDown'> = {}): Promise<void> {
+    const { credential } = (await readOwnIdentity(agent))!;
+    announce(agent, toRecords({ ...offer, ...state, credential }, audience));
+  }
 
   async function update(): Promise<number> {
     if (!agent.nodeFeatures?.includes(sharedModelsFeature)) throw new Error('Its node must be upgraded.');
@@ -141,18 +161,12 @@ function keepShared(
     };
     if (registered !== JSON.stringify(server)) {
       const { items } = await agent.askNode({ type: 'share_models', server });
-      [{ slots, machine }] = items as [ModelOffer];
+      const [{ slots, machine }] = items as [ModelOffer];
+      offer = { machine, slots, isHosted: server.isHosted, models: server.models };
       if (registered === '') note(`shares ${server.models.map(({ name }) => name).join(', ')}`);
       registered = JSON.stringify(server);
     }
-    const { credential } = (await readOwnIdentity(agent))!;
-    announce(
-      agent,
-      toRecords(
-        { machine, credential, isHosted: server.isHosted, slots, models: server.models },
-        server.audience,
-      ),
-    );
+    await announceOffer();
     onHealth?.({ summary: countOf(server.models.length, 'model'), problem: undefined });
     return server.isHosted ? pollMs.hosted : pollMs.local;
   }
@@ -165,12 +179,12 @@ function keepShared(
           problem = '';
           return ms;
         },
-        (error: unknown) => {
+        async (error: unknown) => {
           if (isStopped) return 0;
           if (problem !== reasonOf(error)) warn(reasonOf(error));
           [problem, registered] = [reasonOf(error), ''];
-          announce(agent, []);
           onHealth?.({ summary: undefined, problem });
+          await announceOffer({ isDown: true }).catch(() => announce(agent, []));
           return pollMs.down;
         },
       );

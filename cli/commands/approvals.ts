@@ -11,7 +11,7 @@ import { printableLine } from '../../protocol/printable.ts';
 import type { NodeChoice } from '../find-nodes.ts';
 import { findNodes } from '../find-nodes.ts';
 import { addNodeFlags } from '../node-flags.ts';
-import { block, json, print } from '../screen.ts';
+import { block, json, note, print } from '../screen.ts';
 
 interface ApprovalFlags extends NodeChoice {
   readonly all?: boolean;
@@ -73,6 +73,8 @@ async function list(flags: ApprovalFlags): Promise<void> {
       ...field('answer', given === undefined ? '' : summariseAnswer(given)),
     );
   }
+  if (shown.some(({ answer }) => answer === undefined))
+    note('To decide: ampmesh approvals approve ID, or deny ID. The start of the id is enough.');
 }
 
 /** Prints the full question and action, because the reader decides based on them. */

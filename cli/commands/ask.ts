@@ -5,6 +5,7 @@ import { resolve } from 'node:path';
 import { text as readText } from 'node:stream/consumers';
 import { type Command, Option } from 'commander';
 import { findBaseCommit } from '../../agents/git/index.ts';
+import { passagesPart } from '../../client/documents/index.ts';
 import { checkTeamOptions } from '../../client/job/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { type ItemKind, itemKinds } from '../../protocol/job/messages.ts';
@@ -302,8 +303,14 @@ export function describeEnd({ result, answer, files, lost, earlier }: AskOutcome
   const aside = answer.parts.filter(
     (part) => !used.has(part.contribution.id) && !answer.text.includes(part.text),
   );
+  const isPassagesOnly =
+    answer.parts.length > 0 &&
+    answer.parts.every(({ contribution }) => contribution.meets[0]?.startsWith(passagesPart));
   return [
     `${endings[result.end]} after ${(result.durationMs / 1_000).toFixed(1)} s; ${authors.length === 0 ? 'nobody contributed' : `from ${authors.join(', ')}`}.`,
+    ...(isPassagesOnly && answer.open.length === 0
+      ? ['No LLM took part, so these are only matching passages. "ampmesh models" lists the shared LLMs.']
+      : []),
     ...(aside.length === 0
       ? []
       : [`Further contributions by ${aside.map((part) => part.by).join(', ')} are in answer.md.`]),

@@ -94,7 +94,7 @@ function addForegroundFlags(command: Command): Command {
 
 async function listModels(flags: NodeChoice): Promise<void> {
   const node = findNodes(flags, 'agent')[0]!;
-  const all = await readView<readonly SharedModel[]>(node, '/shared-models?load');
+  const all = await readView<readonly SharedModel[]>(node, '/shared-models?load&down');
   const models = all.toSorted((a, b) => a.name.localeCompare(b.name) || a.machine.localeCompare(b.machine));
   if (flags.json === true) return print(json(models.map(({ credential: _, ...model }) => model)));
   if (models.length === 0)
@@ -105,7 +105,11 @@ async function listModels(flags: NodeChoice): Promise<void> {
       machine,
       [kind, tools && 'tools', images && 'images'].filter(Boolean).join(', ') || 'not stated',
       String(window ?? ''),
-      running === undefined ? 'no reply' : `${running} of ${slots}${waiting ? `, ${waiting} waiting` : ''}`,
+      model.isDown
+        ? 'server down'
+        : running === undefined
+          ? 'no reply'
+          : `${running} of ${slots}${waiting ? `, ${waiting} waiting` : ''}`,
       [
         model.isHosted && 'hosted',
         model.price && `price ${model.price.in}/${model.price.out}`,
@@ -116,7 +120,9 @@ async function listModels(flags: NodeChoice): Promise<void> {
     ],
   );
   print(table(['model', 'machine', 'abilities', 'window', 'calls', 'notes'], rows));
-  const [best] = rankChatModels(all.filter(({ mayCall }) => mayCall));
+  const [best] = rankChatModels(all.filter(({ mayCall, isDown }) => mayCall && !isDown));
+  for (const machine of new Set(models.filter(({ isDown }) => isDown).map((model) => model.machine)))
+    note(`Start the model server on ${machine}. Its models return by themselves.`);
   if (best !== undefined) note(`Without an LLM agent, "ampmesh ask" uses ${best.name}.`);
   note(`OpenAI clients use ${node.httpUrl}/v1, with a token as the API key.`);
 }

@@ -15,6 +15,8 @@ import type { AskInit } from '../job/index.ts';
 
 const passagesMax = 12;
 const laterMax = 3;
+/** What the lead gets if no passage is relevant. */
+const [weakMax, weakScoreMin] = [3, 0.2];
 /** A passage with less than this share of the best score is rarely needed. */
 const shareOfBestMin = 0.6;
 
@@ -67,7 +69,12 @@ export async function prepareResearch(
   const best = relevant.flatMap(({ result: { passages } }) =>
     passages.filter(({ score, via }) => isLinked(via) || score >= shareOfBestMin * passages[0]!.score),
   );
-  const found = [...later.flat(), ...best.sort((a, b) => b.score - a.score)].filter(mayShow);
+  // A question in other words than its document matches weakly, and an LLM can still recognise the answer.
+  const weak =
+    relevant.length > 0
+      ? []
+      : searches[0]!.result.passages.filter(({ score }) => score >= weakScoreMin).slice(0, weakMax);
+  const found = [...weak, ...later.flat(), ...best.sort((a, b) => b.score - a.score)].filter(mayShow);
   const all = [...used.map(toBriefed), ...recalled, ...found.map(toBriefed)];
   const further = all.filter(
     (one, at) =>

@@ -106,6 +106,16 @@ const cutOff = `\n\n${truncationNote}`;
 /** Whether the turn is a text that was cut off, which the model continues. */
 const isUnfinished = (turn: ToolTurn | undefined) => turn?.calls.length === 0 && turn.feedback === undefined;
 
+/** Returns the text before the repair if the repair was cut off or has more faults. Faults are counted by lines. */
+async function undoWorseRepair(text: string, turns: readonly ToolTurn[], { check }: Thought): Promise<string> {
+  const at = turns.findIndex(({ feedback }) => feedback !== undefined);
+  if (at < 0) return text;
+  const countFaults = (feedback: string | undefined) => feedback?.split('\n').length ?? 0;
+  if (!text.endsWith(cutOff) && countFaults(await check?.(text)) <= countFaults(turns[at]!.feedback)) return text;
+  const begun = turns.slice(0, at).filter(isUnfinished);
+  return [...begun, turns[at]!].map((turn) => turn.text).join('').trim();
+}
+
 export function createAgentLoop(parts: AgentLoopComponents): AgentLoop {
   const { journal, calls, memory, priority } = parts;
   let load = 0;
@@ -203,9 +213,9 @@ export function createAgentLoop(parts: AgentLoopComponents): AgentLoop {
       if (feedback !== undefined)
         callContext.onDoing?.('is correcting its answer after the check of its sources');
       else if (isText && !(reply.isCutOff === true && mayGoOn)) {
-        const answer =
-          `${[...begun, text].join('').trim()}${reply.isCutOff === true ? cutOff : ''}`.toWellFormed();
-        if (reply.isCutOff === true)
+        const latest = `${[...begun, text].join('').trim()}${reply.isCutOff === true ? cutOff : ''}`;
+        const answer = (await undoWorseRepair(latest, turns, thought)).toWellFormed();
+        if (answer.endsWith(cutOff))
           callContext.onDoing?.('delivers a text that was cut off at a length limit');
         journal.save(key, { ...progress, turns: [], answer });
         journal.save(keyOf(callContext, 'credit'), { record, skill: opening.skill });

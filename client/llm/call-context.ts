@@ -10,6 +10,8 @@ export interface CallContext {
   /** The space of a job; the id of a task, an ask or a decision. */
   readonly id: string;
   readonly asker: string;
+  /** The name of the person for whom a shared tool runs. */
+  readonly caller?: string | undefined;
   /** The text of the request. */
   readonly request: string;
   readonly space?: string | undefined;

@@ -7,6 +7,11 @@ export type { SharedModel };
 
 const requestMs = 30_000;
 
+export interface WantedModels {
+  readonly wantsLoad?: boolean;
+  readonly wantsDown?: boolean;
+}
+
 export interface OpenAiAccess {
   readonly baseURL: string;
   readonly apiKey: string;
@@ -20,16 +25,22 @@ export function openAiAccessOf(agent: Agent): OpenAiAccess {
 
 /**
  * Lists each model of each server that is online. With `wantsLoad`, it also asks the servers how many calls they have,
- * which takes up to 2 s. A node of an earlier release has no shared models.
+ * which takes up to 2 s. `wantsDown` adds the servers that do not answer, with `isDown`. A node of an earlier release has no shared models.
  */
-export async function listModels(agent: Agent, { wantsLoad = false } = {}): Promise<readonly SharedModel[]> {
+export async function listModels(agent: Agent, wanted: WantedModels = {}): Promise<readonly SharedModel[]> {
   if (agent.nodeFeatures?.includes(sharedModelsFeature) !== true) return [];
-  return fetchModels(openAiAccessOf(agent), wantsLoad);
+  return fetchModels(openAiAccessOf(agent), wanted);
 }
 
 /** Like `listModels`, for a client without an agent. */
-export function fetchModels(access: OpenAiAccess, wantsLoad = false): Promise<readonly SharedModel[]> {
-  return callNode(access, `/shared-models${wantsLoad ? '?load' : ''}`);
+export function fetchModels(
+  access: OpenAiAccess,
+  { wantsLoad, wantsDown }: WantedModels = {},
+): Promise<readonly SharedModel[]> {
+  return callNode(
+    access,
+    `/shared-models?${[wantsLoad && 'load', wantsDown && 'down'].filter(Boolean).join('&')}`,
+  );
 }
 
 /**

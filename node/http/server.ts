@@ -137,7 +137,8 @@ export function createHttpApp(components: HttpComponents, init: HttpInit): Expre
   for (const name of Object.keys(plainViews) as (keyof typeof plainViews)[])
     serve(`GET /${name}`, (_request, response) => void response.json(views[name]()));
   serve('GET /shared-models', async ({ query }, response) => {
-    response.json(await components.models.list(response.locals.access as Access, query.load !== undefined));
+    const wanted = { wantsLoad: query.load !== undefined, wantsDown: query.down !== undefined };
+    response.json(await components.models.list(response.locals.access as Access, wanted));
   });
   serve('GET /shared-models/usage', ({ query }, response) => {
     response.json(components.models.usage(String(query.since ?? '')));

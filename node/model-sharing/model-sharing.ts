@@ -63,7 +63,8 @@ export async function createModelSharing(parts: ModelSharingComponents, init: Mo
   const servers = new Map<string, ModelServer>();
   const ledgers = new Map<string, Ledger>();
   const waitingBytes = new FairShare();
-  const catalog = createCatalog(peer);
+  const listAll = createCatalog(peer);
+  const catalog = () => listAll().filter(({ isDown }) => isDown !== true);
   const identities = createCallerIdentities(peer, parts.keys, init.meshId);
   const nameOf = (caller: string) => (caller === peer.self ? init.name : (parts.nameOf(caller) ?? caller));
   let isStopped = false;
@@ -123,9 +124,9 @@ export async function createModelSharing(parts: ModelSharingComponents, init: Mo
     return ({ rule }: CatalogEntry) => access.limits === undefined && isInAudience(rule, identity);
   };
 
-  function findServers(asked: string): readonly CatalogEntry[] {
+  function findServers(asked: string, among: readonly CatalogEntry[] = catalog()): readonly CatalogEntry[] {
     const name = asked.startsWith(meshModelPrefix) ? asked.slice(meshModelPrefix.length) : asked;
-    return catalog().filter(({ model }) => isSameModel(model.name, name));
+    return among.filter(({ model }) => isSameModel(model.name, name));
   }
 
   async function forward(path: InferenceRoute, body: Buffer, fields: RequestFields, caller: Caller) {
@@ -135,6 +136,9 @@ export async function createModelSharing(parts: ModelSharingComponents, init: Mo
     const mayRead = (server: CatalogEntry) => readers?.includes(toReaderKey(server)) ?? true;
     const listServers = () => findServers(name).filter((one) => isCallable(one) && mayRead(one));
     if (findServers(name).length === 0) {
+      const down = findServers(name, listAll()).find(isCallable);
+      if (down !== undefined)
+        return toFailure(`The server of ${name} on ${down.machine} does not answer.`, 503, 'AMP-2704');
       const names = catalog()
         .filter(isCallable)
         .map(({ model }) => model.name);
@@ -163,11 +167,12 @@ export async function createModelSharing(parts: ModelSharingComponents, init: Mo
   return {
     parseRequest,
     forward: forward as (...call: Parameters<typeof forward>) => Promise<ForwardedReply>,
-    isShared: (name: string) => name.startsWith(meshModelPrefix) || findServers(name).length > 0,
+    isShared: (name: string) => name.startsWith(meshModelPrefix) || findServers(name, listAll()).length > 0,
 
-    /** With `wantsLoad`, it asks each server's node for its calls. */
-    async list(access: Access, wantsLoad = false): Promise<SharedModel[]> {
-      const [entries, isCallable] = [access.limits === undefined ? catalog() : [], mayCall(access)];
+    /** With `wantsLoad`, it asks each server's node for its calls. `wantsDown` adds the servers that do not answer. */
+    async list(access: Access, { wantsLoad = false, wantsDown = false } = {}): Promise<SharedModel[]> {
+      const known = wantsDown ? listAll() : catalog();
+      const [entries, isCallable] = [access.limits === undefined ? known : [], mayCall(access)];
       const nodes = wantsLoad ? [...new Set(entries.map(({ node }) => node))] : [];
       const loads = new Map(
         await Promise.all(nodes.map(async (node) => [node, await readLoads(node)] as const)),

@@ -8,6 +8,7 @@ import type { ModelShareSettings } from '../../agents/sharing/share-settings.ts'
 import { openSecrets } from '../../agents/yaml/read-agent-file.ts';
 import type { ModelUsage } from '../../protocol/shared-models.ts';
 import { until } from '../harness/nodes.ts';
+import { recordTraffic } from './node-traffic.ts';
 import { type HeldServer, useScene } from './scene.ts';
 
 const scene = useScene();
@@ -203,6 +204,7 @@ test('short answers to many simultaneous calls arrive whole', async () => {
 test('budgets hold under concurrency and across a restart, and the key stays on its machine', async () => {
   const key = 'sk-zq7-provider-key';
   vi.stubEnv('PROVIDER_KEY', key);
+  const readTraffic = recordTraffic(mesh.nodes[0]!);
   const limits = { personBudget: { tokens: 3_000 }, budget: { cost: 0.004 }, price: { in: 1, out: 1 } };
   const [server] = await share('paid', [1], { key: 'env:PROVIDER_KEY', concurrency: 16, ...limits });
   server.onCall = (one) => setTimeout(() => one.finish(`zq-answer ${one.authorization}`), 20);
@@ -242,6 +244,9 @@ test('budgets hold under concurrency and across a restart, and the key stays on 
     ['erik', used() - danas],
   ]);
 
+  const traffic = readTraffic();
+  const sent = ['zq-prompt', 'zq-answer', '":path"', '":status"', key];
+  expect(sent.map((text) => traffic.includes(text))).toEqual([true, true, true, true, false]);
   const files = globSync(join(mesh.folder, '**'), { withFileTypes: true }).filter((one) => one.isFile());
   const stored = files.map((file) => readFileSync(join(file.parentPath, file.name), 'latin1'));
   const logged = JSON.stringify([

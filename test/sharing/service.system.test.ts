@@ -53,4 +53,8 @@ test('added servers work, show their health, and keep the key out of the state f
   expect(readFileSync(join(machine.home, '.ampmesh/service.yaml'), 'utf8')).not.toContain('sk-zq7');
   await model.stop();
   await machine.untilOutput(/No model server answers/, 'status');
+  await machine.untilOutput(/reader.*server down/, 'models');
+  await expect(
+    machine.run('ask', 'How many vacation days does an employee have?', '--fresh'),
+  ).rejects.toThrow(/Could not help: the model server on .* does not answer/);
 });

@@ -96,6 +96,7 @@ test('a tool that needs approval runs only with it', async () => {
     const result = use('tickets/create-ticket', { title: verdict });
     const id = await untilApproval();
     expect(readCalls()).not.toContain(`create ${verdict}`);
+    expect((await scene.operate(0, 'GET /approvals')).at(-1).question).toMatch(/ for dana\?$/);
     await scene.operate(0, `POST /approvals/${id}`, { verdict });
     expect((await result).isError === true).toBe(verdict === 'deny');
   }

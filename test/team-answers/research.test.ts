@@ -63,6 +63,11 @@ test.each([
     'For 48 months [1][7].',
     /^For 48 months \[1\]\[\?\]\. \*\(unsupported\)\*.*No such source.*Not in the cited source: 48/s,
   ],
+  [
+    'is marked in the first draft if the repair is worse',
+    'For 48 months [1][7]. Rent is 5 EUR [1]. It began in 1999 [1].',
+    /^For 48 months \[1\]\[\?\]\. \*\(unsupported\)\*\n\nSources/,
+  ],
 ])('a changed number %s', (_, second, expected) =>
   research(
     ({ turns }) => (turns?.length ? second : 'For 48 months [1][7].'),
@@ -94,6 +99,17 @@ test.each([
     { hasTools },
   ),
 );
+
+test('if no passage is relevant, the lead gets the nearest ones with a warning', () =>
+  research(
+    (call) => `At the footbridge ${cite(call, 'footbridge')}.`,
+    async ({ ask, calls }) => {
+      await share('safety', { 'fire.pdf': ['In a fire, the assembly point is the footbridge.'] });
+      const { end, text } = await ask('Where do we gather if the fire alarm goes?');
+      expect([end, text.includes('Nothing relevant')]).toEqual(['complete', false]);
+      expect(calls.at(-1)!.prompt).toContain('match only weakly');
+    },
+  ));
 
 test('earlier turns reach the LLM as chat turns', () =>
   research(

@@ -10,14 +10,19 @@ import { sendRequest } from './send-request.ts';
 
 const offerMs = 10_000;
 
-/** Whether the request leaves the choice of agents open, and the requester may call a shared model. */
-export async function mayStartLead(agent: Agent, init: AskInit): Promise<boolean> {
-  if ((init.only ?? init.needs ?? init.vote) !== undefined) return false;
-  const models = await listModels(agent).catch((problem: unknown) => {
-    init.onProblem?.(problem);
-    return [];
-  });
-  return matchModels(models, 'auto').some(({ mayCall }) => mayCall);
+/** Whether the node may start a lead. If not, `troubles` names the servers that would have served and are down. */
+export async function checkOwnLead(agent: Agent, init: AskInit) {
+  const isChoiceOpen = (init.only ?? init.needs ?? init.vote) === undefined;
+  const all = await (isChoiceOpen ? listModels(agent, { wantsDown: true }) : Promise.resolve([])).catch(
+    (problem: unknown) => {
+      init.onProblem?.(problem);
+      return [];
+    },
+  );
+  const models = matchModels(all, 'auto').filter(({ mayCall }) => mayCall);
+  const hasOwnLead = models.some(({ isDown }) => isDown !== true);
+  const machines = new Set(hasOwnLead ? [] : models.map(({ machine }) => machine));
+  return { hasOwnLead, troubles: [...machines].map((one) => `the model server on ${one} does not answer.`) };
 }
 
 /** Whether the offers are bare passages at most. */

@@ -22,7 +22,7 @@ import { followDraft } from './follow-draft.ts';
 import { hire, isPlain, withoutDeclined } from './hire.ts';
 import { inviteWatcher } from './invite-watcher.ts';
 import { createJobBudget, type JobBudget, type JobSpending } from './job-budget.ts';
-import { mayStartLead, needsLead, recruitLead } from './own-lead.ts';
+import { checkOwnLead, needsLead, recruitLead } from './own-lead.ts';
 import { answerWithPassages, chooseReaders, type PassagesOnly } from './private-job.ts';
 import { askAgain, lookForLatecomers, nobodyOffered, sendRequest } from './send-request.ts';
 import { createAdmission, type Inheritance, openSpace } from './team-space.ts';
@@ -82,10 +82,10 @@ export async function runJob(agent: Agent, init: AskInit, hooks: JobHooks): Prom
   const { resumed, detached, inherited } = hooks;
   checkTeamOptions(init, init.files?.length ?? 0);
   const startedAtMs = Date.now();
-  const [audience, hasOwnLead] =
+  const [audience, { hasOwnLead, troubles }] =
     (resumed ?? init.only) === undefined
-      ? await Promise.all([findAudience(agent, init), mayStartLead(agent, init)])
-      : [{}, false];
+      ? await Promise.all([findAudience(agent, init), checkOwnLead(agent, init)])
+      : [{}, { hasOwnLead: false, troubles: [] }];
   const run = startRun(agent, init, hooks, { startedAtMs, hasOwnLead, ...audience });
   const { id, machine, driver } = run;
   // A job without a space has no `dissolve` message, so this message tells the requester's node that the job ended.
@@ -105,7 +105,7 @@ export async function runJob(agent: Agent, init: AskInit, hooks: JobHooks): Prom
       await untilEffect(run, 'form-team', () => driver.step({ type: 'request-sent' }));
     }
     if ((await hooks.givesWay?.(id)) === true) return void (await reportEnd('moved'));
-    const team = await formTeam(run, hasOwnLead);
+    const team = await formTeam(run, hasOwnLead, troubles);
     if ('passages' in team) {
       const result = await answerWithPassages(agent, init, team, run);
       isEndOwed = false;
@@ -113,7 +113,11 @@ export async function runJob(agent: Agent, init: AskInit, hooks: JobHooks): Prom
     }
     const space = resumed?.space ?? (await openSpace(agent, init, { id, team, inherited }));
     isEndOwed = false;
-    return await superviseTeam(run, team, space);
+    const result = await superviseTeam(run, team, space);
+    // Bare passages are not the answer that the shared model would have written.
+    if (troubles.length === 0 || !needsLead(team.offers, init)) return result;
+    const end = result.end === 'complete' ? 'incomplete' : result.end;
+    return { ...result, end, troubles: [...(result.troubles ?? []), ...troubles] };
   } finally {
     driver.stop();
     init.signal?.removeEventListener('abort', onAbort);
@@ -179,7 +183,11 @@ function untilEffect<Type extends RequesterEffect['type']>(
   return done.promise.finally(stop);
 }
 
-async function formTeam(run: Run, hasOwnLead: boolean): Promise<Team | PassagesOnly> {
+async function formTeam(
+  run: Run,
+  hasOwnLead: boolean,
+  troubles: readonly string[] = [],
+): Promise<Team | PassagesOnly> {
   const { agent, init, hooks, id, deadlineAtMs } = run;
   const { bidding } = run.machine;
   const { retrieve, resumed } = hooks;
@@ -197,7 +205,7 @@ async function formTeam(run: Run, hasOwnLead: boolean): Promise<Team | PassagesO
     resumed === undefined || offers.length === 0
       ? await chooseReaders(agent, init, offers, { id, deadlineAtMs, retrieve })
       : await chooseTeam(agent, init, offers, { retrieve, running: resumed.space.view() });
-  if (team === undefined) throw await nobodyOffered(agent, init, bidding);
+  if (team === undefined) throw await nobodyOffered(agent, init, bidding, troubles);
   // The owners may admit a shared model although they admit none of the bidders.
   if ('passages' in team) return mayRecruit ? withOwnLead() : team;
   for (const offer of team.offers) if (offer.bid !== undefined) init.onOffer?.(offer);

@@ -60,9 +60,10 @@ export async function nobodyOffered(
   agent: Agent,
   { query, files = [], needs }: AskInit,
   bidding: Bidding,
+  otherTroubles: readonly string[] = [],
 ): Promise<AmpError> {
   const { startable } = bidding;
-  const troubles = bidding.listTroubles(Date.now());
+  const troubles = [...bidding.listTroubles(Date.now()), ...otherTroubles.map((one) => `No LLM: ${one}`)];
   const having = needs === undefined ? '' : ` with ${JSON.stringify(needs)}`;
   const found = await agent
     .query('discover', query, { limit: 3, similarityMin: 0 })

@@ -3,8 +3,10 @@
  * reads and queries until it has the answer. An LLM without tools gets a few passages and one call instead.
  */
 import * as z from 'zod';
+import { AmpError } from '../../../protocol/errors.ts';
 import { oneLine } from '../../../protocol/fence.ts';
 import type { Evidence } from '../../../protocol/job/messages.ts';
+
 import {
   type DocumentTool,
   type DocumentToolContext,
@@ -12,8 +14,10 @@ import {
   describeToolResult,
   documentTools,
   labelOf,
+  notFound,
   tableName,
 } from '../../documents/index.ts';
+import { errorTextOf } from '../../job/index.ts';
 import { readWindow } from '../calling/fit-context-window.ts';
 import { countTokens } from '../prompt.ts';
 import { type Member, teamOf } from '../team/member.ts';
@@ -27,6 +31,8 @@ import type { Notebook } from './notebook.ts';
 const shares = { firstPassages: 0.25, toolResult: 0.3 } as const;
 /** More first passages cost every later call, and rarely save a search. */
 const firstTokensMax = 4_000;
+/** Without it, a small LLM reports the failed call as its answer. */
+const afterFailure = 'Correct the call and send it again, unless the sources above already answer the request.';
 
 /** Whether this member researches. One whose own documents must not leave it as passages does not. */
 export async function canResearch(member: Member): Promise<boolean> {
@@ -61,11 +67,12 @@ const isLongTable = ({ file = '', passageCount = 0 }: Evidence) => tableName.tes
 
 /** Follows the request, because after many sources a small LLM no longer follows the rules before them. */
 export function describeNextStep(sources: readonly Evidence[]): string {
-  const tables = sources.flatMap((one, at) => (isLongTable(one) ? `[${at + 1}]` : [])).join('');
+  // A table further down is rarely what the request is about.
+  const tables = sources.slice(0, 3).flatMap((one, at) => (isLongTable(one) ? `[${at + 1}]` : [])).join('');
   return [
     ...(tables === ''
       ? []
-      : [`You see only a few rows of ${tables}. query_table reads all, with "SELECT … FROM t".`]),
+      : [`You see only a few rows of ${tables}. query_table reads all of them.`]),
     'Call a tool if a fact is missing. Otherwise answer in as few words as the request allows, and cite like [1].',
   ].join(' ');
 }
@@ -118,15 +125,24 @@ export async function createResearchTools(
           passagesMax,
           signal: callContext.signal,
         };
-        return record(notebook, await run(input, context));
+        const result = await run(input, context).catch((cause: unknown) => {
+          throw new Error(`${(cause instanceof AmpError ? cause.what : errorTextOf(cause)).replace(/\.$/, '')}. ${afterFailure}`, { cause });
+        });
+        return record(notebook, result);
       },
     ),
     describeCall: (input) => describeActivity(name, input),
   }));
 }
 
+/** An LLM takes "nothing relevant" at its word, even if a passage beside it has the answer. */
+export function softenNotFound(notes: readonly string[], sources: readonly Evidence[]): readonly string[] {
+  const weak = 'These sources match only weakly, and may be unrelated.';
+  return notes.map((note) => (note === notFound && sources.length > 0 ? weak : note));
+}
+
 function record(notebook: Notebook, result: DocumentToolResult): string {
-  const text = describeToolResult(result, notebook.add);
+  const text = describeToolResult({ ...result, notes: softenNotFound(result.notes, result.sources) }, notebook.add);
   notebook.limits.push(...(result.limits ?? []).filter((one) => !notebook.limits.includes(one)));
   notebook.save();
   return text;

@@ -301,9 +301,10 @@ async function answerFromItems(member: Member, plan: TeamPlan, signal: AbortSign
   const table = results
     .map(({ place, by, text }) => `${JSON.stringify({ item: place, result: text, by })}\n`)
     .join('');
-  const files = [
-    await job.agent.blobs.put('results.jsonl', 'application/jsonl', new TextEncoder().encode(table)),
-  ];
+  // A node's files are never erased, so a private job makes none.
+  const files = isPrivateJob(job.space.view())
+    ? []
+    : [await job.agent.blobs.put('results.jsonl', 'application/jsonl', new TextEncoder().encode(table))];
   const sources = results.filter(({ text }) => !isNothing(text));
   const blocks = await describeAnswerTask(member, sources, gaps);
   // Sections are parts of one answer. Other items are the answer, and an LLM would only drop some of them.

@@ -18,6 +18,7 @@ import {
   chooseFirstPassages,
   describeNextStep,
   describeResearch,
+  softenNotFound,
 } from '../research/research.ts';
 import { describeAttachments, fitsWindow } from './attachments.ts';
 import type { Material } from './check-draft.ts';
@@ -178,7 +179,8 @@ async function describeResearchTask(
   gaps: readonly Gap[],
   hasHistory: boolean,
 ): Promise<readonly Block[]> {
-  const { plan, searchNotes = [] } = teamOf(member);
+  const { plan, searchNotes: notes = [] } = teamOf(member);
+  const searchNotes = softenNotFound(notes, sources);
   return [
     `${describeResearch(member)}\n${researchRules}${plan?.hasFiles === true ? `\n${keepFilesRule}` : ''}`,
     ...(await describeBackground(member, hasHistory)),

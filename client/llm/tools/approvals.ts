@@ -48,7 +48,7 @@ export function openToolApprovals(agent: Agent, journal: Rows, log: (line: strin
         type: 'escalate',
         id,
         ext: { work: callContext.id },
-        question: `May ${agent.name} call ${tool} with ${call}?`,
+        question: `May ${agent.name} call ${tool} with ${call}${callContext.caller ? ` for ${callContext.caller}` : ''}?`,
         opinions: {
           action: tool,
           arguments: input,

@@ -68,7 +68,14 @@ export function serveTools(
           message: `${call.name} waits for a person: "ampmesh approvals" on the machine that shares it`,
         });
     };
-    const callContext = { id, asker: from, request: `a call by ${caller.person ?? from}`, signal, onDoing };
+    const callContext = {
+      id,
+      asker: from,
+      request: `a call by ${caller.person ?? from}`,
+      caller: caller.person ?? `an unnamed user (…${from.slice(-8)})`,
+      signal,
+      onDoing,
+    };
     const tool = usable.filter(({ name }) => name === call.name);
     // The key makes a task that is delivered again return its first result.
     const result = await callTool(tool, call, { callContext, key: `${from} ${id} call`, onProgress });

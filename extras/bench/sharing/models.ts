@@ -65,7 +65,7 @@ export async function runModelsBench({ size, progress }: SharingBenchInit): Prom
 
 const targetOf = ({ near }: BenchMesh, key = near.agentToken): Target => ({ url: `${near.httpUrl}/v1`, key });
 const listAt = (mesh: BenchMesh, model: string) =>
-  fetchModels({ baseURL: targetOf(mesh).url, apiKey: targetOf(mesh).key }, true).then((all) =>
+  fetchModels({ baseURL: targetOf(mesh).url, apiKey: targetOf(mesh).key }, { wantsLoad: true }).then((all) =>
     all.filter(({ name }) => name === model),
   );
 
