@@ -2,6 +2,7 @@
 import { oneLine } from '../../protocol/fence.ts';
 import { type Fact, findFacts, isStated } from './facts.ts';
 import { findFalseQuotations } from './quotations.ts';
+import { findMisplacedWords, isTakenFrom } from './shared-words.ts';
 
 export interface CitationFault {
   /** A sentence for the LLM and for the reader. */
@@ -78,10 +79,15 @@ export function checkCitations(
     const where = cited.length > 0 ? 'the cited source' : needsCitations ? 'a cited source' : 'the sources';
     const invented = cited.length === 0 ? [] : findInventedNames(claim, [...sources, ...background]);
     // A number that the cited source states shows that the citation is right.
-    const isConfirmed = findFacts(claim).some((fact) => isStated(fact, own.flatMap(factsOf)));
+    const isConfirmed = findFacts(claim).some(
+      (fact) => fact.form !== 'word' && isStated(fact, own.flatMap(factsOf)),
+    );
+    const mayBeMisplaced = !isConfirmed && own.length > 0 && own.length < sources.length;
+    const misplaced = mayBeMisplaced ? findMisplacedNames(claim, own, sources, background) : [];
     const names = [
       ...invented,
-      ...(cited.length === 0 || isConfirmed ? [] : findMisplacedNames(claim, own, sources, background)),
+      ...misplaced,
+      ...(mayBeMisplaced && misplaced.length === 0 ? findMisplacedWords(claim, own, sources) : []),
     ];
     const quotations = findFalseQuotations(
       text.replaceAll(citation, ''),
@@ -105,6 +111,23 @@ export function checkCitations(
   });
 }
 
+/** Counts the sentences that take something from a cited source, but have no citation of their own. */
+export function countUncited(answer: string, { sources, background = [] }: CheckInit): number {
+  const prose = withoutCode(answer);
+  const cited = listCitations(prose).flatMap((number) => sources[number - 1] ?? []);
+  const [stated, given] = [cited, background].map((texts) => texts.flatMap((text) => findFacts(text, true)));
+  return splitSentences(prose).filter(({ text }) => {
+    // Headings, introductions and table rows share the citations of the lines beside them.
+    if (listCitations(text).length > 0 || /^\s*[#|]|:\W*$/.test(text)) return false;
+    const claim = text.replace(listMarker, '');
+    const isFromSource = (fact: Fact) =>
+      fact.form === 'word'
+        ? stated!.some(({ unit, readings }) => unit === fact.unit && readings[0] === fact.readings[0])
+        : isStated(fact, stated!) && !isStated(fact, given!);
+    return findFacts(claim).some(isFromSource) || isTakenFrom(claim, cited);
+  }).length;
+}
+
 /** An answer may count its own items or sources: "three contracts renew: …". */
 function listCounts(prose: string, citedCount: number): string {
   const lists = prose.split(/\n\s*\n/).flatMap((block) => {
@@ -124,10 +147,12 @@ function splitSentences(prose: string) {
     const parts: { text: string; end: number }[] = [];
     for (const { segment } of segmenter.segment(line)) {
       const last = parts.at(-1);
-      // A citation after the full stop belongs to the sentence before it, as does the rest of a quotation or a date.
+      // A citation after the full stop belongs to the sentence before it, as does the rest of a quotation, a date or "no. 4".
       const isOpen =
         last !== undefined &&
-        (/(^|[^\d.,])\d{1,2}\. $/.test(last.text) || (last.text.match(/["“”„«»]/g)?.length ?? 0) % 2 === 1);
+        (/(^|[^\d.,])\d{1,2}\. $/.test(last.text) ||
+          (/(?<!\p{L})\p{L}{1,4}\. $/u.test(last.text) && /^\d/.test(segment)) ||
+          (last.text.match(/["“”„«»]/g)?.length ?? 0) % 2 === 1);
       const head =
         last === undefined
           ? ''

@@ -1,4 +1,5 @@
 /** Finds the numbers and dates in a text, so that code can compare an answer with its sources in any notation. */
+import { toCardinal } from 'n2words/en-US';
 
 export interface Fact {
   /** As it is written. */
@@ -6,6 +7,10 @@ export interface Fact {
   readonly kind: 'number' | 'date';
   /** Every way to read it. A number is a decimal text. A date is `YYYY-MM-DD`, with `*` for a part that it lacks. */
   readonly readings: readonly string[];
+  /** The word after a number, such as "days". */
+  readonly unit?: string | undefined;
+  /** `word`: the number is spelled out. `part`: it is one digit group of a source's number. */
+  readonly form?: 'word' | 'part';
 }
 
 const locales = ['en', 'de', 'fr', 'es', 'it', 'pt', 'nl', 'pl', 'sv', 'da', 'ru', 'tr'];
@@ -43,12 +48,17 @@ function loadMonths() {
 
 const numberPattern = /\d{1,3}(?:[ '’]\d{3})+(?:[.,]\d+)?(?!\d)|\d+(?:[.,]\d+)*/g;
 
+/** English only, because the number words of one language are ordinary words of others. */
+const numberWords = new Map(Array.from({ length: 99 }, (_, at) => [toCardinal(at + 1), String(at + 1)]));
+/** A capitalised word inside a sentence. */
+const capitalised = /(?<=[\p{Ll},] [*_]*)\p{Lu}\p{Ll}{2,}(?!\p{L})/gu;
+
 /** With `isSource`, the parts of dates and of digit groups also count as numbers, because an answer may quote one part. */
 export function findFacts(written: string, isSource = false): readonly Fact[] {
   months ??= loadMonths();
   const { numbers, pattern } = months;
   const text = written
-    .replaceAll(/[²³¹⁰-⁹]+/g, ' $& ')
+    .replaceAll(/[²³¹⁰-⁹]+/g, isSource ? ' $& ' : ' ')
     .normalize('NFKC')
     .replaceAll(/[^\S\n]+/g, ' ');
   const dates = [...text.matchAll(pattern)].map(([whole, ...parts]): Fact => {
@@ -67,16 +77,38 @@ export function findFacts(written: string, isSource = false): readonly Fact[] {
       readings: readings.map((one) => one.map((part) => Number(part) || '*').join('-')),
     };
   });
-  const found = [...(isSource ? text : text.replaceAll(pattern, ' ; ')).matchAll(numberPattern)].map(
-    ([whole]) => whole,
+  const rest = isSource ? text : text.replaceAll(pattern, ' ; ');
+  const unitAfter = ({ 0: whole, index }: RegExpExecArray) =>
+    /^[*_]*[ -](\p{L}+?)s?(?!\p{L})/u
+      .exec(rest.slice(index + whole.length, index + whole.length + 40))?.[1]
+      ?.toLowerCase();
+  const bareMonths = [...rest.matchAll(isSource ? /\p{L}+/gu : capitalised)].flatMap(([word]): Fact[] => {
+    const month = /^\p{Lu}/u.test(word) ? numbers.get(word.toLowerCase()) : undefined;
+    return month === undefined ? [] : [{ text: word, kind: 'date', readings: [`*-${month}-*`] }];
+  });
+  const digits = [...rest.matchAll(numberPattern)].map(
+    (match): Fact => ({
+      text: match[0],
+      kind: 'number',
+      readings: readNumber(match[0]),
+      unit: unitAfter(match),
+    }),
   );
-  const parts = isSource ? found.flatMap((whole) => (/[ ,]/.test(whole) ? whole.split(/[ ,]/) : [])) : [];
-  return [
-    ...dates,
-    ...[...found, ...parts].map(
-      (whole): Fact => ({ text: whole, kind: 'number', readings: readNumber(whole) }),
-    ),
-  ];
+  const words = [...rest.matchAll(/(?<!\p{L})(?=(\p{L}+)(-\p{L}+)?)\p{L}+/gu)].flatMap((match): Fact[] => {
+    const whole = [`${match[1]}${match[2] ?? ''}`, match[0]].find((one) =>
+      numberWords.has(one.toLowerCase()),
+    );
+    // The second half of "twenty-eight" is not a number of its own.
+    if (whole === undefined || rest[match.index - 1] === '-') return [];
+    const unit = unitAfter(Object.assign(match, { 0: whole }));
+    return [
+      { text: whole, kind: 'number', readings: [numberWords.get(whole.toLowerCase())!], unit, form: 'word' },
+    ];
+  });
+  const parts = (isSource ? digits : [])
+    .flatMap(({ text: whole }) => (/[ ,]/.test(whole) ? whole.split(/[ ,]/) : []))
+    .map((part): Fact => ({ text: part, kind: 'number', readings: readNumber(part), form: 'part' }));
+  return [...dates, ...bareMonths, ...digits, ...words, ...parts];
 }
 
 /** "1,250" is 1250 or 1.25. A text such as "2.2.1" is read as itself. */
@@ -91,9 +123,12 @@ function readNumber(text: string): readonly string[] {
 
 /** Whether `known` states the fact. A number may be rounded, or given in thousands, millions or per cent. */
 export function isStated(fact: Fact, known: readonly Fact[]): boolean {
-  const readings = known.filter(({ kind }) => kind === fact.kind).flatMap((one) => one.readings);
   if (fact.kind === 'number')
-    return fact.readings.some((one) => readings.some((other) => isSameNumber(one, other)));
+    return isNumberStated(
+      fact,
+      known.filter(({ kind }) => kind === 'number'),
+    );
+  const readings = known.filter(({ kind }) => kind === 'date').flatMap((one) => one.readings);
   const years = known.flatMap(({ text }) => text.match(/\d{4}/g) ?? []);
   return fact.readings.some((one) =>
     readings.some((other) => {
@@ -103,6 +138,19 @@ export function isStated(fact: Fact, known: readonly Fact[]): boolean {
       return wanted.every((part, at) => part === '*' || part === stated[at] || (at === 0 && isYearKnown));
     }),
   );
+}
+
+/** An answer also counts things in words ("two sources"), so such a number is compared only with those of its unit. */
+function isNumberStated({ readings, unit, form }: Fact, known: readonly Fact[]): boolean {
+  const isSame = (stated: Fact) =>
+    readings.some((one) =>
+      stated.readings.some((other) =>
+        stated.form ? Number(one) === Number(other) : isSameNumber(one, other),
+      ),
+    );
+  if (form !== 'word') return known.some(isSame);
+  const sameUnit = known.filter((one) => unit !== undefined && one.unit === unit);
+  return sameUnit.length === 0 || sameUnit.some(isSame);
 }
 
 function isSameNumber(claimed: string, stated: string): boolean {

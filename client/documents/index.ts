@@ -12,7 +12,13 @@ export {
   tooLargeReason,
   type UnreadFile,
 } from './attachment-reader.ts';
-export { type CitationFault, checkCitations, listCitations, replaceCitations } from './check-citations.ts';
+export {
+  type CitationFault,
+  checkCitations,
+  countUncited,
+  listCitations,
+  replaceCitations,
+} from './check-citations.ts';
 export { documentFit } from './compare-choices.ts';
 export {
   accessColumns,

@@ -1,7 +1,8 @@
 /** Checks an answer's quotations against the passages that it was written from. */
 import type { Excerpt } from './passage.ts';
 
-const quotation = /"([^"\n]+)"|„([^“”\n]+)[“”]|“([^”\n]+)”|«([^»\n]+)»|「([^」\n]+)」|^> ?(.+)$/gm;
+const quotation =
+  /"([^"\n]+)"|„([^“”\n]+)[“”]|“([^”\n]+)”|«([^»\n]+)»|「([^」\n]+)」|(?<![\p{L}\p{N}])['‘]((?:[^'‘’\n]|(?<=\p{L})['’](?=\p{L})){1,500})['’](?![\p{L}\p{N}])|^> ?(.+)$/gmu;
 const code = /```[\s\S]*?```|`[^`\n]*`/g;
 /** Shorter text in quotation marks is usually a term or a title. */
 const quotationCharsMin = 12;

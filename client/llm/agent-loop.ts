@@ -107,13 +107,21 @@ const cutOff = `\n\n${truncationNote}`;
 const isUnfinished = (turn: ToolTurn | undefined) => turn?.calls.length === 0 && turn.feedback === undefined;
 
 /** Returns the text before the repair if the repair was cut off or has more faults. Faults are counted by lines. */
-async function undoWorseRepair(text: string, turns: readonly ToolTurn[], { check }: Thought): Promise<string> {
+async function undoWorseRepair(
+  text: string,
+  turns: readonly ToolTurn[],
+  { check }: Thought,
+): Promise<string> {
   const at = turns.findIndex(({ feedback }) => feedback !== undefined);
   if (at < 0) return text;
   const countFaults = (feedback: string | undefined) => feedback?.split('\n').length ?? 0;
-  if (!text.endsWith(cutOff) && countFaults(await check?.(text)) <= countFaults(turns[at]!.feedback)) return text;
+  if (!text.endsWith(cutOff) && countFaults(await check?.(text)) <= countFaults(turns[at]!.feedback))
+    return text;
   const begun = turns.slice(0, at).filter(isUnfinished);
-  return [...begun, turns[at]!].map((turn) => turn.text).join('').trim();
+  return [...begun, turns[at]!]
+    .map((turn) => turn.text)
+    .join('')
+    .trim();
 }
 
 export function createAgentLoop(parts: AgentLoopComponents): AgentLoop {

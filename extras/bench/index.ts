@@ -104,11 +104,13 @@ export const benches: Readonly<Record<string, Bench>> = {
   },
   citations: {
     about: 'planted faults that the check of an answer finds, and correct answers that it warns of',
-    run: async (flags) => (await import('./documents/citations.ts')).runCitationsBench(flags.data, flags.progress),
+    run: async (flags) =>
+      (await import('./documents/citations.ts')).runCitationsBench(flags.data, flags.progress),
   },
   'table-query': {
     about: 'a sum over 1,000,000 rows, against a plain loop',
-    run: async (flags) => (await import('./documents/table-query.ts')).runTableQueryBench(ifTiny(flags, { rowCount: 1_000 })),
+    run: async (flags) =>
+      (await import('./documents/table-query.ts')).runTableQueryBench(ifTiny(flags, { rowCount: 1_000 })),
   },
   'documents-reports': {
     about: 'indexing time and page recall on 20 quarterly reports, against BM25 and another release',

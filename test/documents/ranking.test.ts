@@ -158,6 +158,18 @@ test('the words that name a long document choose it, and do not rank its passage
   });
 });
 
+test('a ledger is found by a customer’s name, although that name chose it', async () => {
+  const rows = Array.from({ length: 30 }, (_, at) => ({ text: `SO-${at} | Larkspur Delis | ${at * 7}` }));
+  const index = indexOf({
+    'sales-2026.csv': rows,
+    ...Object.fromEntries(
+      [1, 2, 3].map((at) => [`invoice-${at}.md`, [{ text: `We spend ${at}00 on jars.` }]]),
+    ),
+  });
+  const [best] = await searchPassages(index, 'Larkspur Delis spend in 2026');
+  expect([best!.file, best!.choice !== undefined]).toEqual(['sales-2026.csv', true]);
+});
+
 test('filters select by path and by date, which falls back to the day of the last change', async () => {
   const folder = makeFolder({
     'hr/a.txt': 'Marker one.',

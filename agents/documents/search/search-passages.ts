@@ -3,6 +3,7 @@ import {
   type DocumentChoice,
   findTitlesIn,
   mergeCopies,
+  relevantScoreMin,
   type ScoredExcerpt,
   type SourceSearchInit,
   titleBonus,
@@ -96,10 +97,16 @@ async function searchDirectly(search: Search): Promise<readonly Scored[]> {
       (isHeadingNamed(one.excerpt) ? chosen.headingBonus : 0));
   const scoreOutside = (one: Candidate) =>
     scoreMatch(index, one, terms, vector) + (isNamed(one.excerpt) ? titleBonus : 0);
+  const inside = new Map(
+    candidates
+      .filter(({ document }) => choice.documents.includes(document))
+      .map((one) => [one, scoreInside(one)]),
+  );
+  // The words that chose a document may be all that matches in it, such as a customer's name in a ledger.
+  const best = Math.max(...inside.values());
+  const lift = best < relevantScoreMin ? Math.max(best, ...[...inside.keys()].map(scoreOutside)) - best : 0;
   return candidates.map((candidate) => {
-    const score = choice.documents.includes(candidate.document)
-      ? scoreInside(candidate)
-      : scoreOutside(candidate);
+    const score = inside.has(candidate) ? inside.get(candidate)! + lift : scoreOutside(candidate);
     const fit = choice.fit(candidate.document, candidate.stems);
     return fit === undefined
       ? { candidate, score }

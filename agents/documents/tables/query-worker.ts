@@ -50,8 +50,6 @@ async function run(query: TableQuery): Promise<TableResult> {
       });
     return { file: query.file, schema, columns: reader.columnNames(), rows, isCut: rows.length < all.length };
   } catch (error) {
-    throw new Error(
-      `${(error as Error).message.split('\n')[0]!.slice(0, 300)}. ${schema}`,
-    );
+    throw new Error(`${(error as Error).message.split('\n')[0]!.slice(0, 300)}. ${schema}`);
   }
 }

@@ -32,7 +32,8 @@ const shares = { firstPassages: 0.25, toolResult: 0.3 } as const;
 /** More first passages cost every later call, and rarely save a search. */
 const firstTokensMax = 4_000;
 /** Without it, a small LLM reports the failed call as its answer. */
-const afterFailure = 'Correct the call and send it again, unless the sources above already answer the request.';
+const afterFailure =
+  'Correct the call and send it again, unless the sources above already answer the request.';
 
 /** Whether this member researches. One whose own documents must not leave it as passages does not. */
 export async function canResearch(member: Member): Promise<boolean> {
@@ -68,11 +69,12 @@ const isLongTable = ({ file = '', passageCount = 0 }: Evidence) => tableName.tes
 /** Follows the request, because after many sources a small LLM no longer follows the rules before them. */
 export function describeNextStep(sources: readonly Evidence[]): string {
   // A table further down is rarely what the request is about.
-  const tables = sources.slice(0, 3).flatMap((one, at) => (isLongTable(one) ? `[${at + 1}]` : [])).join('');
+  const tables = sources
+    .slice(0, 3)
+    .flatMap((one, at) => (isLongTable(one) ? `[${at + 1}]` : []))
+    .join('');
   return [
-    ...(tables === ''
-      ? []
-      : [`You see only a few rows of ${tables}. query_table reads all of them.`]),
+    ...(tables === '' ? [] : [`You see only a few rows of ${tables}. query_table reads all of them.`]),
     'Call a tool if a fact is missing. Otherwise answer in as few words as the request allows, and cite like [1].',
   ].join(' ');
 }
@@ -126,7 +128,10 @@ export async function createResearchTools(
           signal: callContext.signal,
         };
         const result = await run(input, context).catch((cause: unknown) => {
-          throw new Error(`${(cause instanceof AmpError ? cause.what : errorTextOf(cause)).replace(/\.$/, '')}. ${afterFailure}`, { cause });
+          throw new Error(
+            `${(cause instanceof AmpError ? cause.what : errorTextOf(cause)).replace(/\.$/, '')}. ${afterFailure}`,
+            { cause },
+          );
         });
         return record(notebook, result);
       },
@@ -142,7 +147,10 @@ export function softenNotFound(notes: readonly string[], sources: readonly Evide
 }
 
 function record(notebook: Notebook, result: DocumentToolResult): string {
-  const text = describeToolResult({ ...result, notes: softenNotFound(result.notes, result.sources) }, notebook.add);
+  const text = describeToolResult(
+    { ...result, notes: softenNotFound(result.notes, result.sources) },
+    notebook.add,
+  );
   notebook.limits.push(...(result.limits ?? []).filter((one) => !notebook.limits.includes(one)));
   notebook.save();
   return text;

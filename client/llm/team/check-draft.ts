@@ -4,6 +4,7 @@ import type { Evidence } from '../../../protocol/job/messages.ts';
 import {
   type CitationFault,
   checkCitations,
+  countUncited,
   findFalseQuotations,
   labelOf,
   listCitations,
@@ -70,7 +71,9 @@ export async function checkDraft(
     (needsCitations
       ? background.length === 0
       : shareIn(lines.text, goal, [...texts, ...background]) < groundedShareMin);
-  return { ...lines, faults, cited, isFromDocuments, isUngrounded };
+  const uncitedCount =
+    isFromDocuments && needsCitations ? countUncited(lines.text, { sources: texts, background: asked }) : 0;
+  return { ...lines, faults, uncitedCount, cited, isFromDocuments, isUngrounded };
 }
 
 /** What the LLM should repair, or `undefined` if its draft passes. */

@@ -1,4 +1,5 @@
 /** The one check of an answer. Every draft passes it: the first, and those after a review, a vote or a revised input. */
+import { countOf } from '../../../protocol/count-of.ts';
 import { oneLine } from '../../../protocol/fence.ts';
 import { type Evidence, type Gap, jobMessage, type TeamOutcome } from '../../../protocol/job/messages.ts';
 import { teamAnswer } from '../../../protocol/job/team.ts';
@@ -61,6 +62,7 @@ async function judgeDraft(member: Member, draft: Draft): Promise<{ text: string;
   const unreadTurns = (teamOf(member).conversation?.length ?? 0) - (await listRecentTurns(member)).length;
   const notes = [
     ...checked.faults.slice(0, 16).map(({ problem }) => problem),
+    ...(checked.uncitedCount > 0 ? [`No citation in ${countOf(checked.uncitedCount, 'sentence')}.`] : []),
     ...(checked.isGeneral && sources.length === 0 ? [generalNote] : []),
     ...sources.flatMap(({ notices = [] }) => notices),
     ...pictures.map(({ file, reason }) => oneLine(`${file} ${reason}.`, 300)),

@@ -3,7 +3,7 @@
  * The sources in `cited-answers.jsonl` are passages of `examples/company`. The answers and faults are model-written.
  */
 import { readFileSync } from 'node:fs';
-import { checkCitations, listCitations } from '../../../client/documents/index.ts';
+import { checkCitations, countUncited, listCitations } from '../../../client/documents/index.ts';
 import { atLeast, atMost, type BenchReport, describeMachine } from '../report.ts';
 
 interface CitedAnswer {
@@ -35,6 +35,9 @@ export function runCitationsBench(data?: string, progress?: (line: string) => vo
 }
 
 function listWarnings({ question, sources }: CitedAnswer, text: string): readonly string[] {
-  const faults = checkCitations(text, { sources, background: [question] }).map(({ problem }) => problem);
-  return listCitations(text).length === 0 ? ['No citation', ...faults] : faults;
+  const init = { sources, background: [question] };
+  const faults = checkCitations(text, init).map(({ problem }) => problem);
+  return listCitations(text).length === 0 || countUncited(text, init) > 0
+    ? ['No citation', ...faults]
+    : faults;
 }
