@@ -7,14 +7,19 @@ const originShareMin = 0.5;
 /** Another source is the origin if it has this many more of the words than the cited ones. */
 const leadMin = 2;
 
-function listWords(text: string): ReadonlySet<string> {
-  return new Set(text.normalize('NFKC').toLowerCase().match(wordPattern));
+function listWords(text: string): readonly string[] {
+  return [...new Set(text.normalize('NFKC').toLowerCase().match(wordPattern))];
+}
+
+function findShared(words: readonly string[], text: string): readonly string[] {
+  const present = new Set(listWords(text));
+  return words.filter((word) => present.has(word));
 }
 
 /** Whether one of `sources` has most of the sentence's words. */
 export function isTakenFrom(sentence: string, sources: readonly string[]): boolean {
   const words = listWords(sentence);
-  return sources.some((text) => isOrigin(words, words.intersection(listWords(text))));
+  return sources.some((text) => isOrigin(words, findShared(words, text)));
 }
 
 /** The words of a sentence that are not in its `own` sources, if it clearly comes from another of `all`. */
@@ -24,16 +29,13 @@ export function findMisplacedWords(
   all: readonly string[],
 ): readonly string[] {
   const words = listWords(sentence);
-  const cited = words.intersection(listWords(own.join('\n')));
-  const [best] = all.map((text) => words.intersection(listWords(text))).sort((a, b) => b.size - a.size);
-  const isMisplaced =
-    best !== undefined &&
-    isOrigin(words, best) &&
-    !isOrigin(words, cited) &&
-    best.size - cited.size >= leadMin;
-  return isMisplaced ? [...best.difference(cited)] : [];
+  const cited = findShared(words, own.join('\n'));
+  if (isOrigin(words, cited)) return [];
+  const [best = []] = all.map((text) => findShared(words, text)).sort((a, b) => b.length - a.length);
+  const isMisplaced = isOrigin(words, best) && best.length - cited.length >= leadMin;
+  return isMisplaced ? best.filter((word) => !cited.includes(word)) : [];
 }
 
-function isOrigin(words: ReadonlySet<string>, shared: ReadonlySet<string>): boolean {
-  return shared.size >= 2 && shared.size >= originShareMin * words.size;
+function isOrigin(words: readonly string[], shared: readonly string[]): boolean {
+  return shared.length >= 2 && shared.length >= originShareMin * words.length;
 }
