@@ -75,13 +75,12 @@ export function checkCitations(
     const unknown = listCitations(text).filter((number) => sources[number - 1] === undefined);
     const claim = text.replace(listMarker, '').replaceAll(citation, ' ; ');
     const known = [...own, ...given].flatMap(factsOf);
-    const unstated = findFacts(claim).filter((fact) => !isStated(fact, known));
+    const claimed = findFacts(claim);
+    const unstated = claimed.filter((fact) => !isStated(fact, known));
     const where = cited.length > 0 ? 'the cited source' : needsCitations ? 'a cited source' : 'the sources';
     const invented = cited.length === 0 ? [] : findInventedNames(claim, [...sources, ...background]);
     // A number that the cited source states shows that the citation is right.
-    const isConfirmed = findFacts(claim).some(
-      (fact) => fact.form !== 'word' && isStated(fact, own.flatMap(factsOf)),
-    );
+    const isConfirmed = claimed.some((fact) => fact.form !== 'word' && isStated(fact, own.flatMap(factsOf)));
     const mayBeMisplaced = !isConfirmed && own.length > 0 && own.length < sources.length;
     const misplaced = mayBeMisplaced ? findMisplacedNames(claim, own, sources, background) : [];
     const names = [

@@ -78,10 +78,8 @@ export function findFacts(written: string, isSource = false): readonly Fact[] {
     };
   });
   const rest = isSource ? text : text.replaceAll(pattern, ' ; ');
-  const unitAfter = ({ 0: whole, index }: RegExpExecArray) =>
-    /^[*_]*[ -](\p{L}+?)s?(?!\p{L})/u
-      .exec(rest.slice(index + whole.length, index + whole.length + 40))?.[1]
-      ?.toLowerCase();
+  const unitAfter = (end: number) =>
+    /^[*_]*[ -](\p{L}+?)s?(?!\p{L})/u.exec(rest.slice(end, end + 40))?.[1]?.toLowerCase();
   const bareMonths = [...rest.matchAll(isSource ? /\p{L}+/gu : capitalised)].flatMap(([word]): Fact[] => {
     const month = /^\p{Lu}/u.test(word) ? numbers.get(word.toLowerCase()) : undefined;
     return month === undefined ? [] : [{ text: word, kind: 'date', readings: [`*-${month}-*`] }];
@@ -91,7 +89,7 @@ export function findFacts(written: string, isSource = false): readonly Fact[] {
       text: match[0],
       kind: 'number',
       readings: readNumber(match[0]),
-      unit: unitAfter(match),
+      unit: unitAfter(match.index + match[0].length),
     }),
   );
   const words = [...rest.matchAll(/(?<!\p{L})(?=(\p{L}+)(-\p{L}+)?)\p{L}+/gu)].flatMap((match): Fact[] => {
@@ -100,7 +98,7 @@ export function findFacts(written: string, isSource = false): readonly Fact[] {
     );
     // The second half of "twenty-eight" is not a number of its own.
     if (whole === undefined || rest[match.index - 1] === '-') return [];
-    const unit = unitAfter(Object.assign(match, { 0: whole }));
+    const unit = unitAfter(match.index + whole.length);
     return [
       { text: whole, kind: 'number', readings: [numberWords.get(whole.toLowerCase())!], unit, form: 'word' },
     ];

@@ -16,13 +16,13 @@ function findShared(words: readonly string[], text: string): readonly string[] {
   return words.filter((word) => present.has(word));
 }
 
-/** Whether one of `sources` has most of the sentence's words. */
+/** Whether one source contains at least half of the sentence's words, and at least two. */
 export function isTakenFrom(sentence: string, sources: readonly string[]): boolean {
   const words = listWords(sentence);
   return sources.some((text) => isOrigin(words, findShared(words, text)));
 }
 
-/** The words of a sentence that are not in its `own` sources, if it clearly comes from another of `all`. */
+/** Detects a wrong citation: the sentence matches one of `all` sources much better than its `own`, which it cites. Returns the words that show this. */
 export function findMisplacedWords(
   sentence: string,
   own: readonly string[],

@@ -8,7 +8,9 @@ export type { SharedModel };
 const requestMs = 30_000;
 
 export interface WantedModels {
+  /** Adds each server's number of running and waiting calls, which takes up to 2 s. */
   readonly wantsLoad?: boolean;
+  /** Includes servers that are down. Their models have `isDown`. */
   readonly wantsDown?: boolean;
 }
 
@@ -24,8 +26,7 @@ export function openAiAccessOf(agent: Agent): OpenAiAccess {
 }
 
 /**
- * Lists each model of each server that is online. With `wantsLoad`, it also asks the servers how many calls they have,
- * which takes up to 2 s. `wantsDown` adds the servers that do not answer, with `isDown`. A node of an earlier release has no shared models.
+ * Lists each model of each server that is online. A node of an earlier release has no shared models.
  */
 export async function listModels(agent: Agent, wanted: WantedModels = {}): Promise<readonly SharedModel[]> {
   if (agent.nodeFeatures?.includes(sharedModelsFeature) !== true) return [];

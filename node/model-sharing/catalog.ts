@@ -16,7 +16,7 @@ export interface CatalogEntry extends Omit<ModelOffer, 'models'> {
 /** Reading every record for each call would cost too much in a large mesh. */
 const freshMs = 100;
 
-/** Returns a function that lists the models of all servers whose machine is online. */
+/** Returns a function that lists the models that online nodes share, including those whose server is down. */
 export function createCatalog(peer: MeshPeer): () => readonly CatalogEntry[] {
   const parsed = new WeakMap<CapabilityRecord, readonly CatalogEntry[]>();
   let entries: CatalogEntry[] = [];

@@ -169,7 +169,7 @@ export async function createModelSharing(parts: ModelSharingComponents, init: Mo
     forward: forward as (...call: Parameters<typeof forward>) => Promise<ForwardedReply>,
     isShared: (name: string) => name.startsWith(meshModelPrefix) || findServers(name, listAll()).length > 0,
 
-    /** With `wantsLoad`, it asks each server's node for its calls. `wantsDown` adds the servers that do not answer. */
+    /** `wantsLoad` adds each server's number of running and waiting calls. `wantsDown` includes servers that are down. */
     async list(access: Access, { wantsLoad = false, wantsDown = false } = {}): Promise<SharedModel[]> {
       const known = wantsDown ? listAll() : catalog();
       const [entries, isCallable] = [access.limits === undefined ? known : [], mayCall(access)];

@@ -3,7 +3,7 @@ import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { onTestFinished, vi } from 'vitest';
 import type { RunningNode } from '../../node/index.ts';
 
-/** HTTP/2 compresses its headers, so they are recorded as they were given. */
+/** A text search cannot find a compressed HTTP/2 header in the bytes. These channels report headers before compression. */
 const headerChannels = ['http2.client.stream.created', 'http2.server.stream.finish'];
 
 type Send = (this: object, data: { subarray(): Uint8Array }) => boolean;

@@ -102,7 +102,8 @@ async function searchDirectly(search: Search): Promise<readonly Scored[]> {
       .filter(({ document }) => choice.documents.includes(document))
       .map((one) => [one, scoreInside(one)]),
   );
-  // The words that chose a document may be all that matches in it, such as a customer's name in a ledger.
+  // `scoreInside` ignores the query words that selected the document. If only those words match, as a customer's name
+  // does in a ledger, raise the document's passages until the best has the score that the whole query gives.
   const best = Math.max(...inside.values());
   const lift = best < relevantScoreMin ? Math.max(best, ...[...inside.keys()].map(scoreOutside)) - best : 0;
   return candidates.map((candidate) => {

@@ -6,7 +6,6 @@ import * as z from 'zod';
 import { AmpError } from '../../../protocol/errors.ts';
 import { oneLine } from '../../../protocol/fence.ts';
 import type { Evidence } from '../../../protocol/job/messages.ts';
-
 import {
   type DocumentTool,
   type DocumentToolContext,
