@@ -245,8 +245,8 @@ test('budgets hold under concurrency and across a restart, and the key stays on 
   ]);
 
   const traffic = readTraffic();
-  const sent = ['zq-prompt', 'zq-answer', '":path"', '":status"', key];
-  expect(sent.map((text) => traffic.includes(text))).toEqual([true, true, true, true, false]);
+  const sent = ['zq-prompt', 'zq-answer', '":path"', '":status"', 'Serves models', key];
+  expect(sent.map((text) => traffic.includes(text))).toEqual([true, true, true, true, true, false]);
   const files = globSync(join(mesh.folder, '**'), { withFileTypes: true }).filter((one) => one.isFile());
   const stored = files.map((file) => readFileSync(join(file.parentPath, file.name), 'latin1'));
   const logged = JSON.stringify([

@@ -28,8 +28,12 @@ export function recordTraffic(node: RunningNode): () => string {
     spy.mockRestore();
     for (const channel of headerChannels) unsubscribe(channel, onHeaders);
   });
-  return () =>
-    [...headers, ...[...streams.values()].map((pieces) => Buffer.concat(pieces).toString('latin1'))].join(
-      '\n',
+  return () => {
+    const sent = [...streams.values()].map((pieces) => Buffer.concat(pieces).toString('latin1')).join('\n');
+    // Signed records travel in base64url.
+    const decoded = (sent.match(/(?<=")[\w-]{24,}/g) ?? []).map((text) =>
+      Buffer.from(text, 'base64url').toString('latin1'),
     );
+    return [...headers, sent, ...decoded].join('\n');
+  };
 }
