@@ -15,9 +15,11 @@ export async function share(
   name: string,
   texts: Readonly<Record<string, readonly string[]>>,
   date = '2025-01-01',
+  titles: Readonly<Record<string, readonly [title: string, date: string]>> = {},
 ) {
+  const dateOf = (file: string) => titles[file]?.[1] ?? date;
   const read = (file: string): Excerpt[] =>
-    texts[file]!.map((text, at) => ({ file, text, page: at + 1, date }));
+    texts[file]!.map((text, at) => ({ file, text, page: at + 1, date: dateOf(file), ...(titles[file] && { title: titles[file][0] }) }));
   const source: DocumentSource = {
     share: 'passages',
     version: () => '1',

@@ -24,6 +24,7 @@ import { type AgentTool, defineTool } from '../tools/tool.ts';
 import { createAskEach } from './ask-each.ts';
 import { calculate } from './calculate.ts';
 import { askOwnersFor, passageTokens } from './document-access.ts';
+import { findLaterVersions } from './later-versions.ts';
 import type { Notebook } from './notebook.ts';
 
 /** The shares of the context window, or of the budget, for the first passages and for one tool result. */
@@ -74,6 +75,9 @@ export function describeNextStep(sources: readonly Evidence[]): string {
     .join('');
   return [
     ...(tables === '' ? [] : [`You see only a few rows of ${tables}. query_table reads all of them.`]),
+    ...findLaterVersions(sources)
+      .filter(({ earlier }) => earlier < 3)
+      .map(({ earlier, later }) => `[${later + 1}] is later than [${earlier + 1}], and may replace it.`),
     'Call a tool if a fact is missing. Otherwise answer in as few words as the request allows, and cite like [1].',
   ].join(' ');
 }

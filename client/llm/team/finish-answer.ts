@@ -5,6 +5,7 @@ import { type Evidence, type Gap, jobMessage, type TeamOutcome } from '../../../
 import { teamAnswer } from '../../../protocol/job/team.ts';
 import { listCitations, replaceCitations } from '../../documents/index.ts';
 import { truncationNote } from '../../work/index.ts';
+import { findLaterVersions, isSameFile } from '../research/later-versions.ts';
 import { listUnreadable } from './attachments.ts';
 import { checkDraft } from './check-draft.ts';
 import { readConflict } from './control-lines.ts';
@@ -64,6 +65,7 @@ async function judgeDraft(member: Member, draft: Draft): Promise<{ text: string;
     ...checked.faults.slice(0, 16).map(({ problem }) => problem),
     ...(checked.uncitedCount > 0 ? [`No citation in ${countOf(checked.uncitedCount, 'sentence')}.`] : []),
     ...(checked.isGeneral && sources.length === 0 ? [generalNote] : []),
+    ...describeUnusedVersions(seen, sources),
     ...sources.flatMap(({ notices = [] }) => notices),
     ...pictures.map(({ file, reason }) => oneLine(`${file} ${reason}.`, 300)),
     ...(draft.limits ?? []).filter((limit) => !searchNotes.includes(limit)),
@@ -88,6 +90,13 @@ async function judgeDraft(member: Member, draft: Draft): Promise<{ text: string;
       ...(conflict.length > 0 && { conflict }),
     },
   };
+}
+
+function describeUnusedVersions(seen: readonly Evidence[], used: readonly Evidence[]): readonly string[] {
+  const isUsed = (at: number) => used.some((one) => isSameFile(one, seen[at]!));
+  return findLaterVersions(seen)
+    .filter(({ earlier, later }) => isUsed(earlier) && !isUsed(later))
+    .map(({ earlier, later }) => `${seen[later]!.file} is later than ${seen[earlier]!.file} and may replace it, but this answer does not use it.`);
 }
 
 function markFaults(text: string, faults: readonly { readonly end?: number }[]): string {
