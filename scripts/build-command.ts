@@ -2,7 +2,17 @@
  * The programs as they are published: JavaScript with all that it needs in few files, so that a node starts in half
  * the time and holds 20 to 40 MB less memory than one that strips types and reads a thousand modules.
  */
-import { copyFileSync, cpSync, globSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  copyFileSync,
+  cpSync,
+  existsSync,
+  globSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { dirname, join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { Plugin } from 'esbuild';
@@ -41,7 +51,12 @@ const external = [
   'esbuild',
   'onnxruntime-node',
   'sharp',
+  // Programs pass their own Yjs documents to the client, and Yjs must be loaded only once.
+  'yjs',
 ];
+
+/** The package's entry points in Node.js. They share the programs' chunks, so each class exists once. */
+export const libraries = ['client', 'node', 'server'];
 
 /**
  * Some dependencies are CommonJS and ask for Node's modules by `require`. Our own modules find files and programs
@@ -80,9 +95,15 @@ export async function buildCommand(folder: string): Promise<string> {
   // The published package has no source to build from, and is built.
   if (import.meta.url.endsWith('.js')) return join(root, 'cli/ampmesh.js');
   const { build, transform } = await import('esbuild');
-  await build({
+  const { metafile } = await build({
     absWorkingDir: root,
-    entryPoints: globSync(programs, { cwd: root }).filter((path) => !path.endsWith('.test.ts')),
+    entryPoints: [
+      ...globSync(programs, { cwd: root })
+        .filter((path) => !path.endsWith('.test.ts'))
+        .map((path) => ({ in: path, out: path.replace(/\.ts$/, '') })),
+      ...libraries.map((name) => ({ in: `${name}/index.ts`, out: `lib/${name}` })),
+    ],
+    metafile: true,
     outdir: join(folder, 'dist'),
     outbase: root,
     chunkNames: 'chunks/[hash]',
@@ -107,7 +128,7 @@ export async function buildCommand(folder: string): Promise<string> {
             const text = readFileSync(path, 'utf8');
             if (!text.includes('import.meta.url')) return undefined;
             const { code } = await transform(text, { loader: 'ts', define: { 'import.meta.url': 'ownUrl' } });
-            const address = relative(root, path).replace(/\.ts$/, '.js');
+            const address = relative(root, path).replaceAll('\\', '/').replace(/\.ts$/, '.js');
             return { contents: `const ownUrl = distUrl + '${address}';${code}`, loader: 'js' };
           });
         },
@@ -115,6 +136,7 @@ export async function buildCommand(folder: string): Promise<string> {
     ],
     logLevel: 'error',
   });
+  writeFileSync(join(folder, 'dist/LICENSES.txt'), listLicences(Object.keys(metafile.inputs)));
   for (const page of globSync('web/**/*.page.ts', { cwd: root })) {
     const to = join(folder, 'dist', page.replace(/\.ts$/, '.js'));
     mkdirSync(dirname(to), { recursive: true });
@@ -134,17 +156,33 @@ export async function buildCommand(folder: string): Promise<string> {
     mkdirSync(dirname(to), { recursive: true });
     if (from !== to) copyFileSync(from, to);
   }
-  linkSodium(folder);
+  for (const name of ['sodium-native', 'yjs']) linkPackage(folder, name);
   return command;
 }
 
-/** A build outside the clone gets the optional libsodium, as an installation does. */
-function linkSodium(folder: string): void {
-  const link = join(folder, 'dist/node_modules/sodium-native');
-  if (!relative(root, folder).startsWith('..')) return;
-  // A second build into one folder finds the link there.
-  if (mkdirSync(dirname(link), { recursive: true }) !== undefined)
-    symlinkSync(join(root, 'node_modules/sodium-native'), link, 'junction');
+/** The bundled libraries are not installed beside the package, so it carries their licences. */
+function listLicences(inputs: readonly string[]): string {
+  const folders = new Set(
+    inputs.flatMap((path) => /^.*node_modules\/(@[^/]+\/)?[^/]+/.exec(path)?.[0] ?? []),
+  );
+  const sections = [...folders].sort().map((path) => {
+    const folder = join(root, path);
+    const { name, version, license } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'));
+    const files = readdirSync(folder).filter((file) => /^(licen[cs]e|notice|copying)/i.test(file));
+    return [
+      `${name} ${version} (${license})`,
+      ...files.map((file) => readFileSync(join(folder, file), 'utf8')),
+    ];
+  });
+  return sections.map((lines) => lines.join('\n\n')).join('\n-----\n\n');
+}
+
+/** A build outside the clone gets the packages that an installation has beside it. */
+function linkPackage(folder: string, name: string): void {
+  const link = join(folder, 'dist/node_modules', name);
+  if (!relative(root, folder).startsWith('..') || existsSync(link)) return;
+  mkdirSync(dirname(link), { recursive: true });
+  symlinkSync(join(root, 'node_modules', name), link, 'junction');
 }
 
 /** Put into `dist` in `folder` what commands read beside themselves. The schemas are found from outside too, and lie at the root. */

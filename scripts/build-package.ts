@@ -1,12 +1,13 @@
 /**
  * The npm pack hooks. `npm pack`, `npm publish` and `npm install git+…` build the package and point its exports at the
  * build, because Node.js does not strip types inside `node_modules`. In a clone, the exports point at the source.
+ * The build bundles most libraries, which are therefore `devDependencies`.
  */
 import { execFileSync } from 'node:child_process';
-import { readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
+import { globSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { buildCommand, copyAssets } from './build-command.ts';
+import { buildCommand, copyAssets, libraries } from './build-command.ts';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 
@@ -21,24 +22,28 @@ else if (event !== 'prepare' || isDependency || ['pack', 'publish'].includes(com
 
 async function buildPackage(): Promise<void> {
   rmSync(join(root, 'dist'), { recursive: true, force: true });
+  const tsc = [join(root, 'node_modules/typescript/bin/tsc'), '-p', 'tsconfig.build.json'];
+  execFileSync(process.execPath, tsc, { cwd: root, stdio: 'inherit' });
+  // Only the client also runs unbundled: in browsers and in the simulator. The other layers keep their types.
+  for (const file of globSync('dist/!(client|crdt|protocol)/**/*.js', { cwd: root }))
+    rmSync(join(root, file));
   await buildCommand(root);
-  execFileSync(
-    process.execPath,
-    [join(root, 'node_modules/typescript/bin/tsc'), '-p', 'tsconfig.build.json'],
-    {
-      cwd: root,
-      stdio: 'inherit',
-    },
-  );
   copyAssets(root);
 }
 
 function leadExports(to: 'source' | 'built'): void {
   const file = join(root, 'package.json');
-  const text = readFileSync(file, 'utf8');
-  const led =
-    to === 'built'
-      ? text.replace(/"\.\/(client|node|server)\/([\w-]+)\.ts"/g, '"./dist/$1/$2.js"')
-      : text.replace(/"\.\/dist\/(client|node|server)\/([\w-]+)\.js"/g, '"./$1/$2.ts"');
-  writeFileSync(file, led);
+  const manifest = JSON.parse(readFileSync(file, 'utf8'));
+  for (const name of libraries)
+    manifest.exports[`./${name}`] =
+      to === 'source'
+        ? `./${name}/index.ts`
+        : {
+            types: `./dist/${name}/index.d.ts`,
+            // Bundlers read `module`, and Node.js does not.
+            ...(name === 'client' && { module: './dist/client/index.js' }),
+            node: `./dist/lib/${name}.js`,
+            default: name === 'client' ? './dist/client/index.js' : `./dist/lib/${name}.js`,
+          };
+  writeFileSync(file, `${JSON.stringify(manifest, null, 2)}\n`);
 }

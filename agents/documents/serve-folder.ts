@@ -22,6 +22,7 @@ import type { Converters } from './extract/extracted.ts';
 import { FolderIndex } from './folder-index.ts';
 import { PassageIndex } from './passage-index.ts';
 import { shareFiles } from './share-files.ts';
+import { describeMissingDuckDb, isTableFile } from './tables/find-duckdb.ts';
 
 export interface Knowledge {
   readonly folder: string;
@@ -76,6 +77,7 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
   let announcing = Promise.resolve();
   let isQueued = false;
   let isStopped = false;
+  let hasTables = false;
 
   async function announce(): Promise<void> {
     isQueued = false;
@@ -96,10 +98,18 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
       }),
     );
     if (!hasRead) return;
+    checkTableQueries();
     seat.onHealth?.({ summary: space === undefined ? `${counts}, search by words` : counts });
     note(`shares ${counts} (${space === undefined ? 'search by words' : `hybrid search, ${space}`})`);
     if (choice.kind === 'builtin' || space !== undefined || hasEmbedderFailed || !hasPassages)
       ready.resolve();
+  }
+
+  function checkTableQueries(): void {
+    if (hasTables || ![...stamps.keys()].some(isTableFile)) return;
+    hasTables = true;
+    const advice = describeMissingDuckDb();
+    if (advice !== undefined) warn(advice);
   }
 
   /** Deleted rows stay in the full-text tables and in free pages until these are rewritten. */

@@ -2,6 +2,7 @@
 
 import { existsSync, statSync } from 'node:fs';
 import { basename, resolve } from 'node:path';
+import { describeMissingDuckDb } from '../../agents/documents/tables/find-duckdb.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { addFolder, addPart, type PartStatus, removePart, toPartName } from '../../server/service/index.ts';
 import { awaitService, environmentFile } from '../../server/service/service-client.ts';
@@ -11,7 +12,6 @@ import { type FolderFlags, readFolderFlags } from '../folder-flags.ts';
 import { json, note, print } from '../screen.ts';
 import { isModelServer } from '../share-flags.ts';
 import { readServerPart, refuseServerFlags } from './add-server.ts';
-import { duckDbAdvice, hasDuckDb } from './machine.ts';
 
 export interface AddFlags extends FolderFlags {
   readonly env: readonly string[];
@@ -38,8 +38,10 @@ export async function add(target: string | undefined, flags: AddFlags): Promise<
   if (isFile) throw new AmpError('AMP-1502', `${target} is neither a folder nor an agent file (.yaml).`);
   const options = await readFolderFlags(flags);
   if (options.embeddings !== undefined) await saveSecretsNamedIn('"env:AMPMESH_EMBEDDER_KEY"');
-  report(await addFolder(target, { name: flags.name, ...options }), flags);
-  if (flags.json !== true && !hasDuckDb()) note(duckDbAdvice);
+  const added = await addFolder(target, { name: flags.name, ...options });
+  report(added, flags);
+  const advice = flags.json === true ? undefined : describeMissingDuckDb();
+  if (advice !== undefined && advice !== added.warning?.text) note(advice);
 }
 
 async function addAgentFile(path: string, flags: AddFlags): Promise<PartStatus> {

@@ -34,14 +34,3 @@ export function isPrivateAddress(host: string): boolean {
   ranges.addSubnet('fc00::', 7, 'ipv6');
   return isIP(host) !== 0 && ranges.check(host, isIP(host) === 6 ? 'ipv6' : 'ipv4');
 }
-
-export const duckDbAdvice =
-  'To let LLMs compute totals over the spreadsheets on this machine, run: npm install --global @duckdb/node-api (70 MB)';
-
-export function hasDuckDb(): boolean {
-  try {
-    return import.meta.resolve('@duckdb/node-api') !== '';
-  } catch {
-    return false;
-  }
-}

@@ -20,8 +20,8 @@ const folders = ['protocol', 'analysis', 'crdt', 'discovery', 'node/runtime', 's
 export function fingerprintCode(file: ScenarioFile, grid: ScenarioFile['sweep']): string {
   const hash = createHash('sha256');
   const own = fileURLToPath(import.meta.url);
-  const { root, version, dependencies } = readPackageInfo();
-  hash.update(JSON.stringify({ version, dependencies }));
+  const { root, version, dependencies, devDependencies } = readPackageInfo();
+  hash.update(JSON.stringify({ version, dependencies, devDependencies }));
   if (own.endsWith('.ts'))
     hash.update(
       hashSources(

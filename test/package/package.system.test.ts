@@ -3,7 +3,16 @@
  * The long tier has npm install it from the last commit as well, with all that it depends on.
  */
 import { execFile } from 'node:child_process';
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  realpathSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -52,6 +61,40 @@ beforeAll(async () => {
 }, 120_000);
 
 afterAll(() => rmSync(folder, { recursive: true, force: true, maxRetries: 3 }));
+
+test('table queries name their missing library, and work once it is installed', async () => {
+  mkdirSync(join(home, 'sales'));
+  writeFileSync(join(home, 'sales/orders.csv'), 'item,amount\npump,40\nvalve,2\n');
+  const query = `import { connectAgent, createAgentKey } from 'ampmesh/client';
+    const agent = await connectAgent({ nodes: [JSON.parse(process.argv[1])], name: 'asker', key: await createAgentKey() });
+    const sum = agent.documents.query({ file: 'orders.csv', sql: 'SELECT sum(amount) FROM t' });
+    console.log(await sum.then(({ rows }) => JSON.stringify(rows), String));
+    agent.close();`;
+  await runInstalled(
+    'up',
+    '--detach',
+    '--address',
+    '127.0.0.1',
+    '--set',
+    'port=0',
+    '--set',
+    'embedder=builtin',
+  );
+  try {
+    await runInstalled('add', 'sales');
+    const advice = `npm install --prefix "${realpathSync(home)}" @duckdb/node-api@`;
+    await expect.poll(() => runInstalled('status'), { timeout: 60_000, interval: 500 }).toContain(advice);
+    const { httpUrl } = JSON.parse(await runInstalled('status', '--json')).service.node;
+    const token = readFileSync(join(home, 'node/agent-token'), 'utf8').trim();
+    const node = JSON.stringify({ url: `${httpUrl.replace('http', 'ws')}/amp/mesh`, token });
+    const ask = () => run(process.execPath, ['--input-type=module', '-e', query, node]);
+    expect(await ask()).toContain('has not installed DuckDB');
+    symlinkSync(join(root, 'node_modules/@duckdb'), join(modules, '@duckdb'));
+    expect(await ask()).toContain('42');
+  } finally {
+    await runInstalled('down');
+  }
+}, 180_000);
 
 test('the README and all pages that it leads to are packed', () => {
   const pages = new Set(['README.md']);

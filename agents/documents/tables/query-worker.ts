@@ -23,7 +23,7 @@ process.once('message', async (query: TableQuery) => {
 async function run(query: TableQuery): Promise<TableResult> {
   const { DuckDBInstance, StatementType } = await import('@duckdb/node-api').catch(() => {
     throw new Error(
-      'its owner cannot run queries. The owner can add that with "npm install --global @duckdb/node-api"',
+      'its owner has not installed DuckDB, which runs queries. On that machine, "ampmesh doctor" prints the command',
     );
   });
   const instance = await DuckDBInstance.create(':memory:', {
