@@ -10,7 +10,7 @@ set -eu
 exec srun --label sh -euc '
   link=$1; shift
   AMPMESH_HOME=$(mktemp -d); export AMPMESH_HOME
-  ampmesh up "$link" --foreground --set neverKeeper=true --set port=0 &
+  ampmesh up "$link" --foreground --set data="$AMPMESH_HOME/node" --set neverKeeper=true --set port=0 &
   service=$!
   trap "ampmesh down; rm -rf \"\$AMPMESH_HOME\"" EXIT
   trap exit TERM INT

@@ -193,6 +193,8 @@ export function copyAssets(folder: string): void {
       recursive: true,
       filter: (path) =>
         !/\.(ts|md)$/.test(path) ||
-        /\/(data|examples\/(team|company))\/|\/studies\/[\w-]+\.ts$|-program\.ts$/.test(path),
+        /\/(data|examples\/(team|company))\/|\/studies\/[\w-]+\.ts$|-program\.ts$/.test(
+          path.replaceAll('\\', '/'),
+        ),
     });
 }

@@ -34,6 +34,7 @@ jobs:
           npm install --global ./ampmesh-*.tgz
           ampmesh up --address 127.0.0.1 --set embedder=builtin
           ampmesh add examples/team/handbook
+          for _ in 1 2 3 4 5; do ampmesh search "vacation days" && break; sleep 5; done
           ampmesh search "vacation days"
           ampmesh doctor
           ampmesh down

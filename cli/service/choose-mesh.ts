@@ -52,6 +52,9 @@ export async function chooseMesh(wish: MeshWish): Promise<ChosenMesh> {
     return settleNode({ flags: {}, environment, file: environment.AMPMESH_CONFIG }, link);
   };
   if (existsSync(hostFolder()) && node.config === undefined) node.data ??= homeFolder('node');
+  const usual = await settle();
+  // The default data folder does not follow AMPMESH_HOME, but a new node should.
+  if (usual.origins.data === 'default' && !existsSync(usual.values.data)) node.data = homeFolder('node');
   const { values, origins } = await settle();
   if (origins.data === 'default') node.data = values.data;
   const running = listLocalNodes().find(({ tokenFile }) => dirname(tokenFile) === values.data);

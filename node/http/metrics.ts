@@ -1,4 +1,5 @@
 /** Prometheus metrics: prefix `ampmesh_`, base units, labels of bounded sets only. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import { collectDefaultMetrics, Gauge, Registry } from 'prom-client';
 import type { Libp2pTransport } from '../adapters/libp2p-transport-types.ts';
 import type { MeshPeer } from '../runtime/mesh-peer.ts';
@@ -12,7 +13,14 @@ export interface NodeMetrics {
 
 export function createNodeMetrics(): NodeMetrics {
   const registry = new Registry();
-  collectDefaultMetrics({ register: registry, prefix: 'ampmesh_' });
+  let processMetrics: Promise<void> | undefined;
+
+  /** They start with the first scrape, because sampling the event loop every 10 ms takes 1 % of a core. */
+  async function startProcessMetrics(): Promise<void> {
+    collectDefaultMetrics({ register: registry, prefix: 'ampmesh_' });
+    // The histogram of the event loop's delay must not be empty.
+    for (let sample = 0; sample < 3; sample++) await sleep(10);
+  }
 
   function gauge(name: string, help: string, read: () => number): void {
     new Gauge({
@@ -67,6 +75,10 @@ export function createNodeMetrics(): NodeMetrics {
         },
       });
     },
-    render: async () => ({ contentType: registry.contentType, text: await registry.metrics() }),
+    async render() {
+      processMetrics ??= startProcessMetrics();
+      await processMetrics;
+      return { contentType: registry.contentType, text: await registry.metrics() };
+    },
   };
 }

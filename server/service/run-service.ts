@@ -53,6 +53,7 @@ export async function runService(onLine?: (line: string) => void): Promise<void>
   log('service', 'Stopping.');
   for (const file of files) unwatchFile(file);
   await supervisor.stop();
+  await (await import('../../node/adapters/embedders/release-models.ts')).releaseModels(homeFolder());
   server.close();
   lock.close();
   stopped.resolve();

@@ -1,10 +1,14 @@
 /** Downloads of the embedding model, from a hub that the test runs on loopback. */
+import { execFileSync } from 'node:child_process';
 import { hash } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdtempSync, readdirSync, readFileSync } from 'node:fs';
 import { createServer, type RequestListener } from 'node:http';
-import type { AddressInfo } from 'node:net';
+import { createServer as createTlsServer } from 'node:https';
+import { type AddressInfo, connect, type Server } from 'node:net';
 import { join } from 'node:path';
+import { pipeline } from 'node:stream';
+import { getCACertificates, setDefaultCACertificates } from 'node:tls';
 import { afterAll, expect, onTestFinished, test, vi } from 'vitest';
 import { sentenceModels } from '../../node/adapters/embedders/index.ts';
 import { fetchModelFiles } from '../../node/adapters/embedders/model-files.ts';
@@ -42,6 +46,40 @@ test('callers that start together download each file once, with progress', async
     code: 'AMP-1690',
   });
   expect(requested).toHaveLength(4);
+});
+
+test('HTTPS_PROXY carries every download, unless NO_PROXY names the hub', async () => {
+  const file = join(mesh.folder, 'hub.pem');
+  const subject = ['-subj', '/CN=hub', '-addext', 'subjectAltName=DNS:localhost', '-nodes'];
+  execFileSync('openssl', ['req', '-x509', '-newkey', 'ed25519', ...subject, '-keyout', file, '-out', file], {
+    stdio: 'ignore',
+  });
+  const [pem, trusted] = [readFileSync(file, 'utf8'), getCACertificates()];
+  setDefaultCACertificates([pem]);
+  const hub = createTlsServer({ key: pem, cert: pem }, ({ url }, response) =>
+    response.end(url!.endsWith('.json') ? '{}' : 'weights'),
+  );
+  const tunnels: string[] = [];
+  const proxy = createServer().on('connect', ({ url }, client) => {
+    tunnels.push(url!);
+    client.write('HTTP/1.1 200 OK\r\n\r\n');
+    pipeline(client, connect(portOf(hub), '127.0.0.1'), client, () => undefined);
+  });
+  const portOf = (server: Server) => (server.address() as AddressInfo).port;
+  for (const server of [hub, proxy]) await once(server.listen(0, '127.0.0.1'), 'listening');
+  onTestFinished(() => {
+    vi.unstubAllEnvs();
+    setDefaultCACertificates(trusted);
+    for (const server of [hub, proxy]) server.close().closeAllConnections();
+  });
+  for (const name of Object.keys(process.env)) if (/_proxy$/i.test(name)) vi.stubEnv(name, undefined);
+  vi.stubEnv('HTTPS_PROXY', `http://127.0.0.1:${portOf(proxy)}`);
+  vi.stubEnv('HF_ENDPOINT', `https://localhost:${portOf(hub)}`);
+  await fetchModelFiles(model, { home: join(mesh.folder, 'proxied') });
+  expect(tunnels.splice(0)).toEqual(Array(4).fill(`localhost:${portOf(hub)}`));
+  vi.stubEnv('NO_PROXY', 'localhost');
+  await fetchModelFiles(model, { home: join(mesh.folder, 'direct') });
+  expect(tunnels).toEqual([]);
 });
 
 test.each([

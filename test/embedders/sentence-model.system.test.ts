@@ -1,7 +1,7 @@
 /** The real embedding model from the hub, in its own process, in a mesh with a node that has none. */
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { afterAll, expect, test, vi } from 'vitest';
+import { afterAll, expect, onTestFinished, test, vi } from 'vitest';
 import { type Agent, openMemory } from '../../client/index.ts';
 import {
   isSentenceModelInstalled,
@@ -9,15 +9,18 @@ import {
   sentenceModels,
 } from '../../node/adapters/embedders/index.ts';
 import { fetchModelFiles } from '../../node/adapters/embedders/model-files.ts';
+import { modelSocket, releaseModels } from '../../node/adapters/embedders/release-models.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';
+import { ServiceMachine } from '../service/service-machine.ts';
 
+const modelHome = process.env.AMPMESH_HOME!;
 const mesh = nodesInProcess({ index: 'both' });
 afterAll(() => mesh.stop());
 
 test.skipIf(!isSentenceModelInstalled())(
   'nodes share one process that ends when idle, and keep what it computed',
   async () => {
-    const modelsFolder = await fetchModelFiles(sentenceModels.auto, { home: process.env.AMPMESH_HOME! });
+    const modelsFolder = await fetchModelFiles(sentenceModels.auto, { home: modelHome });
     vi.stubEnv('AMPMESH_HOME', mesh.folder);
     const socket = join(mesh.folder, 'model/auto-2.sock');
     await mesh.start({ embedder: 'auto', embedderModelsFolder: modelsFolder });
@@ -82,4 +85,33 @@ test.skipIf(!isSentenceModelInstalled())(
     expect(existsSync(socket)).toBe(false);
   },
   240_000,
+);
+
+test.skipIf(!isSentenceModelInstalled())(
+  'the process ends with the service, unless another program uses it',
+  { timeout: 240_000 },
+  async () => {
+    const modelsFolder = await fetchModelFiles(sentenceModels.auto, { home: modelHome });
+    const machine = new ServiceMachine(join(mesh.folder, 'm'));
+    onTestFinished(async () => void (await machine.try('down')));
+    Object.assign(machine.env, { AMPMESH_EMBEDDER: 'auto', AMPMESH_EMBEDDER_MODELS_FOLDER: modelsFolder });
+    const home = join(machine.home, '.ampmesh');
+    const socket = modelSocket(home, 'auto');
+    machine.write('Documents/leave.md', 'Every employee has 30 vacation days.');
+    await machine.run('up', '--detach', '--address', '127.0.0.1', '--set', 'port=0');
+    await machine.run('add', 'Documents');
+    await machine.untilOutput(/hybrid search/, 'logs');
+    await machine.run('search', 'holidays');
+    expect(existsSync(socket)).toBe(true);
+    await machine.run('down');
+    expect([socket, modelSocket(home, 'auto', 0)].filter(existsSync)).toEqual([]);
+
+    const own = await openSentenceEmbedder({ home, idleMs: 20_000, modelsFolder });
+    await new Promise((resolve) => {
+      own.start(resolve);
+      own.embed('first', ['x']);
+    });
+    await releaseModels(home);
+    expect(existsSync(socket)).toBe(true);
+  },
 );

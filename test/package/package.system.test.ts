@@ -70,16 +70,8 @@ test('table queries name their missing library, and work once it is installed', 
     const sum = agent.documents.query({ file: 'orders.csv', sql: 'SELECT sum(amount) FROM t' });
     console.log(await sum.then(({ rows }) => JSON.stringify(rows), String));
     agent.close();`;
-  await runInstalled(
-    'up',
-    '--detach',
-    '--address',
-    '127.0.0.1',
-    '--set',
-    'port=0',
-    '--set',
-    'embedder=builtin',
-  );
+  const settings = ['port=0', 'embedder=builtin', 'data=node', 'listen=/ip4/127.0.0.1/tcp/0'];
+  await runInstalled('up', '--detach', ...settings.flatMap((one) => ['--set', one]));
   try {
     await runInstalled('add', 'sales');
     const advice = `npm install --prefix "${realpathSync(home)}" @duckdb/node-api@`;

@@ -1,6 +1,7 @@
 /**
- * The figures of docs/always-on.md: memory and CPU of an idle machine, start times, and what questions leave behind.
- * `AMPMESH_TEST_QUESTIONS=100,5000` sets the two counts. It needs Linux and faketime.
+ * The figures of docs/benchmarks.md: memory and CPU of an idle machine, start times, and what questions leave behind.
+ * `AMPMESH_TEST_QUESTIONS=100,5000` sets the two counts. It needs Linux and faketime. `npm run test:long` builds
+ * the command as it is published; the source needs more memory.
  */
 import { execFileSync, spawnSync } from 'node:child_process';
 import { globSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
@@ -86,9 +87,9 @@ afterAll(async () => {
   rmSync(machine.home, { recursive: true });
 });
 
-// Both goals are missed so far: 420 MB and 1.6 % were measured.
-test.fails('five folders and three agents are small and quiet', async () => {
-  await sleep(30_000);
+test('five folders and three agents are small and quiet', async () => {
+  // V8 returns the memory of the start once a process has been idle for a while.
+  await sleep(120_000);
   const before = await measure();
   await sleep(60_000);
   const idle = await measure();

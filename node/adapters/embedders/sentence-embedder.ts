@@ -11,10 +11,10 @@ import { fileURLToPath } from 'node:url';
 import { sentenceDimensions } from '../../../discovery/embed/index.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { homeFolder } from '../../local/home-folder.ts';
-import { prepareSocket } from '../../local/private-socket.ts';
 import { indexing } from './indexing-policy.ts';
 import { fetchModelFiles, type ModelFilesInit } from './model-files.ts';
 import { createPromisedEmbedder, type StoppableEmbedder } from './promised-embedder.ts';
+import { modelSocket } from './release-models.ts';
 import { type SentenceModelKind, sentenceCharsMax, sentenceModels } from './sentence-model.ts';
 
 export interface SentenceEmbedderInit extends Omit<ModelFilesInit, 'home'> {
@@ -107,11 +107,11 @@ function connectToModel({ home, kind, folder, idleMs, lane }: ModelProcess): Emb
   }
 
   return async (text, stopped) => {
-    const path = prepareSocket(home, 'model', `${kind}-2${lane === undefined ? '' : `-${lane}`}`);
+    const path = modelSocket(home, kind, lane);
     const signal = AbortSignal.any([stopped, AbortSignal.timeout(textMs)]);
     while (!signal.aborted) {
       const socket = connect({ path, signal: AbortSignal.any([signal]) });
-      socket.write(`${JSON.stringify(text.slice(0, sentenceCharsMax))}\n`);
+      socket.write(`${JSON.stringify(text.slice(0, sentenceCharsMax))}\n${process.pid}\n`);
       const answer = await json(socket).catch(() => undefined);
       if (typeof answer === 'string')
         throw new AmpError('AMP-1690', `The embedding model failed: ${answer}.`);

@@ -1,0 +1,77 @@
+/** A running mesh of release 0.3.0 moves to the service one machine at a time, as docs/always-on.md describes. */
+import { type ChildProcess, execFileSync } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdirSync, readdirSync, symlinkSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { setAddress, TestNetwork, whyNoHosts } from '../cluster/hosts/network.ts';
+import { bin } from '../harness/command.ts';
+import { ServiceMachine } from './service-machine.ts';
+
+const names = ['alpha', 'beta', 'gamma'];
+const fromAll = /^(?=.*pump of alpha)(?=.*pump of beta)(?=.*pump of gamma)/s;
+
+test.skipIf(whyNoHosts() !== undefined)(
+  'each machine keeps its identity, tokens, index and queues',
+  { timeout: 600_000 },
+  async () => {
+    const network = new TestNetwork();
+    const machines: ServiceMachine[] = [];
+    onTestFinished(async () => {
+      await Promise.all(machines.map((machine) => machine.try('down')));
+      await network.stop();
+    }, 120_000);
+    const release = join(network.folder, 'old');
+    mkdirSync(release);
+    execFileSync('sh', ['-ec', 'git archive 95d2d7fd | tar x -C "$0"', release]);
+    symlinkSync(resolve('node_modules'), join(release, 'node_modules'));
+    const lan = await network.addPublicLan();
+    for (const [at, name] of names.entries()) {
+      const host = await network.addHost(lan, name);
+      setAddress(host, lan, 10 + at);
+      const machine = new ServiceMachine(join(network.folder, name), host);
+      machine.command = join(release, 'cli/ampmesh.js');
+      machine.write(`${name}-files/pump.md`, `The Zephyr pump of ${name} works.\n`);
+      machines.push(machine);
+    }
+    network.checkClosed();
+    const [alpha, beta, gamma] = machines as [ServiceMachine, ServiceMachine, ServiceMachine];
+    const quiet = { stdio: 'ignore' } as const;
+    await alpha.run('init', '--mesh', 'lab', '--name', 'alpha', '--closed', '--address', '198.51.100.10');
+    const nodes: ChildProcess[] = [alpha.spawn(['node', '--config', 'ampmesh.yaml'], quiet)];
+    const link = (await alpha.untilOutput(/ampmesh:join/, 'link')).trim();
+    nodes.push(...[beta, gamma].map((machine) => machine.spawn(['node', '--join', link], quiet)));
+    await Promise.all([beta, gamma].map((machine) => machine.until(({ did }) => did)));
+    const shares = machines.map((machine, at) => machine.spawn(['share', `${names[at]}-files`], quiet));
+    await gamma.untilOutput(fromAll, 'search', 'Zephyr pump');
+    const token = (await alpha.run('token', 'create', '--name', 'ci', '--may', 'ask,watch')).trim();
+    await beta.run('queue', 'add', 'shout', 'before');
+
+    const readIdentities = async () => ({
+      nodes: await Promise.all(machines.map(async (machine) => (await machine.status()).did)),
+      folders: [...new Set((await alpha.run('agents', '--json')).match(/did:key:\w+/g))].sort(),
+    });
+    const before = await readIdentities();
+    expect(before.folders.length).toBeGreaterThanOrEqual(3);
+    for (const at of [1, 0, 2]) {
+      const [machine, name] = [machines[at]!, names[at]!];
+      machine.command = bin;
+      expect(await machine.run('up', '--detach')).toContain(`${name} is up in the mesh "lab"`);
+      expect(nodes[at]!.exitCode).toBe(0);
+      const stopped = shares[at]!.exitCode === null && once(shares[at]!, 'exit');
+      await machine.try('add', `${name}-files`);
+      shares[at]!.kill();
+      await stopped;
+      await machine.untilPart(`${name}-files`, ({ state, summary }) => state === 'running' && summary);
+      // The index of 0.3.0 is deleted once its passages are imported.
+      const stored = readdirSync(join(machine.home, `.ampmesh/agents/${name}-files-0`));
+      expect(stored.filter((file) => /^documents-\d\.db$/.test(file))).toEqual(['documents-2.db']);
+      await machine.untilOutput(fromAll, 'search', 'Zephyr pump', '--token', token);
+      await gamma.untilOutput(fromAll, 'search', 'Zephyr pump');
+      await gamma.run('queue', 'add', 'shout', name);
+    }
+    expect(await readIdentities()).toEqual(before);
+    await gamma.run('add', 'queue', 'serve', 'shout', '--', 'tr', 'a-z', 'A-Z');
+    expect(await beta.run('queue', 'result', 'shout', '--wait')).toMatch(/BEFORE.*BETA.*ALPHA.*GAMMA/s);
+  },
+);
