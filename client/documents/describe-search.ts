@@ -13,6 +13,8 @@ import {
 import type { SearchResult } from './search-documents.ts';
 
 export const notFound = 'Nothing relevant was found in the shared documents.';
+/** The reason of the gap that an LLM's reply leaves if it rests on no source. */
+export const unsourcedReason = 'this one cites or matches none of them';
 export const searchToolDescription =
   'Search the documents that members of the mesh share. Returns passages, each with owner, file and page to cite.';
 

@@ -37,6 +37,7 @@ export {
   notFound,
   quotePassage,
   searchToolDescription,
+  unsourcedReason,
 } from './describe-search.ts';
 export {
   type DocumentTool,

@@ -14,7 +14,7 @@ import {
 import { startJob, streamAnswer } from '../../client/ask/index.ts';
 import type { Agent } from '../../client/connection/index.ts';
 import { type JobLine, listenToDraft, openJobs } from '../../client/detached/index.ts';
-import { hasOwnPermissions } from '../../client/documents/index.ts';
+import { hasOwnPermissions, unsourcedReason } from '../../client/documents/index.ts';
 import type { AskInit, JobResult } from '../../client/job/index.ts';
 import { AmpError, type ErrorCode } from '../../protocol/errors.ts';
 import type { Evidence } from '../../protocol/job/messages.ts';
@@ -50,6 +50,8 @@ export interface CallerAnswer {
   readonly end: JobResult['end'];
   /** Earlier releases did not store it. */
   readonly outcome?: JobAnswer['outcome'];
+  /** The LLM replied in full but from no shared document, as to a greeting. Nothing else is missing. */
+  readonly isUnsourced?: boolean;
   /** What the answer cites as [1], [2] and so on. */
   readonly sources?: readonly Evidence[];
   /** Markdown. */
@@ -186,10 +188,14 @@ function answerOf(result: JobResult): CallerAnswer {
   const patches = result.contributions.flatMap(({ attachments }) =>
     attachments.filter(({ name }) => name === patchFileName),
   );
+  const { sources = [], missing = [] } = result.view.team?.outcome ?? {};
+  const isUnsourced =
+    result.end === 'incomplete' && open.length === 1 && missing[0]?.reason === unsourcedReason;
   return {
     end: result.end,
     outcome,
-    sources: result.view.team?.outcome?.sources ?? [],
+    ...(isUnsourced && { isUnsourced }),
+    sources,
     ...(result.spent?.tokens !== undefined && { tokens: result.spent.tokens }),
     text,
     open,

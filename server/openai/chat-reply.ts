@@ -90,28 +90,26 @@ export function sendEvent(response: Response, body: object): void {
   if (!response.writableEnded) response.write(`data: ${JSON.stringify(body)}\n\n`);
 }
 
-/** Released programs recognise a partial answer by `length`. "Not found" is a whole answer, with nothing to continue. */
-function finishReasonOf({ end, outcome }: CallerAnswer): 'stop' | 'length' {
-  const isWhole =
-    end === 'complete' || end === 'needs-input' || (end === 'incomplete' && outcome === 'not-found');
-  return isWhole ? 'stop' : 'length';
+/** Released programs recognise by `length` that their question was not answered in full, also if nothing was found. */
+function finishReasonOf({ end, isUnsourced }: CallerAnswer): 'stop' | 'length' {
+  return end === 'complete' || end === 'needs-input' || isUnsourced === true ? 'stop' : 'length';
 }
 
 /** Chat UIs show only the text, so it also names the files and what is missing. */
-export function describeRest({ open, files, end, outcome }: CallerAnswer, origin: string): string {
+export function describeRest(answer: CallerAnswer, origin: string): string {
+  const { open, files, end, outcome, isUnsourced } = answer;
   const list = (title: string, lines: readonly string[]) =>
     lines.length === 0 ? [] : [`${title}\n${lines.map((line) => `- ${oneLine(line, 600)}`).join('\n')}`];
   const links = files.map(
     ({ name, sha256, from }) => `${oneLine(name, 255)}: ${origin}/blobs/${sha256}?from=${from}`,
   );
-  const isWhole = end === 'complete' || end === 'needs-input';
-  const gaps =
+  const verdict =
     end === 'incomplete' && outcome === 'not-found'
       ? ['*No shared document answers this.*']
-      : [
-          ...(isWhole ? [] : [`This answer is incomplete. The job ended as "${end}".`]),
-          ...list('Still open:', open),
-        ];
+      : finishReasonOf(answer) === 'length'
+        ? [`This answer is incomplete. The job ended as "${end}".`]
+        : [];
+  const gaps = [...verdict, ...list('Still open:', isUnsourced === true ? [] : open)];
   return ['', ...gaps, ...list('Files (they need the same token):', links)].join('\n\n');
 }
 

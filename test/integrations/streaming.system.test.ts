@@ -178,6 +178,20 @@ test('the retries of the AI SDK do not run a failing program again', async () =>
   clerk.close();
 }, 90_000);
 
+test('a question that the documents do not answer ends with "length", as in release 0.3.0', async () => {
+  scene.script.reply = ({ text }) =>
+    text.includes('{"plan"')
+      ? undefined
+      : { text: 'The lease does not say.\nMISSING: the colour of the door' };
+  const reply = await client.chat.completions.create({
+    model: 'ampmesh',
+    messages: [user('Which colour has the door in the lease?')],
+  });
+  scene.script.reply = undefined;
+  expect(reply).toMatchObject({ outcome: 'not-found', choices: [{ finish_reason: 'length' }] });
+  expect(reply.choices[0]!.message.content).toMatch(/Still open:\n- .*colour of the door/);
+});
+
 test('a greeting, a long chat and a file without text are ordinary requests', async () => {
   const create = async (messages: OpenAI.ChatCompletionMessageParam[]) =>
     (await client.chat.completions.create({ model: 'ampmesh', messages })).choices[0]!;

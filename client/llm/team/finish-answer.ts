@@ -3,7 +3,7 @@ import { countOf } from '../../../protocol/count-of.ts';
 import { oneLine } from '../../../protocol/fence.ts';
 import { type Evidence, type Gap, jobMessage, type TeamOutcome } from '../../../protocol/job/messages.ts';
 import { teamAnswer } from '../../../protocol/job/team.ts';
-import { listCitations, replaceCitations } from '../../documents/index.ts';
+import { listCitations, replaceCitations, unsourcedReason } from '../../documents/index.ts';
 import { truncationNote } from '../../work/index.ts';
 import { findLaterVersions, isSameFile } from '../research/later-versions.ts';
 import { listUnreadable } from './attachments.ts';
@@ -56,7 +56,7 @@ async function judgeDraft(member: Member, draft: Draft): Promise<{ text: string;
   const found = [
     ...gaps,
     ...(checked.missing === undefined ? [] : [gap(checked.missing, 'the team did not find it')]),
-    ...(isUnsourced ? [gap('An answer from the documents', 'this one cites or matches none of them')] : []),
+    ...(isUnsourced ? [gap('An answer from the documents', unsourcedReason)] : []),
     ...(isTruncated ? [gap('The end of a text', 'an LLM reached its length limit or its budget')] : []),
   ];
   const pictures = (await listUnreadable(member)).filter(({ isMinor }) => isMinor).slice(0, 4);
