@@ -1,4 +1,4 @@
-/** `npm run schema`: regenerates `protocol/schema/`, `docs/reference/` and parts of `docs/protocol.md` and `docs/permissions.md`. */
+/** `npm run schema`: regenerates `protocol/schema/` and `docs/reference/`. */
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { fillPermissionsDoc } from '../node/permissions/permissions-doc.ts';
 import { referenceFolder, renderReference } from './reference/index.ts';
@@ -15,6 +15,6 @@ for (const [name, fill] of [
   ['protocol.md', fillPage],
   ['permissions.md', fillPermissionsDoc],
 ] as const) {
-  const page = new URL(`../docs/${name}`, import.meta.url);
+  const page = new URL(name, referenceFolder);
   writeFileSync(page, fill(readFileSync(page, 'utf8')));
 }

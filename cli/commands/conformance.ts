@@ -1,4 +1,4 @@
-/** `ampmesh conformance -- COMMAND`: tests an agent in any language against the rules of `docs/protocol.md`. */
+/** `ampmesh conformance -- COMMAND`: tests an agent in any language against the rules of `docs/reference/protocol.md`. */
 import type { Command } from 'commander';
 import { parseDurationMs } from '../../protocol/duration.ts';
 import { AmpError } from '../../protocol/errors.ts';
@@ -28,7 +28,7 @@ export function addConformanceCommand(program: Command): void {
   ampmesh conformance -- go run ./member              a team member
   ampmesh conformance --plain -- python3 worker.py    a worker that only takes tasks
 The agent gets the address of a private node in AMPMESH_NODE, and its token in AMPMESH_TOKEN.
-The exit code is 99 if the agent breaks a rule. The rules are in docs/protocol.md.
+The exit code is 99 if the agent breaks a rule. The rules are in docs/reference/protocol.md.
 `,
     )
     .option(
@@ -77,7 +77,7 @@ function describeEnd({ role, passed, broken, untested, output }: ConformanceRepo
     `          ${broken.detail}`,
     ...(output.trim() === '' ? [] : ['', 'The agent’s last output:', output.trimEnd()]),
     '',
-    `The agent breaks rule ${broken.rule} of docs/protocol.md. --trace shows all frames.`,
+    `The agent breaks rule ${broken.rule} of docs/reference/protocol.md. --trace shows all frames.`,
     ...(untested.length === 0 ? [] : [`Not tested: ${untested.join(', ')}.`]),
   ].join('\n');
 }

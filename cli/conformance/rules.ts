@@ -1,4 +1,4 @@
-/** The rules that `ampmesh conformance` tests. `npm run schema` copies them into `docs/protocol.md`. */
+/** The rules that `ampmesh conformance` tests. `npm run schema` copies them into `docs/reference/protocol.md`. */
 
 /** A `contributor` promises parts in `provides`, a `bidder` sets `ext.bid`, and a `plain` worker does neither. */
 export type Role = 'plain' | 'contributor' | 'bidder';

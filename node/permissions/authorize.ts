@@ -59,7 +59,7 @@ export function authorizeJoin(access: Access, name: string | undefined, offers =
   return refuse('AMP-1212', `The name "${operatorName}" is reserved for the node's operator.`, 'name');
 }
 
-/** Typical combinations of token and space role. They form the columns of the table in docs/permissions.md. */
+/** Typical combinations of token and space role. They form the columns of the table in docs/reference/permissions.md. */
 export const roles = {
   nobody: { access: noAccess, standing: 'stranger' },
   /** Holds a token that may only `ask`. */

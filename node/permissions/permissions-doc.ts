@@ -1,4 +1,4 @@
-/** Generates the Markdown tables of `docs/permissions.md` from the permission table. */
+/** Generates the Markdown tables of `docs/reference/permissions.md` from the permission table. */
 import { rightNames, rights } from './access.ts';
 import { mayRole, type Role, roles } from './authorize.ts';
 import { commands, type Operation, operations } from './operations.ts';

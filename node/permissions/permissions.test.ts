@@ -20,7 +20,7 @@ const viewer = (access = agentAccess, spaces: readonly string[] = []): Viewer =>
 });
 
 test('the permissions table in the docs matches the node; run "npm run schema" after a change', () => {
-  const page = readFileSync(new URL('../../docs/permissions.md', import.meta.url), 'utf8');
+  const page = readFileSync(new URL('../../docs/reference/permissions.md', import.meta.url), 'utf8');
   expect(fillPermissionsDoc(page)).toBe(page);
 });
 

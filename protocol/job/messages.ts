@@ -1,5 +1,5 @@
 /**
- * The messages of a job, besides its request, offers and contributions. `docs/protocol.md` specifies when to send each.
+ * The messages of a job, besides its request, offers and contributions. `docs/reference/protocol.md` specifies when to send each.
  *
  * On the wire, a job message is the `content` of a `progress` message, because nodes of every release pass that on.
  * Build it with {@link jobMessage}, and read it with {@link readJobMessage}.

@@ -1,5 +1,5 @@
 /**
- * The definition of a message type, from which its TypeScript type, JSON Schema and section of `docs/protocol.md` are
+ * The definition of a message type, from which its TypeScript type, JSON Schema and section of `docs/reference/protocol.md` are
  * derived.
  */
 import * as z from 'zod';

@@ -12,7 +12,7 @@ import { slotTypes } from './slots.ts';
 import { spaceTypes } from './spaces.ts';
 import { taskTypes } from './tasks.ts';
 
-/** The sections of `docs/protocol.md`, in the order in which an agent's author meets them. */
+/** The sections of `docs/reference/protocol.md`, in the order in which an agent's author meets them. */
 export const messageTopics = {
   'Joining a node': joiningTypes,
   'Requests and offers': askingTypes,

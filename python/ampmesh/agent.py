@@ -270,7 +270,7 @@ class Agent:
         return (await discover(self._connection, [skill], limit, similarity))[0]
 
     async def send(self, type: str, **fields: Any) -> str:
-        """Send any agent message of docs/protocol.md. Returns its id once the node has it on disk."""
+        """Send any agent message of docs/reference/protocol.md. Returns its id once the node has it on disk."""
         return await self._connection.send(type=type, **fields)
 
     @property

@@ -17,7 +17,7 @@ log = logging.getLogger("ampmesh")
 
 
 class AmpError(Exception):
-    """Match on `code`, such as "AMP-1202"; docs/protocol.md lists them."""
+    """Match on `code`, such as "AMP-1202"; docs/reference/protocol.md lists them."""
 
     def __init__(self, code: str, message: str) -> None:
         message = "".join(char if char.isprintable() else " " for char in message)

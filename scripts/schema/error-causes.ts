@@ -1,4 +1,4 @@
-/** The "Cause" column of the error table in `docs/protocol.md`. Only the manual uses it, so it is not part of the runtime. */
+/** The "Cause" column of the error table in `docs/reference/protocol.md`. Only the manual uses it, so it is not part of the runtime. */
 import type { ErrorCode } from '../../protocol/errors.ts';
 
 /** One sentence for each error code that says when it occurs. A new code does not compile without an entry. */

@@ -1,4 +1,4 @@
-/** The tables of the section "Jobs" in `docs/protocol.md`, from the schemas and from the conformance kit's rules. */
+/** The tables of the section "Jobs" in `docs/reference/protocol.md`, from the schemas and from the conformance kit's rules. */
 import * as z from 'zod';
 import { rules } from '../../cli/conformance/rules.ts';
 import { jobMessageSchema, offerMarksSchema } from '../../protocol/job/messages.ts';

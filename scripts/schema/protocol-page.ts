@@ -1,4 +1,4 @@
-/** Generates the Markdown for each message type and error in `docs/protocol.md` from their definitions in the code. */
+/** Generates the Markdown for each message type and error in `docs/reference/protocol.md` from their definitions in the code. */
 import { type ErrorCode, errorTable } from '../../protocol/errors.ts';
 import { exampleOf, messageTopics, messageTypes } from '../../protocol/message-types/index.ts';
 import { errorCauses } from './error-causes.ts';
@@ -6,7 +6,7 @@ import { renderJobTables } from './job-tables.ts';
 
 type Type = keyof typeof messageTypes;
 
-/** The generated sections of `docs/protocol.md`, by marker name. */
+/** The generated sections of `docs/reference/protocol.md`, by marker name. */
 export function renderPageParts(): ReadonlyMap<string, string> {
   return new Map([['messages', renderMessages()], ...renderJobTables(), ['errors', renderErrors()]]);
 }

@@ -46,7 +46,7 @@ describe('the published schemas', () => {
 
 describe('the protocol reference', () => {
   test('matches the source; run "npm run schema" after a change', () => {
-    const page = readFileSync(new URL('../../docs/protocol.md', import.meta.url), 'utf8');
+    const page = readFileSync(new URL('../../docs/reference/protocol.md', import.meta.url), 'utf8');
     expect(fillPage(page)).toBe(page);
   });
 

@@ -1,5 +1,5 @@
 /**
- * A team member that uses nothing but a WebSocket and the rules of `docs/protocol.md`. Its "LLM" returns a fixed text.
+ * A team member that uses nothing but a WebSocket and the rules of `docs/reference/protocol.md`. Its "LLM" returns a fixed text.
  * `node member.ts FAULT` plants one fault.
  */
 import { randomBytes } from 'node:crypto';
