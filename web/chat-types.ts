@@ -42,6 +42,15 @@ export interface ChatTurn {
   readonly rating?: 'good' | 'bad' | undefined;
   /** Says who keeps the user's correction, or the published gap. */
   readonly receipt?: string | undefined;
+  /** That note's id, and a correction's text unless the answer is private. */
+  readonly note?: { readonly id: string; readonly correction?: string | undefined } | undefined;
+}
+
+/** A passage that the answer does not cite: from a later edition of source `number`, or the one that it corrects. */
+export interface RelatedSource {
+  readonly source: Evidence;
+  readonly number: number;
+  readonly relation: 'newer' | 'corrected';
 }
 
 export interface ChatAnswer extends Pick<JobAnswer, 'outcome' | 'text' | 'body' | 'open'> {
@@ -51,6 +60,7 @@ export interface ChatAnswer extends Pick<JobAnswer, 'outcome' | 'text' | 'body' 
   readonly needsInput: boolean;
   /** The source `[1]` comes first. */
   readonly sources: readonly Evidence[];
+  readonly related?: readonly RelatedSource[];
   readonly files: readonly (FileReference & { readonly from: string })[];
   readonly participants: readonly Participant[];
   readonly conflicts: TeamReport['conflicts'];

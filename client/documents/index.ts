@@ -82,6 +82,7 @@ export { type AnswerBasis, correctAnswer, readAnswerBasis } from './notes/correc
 export { keepFinding, recallFindings } from './notes/findings.ts';
 export { keepNotes } from './notes/keep-notes.ts';
 export type { Note } from './notes/note.ts';
+export { correctionPrefix } from './notes/note.ts';
 export { listNotes, type NotesResult, publishGap, removeNote } from './notes/send-notes.ts';
 export { askOwner, askToAdmit, candidatesMax, isOwnerReply, serveDocuments } from './owner-protocol.ts';
 export {

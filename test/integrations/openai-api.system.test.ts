@@ -42,7 +42,7 @@ test.concurrent('a client streams a team answer and continues the conversation',
   const content = choices[0]!.message.content!;
   expect(choices[0]!.finish_reason).toBe('stop');
   expect(content).toMatch(/Train 41.*Hotel Sol/s);
-  expect(steps.join('')).toMatch(/is working on the answer/);
+  expect(steps.join('')).toMatch(/Asking \S+ to write the answer/);
   expect(usage!.total_tokens).toBeGreaterThan(0);
   const next = await client.chat.completions.create({
     model: 'ampmesh',

@@ -9,6 +9,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { writeFiles } from '../documents/owners.ts';
 import { bin } from '../harness/command.ts';
 import { until } from '../harness/nodes.ts';
+import { readQuoted } from '../models/plausible-model.ts';
 import { hasChromium, inspectView, launchBrowser, watchFaults } from './browser.ts';
 import { type ChatScene, startChatScene, twoOwnerQuestion } from './chat-scene.ts';
 import { callRoute, linkOf } from './scene.ts';
@@ -183,11 +184,46 @@ describe.runIf(hasChromium)('the chat', { timeout: 180_000 }, () => {
     await button('Correct this').click();
     await page.getByLabel('What is the right answer').fill('The deposit was raised to 15,000 in May.');
     await button('Save the correction').click();
-    await page.getByText('Your correction is saved in legal').waitFor();
+    await page.getByText('Later answers from “legal” will use it').waitFor();
+    await button('Edit').click();
+    const field = page.getByLabel('What is the right answer');
+    await field.fill((await field.inputValue()).replace('15,000', '16,000'));
+    await button('Save the correction').click();
+    await page.getByRole('blockquote').getByText('16,000').waitFor();
+    await inspect('correction');
     await button('Regenerate').click();
     await lastTurn().getByText('correction by ada').first().waitFor();
+    expect(await lastTurn().textContent()).toMatch(/16,000.*correction of this document: lease\.pdf/);
+    await inspect('corrected');
     await button('Earlier version').click();
     await lastTurn().getByText('13,500').waitFor();
+    await button('Withdraw').click();
+    await button('Withdraw').waitFor({ state: 'detached' });
+    await button('Regenerate').click();
+    await lastTurn().getByText('3/3').waitFor();
+    expect(await lastTurn().textContent()).not.toContain('16,000');
+  });
+
+  test('warns of a newer edition than the cited one, and a search result opens its file', async () => {
+    await startChat();
+    scene.script.reply = ({ text }) => {
+      const old = readQuoted(text).find(({ label }) => label.includes('leave-policy-2024'));
+      return old && { text: `It is 25 days ${old.label.split(' ')[0]}.` };
+    };
+    await ask('How many days of annual leave do I get?');
+    await lastTurn().getByText('Source 1 may be out of date').waitFor();
+    await inspect('newer');
+    await button('leave-policy-2026.docx').click();
+    await panel().getByText('28').first().waitFor();
+    await page.getByRole('link', { name: 'Search documents' }).click();
+    await page.locator('input[name=q]:focus').waitFor();
+    await page.keyboard.type('annual leave\n');
+    await button(/leave-policy-2026/)
+      .first()
+      .click();
+    await panel().locator('mark').first().waitFor();
+    await inspect('search');
+    await page.keyboard.press('Escape');
   });
 
   test('shows gaps, unsupported sentences, tables and code, and keeps markup as text', async () => {

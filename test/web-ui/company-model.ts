@@ -33,7 +33,12 @@ export function answerFromSources(prompt: ToolPrompt): ScriptedReply {
       ? []
       : all.filter((one) => /[.!?]$/.test(one)).map((one) => ({ text: one, number, file: file.trim() }));
   });
-  const correction = quoted.find(({ label }) => /^\[\d+\].*correction by/.test(label));
+  const asked = wordsOf(question);
+  const correction = quoted.find(({ label, text }) => {
+    const corrected = wordsOf(/^Question: (.*)/m.exec(text)?.[1] ?? '');
+    const common = [...corrected].filter((word) => asked.has(word));
+    return /^\[\d+\].*correction by/.test(label) && 2 * common.length > corrected.size;
+  });
   if (correction !== undefined)
     return {
       text: `A colleague has corrected this: ${correction.text.split('\n').at(-1)} ${correction.label.split(' ')[0]}`,

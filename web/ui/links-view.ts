@@ -41,10 +41,14 @@ export function LinksView() {
       onChoose: (at) => at < names.length && show(names[at]!),
     });
   return card(
-    'Links',
+    'Which files mention a name?',
     tag('form')(
       { class: 'row fields', onSubmit },
-      labelled('A name, or nothing for the most linked names', { name: 'name', maxLength: 100 }),
+      labelled('A name of a person, company or product', {
+        name: 'name',
+        maxLength: 100,
+        placeholder: 'Leave empty for the most common names',
+      }),
       tag('button')('', 'Show links'),
     ),
     failure(error),

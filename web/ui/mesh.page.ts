@@ -122,7 +122,7 @@ function Entrance() {
       h(
         ActForm,
         { buttons: { enter: 'Sign in' }, onSend },
-        labelled('Your name in the mesh (optional)', { name: 'name', autocomplete: 'username' }),
+        labelled('Your name (optional)', { name: 'name', autocomplete: 'username' }),
         labelled('The operator’s key, or a token that you were given', {
           name: 'token',
           type: 'password',

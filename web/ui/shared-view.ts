@@ -44,7 +44,7 @@ export function SharedView({ now }: { readonly now: ShownNow }) {
     div(
       '',
       h1('', 'Shared'),
-      para('quiet', `What you can use in ${now.mesh}. Files stay on their owners’ machines.`),
+      para('quiet', `What you can use in the team “${now.mesh}”. Files stay on their owners’ machines.`),
     ),
     card(
       'Folders',
@@ -162,7 +162,7 @@ function Models() {
     'Models',
     models === undefined && loading(error),
     models?.length === 0 &&
-      para('quiet', 'Nobody shares a model server. Agents may still have LLMs of their own.'),
+      para('quiet', 'Nobody shares an AI model for direct use. The chat may still have one.'),
     ul('list', rows),
     more,
   );

@@ -56,7 +56,7 @@ export function Sidebar({
     div(
       'brand',
       icon('logo'),
-      div('grow cut', strong('ampmesh'), small(`${node} in ${mesh}`)),
+      div('grow cut', strong('ampmesh'), small(isMonitor ? `Team ${mesh}, node ${node}` : `Team ${mesh}`)),
       iconButton('menu', 'Hide the sidebar', onHide),
     ),
     tag('nav')(
@@ -82,7 +82,7 @@ export function Sidebar({
     div(
       'me',
       span({ class: 'avatar', 'aria-hidden': true }, [...me.name][0]),
-      div('grow cut', me.name, small(may('operate') ? 'operator' : `may ${me.may.join(', ')}`)),
+      div('grow cut', me.name, may('operate') && small('operator')),
       iconButton('theme', 'Switch between light and dark', toggleTheme),
       iconButton('leave', 'Sign out', onSignOut),
     ),

@@ -141,9 +141,12 @@ function replaces(note: Stored, earlier: Stored): boolean {
 }
 
 /** As a passage, a correction reaches every kind of requester, and is cited and checked like a document. */
-function toPassage({ id, at, by = 'a colleague', question, text }: Correction, score: number): ScoredExcerpt {
+function toPassage(note: Correction, score: number): ScoredExcerpt {
+  const { id, at, by = 'a colleague', question, text, anchors } = note;
+  const paths = [...new Set(anchors.map(({ path }) => path))];
   return {
     file: `correction by ${by}`,
+    ...(paths.length > 0 && { title: `Corrects ${paths.join(', ')}` }),
     date: new Date(at).toLocaleDateString('sv'),
     version: `${correctionPrefix}${id}`,
     text: `Question: ${question}\nCorrected answer: ${text}`,

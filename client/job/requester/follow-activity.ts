@@ -32,7 +32,7 @@ export function describeActivity(entry: Envelope, { asker, team }: JobView): str
   const task = team?.plan?.tasks.find(({ id }) => id === award?.task)?.text;
   const line =
     (owners.length > 0 && `Found passages in ${owners.join(', ')}`) ||
-    (isLead && `${name} ${team?.leads[0] === entry.from ? 'is working on the answer' : 'takes over'}`) ||
+    (isLead && `Asking ${name} to ${team?.leads[0] === entry.from ? 'write the answer' : 'take over'}`) ||
     (helper && `Asking ${helper}${task === undefined ? '' : `: ${task}`}`) ||
     (verdict && `The vote chose: ${verdict.outcome}`) ||
     (doing && describeDoing(name, doing));

@@ -3,7 +3,7 @@ import * as z from 'zod';
 import { mediaTypeOfName } from '../../../agents/files/attachments.ts';
 import { rateAnswer } from '../../../client/answer-cache/index.ts';
 import { type AgentStore, makeId, reasonOf } from '../../../client/connection/index.ts';
-import { correctAnswer, publishGap } from '../../../client/documents/index.ts';
+import { correctAnswer, publishGap, removeNote } from '../../../client/documents/index.ts';
 import { moderateSpace } from '../../../client/space/index.ts';
 import type { MeshPeer } from '../../../node/runtime/mesh-peer.ts';
 import { AmpError } from '../../../protocol/errors.ts';
@@ -38,6 +38,8 @@ const turnAct = z.discriminatedUnion('act', [
 export const chatActSchema = z.discriminatedUnion('act', [
   askAct,
   turnAct,
+  /** Removes the person's correction or published gap. */
+  z.object({ act: z.literal('withdraw'), note: f.messageId }),
   z.object({ act: z.enum(['stop', 'delete']), chat }),
   z.object({ act: z.literal('rename'), chat, title: z.string().trim().min(1).max(200) }),
 ]);
@@ -149,11 +151,25 @@ export function openChats(
     const owners = [...new Set(notes.map(({ name }) => name))].join(', ');
     const receipt = [
       wanted.act === 'correct'
-        ? `Your correction is saved in ${owners}. Later answers will use it.`
-        : `The owners of ${owners} can now see that this answer is missing.`,
+        ? `Your correction is saved. Later answers from “${owners}” will use it.`
+        : `The owners of “${owners}” can now see that this answer is missing.`,
       ...unanswered.map(({ name, reason }) => `It did not reach ${name}: ${reason}.`),
     ].join(' ');
-    store.putTurn(wanted.chat, { ...turn, receipt });
+    // A correction may quote the private answer.
+    const correction = wanted.act === 'correct' && !turn.isPrivate ? wanted.text : undefined;
+    store.putTurn(wanted.chat, { ...turn, receipt, note: notes[0] && { id: notes[0].id, correction } });
+  }
+
+  async function withdraw(id: string): Promise<void> {
+    const { notes, unanswered } = await removeNote(await delegate.agent(), id);
+    const reasons = unanswered.map(({ name, reason }) => `${name}: ${reason}`).join('; ');
+    // With neither, the note has lapsed or was replaced.
+    if (notes.length === 0 && reasons !== '')
+      throw new AmpError('AMP-1502', `It was not withdrawn. ${reasons}.`);
+    const receipt = reasons === '' ? undefined : `Withdrawn, but not from every folder. ${reasons}.`;
+    for (const head of store.list())
+      for (const turn of store.listTurns(head.id).filter(({ note }) => note?.id === id))
+        store.putTurn(head.id, { ...turn, receipt, note: receipt ? { id } : undefined });
   }
 
   return {
@@ -174,6 +190,7 @@ export function openChats(
     perform(wanted: z.infer<typeof chatActSchema>): unknown {
       if (wanted.act === 'ask') return ask(wanted);
       if (wanted.act === 'rename') return store.put({ ...store.find(wanted.chat), title: wanted.title });
+      if (wanted.act === 'withdraw') return withdraw(wanted.note);
       if ('turn' in wanted) return respond(wanted);
       return wanted.act === 'stop' ? stop(wanted.chat) : remove(wanted.chat);
     },

@@ -13,6 +13,7 @@ import { countOf } from '../../../protocol/count-of.ts';
 import { oneLine } from '../../../protocol/fence.ts';
 import type { Evidence, Turn } from '../../../protocol/job/messages.ts';
 import type { ChatAnswer, Participant } from '../../../web/chat-types.ts';
+import { listRelated } from './list-related.ts';
 
 export interface KeptAnswer extends ChatAnswer {
   /** What a correction, a rating and a follow-up need. */
@@ -39,6 +40,7 @@ export function describeAnswer(
   return {
     ...{ outcome, text, open, sources, conflicts, files },
     body: body || text,
+    related: listRelated(view, sources),
     notes: body === '' ? [] : footer.filter((one) => one !== '' && !one.startsWith('Sources: ')),
     needsInput: view.team?.outcome?.needsInput === true,
     participants: listParticipants(peer, facts, answer, sources),
@@ -81,9 +83,7 @@ function listParticipants(
     const itemCount = items.filter(({ by, isFailed }) => by === did && !isFailed).length;
     const choice = verdict?.ballots.find(({ voter }) => voter === did)?.choice;
     const contributed = [
-      ...(isLead
-        ? [`Led the team${plan?.tasks.length ? ', divided the work' : ''} and wrote the answer`]
-        : []),
+      ...(isLead ? [plan?.tasks.length ? 'Divided the work and wrote the answer' : 'Wrote the answer'] : []),
       ...(!isLead && leads.includes(did as Did) ? ['Led until another agent took over'] : []),
       ...parts.flatMap(({ contribution, text, isInAnswer }) =>
         contribution.author === did && !(isLead && isInAnswer) ? oneLine(text, 160) : [],

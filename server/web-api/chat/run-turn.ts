@@ -112,5 +112,5 @@ async function findQuoted(agent: Agent, { question, folders }: KeptTurn, { contr
 function explain(error: unknown): string {
   if (!(error instanceof AmpError)) return reasonOf(error);
   if (error.code !== 'AMP-1406' || Object(error.facts.troubles).length > 0) return error.what;
-  return `${error.what.includes(notFound) ? `${notFound} ` : ''}No agent offers to help with this. The mesh may have no LLM online.`;
+  return `${error.what.includes(notFound) ? `${notFound} ` : ''}Nobody can answer this now. The computer with your team’s AI model may be switched off.`;
 }

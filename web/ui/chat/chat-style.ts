@@ -34,18 +34,22 @@ main.in-chat > .failed { margin: 0; padding: .5rem 1rem }
 .turn .prose p { margin: 0 0 .75rem }
 .turn .prose > :last-child { margin-bottom: 0 }
 .cite { display: inline-block; min-width: 1.2rem; padding: 0 .3rem; border: 0; border-radius: .6rem; font-size: .7rem; font-weight: 600; line-height: 1.2rem; text-align: center; vertical-align: .1em; color: var(--brand); background: color-mix(in srgb, var(--brand) 12%, var(--paper)) }
-.cite + .cite { margin-left: 2px }
+.cite + .cite, .cites + .cites { margin-left: 2px }
+.cites { white-space: nowrap }
 button.cite:hover { background: var(--brand); color: var(--paper) }
-.sources { list-style: none; margin: .2rem 0 0; padding: 0; display: grid; grid-template-columns: repeat(auto-fill, minmax(min(13.5rem, 46%), 1fr)); gap: .5rem }
-.source { display: grid; grid-template-columns: auto minmax(0, 1fr); gap: 0 .5rem; align-items: center; width: 100%; padding: .55rem .7rem; border-radius: .75rem; text-align: left; font-size: .82rem }
+.sources { list-style: none; margin: .2rem 0 0; padding: 0; display: grid; grid-template-columns: repeat(auto-fill, minmax(min(13.5rem, 100%), 1fr)); gap: .5rem }
+.source { display: grid; grid-template-columns: auto minmax(0, 1fr); gap: 0 .5rem; align-items: center; width: 100%; height: 100%; padding: .55rem .7rem; border-radius: .75rem; text-align: left; font-size: .82rem }
 .source:hover { background: var(--ground); border-color: var(--line) }
-.source :is(b, small) { overflow: hidden; text-overflow: ellipsis; white-space: nowrap; grid-column: 2; font-weight: 500 }
+.source.correction { border-style: dashed }
+.source :is(b, small) { overflow-wrap: anywhere; grid-column: 2; font-weight: 500 }
 .source small { font-weight: 400 }
 .notes { font-size: .78rem; color: var(--quiet) }
 .turn .notes .prose p { margin: 0 }
 .notice { display: flex; gap: .6rem; padding: .6rem .8rem; border-radius: .75rem; font-size: .87rem; background: color-mix(in srgb, var(--tone) 9%, var(--paper)) }
 .notice > .icon { color: var(--tone); margin-top: .1rem }
 .notice ul { margin: .2rem 0 0; padding-left: 1.1rem }
+.notice blockquote { margin: .3rem 0; padding-left: .6rem; border-left: 2px solid var(--tone) }
+.notice button { overflow-wrap: anywhere; text-align: left }
 .notice b { font-weight: 600 }
 .actions { display: flex; flex-wrap: wrap; align-items: center; gap: 2px; margin-left: -.45rem }
 .inline-form { border: 1px solid var(--line); border-radius: 1rem; padding: .6rem 1rem 1rem }

@@ -108,7 +108,7 @@ export function ChatView({ now, id }: { readonly now: ShownNow; readonly id: str
           isRunning: last?.state === 'running',
           folders: last?.folders,
         }),
-        div('hint', small('An LLM can be wrong. Click a number to check its source.')),
+        div('hint', small('AI can be wrong. Click a number to check its source.')),
       ),
     ),
     source &&

@@ -6,7 +6,7 @@ import { badge, div, h3, li, pageLink, para, small, span, strong, tag } from '..
 
 /** More machines than this wrap into rows, which get one common line. */
 const columnsMax = 4;
-const roles = { lead: 'Lead', member: 'Agent', folder: 'Folder' };
+const roles = { lead: 'AI writer', member: 'Helper', folder: 'Folder' };
 
 export function drawHow(
   { steps, job, durationMs = 0 }: ChatTurn,
@@ -68,7 +68,7 @@ export function drawHow(
         ),
       ),
     ],
-    job && para('', pageLink(`jobs/${job}`, 'Open the detailed view, with bids and costs')),
+    job && para('', pageLink(`jobs/${job}`, 'Open the technical details')),
   );
 }
 

@@ -1,12 +1,13 @@
 /** A cited passage in its page or section, read from its owner with the user's own permissions. */
 import { h } from 'preact';
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
-import type { Passage, readDocument } from '../../../client/documents/index.ts';
+import { correctionPrefix, type Passage, type readDocument } from '../../../client/documents/index.ts';
 import type { Evidence } from '../../../protocol/job/messages.ts';
 import { saveAs } from '../parts/agent-files.ts';
 import { icon, iconButton, labelledButton } from '../parts/icons.ts';
 import { asJson, callNode } from '../parts/node-calls.ts';
 import { button, div, failure, h3, para, small, span, tag } from '../parts/tags.ts';
+import { actInChat } from './chat-calls.ts';
 import { PdfView } from './pdf-view.ts';
 
 interface SourceProps {
@@ -29,16 +30,19 @@ interface Reading {
 /** The lines before a cited one that are read for context, and the reads that look for a passage without a position. */
 const [linesBefore, readsMax] = [40, 20];
 
-export function nameSource({ by, place, file, page }: Evidence): { title: string; where: string } {
+export function nameSource({ by, place, file, page, version }: Evidence) {
   if (file === undefined) return { title: place ?? by, where: place === undefined ? 'Agent' : by };
+  if (version?.startsWith(correctionPrefix))
+    return { title: file, where: 'Not a document', isCorrection: true };
   const within = page === undefined ? place?.slice(file.length + 2) : `page ${page}`;
   return { title: file.split('/').at(-1)!, where: [by, within].filter(Boolean).join(' · ') };
 }
 
 export function SourcePanel({ source, claim, onClose }: SourceProps) {
   const { owner, file, page, text, by, version, query } = source;
-  const isInFile =
-    owner !== undefined && file !== undefined && query === undefined && !version?.startsWith('correction:');
+  const { title, isCorrection } = nameSource(source);
+  const isInFile = owner !== undefined && file !== undefined && query === undefined && !isCorrection;
+  const [isWithdrawn, setWithdrawn] = useState(false);
   const ref = useRef<HTMLElement>(null);
   const [{ passages, hasOriginal, isCut, isWhole, error }, setReading] = useState<Reading>({});
   const [isOriginalShown, showOriginal] = useState(false);
@@ -55,7 +59,11 @@ export function SourcePanel({ source, claim, onClose }: SourceProps) {
     });
   }, [passages?.[0]?.text, isOriginalShown]);
   const fetchOriginal = async () => (await callNode('page/original', asJson({ owner, file }))).arrayBuffer();
-  const { title } = nameSource(source);
+  const withdraw = () =>
+    void actInChat({ act: 'withdraw', note: version!.slice(correctionPrefix.length) }).then(
+      () => setWithdrawn(true),
+      ({ message }: Error) => setActionError(message),
+    );
   const save = () =>
     void fetchOriginal().then(
       (bytes) => saveAs(title, bytes),
@@ -76,7 +84,7 @@ export function SourcePanel({ source, claim, onClose }: SourceProps) {
     passages !== undefined && (text === '' || isWhole || passages.some((one) => one.text === text));
   const date = passages?.[0]?.date ?? /\d{4}-\d\d-\d\d/.exec(source.context?.split(', ').at(-1) ?? '')?.[0];
   const facts = {
-    [owner ? 'Owner' : 'From']: by,
+    [owner ? 'Shared folder' : 'From']: by,
     File: file === title ? undefined : file,
     Page: page,
     Date: date,
@@ -135,6 +143,16 @@ export function SourcePanel({ source, claim, onClose }: SourceProps) {
               para(
                 'notice warning',
                 'The file has changed since this answer. This is the text that was cited.',
+              ),
+            isCorrection &&
+              para(
+                { class: 'quiet', role: 'status' },
+                isWithdrawn
+                  ? 'This correction is withdrawn. Later answers will not use it.'
+                  : [
+                      'A colleague wrote this. Its author can take it back. ',
+                      button('Withdraw', withdraw, 'slight'),
+                    ],
               ),
             query && tag('pre')('', query.sql),
             isFound ? drawPassages(passages, text, cited) : text !== '' && cited,

@@ -54,7 +54,7 @@ export function TurnView({ now, chat, versions, isLast, onOpen }: TurnProps) {
   const [form, setForm] = useState<'edit' | 'correct' | 'gap' | 'how'>();
   const [error, setError] = useState<string>();
   const turn = versions[shownAt]!;
-  const { id, question, files, folders, state, answer, draft, withdrawn, space } = turn;
+  const { id, question, files, folders, state, answer, draft, withdrawn, space, note } = turn;
   const isRunning = state === 'running';
   const mayRedo = isLast && versions.at(-1)!.state !== 'running';
   const act = (wanted: ChatAct) =>
@@ -109,7 +109,7 @@ export function TurnView({ now, chat, versions, isLast, onOpen }: TurnProps) {
       withdrawn &&
       tag('details')(
         { class: 'withdrawn', open: !draft },
-        tag('summary')('', 'The team replaces this draft'),
+        tag('summary')('', 'This draft is being replaced'),
         tag('del')('said', withdrawn),
       ),
     draft &&
@@ -146,7 +146,22 @@ export function TurnView({ now, chat, versions, isLast, onOpen }: TurnProps) {
         'lock',
         'This answer came from a private folder, and has been erased. That happens when the folder or its audience changes.',
       ),
-    turn.receipt && div({ role: 'status' }, notice('good', 'check', turn.receipt)),
+    turn.receipt &&
+      div(
+        { role: 'status' },
+        notice(
+          'good',
+          'check',
+          turn.receipt,
+          note?.correction && tag('blockquote')({ class: 'said', dir: 'auto' }, note.correction),
+          note &&
+            div(
+              'row',
+              note.correction && button('Edit', () => setForm('correct'), 'slight'),
+              button('Withdraw', () => act({ act: 'withdraw', note: note.id }), 'slight'),
+            ),
+        ),
+      ),
     !isRunning &&
       div(
         'actions',
@@ -177,11 +192,12 @@ export function TurnView({ now, chat, versions, isLast, onOpen }: TurnProps) {
           rows: 2,
           required: true,
           maxLength: 2_000,
+          defaultValue: note?.correction,
         }),
         para(
           '',
           small(
-            'Later answers will cite your correction. Everybody who may read the cited folders can see it, with your name and this question.',
+            'Colleagues who can open these sources will see your name, this question and your correction. The document does not change.',
           ),
         ),
       ),
@@ -205,7 +221,7 @@ export function TurnView({ now, chat, versions, isLast, onOpen }: TurnProps) {
 
 function drawSteps({ steps, state, draft, durationMs = 0 }: ChatTurn) {
   const isRunning = state === 'running';
-  const doing = draft ? 'Writing' : (steps.at(-1) ?? 'Asking the mesh');
+  const doing = draft ? 'Writing' : (steps.at(-1) ?? 'Starting');
   const summary = isRunning
     ? span({ class: 'cut shimmer', role: 'status' }, `${doing}…`)
     : span('', `${counted(steps.length, 'step')} in ${durationText(durationMs)}`);
@@ -227,7 +243,7 @@ function AnswerView({
   onOpen,
   onGap,
 }: Pick<TurnProps, 'onOpen'> & { readonly answer: ChatAnswer; readonly onGap: (() => void) | undefined }) {
-  const { body, sources, outcome, open, notes, files, needsInput } = answer;
+  const { body, sources, outcome, open, notes, files, needsInput, related = [] } = answer;
   const [shown, more] = useFirst(sources, 6);
   function show(number: number): void {
     const sentences = [...new Intl.Segmenter(undefined, { granularity: 'sentence' }).segment(body)].map(
@@ -253,11 +269,11 @@ function AnswerView({
     );
   }
   const cards = shown.map((source, at) => {
-    const { title, where } = nameSource(source);
+    const { title, where, isCorrection } = nameSource(source);
     return li(
       '',
       tag('button')(
-        { class: 'source', onClick: () => show(at + 1) },
+        { class: isCorrection ? 'source correction' : 'source', onClick: () => show(at + 1) },
         span('cite', at + 1),
         strong(title),
         small(where),
@@ -266,7 +282,7 @@ function AnswerView({
   });
   return [
     h(Prose, { text: body, files, cite }),
-    needsInput && notice('busy', 'inbox', 'The team needs your reply to go on.'),
+    needsInput && notice('busy', 'inbox', 'Please reply, so that the work can go on.'),
     outcome === 'partial' &&
       !needsInput &&
       notice(
@@ -285,6 +301,16 @@ function AnswerView({
         strong('No shared document answers this. '),
         onGap && button('Tell the owners', onGap, 'slight'),
       ),
+    related.map(({ source, number, relation }) =>
+      notice(
+        relation === 'newer' ? 'warning' : 'plain',
+        relation === 'newer' ? 'warning' : 'file',
+        relation === 'newer'
+          ? `Source ${number} may be out of date. A newer file has a similar name: `
+          : `Source ${number} is a colleague’s correction of this document: `,
+        button(nameSource(source).title, () => onOpen(source, body), 'slight'),
+      ),
+    ),
     files.length > 0 && div('card', h(FileList, { files })),
     cards.length > 0 && ul({ class: 'sources', 'aria-label': 'Sources' }, cards),
     more,

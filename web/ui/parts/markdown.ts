@@ -150,7 +150,11 @@ function draw(token: MarkedToken, context: Context): ComponentChildren {
     case 'escape': {
       const text = token.text.replace(/&\w+;/g, (entity) => entities[entity] ?? entity);
       if (inner !== undefined || cite === undefined) return inner ?? text;
-      return text.split(/\[(\d{1,4})\]/).map((part, at) => (at % 2 === 0 ? part : cite(Number(part))));
+      // A line may break after a button, which would leave the full stop alone on the next line.
+      return text.split(/(\[\d{1,4}\][.,;:!?)。]*)/).map((part, at) => {
+        const [number, punctuation] = part.slice(1).split(']');
+        return at % 2 === 0 ? part : span('cites', cite(Number(number)), punctuation);
+      });
     }
     case 'space':
       return undefined;
