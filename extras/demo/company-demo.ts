@@ -54,6 +54,7 @@ export async function runCompanyDemo({ out, isJson, stopped }: CompanyDemoInit):
       writeFileSync(file, JSON.stringify({ can: 'Answers questions from the company’s documents', model }));
       kinds.push(await openModelKind(file, say));
     }
+    say('\nIndexing the files. The first start also downloads a 23 MB embedding model.');
     stopAgents = await hostAgents(kinds, { nodes: mesh.nodes, folder, say, question, ownerCount: 3 });
     say(
       model === undefined

@@ -126,6 +126,13 @@ test.runIf(hasChromium)(
     }
     await page.goto(await linkOf(shop.mesh.nodes[0]!));
     await page.getByLabel('Your question').waitFor();
+    await page.keyboard.type(`${question}\n`);
+    await page.getByText('How was this answered?').click();
+    expect(await page.getByRole('dialog').textContent()).toMatch(
+      /sources disagreed.*The vote.*30 days\s*Chosen/,
+    );
+    expect(await inspectView(page, 'chat-vote', { checksPhone: true })).toEqual([]);
+    await page.keyboard.press('Escape');
     await ask(question, 'You get 30');
     const titles = await page.getByRole('region').evaluateAll((all) => all.map((one) => one.ariaLabel));
     const expected = ['The answer', 'Sources', 'Team', 'Bids', 'Claims', 'Vote', 'Traces', 'Model cost'];

@@ -1,14 +1,19 @@
 /** `node test/web-ui/write-screenshots.ts`: regenerates the manual's pictures of the chat, with a scripted model. */
-import { mkdtempSync } from 'node:fs';
+import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { startModelServer } from '../models/model-server.ts';
 import { readQuoted } from '../models/plausible-model.ts';
+import { ServiceMachine } from '../service/service-machine.ts';
 import { launchBrowser } from './browser.ts';
 import { startChatScene, twoOwnerQuestion } from './chat-scene.ts';
 import { linkOf } from './scene.ts';
 
-process.env.AMPMESH_HOME = mkdtempSync(join(tmpdir(), 'ampmesh-screenshots-'));
+const home = mkdtempSync(join(tmpdir(), 'team-'));
+process.env.AMPMESH_HOME = join(home, 'scene');
+const machine = new ServiceMachine(join(home, 'dana'));
+const models = await startModelServer({ scripts: { qwen3: () => ({ text: '' }) } });
 const scene = await startChatScene();
 scene.script.reply = ({ text, results }) => {
   if (results.length === 0) return undefined;
@@ -35,11 +40,33 @@ try {
   await page.keyboard.press('Escape');
   await page.getByText('How was this answered?').click();
   await save('web-ui-how');
-  await page.keyboard.press('Escape');
+  await page.setViewportSize({ width: 1280, height: 900 });
+  await page.goto(await startService());
   await page.getByRole('link', { name: 'Shared', exact: true }).click();
-  await page.getByText('Ready').first().waitFor();
+  await page.getByRole('button', { name: 'Stop sharing' }).waitFor();
+  await page.getByText('qwen3').waitFor();
+  await page.getByText('tickets').waitFor();
+  await page.getByLabel('Path of a folder').fill('~/payroll');
+  await page.getByLabel('Only with these people').fill('finance');
   await save('web-ui-shared');
 } finally {
   await browser.close();
+  await machine.try('down');
+  await models.stop();
   await scene.stop();
+  rmSync(home, { recursive: true, force: true });
+}
+
+/** Sets a machine up as docs/set-up-a-team.md does, and returns its owner's link. */
+async function startService(): Promise<string> {
+  cpSync(new URL('../../examples/company/legal', import.meta.url), join(machine.home, 'Documents'), {
+    recursive: true,
+  });
+  const tools = `"${process.execPath}" "${join(import.meta.dirname, '../sharing/ticket-server.ts')}" log`;
+  await machine.run('up', '--detach', '--name', 'office', '--address', '127.0.0.1', '--set', 'port=0');
+  await machine.run('add', 'Documents', '--files');
+  await machine.run('add', models.url, '--name', 'ollama', '--only', 'qwen3', '--window', '32768');
+  await machine.run('add', '--mcp', tools, '--name', 'tickets');
+  await machine.untilOutput(/lease/, 'search', 'the deposit of the lease');
+  return (await machine.run('open', '--as', 'dana')).trim();
 }

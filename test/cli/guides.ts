@@ -1,0 +1,337 @@
+/** What each guide needs so that its commands run, and what they must print. `guides.long.test.ts` runs them. */
+import { writePdf } from '../documents/sample-files.ts';
+import { fromRoot } from '../integrations/integration-mesh.ts';
+
+export interface Guide {
+  /** Files that the guide takes for granted. YAML blocks that begin with `# name.yaml` are written too. */
+  readonly files?: Readonly<Record<string, string | Buffer>>;
+  /** Commands that run before those of the guide. */
+  readonly before?: readonly string[];
+  /** What a reader types in place of the guide's placeholders. */
+  readonly typed?: Readonly<Record<string, string>>;
+  /** Commands that need another program or machine. */
+  readonly skipped?: RegExp;
+  /** By the start of a command: another that is repeated until it succeeds, where a reader would wait for a moment. */
+  readonly waits?: Readonly<Record<string, string>>;
+  /** Patterns that the output must contain, in this order. */
+  readonly shows: readonly string[];
+}
+
+export const ollama = 'http://127.0.0.1:11434';
+const llmAgent = (can: string, more = '') =>
+  `can: ${can}\nmodel: { url: ${ollama}/v1, name: qwen3 }\n${more}`;
+const dataAgents = `node ${fromRoot('extras/agents/many.ts')} answer outliers`;
+const writer = { 'writer.yaml': llmAgent('Writes requirements', 'memory: true') };
+const contract = 'Acme can cancel the contract with ninety days of notice.';
+
+/** Starts a mesh with the operator `alpha` and a second node. */
+const twoNodes = (second: string) => [
+  'ampmesh init --mesh lab --name alpha --closed --address 127.0.0.1 --port $PORT',
+  'ampmesh node --config ampmesh.yaml',
+  `ampmesh link > first.link && ampmesh node --join first.link --name ${second} --data second --listen /ip4/127.0.0.1/tcp/0`,
+  'ampmesh doctor --peers 1 --node alpha',
+];
+const secondDid = (name: string) => `$(ampmesh status --node ${name} --json | jq -r .did)`;
+
+const leave = 'Every employee has 30 vacation days.';
+const pay = { 'payroll/pay.md': 'Ida Berg earns 91,000 euros.' };
+const secondMachine = {
+  'ampmesh up "ampmesh:join#…"': 'HOME=$PWD/dana AMPMESH_HOME=$PWD/dana/home ampmesh up "$(cat link)"',
+};
+
+/** The guides whose commands need more than this table offers, each with the file that runs them. */
+export const testedElsewhere: Readonly<Record<string, string>> = {
+  'task-board': 'test/board/guide.system.test.ts',
+  tour: 'extras/test/cli/readme.test.ts',
+  // Its commands are the steps of `npm test`.
+  extending: 'package.json',
+};
+
+export const guides: Readonly<Record<string, Guide>> = {
+  'set-up-a-team': {
+    files: { 'Documents/acme.md': contract, ...pay },
+    typed: {
+      ...secondMachine,
+      'invite dana': 'invite dana > link',
+      '0.0.0.0 --set hosts=office.example.org': '127.0.0.1 --set hosts=localhost --set port=$PORT',
+      'office.example.org:7700': 'localhost:$PORT',
+    },
+    waits: { 'ampmesh ask': 'ampmesh search "Acme cancel" && ampmesh models | grep qwen3' },
+    shows: ['Documents', 'Sources: .*acme.md', 'http://localhost:\\d+/#code=', 'payroll'],
+  },
+  'always-on': {
+    files: { 'Documents/leave.md': leave, ...pay, 'legal.yaml': llmAgent('Knows contracts') },
+    typed: {
+      ...secondMachine,
+      'invite dana': 'invite dana > link',
+      'ampmesh down':
+        'ampmesh down && ampmesh up && ampmesh people add erik && ampmesh group add finance erik',
+      'ampmesh add land': 'git init -q && git commit -q --allow-empty -m Start && ampmesh add land',
+      'wc -w': 'wc -w && ampmesh status',
+    },
+    shows: ['Documents', 'payroll', 'legal', 'shout', 'land'],
+  },
+  cluster: {
+    files: {
+      'worker.yaml': llmAgent('Counts words'),
+      'reports/leave.md': leave,
+      // Each host is a home folder.
+      'bin/ssh': `#!/bin/sh
+while [ "$1" != "\${1#-}" ] || [ "$1" != "\${1#*=}" ]; do shift; done
+export HOME="$PWD/$1" AMPMESH_HOME="$PWD/$1/home"; shift
+mkdir -p "$HOME"; echo "PATH='$PATH'" > "$HOME/.profile"; exec sh -c "$*"\n`,
+      'bin/sbatch': '#!/bin/sh\nshift 2; exec "$@"\n',
+      'bin/srun': '#!/bin/sh\nshift; exec "$@"\n',
+    },
+    before: ['ampmesh up'],
+    skipped: /docker|kubectl/,
+    typed: { '/data/reports': '$PWD/reports' },
+    shows: ['reports', 'worker'],
+  },
+  sharing: {
+    files: {
+      'notes/acme.md': contract,
+      ...pay,
+      '@acme/tickets-mcp': `#!/bin/sh\nexec node ${fromRoot('test/sharing/ticket-server.ts')} tickets.log\n`,
+    },
+    before: [
+      'ampmesh up',
+      'ampmesh people add me --machine $(ampmesh status --json | jq -r .did)',
+      'ampmesh group add support me && ampmesh group add research me',
+      'ampmesh add notes && ampmesh add payroll --with support',
+    ],
+    typed: {
+      'https://api.openai.com': ollama,
+      'gpt-5-mini': 'qwen3',
+      'did:key:z6Mk…': '$(ampmesh status --json | jq -r .did)',
+      // A person approves the call in another terminal.
+      'tickets/create': 'tickets/create-ticket',
+      '"Printer"}\'': `"Printer"}' & until id=$(ampmesh approvals list --json | jq -er '..|.id?|strings'); do kill -0 $! || exit; done; ampmesh approvals approve $id && wait $!`,
+    },
+    waits: { 'ampmesh models;': 'ampmesh search "Acme cancel" && ampmesh models | grep qwen3' },
+    shows: ['qwen3', 'Sources: .*acme.md', 'tickets/', 'Opened "Printer"'],
+  },
+  research: {
+    files: { 'legal/acme.md': `Acme: ${contract}`, 'clerk.yaml': llmAgent('Answers questions') },
+    before: [
+      'ampmesh share legal',
+      'ampmesh agent run clerk.yaml',
+      'ampmesh ask "Which colour has the Acme contract?" || [ $? = 1 ]',
+    ],
+    shows: ['Sources: .*acme.md', 'Corrected', 'Which colour', 'Published', 'It is 30 days'],
+  },
+  'private-folders': {
+    files: { ...pay, 'handbook/parts.md': 'Order parts through the purchasing office.' },
+    before: [
+      'ampmesh people add ida',
+      'ampmesh people add sam && ampmesh group add it sam',
+      'ampmesh share handbook',
+    ],
+    typed: {
+      'wss://mesh.example.com:7700': '$NODE_URL',
+      'ampmesh jobs delete': 'AMPMESH_TOKEN_FILE=dana.token ampmesh jobs delete',
+    },
+    shows: ['pay.md', '91,000', '#code=', 'purchasing office', 'dana.*pay.md'],
+  },
+  benchmarks: {
+    files: {
+      'hotpot/questions.jsonl':
+        '{"question":"When can Acme cancel?","answers":["ninety"],"sources":["owner-1/acme.md"]}\n',
+      'hotpot/owner-1/acme.md': contract,
+      ...writer,
+    },
+    // The same commands, at a size that takes seconds.
+    typed: {
+      'URL --model NAME': `${ollama}/v1 --model qwen3 --limit 1`,
+      ',team:50': '',
+      HOTPOTQA_FOLDER: 'hotpot',
+      ',…,owner:8': '',
+      FILE: 'writer.yaml --limit 1',
+      'cd extras': `cd ${fromRoot('extras')}`,
+      '1..30': '1 --set peers=5 --out $HOME/naming',
+      '31..60': '1 --set peers=5 --out $HOME/bridge',
+      ' --set peers=50': '',
+    },
+    shows: ['team:4', 'facts', 'owner:1', 'vote:5', 'naming', 'bridge'],
+  },
+  findings: {
+    // As the page says, a run may miss the scenario's threshold.
+    typed: { 'agents=1000 --set deadShare=0.1': 'agents=100 --set deadShare=0.1 --seeds 1 || [ $? = 99 ]' },
+    shows: ['report.html'],
+  },
+  python: {
+    before: [`cp -r ${fromRoot('python')} python`],
+    skipped: /^pip install|^apt-get/,
+    shows: ['Successfully installed ampmesh'],
+  },
+  a2a: {
+    before: ['ampmesh agent run --can "Counts the words of a text" -- sh -c "jq -r .text | wc -w"'],
+    typed: { 'http://127.0.0.1:7700': '$NODE_URL', '~/.ampmesh': '$AMPMESH_HOME' },
+    shows: ['TASK_STATE_COMPLETED'],
+  },
+  assistants: {
+    skipped: /^claude/,
+    typed: { 'mcp install': 'mcp install cursor --yes' },
+    shows: ['mcp.json'],
+  },
+  'semantic-search': {
+    files: {
+      'my-set/agents.jsonl': '{"id":"cards","name":"cards","description":"Handles lost cards","tags":[]}\n',
+      'my-set/queries.jsonl': '{"id":"q","query":"I lost my card","relevant":{"cards":3},"kind":"lexical"}\n',
+      'my-set/examples.jsonl': '{"id":"cards","examples":["freeze my account"]}\n',
+    },
+    before: ['ampmesh agent run --can "Rodent control with traps and bait" -- cat'],
+    skipped: /--embedder-models-folder/,
+    // One agent is no contest, so the benchmark misses its goal of beating BM25.
+    typed: { '--examples': '--examples || [ $? = 99 ]' },
+    shows: ['Rodent control', 'ndcg'],
+  },
+  studies: {
+    files: { 'a.csv': '1,2\n', 'b.csv': '1,2\n2,3\n', 'c.csv': '1,2\n2,3\n3,4\n' },
+    skipped: /out\/before/,
+    typed: { 'sweep my-swarm.yaml': 'sweep my-swarm.yaml --set mode=light' },
+    shows: ['my-swarm.ts', 'report.html', 'http://127.0.0.1', 'reached', 'scales as peers', 'run.html'],
+  },
+  operating: {
+    skipped: /^useradd|^cp |^su |^systemctl|^npm install|--stun/,
+    typed: {
+      '198.51.100.10': '127.0.0.1 --port $PORT',
+      '--join lab.link': '--join lab.link --name beta --data beta --listen /ip4/127.0.0.1/tcp/0',
+      'ampmesh doctor': 'ampmesh doctor --peers 1',
+      '/backups/monday': 'monday',
+      'restore monday': 'restore monday --data restored',
+    },
+    shows: ['No fault; connected to 1 other node', 'Restored "alpha"'],
+  },
+  trust: {
+    before: twoNodes('laptop'),
+    typed: { '4fTq9xWz': secondDid('laptop') },
+    shows: ['laptop.*member', 'laptop.*removed', 'laptop.*member.*UTC'],
+  },
+  runbooks: {
+    before: [
+      ...twoNodes('beta'),
+      'ampmesh queue add refunds 58',
+      'openssl req -x509 -newkey rsa:2048 -nodes -keyout key.pem -out fullchain.pem -subj /CN=localhost -addext subjectAltName=DNS:localhost',
+    ],
+    // A mesh that still has its quorum refuses to recover. `test/cluster/administration.system.test.ts` loses one.
+    skipped: /--recover$/,
+    typed: {
+      'recover ampmesh-recovery.key': 'recover ampmesh-recovery.key --node beta',
+      '--keep-tokens': '--keep-tokens --node beta',
+      'mesh remove alpha': 'mesh remove alpha --node beta',
+      'key.pem --remember': 'key.pem',
+      '--host 0.0.0.0 --hosts mesh.example.org': '--name tls --data tls --port $TLS_PORT',
+      'ampmesh agents --node https://mesh.example.org:7700 --token-file token':
+        'NODE_EXTRA_CA_CERTS=fullchain.pem ampmesh agents --node https://localhost:$TLS_PORT --token-file tls/token',
+    },
+    shows: ['operator', 'removed', '"ready"'],
+  },
+  'work-store': {
+    before: ['nats-server --addr 127.0.0.1 --port $PORT --jetstream --store_dir nats'],
+    typed: {
+      'nats://nats-1:4222,nats://nats-2:4222,nats://nats-3:4222': 'nats://127.0.0.1:$PORT',
+      'ampmesh queue migrate nats':
+        'ampmesh queue add q a && ampmesh queue migrate raft && ampmesh queue migrate nats',
+    },
+    shows: ['NATS'],
+  },
+  asking: {
+    files: {
+      ...writer,
+      'notes.txt': 'Green tea only.',
+      'tickets.txt': 'The app crashes.\nPlease add a dark mode.\n',
+    },
+    before: ['ampmesh agent run writer.yaml'],
+    shows: ['Scripted answer', 'Scripted answer', 'Sources:', 'leave.md', 'Vote:', 'tickets.txt, line 2'],
+  },
+  agents: {
+    files: {
+      'agents.yaml': 'planner:\n  role: Planner\n  goal: Plan the {season} menu\n  backstory: A cook.\n',
+      '.claude/agents/reviewer.md': '---\nname: reviewer\ndescription: Reviews code\n---\nBe brief.\n',
+    },
+    before: ['rm writer.yaml'],
+    typed: {
+      'new writer critic': `new writer critic --can "Writes requirements" --can "Finds risks" --url ${ollama} --model qwen3`,
+    },
+    shows: ['Wrote', 'Scripted answer', 'planner-0 joined', 'reviewer-0 joined'],
+  },
+  'agent-memory': {
+    files: writer,
+    before: ['timeout --preserve-status 15 ampmesh agent run writer.yaml', 'rm writer.yaml'],
+    typed: { 'ampmesh agent import': 'AMPMESH_HOME=other-machine ampmesh agent import' },
+    shows: ['Wrote writer-0.agent.json', 'Wrote writer.yaml', 'writer-0 joined'],
+  },
+  'agent-models': { shows: ['"ready"'] },
+  'answer-cache': {
+    files: {
+      'cases.yaml': '- { ask: "Write requirements", expect: Scripted }\n',
+      ...Object.fromEntries(
+        ['auditor', 'bookkeeper', 'writer-old', 'writer-new'].map((name) => [
+          `${name}.yaml`,
+          llmAgent('Helps'),
+        ]),
+      ),
+    },
+    before: [dataAgents],
+    typed: {
+      'npx ampmesh graph settle ID':
+        'ID=$(ampmesh graph claim "Prices include VAT") && ampmesh graph settle $ID',
+      'npx ampmesh graph news':
+        'ampmesh graph news && ampmesh agent run auditor.yaml bookkeeper.yaml writer-old.yaml writer-new.yaml',
+    },
+    shows: ['Complete', 'Remembered from', 'Complete', 'includes VAT', 'probability', 'Rated', 'writer-new'],
+  },
+  autoscaling: {
+    files: { 'agents/counter.yaml': llmAgent('Counts words', 'serve: { min: 1 }') },
+    shows: ['started counter'],
+  },
+  documents: {
+    files: {
+      'contracts/acme.pdf': writePdf([contract]),
+      'invoice.pdf': writePdf(['The total of this invoice is 731.40 EUR.']),
+      'notes/acme.md': contract,
+      'contracts/contracts/douro.pdf': writePdf([
+        'The notice period of the supplier Douro Works is one month.',
+      ]),
+    },
+    before: ['touch -d 2026-01-15 contracts/contracts/douro.pdf'],
+    typed: { 'http://gpu-box:11434': ollama },
+    shows: [
+      'acme.pdf, page 1',
+      'Sources: .*acme.pdf, page 1',
+      'Scripted answer',
+      'Scripted answer',
+      'douro.pdf',
+      'douro.pdf',
+    ],
+  },
+  eval: { typed: { '--strategy': '--limit 2 --strategy' }, shows: ['team:4', 'vote:5'] },
+  jobs: { before: [dataAgents], shows: ['what stands out', 'beyond 1.5 IQR'] },
+  members: {
+    skipped: /--acp|--a2a|git apply|esbuild|--origins|Draw a sign/,
+    shows: ['joined', '^6$'],
+  },
+  monitoring: { typed: { 'http://127.0.0.1:4318': ollama }, shows: ['"ready"'] },
+  permissions: { typed: { '2027-01-31': '30d' }, shows: ['ask, ?watch', 'revoked'] },
+  queues: {
+    before: ['ampmesh queue add thumbnails a.png'],
+    // A queue that is empty and has no settings disappears by itself.
+    typed: { 'ampmesh queue delete': 'ampmesh queue add thumbnails b.png && ampmesh queue delete' },
+    shows: ['HELLO', 'WORLD', 'Deleted thumbnails'],
+  },
+  'web-ui': { shows: ['#code='] },
+  'workflow-loops': {
+    skipped: /flow plan/,
+    typed: { '> route.yaml': '> route.yaml && cat route.yaml' },
+    shows: ['handoff'],
+  },
+  workflows: {
+    files: {
+      'writer.yaml': llmAgent('Writes about software'),
+      'reviewer.yaml': llmAgent('Knows this product'),
+    },
+    typed: { 'ampmesh flow approve release': 'ampmesh flow approve release && ampmesh flow follow release' },
+    shows: ['waits for a person', 'published'],
+  },
+};
