@@ -46,6 +46,9 @@ beforeAll(async () => {
 });
 afterAll(() => server.stop());
 
+const printFreePort =
+  'const s = net.createServer().listen(0, "127.0.0.1", () => { console.log(String(s.address().port)); s.close(); })';
+
 function openFolder({ files = {} }: Guide, page: string) {
   const folder = mkdtempSync(join(tmpdir(), 'ampmesh-guide-'));
   const origin = new URL(server.url).origin;
@@ -57,7 +60,8 @@ function openFolder({ files = {} }: Guide, page: string) {
 if [ "$1" = up ]; then
   shift; echo "$AMPMESH_HOME" >> "${folder}/services"
   case "$*" in *--foreground*) ;; *) set -- --detach "$@" ;; esac
-  set -- up --address 127.0.0.1 --set port=0 --set listen=/ip4/127.0.0.1/tcp/0 "$@"
+  [ -e "$AMPMESH_HOME/service.yaml" ] || set -- --address "127.0.0.1:$(node -e '${printFreePort}')" --set port=0 "$@"
+  set -- up "$@"
 fi
 exec "${process.execPath}" "${bin}" "$@"\n`,
     'bin/npx': '#!/bin/sh\nexec "$@"\n',

@@ -84,7 +84,7 @@ export function SourcePanel({ source, claim, onClose }: SourceProps) {
     passages !== undefined && (text === '' || isWhole || passages.some((one) => one.text === text));
   const date = passages?.[0]?.date ?? /\d{4}-\d\d-\d\d/.exec(source.context?.split(', ').at(-1) ?? '')?.[0];
   const facts = {
-    [owner ? 'Shared folder' : 'From']: by,
+    [owner ? 'Shared by' : 'From']: by,
     File: file === title ? undefined : file,
     Page: page,
     Date: date,
