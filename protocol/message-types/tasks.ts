@@ -144,7 +144,7 @@ export const taskTypes = {
     },
     example: { request: 'w1', do: 'add', queue: 'thumbnails', with: { tasks: [{ value: 'a.png' }] } },
     effect:
-      'Performs an operation on a [queue](queues.md), such as adding, taking or finishing a task. The node waits until a majority of the keepers (the nodes that store the queues) has stored the request. The node then replies with a `found` message.',
+      'Performs an operation on a [queue](../queues.md), such as adding, taking or finishing a task. The node waits until a majority of the keepers (the nodes that store the queues) has stored the request. The node then replies with a `found` message.',
   }),
   /** The requester's rating of a task, which its node signs as an outcome. */
   judge: withNode({
