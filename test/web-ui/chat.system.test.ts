@@ -179,6 +179,8 @@ describe.runIf(hasChromium)('the chat', { timeout: 180_000 }, () => {
   });
 
   test('a correction reaches the regenerated answer, and the earlier version stays', async () => {
+    await startChat();
+    await ask(deposit);
     await button('Good answer').click();
     await page.getByRole('button', { name: 'Good answer', pressed: true }).waitFor();
     await button('Correct this').click();
@@ -190,11 +192,10 @@ describe.runIf(hasChromium)('the chat', { timeout: 180_000 }, () => {
     await field.fill((await field.inputValue()).replace('15,000', '16,000'));
     await button('Save the correction').click();
     await page.getByRole('blockquote').getByText('16,000').waitFor();
-    await inspect('correction');
+    faults.push(...(await inspectView(page, 'chat-correction')));
     await button('Regenerate').click();
     await lastTurn().getByText('correction by ada').first().waitFor();
     expect(await lastTurn().textContent()).toMatch(/16,000.*correction of this document: lease\.pdf/);
-    await inspect('corrected');
     await button('Earlier version').click();
     await lastTurn().getByText('13,500').waitFor();
     await button('Withdraw').click();
@@ -212,7 +213,7 @@ describe.runIf(hasChromium)('the chat', { timeout: 180_000 }, () => {
     };
     await ask('How many days of annual leave do I get?');
     await lastTurn().getByText('Source 1 may be out of date').waitFor();
-    await inspect('newer');
+    faults.push(...(await inspectView(page, 'chat-newer')));
     await button('leave-policy-2026.docx').click();
     await panel().getByText('28').first().waitFor();
     await page.getByRole('link', { name: 'Search documents' }).click();
@@ -222,7 +223,7 @@ describe.runIf(hasChromium)('the chat', { timeout: 180_000 }, () => {
       .first()
       .click();
     await panel().locator('mark').first().waitFor();
-    await inspect('search');
+    faults.push(...(await inspectView(page, 'chat-search')));
     await page.keyboard.press('Escape');
   });
 
