@@ -80,7 +80,7 @@ export const guides: Readonly<Record<string, Guide>> = {
 while [ "$1" != "\${1#-}" ] || [ "$1" != "\${1#*=}" ]; do shift; done
 export HOME="$PWD/$1" AMPMESH_HOME="$PWD/$1/home"; shift
 mkdir -p "$HOME"; echo "PATH='$PATH'" > "$HOME/.profile"; exec sh -c "$*"\n`,
-      'bin/sbatch': '#!/bin/sh\nshift 2; exec "$@"\n',
+      'bin/sbatch': '#!/bin/sh\nshift 2; exec sh "$@"\n',
       'bin/srun': '#!/bin/sh\nshift; exec "$@"\n',
     },
     before: ['ampmesh up'],
