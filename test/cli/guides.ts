@@ -39,6 +39,9 @@ const secondMachine = {
   'ampmesh up "ampmesh:join#…"': 'HOME=$PWD/dana AMPMESH_HOME=$PWD/dana/home ampmesh up "$(cat link)"',
 };
 
+/** The mock lists further models, which answer badly on purpose. */
+const oneModel = { 'add ollama': 'add ollama --only qwen3' };
+
 /** The guides whose commands need more than this table offers, each with the file that runs them. */
 export const testedElsewhere: Readonly<Record<string, string>> = {
   'task-board': 'test/board/guide.system.test.ts',
@@ -52,6 +55,7 @@ export const guides: Readonly<Record<string, Guide>> = {
     files: { 'Documents/acme.md': contract, ...pay },
     typed: {
       ...secondMachine,
+      ...oneModel,
       'invite dana': 'invite dana > link',
       '0.0.0.0 --set hosts=office.example.org': '127.0.0.1 --set hosts=localhost --set port=$PORT',
       'office.example.org:7700': 'localhost:$PORT',
@@ -101,6 +105,7 @@ mkdir -p "$HOME"; echo "PATH='$PATH'" > "$HOME/.profile"; exec sh -c "$*"\n`,
       'ampmesh add notes && ampmesh add payroll --with support',
     ],
     typed: {
+      ...oneModel,
       'https://api.openai.com': ollama,
       'gpt-5-mini': 'qwen3',
       'did:key:z6Mk…': '$(ampmesh status --json | jq -r .did)',
