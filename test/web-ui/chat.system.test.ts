@@ -314,7 +314,7 @@ describe.runIf(hasChromium)('the chat', { timeout: 180_000 }, () => {
     await page.getByText('17 files').waitFor();
     await inspect('shared');
     await page.goto(`${ada.httpUrl}/#/jobs`);
-    await page.getByRole('link', { name: deposit }).first().click();
+    await page.getByRole('main').getByRole('link', { name: deposit }).first().click();
     await page.getByLabel('Your reply or follow-up').waitFor();
     expect(
       await page
