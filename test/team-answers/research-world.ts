@@ -19,7 +19,13 @@ export async function share(
 ) {
   const dateOf = (file: string) => titles[file]?.[1] ?? date;
   const read = (file: string): Excerpt[] =>
-    texts[file]!.map((text, at) => ({ file, text, page: at + 1, date: dateOf(file), ...(titles[file] && { title: titles[file][0] }) }));
+    texts[file]!.map((text, at) => ({
+      file,
+      text,
+      page: at + 1,
+      date: dateOf(file),
+      ...(titles[file] && { title: titles[file][0] }),
+    }));
   const source: DocumentSource = {
     share: 'passages',
     version: () => '1',

@@ -60,12 +60,17 @@ test('an answer that leaves out an amendment says so', () =>
   research(
     (call) => `120 days ${cite(call, '120')}.`,
     async ({ ask, calls }) => {
-      const texts = { 'acme.pdf': ['The notice period for Acme is 120 days.'], 'new.pdf': ['Notice to Acme: 45 days.'] };
+      const texts = {
+        'acme.pdf': ['The notice period for Acme is 120 days.'],
+        'new.pdf': ['Notice to Acme: 45 days.'],
+      };
       await share('legal', texts, undefined, {
         'acme.pdf': ['Agreement with Acme', '2024-01-01'],
         'new.pdf': ['Amendment: Acme', '2025-01-01'],
       });
-      expect((await ask('Acme: notice period?')).text).toContain('new.pdf is later than acme.pdf and may replace it');
+      expect((await ask('Acme: notice period?')).text).toContain(
+        'new.pdf is later than acme.pdf and may replace it',
+      );
       expect(calls[0]!.prompt).toContain('[2] is later than [1]');
     },
   ));

@@ -14,7 +14,10 @@ export function findLaterVersions(sources: readonly Evidence[]): readonly LaterV
     .filter((one, at) => one.date !== '' && at === sources.findIndex((other) => isSameFile(one, other)));
   return files.flatMap((first) =>
     files
-      .filter(({ owner, date, words }) => owner === first.owner && date > first.date && isSameSubject(first.words, words))
+      .filter(
+        ({ owner, date, words }) =>
+          owner === first.owner && date > first.date && isSameSubject(first.words, words),
+      )
       .map(({ at }) => ({ earlier: first.at, later: at })),
   );
 }

@@ -96,7 +96,10 @@ function describeUnusedVersions(seen: readonly Evidence[], used: readonly Eviden
   const isUsed = (at: number) => used.some((one) => isSameFile(one, seen[at]!));
   return findLaterVersions(seen)
     .filter(({ earlier, later }) => isUsed(earlier) && !isUsed(later))
-    .map(({ earlier, later }) => `${seen[later]!.file} is later than ${seen[earlier]!.file} and may replace it, but this answer does not use it.`);
+    .map(
+      ({ earlier, later }) =>
+        `${seen[later]!.file} is later than ${seen[earlier]!.file} and may replace it, but this answer does not use it.`,
+    );
 }
 
 function markFaults(text: string, faults: readonly { readonly end?: number }[]): string {
