@@ -17,24 +17,41 @@ const bucket = 'private-turns-1';
 const openingChars = { min: 12, max: 60 };
 const openingsMax = 200;
 
+interface Opening {
+  readonly text: string;
+  /** The question, whose words are not private. */
+  readonly query: string;
+}
+
+/** A client that stops a stream drops the pieces in transit, so its quotation can end early. It then ends its line. */
+function quotes(message: string, { text, query }: Opening): boolean {
+  if (message.includes(text)) return true;
+  const at = message.lastIndexOf(text.slice(0, openingChars.min));
+  if (at < 0) return false;
+  const cut = message
+    .slice(at, at + text.length)
+    .split(/[\n"<]/)[0]!
+    .trimEnd();
+  return text.startsWith(cut) && !query.includes(cut);
+}
+
 export function openPrivateTurns(store: AgentStore) {
   const keyOf = (text: string) => hash('sha256', text.trim(), 'base64url');
   const labelOf = (text = ''): PrivateOwner[] => JSON.parse(store.load(bucket, keyOf(text)) ?? '[]');
-  let openings: string[] = [];
-  let growing = '';
+  let openings: Opening[] = [];
 
   function addLabel(text: string, owners: readonly PrivateOwner[]): void {
     store.save(bucket, keyOf(text), JSON.stringify(mergeOwners([...labelOf(text), ...owners])));
   }
 
   /** A growing draft replaces its own shorter opening. */
-  function addOpening(text: string): void {
-    const opening = text.trim().slice(0, openingChars.max).split('\n')[0]!;
-    if (opening.length < openingChars.min || openings.includes(opening)) return;
-    openings = [...openings.filter((one) => one !== growing || !opening.startsWith(one)), opening].slice(
-      -openingsMax,
+  function addOpening(query: string, answer: string): void {
+    const text = answer.trim().slice(0, openingChars.max).split('\n')[0]!;
+    if (text.length < openingChars.min || openings.some((one) => one.text === text)) return;
+    const others = openings.filter(
+      (one) => one !== openings.at(-1) || one.query !== query || !text.startsWith(one.text),
     );
-    growing = opening;
+    openings = [...others, { text, query }].slice(-openingsMax);
   }
 
   return {
@@ -44,7 +61,7 @@ export function openPrivateTurns(store: AgentStore) {
      */
     label(query: string, conversation: readonly Turn[] = []): Turn[] {
       const broadcast = [query, ...conversation.flatMap(({ role, text }) => (role === 'user' ? text : []))];
-      if (openings.some((opening) => broadcast.some((text) => text.includes(opening))))
+      if (openings.some((opening) => broadcast.some((text) => quotes(text, opening))))
         throw new AmpError(
           'AMP-1502',
           'The message quotes an answer from a private folder, and the whole mesh could read it.',
@@ -59,7 +76,7 @@ export function openPrivateTurns(store: AgentStore) {
     remember(query: string, answer: Turn | undefined): void {
       if (answer?.privateOwners === undefined) return;
       for (const text of [query, answer.text]) addLabel(text, answer.privateOwners);
-      addOpening(answer.text);
+      addOpening(query, answer.text);
     },
     /** A client also keeps a draft that was stopped or replaced, so each is remembered before it is sent. */
     watch(query: string, job: JobListeners): Pick<AskInit, 'onSpace' | 'onText' | 'onTextReset'> {
@@ -72,7 +89,7 @@ export function openPrivateTurns(store: AgentStore) {
         },
         onText(piece) {
           text = (text + piece).slice(0, 2 * openingChars.max);
-          if (isPrivate) addOpening(text);
+          if (isPrivate) addOpening(query, text);
           job.onText(piece);
         },
         onTextReset() {
