@@ -200,8 +200,9 @@ export function repeatPrompt(
   }
   if (field !== undefined)
     return { text: JSON.stringify({ choice: [], verdict: 'accept', notes: [], opinion: quoted }) };
-  if (tools.length === 0 || turns.length > 0 || below(3) === 0)
-    return { text: `${whole.slice(-1_500)}\n${quoted}` };
+  // Without the first word, the cut could make the reply begin with a signal word of the prompt.
+  const text = `Prompt: ${whole.slice(-1_500)}\n${quoted}`;
+  if (tools.length === 0 || turns.length > 0 || below(3) === 0) return { text };
   const words = [quoted, 'payroll contracts handbook'][below(2)];
   const input = {
     query: words,
@@ -215,5 +216,5 @@ export function repeatPrompt(
   const calls = tools
     .filter(() => below(2) === 0)
     .map(({ name }, at) => ({ id: `call-${turns.length}-${at}`, name, input }));
-  return { text: `${whole.slice(-1_500)}\n${quoted}`, calls };
+  return { text, calls };
 }
