@@ -47,6 +47,7 @@ export async function playHistories(world: PrivateWorld, count: number): Promise
     await company.play();
     expect([...world.leaks], `history ${history}`).toEqual([]);
   }
+  await company.askAsMember();
   await world.expectErased(company.deleteFiles());
   expect([...world.leaks]).toEqual([]);
   return tally;
@@ -307,6 +308,11 @@ async function startCompany(world: PrivateWorld, tally: Tally) {
     async play(): Promise<void> {
       for (let left = 2 + below(2); left > 0; left -= 1)
         await (world.call && left > 1 ? pick(httpActions(world.call)) : drawAction())();
+    },
+    /** By chance, no member may have asked about a private folder so far. */
+    async askAsMember(): Promise<void> {
+      while (groups.finance.length === 0) await changeGroup('finance');
+      for (const topic of ['payroll', 'bonuses']) await askAs(groups.finance[0]!, [topic]);
     },
     deleteFiles() {
       for (const { plant } of folders) plant(() => false);
