@@ -68,13 +68,11 @@ const isLongTable = ({ file = '', passageCount = 0 }: Evidence) => tableName.tes
 
 /** Follows the request, because after many sources a small LLM no longer follows the rules before them. */
 export function describeNextStep(sources: readonly Evidence[]): string {
-  // A table further down is rarely what the request is about.
-  const tables = sources
-    .slice(0, 3)
-    .flatMap((one, at) => (isLongTable(one) ? `[${at + 1}]` : []))
-    .join('');
   return [
-    ...(tables === '' ? [] : [`You see only a few rows of ${tables}. query_table reads all of them.`]),
+    // A table further down is rarely what the request is about.
+    ...(sources.slice(0, 1).some(isLongTable)
+      ? ['You see only a few rows of [1]. query_table reads all of them.']
+      : []),
     ...findLaterVersions(sources)
       .filter(({ earlier }) => earlier < 3)
       .map(({ earlier, later }) => `[${later + 1}] is later than [${earlier + 1}], and may replace it.`),
