@@ -226,6 +226,8 @@ const batchSchema = z.object({
     .max(itemsMax),
   /** A file is read in sections of this many passages. The sections of all files, in order, are the batch's items. */
   sectionPassages: z.int().min(1).max(50),
+  /** A section of at most this many tokens is its own result, without an LLM call. */
+  copyTokens: z.int().min(0).optional(),
 });
 export type Batch = z.infer<typeof batchSchema>;
 

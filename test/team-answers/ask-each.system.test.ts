@@ -45,3 +45,24 @@ test('ask_each is at least 2.4 times as fast with three LLMs as with one, in vir
   const [one, three] = [await askEach(1, 60), await askEach(3, 60)];
   expect(one.durationMs / three.durationMs).toBeGreaterThan(2.4);
 });
+
+test('the lead reads a few short files itself, and only a long one costs a call', () =>
+  research(
+    (call) => {
+      if (quoted(call, 'long.pdf') !== undefined) return 'NOTHING';
+      if (call.results.length === 0) return { tool: 'ask_each', input: { question: 'Does it renew?' } };
+      return `It renews for 7 weeks ${/(\[\d+\]).*\nA contract.\nIt renews/.exec(call.results[0]!)?.[1]}.`;
+    },
+    async ({ ask, calls }) => {
+      const long = Array.from({ length: 8 }, () => 'The parties agree on many things. '.repeat(12));
+      await share('legal', {
+        'a.pdf': ['A contract.', 'It renews for 7 weeks.'],
+        'b.pdf': ['It ends.'],
+        'long.pdf': long,
+      });
+      expect((await ask('Which contracts renew?')).text).toMatch(
+        /Sources: \[1\] legal: a.pdf\n\nRead 3 of 3 files whole.$/,
+      );
+      expect(calls.filter(({ prompt }) => prompt.includes('You read one file'))).toHaveLength(1);
+    },
+  ));

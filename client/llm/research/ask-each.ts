@@ -31,6 +31,9 @@ import { askOwnersFor, passageTokens } from './document-access.ts';
 
 /** A section fills at most half of the lead's context window. Longer ones are read less carefully. */
 const sectionPassagesMax = 24;
+/** The lead reads a few short files itself. A call for each would cost more than it saves. */
+const copyMax = { sections: 32, tokens: 400 };
+const labelTokens = 60;
 const shape = {
   question: z.string().min(1).max(2_000).describe('about one file; say which facts to give'),
   ...filterShape,
@@ -52,16 +55,19 @@ export function createAskEach(member: Member): DocumentTool<typeof shape> {
         passageCount,
       }));
       const sectionPassages = Math.max(1, Math.min(sectionPassagesMax, fitting));
-      const batch = { id: digestJson([question, files]).slice(0, 10), question, files, sectionPassages };
-      const count = listSections(batch).length;
+      const count = listSections({ files, sectionPassages }).length;
       if (count === 0) return { sources: [], notes: ['No file matches.', ...limits], limits };
       if (count > itemsMax || list.matchCount > files.length)
         throw new Error(`${list.matchCount} files match, with more than ${itemsMax} sections. Use a filter.`);
+      let left = context.passagesMax * passageTokens;
+      const room = count > copyMax.sections ? 0 : Math.max(0, Math.floor(left / count) - labelTokens);
+      const copyTokens = Math.min(copyMax.tokens, room);
+      const id = digestJson([question, files]).slice(0, 10);
+      const batch = { id, question, files, sectionPassages, copyTokens };
       // An earlier lead may have asked the same.
-      if (!teamOf(member).batches.some(({ id }) => id === batch.id)) await postNote(member, { batch });
+      if (!teamOf(member).batches.some((one) => one.id === id)) await postNote(member, { batch });
       await untilItemsDone(member, { batch: batch.id, count }, context.signal!);
       const found = listFindings(member, batch);
-      let left = context.passagesMax * passageTokens;
       const sources = found.filter((one) => {
         left -= countTokens(labelOf(one) + one.text) + 8;
         return left >= 0;
@@ -81,7 +87,7 @@ export function createAskEach(member: Member): DocumentTool<typeof shape> {
 }
 
 /** Every member computes the same list. */
-function listSections({ files, sectionPassages }: Omit<Batch, 'question'>) {
+function listSections({ files, sectionPassages }: Pick<Batch, 'files' | 'sectionPassages'>) {
   return files.flatMap((file) => {
     const count = Math.min(itemsMax + 1, Math.ceil(file.passageCount / sectionPassages));
     return Array.from({ length: count }, (_, at) => ({
@@ -141,6 +147,7 @@ function toWork(member: Member, batch: Batch): ItemWork {
       });
       const label = `${file}${part} (${context})`;
       const text = passages.map((one) => one.text).join('\n');
+      if (countTokens(text) <= (batch.copyTokens ?? 0)) return { text, context, notices };
       const blocks = [
         `You read one file for a colleague; others read the rest. Answer from this file alone, briefly, with its exact names, numbers and dates. If it has nothing on the question, write only ${nothingFound}.`,
         { label: 'question', text: batch.question },
