@@ -1,5 +1,5 @@
 /** The rule of a shared folder, in a file that `ampmesh access set` changes while the owner runs. */
-import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, renameSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
 import { describeRule } from '../../client/documents/index.ts';
@@ -46,6 +46,16 @@ export function writeAudienceFile(agentFolder: string, given: AudienceRule, rule
   const draft = `${fileOf(agentFolder)}.${process.pid}`;
   writeFileSync(draft, `${JSON.stringify({ given, rule }, null, 2)}\n`, { mode: 0o600, flush: true });
   renameSync(draft, fileOf(agentFolder));
+  // The shares of enclosing folders watch the folder of all agents for this.
+  utimesSync(agentFolder, new Date(), new Date());
+}
+
+/** Applies options that the owner has just typed. Unlike those of a restart, they replace what `access set` chose. */
+export function changeAudienceFile(agentFolder: string, typed: AudienceRule): void {
+  const before = readAudienceFile(agentFolder);
+  const change = Object.fromEntries(Object.entries(typed).filter(([, value]) => value !== undefined));
+  if (before === undefined || (typed.audience ?? before.rule.audience) === undefined) return;
+  writeAudienceFile(agentFolder, { ...before.given, ...change }, { ...before.rule, ...change });
 }
 
 /**
@@ -73,7 +83,7 @@ export function openAudienceFile(agentFolder: string, given: AudienceRule, warn:
     writeAudienceFile(agentFolder, kept.given, kept.rule);
     if (!isSame(kept.rule, ruleSchema.parse(given)))
       warn(
-        `${describeRule(kept.rule)}, as set earlier. Its options differ. Change the rule with \`ampmesh access set\`.`,
+        `keeps its earlier rule, and not that of its options: it ${describeRule(kept.rule)}. Change it with \`ampmesh access set\`.`,
       );
   }
   return (): AudienceRule => {

@@ -41,6 +41,8 @@ export interface FolderIndexInit {
   readonly onChange: () => void;
   readonly onProgress: (task: 'reading' | 'embedding', done: number, total: number) => void;
   readonly onProblem: (problem: string) => void;
+  /** Subfolders with a rule of their own, which are left out. A change of them shows in the folder `watched`. */
+  readonly privateFolders?: { list(): ReadonlyMap<string, string>; readonly watched: string };
   /** With this, a folder that is missing or not mounted keeps its index, and is not searched until it returns. */
   readonly presence?: { readonly markFile: string; onAbsence(problem: string | undefined): void };
 }
@@ -80,6 +82,8 @@ export class FolderIndex {
   hasEmbedderFailed = false;
   /** The files that the last scan could not read. */
   unread: readonly UnreadFile[] = [];
+  /** The private subfolders that the last scan met. */
+  leftOut: readonly string[] = [];
 
   constructor(init: FolderIndexInit) {
     this.#init = init;
@@ -150,9 +154,19 @@ export class FolderIndex {
     const { folder, index, onProgress, onChange } = this.#init;
     // The constructor's caller must have this object before any callback runs.
     await Promise.resolve();
-    const { files, folders, unread } = listFolder(folder);
-    if (this.#isAbsent({ files, folders, unread })) return this.#watch([]);
-    const isWatched = this.#watch(folders);
+    const privatePaths = this.#init.privateFolders?.list();
+    const listing = listFolder(folder, undefined, privatePaths);
+    if (this.#isAbsent(listing)) return this.#watch([]);
+    const { files, folders, unread, leftOut } = listing;
+    const isWatched = this.#watch([
+      ...folders,
+      ...[this.#init.privateFolders?.watched ?? ''].filter(existsSync),
+    ]);
+    this.leftOut = leftOut;
+    for (const path of leftOut)
+      this.#report(
+        `leaves out ${path}, which is private as ${privatePaths!.get(path)}. Only \`ampmesh access set --open\` ends that.`,
+      );
     if (!this.#isChecked) await this.#checkStored(files);
     const { converters, extract = extractDocument } = this.#init;
     const version = `${indexVersion}.${readerStamp(converters)}`;

@@ -20,6 +20,8 @@ export interface Listing {
   /** Every folder that was entered, to be watched. */
   readonly folders: readonly string[];
   readonly unread: readonly UnreadFile[];
+  /** The folders of `skipped` that were met. */
+  readonly leftOut: readonly string[];
 }
 
 interface IgnoreFile {
@@ -27,10 +29,22 @@ interface IgnoreFile {
   readonly rules: Ignore;
 }
 
-/** Never throws: a folder that cannot be listed is named in `unread`. Stops at one file more than `filesMax`. */
-export function listFolder(given: string, filesMax = Number.POSITIVE_INFINITY): Listing {
+/**
+ * Never throws: a folder that cannot be listed is named in `unread`. Stops at one file more than `filesMax`.
+ * `skipped` has the real paths of subfolders that are not entered.
+ */
+export function listFolder(
+  given: string,
+  filesMax = Number.POSITIVE_INFINITY,
+  skipped?: ReadonlyMap<string, unknown>,
+): Listing {
   const root = existsSync(given) ? realpathSync(given) : given;
-  const listing = { files: [] as ListedFile[], folders: [] as string[], unread: [] as UnreadFile[] };
+  const listing = {
+    files: [] as ListedFile[],
+    folders: [] as string[],
+    unread: [] as UnreadFile[],
+    leftOut: [] as string[],
+  };
 
   function visit(folder: string, inherited: readonly IgnoreFile[]): void {
     const entries = readdirSync(folder, { withFileTypes: true });
@@ -52,7 +66,8 @@ export function listFolder(given: string, filesMax = Number.POSITIVE_INFINITY): 
   function add(path: string, ignores: readonly IgnoreFile[]): void {
     const info = lstatSync(path);
     const file = relativeName(root, path);
-    if (info.isDirectory()) visit(path, ignores);
+    if (skipped?.has(path)) listing.leftOut.push(path);
+    else if (info.isDirectory()) visit(path, ignores);
     else if (info.isFile())
       listing.files.push({
         file,

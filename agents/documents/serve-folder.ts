@@ -13,6 +13,7 @@ import { type EmbedderChoice, openModelEmbedder } from '../../node/adapters/embe
 import { embedderChoice } from '../../node/node-init.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { embedderFeature } from '../../protocol/own-marks.ts';
+import { folderOfAgents } from '../host/agent-home.ts';
 import type { AgentSeat } from '../host/agent-kind.ts';
 import { openAccessLog } from './access-log.ts';
 import { announceRecords, describeDocuments, type SummaryKind } from './announce-summary.ts';
@@ -21,6 +22,7 @@ import { describeShare } from './describe-share.ts';
 import type { Converters } from './extract/extracted.ts';
 import { FolderIndex } from './folder-index.ts';
 import { PassageIndex } from './passage-index.ts';
+import { listPrivatePaths, rememberPath } from './private-paths.ts';
 import { shareFiles } from './share-files.ts';
 import { describeMissingDuckDb, isTableFile } from './tables/find-duckdb.ts';
 
@@ -66,6 +68,7 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
   const { agent, store, note, warn, progress } = seat;
   const { share, summary: kind = share === 'answers' ? 'vectors' : 'words' } = knowledge;
   const given = { audience: knowledge.with, readers: knowledge.readers, allowsHosted: knowledge.hosted };
+  rememberPath(seat.folder, knowledge.folder);
   const rule = openAudienceFile(seat.folder, given, warn);
   const isPrivate = () => rule().audience !== undefined;
   const log = openAccessLog(seat.folder, knowledge.keepLogDays);
@@ -78,6 +81,7 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
   let isQueued = false;
   let isStopped = false;
   let hasTables = false;
+  let leftOutBefore = '';
 
   async function announce(): Promise<void> {
     isQueued = false;
@@ -99,7 +103,10 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
     );
     if (!hasRead) return;
     checkTableQueries();
-    seat.onHealth?.({ summary: space === undefined ? `${counts}, search by words` : counts });
+    const readers = isPrivate()
+      ? `private: ${rule().audience!.join(', ') || 'nobody'}`
+      : 'open to the whole mesh';
+    seat.onHealth?.({ summary: `${counts}${space === undefined ? ', search by words' : ''}; ${readers}` });
     note(`shares ${counts} (${space === undefined ? 'search by words' : `hybrid search, ${space}`})`);
     if (choice.kind === 'builtin' || space !== undefined || hasEmbedderFailed || !hasPassages)
       ready.resolve();
@@ -116,8 +123,11 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
   function forgetRemovedText(): void {
     const before = stamps;
     stamps = index.stamps();
-    if (!isPrivate() || [...before].every(([file, stamp]) => stamps.get(file) === stamp)) return;
-    audience.raise();
+    const leftOut = folderIndex.leftOut.join('\n');
+    const hasPrivateText = isPrivate() || leftOut !== leftOutBefore;
+    if (folderIndex.hasRead) leftOutBefore = leftOut;
+    if (!hasPrivateText || [...before].every(([file, stamp]) => stamps.get(file) === stamp)) return;
+    if (isPrivate()) audience.raise();
     for (const table of ['words', 'covers'])
       index.db.exec(`INSERT INTO ${table}(${table}) VALUES('optimize')`);
     index.db.exec('VACUUM; PRAGMA wal_checkpoint(TRUNCATE)');
@@ -152,6 +162,7 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
     onProgress: (task, done, total) =>
       progress?.(task === 'reading' ? 'reads files' : 'embeds passages', done, total),
     onProblem: warn,
+    privateFolders: { list: listPrivatePaths, watched: folderOfAgents() },
     presence: {
       markFile: join(seat.folder, 'indexed-folder'),
       onAbsence(problem) {

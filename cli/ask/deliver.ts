@@ -49,6 +49,8 @@ export async function deliver(
   { intent, out, attach = [], conversation = result.view.team?.conversation }: DeliveryInit,
 ): Promise<Delivery> {
   await mkdir(out, { recursive: true });
+  const write = (path: string, content: string | Uint8Array) =>
+    writeInto(out, path, content, isPrivateJob(result.view) ? 0o600 : undefined);
   const earlier = await keepEarlier(out);
   const names = createFileNames(out);
   const page = names.place('answer.md');
@@ -62,15 +64,15 @@ export async function deliver(
     const bytes = await agent.blobs.get(one.file, one.author).catch((error: Error) => {
       lost.push(`${one.path} could not be fetched: ${error.message}`);
     });
-    if (bytes !== undefined) written.push(await write(out, one.path, withLinks(one, bytes)));
+    if (bytes !== undefined) written.push(await write(one.path, withLinks(one, bytes)));
   }
   if (certificatePath !== undefined)
-    written.push(await write(out, certificatePath, `${JSON.stringify(certificate, null, 2)}\n`));
+    written.push(await write(certificatePath, `${JSON.stringify(certificate, null, 2)}\n`));
   const answer = composeAnswer(result, {
     certificateLink: certificatePath,
     rewrite: (text, contribution) => relink(text, placesOf.get(contribution.id) ?? new Map()),
   });
-  await write(out, page, writeAnswerPage(result, answer, { placesOf, lost }));
+  await write(page, writeAnswerPage(result, answer, { placesOf, lost }));
   const kept = [page, ...written, summary];
   const facts = {
     ...summariseJob(result, intent, answer),
@@ -79,7 +81,7 @@ export async function deliver(
     conversation,
     ...(isPrivateJob(result.view) && { privateOwners: privateOwnersOf(result.view) }),
   };
-  await write(out, summary, `${JSON.stringify(facts, null, 2)}\n`);
+  await write(summary, `${JSON.stringify(facts, null, 2)}\n`);
   return { answer, files: kept.map((path) => join(out, path)), lost, earlier };
 }
 
@@ -124,10 +126,15 @@ function withLinks({ file, path, places }: PlacedFile, bytes: Uint8Array): Uint8
   return relink(new TextDecoder().decode(bytes), places, { writtenIn, folder });
 }
 
-async function write(out: string, path: string, content: Uint8Array | string): Promise<string> {
+async function writeInto(
+  out: string,
+  path: string,
+  content: Uint8Array | string,
+  mode = 0o666,
+): Promise<string> {
   const file = join(out, path);
   await mkdir(dirname(file), { recursive: true });
   // Fail instead of overwriting a file or following a link that appeared meanwhile.
-  await writeFile(file, content, { flag: 'wx' });
+  await writeFile(file, content, { flag: 'wx', mode });
   return path;
 }

@@ -10,10 +10,10 @@ import { folderOfAgent } from '../../agents/host/agent-home.ts';
 import { reasonOf } from '../../client/connection/index.ts';
 import { accessColumns, describeAccess, describeRule } from '../../client/documents/index.ts';
 import { countOf } from '../../protocol/count-of.ts';
-import { isDid } from '../../protocol/did.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { describeUnknownNames } from '../check-names.ts';
 import type { NodeChoice } from '../find-nodes.ts';
-import { asPerson, readSpanMs, readWhole } from '../jobs/as-person.ts';
+import { readSpanMs, readWhole } from '../jobs/as-person.ts';
 import { addNodeFlags } from '../node-flags.ts';
 import { showMinute } from '../operator-calls.ts';
 import { json, note, print, table } from '../screen.ts';
@@ -107,10 +107,10 @@ async function set(name: string, flags: SetFlags): Promise<void> {
     if (rule.audience === undefined && flags.open !== true)
       throw new AmpError('AMP-1502', `${owner} is open to the whole mesh. Make it private with --with.`);
     const added = (['audience', 'readers'] as const).flatMap(
-      (field) => rule[field]?.filter((one) => !isDid(one) && !before[field]?.includes(one)) ?? [],
+      (field) => rule[field]?.filter((one) => !before[field]?.includes(one)) ?? [],
     );
     // Taking access away must work without a node.
-    if (added.length > 0 && flags.force !== true) await checkNames([...new Set(added)], flags);
+    if (flags.force !== true) await checkNames(added, flags);
     const [options, chosen] = flags.open === true ? [{}, {}] : [given, rule];
     writeAudienceFile(folderOfAgent(owner), options, chosen);
     print(`${owner} ${describeRule(chosen)}.`);
@@ -118,17 +118,10 @@ async function set(name: string, flags: SetFlags): Promise<void> {
 }
 
 /** @throws AmpError AMP-1502 for a name that would give nobody access */
-async function checkNames(names: readonly string[], { json: _, ...flags }: NodeChoice): Promise<void> {
-  const refuse = (why: string) => new AmpError('AMP-1502', `Nothing was changed. ${why}`);
-  let unknown = names;
-  await asPerson(flags, async (agent) => {
-    const { items } = await agent.askNode({ type: 'query', what: 'people', filter: { names: [...names] } });
-    unknown = names.filter((name) => !(items as { name: string }[]).some((item) => item.name === name));
-  }).catch((error: unknown) => {
-    throw refuse(`The new names cannot be checked; --force skips the check. ${reasonOf(error)}`);
-  });
-  if (unknown.length > 0)
-    throw refuse(
-      `The mesh has no person or group "${unknown.join('", "')}". Check the spelling with \`ampmesh people\` and \`ampmesh group\`, or use --force for a name that will be added later.`,
-    );
+async function checkNames(names: readonly string[], flags: NodeChoice): Promise<void> {
+  const problem = await describeUnknownNames(names, flags).catch(
+    (error: unknown) => `The new names cannot be checked. ${reasonOf(error)}`,
+  );
+  if (problem !== undefined)
+    throw new AmpError('AMP-1502', `Nothing was changed. ${problem} --force skips this check.`);
 }

@@ -55,9 +55,7 @@ See docs/private-folders.md.
   );
   withOperatorFlags(
     group.command('add <group> <people...>').summary('add people to a new or existing group'),
-  ).action((name: string, members: string[], flags: OperatorFlags) =>
-    change(flags, { change: 'join', name, members }, `Added ${members.join(', ')} to ${name}.`),
-  );
+  ).action(joinGroup);
   withOperatorFlags(group.command('remove <group> <people...>').summary('remove people from a group')).action(
     (name: string, members: string[], flags: OperatorFlags) =>
       change(flags, { change: 'leave', name, members }, `Removed ${members.join(', ')} from ${name}.`),
@@ -74,6 +72,20 @@ async function add(name: string, flags: AddFlags): Promise<void> {
     throw new AmpError('AMP-1502', '--key takes a DID, as `ampmesh whoami` prints it.');
   const wanted = { change: 'add-keys', name, keys: key === undefined ? [] : [key], machine };
   await change(flags, wanted, `${machine ?? key} now acts for ${name}.`);
+}
+
+async function joinGroup(name: string, members: readonly string[], flags: OperatorFlags): Promise<void> {
+  const known = await callAsOperator<ShownName[]>(flags, 'GET /people');
+  const group = known.some((one) => one.name === name) ? name : `the new group ${name}`;
+  const guests = known.filter((one) => members.includes(one.name) && one.limits !== undefined);
+  const limits = guests.map(
+    (one) => ` The guest ${one.name} still reaches only the folders that the token names.`,
+  );
+  await change(
+    flags,
+    { change: 'join', name, members },
+    `Added ${members.join(', ')} to ${group}.${limits.join('')}`,
+  );
 }
 
 async function change(flags: OperatorFlags, wanted: object, summary: string): Promise<void> {

@@ -2,11 +2,15 @@
 
 import { existsSync, statSync } from 'node:fs';
 import { basename, resolve } from 'node:path';
+import { readAudienceFile } from '../../agents/documents/audience-file.ts';
 import { describeMissingDuckDb } from '../../agents/documents/tables/find-duckdb.ts';
+import { folderOfAgent } from '../../agents/host/agent-home.ts';
+import { describeRule } from '../../client/documents/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { addFolder, addPart, type PartStatus, removePart, toPartName } from '../../server/service/index.ts';
 import { awaitService, environmentFile } from '../../server/service/service-client.ts';
 import { readServiceVariables, saveServiceVariables } from '../../server/service/service-file.ts';
+import { describeUnknownNames } from '../check-names.ts';
 import { exitCodes } from '../exit.ts';
 import { type FolderFlags, readFolderFlags } from '../folder-flags.ts';
 import { json, note, print } from '../screen.ts';
@@ -39,7 +43,7 @@ export async function add(target: string | undefined, flags: AddFlags): Promise<
   const options = await readFolderFlags(flags);
   if (options.embeddings !== undefined) await saveSecretsNamedIn('"env:AMPMESH_EMBEDDER_KEY"');
   const added = await addFolder(target, { name: flags.name, ...options });
-  report(added, flags);
+  await report(added, flags);
   const advice = flags.json === true ? undefined : describeMissingDuckDb();
   if (advice !== undefined && advice !== added.warning?.text) note(advice);
 }
@@ -78,7 +82,7 @@ export async function addCommand(first: string, flags: AddFlags): Promise<void> 
   const added = await addPart(names, { run: words, cwd: process.cwd(), env });
   const find = (parts: readonly PartStatus[] = []) => parts.find(({ name }) => name === added.name) ?? added;
   const status = await awaitService((now) => find(now?.parts).state !== 'running', trialMs);
-  report(find(status?.parts), flags);
+  await report(find(status?.parts), flags);
 }
 
 export async function remove(name: string): Promise<void> {
@@ -107,8 +111,8 @@ export async function saveVariables(names: readonly string[]): Promise<void> {
     note(`Saved ${saved.join(', ')} in ${environmentFile()}, which only you can read.`);
 }
 
-function report(part: PartStatus, flags: AddFlags): void {
-  const { name, kind, target, state, problem, warning, agents = [] } = part;
+async function report(part: PartStatus, flags: AddFlags): Promise<void> {
+  const { name, kind, target, state, problem, warning, summary, agents = [] } = part;
   if (problem !== undefined) process.exitCode = exitCodes.failure;
   if (flags.json === true) return print(json(part));
   const inMesh = agents.map((agent) => agent.name).join(', ') || name;
@@ -124,5 +128,13 @@ function report(part: PartStatus, flags: AddFlags): void {
     print(
       `${inMesh} is running, and will restart with the service. "ampmesh logs ${name}" shows what it does.`,
     );
-  if (warning !== undefined) note(`Warning: ${warning.text}`);
+  const rule = kind === 'folder' ? readAudienceFile(folderOfAgent(`${name}-0`))?.rule : undefined;
+  if (rule !== undefined) print(`It ${describeRule(rule)}.`);
+  else if (kind !== 'folder' && summary !== undefined) print(summary);
+  const names = [flags.with, flags.readers].flatMap((list) => list?.match(/[^,\s]+/g) ?? []);
+  // While the node is down, the part reports unknown names when it starts.
+  const unknown = state === 'running' ? await describeUnknownNames(names).catch(() => undefined) : undefined;
+  const isNew = warning !== undefined && warning.atMs >= performance.timeOrigin;
+  if (unknown !== undefined) note(`Warning: ${unknown}`);
+  else if (isNew) note(`Warning: ${warning.text}`);
 }

@@ -108,7 +108,13 @@ export {
 } from './passage.ts';
 export { hasOwnPermissions, listPrivateOwners } from './private-owners.ts';
 export { findFalseQuotations } from './quotations.ts';
-export { listOwners, type SearchInit, type SearchResult, searchDocuments } from './search-documents.ts';
+export {
+  listOfflineOwners,
+  listOwners,
+  type SearchInit,
+  type SearchResult,
+  searchDocuments,
+} from './search-documents.ts';
 export { checkFilter, type DocumentFilter, matchesFilter } from './search-filter.ts';
 export { findTitlesIn, selectEvidence } from './select-evidence.ts';
 export { watchAudience } from './watch-audience.ts';

@@ -204,7 +204,7 @@ export async function listOwners(
 }
 
 /** Nodes remember an owner for a day after it left. */
-async function listOfflineOwners(agent: Agent): Promise<SearchResult['unanswered']> {
+export async function listOfflineOwners(agent: Agent): Promise<SearchResult['unanswered']> {
   const { items } = await agent.askNode({ type: 'query', what: 'agents', limit: 1_000 });
   return (items as readonly AttachedAgent[])
     .filter(({ isOnline, capabilities }) => !isOnline && capabilities.includes(documentsCapability.text))

@@ -3,6 +3,8 @@
 import { existsSync, realpathSync, statSync } from 'node:fs';
 import { basename, dirname, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
+import { changeAudienceFile } from '../../agents/documents/audience-file.ts';
+import { folderOfAgent } from '../../agents/host/agent-home.ts';
 import { machineName } from '../../node/local/home-folder.ts';
 import { accessOf, listLocalNodes } from '../../node/local/local-nodes.ts';
 import { readView } from '../../node/local/node-client.ts';
@@ -92,6 +94,11 @@ export async function addFolder(
   const names = name === undefined ? (known === undefined ? usual : [known]) : [name];
   const chosen = chooseName(names, { folder }, parts);
   const isTaken = known === undefined && (await isNameUsedElsewhere(`${owner}/${chosen}`));
+  changeAudienceFile(folderOfAgent(`${chosen}-0`), {
+    audience: options.with,
+    readers: options.readers,
+    allowsHosted: options.hosted,
+  });
   return addPart(chosen, {
     ...parts[chosen],
     folder,

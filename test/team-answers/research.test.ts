@@ -75,6 +75,18 @@ test('an answer that leaves out an amendment says so', () =>
     },
   ));
 
+test('an answer that repeats a source without citing it is partial, and shows that source', () =>
+  research(
+    () => 'The notice period is ninety days.',
+    async ({ ask }) => {
+      await share('legal', { 'acme.pdf': ['The notice period for Acme is ninety days.'] });
+      expect(await ask('Acme: notice period?')).toMatchObject({
+        outcome: 'partial',
+        text: expect.stringContaining('legal: acme.pdf'),
+      });
+    },
+  ));
+
 test.each([
   ['is repaired', 'For 24 months [1].', /^For 24 months \[1\]\.\n\nSources: [^\n]*\n\nRead [^\n]*$/],
   [

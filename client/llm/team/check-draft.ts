@@ -24,6 +24,8 @@ export interface Material {
 
 /** Below this share of its words in the passages, an answer without citations does not come from them. */
 const groundedShareMin = 0.5;
+/** With this share in one source, it repeats that source. */
+const repeatedShareMin = 0.8;
 
 export async function checkDraft(
   member: Member,
@@ -73,7 +75,11 @@ export async function checkDraft(
       : shareIn(lines.text, goal, [...texts, ...background]) < groundedShareMin);
   const uncitedCount =
     isFromDocuments && needsCitations ? countUncited(lines.text, { sources: texts, background: asked }) : 0;
-  return { ...lines, faults, uncitedCount, cited, isFromDocuments, isUngrounded };
+  const shares =
+    isUngrounded && needsCitations ? texts.map((text) => shareIn(lines.text, goal, [text], 0)) : [];
+  /** The position of the source that an answer without citations repeats, or -1. */
+  const repeated = shares.findIndex((share) => share >= repeatedShareMin && share === Math.max(...shares));
+  return { ...lines, repeated, faults, uncitedCount, cited, isFromDocuments, isUngrounded };
 }
 
 /** What the LLM should repair, or `undefined` if its draft passes. */
@@ -103,7 +109,7 @@ function verifiedTextOf(source: Evidence): string {
 }
 
 /** The share of the answer's own letters, without the question's words, that are in words of the sources. */
-function shareIn(answer: string, question: string, sources: readonly string[]): number {
+function shareIn(answer: string, question: string, sources: readonly string[], ifNoWords = 1): number {
   const wordsOf = (text: string) =>
     text
       .normalize('NFKC')
@@ -111,5 +117,7 @@ function shareIn(answer: string, question: string, sources: readonly string[]): 
       .match(/\p{sc=Han}|[\p{L}\p{N}]+/gu) ?? [];
   const [asked, known] = [new Set(wordsOf(question)), new Set(sources.flatMap(wordsOf))];
   const own = wordsOf(answer).filter((word) => !asked.has(word));
-  return own.length === 0 ? 1 : own.filter((word) => known.has(word)).join('').length / own.join('').length;
+  return own.length === 0
+    ? ifNoWords
+    : own.filter((word) => known.has(word)).join('').length / own.join('').length;
 }

@@ -49,14 +49,16 @@ async function judgeDraft(member: Member, draft: Draft): Promise<{ text: string;
   const numbers = draft.needsCitations
     ? listCitations(marked).filter((number) => seen[number - 1])
     : undefined;
-  const sources = numbers?.map((number) => seen[number - 1]!) ?? seen;
+  const repeated = checked.missing === undefined ? seen[checked.repeated] : undefined;
+  const sources = repeated ? [repeated] : (numbers?.map((number) => seen[number - 1]!) ?? seen);
   const { coverage, gaps } = measureCoverage(member, seen, sources);
   const isTruncated = [checked, ...sources].some(({ text }) => text.includes(truncationNote));
-  const isUnsourced = checked.isUngrounded && checked.missing === undefined;
+  const isUnsourced = checked.isUngrounded && checked.missing === undefined && !repeated;
   const found = [
     ...gaps,
     ...(checked.missing === undefined ? [] : [gap(checked.missing, 'the team did not find it')]),
     ...(isUnsourced ? [gap('An answer from the documents', unsourcedReason)] : []),
+    ...(repeated ? [gap('A citation', 'the LLM gave none, but its words are in the source shown')] : []),
     ...(isTruncated ? [gap('The end of a text', 'an LLM reached its length limit or its budget')] : []),
   ];
   const pictures = (await listUnreadable(member)).filter(({ isMinor }) => isMinor).slice(0, 4);
@@ -75,7 +77,7 @@ async function judgeDraft(member: Member, draft: Draft): Promise<{ text: string;
     ...(plan?.passages === undefined ? [] : [searchedNote]),
   ];
   // Without a plan, the lead had nothing to read.
-  const isNotFound = checked.isUngrounded || plan === undefined;
+  const isNotFound = (checked.isUngrounded && !repeated) || plan === undefined;
   return {
     text: numbers ? replaceCitations(marked, (number) => numbers.indexOf(number) + 1 || undefined) : marked,
     outcome: {

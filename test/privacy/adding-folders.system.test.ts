@@ -1,0 +1,50 @@
+/** Ordinary mistakes with `ampmesh add` expose no private folder. */
+import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { ServiceMachine } from '../service/service-machine.ts';
+
+vi.setConfig({ testTimeout: 180_000, hookTimeout: 180_000 });
+const machine = new ServiceMachine(mkdtempSync(join(tmpdir(), 'ampmesh-adding-')));
+const salary = 'What does Olga earn?';
+
+beforeAll(async () => {
+  machine.write('office/leave.md', 'Every employee has 30 vacation days.');
+  machine.write('office/pay/olga.md', 'Olga earns zq91000 euros.');
+  await machine.run('up', '--detach', '--address', '127.0.0.1', '--set', 'port=0');
+  machine.write('dana.token', await machine.run('people', 'add', 'dana'));
+  expect(await machine.run('group', 'add', 'finance', 'dana')).toContain('the new group finance');
+});
+afterAll(async () => {
+  await machine.try('down');
+  rmSync(machine.home, { recursive: true, force: true });
+});
+
+test('a folder that becomes private leaves the share around it, and its index', async () => {
+  expect(await machine.run('add', 'office')).toContain('open to the whole mesh');
+  await machine.untilOutput(/zq91000/, 'search', salary);
+  expect(await machine.run('add', 'office/pay', '--with', 'finance')).toContain('is shared with finance');
+  await machine.untilPart('office', ({ summary }) => summary?.includes('from 1 file'));
+  expect((await machine.try('search', salary)).said).not.toContain('zq91000');
+  const index = join(machine.home, '.ampmesh/agents/office-0');
+  const files = readdirSync(index).filter((file) => file.startsWith('documents-2.db'));
+  expect(files.map((file) => readFileSync(join(index, file), 'latin1')).join()).not.toContain('zq91000');
+  await machine.untilOutput(/pay: olga.md/, 'search', salary, '--token-file', 'dana.token');
+});
+
+test('a private answer is saved for its reader only', async () => {
+  await machine.try('ask', salary, '--token-file', 'dana.token');
+  const page = join(machine.home, 'ampmesh-out/answer.md');
+  expect([readFileSync(page, 'utf8'), statSync(page).mode & 0o077]).toEqual([
+    expect.stringContaining('zq91000'),
+    0,
+  ]);
+});
+
+test('adding a folder again sets the audience that was typed, and names an unknown one', async () => {
+  await machine.run('access', 'set', 'pay', '--with', 'dana');
+  const { said } = await machine.try('add', 'office/pay', '--with', 'finance,eric');
+  expect(said).toMatch(/is shared with finance, eric\.[\s\S]*no person or group "eric"/);
+  await machine.untilPart('pay', ({ summary }) => summary?.endsWith('private: finance, eric'));
+});
