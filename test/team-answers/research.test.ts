@@ -88,6 +88,28 @@ test('an answer that repeats a source without citing it is partial, and shows th
   ));
 
 test.each([
+  ['(1250.50-80) * 12', undefined],
+  ['2026-10-14 - 45 days', '45'],
+])('the calculation %s is checked against the sources', (expression, invented) =>
+  research(
+    ({ results }) =>
+      results.length === 0
+        ? { tool: 'calculate', input: { expression } }
+        : `It is ${/= (\S+)\n/.exec(results[0]!)![1]} ${/\[\d+\]/.exec(results[0]!)![0]}.`,
+    async ({ ask }) => {
+      await share('legal', {
+        'acme.pdf': ['From 14 October 2026, Acme pays 1,250.50 EUR a month, and 80 EUR for heat.'],
+      });
+      const { text } = await ask('Acme pays?');
+      expect([text.includes('calculation'), /from no source: (\d+)/.exec(text)?.[1]]).toEqual([
+        true,
+        invented,
+      ]);
+    },
+  ),
+);
+
+test.each([
   ['is repaired', 'For 24 months [1].', /^For 24 months \[1\]\.\n\nSources: [^\n]*\n\nRead [^\n]*$/],
   [
     'is marked if it stays',

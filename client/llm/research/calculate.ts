@@ -66,3 +66,6 @@ function evaluate(text: string): number {
     throw new Error('Use plain numbers with + - * / and parentheses, or dates as in "2026-03-31 - 45 days".');
   return value;
 }
+
+/** The `by` of a source that is a calculation. */
+export const calculationAuthor = 'calculation';

@@ -22,7 +22,7 @@ import { countTokens } from '../prompt.ts';
 import { type Member, teamOf } from '../team/member.ts';
 import { type AgentTool, defineTool } from '../tools/tool.ts';
 import { createAskEach } from './ask-each.ts';
-import { calculate } from './calculate.ts';
+import { calculate, calculationAuthor } from './calculate.ts';
 import { askOwnersFor, passageTokens } from './document-access.ts';
 import { findLaterVersions } from './later-versions.ts';
 import type { Notebook } from './notebook.ts';
@@ -114,7 +114,7 @@ export async function createResearchTools(
       shape: { expression: z.string().max(4_000) },
       async run({ expression }) {
         const line = `${expression} = ${calculate(String(expression))}`;
-        return { sources: [{ by: 'calculation', place: oneLine(line, 300), text: line }], notes: [] };
+        return { sources: [{ by: calculationAuthor, place: oneLine(line, 300), text: line }], notes: [] };
       },
     },
   };

@@ -9,6 +9,7 @@ import {
   labelOf,
   listCitations,
 } from '../../documents/index.ts';
+import { calculationAuthor } from '../research/calculate.ts';
 import { readAttachments } from './attachments.ts';
 import { generalWord, missingWord, readControlLines } from './control-lines.ts';
 import { type Member, teamOf } from './member.ts';
@@ -26,6 +27,8 @@ export interface Material {
 const groundedShareMin = 0.5;
 /** With this share in one source, it repeats that source. */
 const repeatedShareMin = 0.8;
+/** These convert between units of time and to percentages, so no source states them. */
+const commonFactors = '1; 2; 3; 4; 7; 12; 24; 52; 60; 100; 365; 1000';
 
 export async function checkDraft(
   member: Member,
@@ -79,7 +82,35 @@ export async function checkDraft(
     isUngrounded && needsCitations ? texts.map((text) => shareIn(lines.text, goal, [text], 0)) : [];
   /** The position of the source that an answer without citations repeats, or -1. */
   const repeated = shares.findIndex((share) => share >= repeatedShareMin && share === Math.max(...shares));
-  return { ...lines, repeated, faults, uncitedCount, cited, isFromDocuments, isUngrounded };
+  const unsourcedOperands = isFromDocuments
+    ? cited.flatMap((number) => checkOperands(sources, number - 1, [...asked, today]))
+    : [];
+  return {
+    ...lines,
+    repeated,
+    unsourcedOperands,
+    faults,
+    uncitedCount,
+    cited,
+    isFromDocuments,
+    isUngrounded,
+  };
+}
+
+/** A calculation would otherwise vouch for any number that the LLM put into it. It may use earlier sources. */
+function checkOperands(
+  sources: readonly Evidence[],
+  at: number,
+  given: readonly string[],
+): readonly string[] {
+  const { by, owner, text } = sources[at]!;
+  if (by !== calculationAuthor || owner !== undefined) return [];
+  const claims = checkCitations(text.slice(0, text.lastIndexOf('=')), {
+    sources: sources.slice(0, at).map(verifiedTextOf),
+    background: [...given, commonFactors],
+    needsCitations: false,
+  }).flatMap((fault) => fault.claims);
+  return claims.length === 0 ? [] : [oneLine(claims.join('; '), 200)];
 }
 
 /** What the LLM should repair, or `undefined` if its draft passes. */

@@ -68,6 +68,7 @@ async function judgeDraft(member: Member, draft: Draft): Promise<{ text: string;
     ...(checked.uncitedCount > 0 ? [`No citation in ${countOf(checked.uncitedCount, 'sentence')}.`] : []),
     ...(checked.isGeneral && sources.length === 0 ? [generalNote] : []),
     ...describeUnusedVersions(seen, sources),
+    ...checked.unsourcedOperands.map((list) => `A calculation uses figures from no source: ${list}`),
     ...sources.flatMap(({ notices = [] }) => notices),
     ...pictures.map(({ file, reason }) => oneLine(`${file} ${reason}.`, 300)),
     ...(draft.limits ?? []).filter((limit) => !searchNotes.includes(limit)),
