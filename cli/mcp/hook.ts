@@ -77,7 +77,7 @@ async function listBoardReminders(
   const nodes = findNodes(flags, 'agent').map(({ agentUrl: url, token }) => ({ url, token }));
   const { name } = await findBoard(folder);
   const key = await createAgentKey();
-  const agent = await connectAgent({ nodes, key, name: 'asker', transient: true, reachMs: timeoutMs });
+  const agent = await connectAgent({ nodes, key, name: 'asker', transient: true, reconnectMs: timeoutMs });
   const timer = setTimeout(() => agent.close(), timeoutMs);
   try {
     const { first, readyCount, working } = await findReadyTask(

@@ -13,7 +13,13 @@ import { isLoopbackAddress } from '../../server/join-link.ts';
 import { readJoinArgument } from '../../server/joined-mesh.ts';
 import { findServiceManager, startDetached } from '../../server/service/autostart.ts';
 import { toNodeVariables } from '../../server/service/node-settings.ts';
-import { askService, awaitService, hasService, serviceFile } from '../../server/service/service-client.ts';
+import {
+  askService,
+  awaitService,
+  hasFailed,
+  hasService,
+  serviceFile,
+} from '../../server/service/service-client.ts';
 import { editServiceFile, saveServiceVariables } from '../../server/service/service-file.ts';
 import { type SettingName, settings, toVariable } from '../../server/settings.ts';
 import { exitCodes } from '../exit.ts';
@@ -161,7 +167,7 @@ async function start({ detach }: UpFlags): Promise<string> {
 /** @throws AmpError AMP-1503 with the reason if the node does not start */
 async function awaitNode(needsPeer: boolean): Promise<NodeStatus> {
   const service = await awaitService(
-    (now) => now?.node.httpUrl !== undefined || now?.node.problem !== undefined,
+    (now) => now?.node.httpUrl !== undefined || hasFailed(now?.node),
     startMs,
   );
   const node = listLocalNodes().find(({ pid }) => pid === service?.node.pid);

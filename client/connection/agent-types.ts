@@ -58,7 +58,10 @@ export interface AgentInit {
   /** The minimum similarity at which a broadcast reaches this agent. */
   readonly threshold?: number;
   readonly reconnectMs?: number;
-  /** How long to keep trying to reach a node for the first connection, in ms. @default `reconnectMs` */
+  /**
+   * How long to look for a node for the first connection, in ms. A node that runs but is slow gets up to a minute.
+   * @default `reconnectMs`
+   */
   readonly reachMs?: number;
   /** The key is used for this one program, so the mesh forgets the agent when it closes. @default false */
   readonly transient?: boolean;

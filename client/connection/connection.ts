@@ -79,6 +79,8 @@ const joinTimeoutMs = 5_000;
 const joinTimeoutCapMs = 30_000;
 /** The reconnect time limit is multiplied by this if nodes time out instead of refusing the connection. */
 const lateFactor = 2;
+/** Such a host refuses a connection at once if no node runs, so a timeout means that the node is busy. */
+const loopbackUrl = /^wss?:\/\/(127\.[\d.]+|localhost|\[::1\])[:/]/;
 /** The maximum number of capabilities in a join message. Further ones are announced separately. */
 const joinCapabilitiesMax = 32;
 /**
@@ -97,6 +99,8 @@ export function openConnection(init: ConnectionInit): Connection {
   let attempts = 0;
   /** The number of consecutive join attempts that timed out. */
   let lateCount = 0;
+  /** Whether the latest attempt found a running node, although that has not answered. */
+  let isNodeRunning = false;
   let downSinceMs = performance.now();
   let seq = 0;
   let retryTimer: ReturnType<typeof setTimeout> | undefined;
@@ -118,14 +122,17 @@ export function openConnection(init: ConnectionInit): Connection {
   function open(): void {
     const opened = new WebSocket(node().url, [subprotocol]);
     socket = opened;
+    isNodeRunning = false;
     joinTimer = setTimeout(
       () => {
         lateCount += 1;
+        isNodeRunning ||= loopbackUrl.test(opened.url);
         leave(opened, 'no welcome in time');
       },
       Math.min(joinTimeoutCapMs, joinTimeoutMs * 2 ** lateCount),
     );
     opened.addEventListener('open', () => {
+      isNodeRunning ||= opened === socket;
       const resume = init.key === undefined ? init.secrets.of(node().url) : undefined;
       // A new hosted agent gets its resume secret only in the welcome, so wait longer: giving up would lose its name.
       if (init.key === undefined && resume === undefined && opened === socket) {
@@ -249,7 +256,9 @@ export function openConnection(init: ConnectionInit): Connection {
       init.onDown(reason);
     }
     const isRefused = lastRefusal !== undefined && fatal.has(lastRefusal.code);
-    const usualMs = isFirst ? (init.reachMs ?? reconnectMs) : reconnectMs;
+    const reachMs = isFirst ? (init.reachMs ?? reconnectMs) : reconnectMs;
+    const isBusy = isNodeRunning && lastRefusal === undefined;
+    const usualMs = Math.max(reachMs, isBusy ? Math.min(reconnectMs, joinTimeoutCapMs) : 0);
     const timeoutMs = lateCount > 0 ? lateFactor * usualMs : usualMs;
     if (isRefused || performance.now() - downSinceMs > timeoutMs) return void lose();
     at += 1;
@@ -265,10 +274,14 @@ export function openConnection(init: ConnectionInit): Connection {
     isClosed = true;
     init.secrets.release();
     const secure = init.nodes.find(({ url }) => url.startsWith('wss:'));
+    const what = `No node answers at ${init.nodes.map((one) => one.url).join(', ')}.`;
+    const todo = isNodeRunning
+      ? 'A node runs there, but it is overloaded or suspended. Try again.'
+      : undefined;
     const error =
       lastRefusal ??
       (secure === undefined ? undefined : await probeCertificate(secure.url)) ??
-      new AmpError('AMP-1503', `No node answers at ${init.nodes.map((one) => one.url).join(', ')}.`);
+      new AmpError('AMP-1503', what, {}, undefined, todo);
     first.reject(error);
     up.reject(error);
     init.onLost(error);

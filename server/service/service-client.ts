@@ -43,6 +43,11 @@ export interface ServiceStatus {
 /** `reload` also retries failing parts at once. `stop` answers when everything has stopped. */
 export type ServiceRequest = 'status' | 'reload' | 'stop';
 
+export const notResponding = 'Its process does not respond.';
+/** Whether waiting for a part's start is pointless. On a slow machine, a process does not respond while it loads. */
+export const hasFailed = (part: PartHealth | undefined) =>
+  part?.problem !== undefined && part.problem !== notResponding;
+
 export const serviceFile = () => homeFolder('service.yaml');
 export const environmentFile = () => homeFolder('service.env');
 export const logFile = () => homeFolder('service', 'log');

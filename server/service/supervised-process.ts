@@ -3,7 +3,7 @@ import { type ChildProcess, type Serializable, spawn } from 'node:child_process'
 import { existsSync } from 'node:fs';
 import { stopMs, supervisorVariable } from '../../node/local/follow-supervisor.ts';
 import { Backoff, crashLoopCount, describeFailure } from './backoff.ts';
-import type { PartHealth } from './service-client.ts';
+import { notResponding, type PartHealth } from './service-client.ts';
 
 export interface Launch {
   /** The arguments of Node.js. */
@@ -53,7 +53,7 @@ export class SupervisedProcess {
     const { history, crashesInRow } = this.backoff;
     const reason = history.lastCrash?.reason;
     if (this.#unansweredCount > unansweredPings.reported)
-      return { ...history, state: 'failing', problem: 'Its process does not respond.' };
+      return { ...history, state: 'failing', problem: notResponding };
     if (crashesInRow >= crashLoopCount)
       return { ...history, state: 'failing', problem: `It keeps crashing. ${reason}` };
     if (this.#child !== undefined) return { ...history, state: 'running' };

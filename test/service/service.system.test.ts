@@ -12,8 +12,9 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { isAlive } from '../../node/local/local-nodes.ts';
+import { awaitService, notResponding } from '../../server/service/service-client.ts';
 import { until } from '../harness/nodes.ts';
 import { type ModelServer, startModelServer } from '../models/model-server.ts';
 import { ServiceMachine } from './service-machine.ts';
@@ -35,6 +36,15 @@ const untilHealthy = () =>
       service?.node.state === 'running' &&
       service?.parts.every(({ state }) => state === 'running'),
   );
+
+/** Returns the node's process id. It asks only the service, because `ampmesh status` would wait for the node. */
+async function untilSilent({ home }: ServiceMachine): Promise<number> {
+  vi.stubEnv('AMPMESH_HOME', join(home, '.ampmesh'));
+  const status = await awaitService((now) => now?.node.problem === notResponding, 90_000);
+  vi.unstubAllEnvs();
+  expect(status?.node.problem).toBe(notResponding);
+  return status!.node.pid!;
+}
 
 beforeAll(async () => {
   model = await startModelServer();
@@ -168,6 +178,28 @@ test('when the shared process keeps crashing, each part gets its own', async () 
   const { service } = await untilHealthy();
   expect(new Set(service!.parts.map(({ pid }) => pid)).size).toBe(3);
   await untilFound();
+});
+
+test('up and agent run wait for a node that does not respond for a while', async () => {
+  const slow = new ServiceMachine(join(folder, 'slow'));
+  const pause = 'if (process.argv.at(-1) === "node") process.kill(process.pid, "SIGSTOP");';
+  slow.write('.ampmesh/service.env', `NODE_OPTIONS=--require=${slow.write('pause.cjs', pause)}\n`);
+  const { pid } = (await machine.status()).service!.node;
+  process.kill(pid!, 'SIGSTOP');
+  const agent = machine.spawn(['agent', 'run', '--name', 'late', '--can', 'Counts words', '--', 'wc', '-w']);
+  onTestFinished(async () => {
+    agent.kill();
+    await slow.try('down');
+  }, 60_000);
+  const starting = slow.try('up', '--detach', '--address', '127.0.0.1', '--set', 'port=0');
+  try {
+    await untilSilent(machine);
+  } finally {
+    process.kill(pid!, 'SIGCONT');
+  }
+  process.kill(await untilSilent(slow), 'SIGCONT');
+  expect(await starting).toMatchObject({ code: 0 });
+  await machine.untilOutput(/late-0/, 'agents');
 });
 
 test('remove deletes the index and leaves no gap in searches, and down leaves no process', async () => {
