@@ -116,7 +116,9 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
     if (hasTables || ![...stamps.keys()].some(isTableFile)) return;
     hasTables = true;
     const advice = describeMissingDuckDb();
-    if (advice !== undefined) warn(advice);
+    if (advice === undefined) return;
+    warn(advice);
+    seat.onHealth?.({ notice: advice });
   }
 
   /** Deleted rows stay in the full-text tables and in free pages until these are rewritten. */

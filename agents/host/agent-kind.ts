@@ -44,8 +44,10 @@ export interface AgentSeat {
   onExpiry?(expire: (beforeMs: number) => void | Promise<void>): void;
   /** Shows a progress bar, which disappears when `done` reaches `total`. */
   progress?(task: string, done: number, total: number): void;
-  /** Changes what `ampmesh status` shows. A `problem` lasts until it is reported as `undefined`. */
-  readonly onHealth?: ((health: { summary?: string; problem?: string | undefined }) => void) | undefined;
+  /** Changes what `ampmesh status` shows. A `problem` or `notice` lasts until it is reported as `undefined`. */
+  readonly onHealth?:
+    | ((health: { summary?: string; problem?: string | undefined; notice?: string | undefined }) => void)
+    | undefined;
 }
 
 /** A kind of agent that is selected by flags instead of a file. */

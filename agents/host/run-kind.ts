@@ -89,9 +89,11 @@ export async function runKind(init: RunKindInit): Promise<readonly RanAgent[]> {
       const progress: AgentSeat['progress'] = (task, ...counts) =>
         init.progress?.(`${name} ${task}`, ...counts);
       if (kind.fatalCodes !== undefined)
-        agent.on('error', (error) =>
-          kind.fatalCodes?.includes(error.code) ? ended.reject(error) : warn(error.message),
-        );
+        agent.on('error', (error) => {
+          if (kind.fatalCodes?.includes(error.code)) ended.reject(error);
+          // A reply that arrives after its job has ended is nothing that the user could correct.
+          else (error.code === 'AMP-1405' ? note : warn)(error.message);
+        });
       note(`joined as ${agent.did}`);
       const names = nodes.map((node) => node.name).join(', ');
       const { onConnection = init.warn } = init;

@@ -31,6 +31,7 @@ import { meshUrl } from './agent-fields.ts';
 import { checkAutoModel, resolveAutoModel } from './local-model.ts';
 import { openChoice, readCredentials } from './open-llm.ts';
 import { listModels, openSecrets, readAgentFile, readSaved } from './read-agent-file.ts';
+import { watchTrouble } from './watch-trouble.ts';
 
 /** Its tables are large, so the agents of a process share them. */
 let sharedSimilarity: ReturnType<typeof createWordSimilarity> | undefined;
@@ -55,6 +56,7 @@ export async function openModelKind(
   };
   const secrets = openSecrets(path);
   const models: ((agent: Agent) => ModelOption)[] = [];
+  const checks: (() => Promise<string | undefined>)[] = [];
   for (const choice of listModels(file)) {
     if (choice.url === meshUrl) {
       models.push((agent) => openMeshModel(choice, () => openAiAccessOf(agent)));
@@ -63,7 +65,9 @@ export async function openModelKind(
     const { key, headers } = readCredentials(choice, secrets);
     const model = await openChoice(choice, secrets);
     models.push(() => model);
-    void findTrouble({ ...choice, headers }, key).then((trouble) => trouble !== undefined && warn(trouble));
+    const check = () => findTrouble({ ...choice, headers }, key);
+    checks.push(check);
+    void check().then((trouble) => trouble !== undefined && warn(trouble));
     if (file.budget.cost !== undefined && choice.price === undefined)
       warn(
         `budget.cost counts ${choice.name} as free: it has no \`price\`, such as { in: 0.15, out: 0.60 }.`,
@@ -132,7 +136,9 @@ export async function openModelKind(
         audit: log.record,
       });
       onDrain(async () => isPaused() || stop.drain());
+      const stopWatching = seat.onHealth && watchTrouble(checks, seat.onHealth);
       return async () => {
+        stopWatching?.();
         stop();
         stopAnnouncing();
         await shared?.stop();

@@ -25,8 +25,9 @@ interface NodeStatus {
   readonly problems?: readonly Problem[];
 }
 
-/** Crashes and warnings are shown for this long. */
-const recentMs = 3_600_000;
+const crashShownMs = 3_600_000;
+/** Nothing reports that a warning no longer holds, so it is soon left to the log. */
+const warningShownMs = 60_000;
 
 export function addStatusCommand(program: Command): void {
   addNodeFlags(program.command('status'))
@@ -40,9 +41,9 @@ async function showStatus(flags: NodeChoice): Promise<void> {
   const node = hasService() ? findServiceNode(flags, service) : 'other';
   if (node === 'other') return showNode(flags);
   const status = node && (await readLocalView<NodeStatus>(node, '/status'));
+  const token = flags.token ?? flags.tokenFile ?? process.env.AMPMESH_TOKEN ?? process.env.AMPMESH_TOKEN_FILE;
   // A token that was given may be refused, which has its own error.
-  if (node && !status && (flags.token ?? flags.tokenFile ?? process.env.AMPMESH_TOKEN) !== undefined)
-    return showNode(flags);
+  if (node && !status && token !== undefined) return showNode(flags);
   if (status === undefined) process.exitCode = exitCodes.unreachable;
   const problems = [...listServiceFaults(service), ...(status?.problems ?? [])];
   if (flags.json === true) return print(json({ ...status, problems, service: service ?? null }));
@@ -88,16 +89,20 @@ function printService({ node, parts, release }: ServiceStatus, status: NodeStatu
 }
 
 function describePart(part: PartStatus): readonly string[] {
-  const { kind, target, agents = [], summary, progress, warning, lastCrash, restartCount = 0 } = part;
-  const isRecent = (atMs: number) => Date.now() - atMs < recentMs;
+  const { kind, target, agents = [], summary, progress, notice, warning, lastCrash, restartCount = 0 } = part;
+  const warnedMs = Date.now() - (warning?.atMs ?? 0);
   const at = (atMs: number) => new Date(atMs).toTimeString().slice(0, 5);
   const inMesh = agents.length === 0 ? '' : ` as ${agents.map(({ name }) => name).join(', ')}`;
   return [
     `${kind === 'run' ? 'ampmesh ' : ''}${target}${inMesh}`,
     progress === undefined ? summary : `${progress.task}: ${progress.done} of ${progress.total}`,
-    warning && isRecent(warning.atMs) && `warning at ${at(warning.atMs)}: ${warning.text}`,
+    notice && `note: ${notice}`,
+    warning &&
+      warnedMs < warningShownMs &&
+      !(notice && warning.text.endsWith(notice)) &&
+      `warning ${Math.round(warnedMs / 1_000)} s ago: ${warning.text}`,
     lastCrash &&
-      isRecent(lastCrash.atMs) &&
+      Date.now() - lastCrash.atMs < crashShownMs &&
       part.problem === undefined &&
       `${countOf(restartCount, 'restart')}, the last at ${at(lastCrash.atMs)}: ${lastCrash.reason}`,
   ].filter((line): line is string => Boolean(line));

@@ -53,8 +53,9 @@ export async function chooseMesh(wish: MeshWish): Promise<ChosenMesh> {
   };
   if (existsSync(hostFolder()) && node.config === undefined) node.data ??= homeFolder('node');
   const usual = await settle();
-  // The default data folder does not follow AMPMESH_HOME, but a new node should.
-  if (usual.origins.data === 'default' && !existsSync(usual.values.data)) node.data = homeFolder('node');
+  // Earlier releases kept their node outside AMPMESH_HOME. If none has run with this home, that node is another one.
+  const hasOwnNode = existsSync(usual.values.data) && existsSync(homeFolder('running'));
+  if (usual.origins.data === 'default' && !hasOwnNode) node.data = homeFolder('node');
   const { values, origins } = await settle();
   if (origins.data === 'default') node.data = values.data;
   const running = listLocalNodes().find(({ tokenFile }) => dirname(tokenFile) === values.data);

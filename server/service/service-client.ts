@@ -13,6 +13,9 @@ export interface PartHealth {
   /** For example "120 passages from 8 files". */
   readonly summary?: string | undefined;
   readonly progress?: { readonly task: string; readonly done: number; readonly total: number } | undefined;
+  /** A limitation that still holds, but is no failure. */
+  readonly notice?: string | undefined;
+  /** The latest warning, which may no longer hold. */
   readonly warning?: { readonly text: string; readonly atMs: number } | undefined;
   /** The part's agents, under their names in the mesh. */
   readonly agents?: readonly { readonly name: string; readonly did: string }[] | undefined;

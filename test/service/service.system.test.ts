@@ -180,18 +180,43 @@ test('when the shared process keeps crashing, each part gets its own', async () 
   await untilFound();
 });
 
+test('status shows a missing model server only while it is missing, and names a refused token', async () => {
+  const later = await startModelServer();
+  await later.stop();
+  machine.write('late.yaml', `can: Writes poems\nmodel: { url: ${later.url}, name: plausible }\n`);
+  await machine.run('add', 'late.yaml');
+  await machine.untilOutput(/note: no model server answers/, 'status');
+  const back = await startModelServer({ port: Number(new URL(later.url).port) });
+  onTestFinished(() => back.stop());
+  await machine.untilPart('late', ({ notice }) => notice === undefined);
+  await machine.run('remove', 'late');
+  const guest = new ServiceMachine(machine.home);
+  const token = await machine.run('token', 'create', '--name', 'guest', '--may', 'ask');
+  guest.env.AMPMESH_TOKEN_FILE = machine.write('guest.token', token);
+  expect((await guest.try('status')).said).toMatch(/AMP-12(02|12)/);
+});
+
+test('up with another AMPMESH_HOME starts a second node', async () => {
+  const other = new ServiceMachine(machine.home);
+  other.env.AMPMESH_HOME = join(machine.home, 'other');
+  onTestFinished(async () => void (await other.try('down')), 60_000);
+  const listen = 'listen=/ip4/127.0.0.1/tcp/0';
+  const { did } = JSON.parse(await other.run('up', '--detach', '--json', '--set', 'port=0', '--set', listen));
+  expect(did).not.toBe((await machine.status()).did);
+});
+
 test('up and agent run wait for a node that does not respond for a while', async () => {
   const slow = new ServiceMachine(join(folder, 'slow'));
   const pause = 'if (process.argv.at(-1) === "node") process.kill(process.pid, "SIGSTOP");';
   slow.write('.ampmesh/service.env', `NODE_OPTIONS=--require=${slow.write('pause.cjs', pause)}\n`);
   const { pid } = (await machine.status()).service!.node;
   process.kill(pid!, 'SIGSTOP');
-  const agent = machine.spawn(['agent', 'run', '--name', 'late', '--can', 'Counts words', '--', 'wc', '-w']);
+  const agent = machine.spawn(['agent', 'run', '--name', 'counter', '--can', 'Counts words', '--', 'wc', '-w']);
   onTestFinished(async () => {
     agent.kill();
     await slow.try('down');
   }, 60_000);
-  const starting = slow.try('up', '--detach', '--address', '127.0.0.1', '--set', 'port=0');
+  const starting = slow.try('up', '--detach', '--set', 'listen=/ip4/127.0.0.1/tcp/0', '--set', 'port=0');
   try {
     await untilSilent(machine);
   } finally {
@@ -199,7 +224,7 @@ test('up and agent run wait for a node that does not respond for a while', async
   }
   process.kill(await untilSilent(slow), 'SIGCONT');
   expect(await starting).toMatchObject({ code: 0 });
-  await machine.untilOutput(/late-0/, 'agents');
+  await machine.untilOutput(/counter-0/, 'agents');
 });
 
 test('remove deletes the index and leaves no gap in searches, and down leaves no process', async () => {
