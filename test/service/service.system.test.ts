@@ -211,7 +211,17 @@ test('up and agent run wait for a node that does not respond for a while', async
   slow.write('.ampmesh/service.env', `NODE_OPTIONS=--require=${slow.write('pause.cjs', pause)}\n`);
   const { pid } = (await machine.status()).service!.node;
   process.kill(pid!, 'SIGSTOP');
-  const agent = machine.spawn(['agent', 'run', '--name', 'counter', '--can', 'Counts words', '--', 'wc', '-w']);
+  const agent = machine.spawn([
+    'agent',
+    'run',
+    '--name',
+    'counter',
+    '--can',
+    'Counts words',
+    '--',
+    'wc',
+    '-w',
+  ]);
   onTestFinished(async () => {
     agent.kill();
     await slow.try('down');
