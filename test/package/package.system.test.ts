@@ -116,6 +116,7 @@ const runInstalled = (...args: string[]) =>
 test('the installed command loads its benchmarks, simulation models and replications', async () => {
   for (const name of ['ws', 'ask'])
     expect(await runInstalled('bench', name, '--size', 'tiny', '--json')).toContain('"figures"');
+  expect(JSON.parse(await runInstalled('bench', 'citations', '--json')).figures.answers).toBe(100);
   expect(await runInstalled('sim', 'run', 'votes-correlated', '--seeds', '1..2')).toContain('Checksum');
   expect(await runInstalled('sim', 'replicate', 'two-choices')).toContain('1 of 1 pass');
 }, 300_000);
@@ -137,6 +138,7 @@ test.runIf(isLong)(
     mkdirSync(empty);
     await run('npm', ['install', '--prefer-offline', `git+file://${root}`], empty);
     await expectJob(empty);
+    expect(Number.parseInt(await run('du', ['-sb', empty]), 10)).toBeLessThanOrEqual(250e6);
   },
   600_000,
 );

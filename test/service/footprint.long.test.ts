@@ -1,5 +1,5 @@
 /**
- * The figures of docs/benchmarks.md: memory and CPU of an idle machine, start times, and what questions leave behind.
+ * The figures of docs/always-on.md: memory and CPU of an idle machine, start times, and what questions leave behind.
  * `AMPMESH_TEST_QUESTIONS=100,5000` sets the two counts. It needs Linux and faketime. `npm run test:long` builds
  * the command as it is published; the source needs more memory.
  */
@@ -106,14 +106,18 @@ test('the start times of status and search are reported', () => {
     status: [...ampmesh, 'status'],
     search: [...ampmesh, 'search', 'Zephyr pump'],
   };
-  const medians = Object.entries(commands).map(([name, args]) => {
-    const times = Array.from({ length: 11 }, () => {
+  // The commands take turns, so that a change of the machine's load affects all of them.
+  const rounds = Array.from({ length: 11 }, () =>
+    Object.values(commands).map((args) => {
       const startMs = performance.now();
       expect(spawnSync(process.execPath, args, { env: machine.env }).status).toBe(0);
       return Math.round(performance.now() - startMs);
-    });
-    return [name, times.sort((a, b) => a - b)[5]];
-  });
+    }),
+  );
+  const medians = Object.keys(commands).map((name, at) => [
+    name,
+    rounds.map((times) => times[at]!).sort((a, b) => a - b)[5],
+  ]);
   console.log('median ms', Object.fromEntries(medians), { load: loadavg()[0] });
 });
 
@@ -121,7 +125,7 @@ test('after the retention period, many questions leave no more than a few do', a
   await askUpTo(few);
   const level = await measure();
   await askUpTo(many);
-  const peak = await measure();
+  console.log({ [`after ${few}`]: level, [`after ${many}`]: await measure() });
   await machine.run('down');
   Object.assign(machine.env, {
     LD_PRELOAD: globSync('/usr/lib/*/faketime/libfaketimeMT.so.1')[0],
@@ -135,7 +139,7 @@ test('after the retention period, many questions leave no more than a few do', a
   await machine.untilOutput(/retention/, 'logs', 'node');
   await sleep(30_000);
   const after = await measure();
-  console.log({ [`after ${few}`]: level, [`after ${many}`]: peak, 'after 92 days': after });
+  console.log({ 'after 92 days and a restart': after });
   const found = spawnSync('grep', ['-rl', 'in order 1', join(machine.home, '.ampmesh')], {
     encoding: 'utf8',
   });

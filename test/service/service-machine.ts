@@ -17,6 +17,9 @@ export interface MachineStatus {
   readonly service: ServiceStatus | null;
 }
 
+/** On a busy machine, a service with eight parts can take more than a minute to start. */
+const patienceMs = 150_000;
+
 export class ServiceMachine {
   readonly home: string;
   readonly env: NodeJS.ProcessEnv;
@@ -70,9 +73,9 @@ export class ServiceMachine {
     return JSON.parse((await this.try('status', '--json')).out);
   }
 
-  /** Polls the status, and throws with the last one after a minute. */
+  /** Polls the status, and throws with the last one after `patienceMs`. */
   async until(holds: (status: MachineStatus) => unknown): Promise<MachineStatus> {
-    for (const untilMs = Date.now() + 60_000; ; await sleep(300)) {
+    for (const untilMs = Date.now() + patienceMs; ; await sleep(300)) {
       const status = await this.status();
       if (holds(status)) return status;
       if (Date.now() > untilMs) throw new Error(`Never ${holds}: ${JSON.stringify(status)}`);
@@ -86,7 +89,7 @@ export class ServiceMachine {
 
   /** Repeats a command until its output matches, as while nodes reconnect. */
   async untilOutput(wanted: RegExp, ...words: readonly string[]): Promise<string> {
-    for (const untilMs = Date.now() + 60_000; ; await sleep(500)) {
+    for (const untilMs = Date.now() + patienceMs; ; await sleep(500)) {
       const { out, said } = await this.try(...words);
       if (wanted.test(out)) return out;
       if (Date.now() > untilMs) throw new Error(`Never ${wanted}: ${said}`);
