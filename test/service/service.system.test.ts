@@ -191,7 +191,7 @@ test('status shows a missing model server only while it is missing, and names a 
   await machine.untilPart('late', ({ notice }) => notice === undefined);
   await machine.run('remove', 'late');
   const guest = new ServiceMachine(machine.home);
-  const token = await machine.run('token', 'create', '--name', 'guest', '--may', 'ask');
+  const token = await machine.run('token', 'create', '--name', 'guest', '--may', 'ask', '--until', '1h');
   guest.env.AMPMESH_TOKEN_FILE = machine.write('guest.token', token);
   expect((await guest.try('status')).said).toMatch(/AMP-12(02|12)/);
 });

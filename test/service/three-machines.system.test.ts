@@ -6,7 +6,7 @@ import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { type Lan, setAddress, TestNetwork, whyNoHosts } from '../cluster/hosts/network.ts';
 import { ServiceMachine } from './service-machine.ts';
 
-vi.setConfig({ testTimeout: 240_000, hookTimeout: 240_000 });
+vi.setConfig({ testTimeout: 300_000, hookTimeout: 400_000 });
 
 describe.skipIf(whyNoHosts() !== undefined)('three machines', () => {
   let network: TestNetwork;
@@ -32,11 +32,11 @@ describe.skipIf(whyNoHosts() !== undefined)('three machines', () => {
     gamma = await addMachine(await network.addNatLan(open, 1), 'gamma', 12);
     stranger = await addMachine(open, 'stranger', 13);
     network.checkClosed();
-    const program = fileURLToPath(new URL('../models/serve.ts', import.meta.url));
-    alpha.spawnProgram([process.execPath, program, '--port', '11434'], { stdio: 'ignore' });
+    const program = fileURLToPath(new URL('serve-citing.ts', import.meta.url));
+    alpha.spawnProgram([process.execPath, program], { stdio: 'ignore' });
     alpha.write(
       'writer.yaml',
-      'can: Answers questions\nmodel: { url: http://127.0.0.1:11434/v1, name: plausible }\n',
+      'can: Answers questions\nmodel: { url: http://127.0.0.1:11434/v1, name: citing }\n',
     );
     expect(await alpha.run('up', '--detach')).toContain('Other machines dial 198.51.100.10:4001');
     for (const [name, machine] of Object.entries({ beta, gamma })) {
@@ -101,9 +101,11 @@ describe.skipIf(whyNoHosts() !== undefined)('three machines', () => {
     await Promise.all(machines.map((machine) => machine.killAll()));
     const startedAtMs = Date.now();
     for (const machine of machines) machine.spawn(['service'], { stdio: 'ignore' });
-    const answer = await gamma.untilOutput(fromAll, ...question, '--json');
+    const allFacts = new RegExp(`^${Object.values(facts).map((fact) => `(?=.*${fact} \\[\\d\\])`).join('')}`, 's');
+    const answer = await gamma.untilOutput(allFacts, ...question, '--json');
     console.log(`Answered ${Date.now() - startedAtMs} ms after the start.`);
-    expect(answer).toContain('writer-0');
+    expect(JSON.parse(answer)).toMatchObject({ end: 'complete' });
+    expect(answer).toMatch(fromAll);
     expect(indexTimes()).toEqual(before);
   });
 });

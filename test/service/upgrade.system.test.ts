@@ -44,7 +44,8 @@ test.skipIf(whyNoHosts() !== undefined)(
     await Promise.all([beta, gamma].map((machine) => machine.until(({ did }) => did)));
     const shares = machines.map((machine, at) => machine.spawn(['share', `${names[at]}-files`], quiet));
     await gamma.untilOutput(fromAll, 'search', 'Zephyr pump');
-    const token = (await alpha.run('token', 'create', '--name', 'ci', '--may', 'ask,watch')).trim();
+    const rights = ['--may', 'ask,watch', '--until', '1d'];
+    const token = (await alpha.run('token', 'create', '--name', 'ci', ...rights)).trim();
     await beta.run('queue', 'add', 'shout', 'before');
 
     const readIdentities = async () => ({
