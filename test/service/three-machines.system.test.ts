@@ -101,7 +101,12 @@ describe.skipIf(whyNoHosts() !== undefined)('three machines', () => {
     await Promise.all(machines.map((machine) => machine.killAll()));
     const startedAtMs = Date.now();
     for (const machine of machines) machine.spawn(['service'], { stdio: 'ignore' });
-    const allFacts = new RegExp(`^${Object.values(facts).map((fact) => `(?=.*${fact} \\[\\d\\])`).join('')}`, 's');
+    const allFacts = new RegExp(
+      `^${Object.values(facts)
+        .map((fact) => `(?=.*${fact} \\[\\d\\])`)
+        .join('')}`,
+      's',
+    );
     const answer = await gamma.untilOutput(allFacts, ...question, '--json');
     console.log(`Answered ${Date.now() - startedAtMs} ms after the start.`);
     expect(JSON.parse(answer)).toMatchObject({ end: 'complete' });
