@@ -64,7 +64,7 @@ export function addToolFlags(command: Command): Command {
   return command
     .option(
       '--approve <rule>',
-      'tool calls that a person must approve: writes, all, none, or names of tools (default: writes)',
+      'which tools need a person’s approval: writes, all, none, or names of tools that need it besides those that write (default: writes)',
     )
     .option(
       '--reads <names>',

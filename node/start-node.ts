@@ -220,6 +220,7 @@ async function startOn(
       keepers: readNodes('keepers', init.keepers),
       neverKeeper: init.neverKeeper,
       workStore,
+      nameOfNode: (node): string | undefined => mesh.nameOf(node),
       findIsolation: (): Isolation | undefined => transport.links.findIsolation() ?? mesh.findIsolation(),
       get wakeThreshold() {
         return init.wakeThreshold;

@@ -1,6 +1,7 @@
 /** Shared models: what a model server announces to the mesh, and what its owner tells only its own node. */
 import * as z from 'zod';
 import * as f from './message-fields.ts';
+import type { BudgetState } from './model-budgets.ts';
 import { credentialSchema, type Reader } from './privacy/index.ts';
 
 /** Among a node's features: it serves and calls shared models. */
@@ -48,7 +49,7 @@ export const modelOfferSchema = z.object({
   isHosted: z.boolean(),
   slots: z.int().min(1),
   models: z.array(modelFactsSchema),
-  /** The server does not answer. `models` are its last ones, or else the server's name. */
+  /** The server does not answer. `models` are its last known ones. */
   isDown: z.boolean().optional(),
 });
 export type ModelOffer = z.infer<typeof modelOfferSchema>;
@@ -79,6 +80,8 @@ export interface SharedModel extends ModelFacts, Omit<ModelOffer, 'models'> {
   /** The server's calls, if they were asked for and its node replied. */
   readonly running?: number;
   readonly waiting?: number;
+  /** The budgets that apply to the caller. They come with the calls. */
+  readonly budgets?: readonly BudgetState[] | undefined;
 }
 
 export interface ModelUsage {
@@ -89,6 +92,13 @@ export interface ModelUsage {
   readonly inputTokens: number;
   readonly outputTokens: number;
   readonly cost: number;
+}
+
+export interface UsageReport {
+  /** `budgets` are those that apply to the caller now. */
+  readonly usage: readonly (ModelUsage & { readonly budgets: readonly BudgetState[] })[];
+  /** The servers that are shared now, with the budgets of a person who has used nothing. */
+  readonly servers: readonly { readonly server: string; readonly budgets: readonly BudgetState[] }[];
 }
 
 /** Names a server by everything that a folder's owner has judged. */

@@ -3,7 +3,6 @@
 import { hostname } from 'node:os';
 import { type Agent, readOwnIdentity, reasonOf } from '../../client/connection/index.ts';
 import { isHostedModel } from '../../client/llm/index.ts';
-import { countOf } from '../../protocol/count-of.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { limits } from '../../protocol/limits.ts';
 import { modelsTag } from '../../protocol/own-marks.ts';
@@ -13,6 +12,7 @@ import {
   type ModelFacts,
   type ModelOffer,
   type ModelServer,
+  modelOfferSchema,
   modelsPerServerMax,
   sharedModelsFeature,
 } from '../../protocol/shared-models.ts';
@@ -21,6 +21,7 @@ import type { AgentKind, AgentSeat } from '../host/agent-kind.ts';
 import { describeServer } from '../providers/describe-server.ts';
 import { readCredentials } from '../yaml/open-llm.ts';
 import type { Secrets } from '../yaml/read-agent-file.ts';
+import { describeModelShare } from './describe-share.ts';
 import type { ModelShareSettings } from './share-settings.ts';
 
 /** Servers send no notice of a new model or window, so they are polled. One that is down is polled more often. */
@@ -30,6 +31,7 @@ const hostedSlots = 32;
 const unnamedHostedMax = 10;
 /** A record has 4 KiB, of which its signatures, the credential and the audience may take more than half. */
 const recordModelBytes = 900;
+const offerBucket = 'model-offer-1';
 
 /**
  * Reads the server's models once, and returns what the node needs.
@@ -117,19 +119,13 @@ export function createModelShareKind(
         'A model server is shared through a node on the same machine, at a loopback address.',
       );
     },
-    serve: (seat) =>
-      keepShared(
-        seat,
-        { name, audience: settings.with },
-        () => readModelServer(name, settings, secrets),
-        onHealth,
-      ),
+    serve: (seat) => keepShared(seat, settings, () => readModelServer(name, settings, secrets), onHealth),
   };
 }
 
 function keepShared(
-  { agent, note, warn }: AgentSeat,
-  { name, audience }: Pick<ModelServer, 'name' | 'audience'>,
+  { agent, store, note, warn }: AgentSeat,
+  settings: ModelShareSettings,
   read: () => Promise<ModelServer>,
   onHealth?: OnHealth,
 ): () => void {
@@ -137,18 +133,13 @@ function keepShared(
   const windows = new Map<string, number>();
   let timer: NodeJS.Timeout | undefined;
   let [registered, problem] = ['', ''];
-  let offer: Omit<ModelOffer, 'credential'> = {
-    machine: hostname().slice(0, limits.nameLengthMax),
-    isHosted: false,
-    slots: 1,
-    models: [{ name }],
-  };
+  let offer = recallOffer(store, settings);
   let isStopped = false;
   let updating = Promise.resolve();
 
   async function announceOffer(state: Pick<ModelOffer, 'isDown'> = {}): Promise<void> {
     const { credential } = (await readOwnIdentity(agent))!;
-    announce(agent, toRecords({ ...offer, ...state, credential }, audience));
+    announce(agent, toRecords({ ...offer, ...state, credential }, settings.with));
   }
 
   async function update(): Promise<number> {
@@ -163,11 +154,12 @@ function keepShared(
       const { items } = await agent.askNode({ type: 'share_models', server });
       const [{ slots, machine }] = items as [ModelOffer];
       offer = { machine, slots, isHosted: server.isHosted, models: server.models };
-      if (registered === '') note(`shares ${server.models.map(({ name }) => name).join(', ')}`);
+      store.save(offerBucket, 'last', JSON.stringify({ url: settings.url, ...offer }));
+      if (registered === '') note(`shares ${describeModelShare(server)}`);
       registered = JSON.stringify(server);
     }
     await announceOffer();
-    onHealth?.({ summary: countOf(server.models.length, 'model'), problem: undefined });
+    onHealth?.({ summary: describeModelShare(server), problem: undefined });
     return server.isHosted ? pollMs.hosted : pollMs.local;
   }
 
@@ -203,6 +195,24 @@ function keepShared(
     isStopped = true;
     clearTimeout(timer);
     stopListening();
+  };
+}
+
+/** What to announce if the server is down from the start, as after a reboot: its last models, or else those of `only`. */
+function recallOffer(
+  store: AgentSeat['store'],
+  { url, only }: ModelShareSettings,
+): Omit<ModelOffer, 'credential'> {
+  const saved = JSON.parse(store.load(offerBucket, 'last') ?? '{}');
+  const last =
+    saved.url === url ? modelOfferSchema.omit({ credential: true }).safeParse(saved).data : undefined;
+  const models = only?.map((name) => last?.models.find((one) => isSameModel(one.name, name)) ?? { name });
+  return {
+    machine: hostname().slice(0, limits.nameLengthMax),
+    isHosted: false,
+    slots: 1,
+    ...last,
+    models: models ?? last?.models ?? [],
   };
 }
 

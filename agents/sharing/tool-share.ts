@@ -13,6 +13,7 @@ import type { AgentKind, AgentSeat } from '../host/agent-kind.ts';
 import { openAuditLog } from '../host/audit-log.ts';
 import { openFileTools } from '../tools/file-tools.ts';
 import type { Secrets } from '../yaml/read-agent-file.ts';
+import { describeToolShare } from './describe-share.ts';
 import { announce } from './model-share.ts';
 import { type ToolShareSettings, toolShareSchema } from './share-settings.ts';
 
@@ -56,6 +57,9 @@ export async function openToolShareKind(
           warn(`has ${tools.own.length} tools. Searches find only the first ${toolsMax}.`);
         const described = tools.own.slice(0, toolsMax).map((tool) => describeTool(agent.did, tool));
         index.set([describeToolServer(name, audience === undefined), ...described]);
+        const summary = describeToolShare(tools.own, audience);
+        seat.note(`shares ${summary}`);
+        seat.onHealth?.({ summary });
       }
       update();
       const stopAnnouncing = tools.onChange(update);

@@ -97,7 +97,7 @@ function permitTools(
   offered: readonly AgentTool[],
   entry: ToolEntry,
   at: number,
-  keepsNames = false,
+  isRelayed = false,
 ): readonly AgentTool[] {
   // Borrowed tools need no approval here, because the lending agent applies its own approval rules.
   const { only, reads, approve = entry.agent === undefined ? 'writes' : 'none' } = entry;
@@ -107,11 +107,12 @@ function permitTools(
   return allowed.map((tool) => ({
     ...tool,
     // Restrict the name to what every provider accepts and what is a valid function name in generated code.
-    name: keepsNames ? tool.name : tool.name.replaceAll(/\W|^(?=\d)/g, '_').slice(0, 60),
+    name: isRelayed ? tool.name : tool.name.replaceAll(/\W|^(?=\d)/g, '_').slice(0, 60),
     needsApproval:
       typeof approve === 'string'
         ? approve === 'all' || (approve === 'writes' && tool.isWrite)
-        : approve.includes(tool.name),
+        : // In an agent file, a list replaces the default. For a shared server, it adds to it.
+          approve.includes(tool.name) || (isRelayed && tool.isWrite),
     // The lender knows a repeated call by its key, and answers with the first result.
     isWrite: tool.isWrite && entry.agent === undefined,
     price: entry.price,

@@ -16,7 +16,7 @@ import { findKeptAgent } from './find-agent.ts';
 const shownMax = 50;
 
 async function* readCalls(said: string): AsyncGenerator<AuditLine> {
-  const { folder } = findKeptAgent(said);
+  const { folder } = findKeptAgent(said, { withTools: true });
   if (!existsSync(join(folder, 'key'))) return;
   const { did } = await readAgentKey(readFileSync(join(folder, 'key'), 'utf8'));
   yield* readAuditLog(folder, did, createCheckingKeys());
@@ -38,11 +38,12 @@ export async function showAudit(said: string, flags: { readonly json?: boolean }
       `${call.tookMs} ms`,
       size,
       call.digest?.slice(0, 8) ?? '',
+      call.about,
     ]);
     if (rows.length > shownMax) rows.shift();
   }
   if (flags.json === true) return;
-  print(table(['time', 'call', 'outcome', 'took', 'size', 'arguments'], rows));
+  print(table(['time', 'call', 'outcome', 'took', 'size', 'arguments', 'request'], rows));
   note(
     `${countOf(count, 'call')}; all signatures and their order are valid.${count > shownMax ? ' --json shows all.' : ''}`,
   );

@@ -6,7 +6,8 @@ import type { Agent } from '../../client/connection/index.ts';
 import { readView } from '../../node/local/node-client.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { oneLine } from '../../protocol/fence.ts';
-import { type ModelUsage, rankChatModels, type SharedModel } from '../../protocol/shared-models.ts';
+import { describeLeft, describeLimit, describeReset } from '../../protocol/model-budgets.ts';
+import { rankChatModels, type SharedModel, type UsageReport } from '../../protocol/shared-models.ts';
 import { exitCodes } from '../exit.ts';
 import { findNodes, type NodeChoice } from '../find-nodes.ts';
 import { addNodeFlags } from '../node-flags.ts';
@@ -36,7 +37,7 @@ export function addSharingCommands(program: Command): void {
 `,
     );
   addNodeFlags(models.command('list', { isDefault: true }))
-    .summary('list each model with its machine, abilities and load')
+    .summary('list each model with its machine, abilities, load and remaining budget')
     .addHelpText('before', 'Examples:\n  ampmesh models\n')
     .action(listModels);
   withOperatorFlags(models.command('usage'))
@@ -113,6 +114,9 @@ async function listModels(flags: NodeChoice): Promise<void> {
       [
         model.isHosted && 'hosted',
         model.price && `price ${model.price.in}/${model.price.out}`,
+        ...(model.budgets ?? []).map(
+          (one) => `${describeLeft(one)} ${one.isPersonal ? 'for you' : 'for all'}`,
+        ),
         !model.mayCall && 'not shared with you',
       ]
         .filter(Boolean)
@@ -131,14 +135,29 @@ async function showUsage(flags: NodeChoice & { readonly since?: string }): Promi
   const { since = new Date().toISOString().slice(0, 7) } = flags;
   if (!/^\d{4}(-\d\d){0,2}$/.test(since))
     throw new AmpError('AMP-1502', '--since must be YYYY, YYYY-MM or YYYY-MM-DD.');
-  const usage = await callAsOperator<readonly ModelUsage[]>(flags, `GET /shared-models/usage?since=${since}`);
+  const { usage, servers } = await callAsOperator<UsageReport>(
+    flags,
+    `GET /shared-models/usage?since=${since}`,
+  );
   if (flags.json === true) return print(json(usage));
-  if (usage.length === 0) return print(`Nobody has called a model of this machine since ${since}.`);
-  const rows = usage.map(({ server, caller, calls, inputTokens, outputTokens, cost }) => [
+  const rows = usage.map(({ server, caller, calls, inputTokens, outputTokens, cost, budgets }) => [
     ...[server, caller, ...[calls, inputTokens, outputTokens].map(String)],
     cost === 0 ? '' : cost.toFixed(4),
+    budgets
+      .filter(({ isPersonal }) => isPersonal)
+      .map(describeLeft)
+      .join(', '),
   ]);
-  print(table(['server', 'person or machine', 'calls', 'input tokens', 'output tokens', 'cost'], rows));
+  const period = flags.since === undefined ? 'this month' : `since ${`${since}-01-01`.slice(0, 10)}`;
+  const heads = ['server', 'person or machine', 'calls', 'input tokens', 'output tokens', 'cost', 'budget'];
+  print(rows.length === 0 ? `This machine’s models have had no calls ${period}.` : table(heads, rows));
+  for (const { server, budgets } of servers) {
+    if (budgets.length === 0) note(`${server} has no budget.`);
+    for (const one of budgets)
+      note(
+        `The budget of ${server} is ${describeLimit(one)}${one.isPersonal ? '' : `, with ${describeLeft(one)}`}. ${describeReset(one)}`,
+      );
+  }
 }
 
 async function shareModels(target: string, flags: ForegroundFlags): Promise<void> {

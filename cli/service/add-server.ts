@@ -1,7 +1,17 @@
 /** `ampmesh add ollama`, `add URL` and `add --mcp`. */
 
+import { existsSync } from 'node:fs';
+import type { ModelShareSettings, ToolShareSettings } from '../../agents/sharing/share-settings.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { toPartName } from '../../server/service/index.ts';
+import { describeEntry, openPart } from '../../server/service/part-kinds.ts';
+import { serviceFile } from '../../server/service/service-client.ts';
+import {
+  type PartEntry,
+  readServiceState,
+  readServiceVariables,
+  resolveStatePath,
+} from '../../server/service/service-file.ts';
 import { note } from '../screen.ts';
 import { readModelShare, readToolShare, type ShareFlags } from '../share-flags.ts';
 
@@ -10,7 +20,7 @@ const modelFlags = ['concurrency', 'budget', 'personBudget', 'per', 'price', 'wi
 const toolFlags = ['mcp', 'approve', 'reads', 'timeout'];
 const toFlag = (name: string) => `--${name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
 
-type ServerFlags = ShareFlags & { readonly name?: string; readonly mcp?: string };
+type ServerFlags = ShareFlags & { readonly name?: string; readonly mcp?: string; readonly json?: boolean };
 
 function listGiven(flags: object): string[] {
   return Object.entries(flags).flatMap(([name, value]) => ([value ?? []].flat().length > 0 ? name : []));
@@ -29,25 +39,77 @@ export function refuseServerFlags(flags: object): void {
   );
 }
 
-/** Returns the part's name and entry. The server is tried first, so that a mistake is reported at once. */
+/**
+ * Returns the part's name and entry. Adding a server again changes the given options, and keeps the others. The server is
+ * tried first, so that a mistake is reported at once.
+ */
 export async function readServerPart(target: string | undefined, flags: ServerFlags) {
   const own = [...commonFlags, ...(flags.mcp === undefined ? modelFlags : toolFlags)];
   refuseFlag(
     listGiven(flags).find((name) => !own.includes(name)),
     'this kind of server',
   );
-  const { openSecrets } = await import('../../agents/yaml/read-agent-file.ts');
-  const secrets = openSecrets('The command');
+  if (flags.mcp !== undefined && target !== undefined)
+    throw new AmpError('AMP-1502', 'Put the whole command after --mcp in quotes.');
+  const { usual, given } = await readGiven(target, flags);
+  const [name, earlier] = findEarlier(given, flags.name) ?? [flags.name ?? usual];
+  const entry = earlier === undefined ? given : keepOptions(name, earlier, given);
+  await tryServer(name, entry);
+  const kept = Object.keys(earlier ?? {}).filter((field) => own.includes(field) && !(field in given));
+  if (kept.length > 0 && flags.json !== true)
+    note(
+      `${name} keeps its ${kept.map(toFlag).join(', ')}. To drop an option, run "ampmesh remove ${name}" and add it again.`,
+    );
+  return { name, entry };
+}
+
+async function readGiven(
+  target: string | undefined,
+  flags: ServerFlags,
+): Promise<{ usual: string; given: PartEntry }> {
   if (flags.mcp !== undefined) {
-    if (target !== undefined) throw new AmpError('AMP-1502', 'Put the whole command after --mcp in quotes.');
     const { name, settings } = await readToolShare(flags.mcp, flags);
-    const { openToolShareKind } = await import('../../agents/sharing/tool-share.ts');
-    await (await openToolShareKind(name, settings, { folder: process.cwd(), secrets, warn: note })).close?.();
-    return { name: flags.name ?? toPartName(name), entry: { ...settings, cwd: process.cwd() } };
+    return { usual: toPartName(name), given: { ...settings, cwd: process.cwd() } };
   }
   const { name, settings } = await readModelShare(target!, flags);
-  const { readModelServer } = await import('../../agents/sharing/model-share.ts');
-  await readModelServer(name, settings, secrets);
   const { url, ...options } = settings;
-  return { name: flags.name ?? toPartName(name), entry: { models: url, ...options } };
+  return { usual: toPartName(name), given: { models: url, ...options } };
+}
+
+/** Finds the part that already shares this server. With a new `--name`, the server is shared a second time. */
+function findEarlier(given: PartEntry, wanted: string | undefined) {
+  const keyOf = (entry: PartEntry) => Object.values(describeEntry(entry)).join(' ').replace(/\/+$/, '');
+  const parts = existsSync(serviceFile()) ? readServiceState().parts : {};
+  const same = Object.entries(parts).filter(([, entry]) => keyOf(entry) === keyOf(given));
+  if (wanted !== undefined) return same.find(([name]) => name.toLowerCase() === wanted.toLowerCase());
+  if (same.length < 2) return same[0];
+  const names = same.map(([name]) => name).join(', ');
+  throw new AmpError('AMP-1502', `This server is shared as ${names}. Choose one with --name.`);
+}
+
+function keepOptions(name: string, earlier: PartEntry, { cwd, ...given }: PartEntry): PartEntry {
+  const folder = resolveStatePath(String(earlier.cwd ?? '.'));
+  // The same command may mean other files in another folder.
+  if (cwd !== undefined && cwd !== folder && !/^https?:\/\//.test(String(given.mcp))) {
+    const todo = 'To change it, run this command there. To share it a second time, give a new --name.';
+    throw new AmpError('AMP-1502', `${name} already runs this command in ${folder}.`, {}, undefined, todo);
+  }
+  const env = { ...(earlier.env as object), ...(given.env as object) };
+  return { ...earlier, ...given, ...('env' in given && { env }) };
+}
+
+async function tryServer(name: string, entry: PartEntry): Promise<void> {
+  // A key that was given earlier may be known only to the service.
+  for (const [variable, value] of Object.entries(readServiceVariables()))
+    if (JSON.stringify(entry).includes(`"env:${variable}"`)) process.env[variable] ??= value;
+  const { openSecrets } = await import('../../agents/yaml/read-agent-file.ts');
+  const secrets = openSecrets('The command');
+  const { models, cwd = '.', ...options } = (await openPart(entry)).settings as PartEntry;
+  if (models !== undefined) {
+    const { readModelServer } = await import('../../agents/sharing/model-share.ts');
+    return void (await readModelServer(name, { url: models, ...options } as ModelShareSettings, secrets));
+  }
+  const { openToolShareKind } = await import('../../agents/sharing/tool-share.ts');
+  const init = { folder: resolveStatePath(String(cwd)), secrets, warn: note };
+  await (await openToolShareKind(name, options as ToolShareSettings, init)).close?.();
 }

@@ -2,6 +2,14 @@
  * The usage and budgets of one shared server. A call reserves the most that it can use. With a budget, the reservation is
  * on disk before the call starts, so that a crash cannot forget it.
  */
+import {
+  type BudgetLimit,
+  type BudgetState,
+  describeAmount,
+  describeLeft,
+  describeReset,
+  listLimits,
+} from '../../protocol/model-budgets.ts';
 import type { Store } from '../../protocol/ports.ts';
 import type { ModelFacts, ModelServer, ModelUsage } from '../../protocol/shared-models.ts';
 import type { Demand } from './wire.ts';
@@ -28,7 +36,6 @@ const outputDefault = 16_384;
 const outputMin = 16;
 const windowDefault = 131_072;
 const everybody = '';
-const kinds = ['tokens', 'cost'] as const;
 
 const dayOf = (atMs: number) => new Date(atMs).toISOString().slice(0, 10);
 
@@ -79,8 +86,30 @@ export function openLedger(
     }
   }
 
+  /** The reservations of running calls count as `held`, and not as used. */
+  function measure(caller: string | undefined, { kind, per, isPersonal, limit }: BudgetLimit) {
+    const holder = isPersonal ? caller : everybody;
+    if (holder === undefined) return { free: limit, held: 0, isHeld: false };
+    const period = dayOf(nowMs()).slice(0, per === 'day' ? 10 : 7);
+    const free = limit - (totals.get(`${period} ${holder}`)?.[kind] ?? 0);
+    const held = reserved.get(holder);
+    return { free, held: held?.[kind] ?? 0, isHeld: (held?.tokens ?? 0) > 0 };
+  }
+
+  function stateOf(caller: string | undefined, limit: BudgetLimit): BudgetState {
+    const { free, held } = measure(caller, limit);
+    const now = new Date(nowMs());
+    const [year, month, day] = [now.getUTCFullYear(), now.getUTCMonth(), now.getUTCDate()];
+    const resetsAt = limit.per === 'day' ? Date.UTC(year, month, day + 1) : Date.UTC(year, month + 1);
+    return { ...limit, left: Math.max(0, Number((free + held).toFixed(9))), resetsAt };
+  }
+
   return {
     flush,
+
+    /** What a caller has left. Without one, the personal budgets are whole. */
+    readBudgets: ({ budget }: ModelServer, caller?: string) =>
+      listLimits(budget).map((limit) => stateOf(caller, limit)),
 
     /** Returns what the call may use, `wait` while other calls hold what it needs, or the budget that is used up. */
     allow(
@@ -92,30 +121,24 @@ export function openLedger(
       if (budget === undefined) return { input: 0, output: 0 };
       const stored = demand.isContinued ? (window ?? windowDefault) : 0;
       const wanted = demand.output ?? Math.min(outputDefault, Math.floor((window ?? Infinity) / 2));
-      const period = dayOf(nowMs()).slice(0, budget.per === 'day' ? 10 : 7);
       let [input, outputMax, mustWait] = [demand.inputMax + stored, wanted, false];
-      for (const [holder, limit] of [[caller, budget.person] as const, [everybody, budget.total] as const])
-        for (const kind of kinds) {
-          if (limit?.[kind] === undefined) continue;
-          const [perInput, perOutput] =
-            kind === 'tokens' ? [1, 1] : [(price?.in ?? 0) / 1e6, (price?.out ?? 0) / 1e6];
-          const free = limit[kind] - (totals.get(`${period} ${holder}`)?.[kind] ?? 0);
-          const held = reserved.get(holder)?.[kind] ?? 0;
-          const priceOf = (read: number, written: number) =>
-            read * perInput + written * demand.answers * perOutput;
-          const least = Math.min(wanted, outputMin);
-          if (priceOf(demand.input + stored, least) > free + held) {
-            const whose = holder === everybody ? 'The' : 'Your';
-            const amount = kind === 'tokens' ? `${limit.tokens} tokens` : limit.cost;
-            return { usedUp: `${whose} budget of ${amount} a ${budget.per} does not cover this call.` };
-          }
-          if (priceOf(demand.inputMax + stored, wanted) <= free) continue;
-          mustWait ||= (reserved.get(holder)?.tokens ?? 0) > 0;
-          // The last call before the limit runs alone, with a shorter answer.
-          if (priceOf(input, least) > free) input = demand.input + stored;
-          if (priceOf(0, 1) > 0)
-            outputMax = Math.min(outputMax, Math.floor((free - priceOf(input, 0)) / priceOf(0, 1)));
-        }
+      for (const limit of listLimits(budget)) {
+        const { kind } = limit;
+        const [perInput, perOutput] =
+          kind === 'tokens' ? [1, 1] : [(price?.in ?? 0) / 1e6, (price?.out ?? 0) / 1e6];
+        const { free, held, isHeld } = measure(caller, limit);
+        const priceOf = (read: number, written: number) =>
+          read * perInput + written * demand.answers * perOutput;
+        const least = Math.min(wanted, outputMin);
+        if (priceOf(demand.input + stored, least) > free + held)
+          return { usedUp: describeUsedUp(stateOf(caller, limit)) };
+        if (priceOf(demand.inputMax + stored, wanted) <= free) continue;
+        mustWait ||= isHeld;
+        // The last call before the limit runs alone, with a shorter answer.
+        if (priceOf(input, least) > free) input = demand.input + stored;
+        if (priceOf(0, 1) > 0)
+          outputMax = Math.min(outputMax, Math.floor((free - priceOf(input, 0)) / priceOf(0, 1)));
+      }
       if (mustWait) return 'wait';
       return { input, output: outputMax * demand.answers, ...(demand.answers > 0 && { outputMax }) };
     },
@@ -145,6 +168,12 @@ export function openLedger(
 }
 
 export type Ledger = ReturnType<typeof openLedger>;
+
+function describeUsedUp(state: BudgetState): string {
+  const { isPersonal, kind, limit, per } = state;
+  const budget = `${isPersonal ? 'Your' : 'The common'} budget of ${describeAmount(kind, limit)} a ${per}`;
+  return `${budget} does not cover this call (${describeLeft(state)}). ${describeReset(state)}`;
+}
 
 function addAmount(amounts: Map<string, Amount>, key: string, change: Row): void {
   const { tokens = 0, cost = 0 } = amounts.get(key) ?? {};

@@ -3,16 +3,17 @@ import * as z from 'zod';
 import type { NodeId } from '../../protocol/brand.ts';
 import { FairShare } from '../../protocol/fair-share.ts';
 import type { EdgeMessageOf } from '../../protocol/messages.ts';
+import { budgetStateSchema } from '../../protocol/model-budgets.ts';
 import type { Keys, Store } from '../../protocol/ports.ts';
 import { isInAudience } from '../../protocol/privacy/index.ts';
 import {
   type InferenceRoute,
   isSameModel,
   type ModelServer,
-  type ModelUsage,
   meshModelPrefix,
   type SharedModel,
   toReaderKey,
+  type UsageReport,
 } from '../../protocol/shared-models.ts';
 import { suggest } from '../../protocol/suggest.ts';
 import type { Libp2pTransport } from '../adapters/libp2p-transport-types.ts';
@@ -27,7 +28,7 @@ import { type Ledger, openLedger, readUsage } from './ledger.ts';
 import { createProvider } from './provider.ts';
 import { createRouter, type ForwardedReply, toFailure } from './router.ts';
 import { openTunnels } from './tunnel.ts';
-import { parseJson, readAll, statusPath } from './wire.ts';
+import { parseJson, readAll, statusPath, wireHeaders } from './wire.ts';
 
 interface ModelSharingComponents {
   readonly peer: MeshPeer;
@@ -54,7 +55,10 @@ export interface Caller {
 }
 
 const statusMs = 2_000;
-const loadsSchema = z.record(z.string(), z.object({ running: z.int(), waiting: z.int() }));
+const loadsSchema = z.record(
+  z.string(),
+  z.object({ running: z.int(), waiting: z.int(), budgets: z.array(budgetStateSchema).max(4).optional() }),
+);
 /** The memory for the requests of waiting calls. Each counts as at least 128 KiB, which allows 2,048 of them. */
 const [waitingBytesMax, callBytesMin] = [256 * 2 ** 20, 128 * 1024];
 
@@ -106,10 +110,12 @@ export async function createModelSharing(parts: ModelSharingComponents, init: Mo
     if (server?.slots !== undefined) scheduler.setSlots(server.url, undefined);
   }
 
-  async function readLoads(node: NodeId) {
+  async function readLoads(node: NodeId, access: Access) {
+    const credential = Buffer.from(JSON.stringify(identities.sign(access))).toString('base64url');
+    const headers = { ':path': statusPath, [wireHeaders.credential]: credential };
     const signal = AbortSignal.timeout(statusMs);
     const read = async () => {
-      const stream = (await tunnels.connect(node)).request({ ':path': statusPath }, { signal });
+      const stream = (await tunnels.connect(node)).request(headers, { signal });
       return loadsSchema.parse(parseJson(await readAll(stream, 2 ** 20)));
     };
     const late = new Promise<undefined>((resolve) =>
@@ -169,13 +175,13 @@ export async function createModelSharing(parts: ModelSharingComponents, init: Mo
     forward: forward as (...call: Parameters<typeof forward>) => Promise<ForwardedReply>,
     isShared: (name: string) => name.startsWith(meshModelPrefix) || findServers(name, listAll()).length > 0,
 
-    /** `wantsLoad` adds each server's number of running and waiting calls. `wantsDown` includes servers that are down. */
+    /** `wantsLoad` adds each server's running and waiting calls, and its budgets. `wantsDown` includes servers that are down. */
     async list(access: Access, { wantsLoad = false, wantsDown = false } = {}): Promise<SharedModel[]> {
       const known = wantsDown ? listAll() : catalog();
       const [entries, isCallable] = [access.limits === undefined ? known : [], mayCall(access)];
       const nodes = wantsLoad ? [...new Set(entries.map(({ node }) => node))] : [];
       const loads = new Map(
-        await Promise.all(nodes.map(async (node) => [node, await readLoads(node)] as const)),
+        await Promise.all(nodes.map(async (node) => [node, await readLoads(node, access)] as const)),
       );
       return entries.map((entry) => {
         const { model, rule: _, ...server } = entry;
@@ -189,9 +195,21 @@ export async function createModelSharing(parts: ModelSharingComponents, init: Mo
     },
 
     /** The usage of this node's servers since a UTC day or month. */
-    usage(since: string): ModelUsage[] {
+    usage(since: string): UsageReport {
       flush();
-      return readUsage(store, since).map((row) => ({ ...row, caller: nameOf(row.caller) }));
+      const byName = new Map([...servers.values()].map((server) => [server.name, server]));
+      const budgetsOf = (name: string, caller?: string) => {
+        const server = byName.get(name);
+        return server === undefined ? [] : ledgerOf(server).readBudgets(server, caller);
+      };
+      return {
+        usage: readUsage(store, since).map((row) => ({
+          ...row,
+          caller: nameOf(row.caller),
+          budgets: budgetsOf(row.server, row.caller),
+        })),
+        servers: [...byName.keys()].map((server) => ({ server, budgets: budgetsOf(server) })),
+      };
     },
 
     /** The messages of local agents, for the scheduler too. */

@@ -4,7 +4,7 @@ import type { IncomingHttpHeaders, OutgoingHttpHeaders, ServerHttp2Stream } from
 import { isDeepStrictEqual } from 'node:util';
 import type { NodeId } from '../../protocol/brand.ts';
 import type { ErrorCode } from '../../protocol/errors.ts';
-import { isInAudience } from '../../protocol/privacy/index.ts';
+import { credentialSchema, type Identity, isInAudience } from '../../protocol/privacy/index.ts';
 import {
   type InferenceRoute,
   inferenceRoutes,
@@ -26,6 +26,7 @@ import { post, readAnswer } from './upstream.ts';
 import {
   type CallHead,
   decodeHead,
+  parseJson,
   readAll,
   requestBytesMax,
   statusPath,
@@ -60,6 +61,9 @@ const stallMs = 120_000;
 /** A cancelled answer that was not streamed is charged at this rate. */
 const unseenTokensPerSecond = 100;
 
+const mayCall = (server: ModelServer, identity: Identity) =>
+  identity.limits === undefined && isInAudience(server, identity);
+
 export function createProvider(parts: ProviderComponents): OnRequest {
   const { servers, scheduler, identities } = parts;
 
@@ -70,17 +74,30 @@ export function createProvider(parts: ProviderComponents): OnRequest {
     if (server?.isHosted !== head.isHosted || model === undefined)
       return refuse(stream, 404, 'AMP-2701', `The model ${head.model} is no longer shared here.`);
     const identity = identities.verify(head.credential, from);
-    if (identity === undefined || identity.limits !== undefined || !isInAudience(server, identity))
+    if (identity === undefined || !mayCall(server, identity))
       return refuse(stream, 403, 'AMP-2702', `The model ${head.model} is not shared with you.`);
     // A node can make any number of keys, so those of no known person share its budget.
     return { server, model, lane: identity.person ?? identity.signer!, caller: identity.person ?? from };
   }
 
+  /** Each server's load. Its audience also learns what is left of the budgets. */
+  function readStatus(headers: IncomingHttpHeaders, from: NodeId) {
+    const given = parseJson(Buffer.from(String(headers[wireHeaders.credential]), 'base64url'));
+    const credential = credentialSchema.safeParse(given).data;
+    const identity = credential && identities.verify(credential, from);
+    const all = [...servers].map(([agent, server]) => {
+      const budgets =
+        identity && server.budget && mayCall(server, identity)
+          ? parts.ledgerOf(server).readBudgets(server, identity.person ?? from)
+          : undefined;
+      return [agent, { ...scheduler.loadOf(server.url), budgets }];
+    });
+    return Object.fromEntries(all);
+  }
+
   async function serve(stream: ServerHttp2Stream, headers: IncomingHttpHeaders, from: NodeId): Promise<void> {
-    if (headers[':path'] === statusPath) {
-      const loads = [...servers].map(([agent, { url }]) => [agent, scheduler.loadOf(url)]);
-      return respond(stream, 200, JSON.stringify(Object.fromEntries(loads)));
-    }
+    if (headers[':path'] === statusPath)
+      return respond(stream, 200, JSON.stringify(readStatus(headers, from)));
     const route = inferenceRoutes.find((one) => one === headers[':path']);
     const head = decodeHead(headers);
     if (route === undefined || head === undefined)

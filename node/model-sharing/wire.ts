@@ -8,6 +8,8 @@ import type { ErrorCode } from '../../protocol/errors.ts';
 import { credentialSchema } from '../../protocol/privacy/index.ts';
 
 export const wireHeaders = {
+  /** In a request for the status: the caller's credential, as JSON in base64url. */
+  credential: 'amp-credential',
   head: 'amp-call',
   /** The calls that run or wait at the server. */
   load: 'amp-load',

@@ -37,6 +37,8 @@ export interface Identity {
   readonly agent: string;
   /** The name that the agent chose for itself. It proves nothing. */
   readonly agentName?: string | undefined;
+  /** The name that the agent's node chose for itself. Only the query `identify` gives it, and not to guests. */
+  readonly machine?: string | undefined;
   /** Absent without a valid credential, for example for an agent of release 0.3.0. */
   readonly signer?: string | undefined;
   readonly person?: string | undefined;

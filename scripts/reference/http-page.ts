@@ -31,9 +31,10 @@ const descriptions: Readonly<Record<ApiRoute, string>> = {
   'POST /v1/completions': 'Forward a text completion to a [shared model](../sharing.md).',
   'POST /v1/embeddings': 'Forward a request for embeddings to a shared model.',
   'POST /v1/responses': "Forward a request of OpenAI's Responses API to a shared model.",
-  'GET /shared-models': 'List each shared model with its server. `?load` adds the running and waiting calls.',
+  'GET /shared-models':
+    'List each shared model with its server. `?load` adds the running and waiting calls, and the remaining budgets.',
   'GET /shared-models/usage':
-    "Show each person's use of this node's shared models, from the UTC day `?since`.",
+    "Show each person's use of this node's shared models, from the UTC day `?since`, and the budgets.",
   'POST /shared-models/lead':
     'Start an LLM agent with a shared model, for the jobs of one requester. `ask` uses it.',
   'GET /v1/models':

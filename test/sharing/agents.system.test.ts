@@ -74,7 +74,7 @@ beforeAll(async () => {
 test('without an LLM agent, the requester’s node leads with a shared model, in the requester’s name', async () => {
   const text = await answer(open);
   expect(text).toMatch(/90 days of notice \[1\][\s\S]*Sources: \[1\] contracts[\s\S]*Written by big on n1\./);
-  expect(await scene.operate(1, 'GET /shared-models/usage')).toMatchObject([{ caller: 'dana' }]);
+  expect(await scene.operate(1, 'GET /shared-models/usage')).toMatchObject({ usage: [{ caller: 'dana' }] });
   const response = await scene.call(2, 'POST /v1/chat/completions', {
     model: 'ampmesh',
     messages: [{ role: 'user', content: open }],

@@ -6,7 +6,7 @@ import { beforeAll, expect, test, vi } from 'vitest';
 import { createModelShareKind } from '../../agents/sharing/model-share.ts';
 import type { ModelShareSettings } from '../../agents/sharing/share-settings.ts';
 import { openSecrets } from '../../agents/yaml/read-agent-file.ts';
-import type { ModelUsage } from '../../protocol/shared-models.ts';
+import type { SharedModel, UsageReport } from '../../protocol/shared-models.ts';
 import { until } from '../harness/nodes.ts';
 import { recordTraffic } from './node-traffic.ts';
 import { type HeldServer, useScene } from './scene.ts';
@@ -237,7 +237,7 @@ test('budgets hold under concurrency and across a restart, and the key stays on 
     await until(async () => (await call(at, route, chat('paid'), { token: tokens.dana! })).status === 429);
   await spend('erik');
   expect([used() > 3_800, used() <= 4_000]).toEqual([true, true]);
-  const all: ModelUsage[] = await scene.operate(1, 'GET /shared-models/usage');
+  const { usage: all }: UsageReport = await scene.operate(1, 'GET /shared-models/usage');
   const usage = all.filter((row) => row.server === 'paid-0');
   expect(usage.map((row) => [row.caller, row.inputTokens + row.outputTokens])).toEqual([
     ['dana', danas],
@@ -258,6 +258,63 @@ test('budgets hold under concurrency and across a restart, and the key stays on 
       [...stored, logged].some((text) => text.includes(secret)),
       secret,
     ).toBe(false);
+});
+
+test('callers see what is left of their own budget, and a refusal says when it starts again', async () => {
+  await share('capped', [1], {
+    with: ['dana', 'erik'],
+    personBudget: { tokens: 1_000 },
+    budget: { tokens: 5_000 },
+    per: 'month',
+  });
+  const spend = (max_tokens: number) =>
+    call(2, route, chat('capped', 'Hello', { max_tokens }), { token: tokens.dana! });
+  async function leftFor(token: string) {
+    const all = (await (
+      await call(2, 'GET /shared-models?load', undefined, { token })
+    ).json()) as SharedModel[];
+    return all.find(({ name }) => name === 'capped')!.budgets?.map(({ left }) => left);
+  }
+  await (await spend(290)).text();
+  await until(async () => (await leftFor(tokens.dana!))?.[0] === 700);
+  expect([await leftFor(tokens.erik!), await leftFor(mesh.nodes[2]!.agentToken)]).toEqual([
+    [1_000, 4_700],
+    undefined,
+  ]);
+  const { usage, servers }: UsageReport = await scene.operate(1, 'GET /shared-models/usage');
+  const isCapped = ({ server }: { server: string }) => server === 'capped-0';
+  expect([usage.find(isCapped), servers.find(isCapped)]).toMatchObject([
+    { caller: 'dana', budgets: [{ left: 700 }, { left: 4_700 }] },
+    { budgets: [{ left: 1_000 }, { left: 4_700 }] },
+  ]);
+  let response = await spend(5_000);
+  while (response.ok) response = await response.text().then(() => spend(5_000));
+  const now = new Date();
+  const next = new Date(Date.UTC(now.getUTCFullYear(), now.getUTCMonth() + 1)).toISOString().slice(0, 10);
+  expect([response.status, await response.text()]).toEqual([
+    429,
+    expect.stringContaining(`${next} at 00:00 UTC`),
+  ]);
+});
+
+test('a server that is down from the start keeps its models’ names, and their calls get 503', async () => {
+  const server = await scene.serve('plausible');
+  const first = scene.share(1, 'rebooted', { url: server.url });
+  await scene.untilListed('plausible', 1);
+  await first.stop();
+  server.kill();
+  const listDown = async () =>
+    ((await scene.operate(2, 'GET /shared-models?down')) as SharedModel[])
+      .filter(({ isDown }) => isDown)
+      .map(({ name }) => name);
+  await until(async () => (await call(2, route, chat('plausible'))).status === 404);
+  scene.share(1, 'rebooted', { url: server.url });
+  scene.share(1, 'never-up', { url: server.url, only: ['named'] });
+  for (const model of ['plausible', 'named']) {
+    await until(async () => (await listDown()).includes(model));
+    expect((await call(2, route, chat(model))).status).toBe(503);
+  }
+  expect(await listDown()).not.toContain('rebooted');
 });
 
 test('a provider’s reply to a wrong key is not passed on', async () => {

@@ -34,21 +34,32 @@ test('added servers work, show their health, and keep the key out of the state f
     'tokens=900000',
   );
   delete machine.env.PROVIDER_KEY;
+  // Adding again keeps the name, the key and the other options.
+  const again = JSON.parse(await machine.run('add', model.url, '--person-budget', 'tokens=800000', '--json'));
+  expect(again).toMatchObject({
+    name: 'llm',
+    summary: expect.stringMatching(/^1 model \(reader\) for everybody.*800,000.*900,000/),
+  });
   const server = `"${process.execPath}" "${join(import.meta.dirname, 'ticket-server.ts')}" log`;
   const addTickets = (...flags: string[]) =>
     machine.run('add', '--mcp', server, '--name', 'tickets', ...flags);
-  await addTickets();
+  await addTickets('--approve', 'chart');
+  expect(JSON.parse(await machine.run('add', '--mcp', server, '--timeout', '90s', '--json'))).toMatchObject({
+    name: 'tickets',
+    summary: expect.stringMatching(/^6 tools.* create-ticket, chart, crash$/),
+  });
   // The working part stays as it is.
   await expect(addTickets('--reads', 'statsu')).rejects.toThrow(/statsu/);
-  await machine.untilOutput(/reader/, 'models');
+  await machine.untilOutput(/reader.*800,000 tokens left today for you/, 'models');
   await machine.untilOutput(/leave\.md/, 'search', 'vacation days');
   await machine.untilOutput(/zq4711/, 'tools', 'call', 'tickets/status');
+  await machine.untilOutput(/tool status.*a call by /, 'agent', 'audit', 'tickets');
   await machine.untilOutput(
     /Sources: \[1\][\s\S]*Written by reader on /,
     'ask',
     'How many vacation days does an employee have?',
   );
-  await machine.untilOutput(/llm.*\d+/, 'models', 'usage');
+  await machine.untilOutput(/llm.*\d+ tokens left today/, 'models', 'usage');
   expect(model.calls[0]!.authorization).toBe('Bearer sk-zq7-provider');
   expect(readFileSync(join(machine.home, '.ampmesh/service.yaml'), 'utf8')).not.toContain('sk-zq7');
   await model.stop();

@@ -104,9 +104,29 @@ test('a tool that needs approval runs only with it', async () => {
 });
 
 test('a call whose server crashes is not repeated, and the next call starts the server again', async () => {
-  expect(JSON.stringify(await use('tickets/crash'))).toContain('may or may not have taken effect');
+  const result = use('tickets/crash');
+  await scene.operate(0, `POST /approvals/${await untilApproval()}`, { verdict: 'approve' });
+  expect(JSON.stringify(await result)).toContain('may or may not have taken effect');
   expect((await use('tickets/status')).isError).toBeUndefined();
   expect(readCalls().filter((line) => line === 'crash')).toHaveLength(1);
+});
+
+test('a list under `approve` adds to the writing tools, and an approval names the caller’s machine', async () => {
+  const desk = await share('desk', 0, { with: [mesh.nodes[1]!.did], approve: ['status'] });
+  const nobody = await scene.connect(1);
+  await until(async () => (await listTools(nobody)).length === 6);
+  const guarded = (await listTools(nobody)).filter(({ needsApproval }) => needsApproval);
+  expect(guarded.map(({ name }) => name).sort()).toEqual(['crash', 'create-ticket', 'status']);
+  const result = callTool(nobody, 'desk/create-ticket', { title: 'Printer' });
+  const id = await untilApproval();
+  const approvals: PendingApproval[] = await scene.operate(0, 'GET /approvals');
+  expect(approvals.find((one) => one.id === id)).toMatchObject({
+    question: expect.stringMatching(/ for the machine n1\?$/),
+    opinions: { for: 'a call by the machine n1' },
+  });
+  await scene.operate(0, `POST /approvals/${id}`, { verdict: 'deny' });
+  expect((await result).isError).toBe(true);
+  await desk.stop();
 });
 
 test('a requester’s own lead uses its tools, and an agent that works for everybody does not', async () => {

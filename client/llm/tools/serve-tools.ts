@@ -68,11 +68,13 @@ export function serveTools(
           message: `${call.name} waits for a person: "ampmesh approvals" on the machine that shares it`,
         });
     };
+    // `from` is of no use to a person, because every command has a new key.
+    const who = caller.person ?? `the machine ${caller.machine ?? `…${(caller.signer ?? from).slice(-8)}`}`;
     const callContext = {
       id,
       asker: from,
-      request: `a call by ${caller.person ?? from}`,
-      caller: caller.person ?? `an unnamed user (…${from.slice(-8)})`,
+      request: `a call by ${who}`,
+      caller: who,
       signal,
       onDoing,
     };

@@ -28,6 +28,8 @@ export interface PeerCoreInit {
   readonly mesh: string;
   /** A display name for people and logs. */
   readonly nodeName: string;
+  /** Returns the display name of another node, if it is known. */
+  readonly nameOfNode?: ((node: string) => string | undefined) | undefined;
   /** Called when a disk write fails. The process must stop. */
   readonly onFatal: (error: unknown) => void;
   /** Maximum number of stored events; the oldest are deleted first. @default 20,000 */
@@ -51,17 +53,19 @@ export class PeerCore {
   readonly trail: MessageTrail;
   readonly replay: ReplayService;
   readonly publications: PublicationService;
+  readonly nameOfNode: (node: string) => string | undefined;
   readonly privateSpaces = new PrivateSpaces();
   /** Counts of ignored inputs, by state machine and reason. */
   readonly ignoredCounts = new CompactMap<string, number>();
 
   constructor(
     components: PeerCoreComponents,
-    { mesh, nodeName, onFatal, eventsMax, trailMax }: PeerCoreInit,
+    { mesh, nodeName, nameOfNode, onFatal, eventsMax, trailMax }: PeerCoreInit,
   ) {
     const { clock, rng, keys, store, transport } = components;
     this.self = transport.self;
     this.mesh = mesh;
+    this.nameOfNode = (node) => (node === this.self ? nodeName : nameOfNode?.(node));
     this.clock = clock;
     this.rng = rng;
     this.keys = keys;

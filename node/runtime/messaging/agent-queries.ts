@@ -53,7 +53,7 @@ export function answerQuery(
     case 'credential':
       return answerCredential(components, agent, query.filter);
     case 'identify':
-      return answerIdentify(components, query.filter);
+      return answerIdentify(components, agent, query.filter);
     case 'people':
       return answerPeople(components, query.filter);
     case 'peers':

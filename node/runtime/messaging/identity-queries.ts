@@ -59,7 +59,7 @@ export function answerCredential(parts: Parts, agent: LocalAgent, filter: unknow
 }
 
 /** Returns the identity of each agent. With a delegation, its requester's and its readers' identities follow. */
-export function answerIdentify(parts: Parts, filter: unknown): Items {
+export function answerIdentify(parts: Parts, asker: LocalAgent, filter: unknown): Items {
   const read = matchSchema(identifySchema, filter);
   if (!read.ok) return read;
   const { agents, delegation } = read.value;
@@ -67,10 +67,19 @@ export function answerIdentify(parts: Parts, filter: unknown): Items {
     return refuse('AMP-1101', 'The delegation has expired, or its signature does not match.', 'delegation');
   const named = delegation ? [delegation.requester, ...delegation.readers.map((one) => one.credential)] : [];
   const all = [...agents, ...named.map((credential) => ({ agent: credential.agent, credential }))];
+  function machineOf(agent: Did): string | undefined {
+    const node = parts.presence.local.get(agent)
+      ? parts.core.self
+      : parts.presence.registry.locate(agent)?.node;
+    return node === undefined || asker.link?.access?.limits !== undefined
+      ? undefined
+      : parts.core.nameOfNode(node);
+  }
   return accept({
-    items: all.map(({ agent, credential }) =>
-      resolve(parts, agent, credential?.agent === agent ? readSigner(parts, credential) : undefined),
-    ),
+    items: all.map(({ agent, credential }) => ({
+      ...resolve(parts, agent, credential?.agent === agent ? readSigner(parts, credential) : undefined),
+      machine: machineOf(agent as Did),
+    })),
   });
 }
 

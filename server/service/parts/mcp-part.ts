@@ -2,7 +2,6 @@
 import * as z from 'zod';
 import { toolShareSchema } from '../../../agents/sharing/share-settings.ts';
 import { openSecrets } from '../../../agents/yaml/read-agent-file.ts';
-import { countOf } from '../../../protocol/count-of.ts';
 import type { PartKind } from '../part-kind.ts';
 import { resolveStatePath } from '../service-file.ts';
 
@@ -10,11 +9,10 @@ const schema = toolShareSchema.extend({ cwd: z.string().min(1).optional() });
 
 export const mcpPart: PartKind<z.infer<typeof schema>> = {
   schema,
-  async run({ cwd = '.', ...settings }, { name, warn, runAgents, report }) {
+  async run({ cwd = '.', ...settings }, { name, warn, runAgents }) {
     const { openToolShareKind } = await import('../../../agents/sharing/tool-share.ts');
     const secrets = openSecrets(resolveStatePath('service.yaml'));
     const kind = await openToolShareKind(name, settings, { folder: resolveStatePath(cwd), secrets, warn });
-    report({ summary: countOf(kind.tools.length, 'tool') });
     await runAgents(kind);
   },
 };

@@ -1,5 +1,6 @@
 /** A shared model server as a part of the service. */
 import * as z from 'zod';
+import { describeModelShare } from '../../../agents/sharing/describe-share.ts';
 import { modelShareSchema } from '../../../agents/sharing/share-settings.ts';
 import { openSecrets } from '../../../agents/yaml/read-agent-file.ts';
 import type { PartKind } from '../part-kind.ts';
@@ -10,9 +11,14 @@ const schema = z.strictObject({ models: url, ...options });
 
 export const modelsPart: PartKind<z.infer<typeof schema>> = {
   schema,
-  async run({ models, ...settings }, { name, runAgents, report }) {
-    const { createModelShareKind } = await import('../../../agents/sharing/model-share.ts');
+  async run({ models, ...given }, { name, runAgents, report }) {
+    const { createModelShareKind, readModelServer } = await import('../../../agents/sharing/model-share.ts');
     const secrets = openSecrets(resolveStatePath('service.yaml'));
-    await runAgents(createModelShareKind(name, { url: models, ...settings }, secrets, report));
+    const settings = { url: models, ...given };
+    // `ampmesh add` prints the summary as soon as the part runs. If this fails, the agent reports why.
+    report({
+      summary: await readModelServer(name, settings, secrets).then(describeModelShare, () => undefined),
+    });
+    await runAgents(createModelShareKind(name, settings, secrets, report));
   },
 };
