@@ -75,7 +75,7 @@ export function createAskEach(member: Member): DocumentTool<typeof shape> {
       const { readCount, unread } = measureBatch(member, batch);
       const cut = `Only ${sources.length} of ${found.length} results for “${oneLine(question, 100)}” fitted into the LLM’s context window.`;
       const overflow = sources.length < found.length ? [cut] : [];
-      const summary = `Read ${readCount} of ${countOf(files.length, 'file')}. Those not shown have nothing on the question.`;
+      const summary = `Read ${readCount} of ${countOf(files.length, 'file')}. Those read but not shown have nothing on the question.`;
       const failed = unread.length === 0 ? [] : [`Not read: ${oneLine(unread.join('; '), 1_000)}`];
       return {
         sources,

@@ -36,13 +36,15 @@ export async function checkDraft(
   { sources, background = [], needsCitations = false }: Material,
 ) {
   const { goal, context } = member.job.space.view();
-  const { conversation = [], plan } = teamOf(member);
+  const { conversation = [], plan, research } = teamOf(member);
   const lines = readControlLines(draft);
   const files = (await readAttachments(member)).filter((block) => typeof block !== 'string');
   const asked = [goal, ...conversation.filter(({ role }) => role === 'user').map(({ text }) => text)];
   const known = [
     ...asked,
     ...background,
+    // A name such as legal-0 holds a number.
+    ...(research?.owners ?? []),
     ...files.map(({ text }) => text),
     JSON.stringify(context.known ?? ''),
   ];
