@@ -398,7 +398,15 @@ async function startOn(
       alternatives: () => [],
     },
   );
-  await transport.listening();
+  const stop = () =>
+    integrations
+      .close()
+      .then(observability.close)
+      .then(() => stopAll(parts, gateway, servers));
+  await transport.listening().catch(async (error: unknown) => {
+    await stop();
+    throw error;
+  });
   const host = urlHost(init.host[0] ?? '127.0.0.1');
   const { port } = servers[0]!.address() as { port: number };
   if (init.onEvent !== undefined)
@@ -411,11 +419,7 @@ async function startOn(
     agentUrl: `ws://${host}:${port}${agentPath}`,
     httpUrl: `http://${host}:${port}`,
     ...tokens,
-    stop: () =>
-      (stopping ??= integrations
-        .close()
-        .then(observability.close)
-        .then(() => stopAll(parts, gateway, servers))),
+    stop: () => (stopping ??= stop()),
   };
 }
 

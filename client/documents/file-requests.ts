@@ -194,7 +194,12 @@ async function findOwner(
   if (found.length > 1)
     throw refusal(file, `several owners have it. Name one of ${found.map(({ name }) => name).join(', ')}`);
   const silent = unanswered.map(({ name, reason }) => `${name}: ${reason}`).join('; ');
-  throw refusal(file, silent === '' ? 'no owner has such a readable file' : `it was not found, but not every owner could be asked (${silent})`);
+  throw refusal(
+    file,
+    silent === ''
+      ? 'no owner has such a readable file'
+      : `it was not found, but not every owner could be asked (${silent})`,
+  );
 }
 
 function check(reply: OwnerReply | string, file: string): OwnerReply {

@@ -42,7 +42,7 @@ export function openOpenAiIntegration(callers: Callers): IntegrationHandler {
           object: 'list',
           data: [...(await listModels(agent)).map(toModel), ...response.locals.sharedModels],
         });
-      if (name !== meshModel) await findAgentByName(agent, name);
+      if (name !== meshModel) await findModel(agent, name);
       response.json(toModel(name));
     } catch (error) {
       sendError(error, response);
@@ -73,6 +73,18 @@ async function listModels(agent: Agent): Promise<string[]> {
   return [meshModel, ...ids.sort()];
 }
 
+/** The name is no shared model's, or this handler would not get the request. */
+function findModel(agent: Agent, name: string) {
+  return findAgentByName(agent, name).catch((error: unknown) => {
+    if (!(error instanceof AmpError && error.facts.isUnknown === true)) throw error;
+    throw new AmpError(
+      'AMP-2201',
+      `${error.what} No machine that is online shares such a model either.`,
+      error.facts,
+    );
+  });
+}
+
 function toModel(id: string) {
   return { id, object: 'model', created: 0, owned_by: 'ampmesh' };
 }
@@ -95,7 +107,7 @@ async function complete(
   }
   const id = makeId();
   const agent = await delegate.agent();
-  const only = chat.model === meshModel ? {} : { only: [(await findAgentByName(agent, chat.model)).did] };
+  const only = chat.model === meshModel ? {} : { only: [(await findModel(agent, chat.model)).did] };
   const asked = await toQuestion(agent, chat);
   const conversation = privateTurns.label(asked.query, asked.conversation);
   const question = { ...asked, ...only, ...(conversation.length > 0 && { conversation }) };

@@ -1,0 +1,14 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+import { expect, onTestFinished, test } from 'vitest';
+import { nodesInProcess } from '../harness/nodes.ts';
+
+test('a node whose address is taken says so, and leaves nothing running', async () => {
+  const mesh = nodesInProcess();
+  onTestFinished(() => mesh.stop());
+  const taken = (await mesh.start()).transport.addresses()[0]!.replace(/\/p2p\/.*/, '');
+  const sockets = () => process.getActiveResourcesInfo().filter((kind) => kind === 'TCPServerWrap').length;
+  const before = sockets();
+  await expect(mesh.start({ listen: [taken] })).rejects.toMatchObject({ code: 'AMP-1311' });
+  await sleep(100);
+  expect(sockets()).toBe(before);
+}, 60_000);
