@@ -1,7 +1,8 @@
 /** The service's state file, `service.yaml`, and its variables and secrets in `service.env`. */
-import { existsSync, mkdirSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, statSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { resolve } from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseEnv } from 'node:util';
 import { type Document, isMap } from 'yaml';
@@ -31,8 +32,9 @@ export const reservedNames = ['node', 'service', 'parts'];
 
 const fields = ['node', 'owner', 'indexProcesses', 'parts'];
 const fileBytesMax = 2 ** 20;
-/** An edit takes milliseconds, so an older lock was left by a process that was killed. */
-const lockMs = 5_000;
+/** How long an edit waits for those of other commands. */
+const lockMs = 120_000;
+const sqliteBusy = 5;
 const template = `# What runs on this machine. The service applies changes within seconds, and "ampmesh status" shows errors.
 # Secrets belong in service.env, beside this file.
 node: {}
@@ -92,7 +94,8 @@ export async function editServiceFile<Result>(
     const state = readServiceState(text);
     if (!isMap(document.get('parts'))) document.set('parts', document.createNode({}));
     const result = change(document, state);
-    for (const map of [document.get('node'), document.get('parts')]) if (isMap(map)) map.flow = false;
+    for (const map of [document.get('node'), document.get('parts')])
+      if (isMap(map)) map.flow = map.items.length === 0;
     const changed = document.toString({ lineWidth: 0 });
     readServiceState(changed);
     writePrivateFile(serviceFile(), changed);
@@ -144,20 +147,20 @@ function parse(text: string) {
   });
 }
 
+/** A database's lock lasts as long as its process, however slow that is, and no longer. @throws AmpError AMP-1505 */
 async function lock(): Promise<() => void> {
-  const folder = homeFolder('service', 'editing');
-  const unlock = () => rmSync(folder, { recursive: true, force: true });
   mkdirSync(homeFolder('service'), { recursive: true, mode: 0o700 });
-  for (; ; await sleep(20)) {
+  for (const untilMs = performance.now() + lockMs; performance.now() < untilMs; await sleep(50)) {
+    const database = new DatabaseSync(homeFolder('service', 'editing.sqlite'));
     try {
-      mkdirSync(folder);
-      return unlock;
+      database.exec('BEGIN IMMEDIATE');
+      return () => database.close();
     } catch (error) {
-      if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error;
-      const madeAtMs = statSync(folder, { throwIfNoEntry: false })?.mtimeMs ?? Date.now();
-      if (Math.abs(Date.now() - madeAtMs) > lockMs) unlock();
+      database.close();
+      if ((error as { errcode?: number }).errcode !== sqliteBusy) throw error;
     }
   }
+  throw new AmpError('AMP-1505', `Another command is still editing ${serviceFile()}.`);
 }
 
 function isRecord(value: unknown): value is Record<string, unknown> {

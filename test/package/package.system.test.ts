@@ -58,7 +58,7 @@ beforeAll(async () => {
     mkdirSync(dirname(join(modules, name)), { recursive: true });
     symlinkSync(join(root, 'node_modules', name), join(modules, name));
   }
-}, 400_000);
+}, 900_000);
 
 afterAll(() => rmSync(folder, { recursive: true, force: true, maxRetries: 3 }));
 

@@ -78,7 +78,7 @@ beforeAll(async () => {
   const agents = [0, 1, 2].map((at) =>
     machine.write(`agent${at}.yaml`, `can: Knows topic ${at}\nmodel: { url: ${model.url}, name: citing }\n`),
   );
-  await Promise.all([...folders, ...agents].map((target) => machine.run('add', target)));
+  for (const target of [...folders, ...agents]) await machine.run('add', target);
   await untilRunning();
 });
 afterAll(async () => {
