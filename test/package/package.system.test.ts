@@ -65,9 +65,9 @@ afterAll(() => rmSync(folder, { recursive: true, force: true, maxRetries: 3 }));
 test('table queries name their missing library, and work once it is installed', async () => {
   mkdirSync(join(home, 'sales'));
   writeFileSync(join(home, 'sales/orders.csv'), 'item,amount\npump,40\nvalve,2\n');
-  const query = `import { connectAgent, createAgentKey } from 'ampmesh/client';
+  const query = `import { connectAgent, createAgentKey, queryTable } from 'ampmesh/client';
     const agent = await connectAgent({ nodes: [JSON.parse(process.argv[1])], name: 'asker', key: await createAgentKey() });
-    const sum = agent.documents.query({ file: 'orders.csv', sql: 'SELECT sum(amount) FROM t' });
+    const sum = queryTable(agent, { file: 'orders.csv', sql: 'SELECT sum(amount) FROM t' });
     console.log(await sum.then(({ rows }) => JSON.stringify(rows), String));
     agent.close();`;
   const settings = ['port=0', 'embedder=builtin', 'data=node', 'listen=/ip4/127.0.0.1/tcp/0'];

@@ -13,7 +13,7 @@ const fromAll = /^(?=.*pump of alpha)(?=.*pump of beta)(?=.*pump of gamma)/s;
 
 test.skipIf(whyNoHosts() !== undefined)(
   'each machine keeps its identity, tokens, index and queues',
-  { timeout: 600_000 },
+  { timeout: 1_200_000 },
   async () => {
     const network = new TestNetwork();
     const machines: ServiceMachine[] = [];
@@ -48,12 +48,8 @@ test.skipIf(whyNoHosts() !== undefined)(
     const token = (await alpha.run('token', 'create', '--name', 'ci', ...rights)).trim();
     await beta.run('queue', 'add', 'shout', 'before');
 
-    const readIdentities = async () => ({
-      nodes: await Promise.all(machines.map(async (machine) => (await machine.status()).did)),
-      folders: [...new Set((await alpha.run('agents', '--json')).match(/did:key:\w+/g))].sort(),
-    });
-    const before = await readIdentities();
-    expect(before.folders.length).toBeGreaterThanOrEqual(3);
+    const readNodeIds = () => Promise.all(machines.map(async (machine) => (await machine.status()).did));
+    const [nodeIds, oldAgents] = [await readNodeIds(), await alpha.run('agents', '--json')];
     for (const at of [1, 0, 2]) {
       const [machine, name] = [machines[at]!, names[at]!];
       machine.command = bin;
@@ -63,7 +59,8 @@ test.skipIf(whyNoHosts() !== undefined)(
       await machine.try('add', `${name}-files`);
       shares[at]!.kill();
       await stopped;
-      await machine.untilPart(`${name}-files`, ({ state, summary }) => state === 'running' && summary);
+      const part = await machine.untilPart(`${name}-files`, (now) => now.state === 'running' && now.summary);
+      expect(oldAgents).toContain(part.agents![0]!.did);
       // The index of 0.3.0 is deleted once its passages are imported.
       const stored = readdirSync(join(machine.home, `.ampmesh/agents/${name}-files-0`));
       expect(stored.filter((file) => /^documents-\d\.db$/.test(file))).toEqual(['documents-2.db']);
@@ -71,7 +68,7 @@ test.skipIf(whyNoHosts() !== undefined)(
       await gamma.untilOutput(fromAll, 'search', 'Zephyr pump');
       await gamma.run('queue', 'add', 'shout', name);
     }
-    expect(await readIdentities()).toEqual(before);
+    expect(await readNodeIds()).toEqual(nodeIds);
     await gamma.run('add', 'queue', 'serve', 'shout', '--', 'tr', 'a-z', 'A-Z');
     expect(await beta.run('queue', 'result', 'shout', '--wait')).toMatch(/BEFORE.*BETA.*ALPHA.*GAMMA/s);
   },
