@@ -94,7 +94,7 @@ export async function readModelShare(target: string, flags: ShareFlags) {
     ...(await readCommon(flags)),
     concurrency: numberOf(flags.concurrency),
     budget: flags.budget && parseBudget(flags.budget),
-    personBudget: flags.personBudget && parseBudget(flags.personBudget),
+    personBudget: flags.personBudget && parseBudget(flags.personBudget, '--person-budget'),
     per: flags.per,
     price: input === undefined ? undefined : { in: input, out: output },
     window: numberOf(flags.window),

@@ -71,7 +71,7 @@ export const serviceErrors = {
   },
   'AMP-2103': {
     name: 'tool-server-failed',
-    todo: 'Check the server’s entry under `tools` in the agent’s file.',
+    todo: 'Check the server’s command or URL: after `--mcp`, or under `tools` in the agent’s file.',
   },
   'AMP-2104': {
     name: 'no-fitting-node',

@@ -42,7 +42,7 @@ export interface FolderIndexInit {
   readonly onProgress: (task: 'reading' | 'embedding', done: number, total: number) => void;
   readonly onProblem: (problem: string) => void;
   /** Subfolders with a rule of their own, which are left out. A change of them shows in the folder `watched`. */
-  readonly privateFolders?: { list(): ReadonlyMap<string, string>; readonly watched: string };
+  readonly privateFolders?: { open(): (path: string) => string | undefined; readonly watched: string };
   /** With this, a folder that is missing or not mounted keeps its index, and is not searched until it returns. */
   readonly presence?: { readonly markFile: string; onAbsence(problem: string | undefined): void };
 }
@@ -154,8 +154,8 @@ export class FolderIndex {
     const { folder, index, onProgress, onChange } = this.#init;
     // The constructor's caller must have this object before any callback runs.
     await Promise.resolve();
-    const privatePaths = this.#init.privateFolders?.list();
-    const listing = listFolder(folder, undefined, privatePaths);
+    const shareOf = this.#init.privateFolders?.open();
+    const listing = listFolder(folder, undefined, (path) => shareOf?.(path) !== undefined);
     if (this.#isAbsent(listing)) return this.#watch([]);
     const { files, folders, unread, leftOut } = listing;
     const isWatched = this.#watch([
@@ -165,7 +165,7 @@ export class FolderIndex {
     this.leftOut = leftOut;
     for (const path of leftOut)
       this.#report(
-        `leaves out ${path}, which is private as ${privatePaths!.get(path)}. Only \`ampmesh access set --open\` ends that.`,
+        `leaves out ${path}, which is private as ${shareOf!(path)}. Only \`ampmesh access set --open\` ends that.`,
       );
     if (!this.#isChecked) await this.#checkStored(files);
     const { converters, extract = extractDocument } = this.#init;

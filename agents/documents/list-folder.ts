@@ -20,7 +20,7 @@ export interface Listing {
   /** Every folder that was entered, to be watched. */
   readonly folders: readonly string[];
   readonly unread: readonly UnreadFile[];
-  /** The folders of `skipped` that were met. */
+  /** The subfolders that were skipped. */
   readonly leftOut: readonly string[];
 }
 
@@ -31,12 +31,12 @@ interface IgnoreFile {
 
 /**
  * Never throws: a folder that cannot be listed is named in `unread`. Stops at one file more than `filesMax`.
- * `skipped` has the real paths of subfolders that are not entered.
+ * `isSkipped` gets the real path of each subfolder.
  */
 export function listFolder(
   given: string,
   filesMax = Number.POSITIVE_INFINITY,
-  skipped?: ReadonlyMap<string, unknown>,
+  isSkipped?: (path: string) => boolean,
 ): Listing {
   const root = existsSync(given) ? realpathSync(given) : given;
   const listing = {
@@ -66,7 +66,7 @@ export function listFolder(
   function add(path: string, ignores: readonly IgnoreFile[]): void {
     const info = lstatSync(path);
     const file = relativeName(root, path);
-    if (skipped?.has(path)) listing.leftOut.push(path);
+    if (info.isDirectory() && isSkipped?.(path)) listing.leftOut.push(path);
     else if (info.isDirectory()) visit(path, ignores);
     else if (info.isFile())
       listing.files.push({

@@ -22,7 +22,7 @@ import { describeShare } from './describe-share.ts';
 import type { Converters } from './extract/extracted.ts';
 import { FolderIndex } from './folder-index.ts';
 import { PassageIndex } from './passage-index.ts';
-import { listPrivatePaths, rememberPath } from './private-paths.ts';
+import { openPrivatePlaces, rememberPlace } from './private-places.ts';
 import { shareFiles } from './share-files.ts';
 import { describeMissingDuckDb, isTableFile } from './tables/find-duckdb.ts';
 
@@ -68,7 +68,7 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
   const { agent, store, note, warn, progress } = seat;
   const { share, summary: kind = share === 'answers' ? 'vectors' : 'words' } = knowledge;
   const given = { audience: knowledge.with, readers: knowledge.readers, allowsHosted: knowledge.hosted };
-  rememberPath(seat.folder, knowledge.folder);
+  rememberPlace(seat.folder, knowledge.folder);
   const rule = openAudienceFile(seat.folder, given, warn);
   const isPrivate = () => rule().audience !== undefined;
   const log = openAccessLog(seat.folder, knowledge.keepLogDays);
@@ -87,6 +87,8 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
     isQueued = false;
     if (isStopped) return;
     const { space, unread, hasEmbedderFailed, hasRead } = folderIndex;
+    // Another folder may have taken the place of the first.
+    rememberPlace(seat.folder, knowledge.folder);
     forgetRemovedText();
     if (hasRead && folderIndex.pendingCount === 0) notes.prune();
     const hasPassages = index.size > 0;
@@ -164,7 +166,7 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
     onProgress: (task, done, total) =>
       progress?.(task === 'reading' ? 'reads files' : 'embeds passages', done, total),
     onProblem: warn,
-    privateFolders: { list: listPrivatePaths, watched: folderOfAgents() },
+    privateFolders: { open: openPrivatePlaces, watched: folderOfAgents() },
     presence: {
       markFile: join(seat.folder, 'indexed-folder'),
       onAbsence(problem) {

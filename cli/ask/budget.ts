@@ -5,7 +5,7 @@ import { AmpError } from '../../protocol/errors.ts';
 const kinds = ['tokens', 'cost', 'calls'] as const;
 
 /** @throws AmpError AMP-1502 for anything but these kinds with a number above 0 each. */
-export function parseBudget(said: string): Spending {
+export function parseBudget(said: string, flag = '--budget'): Spending {
   const limits = said.split(',').map((part) => {
     const [name = '', value = ''] = part.split('=').map((one) => one.trim());
     const kind = kinds.find((one) => one === name);
@@ -14,7 +14,7 @@ export function parseBudget(said: string): Spending {
     if (kind === undefined || !(amount > 0) || !Number.isFinite(amount) || !isWhole)
       throw new AmpError(
         'AMP-1502',
-        `--budget takes tokens=NUMBER,cost=NUMBER,calls=NUMBER, one or more of them, not "${said}".`,
+        `${flag} takes tokens=NUMBER,cost=NUMBER,calls=NUMBER, one or more of them, not "${said}".`,
       );
     return [kind, amount] as const;
   });

@@ -303,6 +303,9 @@ export function describeEnd({ result, answer, files, lost, earlier }: AskOutcome
   const aside = answer.parts.filter(
     (part) => !used.has(part.contribution.id) && !answer.text.includes(part.text),
   );
+  const hasFailed = answer.parts.length === 0 && result.unmet.some(({ reason }) => reason !== undefined);
+  const notAnswered = hasFailed ? 'Not answered, because an agent or its LLM failed:' : 'Not found.';
+  const verdict = answer.outcome === 'not-found' ? notAnswered : 'Partly answered.';
   const isPassagesOnly =
     answer.parts.length > 0 &&
     answer.parts.every(({ contribution }) => contribution.meets[0]?.startsWith(passagesPart));
@@ -317,9 +320,7 @@ export function describeEnd({ result, answer, files, lost, earlier }: AskOutcome
     ...(result.end === 'needs-input'
       ? ['Reply with: ampmesh ask --continue "…"']
       : describeRemembered(result)),
-    ...(result.end === 'incomplete'
-      ? [answer.outcome === 'not-found' ? 'Not found.' : 'Partly answered.']
-      : []),
+    ...(result.end === 'incomplete' ? [verdict] : []),
     ...answer.open,
     ...lost,
     ...describeSpending(result),

@@ -103,7 +103,9 @@ async function readLimits(flags: TokenFlags): Promise<GuestLimits | undefined> {
     )
       return found.map(({ did }) => did);
     const problem =
-      found.length === 0 ? 'is not online' : 'is the name of several agents, so give a full name or a DID';
+      found.length === 0
+        ? 'is no running share or agent. A subfolder needs its own `ampmesh add`'
+        : 'is the name of several agents, so give a full name or a DID';
     throw new AmpError('AMP-1502', `"${wanted}" ${problem}. See \`ampmesh agents\`.`);
   };
   const [folders = [], agents = []] = [flags.folders, flags.agents].map((list) =>

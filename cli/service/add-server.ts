@@ -35,7 +35,7 @@ export function refuseServerFlags(flags: object): void {
   const ofServers = ['key', 'only', ...modelFlags, ...toolFlags];
   refuseFlag(
     listGiven(flags).find((name) => ofServers.includes(name)),
-    'a folder or an agent file',
+    'a folder or an agent file. To change a shared server, repeat its --mcp or its URL',
   );
 }
 

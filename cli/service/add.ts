@@ -3,12 +3,13 @@
 import { existsSync, statSync } from 'node:fs';
 import { basename, resolve } from 'node:path';
 import { readAudienceFile } from '../../agents/documents/audience-file.ts';
-import { describeMissingDuckDb } from '../../agents/documents/tables/find-duckdb.ts';
+import { listFolder } from '../../agents/documents/list-folder.ts';
+import { describeMissingDuckDb, isTableFile } from '../../agents/documents/tables/find-duckdb.ts';
 import { folderOfAgent } from '../../agents/host/agent-home.ts';
 import { describeRule } from '../../client/documents/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { addFolder, addPart, type PartStatus, removePart, toPartName } from '../../server/service/index.ts';
-import { awaitService, environmentFile } from '../../server/service/service-client.ts';
+import { askService, awaitService, environmentFile } from '../../server/service/service-client.ts';
 import { readServiceVariables, saveServiceVariables } from '../../server/service/service-file.ts';
 import { describeUnknownNames } from '../check-names.ts';
 import { exitCodes } from '../exit.ts';
@@ -20,13 +21,17 @@ import { readServerPart, refuseServerFlags } from './add-server.ts';
 export interface AddFlags extends FolderFlags {
   readonly env: readonly string[];
   readonly mcp?: string;
+  readonly force?: boolean;
   readonly json?: boolean;
 }
 
 /** A command with a wrong flag ends within this time, even on a busy machine. */
 const trialMs = 4_000;
+/** `status` names a spreadsheet among later files. */
+const listedMax = 2_000;
 
 export async function add(target: string | undefined, flags: AddFlags): Promise<void> {
+  await refuseUnknownNames(flags);
   if (flags.mcp !== undefined || (target !== undefined && isModelServer(target) && !existsSync(target))) {
     const { name, entry } = await readServerPart(target, flags);
     await saveVariables(flags.env);
@@ -43,9 +48,10 @@ export async function add(target: string | undefined, flags: AddFlags): Promise<
   const options = await readFolderFlags(flags);
   if (options.embeddings !== undefined) await saveSecretsNamedIn('"env:AMPMESH_EMBEDDER_KEY"');
   const added = await addFolder(target, { name: flags.name, ...options });
-  await report(added, flags);
+  report(added, flags);
   const advice = flags.json === true ? undefined : describeMissingDuckDb();
-  if (advice !== undefined && advice !== added.warning?.text) note(advice);
+  if (advice === undefined || advice === added.warning?.text) return;
+  if (listFolder(target, listedMax).files.some(({ file }) => isTableFile(file))) note(advice);
 }
 
 async function addAgentFile(path: string, flags: AddFlags): Promise<PartStatus> {
@@ -82,7 +88,7 @@ export async function addCommand(first: string, flags: AddFlags): Promise<void> 
   const added = await addPart(names, { run: words, cwd: process.cwd(), env });
   const find = (parts: readonly PartStatus[] = []) => parts.find(({ name }) => name === added.name) ?? added;
   const status = await awaitService((now) => find(now?.parts).state !== 'running', trialMs);
-  await report(find(status?.parts), flags);
+  report(find(status?.parts), flags);
 }
 
 export async function remove(name: string): Promise<void> {
@@ -111,7 +117,7 @@ export async function saveVariables(names: readonly string[]): Promise<void> {
     note(`Saved ${saved.join(', ')} in ${environmentFile()}, which only you can read.`);
 }
 
-async function report(part: PartStatus, flags: AddFlags): Promise<void> {
+function report(part: PartStatus, flags: AddFlags): void {
   const { name, kind, target, state, problem, warning, summary, agents = [] } = part;
   if (problem !== undefined) process.exitCode = exitCodes.failure;
   if (flags.json === true) return print(json(part));
@@ -131,10 +137,14 @@ async function report(part: PartStatus, flags: AddFlags): Promise<void> {
   const rule = kind === 'folder' ? readAudienceFile(folderOfAgent(`${name}-0`))?.rule : undefined;
   if (rule !== undefined) print(`It ${describeRule(rule)}.`);
   else if (kind !== 'folder' && summary !== undefined) print(summary);
-  const names = [flags.with, flags.readers].flatMap((list) => list?.match(/[^,\s]+/g) ?? []);
-  // While the node is down, the part reports unknown names when it starts.
-  const unknown = state === 'running' ? await describeUnknownNames(names).catch(() => undefined) : undefined;
-  const isNew = warning !== undefined && warning.atMs >= performance.timeOrigin;
-  if (unknown !== undefined) note(`Warning: ${unknown}`);
-  else if (isNew) note(`Warning: ${warning.text}`);
+  if (warning !== undefined && warning.atMs >= performance.timeOrigin) note(`Warning: ${warning.text}`);
+}
+
+/** @throws AmpError AMP-1502. While the node is down, the part itself reports unknown names when it starts. */
+async function refuseUnknownNames({ with: audience, readers, force }: AddFlags): Promise<void> {
+  const names = [audience, readers].flatMap((list) => list?.match(/[^,\s]+/g) ?? []);
+  if (names.length === 0 || force === true || (await askService())?.node.state !== 'running') return;
+  const problem = await describeUnknownNames(names).catch(() => undefined);
+  if (problem !== undefined)
+    throw new AmpError('AMP-1502', `Nothing was added. ${problem} --force skips this check.`);
 }

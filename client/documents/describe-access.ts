@@ -16,9 +16,9 @@ export interface SharedFolderAccess {
 
 export function describeRule({ audience, readers = [], allowsHosted }: AudienceRule): string {
   if (audience === undefined) return 'is open to the whole mesh';
-  const runners = ['you', 'the person who asks', ...readers].join(', ');
+  const runners = ['you', 'the person who asks', ...readers].join(' or ');
   const hosted = allowsHosted === false ? ', unless their model is hosted' : '';
-  return `is shared with ${audience.join(', ') || 'nobody'}. LLM agents may read it if they are run by: ${runners}${hosted}`;
+  return `is shared with ${audience.join(', ') || 'nobody'}. LLM agents may read it if they are run by ${runners}${hosted}`;
 }
 
 /** The searches of one question follow each other within `searchMs`. Its team starts within `teamMs`. */

@@ -15,6 +15,8 @@ import type { FolderSettings } from './parts/folder-part.ts';
 import {
   askService,
   awaitService,
+  hasFailed,
+  notResponding,
   type PartStatus,
   type ServiceStatus,
   serviceFile,
@@ -65,7 +67,8 @@ export async function addPart(names: string | readonly string[], entry: PartEntr
   if ((await askService('reload')) === undefined) return stopped(name, saved);
   const find = (status: ServiceStatus | undefined) => status?.parts.find((part) => part.name === name);
   const isSettled = (status: ServiceStatus | undefined) =>
-    status?.node.state === 'failing' || find(status)?.state !== 'starting';
+    (status?.node.state === 'failing' && hasFailed(status.node)) ||
+    (find(status)?.state !== 'starting' && find(status)?.problem !== notResponding);
   // Until the part has stopped, its health is that of its earlier settings.
   if (isChanged) await awaitService((status) => find(status)?.state !== 'running', 5_000);
   else await new Promise((done) => setTimeout(done, 100));

@@ -1,5 +1,5 @@
 /** Ordinary mistakes with `ampmesh add` expose no private folder. */
-import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs';
+import { mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
@@ -42,9 +42,21 @@ test('a private answer is saved for its reader only', async () => {
   ]);
 });
 
-test('adding a folder again sets the audience that was typed, and names an unknown one', async () => {
+test('adding a folder again sets the audience that was typed, but not an unknown name', async () => {
   await machine.run('access', 'set', 'pay', '--with', 'dana');
-  const { said } = await machine.try('add', 'office/pay', '--with', 'finance,eric');
-  expect(said).toMatch(/is shared with finance, eric\.[\s\S]*no person or group "eric"/);
+  const add = ['add', 'office/pay', '--with', 'finance,eric'];
+  expect(await machine.try(...add)).toMatchObject({
+    code: 2,
+    said: expect.stringContaining('no person or group "eric"'),
+  });
+  expect(await machine.run(...add, '--force')).toContain('is shared with finance, eric.');
   await machine.untilPart('pay', ({ summary }) => summary?.endsWith('private: finance, eric'));
+});
+
+test('a private folder that is moved stays out of the share around it', async () => {
+  machine.write('office/old/note.md', 'The archive is in the cellar.');
+  renameSync(join(machine.home, 'office/pay'), join(machine.home, 'office/old/pay-2026'));
+  machine.write('office/later.md', 'The canteen opens at noon.');
+  await machine.untilOutput(/later.md/, 'search', 'When does the canteen open?');
+  expect((await machine.try('search', salary)).said).not.toContain('zq91000');
 });

@@ -1,0 +1,44 @@
+/** Recognises this machine's private folders, so that a share of an enclosing folder leaves them out. */
+import { appendFileSync, existsSync, readFileSync, realpathSync, statSync } from 'node:fs';
+import { join } from 'node:path';
+import { folderOfAgent } from '../host/agent-home.ts';
+import { listSharedFolders } from './access-log.ts';
+import { readAudienceFile } from './audience-file.ts';
+
+/** One JSON string on each line: the paths that the share has had, and the identities of the folders there. */
+const fileOf = (agentFolder: string) => join(agentFolder, 'shared-places');
+const readPlaces = (file: string) => (existsSync(file) ? readFileSync(file, 'utf8').split('\n') : []);
+
+/** The identity survives a rename. Inode numbers are reused, and device numbers can change at a reboot. */
+function listPlaces(path: string): readonly string[] {
+  const info = statSync(path, { bigint: true, throwIfNoEntry: false });
+  if (info === undefined) return [];
+  return [realpathSync(path), `${info.ino} ${info.birthtimeNs || info.dev}`].map((one) =>
+    JSON.stringify(one),
+  );
+}
+
+export function rememberPlace(agentFolder: string, folder: string): void {
+  const known = readPlaces(fileOf(agentFolder));
+  const lines = listPlaces(folder).flatMap((place) => (known.includes(place) ? [] : `${place}\n`));
+  if (lines.length > 0) appendFileSync(fileOf(agentFolder), lines.join(''), { mode: 0o600, flush: true });
+}
+
+/** Returns a function that names the private share of a folder. A stopped or removed share keeps its rule. */
+export function openPrivatePlaces(): (path: string) => string | undefined {
+  const shares = new Map(
+    listSharedFolders()
+      .filter(isPrivate)
+      .flatMap((name) => readPlaces(fileOf(folderOfAgent(name))).map((place) => [place, name] as const)),
+  );
+  return (path) =>
+    shares.size === 0 ? undefined : listPlaces(path).flatMap((place) => shares.get(place) ?? [])[0];
+}
+
+function isPrivate(name: string): boolean {
+  try {
+    return readAudienceFile(folderOfAgent(name))?.rule.audience !== undefined;
+  } catch {
+    return true;
+  }
+}
