@@ -9,6 +9,7 @@ export interface ChatHead {
   /** When its latest question was asked, in Unix ms. */
   readonly at: number;
   readonly isRunning?: boolean;
+  readonly isPinned?: boolean;
 }
 
 export interface Chat extends ChatHead {
@@ -46,11 +47,11 @@ export interface ChatTurn {
   readonly note?: { readonly id: string; readonly correction?: string | undefined } | undefined;
 }
 
-/** A passage that the answer does not cite: from a later edition of source `number`, or the one that it corrects. */
+/** A passage that the answer does not cite: a later document or a correction of source `number`, or the one that it corrects. */
 export interface RelatedSource {
   readonly source: Evidence;
   readonly number: number;
-  readonly relation: 'newer' | 'corrected';
+  readonly relation: 'newer' | 'corrected' | 'correction';
 }
 
 export interface ChatAnswer extends Pick<JobAnswer, 'outcome' | 'text' | 'body' | 'open'> {

@@ -76,13 +76,14 @@ export {
 export { findLinks, type LinksResult } from './find-links.ts';
 export { findOwners } from './find-owners.ts';
 export { passGate, recordAccess } from './gate.ts';
+export { findLaterVersions, isSameFile } from './later-versions.ts';
 export { type LinkGraph, linkedFilesMax } from './link-graph.ts';
 export { mergeCopies } from './merge-copies.ts';
 export { type AnswerBasis, correctAnswer, readAnswerBasis } from './notes/correct-answer.ts';
 export { keepFinding, recallFindings } from './notes/findings.ts';
 export { keepNotes } from './notes/keep-notes.ts';
 export type { Note } from './notes/note.ts';
-export { correctionPrefix } from './notes/note.ts';
+export { correctionPrefix, withdrawnNotice } from './notes/note.ts';
 export { listNotes, type NotesResult, publishGap, removeNote } from './notes/send-notes.ts';
 export { askOwner, askToAdmit, candidatesMax, isOwnerReply, serveDocuments } from './owner-protocol.ts';
 export {

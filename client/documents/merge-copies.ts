@@ -1,5 +1,12 @@
 /** Makes identical and nearly identical passages count once, so that copies of one text cannot fill the results. */
-import { citePassage, copiesMax, type Passage, placeOf, relevantScoreMin, type ScoredExcerpt } from './passage.ts';
+import {
+  citePassage,
+  copiesMax,
+  type Passage,
+  placeOf,
+  relevantScoreMin,
+  type ScoredExcerpt,
+} from './passage.ts';
 
 /** The share of word pairs that nearly identical passages have in common. */
 const overlapMin = 0.75;
@@ -30,7 +37,8 @@ export function mergeCopies<Found extends ScoredExcerpt & Partial<Passage>>(
     const owner = passage.name === undefined ? {} : { name: passage.name };
     const added = [passage, ...(passage.copies ?? [])].map((copy) => ({ ...owner, ...placeOf(copy) }));
     // A second search finds the same copies again.
-    const keyOf = (one: Parameters<typeof citePassage>[0]) => citePassage({ name: original.passage.name, ...one });
+    const keyOf = (one: Parameters<typeof citePassage>[0]) =>
+      citePassage({ name: original.passage.name, ...one });
     const byPlace = new Map([...(original.passage.copies ?? []), ...added].map((one) => [keyOf(one), one]));
     byPlace.delete(keyOf(original.passage));
     const copies = [...byPlace.values()].slice(0, copiesMax);

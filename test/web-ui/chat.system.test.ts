@@ -186,7 +186,7 @@ describe.runIf(hasChromium)('the chat', { timeout: 180_000 }, () => {
     await button('Correct this').click();
     await page.getByLabel('What is the right answer').fill('The deposit was raised to 15,000 in May.');
     await button('Save the correction').click();
-    await page.getByText('Later answers from “legal” will use it').waitFor();
+    await page.getByText('Later answers from the folder “legal” get it').waitFor();
     await button('Edit').click();
     const field = page.getByLabel('What is the right answer');
     await field.fill((await field.inputValue()).replace('15,000', '16,000'));
@@ -199,10 +199,34 @@ describe.runIf(hasChromium)('the chat', { timeout: 180_000 }, () => {
     await button('Earlier version').click();
     await lastTurn().getByText('13,500').waitFor();
     await button('Withdraw').click();
-    await button('Withdraw').waitFor({ state: 'detached' });
+    await lastTurn().getByText('Withdrawn.', { exact: true }).waitFor();
+    await button('Later version').click();
+    await lastTurn().getByText('this answer cites has been withdrawn').waitFor();
     await button('Regenerate').click();
     await lastTurn().getByText('3/3').waitFor();
     expect(await lastTurn().textContent()).not.toContain('16,000');
+  });
+
+  test('an earlier question is asked again, and a conversation is pinned and copied with its formatting', async () => {
+    await startChat();
+    for (const question of [deposit, 'Who fixes the roof?']) {
+      await ask(question);
+      await untilEnded();
+    }
+    await button('Ask again').click();
+    await page.getByRole('article').nth(2).getByRole('button', { name: 'Regenerate' }).waitFor();
+    await page.evaluate(
+      `addEventListener('copy', (event) => { window.copied = event.clipboardData.getData('text/html'); })`,
+    );
+    await page.getByRole('button', { name: 'Copy the conversation' }).click();
+    const copied = await page.evaluate('window.copied');
+    expect(copied).toMatch(/<strong>£13,500<\/strong>.*\[1\].*lease\.pdf.*Who fixes the roof/s);
+    expect(copied).not.toContain('<button');
+    await page.locator('.history .current').hover();
+    await page.locator('.history .current').getByRole('button', { name: 'Pin' }).click();
+    await page.locator('.history').getByText('Pinned').waitFor();
+    await page.locator('.history .current').getByRole('button', { name: 'Pin' }).click();
+    await page.locator('.history').getByText('Pinned').waitFor({ state: 'detached' });
   });
 
   test('warns of a newer edition than the cited one, and a search result opens its file', async () => {
@@ -213,6 +237,7 @@ describe.runIf(hasChromium)('the chat', { timeout: 180_000 }, () => {
     };
     await ask('How many days of annual leave do I get?');
     await lastTurn().getByText('Source 1 may be out of date').waitFor();
+    expect(await lastTurn().textContent()).not.toContain('is later than');
     faults.push(...(await inspectView(page, 'chat-newer')));
     await button('leave-policy-2026.docx').click();
     await panel().getByText('28').first().waitFor();

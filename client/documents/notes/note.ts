@@ -9,6 +9,8 @@ export const findingsPerPassage = 2;
 export const listedNotesMax = 100;
 /** The `version` of a passage that is a correction begins with this, and goes on with the note's id. */
 export const correctionPrefix = 'correction:';
+/** Marks the source of a kept answer. */
+export const withdrawnNotice = 'A correction that this answer cites has been withdrawn.';
 
 const idSchema = z.string().min(1).max(64);
 const textSchema = z.string().trim().min(1).max(noteCharsMax);

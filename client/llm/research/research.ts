@@ -12,6 +12,7 @@ import {
   type DocumentToolResult,
   describeToolResult,
   documentTools,
+  findLaterVersions,
   labelOf,
   notFound,
   tableName,
@@ -24,7 +25,6 @@ import { type AgentTool, defineTool } from '../tools/tool.ts';
 import { createAskEach } from './ask-each.ts';
 import { calculate, calculationAuthor } from './calculate.ts';
 import { askOwnersFor, passageTokens } from './document-access.ts';
-import { findLaterVersions } from './later-versions.ts';
 import type { Notebook } from './notebook.ts';
 
 /** The shares of the context window, or of the budget, for the first passages and for one tool result. */

@@ -3,9 +3,14 @@ import { countOf } from '../../../protocol/count-of.ts';
 import { oneLine } from '../../../protocol/fence.ts';
 import { type Evidence, type Gap, jobMessage, type TeamOutcome } from '../../../protocol/job/messages.ts';
 import { teamAnswer } from '../../../protocol/job/team.ts';
-import { listCitations, replaceCitations, unsourcedReason } from '../../documents/index.ts';
+import {
+  findLaterVersions,
+  isSameFile,
+  listCitations,
+  replaceCitations,
+  unsourcedReason,
+} from '../../documents/index.ts';
 import { truncationNote } from '../../work/index.ts';
-import { findLaterVersions, isSameFile } from '../research/later-versions.ts';
 import { listUnreadable } from './attachments.ts';
 import { checkDraft } from './check-draft.ts';
 import { readConflict } from './control-lines.ts';

@@ -32,8 +32,11 @@ export function openChatStore(store: AgentStore) {
     store.keys(bucket).map((key): Row => JSON.parse(store.load(bucket, key)!));
   const known = new Map(load<ChatHead>(heads).map((head) => [head.id, head]));
   return {
-    /** The latest first. */
-    list: () => [...known.values()].sort((a, b) => b.at - a.at),
+    /** The pinned ones first, and then the latest. */
+    list: () =>
+      [...known.values()].sort(
+        (a, b) => Number(b.isPinned === true) - Number(a.isPinned === true) || b.at - a.at,
+      ),
     /** @throws AmpError AMP-2502 */
     find(id: string): ChatHead {
       const head = known.get(id);

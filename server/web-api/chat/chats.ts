@@ -3,12 +3,18 @@ import * as z from 'zod';
 import { mediaTypeOfName } from '../../../agents/files/attachments.ts';
 import { rateAnswer } from '../../../client/answer-cache/index.ts';
 import { type AgentStore, makeId, reasonOf } from '../../../client/connection/index.ts';
-import { correctAnswer, publishGap, removeNote } from '../../../client/documents/index.ts';
+import {
+  correctAnswer,
+  correctionPrefix,
+  publishGap,
+  removeNote,
+  withdrawnNotice,
+} from '../../../client/documents/index.ts';
 import { moderateSpace } from '../../../client/space/index.ts';
 import type { MeshPeer } from '../../../node/runtime/mesh-peer.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { oneLine } from '../../../protocol/fence.ts';
-import type { Turn } from '../../../protocol/job/messages.ts';
+import type { Evidence, Turn } from '../../../protocol/job/messages.ts';
 import { limits } from '../../../protocol/limits.ts';
 import * as f from '../../../protocol/message-fields.ts';
 import type { ChatHead } from '../../../web/chat-types.ts';
@@ -41,6 +47,7 @@ export const chatActSchema = z.discriminatedUnion('act', [
   /** Removes the person's correction or published gap. */
   z.object({ act: z.literal('withdraw'), note: f.messageId }),
   z.object({ act: z.enum(['stop', 'delete']), chat }),
+  z.object({ act: z.literal('pin'), chat, isPinned: z.boolean() }),
   z.object({ act: z.literal('rename'), chat, title: z.string().trim().min(1).max(200) }),
 ]);
 export type ChatAct = z.input<typeof chatActSchema>;
@@ -151,7 +158,7 @@ export function openChats(
     const owners = [...new Set(notes.map(({ name }) => name))].join(', ');
     const receipt = [
       wanted.act === 'correct'
-        ? `Your correction is saved. Later answers from “${owners}” will use it.`
+        ? `Your correction is saved. Later answers from the folder “${owners}” get it as a source.`
         : `The owners of “${owners}” can now see that this answer is missing.`,
       ...unanswered.map(({ name, reason }) => `It did not reach ${name}: ${reason}.`),
     ].join(' ');
@@ -166,10 +173,17 @@ export function openChats(
     // With neither, the note has lapsed or was replaced.
     if (notes.length === 0 && reasons !== '')
       throw new AmpError('AMP-1502', `It was not withdrawn. ${reasons}.`);
-    const receipt = reasons === '' ? undefined : `Withdrawn, but not from every folder. ${reasons}.`;
+    const receipt = reasons === '' ? 'Withdrawn.' : `Withdrawn, but not from every folder. ${reasons}.`;
+    const isUsed = ({ version }: Evidence) => version === `${correctionPrefix}${id}`;
+    const mark = (source: Evidence) => (isUsed(source) ? { ...source, notices: [withdrawnNotice] } : source);
     for (const head of store.list())
-      for (const turn of store.listTurns(head.id).filter(({ note }) => note?.id === id))
-        store.putTurn(head.id, { ...turn, receipt, note: receipt ? { id } : undefined });
+      for (const turn of store.listTurns(head.id)) {
+        const { note, answer } = turn;
+        if (note?.id === id)
+          store.putTurn(head.id, { ...turn, receipt, note: reasons === '' ? undefined : { id } });
+        else if (answer?.sources.some(isUsed))
+          store.putTurn(head.id, { ...turn, answer: { ...answer, sources: answer.sources.map(mark) } });
+      }
   }
 
   return {
@@ -190,6 +204,7 @@ export function openChats(
     perform(wanted: z.infer<typeof chatActSchema>): unknown {
       if (wanted.act === 'ask') return ask(wanted);
       if (wanted.act === 'rename') return store.put({ ...store.find(wanted.chat), title: wanted.title });
+      if (wanted.act === 'pin') return store.put({ ...store.find(wanted.chat), isPinned: wanted.isPinned });
       if (wanted.act === 'withdraw') return withdraw(wanted.note);
       if ('turn' in wanted) return respond(wanted);
       return wanted.act === 'stop' ? stop(wanted.chat) : remove(wanted.chat);

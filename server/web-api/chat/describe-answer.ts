@@ -34,14 +34,18 @@ export function describeAnswer(
   const { conflicts = [], vote } = reportTeam(view) ?? {};
   const sources = view.team?.outcome?.sources ?? passages;
   const footer = text.slice(body.length).split('\n\n');
+  const related = listRelated(view, sources);
+  const isShownApart = (line: string) =>
+    line.startsWith('Sources: ') ||
+    related.some(({ source }) => line.startsWith(`${source.file} is later than `));
   const files = contributions.flatMap(({ attachments, author }) =>
     attachments.map((file) => ({ ...file, from: author })),
   );
   return {
     ...{ outcome, text, open, sources, conflicts, files },
     body: body || text,
-    related: listRelated(view, sources),
-    notes: body === '' ? [] : footer.filter((one) => one !== '' && !one.startsWith('Sources: ')),
+    related,
+    notes: body === '' ? [] : footer.filter((one) => one !== '' && !isShownApart(one)),
     needsInput: view.team?.outcome?.needsInput === true,
     participants: listParticipants(peer, facts, answer, sources),
     vote: vote && { rule: vote.rule, outcome: vote.outcome, options: vote.options },

@@ -1,4 +1,4 @@
-/** The user's conversations in the sidebar, to search, rename and delete. */
+/** The user's conversations in the sidebar, to search, pin, rename and delete. */
 import { h } from 'preact';
 import { useState } from 'preact/hooks';
 import type { ChatHead } from '../../chat-types.ts';
@@ -32,6 +32,10 @@ export function ChatList({ current }: { readonly current: string | undefined }) 
     setDialog(undefined);
   }
 
+  const pin = ({ id, isPinned }: ChatHead) =>
+    void actInChat({ act: 'pin', chat: id, isPinned: !isPinned }).catch(({ message }: Error) =>
+      setWarning(message),
+    );
   const drawHead = (head: ChatHead) =>
     li(
       { key: head.id, class: head.id === current ? 'current' : '' },
@@ -45,6 +49,10 @@ export function ChatList({ current }: { readonly current: string | undefined }) 
         head.title,
       ),
       head.isRunning && span({ class: 'pulse', title: 'Answering' }),
+      iconButton('pin', `Pin “${head.title}”`, () => pin(head), {
+        title: head.isPinned ? 'Unpin' : 'Pin',
+        'aria-pressed': head.isPinned === true,
+      }),
       iconButton('pencil', `Rename “${head.title}”`, () => setDialog({ act: 'rename', head }), {
         title: 'Rename',
       }),
@@ -59,10 +67,9 @@ export function ChatList({ current }: { readonly current: string | undefined }) 
     warning && para({ class: 'notice warning', role: 'alert' }, warning),
     div(
       'groups',
-      [...Map.groupBy(shown, ({ at }) => nameDay(at))].map(([day, heads]) => [
-        div('day', day),
-        ul('', heads.map(drawHead)),
-      ]),
+      [...Map.groupBy(shown, ({ at, isPinned }) => (isPinned ? 'Pinned' : nameDay(at)))].map(
+        ([day, heads]) => [div('day', day), ul('', heads.map(drawHead))],
+      ),
       found?.length === 0 && div('day', small('No conversation has these words.')),
       more,
     ),

@@ -116,7 +116,7 @@ button.cite:hover { background: var(--brand); color: var(--paper) }
 }
 @media (max-width: 36rem) {
   .turns { padding-inline: 1rem; scrollbar-gutter: auto }
-  .chat-foot { padding: 0 .6rem .6rem } .hint { display: none }
+  .chat-foot { padding: 0 .6rem }
   .tier { grid-template-columns: minmax(0, 1fr) } .tier.lone { max-width: none }
   .lines { height: 1.6rem; width: 1.5px; margin: auto; background: var(--brand) } .lines svg { display: none }
 }

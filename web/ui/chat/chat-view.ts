@@ -6,11 +6,12 @@ import type { ShownNow } from '../../api-types.ts';
 import type { Chat, ChatTurn } from '../../chat-types.ts';
 import { saveAs } from '../parts/agent-files.ts';
 import { counted } from '../parts/format.ts';
-import { icon, iconButton, labelledButton } from '../parts/icons.ts';
+import { CopyButton, icon, iconButton, labelledButton } from '../parts/icons.ts';
 import { div, failure, h1, pageLink, para, small } from '../parts/tags.ts';
 import { actInChat, useChat, useFolders } from './chat-calls.ts';
 import { Composer } from './composer.ts';
 import { SourcePanel } from './source-panel.ts';
+import { toHtml } from './to-html.ts';
 import { TurnView } from './turn-view.ts';
 
 /** Within this distance of the end, the view follows a growing answer. */
@@ -86,8 +87,14 @@ export function ChatView({ now, id }: { readonly now: ShownNow; readonly id: str
       div(
         'chat-head',
         h1('cut grow', chat?.title ?? 'Loading…'),
-        chat &&
-          iconButton('download', 'Save as Markdown', () => saveAs(`${chat.title}.md`, toMarkdown(chat))),
+        chat && [
+          h(CopyButton, {
+            text: toMarkdown(chat),
+            html: () => toHtml(scroller.current!),
+            words: 'Copy the conversation, to send it to a colleague',
+          }),
+          iconButton('download', 'Save as a text file', () => saveAs(`${chat.title}.md`, toMarkdown(chat))),
+        ],
       ),
       div(
         { class: 'turns', ref: scroller, onScroll },

@@ -111,7 +111,11 @@ export function Composer({ chat, placeholder, isRunning, folders: earlier }: Com
       tag('input')({ ref: picker, type: 'file', multiple: true, hidden: true, onChange: onPicked }),
       iconButton('plus', 'Attach files', () => picker.current!.click()),
       h(FolderChoice, { chosen: folders, onChoose: setChosen }),
-      span('grow', isBusy && files.length > 0 && small('Uploading…')),
+      span(
+        'grow',
+        isBusy && files.length > 0 && small('Uploading…'),
+        isRunning && !isEmpty && small('You can send this when the answer has ended.'),
+      ),
       isRunning
         ? iconButton('stop', 'Stop', stop, { class: 'send' })
         : tag('button')(

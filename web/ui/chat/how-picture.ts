@@ -21,7 +21,6 @@ export function drawHow(
   ];
   const names = [...new Set(participants.map(({ machine }) => machine))];
   // The node names another machine only to a viewer who may `watch`.
-  const unnamed = names.filter((name) => name.startsWith('…'));
   const result = {
     answered: 'Your answer',
     partial: 'A partial answer',
@@ -33,7 +32,7 @@ export function drawHow(
     machines.length > 0 && [
       div(
         { class: 'tier', style: { '--columns': Math.min(columnsMax, machines.length) } },
-        machines.map((all) => drawMachine(all, unnamed)),
+        machines.map(drawMachine),
       ),
       drawLines(
         machines.length > columnsMax
@@ -41,7 +40,7 @@ export function drawHow(
           : machines.map((all) => all.some((one) => one.role !== 'folder' || one.sources.length > 0)),
       ),
     ],
-    lead.length > 0 && [div('tier lone', drawMachine(lead, unnamed)), drawLines([true])],
+    lead.length > 0 && [div('tier lone', drawMachine(lead)), drawLines([true])],
     div(
       'result',
       icon('check'),
@@ -72,9 +71,9 @@ export function drawHow(
   );
 }
 
-function drawMachine(all: readonly Participant[], unnamed: readonly string[]) {
+function drawMachine(all: readonly Participant[]) {
   const { machine, isHere } = all[0]!;
-  const name = unnamed.includes(machine) ? `Other machine ${unnamed.indexOf(machine) + 1}` : machine;
+  const name = machine.startsWith('…') ? `Machine with ${all[0]!.name}` : machine;
   return div(
     'machine',
     div('machine-name', icon('machine'), span('cut', name), isHere && small('this machine')),

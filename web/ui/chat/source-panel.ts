@@ -1,7 +1,12 @@
 /** A cited passage in its page or section, read from its owner with the user's own permissions. */
 import { h } from 'preact';
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
-import { correctionPrefix, type Passage, type readDocument } from '../../../client/documents/index.ts';
+import {
+  correctionPrefix,
+  type Passage,
+  type readDocument,
+  withdrawnNotice,
+} from '../../../client/documents/index.ts';
 import type { Evidence } from '../../../protocol/job/messages.ts';
 import { saveAs } from '../parts/agent-files.ts';
 import { icon, iconButton, labelledButton } from '../parts/icons.ts';
@@ -42,7 +47,7 @@ export function SourcePanel({ source, claim, onClose }: SourceProps) {
   const { owner, file, page, text, by, version, query } = source;
   const { title, isCorrection } = nameSource(source);
   const isInFile = owner !== undefined && file !== undefined && query === undefined && !isCorrection;
-  const [isWithdrawn, setWithdrawn] = useState(false);
+  const [isWithdrawn, setWithdrawn] = useState(source.notices?.includes(withdrawnNotice) === true);
   const ref = useRef<HTMLElement>(null);
   const [{ passages, hasOriginal, isCut, isWhole, error }, setReading] = useState<Reading>({});
   const [isOriginalShown, showOriginal] = useState(false);
@@ -150,7 +155,7 @@ export function SourcePanel({ source, claim, onClose }: SourceProps) {
                 isWithdrawn
                   ? 'This correction is withdrawn. Later answers will not use it.'
                   : [
-                      'A colleague wrote this. Its author can take it back. ',
+                      'This is a person’s correction, not a document. Its author can take it back. ',
                       button('Withdraw', withdraw, 'slight'),
                     ],
               ),

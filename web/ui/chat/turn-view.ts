@@ -1,7 +1,7 @@
 /** One question with its answer: the team's steps, the text, the sources, and what the user can do with it. */
 import { type ComponentChildren, h } from 'preact';
-import { useState } from 'preact/hooks';
-import { listCitations } from '../../../client/documents/index.ts';
+import { useRef, useState } from 'preact/hooks';
+import { listCitations, withdrawnNotice } from '../../../client/documents/index.ts';
 import type { Evidence } from '../../../protocol/job/messages.ts';
 import type { ChatAct } from '../../../server/web-api/chat/chats.ts';
 import type { ShownNow } from '../../api-types.ts';
@@ -29,6 +29,7 @@ import { ActForm, Dialog, textIn, useFirst } from '../parts/widgets.ts';
 import { actInChat } from './chat-calls.ts';
 import { drawHow } from './how-picture.ts';
 import { nameSource } from './source-panel.ts';
+import { toHtml } from './to-html.ts';
 
 interface TurnProps {
   readonly now: ShownNow;
@@ -43,6 +44,12 @@ interface TurnProps {
 const notice = (tone: Tone, name: IconName, ...children: ComponentChildren[]) =>
   div(`notice ${tone}`, icon(name), div('', ...children));
 
+const relations = {
+  newer: 'may be out of date. A later file is on the same subject',
+  corrected: 'is a correction of this document',
+  correction: 'has a correction that this answer does not use',
+};
+
 function focusForm(box: HTMLElement | null): void {
   // The element is not yet in the document.
   queueMicrotask(() => box?.querySelector<HTMLElement>('textarea, button')?.focus());
@@ -53,17 +60,19 @@ export function TurnView({ now, chat, versions, isLast, onOpen }: TurnProps) {
   const [shownAt, setShownAt] = useState(versions.length - 1);
   const [form, setForm] = useState<'edit' | 'correct' | 'gap' | 'how'>();
   const [error, setError] = useState<string>();
+  const article = useRef<HTMLElement>(null);
   const turn = versions[shownAt]!;
   const { id, question, files, folders, state, answer, draft, withdrawn, space, note } = turn;
   const isRunning = state === 'running';
-  const mayRedo = isLast && versions.at(-1)!.state !== 'running';
+  const mayRedo = versions.at(-1)!.state !== 'running';
   const act = (wanted: ChatAct) =>
     void actInChat(wanted).then(
       () => setError(undefined),
       ({ message }: Error) => setError(message),
     );
+  /** Later answers rest on an earlier one, so it stays, and its question is asked again at the end. */
   const redo = (text: string): ChatAct => ({
-    ...{ act: 'ask', chat, question: text, isRevision: true, folders: folders && [...folders] },
+    ...{ act: 'ask', chat, question: text, isRevision: isLast, folders: folders && [...folders] },
     files: files.map(({ mediaType: _, ...file }) => file),
   });
   const rate = (rating: 'good' | 'bad', words: string) =>
@@ -83,7 +92,7 @@ export function TurnView({ now, chat, versions, isLast, onOpen }: TurnProps) {
   }
 
   return tag('article')(
-    { class: 'turn', 'aria-label': shortly(question, 80), 'aria-busy': isRunning },
+    { class: 'turn', ref: article, 'aria-label': shortly(question, 80), 'aria-busy': isRunning },
     form === 'edit'
       ? drawForm(
           'Ask again',
@@ -92,14 +101,18 @@ export function TurnView({ now, chat, versions, isLast, onOpen }: TurnProps) {
         )
       : div(
           'asked',
-          div({ class: 'bubble said', dir: 'auto', title: momentText(turn.at) }, question),
+          div({ class: 'bubble said', dir: 'auto' }, question),
           div(
             'chips',
             div(
               'on-hover',
               h(CopyButton, { text: question, words: 'Copy the question' }),
-              mayRedo && iconButton('pencil', 'Edit the question', () => setForm('edit')),
+              mayRedo &&
+                iconButton('pencil', isLast ? 'Edit the question' : 'Edit and ask again', () =>
+                  setForm('edit'),
+                ),
             ),
+            small(momentText(turn.at)),
             folders && span('chip', icon('folder'), span('cut', `Only ${folders.join(', ')}`)),
             files.map(({ name }) => span('chip', icon('file'), span('cut', name))),
           ),
@@ -172,9 +185,17 @@ export function TurnView({ now, chat, versions, isLast, onOpen }: TurnProps) {
             disabled: shownAt === versions.length - 1,
           }),
         ],
-        (answer ?? draft) && h(CopyButton, { text: answer?.text ?? draft!, words: 'Copy the answer' }),
+        (answer ?? draft) &&
+          h(CopyButton, {
+            text: answer?.text ?? draft!,
+            html: () => toHtml(article.current!),
+            words: 'Copy the answer',
+          }),
         answer && [rate('good', 'Good answer'), rate('bad', 'Bad answer')],
-        mayRedo && (answer ? iconButton : labelledButton)('again', 'Regenerate', () => act(redo(question))),
+        mayRedo &&
+          (answer ? iconButton : labelledButton)('again', isLast ? 'Regenerate' : 'Ask again', () =>
+            act(redo(question)),
+          ),
         answer && [
           labelledButton('pencil', 'Correct this', () => setForm('correct')),
           labelledButton('logo', 'How was this answered?', () => setForm('how')),
@@ -301,14 +322,15 @@ function AnswerView({
         strong('No shared document answers this. '),
         onGap && button('Tell the owners', onGap, 'slight'),
       ),
+    sources.some(({ notices }) => notices?.includes(withdrawnNotice)) &&
+      notice('warning', 'warning', withdrawnNotice),
     related.map(({ source, number, relation }) =>
       notice(
-        relation === 'newer' ? 'warning' : 'plain',
-        relation === 'newer' ? 'warning' : 'file',
-        relation === 'newer'
-          ? `Source ${number} may be out of date. A newer file has a similar name: `
-          : `Source ${number} is a colleague’s correction of this document: `,
+        relation === 'corrected' ? 'plain' : 'warning',
+        relation === 'corrected' ? 'file' : 'warning',
+        `Source ${number} ${relations[relation]}: `,
         button(nameSource(source).title, () => onOpen(source, body), 'slight'),
+        relation === 'correction' && tag('blockquote')({ class: 'said', dir: 'auto' }, source.text),
       ),
     ),
     files.length > 0 && div('card', h(FileList, { files })),

@@ -12,6 +12,7 @@ const paths = {
   file: 'M6 3h8l4 4v14H6zM14 3v4h4M9 12h6M9 16h6',
   inbox: 'M3 13l3-8h12l3 8v6H3zM3 13h5l1.5 3h5l1.5-3h5',
   pencil: 'M4 20l1-4.5L16.5 4 20 7.5 8.5 19zM14 6.5l3.5 3.5',
+  pin: 'M9 4h6l-1 6 3.5 4h-11L10 10zM12 14v7',
   trash: 'M4 7h16M9 7V4h6v3M6 7l1 13h10l1-13M10 11v5M14 11v5',
   copy: 'M9 9h11v11H9zM15 5V4H4v11h1',
   check: 'M5 12.5l4.5 4.5L19 7.5',
@@ -56,17 +57,26 @@ export const labelledButton = (
   more: Record<string, unknown> = {},
 ) => tag('button')({ type: 'button', class: 'tool', onClick, ...more }, icon(name), span('', words));
 
-export function CopyButton({ text, words = 'Copy' }: { readonly text: string; readonly words?: string }) {
+interface CopyProps {
+  readonly text: string;
+  /** The same with its formatting. */
+  readonly html?: () => string;
+  readonly words?: string;
+}
+
+export function CopyButton({ text, html, words = 'Copy' }: CopyProps) {
   const [isCopied, setCopied] = useState(false);
   function confirm(): void {
     setCopied(true);
     setTimeout(setCopied, 1_500, false);
   }
   function copy(): void {
-    if (navigator.clipboard !== undefined) return void navigator.clipboard.writeText(text).then(confirm);
+    if (navigator.clipboard !== undefined && html === undefined)
+      return void navigator.clipboard.writeText(text).then(confirm);
     // Over plain HTTP from another machine, a browser has no clipboard API.
     const fill = (event: ClipboardEvent) => {
       event.clipboardData?.setData('text/plain', text);
+      if (html !== undefined) event.clipboardData?.setData('text/html', html());
       event.preventDefault();
     };
     document.addEventListener('copy', fill, { once: true });

@@ -1,5 +1,5 @@
 /** Finds, among an LLM's sources, later documents that may amend or replace an earlier one. */
-import type { Evidence } from '../../../protocol/job/messages.ts';
+import type { Evidence } from '../../protocol/job/messages.ts';
 
 export interface LaterVersion {
   /** Positions in the sources. */
@@ -15,8 +15,10 @@ export function findLaterVersions(sources: readonly Evidence[]): readonly LaterV
   return files.flatMap((first) =>
     files
       .filter(
-        ({ owner, date, words }) =>
-          owner === first.owner && date > first.date && isSameSubject(first.words, words),
+        (one) =>
+          one.owner === first.owner &&
+          one.date > first.date &&
+          (isSameSubject(first.words, one.words) || isEdition(first, one)),
       )
       .map(({ at }) => ({ earlier: first.at, later: at })),
   );
@@ -39,4 +41,10 @@ function isSameSubject(a: readonly string[], b: readonly string[]): boolean {
     part.length > 0 && part.every((word) => whole.some((one) => one.toLowerCase() === word.toLowerCase()));
   const sharesName = a.slice(1).some((word) => /^\p{Lu}.{2}/u.test(word) && b.indexOf(word) > 0);
   return contains(a, b) || contains(b, a) || (a[0] !== b[0] && sharesName);
+}
+
+/** The file names of two editions differ only in a year. */
+function isEdition({ file: a = '' }: Evidence, { file: b = '' }: Evidence): boolean {
+  const stemOf = (file: string) => file.replace(/\.\w+$/, '').replace(/(?<!\d)20\d\d(?![\d-])/, '');
+  return a !== b && stemOf(a) === stemOf(b);
 }
