@@ -60,9 +60,15 @@ export function changeAudienceFile(agentFolder: string, typed: AudienceRule): vo
 
 /**
  * Returns a function that reads the current rule. A restart gives nobody their access back, and a
- * forgotten option opens nothing. While the file is damaged, nobody may read.
+ * forgotten option opens nothing. While the file is damaged, nobody may read. A new share without an audience
+ * starts with the rule of the `enclosing` private folder.
  */
-export function openAudienceFile(agentFolder: string, given: AudienceRule, warn: (line: string) => void) {
+export function openAudienceFile(
+  agentFolder: string,
+  given: AudienceRule,
+  warn: (line: string) => void,
+  enclosing?: AudienceRule,
+) {
   if (given.audience === undefined && (given.readers !== undefined || given.allowsHosted === false))
     throw new AmpError(
       'AMP-1502',
@@ -79,11 +85,12 @@ export function openAudienceFile(agentFolder: string, given: AudienceRule, warn:
   if (before === 'damaged')
     warn(`refuses everybody, because ${fileOf(agentFolder)} is damaged. Delete it, and start again.`);
   else {
-    const kept = mergeRule(before ?? { given, rule: given }, given);
+    const first = (given.audience === undefined && enclosing) || given;
+    const kept = mergeRule(before ?? { given, rule: first }, given);
     writeAudienceFile(agentFolder, kept.given, kept.rule);
     if (!isSame(kept.rule, ruleSchema.parse(given)))
       warn(
-        `keeps its earlier rule, and not that of its options: it ${describeRule(kept.rule)}. Change it with \`ampmesh access set\`.`,
+        `keeps the folder's earlier rule, and not that of its options: it ${describeRule(kept.rule)}. Change it with \`ampmesh access set\`.`,
       );
   }
   return (): AudienceRule => {

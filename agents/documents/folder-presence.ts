@@ -8,7 +8,9 @@ import type { Listing } from './list-folder.ts';
  */
 export function findAbsence(folder: string, listing: Listing, markFile: string): string | undefined {
   if (listing.folders.length === 0)
-    return existsSync(folder) ? `${folder} cannot be read.` : `${folder} is missing. Is its drive mounted?`;
+    return existsSync(folder)
+      ? `${folder} cannot be read.`
+      : `${folder} is missing. Is its drive mounted? If you moved it, add the new path and remove this one.`;
   const { dev, ino } = statSync(folder, { bigint: true });
   const mark = `${dev} ${ino} ${folder}`;
   const before = existsSync(markFile) ? readFileSync(markFile, 'utf8') : '';

@@ -31,7 +31,7 @@ interface IgnoreFile {
 
 /**
  * Never throws: a folder that cannot be listed is named in `unread`. Stops at one file more than `filesMax`.
- * `isSkipped` gets the real path of each subfolder.
+ * A share gives `isSkipped`, which gets the real path of each subfolder. Saved answers are then left out too.
  */
 export function listFolder(
   given: string,
@@ -51,10 +51,12 @@ export function listFolder(
     const names = new Set(entries.map(({ name }) => name));
     const ignores = names.has('.gitignore') ? [...inherited, readIgnoreFile(folder)] : inherited;
     listing.folders.push(folder);
+    const answers = isSkipped === undefined ? [] : listSavedAnswers(folder, names);
     for (const entry of entries) {
       const path = join(folder, entry.name);
       if (
         entry.name.startsWith('.') ||
+        answers.includes(entry.name) ||
         (!entry.isDirectory() && isEditorFile(entry.name, names)) ||
         isIgnored(path, entry.isDirectory(), ignores)
       )
@@ -99,6 +101,13 @@ export function listFolder(
 
   attempt(root, () => visit(root, readOuterIgnores(root)));
   return listing;
+}
+
+/** Where commands save their results by default, and what `ask --out` has written for a private job. */
+function listSavedAnswers(folder: string, names: ReadonlySet<string>): readonly string[] {
+  const isAnswer = names.has('answer.md') && names.has('job.json');
+  const job = isAnswer ? readFileSync(join(folder, 'job.json'), 'utf8') : '';
+  return ['ampmesh-out', ...(job.includes('"privateOwners"') ? ['answer.md', 'job.json'] : [])];
 }
 
 /** Lock files and automatic backups. A file such as `plan.md.bak` counts only beside its original. */

@@ -1,6 +1,7 @@
 /** Recognises this machine's private folders, so that a share of an enclosing folder leaves them out. */
 import { appendFileSync, existsSync, readFileSync, realpathSync, statSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
+import type { AudienceRule } from '../../protocol/privacy/index.ts';
 import { folderOfAgent } from '../host/agent-home.ts';
 import { listSharedFolders } from './access-log.ts';
 import { readAudienceFile } from './audience-file.ts';
@@ -28,17 +29,27 @@ export function rememberPlace(agentFolder: string, folder: string): void {
 export function openPrivatePlaces(): (path: string) => string | undefined {
   const shares = new Map(
     listSharedFolders()
-      .filter(isPrivate)
+      .filter((name) => readRule(name)?.audience !== undefined)
       .flatMap((name) => readPlaces(fileOf(folderOfAgent(name))).map((place) => [place, name] as const)),
   );
   return (path) =>
     shares.size === 0 ? undefined : listPlaces(path).flatMap((place) => shares.get(place) ?? [])[0];
 }
 
-function isPrivate(name: string): boolean {
+/** The rule of the private share that is or contains `folder`. */
+export function findEnclosingRule(folder: string): AudienceRule | undefined {
+  const shareOf = openPrivatePlaces();
+  for (let path = existsSync(folder) ? realpathSync(folder) : resolve(folder); ; path = dirname(path)) {
+    const name = shareOf(path);
+    if (name !== undefined) return readRule(name);
+    if (dirname(path) === path) return undefined;
+  }
+}
+
+function readRule(name: string): AudienceRule | undefined {
   try {
-    return readAudienceFile(folderOfAgent(name))?.rule.audience !== undefined;
+    return readAudienceFile(folderOfAgent(name))?.rule;
   } catch {
-    return true;
+    return { audience: [] };
   }
 }

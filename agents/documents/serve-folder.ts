@@ -22,7 +22,7 @@ import { describeShare } from './describe-share.ts';
 import type { Converters } from './extract/extracted.ts';
 import { FolderIndex } from './folder-index.ts';
 import { PassageIndex } from './passage-index.ts';
-import { openPrivatePlaces, rememberPlace } from './private-places.ts';
+import { findEnclosingRule, openPrivatePlaces, rememberPlace } from './private-places.ts';
 import { shareFiles } from './share-files.ts';
 import { describeMissingDuckDb, isTableFile } from './tables/find-duckdb.ts';
 
@@ -69,7 +69,7 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
   const { share, summary: kind = share === 'answers' ? 'vectors' : 'words' } = knowledge;
   const given = { audience: knowledge.with, readers: knowledge.readers, allowsHosted: knowledge.hosted };
   rememberPlace(seat.folder, knowledge.folder);
-  const rule = openAudienceFile(seat.folder, given, warn);
+  const rule = openAudienceFile(seat.folder, given, warn, findEnclosingRule(knowledge.folder));
   const isPrivate = () => rule().audience !== undefined;
   const log = openAccessLog(seat.folder, knowledge.keepLogDays);
   const choice = chooseEmbedder(agent.nodeFeatures ?? [], knowledge.embeddings);

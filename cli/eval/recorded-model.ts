@@ -32,7 +32,8 @@ export function openRecording(
       calls.set(id, { text: 'true', tokenCount: 0 });
       if (file !== undefined) recordAnswer(file, question, calls.get(id)!);
     }
-    return calls.has(id);
+    // A server may refuse tools only at the first call.
+    return calls.has(id) && (await model?.canCallTools?.()) !== false;
   }
   const callAs =
     (caller: string): Model =>

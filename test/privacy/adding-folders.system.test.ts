@@ -33,9 +33,13 @@ test('a folder that becomes private leaves the share around it, and its index', 
   await machine.untilOutput(/pay: olga.md/, 'search', salary, '--token-file', 'dana.token');
 });
 
-test('a private answer is saved for its reader only', async () => {
-  await machine.try('ask', salary, '--token-file', 'dana.token');
-  const page = join(machine.home, 'ampmesh-out/answer.md');
+test('a private answer is saved for its reader only, also inside a shared folder', async () => {
+  for (const out of ['office/ampmesh-out', 'office/answers'])
+    await machine.try('ask', salary, '--token-file', 'dana.token', '--out', out);
+  machine.write('office/parking.md', 'Visitors park in the yard.');
+  await machine.untilOutput(/parking.md/, 'search', 'Where do visitors park?');
+  expect((await machine.try('search', salary)).said).not.toContain('zq91000');
+  const page = join(machine.home, 'office/answers/answer.md');
   expect([readFileSync(page, 'utf8'), statSync(page).mode & 0o077]).toEqual([
     expect.stringContaining('zq91000'),
     0,
@@ -53,10 +57,13 @@ test('adding a folder again sets the audience that was typed, but not an unknown
   await machine.untilPart('pay', ({ summary }) => summary?.endsWith('private: finance, eric'));
 });
 
-test('a private folder that is moved stays out of the share around it', async () => {
+test('a private folder that is moved stays out of the share around it, and keeps its audience when it is added again', async () => {
   machine.write('office/old/note.md', 'The archive is in the cellar.');
   renameSync(join(machine.home, 'office/pay'), join(machine.home, 'office/old/pay-2026'));
   machine.write('office/later.md', 'The canteen opens at noon.');
   await machine.untilOutput(/later.md/, 'search', 'When does the canteen open?');
+  expect((await machine.try('search', salary)).said).not.toContain('zq91000');
+  expect(await machine.run('add', 'office/old/pay-2026')).toContain('is shared with finance, eric.');
+  await machine.untilOutput(/pay-2026: olga.md/, 'search', salary, '--token-file', 'dana.token');
   expect((await machine.try('search', salary)).said).not.toContain('zq91000');
 });

@@ -219,6 +219,8 @@ export async function describeAnswerTask(
   const { instructions = '' } = member.init;
   // After a long passage, a small model no longer follows its system prompt.
   const hasPassages = own.length > 0 || evidence.some(({ place }) => place !== undefined);
+  // A further sentence of the user may say how to answer, and must have the last word.
+  const isBare = !/[?？]\s*\p{L}/u.test(userWords(member));
   const isRepeated = hasPassages && instructions !== '' && instructions.length <= repeatedCharsMax;
   return [
     ...(await describeBackground(member)),
@@ -237,7 +239,7 @@ export async function describeAnswerTask(
     ...(isLookup ? [] : [rules.join('\n'), 'The user’s request:']),
     userWords(member),
     ...(isRepeated ? [instructions] : []),
-    ...(hasPassages && isLookup && instructions === '' ? [briefRule] : []),
+    ...(hasPassages && isLookup && instructions === '' && isBare ? [briefRule] : []),
   ];
 }
 
