@@ -69,6 +69,8 @@ export interface FileFacts {
   readonly provisional?: readonly (Uint8Array | null)[];
 }
 
+const dayInName = /(?<!\d)\d{4}-(?:0[1-9]|1[0-2])-(?:0[1-9]|[12]\d|3[01])(?!\d)/;
+
 export class PassageIndex {
   readonly db: Database;
   readonly vectors: PassageVectors;
@@ -209,7 +211,8 @@ export class PassageIndex {
     const first = excerpts[0]!;
     const { file } = first;
     const title = (first.title ?? basename(file, extname(file))).slice(0, 1_000);
-    const date = first.date ?? (modifiedAtMs === undefined ? null : toDay(modifiedAtMs));
+    const named = dayInName.exec(basename(file))?.[0];
+    const date = first.date ?? named ?? (modifiedAtMs === undefined ? null : toDay(modifiedAtMs));
     const insert = 'INSERT INTO documents VALUES (NULL, ?, ?, ?, ?, ?, 0, 0)';
     const document = db.run(insert, source, file, title, date, JSON.stringify(notices));
     const furniture = findFurniture(excerpts);

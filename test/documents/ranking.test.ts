@@ -292,3 +292,21 @@ test.each([
   const [best] = await searchPassages(indexOf({ 'rent.txt': [{ text }] }), 'deposit');
   expect(best?.lead?.names).toEqual(['Halvard']);
 });
+
+test('a file without a date of its own takes the one in its name', () => {
+  const index = new PassageIndex(':memory:');
+  for (const file of ['minutes-2026-03-14.md', '2026-01-01/order-1234-56-78.md'])
+    index.put(
+      file,
+      '1',
+      { excerpts: [{ file, text: 'Agreed.' }], unread: [] },
+      { modifiedAtMs: new Date(2026, 11, 27, 12).getTime() },
+    );
+  expect(
+    index
+      .list()
+      .map(({ date }) => date)
+      .sort(),
+  ).toEqual(['2026-03-14', '2026-12-27']);
+  index.close();
+});

@@ -36,7 +36,11 @@ async function askEach(memberCount: number, fileCount: number, victim?: string) 
 
 test('ask_each reads 200 files although a member is killed, and a misread number is not passed off as cited', async () => {
   const { end, text, team } = await askEach(3, 200, 'member-2');
-  expect([end, team.coverage, team.sources.length]).toEqual(['complete', 'Read 200 of 200 files whole.', 4]);
+  expect([end, team.coverage, team.sources.length]).toEqual([
+    'incomplete',
+    'Read 200 of 200 files whole.',
+    4,
+  ]);
   expect(team.warnings).toEqual(['Not in the cited source: 75']);
   expect(text).toContain('It renews for 157 weeks.');
 });

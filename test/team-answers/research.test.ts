@@ -126,7 +126,11 @@ test.each([
     ({ turns }) => (turns?.length ? second : 'For 48 months [1][7].'),
     async ({ ask, calls }) => {
       await share('legal', lease);
-      expect((await ask(question)).text).toMatch(expected);
+      const { text, outcome } = await ask(question);
+      expect([text, outcome]).toEqual([
+        expect.stringMatching(expected),
+        text.includes('48') ? 'partial' : 'answered',
+      ]);
       expect(calls.map(({ turns }) => turns?.[0]?.feedback?.includes('source: 48'))).toEqual([
         undefined,
         true,

@@ -59,17 +59,25 @@ async function judgeDraft(member: Member, draft: Draft): Promise<{ text: string;
   const { coverage, gaps } = measureCoverage(member, seen, sources);
   const isTruncated = [checked, ...sources].some(({ text }) => text.includes(truncationNote));
   const isUnsourced = checked.isUngrounded && checked.missing === undefined && !repeated;
+  const hasWrongFigure =
+    numbers !== undefined &&
+    !checked.isUngrounded &&
+    checked.faults.some(({ claims }) => /\d/.test(claims.join()));
   const found = [
     ...gaps,
     ...(checked.missing === undefined ? [] : [gap(checked.missing, 'the team did not find it')]),
     ...(isUnsourced ? [gap('An answer from the documents', unsourcedReason)] : []),
     ...(repeated ? [gap('A citation', 'the LLM gave none, but its words are in the source shown')] : []),
+    ...(hasWrongFigure ? [gap('A checked answer', 'a number or date in it is not in its source')] : []),
     ...(isTruncated ? [gap('The end of a text', 'an LLM reached its length limit or its budget')] : []),
   ];
   const pictures = (await listUnreadable(member)).filter(({ isMinor }) => isMinor).slice(0, 4);
   const unreadTurns = (teamOf(member).conversation?.length ?? 0) - (await listRecentTurns(member)).length;
   const notes = [
     ...checked.faults.slice(0, 16).map(({ problem }) => problem),
+    ...sources.flatMap(({ query, text }) =>
+      hasWrongFigure && query ? `The query gave: ${oneLine(text, 200)}` : [],
+    ),
     ...(checked.uncitedCount > 0 ? [`No citation in ${countOf(checked.uncitedCount, 'sentence')}.`] : []),
     ...(checked.isGeneral && sources.length === 0 ? [generalNote] : []),
     ...describeUnusedVersions(seen, sources),
