@@ -5,8 +5,10 @@ import { type Agent, readRequesterIdentity } from '../connection/index.ts';
 import {
   describeGaps,
   describeNotices,
+  findTitlesIn,
   hasRelevantPassage,
   listPrivateOwners,
+  type Passage,
   relevantScoreMin,
   searchDocuments,
   selectEvidence,
@@ -68,9 +70,15 @@ async function findPassages(
   const isWithheld = result.answersOnly.some(({ score }) => score >= relevantScoreMin);
   const gaps = isAboutDocuments && !isWithheld ? describeGaps(result) : [];
   const used = selectEvidence(hasRelevantPassage(result) ? allowed : [], text);
+  const direct = used.filter(({ via }) => via === undefined);
+  const isNamed = findTitlesIn([text, ...direct.slice(0, 2).map((one) => one.text)].join('\n'));
+  const isAside = (one: Passage) =>
+    direct.length > 0 &&
+    !direct.includes(one) &&
+    (!isNamed(one) || direct.some(({ file }) => file === one.file));
   const answersOnly = result.answersOnly.filter(isAllowed);
   return {
-    passages: used.map(toBriefed),
+    passages: used.map((one) => ({ ...toBriefed(one), ...(isAside(one) && { isAside: true }) })),
     notes: [...gaps, ...describeNotices(used)].slice(0, 16),
     privateOwners: listPrivateOwners({ ...result, answersOnly }, used),
     privateScores: new Map(answersOnly.map((owner) => [owner.agent, owner.score])),

@@ -94,6 +94,8 @@ const evidenceSchema = z.object({
   version: line.optional(),
   /** For the result of a query: that query. */
   query: z.object({ sql: z.string(), sheet: z.string().optional() }).optional(),
+  /** Only a name in another passage led to it. It would mislead an LLM without tools, which therefore does not get it. */
+  isAside: z.boolean().optional(),
   /** What could not be read in the file. */
   notices: lines.optional(),
   /** For a text that an LLM wrote from a file: its numbers, dates and quotations that the file lacks. */

@@ -70,7 +70,8 @@ export const guides: Readonly<Record<string, Guide>> = {
       'invite dana': 'invite dana > link',
       'ampmesh down':
         'ampmesh down && ampmesh up && ampmesh people add erik && ampmesh group add finance erik',
-      'ampmesh add land': 'git init -q && git commit -q --allow-empty -m Start && ampmesh add land',
+      'ampmesh add land':
+        'git init -q app && cd app && git commit -q --allow-empty -m Start && ampmesh add land',
       'wc -w': 'wc -w && ampmesh status',
     },
     shows: ['Documents', 'payroll', 'legal', 'shout', 'land'],

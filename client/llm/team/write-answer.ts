@@ -50,7 +50,7 @@ const notRun = 'The code in this answer was not run or tested.';
 /** The passages of the requester's search, then every result of another part or subtask, then the sources of those. */
 export function listEvidence(
   member: Member,
-  passages = teamOf(member).passages ?? ([] as readonly Evidence[]),
+  passages: readonly Evidence[] = (teamOf(member).passages ?? []).filter(({ isAside }) => !isAside),
 ): readonly Evidence[] {
   const { plan, cited } = teamOf(member);
   const results = listResults(member).filter(({ content }) => content !== noNotes);
