@@ -5,16 +5,15 @@ import { type Agent, readRequesterIdentity } from '../connection/index.ts';
 import {
   describeGaps,
   describeNotices,
-  findTitlesIn,
   hasRelevantPassage,
   listPrivateOwners,
-  type Passage,
   relevantScoreMin,
   searchDocuments,
   selectEvidence,
 } from '../documents/index.ts';
 import { type AskInit, type Retrieve, type Retrieved, searchText } from '../job/index.ts';
-import { type FirstSearch, prepareResearch, toBriefed } from './prepare-research.ts';
+import { markAsides } from './mark-asides.ts';
+import { type FirstSearch, prepareResearch } from './prepare-research.ts';
 
 /**
  * A passage with a second fact ranks low, so the search returns many more than the team gets. It also widens unless one
@@ -70,15 +69,9 @@ async function findPassages(
   const isWithheld = result.answersOnly.some(({ score }) => score >= relevantScoreMin);
   const gaps = isAboutDocuments && !isWithheld ? describeGaps(result) : [];
   const used = selectEvidence(hasRelevantPassage(result) ? allowed : [], text);
-  const direct = used.filter(({ via }) => via === undefined);
-  const isNamed = findTitlesIn([text, ...direct.slice(0, 2).map((one) => one.text)].join('\n'));
-  const isAside = (one: Passage) =>
-    direct.length > 0 &&
-    !direct.includes(one) &&
-    (!isNamed(one) || direct.some(({ file }) => file === one.file));
   const answersOnly = result.answersOnly.filter(isAllowed);
   return {
-    passages: used.map((one) => ({ ...toBriefed(one), ...(isAside(one) && { isAside: true }) })),
+    passages: markAsides(used, text),
     notes: [...gaps, ...describeNotices(used)].slice(0, 16),
     privateOwners: listPrivateOwners({ ...result, answersOnly }, used),
     privateScores: new Map(answersOnly.map((owner) => [owner.agent, owner.score])),
