@@ -11,7 +11,7 @@ import { join } from 'node:path';
 const guards: Record<string, readonly [string, string, string]> = {
   audience: ['client/documents/gate.ts', '!isInAudience(rule, requester)', 'false'],
   'open-job': ['client/documents/gate.ts', 'if (delegation === undefined) return', 'if (true) return'],
-  runner: ['protocol/privacy/audience.ts', 'isRunBy(owner) ||', 'true ||'],
+  runner: ['protocol/privacy/audience.ts', 'isSamePerson(owner, reader) ||', 'true ||'],
   hosted: ['protocol/privacy/audience.ts', 'reader.isHosted && !allowsHosted', 'false'],
   'equal-job': ['client/ask/equal-job.ts', 'isPrivateJob(job.space.view())', 'false'],
   watcher: ['client/job/requester/run-job.ts', 'isOpen && (init.isWatched', '(init.isWatched'],
