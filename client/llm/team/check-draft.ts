@@ -27,6 +27,8 @@ export interface Material {
 const groundedShareMin = 0.5;
 /** With this share in one source, it repeats that source. */
 const repeatedShareMin = 0.8;
+/** A shorter reply, such as a greeting, occurs in some source by chance. */
+const repeatedWordsMin = 3;
 /** These convert between units of time and to percentages, so no source states them. */
 const commonFactors = '1; 2; 3; 4; 7; 12; 24; 52; 60; 100; 365; 1000';
 
@@ -81,7 +83,9 @@ export async function checkDraft(
   const uncitedCount =
     isFromDocuments && needsCitations ? countUncited(lines.text, { sources: texts, background: asked }) : 0;
   const shares =
-    isUngrounded && needsCitations ? texts.map((text) => shareIn(lines.text, goal, [text], 0)) : [];
+    isUngrounded && needsCitations
+      ? texts.map((text) => shareIn(lines.text, goal, [text], repeatedWordsMin))
+      : [];
   /** The position of the source that an answer without citations repeats, or -1. */
   const repeated = shares.findIndex((share) => share >= repeatedShareMin && share === Math.max(...shares));
   const unsourcedOperands = isFromDocuments
@@ -142,7 +146,7 @@ function verifiedTextOf(source: Evidence): string {
 }
 
 /** The share of the answer's own letters, without the question's words, that are in words of the sources. */
-function shareIn(answer: string, question: string, sources: readonly string[], ifNoWords = 1): number {
+function shareIn(answer: string, question: string, sources: readonly string[], wordsMin = 0): number {
   const wordsOf = (text: string) =>
     text
       .normalize('NFKC')
@@ -150,7 +154,6 @@ function shareIn(answer: string, question: string, sources: readonly string[], i
       .match(/\p{sc=Han}|[\p{L}\p{N}]+/gu) ?? [];
   const [asked, known] = [new Set(wordsOf(question)), new Set(sources.flatMap(wordsOf))];
   const own = wordsOf(answer).filter((word) => !asked.has(word));
-  return own.length === 0
-    ? ifNoWords
-    : own.filter((word) => known.has(word)).join('').length / own.join('').length;
+  if (own.length < wordsMin) return 0;
+  return own.length === 0 ? 1 : own.filter((word) => known.has(word)).join('').length / own.join('').length;
 }
