@@ -1,4 +1,5 @@
 /** `ampmesh access`: the access log of this machine's shared folders, and changes to their audience. */
+import { globSync } from 'node:fs';
 import { type Command, Option } from 'commander';
 import { listSharedFolders, readAccess } from '../../agents/documents/access-log.ts';
 import {
@@ -96,8 +97,18 @@ function showLog(name: string | undefined, flags: LogFlags): void {
   }
 }
 
+/** `ampmesh remove` deletes the index, and keeps the rule and the log. */
+const isRemoved = (owner: string) => globSync('documents-*.db', { cwd: folderOfAgent(owner) }).length === 0;
+
 async function set(name: string, flags: SetFlags): Promise<void> {
   for (const owner of findFolders(name)) {
+    if (isRemoved(owner) && flags.open !== true && flags.force !== true) {
+      const others = listSharedFolders().filter((one) => !isRemoved(one));
+      throw new AmpError(
+        'AMP-1502',
+        `Nothing was changed, because ${name} was removed. This machine shares ${others.join(', ') || 'no folder'}.`,
+      );
+    }
     const { given, rule: before } = readAudienceFile(folderOfAgent(owner))!;
     const rule = {
       audience: readAudienceFlag('--with', flags.with) ?? before.audience,

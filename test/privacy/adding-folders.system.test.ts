@@ -67,3 +67,11 @@ test('a private folder that is moved stays out of the share around it, and keeps
   await machine.untilOutput(/pay-2026: olga.md/, 'search', salary, '--token-file', 'dana.token');
   expect((await machine.try('search', salary)).said).not.toContain('zq91000');
 });
+
+test('the audience of a removed share is not changed in place of its successor’s', async () => {
+  await machine.run('remove', 'pay');
+  expect(await machine.try('access', 'set', 'pay', '--with', 'dana')).toMatchObject({
+    code: 2,
+    said: expect.stringMatching(/pay was removed.*pay-2026/),
+  });
+});
