@@ -104,7 +104,7 @@ describe.skipIf(!hasOffice)('an article saved in five formats', () => {
       expect(
         await page.getByRole('listitem').filter({ hasText: 'article.pdf, page 2' }).textContent(),
       ).toContain(pages[1]!.fact);
-      await page.getByLabel('A name').fill('núñez');
+      await page.getByRole('textbox', { name: 'A name' }).fill('núñez');
       await page.getByRole('button', { name: 'Show links' }).click();
       expect(await page.getByRole('row').filter({ hasText: 'Señor Núñez' }).first().textContent()).toContain(
         'article.pdf',
