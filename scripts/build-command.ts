@@ -177,7 +177,7 @@ function listLicences(inputs: readonly string[]): string {
   return sections.map((lines) => lines.join('\n\n')).join('\n-----\n\n');
 }
 
-/** A build outside the clone gets the packages that an installation has beside it. */
+/** Links an unbundled package into a build outside the clone, which cannot find the clone's `node_modules`. */
 function linkPackage(folder: string, name: string): void {
   const link = join(folder, 'dist/node_modules', name);
   if (!relative(root, folder).startsWith('..') || existsSync(link)) return;

@@ -47,10 +47,11 @@ export interface ChatTurn {
   readonly note?: { readonly id: string; readonly correction?: string | undefined } | undefined;
 }
 
-/** A passage that the answer does not cite: a later document or a correction of source `number`, or the one that it corrects. */
+/** An uncited passage that the reader should see beside the cited source `number`. */
 export interface RelatedSource {
   readonly source: Evidence;
   readonly number: number;
+  /** It is a later document, the document that the cited correction corrects, or a correction of the cited document. */
   readonly relation: 'newer' | 'corrected' | 'correction';
 }
 

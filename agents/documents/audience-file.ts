@@ -46,7 +46,7 @@ export function writeAudienceFile(agentFolder: string, given: AudienceRule, rule
   const draft = `${fileOf(agentFolder)}.${process.pid}`;
   writeFileSync(draft, `${JSON.stringify({ given, rule }, null, 2)}\n`, { mode: 0o600, flush: true });
   renameSync(draft, fileOf(agentFolder));
-  // The shares of enclosing folders watch the folder of all agents for this.
+  // Other shares watch the agents' folders, and rescan now in case they contain this folder.
   utimesSync(agentFolder, new Date(), new Date());
 }
 

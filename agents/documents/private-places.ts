@@ -10,7 +10,7 @@ import { readAudienceFile } from './audience-file.ts';
 const fileOf = (agentFolder: string) => join(agentFolder, 'shared-places');
 const readPlaces = (file: string) => (existsSync(file) ? readFileSync(file, 'utf8').split('\n') : []);
 
-/** The identity survives a rename. Inode numbers are reused, and device numbers can change at a reboot. */
+/** A folder's path, and an identity that survives a rename. The creation time tells a reused inode number apart. */
 function listPlaces(path: string): readonly string[] {
   const info = statSync(path, { bigint: true, throwIfNoEntry: false });
   if (info === undefined) return [];

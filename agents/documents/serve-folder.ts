@@ -7,6 +7,7 @@ import {
   type DocumentSource,
   keepNotes,
   serveDocuments,
+  tableName,
   watchAudience,
 } from '../../client/documents/index.ts';
 import { type EmbedderChoice, openModelEmbedder } from '../../node/adapters/embedders/index.ts';
@@ -24,7 +25,7 @@ import { FolderIndex } from './folder-index.ts';
 import { PassageIndex } from './passage-index.ts';
 import { findEnclosingRule, openPrivatePlaces, rememberPlace } from './private-places.ts';
 import { shareFiles } from './share-files.ts';
-import { describeMissingDuckDb, isTableFile } from './tables/find-duckdb.ts';
+import { describeMissingDuckDb } from './tables/find-duckdb.ts';
 
 export interface Knowledge {
   readonly folder: string;
@@ -115,7 +116,7 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
   }
 
   function checkTableQueries(): void {
-    if (hasTables || ![...stamps.keys()].some(isTableFile)) return;
+    if (hasTables || ![...stamps.keys()].some((file) => tableName.test(file))) return;
     hasTables = true;
     const advice = describeMissingDuckDb();
     if (advice === undefined) return;

@@ -4,9 +4,10 @@ import { existsSync, statSync } from 'node:fs';
 import { basename, resolve } from 'node:path';
 import { readAudienceFile } from '../../agents/documents/audience-file.ts';
 import { listFolder } from '../../agents/documents/list-folder.ts';
-import { describeMissingDuckDb, isTableFile } from '../../agents/documents/tables/find-duckdb.ts';
+import { describeMissingDuckDb } from '../../agents/documents/tables/find-duckdb.ts';
 import { folderOfAgent } from '../../agents/host/agent-home.ts';
-import { describeRule } from '../../client/documents/index.ts';
+import { reasonOf } from '../../client/connection/index.ts';
+import { describeRule, tableName } from '../../client/documents/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { addFolder, addPart, type PartStatus, removePart, toPartName } from '../../server/service/index.ts';
 import { askService, awaitService, environmentFile } from '../../server/service/service-client.ts';
@@ -27,7 +28,7 @@ export interface AddFlags extends FolderFlags {
 
 /** A command with a wrong flag ends within this time, even on a busy machine. */
 const trialMs = 4_000;
-/** `status` names a spreadsheet among later files. */
+/** `add` looks for a spreadsheet among this many files. The share itself checks all of them. */
 const listedMax = 2_000;
 
 export async function add(target: string | undefined, flags: AddFlags): Promise<void> {
@@ -51,7 +52,7 @@ export async function add(target: string | undefined, flags: AddFlags): Promise<
   report(added, flags);
   const advice = flags.json === true ? undefined : describeMissingDuckDb();
   if (advice === undefined || advice === added.warning?.text) return;
-  if (listFolder(target, listedMax).files.some(({ file }) => isTableFile(file))) note(advice);
+  if (listFolder(target, listedMax).files.some(({ file }) => tableName.test(file))) note(advice);
 }
 
 async function addAgentFile(path: string, flags: AddFlags): Promise<PartStatus> {
@@ -144,7 +145,11 @@ function report(part: PartStatus, flags: AddFlags): void {
 async function refuseUnknownNames({ with: audience, readers, force }: AddFlags): Promise<void> {
   const names = [audience, readers].flatMap((list) => list?.match(/[^,\s]+/g) ?? []);
   if (names.length === 0 || force === true || (await askService())?.node.state !== 'running') return;
-  const problem = await describeUnknownNames(names).catch(() => undefined);
+  const problem = await describeUnknownNames(names).catch((error: unknown) =>
+    note(
+      `Warning: the names could not be checked, and an unknown one gives nobody access. ${reasonOf(error)}`,
+    ),
+  );
   if (problem !== undefined)
     throw new AmpError('AMP-1502', `Nothing was added. ${problem} --force skips this check.`);
 }

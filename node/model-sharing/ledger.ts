@@ -134,7 +134,7 @@ export function openLedger(
           return { usedUp: describeUsedUp(stateOf(caller, limit)) };
         if (priceOf(demand.inputMax + stored, wanted) <= free) continue;
         mustWait ||= isHeld;
-        // The last call before the limit runs alone, with a shorter answer.
+        // The budget may not cover this call's worst case, so it waits for the running calls and its answer is capped.
         if (priceOf(input, least) > free) input = demand.input + stored;
         if (priceOf(0, 1) > 0)
           outputMax = Math.min(outputMax, Math.floor((free - priceOf(input, 0)) / priceOf(0, 1)));

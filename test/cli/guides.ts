@@ -42,7 +42,7 @@ const secondMachine = {
 /** The mock lists further models, which answer badly on purpose. */
 const oneModel = { 'add ollama': 'add ollama --only qwen3' };
 
-/** The guides whose commands need more than this table offers, each with the file that runs them. */
+/** Guides that need a setup of their own and are not in `guides`, with the file that runs their commands. */
 export const testedElsewhere: Readonly<Record<string, string>> = {
   'task-board': 'test/board/guide.system.test.ts',
   tour: 'extras/test/cli/readme.test.ts',

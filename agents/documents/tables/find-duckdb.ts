@@ -6,8 +6,6 @@ import { readPackageInfo } from '../../../node/package-info.ts';
 
 const name = '@duckdb/node-api';
 
-export const isTableFile = (path: string): boolean => /\.(csv|tsv|xls[xmb]?|ods)$/i.test(path);
-
 /** Returns a sentence with the command that installs DuckDB for this installation, or `undefined` if it is there. */
 export function describeMissingDuckDb(): string | undefined {
   // Node.js remembers a failed lookup, and a service outlives the installation.

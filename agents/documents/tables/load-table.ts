@@ -4,9 +4,9 @@ import { readFileSync, statSync, writeFileSync } from 'node:fs';
 import { extname, join } from 'node:path';
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { decodeText } from '../../../protocol/text/index.ts';
-import { isTableFile } from './find-duckdb.ts';
 import type { TableQuery } from './query-file.ts';
 
+const tableName = /\.(csv|tsv|xls[xmb]?|ods)$/i;
 const fileBytesMax = 256 * 2 ** 20;
 
 const quote = (text: string, mark = "'") => `${mark}${text.replaceAll(mark, mark + mark)}${mark}`;
@@ -23,7 +23,7 @@ const notations = {
 
 /** Returns a description of the table for the author of a query. @throws Error with the reason */
 export async function loadTable(db: DuckDBConnection, query: TableQuery): Promise<string> {
-  if (!isTableFile(query.path)) throw new Error('it is not a CSV file or a spreadsheet');
+  if (!tableName.test(query.path)) throw new Error('it is not a CSV file or a spreadsheet');
   if (statSync(query.path).size > fileBytesMax)
     throw new Error(`it is larger than ${fileBytesMax / 2 ** 20} MiB`);
   const { path, options, sheets, points } = await prepareCsv(query);
