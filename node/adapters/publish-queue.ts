@@ -8,6 +8,8 @@ import type { Clock } from '../../protocol/ports.ts';
 const retryMs = 50;
 /** Shorter wait for the heartbeat topic: a newer heartbeat follows, and anti-entropy repairs its other messages. */
 const beaconWaitMs = 3_000;
+/** A node without neighbours always has a heartbeat waiting, and must not wake 20 times a second for it. */
+const aloneRetryMs = 1_000;
 const queuedCountMax = 1_024;
 const queuedBytesMax = 8 * 1024 * 1024;
 
@@ -42,6 +44,8 @@ export function createPublishQueue(
   let queue: Queued[] = [];
   let queuedBytes = 0;
   let cancelTimer: (() => void) | undefined;
+  let dueAtMs = 0;
+  let neighbourAtMs = -Infinity;
 
   function push(topic: string, bytes: Uint8Array): void {
     const isFirst = !queue.some((queued) => queued.topic === topic);
@@ -84,8 +88,13 @@ export function createPublishQueue(
   }
 
   function watch(): void {
-    if (queue.length === 0 || cancelTimer !== undefined) return;
-    cancelTimer = clock.setTimer(clock.nowMs() + retryMs, () => {
+    const nowMs = clock.nowMs();
+    if (queue.length === 0 || (cancelTimer !== undefined && dueAtMs <= nowMs + retryMs)) return;
+    const isAlone = nowMs - neighbourAtMs > beaconWaitMs && queue.every(({ topic }) => topic === beaconTopic);
+    if (isAlone && cancelTimer !== undefined) return;
+    cancelTimer?.();
+    dueAtMs = nowMs + (isAlone ? aloneRetryMs : retryMs);
+    cancelTimer = clock.setTimer(dueAtMs, () => {
       cancelTimer = undefined;
       flush();
       watch();
@@ -94,7 +103,11 @@ export function createPublishQueue(
 
   return {
     push,
-    flush,
+    flush() {
+      neighbourAtMs = clock.nowMs();
+      flush();
+      watch();
+    },
     stop() {
       cancelTimer?.();
       cancelTimer = undefined;

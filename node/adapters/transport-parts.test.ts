@@ -194,7 +194,7 @@ describe('PublishQueue', () => {
         },
         onGivenUp: (topic, reason) => givenUp.push([topic, reason]),
       },
-      { waitMs: 1_000 },
+      { waitMs: 1_000, beaconTopic: 'heartbeat' },
     );
     return { kernel, ready, sent, givenUp, queue };
   }
@@ -211,6 +211,24 @@ describe('PublishQueue', () => {
     expect(sent.at(-1)).toBe('a4');
     kernel.runFor(1_000);
     expect(kernel.pendingCount).toBe(0);
+  });
+
+  it('polls slowly for a heartbeat until a neighbour appears or another message waits', () => {
+    const { ready, sent, queue, kernel } = createQueue();
+    queue.push('heartbeat', new Uint8Array(1));
+    ready.add('heartbeat');
+    kernel.runFor(500);
+    expect(sent).toEqual([]);
+    queue.push('a', new Uint8Array(1));
+    ready.add('a');
+    kernel.runFor(50);
+    expect(sent).toEqual(['heartbeat1', 'a1']);
+    ready.clear();
+    queue.push('heartbeat', new Uint8Array(2));
+    queue.flush();
+    ready.add('heartbeat');
+    kernel.runFor(50);
+    expect(sent.at(-1)).toBe('heartbeat2');
   });
 
   it('fails with a reason when no peer arrives, the queue is full or the node stops', () => {

@@ -135,9 +135,11 @@ export function listAgents(parts: MessagingComponents, viewer?: Did): readonly R
   });
 }
 
-/** Other short-lived clients are transient. */
-function isRequester(name: string | undefined, lifetimeMs: number): boolean {
-  return isRequesterName(name) || lifetimeMs === limits.transientAttachmentMs;
+/** Callers of the web UI, `/v1` and A2A are named after their integration. Other short-lived clients are transient. */
+function isRequester(name = '', lifetimeMs: number): boolean {
+  return (
+    isRequesterName(name) || /^(page|openai|a2a)-/.test(name) || lifetimeMs === limits.transientAttachmentMs
+  );
 }
 
 /** Runs a capability search and calls `done` with the result: immediately for the gossip index, later for the DHT. */
