@@ -79,6 +79,14 @@ export const serviceErrors = {
   },
   'AMP-2105': { name: 'bad-agent-data', todo: 'See `ampmesh agent --help`.' },
   'AMP-2106': { name: 'agent-runs', todo: 'Stop the agent first.' },
+  'AMP-2107': {
+    name: 'no-sandbox',
+    todo: 'Install bubblewrap (Linux only). To run the code of agents with the permissions of your user account instead, add --no-sandbox, or set `workspace: { sandbox: false }` in the agent file.',
+  },
+  'AMP-2108': {
+    name: 'no-plan',
+    todo: 'Use a more capable LLM, describe the goal in more detail, or write the plan yourself (`ampmesh build --plan`).',
+  },
   'AMP-2201': {
     name: 'no-such-agent',
     todo: 'Use a name or DID from `ampmesh agents`, the find_agents tool or GET /v1/models.',

@@ -26,6 +26,8 @@ export interface ChatTurn {
   readonly folders?: readonly string[] | undefined;
   /** It is a new version of the turn before it, which later questions no longer include. */
   readonly isRevision?: boolean | undefined;
+  /** Set if it runs `ampmesh build` instead of a job. */
+  readonly build?: { readonly step: 'plan' | 'start' | 'resume'; readonly goal: string } | undefined;
   /** `erased`: the answer came from a private folder, and its job has since been erased. */
   readonly state: 'running' | 'done' | 'stopped' | 'failed' | 'erased';
   /** What the team has done, in plain words. */

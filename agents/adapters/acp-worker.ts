@@ -13,13 +13,18 @@ import type { Work } from '../../client/work/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { fenceText, oneLine } from '../../protocol/fence.ts';
 import { patchFileName } from '../../protocol/own-marks.ts';
+import { keepFolder } from '../board/kept-work.ts';
 import {
   commitPattern,
   createWorkingCopy,
+  findEditedSubmodule,
+  findMissingContent,
   findRepository,
   git,
   hasCommit,
+  listLfsObjects,
   readIdentity,
+  type Snapshot,
   type WorkingCopy,
 } from '../git/index.ts';
 import type { AgentSeat } from '../host/agent-kind.ts';
@@ -104,7 +109,14 @@ async function changeCode(coder: Coder, task: OutsideTask, seat: AgentSeat): Pro
     onProgress: work.progress,
     onUsage: createCharger(work),
   });
-  const { tree } = await copy.snapshot();
+  const end = await copy.snapshot();
+  const { tree } = end;
+  const lost = await findLostChange(copy, base, start, end);
+  if (lost !== undefined) {
+    const kept = await keepFolder(copy.path, workerName);
+    const markdown = `${said}\n\nThere is no patch, because ${lost}. All changes are kept in ${kept}.`.trim();
+    return { markdown, base, patch: '', needsInput: true };
+  }
   if (tree === start.tree) {
     const markerAt = said.lastIndexOf(answerMarker);
     const isAnswer = markerAt >= 0 || (typeof work.content === 'object' && work.content.answer !== undefined);
@@ -128,9 +140,31 @@ async function changeCode(coder: Coder, task: OutsideTask, seat: AgentSeat): Pro
     };
   }
   writeFileSync(file, patch);
-  const end = `For \`git apply\` on ${base.slice(0, 12)}${appliedCount > 0 ? ', including the earlier changes' : ''}: [${patchFileName}](${patchFileName})`;
+  const link = `For \`git apply\` on ${base.slice(0, 12)}${appliedCount > 0 ? ', including the earlier changes' : ''}: [${patchFileName}](${patchFileName})`;
   const inline = patch.length <= inlineBytesMax && isUtf8(patch) ? { patch: patch.toString() } : {};
-  return { markdown: `${said}\n\n${end}`.trim(), base, ...inline };
+  return { markdown: `${said}\n\n${link}`.trim(), base, ...inline };
+}
+
+/** Says which change a patch would lose. */
+async function findLostChange(
+  copy: WorkingCopy,
+  base: string,
+  start: Snapshot,
+  end: Snapshot,
+): Promise<string | undefined> {
+  const submodule = findEditedSubmodule(start, end);
+  if (submodule !== undefined) return `a patch cannot hold changes inside the submodule ${submodule}`;
+  const commit = await copy.read(['commit-tree', end.tree, '-p', base], 'Snapshot\n');
+  const missing = await findMissingContent({
+    repository: copy.reader,
+    base,
+    commit,
+    lfsStores: copy.lfsStores,
+    workTree: copy.path,
+  });
+  if (missing !== undefined) return missing;
+  const [file] = await listLfsObjects(copy.reader, base, commit);
+  return file && `a patch cannot hold the content of the Git LFS file ${file.path}`;
 }
 
 /** Charges usage to the task. Usage is known only afterwards, so the LLM call that exceeds the budget is the last. */

@@ -12,6 +12,8 @@ interface ProcessInit {
   readonly cwd?: string;
   /** Environment variables to add to those of this process. */
   readonly env?: Readonly<Record<string, string>>;
+  /** Replaces the variables of this process. */
+  readonly baseEnv?: NodeJS.ProcessEnv | undefined;
   /** Whether the first word is a line for the shell. Only the user writes such a line, never a task. */
   readonly shell?: boolean;
 }
@@ -20,7 +22,7 @@ const complaintCharsMax = 300;
 
 export function startMemberProcess([program, ...args]: readonly string[], { signal, ...init }: ProcessInit) {
   signal.throwIfAborted();
-  const { AMPMESH_TOKEN: _secret, ...env } = { ...process.env, ...init.env };
+  const { AMPMESH_TOKEN: _secret, ...env } = { ...(init.baseEnv ?? process.env), ...init.env };
   const hasGroups = process.platform !== 'win32';
   const child = spawn(program!, args, { ...init, env, detached: hasGroups, windowsHide: true });
   const unwatch = child.pid === undefined ? undefined : watchProcessGroup(child.pid);
@@ -68,6 +70,7 @@ export function startMemberProcess([program, ...args]: readonly string[], { sign
     });
   });
   return {
+    pid: child.pid,
     stdin: child.stdin,
     stdout: child.stdout,
     stderr: child.stderr,

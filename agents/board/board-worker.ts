@@ -11,6 +11,7 @@ import { createTaskFolder } from '../adapters/watchdog.ts';
 import {
   createMirror,
   createWorkingCopy,
+  findEditedSubmodule,
   GitError,
   git,
   isAncestor,
@@ -20,6 +21,7 @@ import {
   type Snapshot,
   type WorkingCopy,
 } from '../git/index.ts';
+import type { Sandbox } from '../sandbox/index.ts';
 import { type Board, findBoard, keyOfPath, stages } from './board.ts';
 import { describeContent, describeRecentEdits } from './describe-board.ts';
 import { leaveTraces, listFreshPaths } from './file-traces.ts';
@@ -36,14 +38,19 @@ export interface CodingTask {
   /** Instructions for an LLM, with the task, its notes and the log of a rejection. */
   readonly prompt: string;
   readonly cwd: string;
+  readonly copy: WorkingCopy;
+  /** Set if the folder has the changes of an earlier attempt. Lists the files with merge conflicts. */
+  readonly conflicts: readonly string[] | undefined;
   readonly signal: AbortSignal;
   /** Reports files that were edited, relative to `cwd`. */
   onEdit(paths: readonly string[]): void;
 }
 
 export interface BoardWorkerInit {
-  /** Changes the files in `cwd`, and returns its last message. */
-  readonly work: (task: CodingTask) => Promise<string>;
+  /** Changes the files in `cwd`, and returns its last message. After a question, the changes are saved but not handed in. */
+  readonly work: (task: CodingTask) => Promise<string | { readonly question: string }>;
+  /** For the setup command. The merge queue then also tests this worker's commits in a sandbox. */
+  readonly sandbox?: Sandbox | undefined;
   /** The name for commits if git has none, and for an MCP server that the coding agent starts. */
   readonly name: string;
   readonly setup: string | undefined;
@@ -69,7 +76,7 @@ export async function serveBoard(board: Board, init: BoardWorkerInit): Promise<v
   let mirror: Promise<string> | undefined;
   const openMirror = (commit: string) => (mirror ??= createMirror(join(createTaskFolder(), 'board'), commit));
   const here = await findBoard('.').catch(() => undefined);
-  const clone = here?.name === board.name ? here.repository : undefined;
+  const clone = here !== undefined && board.name.startsWith(here.name) ? here.repository : undefined;
 
   async function serveOne(): Promise<void> {
     const freshPaths = await listFreshPaths(board);
@@ -125,7 +132,7 @@ async function doTask(
     readonly folder: string;
   },
 ): Promise<string> {
-  const { repository: source, clone, folder, name: workerName, setup, timeoutMs } = init;
+  const { repository: source, clone, folder, name: workerName, setup, timeoutMs, sandbox } = init;
   const { base } = task;
   const signal = AbortSignal.any([init.signal, lease.signal]);
   const identity = await readIdentity('.', workerName);
@@ -136,6 +143,8 @@ async function doTask(
       cwd: copy.path,
       signal,
       timeoutMs,
+      sandbox,
+      isSetup: true,
       env: await copy.lendRemote(),
     });
     if (failure !== undefined) throw new Error(`${failure.reason}: ${failure.log.slice(-300)}`);
@@ -156,6 +165,8 @@ async function doTask(
       task,
       prompt: writePrompt(task, conflicts),
       cwd: copy.path,
+      copy,
+      conflicts,
       signal: AbortSignal.any([signal, timeout]),
       onEdit: trace,
     })
@@ -168,7 +179,7 @@ async function doTask(
     commit = await commitWork(copy, task, clean, conflicts);
     if (commit !== undefined) {
       const { reader: repository, lfsStores, path: workTree } = copy;
-      await saveWork(board, lease, { repository, base, commit, lfsStores, workTree });
+      await saveWork(board, lease, { repository, base, commit, lfsStores, workTree }, sandbox && true);
       await trace(await listChangedPaths(repository, base, commit));
     }
   } catch (error) {
@@ -187,6 +198,7 @@ async function doTask(
       text: oneLine(kept, queueLimits.noteLengthMax),
     });
   }
+  if (typeof said === 'object') return ask(lease, said.question);
   if (commit === undefined)
     return ask(lease, `No file was changed. ${said.trim().slice(-900).toWellFormed()}`);
   await lease.end('release', { stage: stages.land });
@@ -230,12 +242,13 @@ async function commitWork(
   conflicts: readonly string[] | undefined,
 ): Promise<string | undefined> {
   const { base } = task;
-  const { head: last, tree, editedSubmodules } = await copy.snapshot();
-  for (const [path, state] of editedSubmodules)
-    if (clean.editedSubmodules.get(path) !== state)
-      throw new GitError(
-        `Nothing was handed in: the submodule ${path} was changed. Commit and push that change in the submodule's own repository.`,
-      );
+  const now = await copy.snapshot();
+  const { head: last, tree } = now;
+  const edited = findEditedSubmodule(clean, now);
+  if (edited !== undefined)
+    throw new GitError(
+      `Nothing was handed in: the submodule ${edited} was changed. Commit and push that change in the submodule's own repository.`,
+    );
   if (tree === clean.tree) return undefined;
   for (const file of conflicts ?? [])
     if (/^<{7} /m.test(await readFile(join(copy.path, file), 'latin1').catch(() => '')))

@@ -16,7 +16,8 @@ export interface BoardConnection extends QueueInit {
   agent(): Promise<Agent>;
 }
 
-export const boardNamePattern = /^board-[0-9a-f]{12}$/;
+/** The board of a build has the build's id as a suffix. */
+export const boardNamePattern = /^board-[0-9a-f]{12}(-[0-9a-f]{6})?$/;
 export const stages = { work: 'work', land: 'land' } as const;
 
 const taskId = z.string().regex(/^[\w.:-]{1,128}$/);
@@ -29,7 +30,7 @@ export const newTaskSchema = z.strictObject({
 export type NewTask = z.infer<typeof newTaskSchema>;
 
 /** Attempts per task. Each conflict or failing test uses one, and each attempt costs LLM calls. */
-const tries = 5;
+const triesDefault = 5;
 const addedAtOnce = 2_000;
 
 export function nameOfBoard(rootCommit: string): string {
@@ -63,7 +64,7 @@ export function pathOfKey(key: string): string {
 }
 
 /** Normalises a path. A pattern such as `src/*.ts` stands for its folder. @throws AmpError AMP-1502 */
-function readPath(given: string): string {
+export function readPath(given: string): string {
   const path = posix.normalize(
     given
       .normalize()
@@ -90,6 +91,11 @@ export class Board {
     this.connection = connection;
   }
 
+  /** Whether this board belongs to the repository that has this root commit. */
+  isFor(rootCommit: string): boolean {
+    return this.name.startsWith(nameOfBoard(rootCommit));
+  }
+
   async link(): Promise<QueueLink> {
     const agent = await this.connection.agent();
     if (!this.#links.has(agent)) this.#links.set(agent, new QueueLink(agent, this.name, this.connection));
@@ -97,7 +103,10 @@ export class Board {
   }
 
   /** Checks the whole list, and then adds it in order. A task whose id exists already is left as it is. */
-  async add(tasks: readonly NewTask[]): Promise<{ readonly id: string; readonly isNew: boolean }[]> {
+  async add(
+    tasks: readonly NewTask[],
+    tries = triesDefault,
+  ): Promise<{ readonly id: string; readonly isNew: boolean }[]> {
     const prepared = tasks.map(({ text, id, after, paths = [] }) => ({
       text,
       isNamed: id !== undefined,

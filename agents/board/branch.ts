@@ -31,6 +31,8 @@ const branchSchema = z.object({
   links: z.array(z.object({ commit: commitSchema, count: z.int() })).min(1),
   /** Hand-ins that are in the branch, but whose tasks may not be closed yet. */
   unclosed: z.array(z.object({ id: z.string(), handedIn: commitSchema, commit: commitSchema })),
+  /** The branch has code that was written in a sandbox. */
+  needsSandbox: z.boolean().optional(),
 });
 
 export interface Branch extends z.infer<typeof branchSchema> {
@@ -41,8 +43,6 @@ export interface Branch extends z.infer<typeof branchSchema> {
 }
 
 export const branchTaskId = 'branch';
-/** Resolves as `ampmesh/board` in git commands. */
-const boardRef = 'refs/ampmesh/board';
 
 /** Larger bundles stay separate, because with LFS content their sum could exceed a node's limit for one file. */
 const mergedBytesMax = 2 ** 28;
@@ -52,6 +52,11 @@ const lfsSuffix = '.lfs.bundle';
 /** Spares a claim the git processes while the board has not moved. */
 const lastFetched = new WeakMap<Board, string>();
 const branchQueues = new WeakMap<Board, Board>();
+
+/** The name of the board's commit in git commands: `ampmesh/board`, followed by the id of a build. */
+export function refOfBoard({ name }: Pick<Board, 'name'>): string {
+  return `ampmesh/${name.replace(/-\w+/, '')}`;
+}
 
 export function branchQueueOf(board: Board): Board {
   if (!branchQueues.has(board)) branchQueues.set(board, new Board(`${board.name}.branch`, board.connection));
@@ -89,10 +94,10 @@ export async function readBranch(board: Board): Promise<Branch> {
 }
 
 /** Starts the board at the repository's HEAD, unless it exists. Of two callers at once, the first wins. */
-export async function ensureBranch(board: Board, repository: string): Promise<Branch> {
+export async function ensureBranch(board: Board, repository: string, start = 'HEAD'): Promise<Branch> {
   const known = await findBranch(board);
   if (known !== undefined) return known;
-  const commit = await git(repository, ['rev-parse', '--verify', 'HEAD']);
+  const commit = await git(repository, ['rev-parse', '--verify', start]);
   const value = { format: 1, links: [{ commit, count: 0 }], unclosed: [] };
   const files = [await uploadBundle(board, repository, commit)];
   const tasks = [{ id: branchTaskId, stage: stages.land, tries: 100, value, files }];
@@ -155,7 +160,7 @@ export async function fetchBranch(
       await writeFile(join(folder, file.sha256), '');
     } else if (at >= missingFrom) await download();
   }
-  await git(repository, ['update-ref', boardRef, commit]);
+  await git(repository, ['update-ref', `refs/${refOfBoard(board)}`, commit]);
   lastFetched.set(board, `${commit} ${repository}`);
 }
 

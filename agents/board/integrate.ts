@@ -6,11 +6,25 @@ import {
   listCommits,
   type WorkingCopy,
 } from '../git/index.ts';
-import { nameOfBoard } from './board.ts';
+import type { Sandbox } from '../sandbox/index.ts';
+import type { Board } from './board.ts';
 import { type CheckFailure, runCheck } from './run-check.ts';
 
+/** Judges the checked-out commit of a task, or one of the user if `task` is not set. `base` is the board's commit. */
+export type CommitTest = (
+  copy: WorkingCopy,
+  subject: {
+    readonly commit: string;
+    readonly base: string;
+    readonly task?: string;
+    readonly signal: AbortSignal;
+  },
+) => Promise<CheckFailure | undefined>;
+
 export interface Checks {
-  readonly test: string;
+  /** A shell command, or a function that runs its own commands. */
+  readonly test: string | CommitTest;
+  readonly sandbox?: Sandbox | undefined;
   readonly setup?: string | undefined;
   /** For each run of a command. */
   readonly timeoutMs: number;
@@ -19,7 +33,7 @@ export interface Checks {
 export type Integration = { readonly commit: string } | Pick<CheckFailure, 'reason' | 'log'>;
 
 interface IntegrateInit extends Checks {
-  readonly board: string;
+  readonly board: Board;
   readonly task: string;
   readonly base: string;
   readonly tip: string;
@@ -32,7 +46,7 @@ const commitsMax = 100;
 /** Returns the board's next commit, which is `base` if the board has the changes already, or else why there is none. */
 export async function integrate(copy: WorkingCopy, init: IntegrateInit): Promise<Integration> {
   const { base, tip } = init;
-  if (nameOfBoard(await findRootCommit(copy.path, tip)) !== init.board)
+  if (!init.board.isFor(await findRootCommit(copy.path, tip)))
     return { reason: 'its commits belong to another repository', log: '' };
   const handedIn = await listCommits(copy.path, base, tip);
   if (handedIn.length > commitsMax)
@@ -75,13 +89,16 @@ export async function integrate(copy: WorkingCopy, init: IntegrateInit): Promise
 export async function testCommit(
   copy: WorkingCopy,
   commit: string,
-  { setup, test, timeoutMs, signal }: Checks & { readonly signal: AbortSignal },
+  terms: Checks & Omit<Parameters<CommitTest>[1], 'commit'>,
 ): Promise<CheckFailure | undefined> {
+  const { setup, test, timeoutMs, signal, sandbox } = terms;
   await copy.resetTo(commit);
-  const init = { cwd: copy.path, signal, timeoutMs };
+  const init = { cwd: copy.path, signal, timeoutMs, sandbox };
   const failure =
-    setup === undefined ? undefined : await runCheck(setup, { ...init, env: await copy.lendRemote() });
-  return failure ?? runCheck(test, init);
+    setup === undefined
+      ? undefined
+      : await runCheck(setup, { ...init, isSetup: true, env: await copy.lendRemote() });
+  return failure ?? (typeof test === 'string' ? runCheck(test, init) : test(copy, { ...terms, commit }));
 }
 
 export async function listConflicts(copy: WorkingCopy): Promise<string[]> {

@@ -5,7 +5,7 @@ import { git, isAncestor, tryGit } from '../git/index.ts';
 export type LocalBranch = Awaited<ReturnType<typeof openLocalBranch>>;
 
 /** @throws AmpError AMP-1502 for a name that git does not accept */
-export async function openLocalBranch(repository: string, name: string) {
+export async function openLocalBranch(repository: string, name: string, boardRef = 'ampmesh/board') {
   const ref = `refs/heads/${name}`;
   if ((await tryGit(repository, ['check-ref-format', '--branch', name])) !== name)
     throw new AmpError('AMP-1502', `"${name}" is not a valid branch name.`);
@@ -25,12 +25,12 @@ export async function openLocalBranch(repository: string, name: string) {
       const local = await read();
       if (local !== undefined && (await isAncestor(repository, commit, local))) return undefined;
       if (local !== undefined && !(await isAncestor(repository, local, commit)))
-        return `The branch ${name} has commits that the board lacks, so it stays where it is. Run "git merge ampmesh/board" on it.`;
+        return `The branch ${name} has commits that the board lacks, so it stays where it is. Run "git merge ${boardRef}" on it.`;
       // `git branch` refuses to move a branch that any working tree has checked out, or is rebasing or bisecting.
       return git(repository, ['branch', '--force', '--no-track', name, commit]).then(
         () => undefined,
         (error: AmpError) =>
-          `The branch ${name} stays where it is (${error.what}). Where it is checked out, run "git merge --ff-only ampmesh/board".`,
+          `The branch ${name} stays where it is (${error.what}). Where it is checked out, run "git merge --ff-only ${boardRef}".`,
       );
     },
   };

@@ -3,22 +3,13 @@
  * move the local branch. Storing the commit is the atomic step. It also records the task, so a successor closes the task
  * without landing it twice.
  */
-import { rm } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { reasonOf } from '../../client/connection/index.ts';
 import { isPassing } from '../../client/queue/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { createTaskFolder } from '../adapters/watchdog.ts';
-import {
-  createWorkingCopy,
-  findLfsStore,
-  findRootCommit,
-  GitError,
-  listChangedPaths,
-  readIdentity,
-  type WorkingCopy,
-} from '../git/index.ts';
-import { type Board, nameOfBoard, stages } from './board.ts';
+import { findLfsStore, findRootCommit, GitError, listChangedPaths } from '../git/index.ts';
+import type { Sandbox } from '../sandbox/index.ts';
+import { type Board, stages } from './board.ts';
 import {
   type Branch,
   branchQueueOf,
@@ -33,6 +24,7 @@ import { type Checks, type Integration, integrate, testCommit } from './integrat
 import type { LocalBranch } from './local-branch.ts';
 import { readSavedWork } from './saved-work.ts';
 import { TaskLease } from './task-lease.ts';
+import { withWorkingCopy } from './with-working-copy.ts';
 
 export type MergeQueueEvent =
   | {
@@ -51,6 +43,8 @@ export interface MergeQueueInit extends Checks {
   readonly isOnce: boolean;
   /** Continues when the tests already fail on the board's commit. */
   readonly allowsFailingBase?: boolean | undefined;
+  /** Without `sandbox`, supplies one for a board that has code from a sandboxed worker. */
+  readonly openSandbox?: (() => Promise<Sandbox | undefined>) | undefined;
   /** Interrupts the current task and gives it back. */
   readonly signal: AbortSignal;
   readonly onEvent: (event: MergeQueueEvent) => void;
@@ -78,12 +72,14 @@ class MergeQueue {
   readonly #init: MergeQueueInit;
   #lastNotice = '';
   #hasTestedBase = false;
+  #sandbox: Sandbox | undefined;
   /** The last commit of the local branch that was offered to the board. */
   #offered: string | undefined;
 
   constructor(board: Board, init: MergeQueueInit) {
     this.#board = board;
     this.#init = init;
+    this.#sandbox = init.sandbox;
   }
 
   async run(): Promise<void> {
@@ -126,13 +122,14 @@ class MergeQueue {
       unclosed: branch.unclosed.filter((_, at) => (tasks[at]?.state ?? 'done') !== 'done'),
     };
     await fetchBranch(this.#board, branch, repository);
-    if (nameOfBoard(await findRootCommit(repository, branch.commit)) !== this.#board.name)
+    if (!this.#board.isFor(await findRootCommit(repository, branch.commit)))
       throw new AmpError(
         'AMP-1502',
         `The queue ${branchQueueOf(this.#board).name} holds the history of another repository.`,
       );
     await this.#moveLocalBranch(branch);
-    if (!this.#hasTestedBase) await this.#testBase(branch, signal);
+    if (branch.needsSandbox === true) await this.#requireSandbox();
+    if (!this.#hasTestedBase && typeof this.#init.test === 'string') await this.#testBase(branch, signal);
     this.#notice(
       `Landing the tasks of ${this.#board.name} on the branch ${localBranch.name} of ${repository}.`,
     );
@@ -161,42 +158,49 @@ class MergeQueue {
     const { id } = lease;
     const signal = AbortSignal.any([outer, lease.signal]);
     const work = await readSavedWork(this.#board, await this.#board.call('show', { id }));
+    if (work?.needsSandbox === true) await this.#requireSandbox();
     let branch = before;
     let result: Integration | undefined = before.unclosed.find(
       (one) => one.id === id && one.handedIn === work?.commit,
     );
     if (work === undefined) result = { reason: 'it was handed in without commits', log: '' };
     else
-      result ??= await this.#withCopy(before.commit, signal, async (copy): Promise<Integration> => {
-        const terms = {
-          ...this.#init,
-          board: this.#board.name,
-          task: id,
-          base: before.commit,
-          tip: work.commit,
-          signal,
-        };
-        const made = await downloadBundle(this.#board, copy.path, { ...work, isStrict: true })
-          .then(() => integrate(copy, terms))
-          .catch((error: unknown) => {
-            if (error instanceof GitError) return { reason: 'git cannot use its commits', log: error.what };
-            throw error;
-          });
-        if (!('commit' in made)) return made;
-        if (made.commit === before.commit) return { reason: addsNothing, log: '' };
-        const unclosed = [...before.unclosed, { id, handedIn: work.commit, commit: made.commit }];
-        const next = await extendBranch(
-          this.#board,
-          { ...before, unclosed },
-          copy.path,
-          made.commit,
-          copy.lfsStores,
-        );
-        // A task that was cancelled during its tests must not land.
-        await lease.renew();
-        branch = await this.#store(lock, next);
-        return made;
-      });
+      result ??= await withWorkingCopy(
+        this.#init.repository,
+        before.commit,
+        signal,
+        async (copy): Promise<Integration> => {
+          const terms = {
+            ...this.#init,
+            sandbox: this.#sandbox,
+            board: this.#board,
+            task: id,
+            base: before.commit,
+            tip: work.commit,
+            signal,
+          };
+          const made = await downloadBundle(this.#board, copy.path, { ...work, isStrict: true })
+            .then(() => integrate(copy, terms))
+            .catch((error: unknown) => {
+              if (error instanceof GitError) return { reason: 'git cannot use its commits', log: error.what };
+              throw error;
+            });
+          if (!('commit' in made)) return made;
+          if (made.commit === before.commit) return { reason: addsNothing, log: '' };
+          const unclosed = [...before.unclosed, { id, handedIn: work.commit, commit: made.commit }];
+          const next = await extendBranch(
+            this.#board,
+            { ...before, unclosed, needsSandbox: before.needsSandbox || work.needsSandbox },
+            copy.path,
+            made.commit,
+            copy.lfsStores,
+          );
+          // A task that was cancelled during its tests must not land.
+          await lease.renew();
+          branch = await this.#store(lock, next);
+          return made;
+        },
+      );
     if ('commit' in result) {
       await lease.end('finish', { value: { commit: result.commit } });
       await this.#follow(branch);
@@ -220,10 +224,9 @@ class MergeQueue {
     const { repository, localBranch } = this.#init;
     const commit = await localBranch.findAhead(branch.commit);
     if (commit === undefined || commit === this.#offered) return branch;
-    const failure =
-      nameOfBoard(await findRootCommit(repository, commit)) === this.#board.name
-        ? await this.#withCopy(commit, signal, (copy) => testCommit(copy, commit, { ...this.#init, signal }))
-        : { reason: 'they have another root commit' };
+    const failure = this.#board.isFor(await findRootCommit(repository, commit))
+      ? await this.#test(commit, signal)
+      : { reason: 'they have another root commit' };
     const next = failure
       ? branch
       : await this.#store(
@@ -240,9 +243,7 @@ class MergeQueue {
 
   /** A mistyped command would otherwise use up the tries of every task. */
   async #testBase({ commit }: Branch, signal: AbortSignal): Promise<void> {
-    const failure = await this.#withCopy(commit, signal, (copy) =>
-      testCommit(copy, commit, { ...this.#init, signal }),
-    );
+    const failure = await this.#test(commit, signal);
     if (failure !== undefined) {
       const log = failure.log.split('\n').slice(-5).join(' ').slice(-500).trim();
       const what = `${failure.reason} on the board's commit, before any task was applied.${log && ` Its output ends: ${log}`}`;
@@ -256,9 +257,22 @@ class MergeQueue {
     this.#hasTestedBase = true;
   }
 
+  /** Tests a commit that no worker wrote. */
+  #test(commit: string, signal: AbortSignal) {
+    const terms = { ...this.#init, sandbox: this.#sandbox, base: commit, signal };
+    return withWorkingCopy(this.#init.repository, commit, signal, (copy) => testCommit(copy, commit, terms));
+  }
+
+  async #requireSandbox(): Promise<void> {
+    if (this.#sandbox !== undefined) return;
+    this.#sandbox = await this.#init.openSandbox?.();
+    if (this.#sandbox !== undefined)
+      this.#notice('This board has code from a sandboxed worker, so all commands run in a sandbox.');
+  }
+
   async #store(lock: TaskLease, branch: Branch): Promise<Branch> {
-    const { format, links, unclosed, bundles } = branch;
-    await lock.checkpoint({ format, links, unclosed }, bundles);
+    const { format, links, unclosed, needsSandbox, bundles } = branch;
+    await lock.checkpoint({ format, links, unclosed, needsSandbox }, bundles);
     return branch;
   }
 
@@ -270,21 +284,6 @@ class MergeQueue {
   async #moveLocalBranch({ commit }: Branch): Promise<void> {
     const advice = await this.#init.localBranch.follow(commit);
     if (advice !== undefined) this.#notice(advice);
-  }
-
-  async #withCopy<Result>(
-    commit: string,
-    signal: AbortSignal,
-    use: (copy: WorkingCopy) => Promise<Result>,
-  ): Promise<Result> {
-    const { repository: source } = this.#init;
-    const folder = createTaskFolder();
-    try {
-      const identity = await readIdentity(source, 'ampmesh merge queue');
-      return await use(await createWorkingCopy({ source, commit, folder, identity, signal }));
-    } finally {
-      await rm(folder, { recursive: true, force: true, maxRetries: 3 });
-    }
   }
 
   #notice(text: string): void {

@@ -1,58 +1,15 @@
-/** Runs a setup or test command of this machine's user. No task ever supplies such a command. */
-import { startMemberProcess } from '../adapters/member-process.ts';
+/** Runs a setup or test command. */
+import { runShell, type ShellInit, type ShellResult } from '../sandbox/index.ts';
 
-export interface CheckFailure {
+export interface CheckFailure extends Omit<ShellResult, 'failure'> {
   readonly reason: string;
-  /** The end of stdout and stderr. */
-  readonly log: string;
-  /** The shell could not find or execute a program. */
-  readonly isUnstartable: boolean;
 }
 
-const logCharsMax = 8_000;
-
 /** Returns `undefined` if the command succeeds. @throws the reason of `signal` */
-export async function runCheck(
-  command: string,
-  {
-    cwd,
-    signal,
-    timeoutMs,
-    env = {},
-  }: {
-    readonly cwd: string;
-    readonly signal: AbortSignal;
-    readonly timeoutMs: number;
-    readonly env?: Readonly<Record<string, string>>;
-  },
-): Promise<CheckFailure | undefined> {
-  const timeout = AbortSignal.timeout(timeoutMs);
-  const running = startMemberProcess([command], {
-    cwd,
-    env,
-    shell: true,
-    signal: AbortSignal.any([signal, timeout]),
-  });
-  let log = '';
-  let isCut = false;
-  running.stdin.end();
-  for (const stream of [running.stdout, running.stderr])
-    stream.setEncoding('utf8').on('data', (text: string) => {
-      isCut ||= log.length + text.length > logCharsMax;
-      log = (log + text).slice(-logCharsMax);
-    });
-  const failure = await running.failure;
-  signal.throwIfAborted();
-  if (failure === undefined && !timeout.aborted) return undefined;
-  const exitCode = running.exitCode();
-  const how = timeout.aborted
-    ? `took longer than ${timeoutMs / 1_000} s`
-    : exitCode === null
-      ? 'was killed'
-      : `ended with exit code ${exitCode}`;
-  return {
-    reason: `"${command}" ${how}`,
-    log: `${isCut ? '[earlier output omitted]\n' : ''}${log.toWellFormed().trimEnd()}`,
-    isUnstartable: exitCode === 126 || exitCode === 127,
-  };
+export async function runCheck(command: string, init: ShellInit): Promise<CheckFailure | undefined> {
+  const { failure, ...rest } = await runShell(command, init);
+  if (failure === undefined) return undefined;
+  const isOffline = init.isSetup === true && init.sandbox?.network === 'none';
+  const advice = isOffline ? ' (it has no network unless you allow "network" for setup commands)' : '';
+  return { reason: `"${command}" ${failure}${advice}`, ...rest };
 }

@@ -11,6 +11,8 @@ const savedSchema = z.object({
   commit: commitSchema,
   /** Why the merge queue reopened the task, with the end of its log. */
   rejection: z.string().optional(),
+  /** The code was written in a sandbox, and nobody has agreed to run it outside one. */
+  needsSandbox: z.boolean().optional(),
 });
 
 export interface SavedWork extends z.infer<typeof savedSchema> {
@@ -29,10 +31,17 @@ export async function readSavedWork(board: Board, { saved }: TaskShown): Promise
  * Stores the commits from `base`, a commit of the board, to `commit`, with their Git LFS content.
  * @throws GitError if they refer to work that the board cannot carry
  */
-export async function saveWork(board: Board, lease: TaskLease, range: CommitRange): Promise<void> {
+export async function saveWork(
+  board: Board,
+  lease: TaskLease,
+  range: CommitRange,
+  needsSandbox?: boolean,
+): Promise<void> {
   const { repository, base, commit, lfsStores } = range;
   await checkObjects(repository, [commit, `^${base}`]);
   const missing = await findMissingContent(range);
   if (missing !== undefined) throw new GitError(`Nothing was handed in: ${missing}.`);
-  await lease.checkpoint({ commit }, [await uploadBundle(board, repository, commit, base, lfsStores)]);
+  await lease.checkpoint({ commit, needsSandbox }, [
+    await uploadBundle(board, repository, commit, base, lfsStores),
+  ]);
 }

@@ -3,7 +3,7 @@
  * user's index or working tree.
  */
 export { appendLfsContent, createBundle, readBundle } from './bundle.ts';
-export { findLfsStore } from './lfs.ts';
+export { findLfsStore, listLfsObjects } from './lfs.ts';
 export { type CommitRange, findMissingContent } from './missing-content.ts';
 export {
   checkObjects,
@@ -20,7 +20,7 @@ export {
   readIdentity,
 } from './repository.ts';
 export { GitError, git, tryGit } from './run-git.ts';
-export type { Snapshot } from './snapshot.ts';
+export { findEditedSubmodule, type Snapshot } from './snapshot.ts';
 export { listNewGitlinks } from './submodules.ts';
 export {
   createMirror,

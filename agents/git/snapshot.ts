@@ -69,6 +69,13 @@ export async function takeSnapshot(init: SnapshotInit): Promise<Snapshot> {
   return { head, tree: await read(['write-tree']), editedSubmodules };
 }
 
+/** A submodule with a change between two snapshots that no commit or patch of its parent can hold. */
+export function findEditedSubmodule(before: Snapshot, after: Snapshot): string | undefined {
+  return [...after.editedSubmodules].find(
+    ([path, state]) => before.editedSubmodules.get(path) !== state,
+  )?.[0];
+}
+
 /** Adds the submodule `name`, and those inside it, to `edited` if it has uncommitted files or unpushed commits. */
 async function findEdits(init: SnapshotInit, name: string, edited: Map<string, string>): Promise<void> {
   const folder = join(init.path, name);

@@ -130,6 +130,7 @@ export async function createWorkingCopy(init: WorkingCopyInit) {
 
   return {
     path,
+    base: commit,
     /** A repository with all objects of the copy and of its snapshots. */
     reader,
     /** The folders that may hold the LFS content of the copy and of its snapshots. */

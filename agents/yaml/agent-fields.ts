@@ -8,6 +8,7 @@ import { callPriorities } from '../../protocol/model-slots.ts';
 import { meshModelPrefix } from '../../protocol/shared-models.ts';
 import { suggest } from '../../protocol/suggest.ts';
 import { audienceListSchema } from '../documents/audience-file.ts';
+import { networkChoices } from '../sandbox/open-sandbox.ts';
 
 export const secretForm = /^(env|file):(.+)$/;
 export const agentNameForm = /^[\p{L}\p{N}][\p{L}\p{N} ._-]{0,55}$/u;
@@ -204,6 +205,19 @@ const knowledge = fields(
   'must be a folder, or like { folder: ./contracts, share: answers }',
 );
 
+export const commandTimeoutSeconds = 600;
+const workspace = fields(
+  {
+    sandbox: z.boolean({ error: 'must be true or false' }).optional(),
+    network: oneOf(networkChoices).optional(),
+    read: listOf(text('must be the path of a file or folder', 4_096)).optional(),
+    env: listOf(text('must be the name of an environment variable', 200)).optional(),
+    memoryMiB: whole(64, 2 ** 24).optional(),
+    timeout: seconds.default(commandTimeoutSeconds),
+  },
+  'must be true, false, or like { network: setup }',
+);
+
 const meshTools = ['search_memory', 'add_memory', 'traces', 'queue'] as const;
 
 const budget = fields(
@@ -243,6 +257,12 @@ export const agentFields = fields(
     models: listOf(oneModel).optional(),
     tools: listOf(toolEntry).optional(),
     code: z.boolean({ error: 'must be true or false' }).optional(),
+    workspace: z
+      .preprocess(
+        (given) => (given === true ? {} : given === false ? undefined : given),
+        workspace.optional(),
+      )
+      .optional(),
     search: z.boolean({ error: 'must be true or false' }).optional(),
     mesh: z
       .preprocess(
@@ -285,6 +305,7 @@ function suggestPlace(field: string): string {
     'under "budget"': budget.shape,
     'under "knowledge"': knowledge.shape,
     'under "memory"': memory.shape,
+    'under "workspace"': workspace.shape,
     'in an entry of "tools"': toolEntry.shape,
   }).flatMap(([place, shape]) => (Object.hasOwn(shape, field) ? [place] : []));
   return places.length === 0 ? '' : ` "${field}" belongs ${places.join(' or ')}.`;

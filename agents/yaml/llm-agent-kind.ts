@@ -14,6 +14,7 @@ import {
 import { openAiAccessOf } from '../../client/models/index.ts';
 import { createWordSimilarity } from '../../node/adapters/embedders/open-words.ts';
 import { privacyGuarantee } from '../../protocol/privacy/index.ts';
+import { createBuilder, joinBuilds } from '../build/index.ts';
 import { announceRecords } from '../documents/announce-summary.ts';
 import { attachmentReader } from '../documents/attachment-reader.ts';
 import { checkConverters } from '../documents/extract/run-tool.ts';
@@ -24,11 +25,13 @@ import { openAuditLog } from '../host/audit-log.ts';
 import { placeAgents } from '../host/place-agents.ts';
 import { openMeshModel } from '../providers/mesh-model.ts';
 import { findTrouble } from '../providers/open-model.ts';
+import { openScratchTools } from '../sandbox/index.ts';
 import { openFileTools } from '../tools/file-tools.ts';
 import { createMeshTools } from '../tools/mesh-operations.ts';
 import { runInSandbox } from '../tools/sandbox.ts';
 import { meshUrl } from './agent-fields.ts';
 import { checkAutoModel, resolveAutoModel } from './local-model.ts';
+import { openWorkspace } from './open-builder.ts';
 import { openChoice, readCredentials } from './open-llm.ts';
 import { listModels, openSecrets, readAgentFile, readSaved } from './read-agent-file.ts';
 import { watchTrouble } from './watch-trouble.ts';
@@ -73,6 +76,7 @@ export async function openModelKind(
         `budget.cost counts ${choice.name} as free: it has no \`price\`, such as { in: 0.15, out: 0.60 }.`,
       );
   }
+  const workspace = file.workspace && (await openWorkspace(file, path));
   const tools = await openFileTools(file.tools ?? [], { folder: dirname(path), secrets, warn });
   sharedSimilarity ??= createWordSimilarity();
   const similarity = sharedSimilarity;
@@ -117,23 +121,38 @@ export async function openModelKind(
       if (isPaused()) onProblem(`is paused. To resume it, run: ampmesh agent resume ${agent.name}`);
       const [borrow, meshTools] = [tools.borrowFor(agent), createMeshTools(agent, file.mesh ?? [])];
       const stopAnnouncing = tools.onChange(() => announceTools(agent, tools.own));
+      const common = {
+        models: models.map((open) => open(agent)),
+        priority,
+        store,
+        isPaused,
+        onProblem,
+        audit: log.record,
+      };
+      const { instructions, budget } = file;
+      const builder = workspace && createBuilder(agent, { can, instructions, budget, ...common }, workspace);
+      const leave = new AbortController();
+      const member = {
+        signal: leave.signal,
+        workerCount: budget.callsAtOnce,
+        note: onNote,
+        warn: onProblem,
+        isPaused,
+      };
+      const building = builder && joinBuilds(agent, builder, member).finally(builder.stop);
+      const scratch = workspace === undefined ? [] : openScratchTools(workspace.sandbox, workspace.timeoutMs);
       const stop = serveModel(agent, {
         ...file,
+        ...common,
         requires,
         documents: shared?.source,
         attachmentReader,
-        priority,
-        models: models.map((open) => open(agent)),
         sharedToolsScope: file.sharedTools === false ? undefined : 'open',
-        store,
         similarity,
-        isPaused,
         onNote,
-        onProblem,
         tools: tools.own,
-        findTools: async (signal) => [...meshTools, ...(await borrow(signal))],
+        findTools: async (signal) => [...meshTools, ...scratch, ...(await borrow(signal))],
         sandbox: file.code === true ? runInSandbox : undefined,
-        audit: log.record,
       });
       onDrain(async () => isPaused() || stop.drain());
       const stopWatching = seat.onHealth && watchTrouble(checks, seat.onHealth);
@@ -141,6 +160,8 @@ export async function openModelKind(
         stopWatching?.();
         stop();
         stopAnnouncing();
+        leave.abort();
+        await building;
         await shared?.stop();
         // Calls that end by the stop book what they used, before the store is closed.
         await new Promise((resolve) => setImmediate(resolve));

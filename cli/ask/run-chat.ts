@@ -13,6 +13,7 @@ import type { ChatAct } from '../../server/web-api/chat/chats.ts';
 import { followChat } from '../../web/chat-events.ts';
 import type { Chat, ChatHead, ChatTurn } from '../../web/chat-types.ts';
 import { exitCodes } from '../exit.ts';
+import type { NodeChoice } from '../find-nodes.ts';
 import { block, json, live, note, print, table } from '../screen.ts';
 import { showMarkdown } from './show-markdown.ts';
 
@@ -22,11 +23,16 @@ const listedMax = 30;
 /** `first` are commands to run before the first line of input. */
 export async function runChat(
   node: NodeAccess,
-  { first, isJson }: { readonly first: readonly string[]; readonly isJson: boolean },
+  {
+    first,
+    isJson,
+    choice,
+  }: { readonly first: readonly string[]; readonly isJson: boolean; readonly choice: NodeChoice },
 ) {
   let chat: Chat | undefined;
   let folders: string[] | undefined;
   let files: Files = [];
+  let building: AbortController | undefined;
   const act = (wanted: ChatAct) =>
     readView<{ chat: string; warning?: string }>(node, '/page/chats', {
       method: 'POST',
@@ -152,6 +158,24 @@ export async function runChat(
         chat = undefined;
       },
     ],
+    build: [
+      'GOAL builds software in the current folder, as "ampmesh build" does',
+      async (goal) => {
+        const { runBuild } = await import('../board/run-build.ts');
+        const confirm = async (question: string) => {
+          note(`${question} [y/N]`);
+          return /^y(es)?$/i.test(String((await lines.next()).value).trim());
+        };
+        building = new AbortController();
+        const flags = { ...choice, json: isJson };
+        const code = await runBuild(goal || undefined, flags, { confirm, signal: building.signal }).finally(
+          () => {
+            building = undefined;
+          },
+        );
+        if (!process.stdin.isTTY && code !== exitCodes.ok) process.exitCode = code;
+      },
+    ],
     exit: ['ends the chat', () => input.close()],
     help: [
       'shows this list',
@@ -183,11 +207,11 @@ export async function runChat(
   input.on('close', () => {
     isOpen = false;
   });
-  input.on('SIGINT', () =>
-    chat?.turns.at(-1)?.state === 'running'
-      ? void act({ act: 'stop', chat: chat.id }).catch(fail)
-      : input.close(),
-  );
+  input.on('SIGINT', () => {
+    if (building?.signal.aborted === false) building.abort();
+    else if (chat?.turns.at(-1)?.state === 'running') act({ act: 'stop', chat: chat.id }).catch(fail);
+    else input.close();
+  });
   if (process.stdin.isTTY)
     note('Ask a question. /help lists the commands, Ctrl-C stops an answer, Ctrl-D exits.');
   for (const line of first) await run(line).catch(fail);

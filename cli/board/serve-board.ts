@@ -7,6 +7,8 @@ import { runCommand } from '../../agents/adapters/member-process.ts';
 import { type CodingTask, serveBoard } from '../../agents/board/board-worker.ts';
 import { findBranch } from '../../agents/board/branch.ts';
 import { Board, boardNamePattern, findBoard } from '../../agents/board/index.ts';
+import { workWithLlm } from '../../agents/build/index.ts';
+import { openBuilder, openWorkspace, readBuilderFile } from '../../agents/yaml/open-builder.ts';
 import { type Agent, reasonOf } from '../../client/connection/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { type PersonFlags, readSpanMs, readWhole } from '../jobs/as-person.ts';
@@ -15,6 +17,7 @@ import { note } from '../screen.ts';
 
 export interface ServeBoardFlags extends PersonFlags {
   readonly acp?: string;
+  readonly agent?: string;
   readonly setup?: string;
   readonly timeout?: string;
   readonly concurrency?: string;
@@ -26,8 +29,8 @@ export async function serveBoardCommand(
   flags: ServeBoardFlags,
 ): Promise<void> {
   const { acp, setup } = flags;
-  if ((acp === undefined) === (words.length === 0))
-    throw new AmpError('AMP-1502', 'Give either --acp "COMMAND" or -- PROGRAM.');
+  if ([acp, flags.agent, words[0]].filter((one) => one !== undefined).length !== 1)
+    throw new AmpError('AMP-1502', 'Give either --acp "COMMAND", --agent FILE or -- PROGRAM.');
   if (given !== 'board' && !boardNamePattern.test(given))
     throw new AmpError(
       'AMP-1502',
@@ -39,8 +42,10 @@ export async function serveBoardCommand(
   if (concurrency < 1 || concurrency > 64)
     throw new AmpError('AMP-1502', '--concurrency must be from 1 to 64.');
   const workerName = `worker@${hostname().split('.')[0]!.slice(0, 40)}`;
-  if (acp === undefined) checkStartable(words[0]!);
-  else await checkAcpCommand(acp, workerName);
+  if (words.length > 0) checkStartable(words[0]!);
+  if (acp !== undefined) await checkAcpCommand(acp, workerName);
+  const file = flags.agent === undefined ? undefined : readBuilderFile(flags.agent, note);
+  const workspace = file && (await openWorkspace(file, flags.agent));
   await ensureNode(flags);
   const agent = await connectWorker(flags);
   const board = new Board(name, { agent: async () => agent });
@@ -53,12 +58,23 @@ export async function serveBoardCommand(
       drain.abort();
     });
   try {
+    const builder =
+      file &&
+      (await openBuilder(agent, file, {
+        ...workspace!,
+        path: flags.agent,
+        callsAtOnce: concurrency,
+        onProblem: note,
+      }));
     note(`Serving ${name} as ${agent.name}.`);
     if ((await findBranch(board)) === undefined) note('This board has no tasks in this mesh yet.');
     await serveBoard(board, {
       ...{ setup, concurrency, timeoutMs, note, name: workerName, drain: drain.signal, signal: stop.signal },
-      work: (task) =>
-        acp === undefined ? runProgram(words, task) : runCodingAgent(acp, { agent, board }, task),
+      sandbox: builder?.sandbox,
+      work(task) {
+        if (builder !== undefined) return workWithLlm(builder, task);
+        return acp === undefined ? runProgram(words, task) : runCodingAgent(acp, { agent, board }, task);
+      },
     });
   } finally {
     agent.close();

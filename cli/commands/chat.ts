@@ -28,6 +28,6 @@ The web UI shows the same conversations after "ampmesh open" with the same token
         ...(flags.continue ? ['/open 1'] : []),
         ...(flags.folders ? [`/folders ${flags.folders}`] : []),
       ];
-      await runChat(findNodes(flags, 'operator')[0]!, { first, isJson: flags.json === true });
+      await runChat(findNodes(flags, 'operator')[0]!, { first, choice: flags, isJson: flags.json === true });
     });
 }

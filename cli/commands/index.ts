@@ -42,6 +42,7 @@ export const commandGroups: Readonly<Record<string, readonly CommandModule[]>> =
   'Background work': [
     { names: ['jobs'], load: async () => (await import('./jobs.ts')).addJobsCommand },
     { names: ['queue'], load: async () => (await import('./queue.ts')).addQueueCommand },
+    { names: ['build'], load: async () => (await import('./build.ts')).addBuildCommand },
     { names: ['task'], load: async () => (await import('./task.ts')).addTaskCommand },
     { names: ['land'], load: async () => (await import('./land.ts')).addLandCommand },
     { names: ['flow'], load: async () => (await import('./flow.ts')).addFlowCommand },

@@ -5,8 +5,10 @@ import { Board, findBoard } from '../../agents/board/index.ts';
 import { openLocalBranch } from '../../agents/board/local-branch.ts';
 import { type MergeQueueEvent, runMergeQueue } from '../../agents/board/merge-queue.ts';
 import { listBoardTasks } from '../../agents/board/task-states.ts';
+import { openSandbox } from '../../agents/sandbox/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { oneLine } from '../../protocol/fence.ts';
+import { addSandboxFlags, readSandboxFlags, type SandboxFlags } from '../board/sandbox-flags.ts';
 import { exitCodes } from '../exit.ts';
 import { addPersonCommand, type PersonFlags, readSpanMs } from '../jobs/as-person.ts';
 import { connectWorker, ensureNode } from '../jobs/connect-worker.ts';
@@ -14,7 +16,7 @@ import { watchQueueRequests } from '../jobs/queue-notices.ts';
 import { openPersonKey } from '../person-key.ts';
 import { json, note, print } from '../screen.ts';
 
-interface LandFlags extends PersonFlags {
+interface LandFlags extends PersonFlags, SandboxFlags {
   readonly test: string;
   readonly setup?: string;
   readonly branch: string;
@@ -24,7 +26,7 @@ interface LandFlags extends PersonFlags {
 }
 
 export function addLandCommand(program: Command): void {
-  addPersonCommand(program, 'land', "run the merge queue of this repository's task board")
+  addSandboxFlags(addPersonCommand(program, 'land', "run the merge queue of this repository's task board"))
     .description(
       'Rebases each handed-in task in a temporary copy, tests every commit, and advances the integration branch. It uses no LLM and never changes your working tree. More: docs/task-board.md',
     )
@@ -47,6 +49,8 @@ async function land(flags: LandFlags): Promise<void> {
   const timeoutMs = readSpanMs('--timeout', flags.timeout)!;
   const { repository, name } = await findBoard('.');
   const localBranch = await openLocalBranch(repository, flags.branch);
+  const settings = readSandboxFlags(flags);
+  const sandbox = flags.sandbox === true ? await openSandbox(settings) : undefined;
   await ensureNode(flags);
   const agent = await connectWorker(flags);
   const { onWarning } = watchQueueRequests(agent, flags);
@@ -76,6 +80,8 @@ async function land(flags: LandFlags): Promise<void> {
       repository,
       localBranch,
       isOnce,
+      sandbox,
+      openSandbox: () => openSandbox(settings),
       allowsFailingBase: flags.allowFailingBase,
       onEvent,
       signal: stop.signal,

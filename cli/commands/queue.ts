@@ -138,6 +138,10 @@ export function addQueueCommand(program: Command): void {
       'command that starts a coding agent. Use this flag with the queue name "board" to work on the task board of the current git repository',
     )
     .option(
+      '--agent <file>',
+      'agent file whose LLM works on the task board, with tools that run in a sandbox. Its field "workspace" sets the limits',
+    )
+    .option(
       '--setup <command>',
       'shell command that prepares a copy of the repository for each task, such as "npm ci". This flag applies only to a task board',
     )

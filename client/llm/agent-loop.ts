@@ -40,6 +40,8 @@ export interface Thought {
   readonly onOwnResult?: (text: string) => void;
   /** Returns what is wrong with a finished text. The model then gets one chance to repair it. */
   readonly check?: (text: string) => Promise<string | undefined>;
+  /** Returns the answer once a tool has completed the work, which saves the last LLM call. */
+  readonly readOutcome?: () => string | undefined;
 }
 
 export interface AgentLoop {
@@ -182,6 +184,8 @@ export function createAgentLoop(parts: AgentLoopComponents): AgentLoop {
     const { turns } = progress;
     for (;;) {
       await runTools(progress, tools, { callContext, key, thought });
+      const outcome = thought.readOutcome?.();
+      if (outcome !== undefined) return outcome;
       await parts.untilResumed(callContext);
       const isLast = turns.length + 1 >= parts.stepsMax;
       const blocks = isLast && tools.length > 0 ? [...opening.blocks, lastCall] : opening.blocks;

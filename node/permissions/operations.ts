@@ -225,6 +225,7 @@ export const commands = {
   chat: 'POST /page/chats',
   jobs: 'say queue',
   queue: 'say queue',
+  build: 'say announce',
   task: 'say queue',
   /** Claiming a task needs the same permission as announcing a capability. */
   land: 'say announce',

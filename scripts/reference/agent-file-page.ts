@@ -88,6 +88,17 @@ const descriptions: Descriptions = {
   'tools.share':
     'Lets other agents call these tools. The value `true` allows every agent, and a list of ids (DIDs) allows only the listed agents.',
   code: 'If `true`, the LLM can write a JavaScript program that calls the tools. The program runs in a sandbox.',
+  workspace:
+    'If `true`, the agent can write files and run commands [in a sandbox](../build.md#the-sandbox), and it works on the builds of the mesh.',
+  'workspace.sandbox':
+    'With `false`, commands run without a sandbox, with the permissions of your user account.',
+  'workspace.network':
+    'Which commands may use the network: `none` (the default), only the `setup` command, or `all`.',
+  'workspace.read':
+    'Further files and folders that commands may read, such as a toolchain in the home folder.',
+  'workspace.env': 'Names of the environment variables that commands get, such as `HTTPS_PROXY`.',
+  'workspace.memoryMiB': 'Memory limit for all processes of one command. The default is 4096.',
+  'workspace.timeout': 'Time limit of one command, in seconds.',
   search: 'If `true`, the agent can search the [documents](../documents.md) that other agents share.',
   mesh: 'Lets the LLM use the [knowledge graph, traces and queues](../agent-kinds.md) through built-in tools. Give `true` for all these tools, or a list of tool names.',
   divide: 'If `true`, the agent can [split its work into subtasks](../jobs.md) for other agents.',

@@ -191,6 +191,8 @@ export const errorCauses: Readonly<Record<ErrorCode, string>> = {
     'A file from `ampmesh agent export` or an audit log is damaged, or needs a newer release of ampmesh.',
   'AMP-2106':
     'The operation needs the agent’s data folder, but the agent is running and has locked the folder.',
+  'AMP-2107': 'A command must run in a sandbox, but bubblewrap is missing or cannot create namespaces.',
+  'AMP-2108': 'The LLM that leads a build did not write a valid plan.',
   'AMP-2201':
     'The request does not identify one agent, for example because the name is unknown or ambiguous.',
   'AMP-2202':

@@ -1,6 +1,7 @@
 /** The web UI's API routes. Each returns only what the permission table lets the viewer see through other APIs. */
 
 import { hash } from 'node:crypto';
+import { resolve } from 'node:path';
 import { promisify } from 'node:util';
 import express, { type Request } from 'express';
 import type * as z from 'zod';
@@ -61,8 +62,12 @@ export function openPageIntegration(
       person!.chats.list(typeof query.q === 'string' ? query.q : ''),
     'GET /page/chats/:id': (viewer, { params, res }) =>
       streamChat(observability, viewer, String(params.id), res!),
-    'POST /page/chats': async ({ person }, request) =>
-      person!.chats.perform(await read(request, chatActSchema)),
+    'POST /page/chats': async ({ person, access }, request) => {
+      // An issued token works on every node, so it must not run code on their machines.
+      const isOwner = access.hash === undefined && hasRight(access, 'operate');
+      const nodeFlags = ['--node', host.agentUrl, '--token-file', resolve(host.data, 'agent-token')];
+      return person!.chats.perform(await read(request, chatActSchema), isOwner ? nodeFlags : undefined);
+    },
     'GET /page/folders': (viewer) => listFolders(observability, viewer),
     'GET /page/tools': listToolServers,
     'POST /page/original': async (viewer, request) =>

@@ -45,6 +45,7 @@ const oneModel = { 'add ollama': 'add ollama --only qwen3' };
 /** Guides that need a setup of their own and are not in `guides`, with the file that runs their commands. */
 export const testedElsewhere: Readonly<Record<string, string>> = {
   'task-board': 'test/board/guide.system.test.ts',
+  build: 'test/build/guide.system.test.ts',
   tour: 'extras/test/cli/readme.test.ts',
   // Its commands are the steps of `npm test`.
   extending: 'package.json',

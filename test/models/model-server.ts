@@ -262,8 +262,10 @@ async function stream(
     say({ choices: [{ index: 0, delta: { role: 'assistant', content: piece }, finish_reason: null }] });
     if (tokenMs || pauseMs > 0) await wait(tokenMs || pauseMs / pieces.length);
   }
-  const made = { index: 0, id: `call-${call.prompt.results.length}`, type: 'function', function: tool };
-  if (tool !== undefined) say({ choices: [{ index: 0, delta: { tool_calls: [made] } }] });
+  for (const [index, one] of (tool === undefined ? [] : [tool, ...(told.moreTools ?? [])]).entries()) {
+    const made = { index, id: `call-${call.prompt.results.length + index}`, type: 'function', function: one };
+    say({ choices: [{ index: 0, delta: { tool_calls: [made] } }] });
+  }
   say({
     choices: [{ index: 0, delta: {}, finish_reason: isCutOff ? 'length' : tool ? 'tool_calls' : 'stop' }],
   });

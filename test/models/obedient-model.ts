@@ -7,6 +7,8 @@ import { answerPlausibly, readQuoted, type ToolPrompt } from './plausible-model.
 export interface ScriptedReply {
   readonly text: string;
   readonly tool?: { readonly name: string; readonly arguments: string } | undefined;
+  /** Further calls in the same reply. */
+  readonly moreTools?: readonly NonNullable<ScriptedReply['tool']>[];
   readonly isCutOff?: boolean;
   /** Streams the text word by word, with this pause after each. */
   readonly tokenMs?: number;

@@ -19,6 +19,7 @@ import { limits } from '../../../protocol/limits.ts';
 import * as f from '../../../protocol/message-fields.ts';
 import type { ChatHead } from '../../../web/chat-types.ts';
 import type { Delegate } from '../../callers/delegate.ts';
+import { readBuildWish } from './build-turn.ts';
 import { type KeptTurn, openChatStore, restoreTurn } from './chat-store.ts';
 import { type RunningTurn, runTurn } from './run-turn.ts';
 
@@ -77,7 +78,8 @@ export function openChats(
     return Promise.all(store.listTurns(store.find(id).id).map(restore));
   }
 
-  async function ask({ chat: id, question, files, folders, isRevision }: z.infer<typeof askAct>) {
+  async function ask(wanted: z.infer<typeof askAct>, nodeFlags: readonly string[] | undefined) {
+    const { chat: id, question, files, folders, isRevision } = wanted;
     const agent = await delegate.agent();
     const earlier = id === undefined ? [] : await listTurns(id);
     const head = id === undefined ? { id: makeId(), title: oneLine(question, titleChars) } : store.find(id);
@@ -90,9 +92,18 @@ export function openChats(
         store.list().length >= most.chats &&
         `You have ${most.chats} conversations. Delete some.`);
     if (refusal) throw new AmpError('AMP-1203', refusal);
+    const build = readBuildWish(question, earlier.at(-1));
+    if (build !== undefined && nodeFlags === undefined)
+      throw new AmpError(
+        'AMP-1212',
+        'A build runs code on this node’s machine. To start one here, sign in with "ampmesh open" on that machine. On your own machine, run "ampmesh build".',
+      );
+    if (build !== undefined && files.length > 0)
+      throw new AmpError('AMP-1502', 'A build cannot use attachments. Put what it needs into the goal.');
     const attached = files.map((file) => ({ ...file, mediaType: mediaTypeOfName(file.name) }));
     const turn: KeptTurn = {
       ...{ id: makeId(), at: Date.now(), question, files: attached, folders, state: 'running', steps: [] },
+      build,
       isRevision: isRevision && earlier.length > 0,
     };
     const current = [...earlier, turn].filter((_, at, all) => all[at + 1]?.isRevision !== true);
@@ -107,6 +118,8 @@ export function openChats(
     const run = runTurn(peer, agent, turn, {
       conversation: current.flatMap(toTurns),
       files: [...allFiles.values()],
+      chat: head.id,
+      nodeFlags: nodeFlags ?? [],
     });
     running.set(head.id, run);
     asks.set(turn.id, run.stop);
@@ -145,7 +158,7 @@ export function openChats(
   async function respond(wanted: z.infer<typeof turnAct>): Promise<void> {
     const agent = await delegate.agent();
     const turn = (await listTurns(wanted.chat)).find(({ id }) => id === wanted.turn);
-    if (turn?.answer === undefined) throw new AmpError('AMP-2503', 'This question has no answer.');
+    if (turn?.answer?.basis === undefined) throw new AmpError('AMP-2503', 'This question has no answer.');
     const { answer, job = '', space = '' } = turn;
     if (wanted.act === 'rate') {
       const contributions = answer.authors.map((author) => ({ author }));
@@ -153,7 +166,7 @@ export function openChats(
       return store.putTurn(wanted.chat, { ...turn, rating: wanted.rating });
     }
     const { notes, unanswered } = await (wanted.act === 'correct'
-      ? correctAnswer(agent, answer.basis, wanted.text)
+      ? correctAnswer(agent, turn.answer.basis, wanted.text)
       : publishGap(agent, turn.question, turn.folders));
     const owners = [...new Set(notes.map(({ name }) => name))].join(', ');
     const receipt = [
@@ -201,8 +214,9 @@ export function openChats(
         )
         .map((head) => ({ ...head, ...(running.has(head.id) && { isRunning: true }) }));
     },
-    perform(wanted: z.infer<typeof chatActSchema>): unknown {
-      if (wanted.act === 'ask') return ask(wanted);
+    /** `nodeFlags` let a command reach the node. Without them, the person may start no build. */
+    perform(wanted: z.infer<typeof chatActSchema>, nodeFlags?: readonly string[]): unknown {
+      if (wanted.act === 'ask') return ask(wanted, nodeFlags);
       if (wanted.act === 'rename') return store.put({ ...store.find(wanted.chat), title: wanted.title });
       if (wanted.act === 'pin') return store.put({ ...store.find(wanted.chat), isPinned: wanted.isPinned });
       if (wanted.act === 'withdraw') return withdraw(wanted.note);

@@ -17,7 +17,7 @@ import { listRelated } from './list-related.ts';
 
 export interface KeptAnswer extends ChatAnswer {
   /** What a correction, a rating and a follow-up need. */
-  readonly basis: AnswerBasis;
+  readonly basis: AnswerBasis | undefined;
   readonly authors: readonly string[];
   readonly privateOwners: Turn['privateOwners'];
 }

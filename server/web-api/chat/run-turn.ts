@@ -17,6 +17,7 @@ import { oneLine } from '../../../protocol/fence.ts';
 import { isPrivateJob } from '../../../protocol/privacy/index.ts';
 import { applyEvent } from '../../../web/chat-events.ts';
 import type { ChatEvent } from '../../../web/chat-types.ts';
+import { type BuildTurnInit, runBuildTurn } from './build-turn.ts';
 import type { KeptTurn } from './chat-store.ts';
 import { describeAnswer } from './describe-answer.ts';
 
@@ -29,13 +30,15 @@ export interface RunningTurn {
   readonly ended: Promise<KeptTurn>;
 }
 
+type TurnInit = Required<Pick<AskInit, 'conversation' | 'files'>> & Pick<BuildTurnInit, 'chat' | 'nodeFlags'>;
+
 const stepsMax = 200;
 
 export function runTurn(
   peer: MeshPeer,
   agent: Agent,
   first: KeptTurn,
-  { conversation, files }: Required<Pick<AskInit, 'conversation' | 'files'>>,
+  { conversation, files, ...place }: TurnInit,
 ): RunningTurn {
   const events: RunningTurn['events'] = new EventEmitter().setMaxListeners(0) as RunningTurn['events'];
   const stop = new AbortController();
@@ -52,7 +55,11 @@ export function runTurn(
   }
 
   async function run(): Promise<KeptTurn> {
-    const { id, question: query, folders } = turn;
+    const { id, question: query, folders, build } = turn;
+    if (build !== undefined) {
+      const answer = await runBuildTurn(agent, turn, { ...place, signal: stop.signal, addStep });
+      return { ...turn, state: 'done', answer };
+    }
     const result = await askOrRecall(agent, {
       ...{ id, query, folders, files, signal: stop.signal },
       ...(conversation?.length && { conversation }),

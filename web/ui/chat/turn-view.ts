@@ -62,7 +62,7 @@ export function TurnView({ now, chat, versions, isLast, onOpen }: TurnProps) {
   const [error, setError] = useState<string>();
   const article = useRef<HTMLElement>(null);
   const turn = versions[shownAt]!;
-  const { id, question, files, folders, state, answer, draft, withdrawn, space, note } = turn;
+  const { id, question, files, folders, state, answer, draft, withdrawn, space, note, build } = turn;
   const isRunning = state === 'running';
   const mayRedo = versions.at(-1)!.state !== 'running';
   const act = (wanted: ChatAct) =>
@@ -146,11 +146,20 @@ export function TurnView({ now, chat, versions, isLast, onOpen }: TurnProps) {
         onOpen,
         onGap: turn.isPrivate || turn.receipt ? undefined : () => setForm('gap'),
       }),
+    isLast &&
+      build?.step === 'plan' &&
+      state === 'done' &&
+      div(
+        'row',
+        button('Start the build', () => act({ act: 'ask', chat, question: 'Yes' })),
+      ),
     state === 'stopped' &&
       notice(
         'plain',
         'stop',
-        draft ? 'Stopped. This text is unfinished, and was not checked against its sources.' : 'Stopped.',
+        draft
+          ? 'Stopped. This text is unfinished, and was not checked against its sources.'
+          : `Stopped.${build && build.step !== 'plan' ? ' Agents with a workspace continue the build. Send /build to resume it here.' : ''}`,
       ),
     state === 'failed' && div({ role: 'alert' }, notice('fault', 'warning', turn.error)),
     state === 'erased' &&
@@ -191,15 +200,17 @@ export function TurnView({ now, chat, versions, isLast, onOpen }: TurnProps) {
             html: () => toHtml(article.current!),
             words: 'Copy the answer',
           }),
-        answer && [rate('good', 'Good answer'), rate('bad', 'Bad answer')],
+        answer && !build && [rate('good', 'Good answer'), rate('bad', 'Bad answer')],
         mayRedo &&
+          build?.step !== 'start' &&
           (answer ? iconButton : labelledButton)('again', isLast ? 'Regenerate' : 'Ask again', () =>
             act(redo(question)),
           ),
-        answer && [
-          labelledButton('pencil', 'Correct this', () => setForm('correct')),
-          labelledButton('logo', 'How was this answered?', () => setForm('how')),
-        ],
+        answer &&
+          !build && [
+            labelledButton('pencil', 'Correct this', () => setForm('correct')),
+            labelledButton('logo', 'How was this answered?', () => setForm('how')),
+          ],
         turn.isPrivate &&
           span({ class: 'chip', title: 'This answer uses a private folder.' }, icon('lock'), 'Private'),
       ),

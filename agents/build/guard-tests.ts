@@ -1,0 +1,115 @@
+/** Keeps workers from changing the user's checks, and finds the changes that may weaken other tests. */
+import { posix } from 'node:path';
+import * as z from 'zod';
+import { git, listChangedPaths, listCommits, tryGit, type WorkingCopy } from '../git/index.ts';
+
+/** The file names and folders that the common test runners use. */
+const testPath =
+  /(^|\/)(tests?|specs?|__tests__|testdata)\/|(^|[/._-])(test|spec)s?([._-][^/]*)?\.\w+$|Tests?\.\w+$/;
+const testSettingsPath =
+  /(^|\/)(conftest\.py|(pytest|tox)\.ini|\.npmrc|\.mocharc[^/]*|(jest|vitest|ava)\.config\.\w+)$/;
+/** How those runners skip a test. */
+const skipMark =
+  /^\+.*(\.(skip|only|todo|Skip)\w*\b|\b(xit|xdescribe|xfail)\b|\b(skip|todo): *[t'"]|@(Disabled|Ignore)|#\[ignore)/m;
+const packageScripts = z.object({ scripts: z.record(z.string(), z.string()) });
+
+export function isProtected(path: string, protect: readonly string[]): boolean {
+  return protect.some((one) => one === '.' || path === one || path.startsWith(`${one}/`));
+}
+
+/** The test files of a commit, and the files that the commands name. */
+export async function listProtectedPaths(repository: string, commit: string, commands: readonly string[]) {
+  if (commands.length === 0) return [];
+  const named = new Set(commands.flatMap((command) => command.split(/[\s"';&|<>=()]+/).map(posix.normalize)));
+  const files = (await git(repository, ['ls-tree', '-r', '-z', '--name-only', commit])).split('\0');
+  return files.filter((path) => named.has(path) || testPath.test(path) || testSettingsPath.test(path));
+}
+
+/** Says how `commit` changes the user's checks, if it does. */
+export async function findChangedCheck(
+  repository: string,
+  { base, commit }: { readonly base: string; readonly commit: string },
+  {
+    protect,
+    tests,
+  }: { readonly protect: readonly string[]; readonly tests: readonly { readonly command: string }[] },
+): Promise<string | undefined> {
+  const paths = await listChangedPaths(repository, base, commit);
+  const changed = paths.filter((path) => isProtected(path, protect));
+  if (changed.length > 0)
+    return `it changes the user's checks (${changed.join(', ')}), which must stay as they are`;
+  if (
+    !paths.includes('package.json') ||
+    !tests.some(({ command }) => /\b(npm|pnpm|yarn|bun)\b/.test(command))
+  )
+    return undefined;
+  const script = await findChangedScript(repository, base, commit);
+  return script && `it changes the script "${script}" of package.json, on which the user's checks depend`;
+}
+
+/** The files of `commit` that differ in the copy now. */
+export async function listEditedFiles(copy: WorkingCopy, commit: string): Promise<string[]> {
+  await copy.read(['read-tree', commit]);
+  return (await copy.read(['diff', '--name-only', '-z', '--no-ext-diff', commit, '--']))
+    .split('\0')
+    .filter(Boolean);
+}
+
+/** A script of package.json that was changed or removed, or that is new and runs with an old one. */
+async function findChangedScript(repository: string, base: string, commit: string) {
+  async function read(revision: string): Promise<Record<string, string>> {
+    const text = await tryGit(repository, ['cat-file', 'blob', `${revision}:package.json`]);
+    try {
+      return packageScripts.parse(JSON.parse(text ?? '')).scripts;
+    } catch {
+      // A missing or invalid file has no scripts.
+      return {};
+    }
+  }
+  const [before, after] = [await read(base), await read(commit)];
+  return Object.keys(before)
+    .flatMap((name) => [name, `pre${name}`, `post${name}`])
+    .find((name) => before[name] !== after[name]);
+}
+
+/** One line for each change from `base` to `tip` that deletes, rewrites or skips tests, or changes how they run. */
+export async function listWeakenedTests(repository: string, base: string, tip: string): Promise<string[]> {
+  const found: string[] = [];
+  for (const { commit, isMerge } of await listCommits(repository, base, tip)) {
+    if (isMerge) continue;
+    const add = (what: string) => found.push(`${commit.slice(0, 12)} ${what}`);
+    const changes = await git(repository, [
+      'diff-tree',
+      '-r',
+      '-z',
+      '--no-commit-id',
+      '--name-status',
+      commit,
+    ]);
+    for (const [, status, path = ''] of changes.matchAll(/(\w)\0([^\0]+)\0/g)) {
+      if (testSettingsPath.test(path)) add(`changes the test settings ${path}`);
+      else if (path === 'package.json') {
+        const script = await findChangedScript(repository, `${commit}^`, commit);
+        if (script !== undefined) add(`changes the script "${script}" of package.json`);
+      } else if (testPath.test(path) && status === 'D') add(`deletes ${path}`);
+      else if (testPath.test(path)) {
+        const args = [
+          '--literal-pathspecs',
+          'diff-tree',
+          '--patch',
+          '--text',
+          '--unified=0',
+          commit,
+          '--',
+          path,
+        ];
+        const patch = await git(repository, args);
+        const lines = patch.slice(patch.indexOf('\n@@'));
+        const removedCount = lines.match(/^-.*\S/gm)?.length ?? 0;
+        if (removedCount > 0) add(`removes or rewrites ${removedCount} of the lines of ${path}`);
+        if (skipMark.test(lines)) add(`skips tests in ${path}`);
+      }
+    }
+  }
+  return found;
+}

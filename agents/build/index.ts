@@ -1,0 +1,12 @@
+/**
+ * Builds: an LLM lead turns one sentence into the tasks of a board, and LLM workers do them in a sandbox. Start reading at
+ * `serve-build.ts`. See docs/task-board.md.
+ */
+export { Build, type BuildTerms, checkMayBuild, listBuilds, startBuild } from './build.ts';
+export { type Builder, createBuilder, type WorkspaceSettings } from './builder.ts';
+export { listProtectedPaths } from './guard-tests.ts';
+export { workWithLlm } from './llm-worker.ts';
+export { checkPlan, type Plan } from './plan.ts';
+export { type BuildReport, runChecksAt } from './review-build.ts';
+export { joinBuilds, serveBuild } from './serve-build.ts';
+export { writePlan } from './write-plan.ts';

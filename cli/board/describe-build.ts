@@ -1,0 +1,80 @@
+/** A build's plan and report as text. */
+import type { BuildReport, BuildTerms, Plan } from '../../agents/build/index.ts';
+import type { Spending } from '../../client/job/index.ts';
+import { countOf } from '../../protocol/count-of.ts';
+import { oneLine } from '../../protocol/fence.ts';
+import { describeAmounts } from '../ask/budget.ts';
+import { block, type Line } from '../screen.ts';
+
+const section = (title: string, lines: readonly string[]): Line[] =>
+  lines.length === 0 ? [] : ['', title, block(lines.join('\n'), '  ')];
+
+export function describePlan(
+  { design, tasks, missing }: Plan,
+  { tests, protect, budget, branch, network }: BuildTerms,
+  { spent, isSandboxed }: { readonly spent: Spending; readonly isSandboxed: boolean },
+): Line[] {
+  const steps = tasks.map(
+    ({ id, text, files, check, after }) =>
+      `${id}${after.length > 0 ? ` (after ${after.join(', ')})` : ''}: ${oneLine(text, 300)}\n  files: ${files.join(', ')}\n  check: ${check}`,
+  );
+  const when = (isGate: boolean) =>
+    isGate ? 'must pass on every commit' : 'fails now, and must pass at the end';
+  return [
+    ...section(
+      'Design',
+      design.map(({ name, text }) => `${name}: ${text}`),
+    ),
+    ...section('Tasks', steps),
+    ...section('Not planned', missing),
+    ...section(
+      'Your checks',
+      tests.map(({ command, isGate }) => `${command} (${when(isGate)})`),
+    ),
+    ...section('No worker may change', protect.length === 0 ? [] : [oneLine(protect.join(', '), 500)]),
+    '',
+    `Budget: ${describeAmounts(budget)}.${spent.calls ? ` Planning used ${describeAmounts(spent)}.` : ''}`,
+    isSandboxed
+      ? `Commands run in a sandbox (network: ${network}).`
+      : 'Commands run WITHOUT a sandbox, with your permissions.',
+    `The result goes to the branch ${branch}. The history of this repository is copied into the mesh, where its members can read it.`,
+  ];
+}
+
+export function describeReport(report: BuildReport): Line[] {
+  const { tasks, checks, branch, commit, changedTests } = report;
+  const landedCount = tasks.filter(({ state }) => state === 'landed').length;
+  const lastLines = (log = '') =>
+    log
+      .split('\n')
+      .slice(-8)
+      .map((line) => `\n    ${line}`)
+      .join('')
+      .trimEnd();
+  return [
+    `The build is ${report.isComplete ? 'complete' : 'NOT complete'}: ${landedCount} of ${countOf(tasks.length, 'task')} landed on the branch ${branch}.`,
+    ...section(
+      'Tasks',
+      tasks.map(
+        (one) =>
+          `${one.id} ${one.state}${one.commit ? ` as ${one.commit.slice(0, 12)}` : ''}: ${oneLine(one.reason ?? one.title, 300)}`,
+      ),
+    ),
+    ...section(
+      `Checks on ${commit.slice(0, 12)}${checks.some(({ isUsers }) => isUsers) ? '' : ' (all written by agents)'}`,
+      checks.map(
+        ({ command, failure, log, isUsers }) =>
+          `${failure ? `FAILED ${failure}` : `passed ${command}`}${isUsers ? ' (yours)' : ''}${lastLines(log)}`,
+      ),
+    ),
+    ...section('Read these changes, which may weaken tests', changedTests),
+    ...section(
+      'Disputed design',
+      report.design.filter(({ disputes }) => disputes > 0).map(({ name }) => name),
+    ),
+    ...section('Missing', report.missing),
+    '',
+    `${countOf(report.planCount, 'plan')}, ${describeAmounts(report.spent) || 'no LLM call'}.`,
+    ...(landedCount > 0 ? [`To get the result, run: git merge ${branch}`] : []),
+  ];
+}
