@@ -20,7 +20,7 @@ export interface EvalCase {
 }
 
 /** An answer must come first: one that is buried in a long text, or found there by chance, does not count. */
-const scoredChars = 300;
+export const scoredChars = 300;
 
 const texts = z.preprocess((said) => [said ?? []].flat(), z.array(z.coerce.string().min(1))).default([]);
 const yamlCases = z

@@ -1,7 +1,8 @@
-/** The subcommands for LLM agents: create, pause, audit, export and import. Each is loaded on demand. */
+/** The subcommands for LLM agents: create, improve, pause, audit, export and import. Each is loaded on demand. */
 import { rmSync, writeFileSync } from 'node:fs';
 import { type Command, Option } from 'commander';
 import { pauseFileOf } from '../../agents/host/agent-home.ts';
+import { addNodeFlags } from '../node-flags.ts';
 import { print } from '../screen.ts';
 import { collect } from '../sim/grid-flags.ts';
 
@@ -38,6 +39,31 @@ export function addCareCommands(agent: Command): void {
   )
     .option('--json', 'print JSON')
     .action(async (file, flags) => (await import('./check-agent.ts')).checkAgent(file, flags));
+  addNodeFlags(
+    add(
+      'improve <file>',
+      'let an LLM propose better instructions, and judge them on cases that it has not seen',
+      'improve writer.yaml --cases cases.yaml',
+      'improve writer.yaml --cases cases.yaml --proposer strong.yaml --record calls.jsonl',
+    )
+      .requiredOption('--cases <file>', 'at least 15 questions with checks, as for "ampmesh eval"')
+      .option('--proposer <file>', "agent file whose LLM writes the proposals (default: the agent's own LLM)")
+      .option('--rounds <count>', 'the most proposals to try', '6')
+      .option('--no-feedback', 'do not show the proposer your corrections and low ratings')
+      .option('--record <file>', 'save each LLM call to this file, and reuse the calls that it already has')
+      .option('--dry-run', 'show the most work that a run takes and the feedback that it sends. Calls no LLM')
+      .option('--yes', 'save a reliable gain without asking'),
+  ).action(async (file, flags) => (await import('../improve/improve-agent.ts')).improveAgent(file, flags));
+  add(
+    'restore <file> [version]',
+    'replace an agent file with a version that "agent improve" saved (default: the latest earlier one)',
+    'restore writer.yaml',
+    'restore writer.yaml writer.yaml.1',
+  )
+    .option('--yes', 'do not ask for confirmation')
+    .action(async (file, version, flags) =>
+      (await import('../improve/agent-versions.ts')).restoreAgent(file, version, flags),
+    );
   add(
     'pause <name>',
     'pause an agent as soon as its current LLM call or tool call has finished',

@@ -37,3 +37,13 @@ export function openAnswerFiles(): AnswerStore {
     },
   };
 }
+
+/** The values of one bucket that have not expired. */
+export function listAnswerFiles(bucket: string): readonly string[] {
+  const folder = homeFolder('answers');
+  return (existsSync(folder) ? readdirSync(folder) : [])
+    .filter((name) => name.startsWith(`${bucket}-`))
+    .map((name) => join(folder, name))
+    .filter((file) => (statSync(file, { throwIfNoEntry: false })?.mtimeMs ?? 0) >= Date.now() - answersKeptMs)
+    .map((file) => readFileSync(file, 'utf8'));
+}

@@ -18,6 +18,7 @@ import {
 import { createTableSimilarity } from '../../node/adapters/embedders/open-words.ts';
 import { note } from '../screen.ts';
 import { openAnswerFiles } from './answer-files.ts';
+import { keepForFeedback } from './own-feedback.ts';
 import { updateOwnGaps } from './own-gaps.ts';
 
 export type RecallChoice = Pick<RecallInit, 'isFresh' | 'isShared' | 'ageMsMax'>;
@@ -62,7 +63,7 @@ export async function askRemembering(agent: Agent, key: AgentKey, init: RecallIn
   return result;
 }
 
-/** Records this job as the latest one, for `ampmesh rate`, `correct` and `gaps`. */
+/** Records this job as the latest one, for `ampmesh rate`, `correct`, `gaps` and `agent improve`. */
 export async function noteAsked(
   agent: Agent,
   key: AgentKey,
@@ -83,6 +84,7 @@ export async function noteAsked(
     const text = answers.load(bucket, result.remembered?.job ?? id) ?? JSON.stringify(asked);
     answers.save(bucket, id, text);
     answers.save(bucket, 'last', text);
+    keepForFeedback(init, result);
     const { research, outcome } = result.view.team ?? {};
     const isGap =
       composeAnswer(result).outcome !== 'answered' && (research ?? outcome?.isNotFound) !== undefined;

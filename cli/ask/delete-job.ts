@@ -4,6 +4,7 @@ import { countOf } from '../../protocol/count-of.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { openAnswerFiles } from '../answer-cache/answer-files.ts';
 import { findAsked } from '../answer-cache/cached-ask.ts';
+import { forgetFeedback } from '../answer-cache/own-feedback.ts';
 import { type AgentFlags, asAgent } from '../as-agent.ts';
 import { exitCodes } from '../exit.ts';
 import { json, note, print } from '../screen.ts';
@@ -16,6 +17,7 @@ export async function deleteJob(id: string | undefined, flags: AgentFlags): Prom
       `You have no ${id === undefined ? 'last job' : `job ${id}`}. Detached jobs cannot be deleted.`,
     );
   const { job, asked } = found;
+  forgetFeedback(job.id);
   await asAgent(flags, await readAgentKey(found.key), async (agent) => {
     const { unheard } = await moderateSpace(agent, job.space).erase();
     // A bad rating of no author only removes the answer from the user's cache.

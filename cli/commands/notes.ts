@@ -11,6 +11,7 @@ import {
 import { AmpError } from '../../protocol/errors.ts';
 import { printableLine } from '../../protocol/printable.ts';
 import { findAsked } from '../answer-cache/cached-ask.ts';
+import { addFeedback, withdrawCorrection } from '../answer-cache/own-feedback.ts';
 import { listOwnGaps } from '../answer-cache/own-gaps.ts';
 import { type AgentFlags, asAgent } from '../as-agent.ts';
 import { exitCodes } from '../exit.ts';
@@ -62,6 +63,7 @@ function correct(text: string, flags: NoteFlags): Promise<void> {
         `You have no ${flags.job ? `job ${flags.job}` : 'last answer'} to correct.`,
       );
     const result = await correctAnswer(agent, found.basis, text);
+    addFeedback(found.job.id, { correction: text, note: result.notes[0]!.id });
     const question = printableLine(found.basis.question, 200);
     report(flags, result, `Corrected the answer to "${question}" for the readers of`);
   });
@@ -89,8 +91,10 @@ function showGaps(flags: NoteFlags): Promise<void> {
 
 function showNotes(type: keyof typeof types | undefined, flags: NoteFlags): Promise<void> {
   return asAgent(flags, undefined, async (agent) => {
-    if (flags.remove !== undefined)
+    if (flags.remove !== undefined) {
+      withdrawCorrection(flags.remove);
       return report(flags, await removeNote(agent, flags.remove), 'Removed from');
+    }
     const wanted = type === undefined ? (['correction', 'gap'] as const) : [types[type]];
     const lists = await Promise.all(wanted.map((one) => listNotes(agent, one, readOwners(flags))));
     const result = { notes: lists.flatMap(({ notes }) => notes), unanswered: lists[0]!.unanswered };

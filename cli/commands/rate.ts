@@ -6,6 +6,7 @@ import { countOf } from '../../protocol/count-of.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { openAnswerFiles } from '../answer-cache/answer-files.ts';
 import { findAsked } from '../answer-cache/cached-ask.ts';
+import { addFeedback } from '../answer-cache/own-feedback.ts';
 import { type AgentFlags, asAgent, findNamed } from '../as-agent.ts';
 import { readCases } from '../eval/cases.ts';
 import { judgeTrial, scoreCase } from '../eval/trial.ts';
@@ -58,6 +59,7 @@ async function rate(said: string, flags: AgentFlags & { readonly job?: string })
       );
     const { job, asked } = found;
     await rateAnswer(agent, job, score, { ...asked, answers: openAnswerFiles() });
+    addFeedback(job.id, { rating: score });
     if (flags.json === true) print(json({ job: job.id, score }));
     else
       print(

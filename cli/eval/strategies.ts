@@ -110,9 +110,9 @@ function describeTeam(facts: readonly string[], size: number): readonly Role[] {
 }
 
 /** Agents stay from one question to the next, unless their role changes. */
-async function startTeam(
+export async function startTeam(
   modelFor: ModelFor,
-  options: Pick<AskInit, 'vote'>,
+  options: Pick<AskInit, 'vote' | 'offerWindowMs' | 'quietMs' | 'isPrivate'>,
   rolesFor: (one: EvalCase) => readonly Role[],
 ): Promise<Strategy> {
   const { connect, stop, data } = await startOwnNode();

@@ -1,18 +1,9 @@
 /** One change to one assistant's settings: planned, shown, written, and undone. */
 import { createHash } from 'node:crypto';
-import {
-  existsSync,
-  mkdirSync,
-  readFileSync,
-  realpathSync,
-  renameSync,
-  rmSync,
-  statSync,
-  writeFileSync,
-} from 'node:fs';
-import { dirname, resolve } from 'node:path';
+import { existsSync, readFileSync, rmSync } from 'node:fs';
+import { resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import iconv from 'iconv-lite';
+import { readEditable, replaceFile } from '../edit-file.ts';
 import { type AssistantSettings, type HookSettings, splitSettings, withEntry } from './assistant-settings.ts';
 import { type HookCommand, withHooks } from './hook-settings.ts';
 
@@ -45,7 +36,7 @@ export function planChange(
   hook?: HookCommand,
 ): SettingsChange | undefined {
   const path = resolve(home, settings.file);
-  const before = splitSettings(settings, readSettings(path).text).entry;
+  const before = splitSettings(settings, readEditable(path).text).entry;
   // Keep the fields that the user added to the entry, such as environment variables.
   const own = before?.command === undefined ? {} : before;
   const after = entry === undefined ? readUndo(path)?.entry : { ...own, ...settings.more, ...entry };
@@ -76,11 +67,11 @@ function planEdit(
 ) {
   const undoPath = `${path}.before-ampmesh`;
   const undo = readUndo(path);
-  const { text } = readSettings(path);
+  const { text } = readEditable(path);
   if (edit(text) === text) return undefined;
   return (): void => {
     // A running assistant may have written the file while the user read the question.
-    const now = readSettings(path);
+    const now = readEditable(path);
     const changed = now.encode(edit(now.text));
     const isUntouched = undo?.written === hash(now.bytes);
     if (isInstall) {
@@ -95,36 +86,8 @@ function planEdit(
   };
 }
 
-const encodingByMark: Readonly<Record<string, string>> = {
-  fffe: 'utf-16le',
-  feff: 'utf-16be',
-  efbb: 'utf-8',
-};
-
-/** A file keeps its encoding and its byte order mark. */
-function readSettings(path: string) {
-  const bytes = existsSync(path) ? readFileSync(path) : undefined;
-  const marked = encodingByMark[bytes?.toString('hex', 0, 2) ?? ''];
-  const encoding = marked ?? 'utf-8';
-  const text = new TextDecoder(encoding, { fatal: true }).decode(bytes);
-  return {
-    bytes,
-    text,
-    encode: (next: string) => iconv.encode(next, encoding, { addBOM: marked !== undefined }),
-  };
-}
-
 function hash(bytes: Buffer | undefined): string {
   return createHash('sha256')
     .update(bytes ?? '')
     .digest('hex');
-}
-
-/** Replaces a file atomically. It follows a symbolic link and keeps the file's mode. */
-function replaceFile(path: string, content: Buffer | string): void {
-  const target = existsSync(path) ? realpathSync(path) : path;
-  const mode = statSync(target, { throwIfNoEntry: false })?.mode ?? 0o600;
-  mkdirSync(dirname(target), { recursive: true });
-  writeFileSync(`${target}.${process.pid}`, content, { mode });
-  renameSync(`${target}.${process.pid}`, target);
 }

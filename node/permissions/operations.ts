@@ -244,6 +244,7 @@ export const commands = {
   tools: 'say award',
   'decisions ask': 'say ballot',
   'agent run': 'say announce',
+  'agent improve': 'GET /page/chats',
   mcp: 'say join',
   open: 'POST /page/links',
   status: 'GET /status',

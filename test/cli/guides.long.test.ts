@@ -35,6 +35,7 @@ const staysUp: readonly (readonly [command: RegExp, ready: RegExp])[] = [
 
 function reply({ text }: ToolPrompt) {
   if (text.includes('{"plan"')) return { text: '{"plan": {"action": "answer"}}' };
+  if (text.includes('</instructions>')) return { text: '<instructions>Answer briefly.</instructions>' };
   if (text.includes('Which colour')) return { text: 'The contract does not say.\nMISSING: the colour' };
   if (text.includes('probability')) return { text: '{"probability": 0.9, "why": "It is plausible."}' };
   return { text: text.includes('ACCEPT') ? 'ACCEPT' : 'Scripted answer about vacation days [1].' };

@@ -313,7 +313,11 @@ mkdir -p "$HOME"; echo "PATH='$PATH'" > "$HOME/.profile"; exec sh -c "$*"\n`,
       'douro.pdf',
     ],
   },
-  eval: { typed: { '--strategy': '--limit 2 --strategy' }, shows: ['team:4', 'vote:5'] },
+  eval: {
+    files: writer,
+    typed: { '--strategy': '--limit 2 --strategy', '--rounds 2': '--rounds 1' },
+    shows: ['team:4', 'vote:5', '12 for the test', 'No reliable gain'],
+  },
   jobs: { before: [dataAgents], shows: ['what stands out', 'beyond 1.5 IQR'] },
   members: {
     skipped: /--acp|--a2a|git apply|esbuild|--origins|Draw a sign/,

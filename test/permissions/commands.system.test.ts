@@ -14,6 +14,7 @@ import { runCommand } from './scene.ts';
 const mesh = nodesInProcess({ openIntegrations });
 const startedIn = process.cwd();
 const behaviour = join(mesh.folder, 'idle.mjs');
+const evalCases = join(startedIn, 'examples/eval/simple.yaml');
 const someId = '01890a5d-ac96-774b-bcce-b302099a8057';
 /** What a command needs beside its name to get as far as the node, and to end by itself. */
 const needs: Readonly<Record<string, readonly string[]>> = {
@@ -26,6 +27,7 @@ const needs: Readonly<Record<string, readonly string[]>> = {
   share: [join(mesh.folder, 'shared')],
   'decisions ask': ['Now?', '--option', 'yes', 'no', '--who', 'paints'],
   'agent run': [behaviour, '--for', '0.3'],
+  'agent improve': [join(mesh.folder, 'agent.yaml'), '--cases', evalCases, '--dry-run'],
   rate: ['good'],
   correct: ['It is blue.'],
   trial: ['a', 'b', '--cases', join(mesh.folder, 'cases.yaml')],
@@ -43,6 +45,7 @@ beforeAll(async () => {
   process.chdir(createRepository(mesh.folder));
   writeFileSync(behaviour, "export default () => ({ capability: 'Waits', on() {} });");
   writeFileSync(join(mesh.folder, 'cases.yaml'), '- { ask: Why, expect: because }');
+  writeFileSync(join(mesh.folder, 'agent.yaml'), '{ can: Waits, model: mesh/any }');
   mkdirSync(join(mesh.folder, 'shared'));
   writeFileSync(join(mesh.folder, 'shared', 'notes.md'), 'Tea is served at four.');
   const node = await mesh.start();
