@@ -19,6 +19,7 @@ export interface ProposalTask {
 const system = `You improve the instructions (the system prompt) of an LLM agent. ${fenceRule}`;
 const rules = `Find out why the wrong answers are wrong: an instruction may be false, misleading or missing. Then write the complete new instructions.
 - They will be judged on other questions of the same kind. State general rules and the facts that the cases reveal about the domain. Do not list these questions with their answers.
+- The right answers must stay right. One may be right for the wrong reason, so test your rules on every case.
 - Change only what the evidence calls for. Keep every other instruction word for word, also those about tools, tone and limits, which these cases may not test.
 - The agent sees neither these cases nor the checks. Do not game the checks, for example by listing several possible answers.
 - Users' feedback may be mistaken. Where it contradicts a check, follow the check.
