@@ -10,7 +10,8 @@ import { type ModelServer, startModelServer } from '../models/model-server.ts';
 import { type ChatScene, startChatScene } from '../web-ui/chat-scene.ts';
 import { flawedInstructions, listTickets, repairRules, route } from './router.ts';
 
-const timeout = 240_000;
+const timeout = 360_000;
+const passage = 'the tracking number';
 const tickets = listTickets(32);
 const split = splitCases(tickets);
 let scene: ChatScene;
@@ -58,7 +59,8 @@ beforeAll(async () => {
   writeFiles(scene.mesh.folder, {
     'cases.yaml': JSON.stringify(tickets),
     'proposer.yaml': agentFile('proposer'),
-    'assistant.yaml': agentFile('router'),
+    'assistant.yaml': `${agentFile('router')}knowledge: ./handbook\n`,
+    'handbook/parcels.md': `If something is wrong with a parcel, the ticket needs ${passage}.`,
   });
 }, timeout);
 afterAll(async () => {
@@ -150,6 +152,9 @@ test('the proposer gets feedback on open answers, and none on private ones', { t
   ]);
   expect(await listFeedback('proposer.yaml')).toEqual([]);
   await improve('assistant.yaml', '--rounds', '1', '--record', 'feedback.jsonl');
+  // The agent still has its documents after its instructions were replaced.
+  const prompts = llms.callsOf('router').map(({ prompt }) => `${prompt.system}\n${prompt.text}`);
+  expect(prompts.some((one) => one.includes('parcel go to Logistics') && one.includes(passage))).toBe(true);
   const { text } = llms.callsOf('proposer').at(-1)!.prompt;
   expect(text).toContain('Name the currency.');
   const stored = globSync(pathOf('home/answers/*')).map((file) => readFileSync(file, 'utf8'));
