@@ -13,7 +13,7 @@ import {
 } from '../../client/llm/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { WorkingCopy } from '../git/index.ts';
-import { readWorkspaceFile, type Sandbox } from '../sandbox/index.ts';
+import { readWorkspaceFile, runShell, type Sandbox, type ShellInit } from '../sandbox/index.ts';
 
 export interface WorkspaceSettings {
   readonly sandbox: Sandbox | undefined;
@@ -36,6 +36,8 @@ const retryDelaysMs = [1_000, 5_000, 20_000];
 const filesShare = 0.25;
 /** Each call repeats the first prompt, so a large window is not filled. */
 const filesTokensMax = 16_000;
+
+const programs = 'npm python3 pytest go cargo java ruby php gcc g++ make sqlite3';
 
 /** The agent's other tools and its memory are left out, because they would reach beyond the sandbox. */
 export function createBuilder(
@@ -141,10 +143,18 @@ function readIfText(cwd: string, name: string): string | undefined {
 }
 
 /** Tells an LLM what its commands can use. */
-export function describeMachine({ sandbox }: WorkspaceSettings, setup: string | undefined): string {
+export async function describeWorkspace(
+  { sandbox, timeoutMs }: WorkspaceSettings,
+  setup: string | undefined,
+  place: Pick<ShellInit, 'cwd' | 'signal'>,
+): Promise<string> {
   const isOffline = sandbox !== undefined && sandbox.network !== 'all';
+  const look = `for name in ${programs}; do command -v $name > /dev/null && echo $name; done; true`;
+  const { failure, log } = await runShell(look, { ...place, sandbox, timeoutMs });
+  const found = failure === undefined ? log.split('\n').filter(Boolean) : [];
   return [
-    `Node.js ${process.versions.node.split('.')[0]} is installed.`,
+    `Installed: ${[`Node.js ${process.versions.node.split('.')[0]}`, ...found].join(', ')}.`,
+    `A command may take ${timeoutMs / 1_000} s.`,
     ...(setup === undefined ? [] : [`The setup command ${JSON.stringify(setup)} runs before the checks.`]),
     ...(isOffline ? ['Commands have no network except their own 127.0.0.1.'] : []),
     ...(isOffline && (setup === undefined || sandbox.network === 'none')

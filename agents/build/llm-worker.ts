@@ -8,7 +8,7 @@ import { AmpError } from '../../protocol/errors.ts';
 import type { CodingTask } from '../board/board-worker.ts';
 import { runCheck } from '../board/run-check.ts';
 import { createWorkspaceTools, runShell, type Workspace } from '../sandbox/index.ts';
-import { type Account, type Builder, describeMachine, listFiles } from './builder.ts';
+import { type Account, type Builder, describeWorkspace, listFiles } from './builder.ts';
 import { isProtected } from './guard-tests.ts';
 
 /** What a build adds to a task. */
@@ -120,7 +120,7 @@ export async function workWithLlm(
   for (let count = 1; ; count += 1) {
     const named = checks.flatMap((check) => check.split(/[\s"']+/));
     const blocks: Block[] = [
-      `${instructions}\n${describeMachine(builder, setup)}`,
+      `${instructions}\n${await describeWorkspace(builder, setup, { cwd, signal })}`,
       { label: `task ${task.id}`, text: task.text },
       ...task.notes.map(({ text }) => ({ label: 'a note on the task', text })),
       ...(checks.length === 0 ? [] : [{ label: 'the checks that finish runs', text: checks.join('\n') }]),

@@ -6,7 +6,7 @@ import { oneLine } from '../../protocol/fence.ts';
 import type { WorkingCopy } from '../git/index.ts';
 import { createWorkspaceTools, runShell } from '../sandbox/index.ts';
 import type { BuildTerms } from './build.ts';
-import { type Account, type Builder, describeMachine, listFiles } from './builder.ts';
+import { type Account, type Builder, describeWorkspace, listFiles } from './builder.ts';
 import { checkPlan, type Plan, planSchema } from './plan.ts';
 
 export interface PlanRequest {
@@ -25,13 +25,13 @@ export interface PlanRequest {
 }
 
 const instructions = `You lead a team of programmers. Plan the work for the goal below, and submit it with the tool plan.
-design: the decisions and the exact interfaces that tasks share (files, exports, routes, data, errors). A worker sees only the goal, the design, its task and the files.
+design: the decisions and the exact interfaces that tasks share (files, exports, routes, data, errors). Include your assumptions, because the user approves it. A worker sees only the goal, the design, its task and the files, and can edit, run commands and give a task back to you.
 tasks: as few as the goal needs, each the size of a module with its tests. Tasks with different files run in parallel.
-- files: the files that it writes. read: existing files that it must see.
+- files: the files that it writes. read: further files that it must see, beside those of the tasks before it.
 - check: a shell command that runs tests of its work, and fails until it is done. It must still pass after all later tasks.
 - after: the ids of the tasks whose files it or its check needs.
 If several parts must work together, one task tests the whole.
-missing: the parts of the goal that cannot be built here, if any.`;
+missing: the parts of the goal that cannot be built here, if any. The rest is built, and reported as incomplete.`;
 const again = `The earlier plan has stopped. Plan only the work that remains, and avoid what failed.
 Landed tasks stay, and their checks must still pass. All other tasks are dropped: reuse the id of each one that a new task replaces.
 In design, give only new or corrected parts.`;
@@ -62,14 +62,16 @@ export async function writePlan(builder: Builder, request: PlanRequest): Promise
   const said = await builder.converse(
     {
       blocks: [
-        `${instructions}\n${describeMachine(builder, setup)}`,
+        `${instructions}\n${await describeWorkspace(builder, setup, shell)}`,
         { label: 'the goal', text: goal },
         ...(tests.length === 0
           ? []
           : [
               {
                 label: "the user's checks, which must pass at the end",
-                text: tests.map(({ command }) => command).join('\n'),
+                text: tests
+                  .map(({ command, isGate }) => `${command}${isGate ? '  # passed at the start' : ''}`)
+                  .join('\n'),
               },
             ]),
         ...(protect.length === 0
@@ -80,6 +82,7 @@ export async function writePlan(builder: Builder, request: PlanRequest): Promise
                 text: oneLine(protect.join(', '), 600),
               },
             ]),
+        ...(isEmpty ? [] : ['Whatever your own commands change is discarded.']),
         ...(await builder.describeFiles(copy, [...(earlier?.files ?? []), ...introFiles])),
         ...request.results,
         ...(earlier === undefined ? [] : [again]),

@@ -16,7 +16,7 @@ export function describePlan(
 ): Line[] {
   const steps = tasks.map(
     ({ id, text, files, check, after }) =>
-      `${id}${after.length > 0 ? ` (after ${after.join(', ')})` : ''}: ${oneLine(text, 300)}\n  files: ${files.join(', ')}\n  check: ${check}`,
+      `${id}${after.length > 0 ? ` (after ${after.join(', ')})` : ''}: ${text}\n  files: ${files.join(', ')}\n  check: ${check}`,
   );
   const when = (isGate: boolean) =>
     isGate ? 'must pass on every commit' : 'fails now, and must pass at the end';

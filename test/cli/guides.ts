@@ -62,7 +62,7 @@ export const guides: Readonly<Record<string, Guide>> = {
       'office.example.org:7700': 'localhost:$PORT',
     },
     waits: { 'ampmesh ask': 'ampmesh search "Acme cancel" && ampmesh models | grep qwen3' },
-    shows: ['Documents', 'Sources: .*acme.md', 'http://localhost:\\d+/#code=', 'payroll'],
+    shows: ['Documents', 'Sources: .*acme.md', 'http://127.0.0.1:\\d+/#code=', 'payroll'],
   },
   'always-on': {
     files: { 'Documents/leave.md': leave, ...pay, 'legal.yaml': llmAgent('Knows contracts') },
