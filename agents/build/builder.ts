@@ -86,9 +86,10 @@ export function createBuilder(
       const names = await listFiles(copy);
       if (names.length === 0) return ['The folder is empty.'];
       let left = Math.min(filesTokensMax, (await readWindow(init)) * filesShare);
-      const first = new Set(
-        wanted.flatMap((path) => names.filter((one) => one === path || one.startsWith(`${path}/`))),
-      );
+      const first = new Set([
+        ...wanted.filter((path) => names.includes(path)),
+        ...wanted.flatMap((path) => names.filter((one) => one.startsWith(`${path}/`))),
+      ]);
       const listing = listWithin([...new Set([...first, ...names.toSorted(byDepth)])], left / 4);
       left -= countTokens(listing);
       const quote = (name: string) => {

@@ -3,7 +3,7 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import * as z from 'zod';
 import { reasonOf } from '../../client/connection/index.ts';
-import { type Block, defineTool } from '../../client/llm/index.ts';
+import { type AgentTool, type Block, defineTool } from '../../client/llm/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { CodingTask } from '../board/board-worker.ts';
 import { runCheck } from '../board/run-check.ts';
@@ -29,7 +29,7 @@ export interface TaskBrief {
 
 /** A conversation that outgrows the context window starts again from the files as they are. */
 const conversationsMax = 3;
-const instructions = `Do the task below in your folder. Others do the other tasks at the same time, so keep to the task's files and to the agreed interfaces.
+const instructions = `Do the task below in your folder. Others may do other tasks at the same time, so keep to the task's files and to the agreed interfaces.
 Make all the tool calls that you can in one reply: write whole files, and end the same reply with finish.
 Write real code and real tests. Never delete, skip or weaken a test to pass it. Your changes are committed for you.`;
 
@@ -44,6 +44,8 @@ export async function workWithLlm(
   const edited = new Set<string>();
   let outcome: string | { readonly question: string } | undefined;
   let failure = task.rejection;
+  /** An edit of the current reply has failed, which the LLM does not know yet. */
+  let hasUnseenError = false;
 
   /** Returns the files that `act` has created, beside its result. */
   async function watchFiles<Result>(act: () => Promise<Result>): Promise<[Result, string[]]> {
@@ -92,6 +94,7 @@ export async function workWithLlm(
     head('finish', 'Run the checks. If they pass, the task is handed in.'),
     {},
     async () => {
+      if (hasUnseenError) throw new Error('Not handed in, because an edit in this reply failed.');
       if ((await runChecks()) !== undefined) throw new Error(failure);
       outcome ??= 'The worker found nothing to change.';
       return 'Handed in.';
@@ -114,7 +117,18 @@ export async function workWithLlm(
             return giveBack(`The worker disputes ${part || 'the task'}: ${reason}`);
           },
         );
-  const tools = [...createWorkspaceTools((act) => act(workspace)), finish, object];
+  const watchErrors = (tool: AgentTool): AgentTool => ({
+    ...tool,
+    async run(input, use) {
+      try {
+        return await tool.run(input, use);
+      } catch (error) {
+        hasUnseenError ||= tool.isWrite;
+        throw error;
+      }
+    },
+  });
+  const tools = [...createWorkspaceTools((act) => act(workspace)).map(watchErrors), finish, object];
 
   const start = await copy.snapshot();
   for (let count = 1; ; count += 1) {
@@ -144,7 +158,10 @@ export async function workWithLlm(
         {
           blocks,
           tools,
-          readOutcome: () => outcome && '',
+          readOutcome() {
+            hasUnseenError = false;
+            return outcome && '';
+          },
           check: async () =>
             (await runChecks()) &&
             `The task is not done. Only write_file and edit_file change files.\n${failure!.slice(-2_000)}`,

@@ -55,7 +55,8 @@ export function createWorkspaceTools(
   const run = defineTool(
     {
       name: 'run',
-      description: 'Run a shell command in the folder of your files. Background processes end with it.',
+      description:
+        'Run a shell command in the folder of your files. You get the last 8,000 characters of its output. Background processes end with it.',
       isWrite: true,
     },
     { command: z.string().max(100_000) },

@@ -130,7 +130,7 @@ test('failures go back with their output, the lead plans again, and no worker ch
       task('b', { files: ['b.txt', 'b.test.sh'], check: 'sh b.test.sh' }),
       task('c'),
     ),
-    { conversation: 'task a', calls: [write('check.sh', 'true'), write('a.txt', 'bad\n'), finish] },
+    { conversation: 'task a', calls: [write('a.txt', 'bad\n'), finish, write('check.sh', 'true'), finish] },
     { conversation: 'task a', calls: [cheat, finish] },
     {
       conversation: 'task b',
@@ -156,7 +156,9 @@ test('failures go back with their output, the lead plans again, and no worker ch
     ['a replaced', 'b landed', 'c replaced', 'a.2 landed', 'c.2 landed'],
   ]);
   const prompts = promptsOf('task a');
-  expect(prompts[1]!.results.join()).toMatch(/cannot be changed[\s\S]*a is not good/);
+  expect(prompts[1]!.results.join()).toMatch(
+    /a is not good[\s\S]*cannot be changed[\s\S]*an edit in this reply failed/,
+  );
   expect(prompts.filter(({ results }) => results.length === 0)[1]!.text).toMatch(
     /why the earlier attempt failed[\s\S]*a is not good/,
   );
