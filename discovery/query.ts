@@ -192,7 +192,7 @@ function isWithinCost(cost: CapabilityRecord['cost'], wants: QueryFilter['cost']
 /** The identity of the searcher, used to check a record's audience. */
 export interface Seeker {
   readonly agent?: Did;
-  readonly spaces?: ReadonlySet<string>;
+  readonly spaces?: Pick<ReadonlySet<string>, 'has'>;
 }
 
 /** Whether the record is meant for this viewer. The agent that signed it always sees it. */

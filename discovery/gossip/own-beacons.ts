@@ -145,7 +145,8 @@ function describeLoad(
     .sort((a, b) => b[1] - a[1] || (a[0] < b[0] ? -1 : 1))
     .slice(0, discoveryLimits.beaconAgentsMax)
     .map(([agent, load]) => ({ agent, load: Math.round(Math.min(1, load) * 100) / 100 }));
-  const gone = [...away].sort().slice(0, discoveryLimits.beaconAgentsMax);
+  // The caller lists the agents that matter most first.
+  const gone = [...away.values().take(discoveryLimits.beaconAgentsMax)].sort();
   return {
     ...(busiest.length > 0 ? { busy: busiest } : {}),
     ...(gone.length > 0 ? { away: gone } : {}),

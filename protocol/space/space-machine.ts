@@ -110,6 +110,8 @@ export class SpaceMachine implements Machine<SpaceInput, SpaceEffect> {
   readonly #entriesMax: number;
   readonly #bytesMax: number;
   readonly #spaces = new CompactMap<SpaceId, SpaceContent>();
+  /** The spaces whose anti-entropy has not ended. Old jobs are not among them, so they cost no time. */
+  readonly #syncing = new CompactMap<SpaceId, SpaceContent>();
   /** When the timer fires, which is when the earliest anti-entropy round is due. */
   #timerDueAtMs = Number.POSITIVE_INFINITY;
 
@@ -179,6 +181,7 @@ export class SpaceMachine implements Machine<SpaceInput, SpaceEffect> {
     const known = this.#spaces.get(id);
     if (known?.members === undefined) return ignore('unknown-space');
     const { members, membersHash, authors, entries } = known;
+    this.#syncing.delete(id);
     this.#spaces.set(id, { ...openSpace(id), members, membersHash, authors, isErased: true });
     const saved = JSON.stringify({ record: members, hash: membersHash, isErased: true });
     return [
@@ -292,12 +295,14 @@ export class SpaceMachine implements Machine<SpaceInput, SpaceEffect> {
   #tick(atMs: number): readonly SpaceEffect[] {
     this.#timerDueAtMs = Number.POSITIVE_INFINITY;
     const effects: SpaceEffect[] = [];
-    for (const space of this.#spaces.values()) {
-      if (space.members === undefined || space.isErased || space.nextSyncAtMs > atMs) continue;
+    for (const space of this.#syncing.values()) {
+      if (space.nextSyncAtMs > atMs) continue;
       space.idleRounds += 1;
       space.nextSyncAtMs = atMs + Math.min(syncCapMs, syncFirstMs * 2 ** Math.min(space.idleRounds, 10));
-      if (space.members.closed === true && space.idleRounds >= closedRoundsMax)
+      if (space.members?.closed === true && space.idleRounds >= closedRoundsMax) {
         space.nextSyncAtMs = Number.POSITIVE_INFINITY;
+        this.#syncing.delete(space.id);
+      }
       effects.push({ type: 'find-holders', space: space.id, members: membersOf(space) });
     }
     return effects.concat(this.#armForAll());
@@ -305,6 +310,7 @@ export class SpaceMachine implements Machine<SpaceInput, SpaceEffect> {
 
   /** Resets the anti-entropy backoff after a change. It never postpones a round, so busy spaces still sync. */
   #wake(space: SpaceContent, atMs: number): readonly SpaceEffect[] {
+    if (!space.isErased) this.#syncing.set(space.id, space);
     space.idleRounds = 0;
     space.nextSyncAtMs = Math.min(space.nextSyncAtMs, atMs + syncFirstMs);
     return this.#arm(space.nextSyncAtMs);
@@ -319,8 +325,7 @@ export class SpaceMachine implements Machine<SpaceInput, SpaceEffect> {
 
   #armForAll(): readonly SpaceEffect[] {
     let dueAtMs = Number.POSITIVE_INFINITY;
-    for (const space of this.#spaces.values())
-      if (space.members !== undefined && !space.isErased) dueAtMs = Math.min(dueAtMs, space.nextSyncAtMs);
+    for (const space of this.#syncing.values()) dueAtMs = Math.min(dueAtMs, space.nextSyncAtMs);
     return this.#arm(dueAtMs);
   }
 
@@ -332,6 +337,7 @@ export class SpaceMachine implements Machine<SpaceInput, SpaceEffect> {
     for (const { record, hash, isErased } of members) {
       const space = this.#open(record.space as SpaceId);
       if (isErased) space.isErased = true;
+      else this.#syncing.set(space.id, space);
       space.members = record;
       space.membersHash = hash;
       addAuthors(space, record);

@@ -249,7 +249,11 @@ mkdir -p "$HOME"; echo "PATH='$PATH'" > "$HOME/.profile"; exec sh -c "$*"\n`,
       'notes.txt': 'Green tea only.',
       'tickets.txt': 'The app crashes.\nPlease add a dark mode.\n',
     },
-    before: ['ampmesh agent run writer.yaml'],
+    before: [
+      // The mock lists further models, which answer badly on purpose.
+      'sed -i "s|^model: auto|model: { url: $OLLAMA_HOST/v1, name: qwen3 }|" examples/team/*.yaml',
+      'ampmesh agent run writer.yaml',
+    ],
     shows: ['Scripted answer', 'Scripted answer', 'Sources:', 'leave.md', 'Vote:', 'tickets.txt, line 2'],
   },
   agents: {

@@ -32,7 +32,7 @@ export type IndexChoice = IndexMode | 'auto';
 export interface CapabilitySearchComponents {
   readonly core: PeerCore;
   readonly vectors: VectorSource;
-  readonly spaces: Pick<SpaceService, 'spacesOf'>;
+  readonly spaces: Pick<SpaceService, 'membershipOf'>;
   readonly standings: {
     /** A requester's experience with agents, for ranking. */
     readonly standingFor: (asker: Did) => AgentStanding;
@@ -158,7 +158,7 @@ export class CapabilitySearch {
   }
 
   #viewerOf(agent: Did): Seeker {
-    return { agent, spaces: new Set(this.#parts.spaces.spacesOf(agent)) };
+    return { agent, spaces: this.#parts.spaces.membershipOf(agent) };
   }
 
   /** The draw that selects a service version for a query. It is uniform, and deterministic for replay. */

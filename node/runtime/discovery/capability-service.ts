@@ -361,7 +361,7 @@ export class CapabilityService implements SearchedIndexes, DhtHost, GossipIndexC
     this.step({
       type: 'load-changed',
       busy,
-      away: new Set([...away, ...this.#own.departed()]),
+      away: new Set([...this.#own.departed(), ...away]),
       atMs: this.#core.clock.nowMs(),
     });
     const here = this.#parts.presence.local.list().filter((agent) => agent.link !== undefined);
@@ -426,7 +426,7 @@ export class CapabilityService implements SearchedIndexes, DhtHost, GossipIndexC
   match(text: string, dids: readonly Did[], asker: Did): readonly Match[] {
     return this.#own.offers.match(text, dids, {
       agent: asker,
-      spaces: new Set(this.#parts.spaces.spacesOf(asker)),
+      spaces: this.#parts.spaces.membershipOf(asker),
     });
   }
 

@@ -116,7 +116,7 @@ export class RecordAudience {
       .filter(({ sealed: { body } }) => body.audience !== 'mesh');
     // Return early: this runs for every agent seen, and most nodes have no restricted records.
     if (own.length === 0) return;
-    const spaces = new Set(this.#parts.spaces.spacesOf(agent));
+    const spaces = this.#parts.spaces.membershipOf(agent);
     const records = own
       .filter(({ sealed: { body } }) => isInAudience(body, { agent, spaces }))
       .slice(0, privateRecordsMax)

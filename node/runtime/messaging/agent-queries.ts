@@ -6,11 +6,13 @@ import { discoveryLimits } from '../../../discovery/limits.ts';
 import { querySchema } from '../../../discovery/query.ts';
 import { isRequesterName } from '../../../protocol/agent-name.ts';
 import type { Did, SpaceId } from '../../../protocol/brand.ts';
+import { compareText } from '../../../protocol/bytes.ts';
 import { matchSchema } from '../../../protocol/decode.ts';
 import { accept, type Checked, refuse } from '../../../protocol/errors.ts';
 import { limits } from '../../../protocol/limits.ts';
 import * as f from '../../../protocol/message-fields.ts';
 import type { EdgeMessageOf } from '../../../protocol/messages.ts';
+import type { Attachment } from '../../../protocol/records.ts';
 import { maySeeAgent, type QueryKind } from '../../permissions/index.ts';
 import type { LocalAgent } from '../presence/index.ts';
 import type { CommonsService } from './commons-service.ts';
@@ -31,6 +33,9 @@ export interface Found {
   readonly explain?: unknown;
 }
 
+/** Another node's heartbeat names only its latest absent requesters, so older ones count as gone. */
+const remoteRequesterMs = 600_000;
+
 type Query = EdgeMessageOf<'query'>;
 
 export function answerQuery(
@@ -43,8 +48,7 @@ export function answerQuery(
   switch (query.what as QueryKind) {
     case 'agents':
       return accept({
-        items: listAgents(components, agent.did)
-          .filter(isNamed(query.filter?.agents))
+        items: listAgents(components, agent.did, selectAgents(components, query.filter?.agents))
           .filter(({ did }) => maySeeAgent(agent.link?.access?.limits, did))
           .slice(0, limit),
         // In a large mesh, agents of other nodes are found only through the DHT.
@@ -67,8 +71,8 @@ export function answerQuery(
     case 'spaces': {
       const { machine } = components.spaces;
       return accept({
-        items: [...machine.spaces()].filter(
-          (id) => (query.text ?? id) === id && machine.isMember(id, agent.did),
+        items: (query.text === undefined ? machine.spaces() : [query.text as SpaceId]).filter((id) =>
+          machine.isMember(id, agent.did),
         ),
       });
     }
@@ -86,9 +90,26 @@ export function answerQuery(
   }
 }
 
-/** Returns a predicate for `filter.agents`, the optional list of agent DIDs to include. */
-function isNamed(agents: unknown): (one: Record<string, unknown>) => boolean {
-  return Array.isArray(agents) ? (one) => agents.includes(one.did) : () => true;
+/**
+ * The agents with the DIDs in `named`, if that is a list. Otherwise all but the requesters that have left:
+ * every past question has one. They would fill the reply, and make a small mesh look large.
+ */
+function selectAgents(
+  { presence, capabilities, core }: MessagingComponents,
+  named: unknown,
+): readonly Attachment[] {
+  const { registry, local } = presence;
+  const nowMs = core.clock.nowMs();
+  function hasLeft({ agent, node, name, at }: Attachment): boolean {
+    if (!isRequesterName(name)) return false;
+    if (node === core.self) return local.get(agent as Did)?.link === undefined;
+    return nowMs - at > remoteRequesterMs || capabilities.index.loadOf(agent, node, nowMs) === undefined;
+  }
+  const dids = Array.isArray(named) ? new Set<Did>(named) : registry.agents();
+  return [...dids]
+    .flatMap((did) => registry.locate(did) ?? [])
+    .filter((one) => Array.isArray(named) || !hasLeft(one))
+    .sort((a, b) => compareText(a.agent, b.agent));
 }
 
 /** Returns the team history of the candidates in `filter.agents` for a task. */
@@ -100,9 +121,13 @@ function answerExperience({ experience }: MessagingComponents, { text, filter }:
 }
 
 /** Lists every known agent with its node, its public capabilities and those that it shares with `viewer`. */
-export function listAgents(parts: MessagingComponents, viewer?: Did): readonly Record<string, unknown>[] {
+export function listAgents(
+  parts: MessagingComponents,
+  viewer?: Did,
+  attachments = parts.presence.registry.list(),
+): readonly Record<string, unknown>[] {
   const { capabilities, core } = parts;
-  const { registry, local } = parts.presence;
+  const { local } = parts.presence;
   const records = new Map<string, CapabilityRecord[]>();
   for (const { body } of capabilities.index.records()) {
     const isVisible = body.audience === 'mesh' || body.audience.some((did) => did === viewer);
@@ -113,9 +138,9 @@ export function listAgents(parts: MessagingComponents, viewer?: Did): readonly R
     records.set(body.agent, known);
   }
   // This node has forgotten such an agent, although its attachment record has not expired yet.
-  const known = registry
-    .list()
-    .filter(({ agent, node }) => node !== core.self || local.get(agent as never) !== undefined);
+  const known = attachments.filter(
+    ({ agent, node }) => node !== core.self || local.get(agent as never) !== undefined,
+  );
   return known.map(({ agent, node, name, at, expiresAt }) => {
     const mine = node === core.self ? local.get(agent as never) : undefined;
     const load = capabilities.index.loadOf(agent, node, core.clock.nowMs());

@@ -1,9 +1,10 @@
 /** Reports local agents' load to the capability index when it changes, at most once per event-loop turn. */
+import { isRequesterName } from '../../../protocol/agent-name.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import type { Envelope } from '../../../protocol/messages.ts';
 import type { PeerCore } from '../core/index.ts';
 import type { CapabilityService } from '../discovery/index.ts';
-import type { PresenceModule } from '../presence/index.ts';
+import type { LocalAgent, PresenceModule } from '../presence/index.ts';
 import { OpenTasks } from './open-tasks.ts';
 
 export interface LoadServiceComponents {
@@ -25,14 +26,15 @@ export class LoadService {
 
   /** Recomputes and reports the load now, for example after an agent connects or disconnects. */
   update(): void {
-    const away = this.#parts.presence.local.list().filter((agent) => agent.link === undefined);
+    const hasLeft = ({ link, name }: LocalAgent) => link === undefined && isRequesterName(name);
+    const all = this.#parts.presence.local.list();
+    const lasting = all.filter((agent) => !hasLeft(agent));
     const busy = new Map(
-      this.#parts.presence.local
-        .list()
-        .map(({ did }) => [did, this.givenTo(did)] as const)
-        .filter(([, load]) => load > 0),
+      lasting.map(({ did }) => [did, this.givenTo(did)] as const).filter(([, load]) => load > 0),
     );
-    this.#parts.capabilities.setLoad(busy, new Set(away.map((agent) => agent.did)));
+    // A heartbeat names only the first absent agents, and every past question has left a requester behind.
+    const away = [...lasting.filter(({ link }) => link === undefined), ...all.filter(hasLeft).reverse()];
+    this.#parts.capabilities.setLoad(busy, new Set(away.map(({ did }) => did)));
   }
 
   /**

@@ -177,6 +177,11 @@ export class SpaceService implements TimerOwner {
     return this.machine.spaces().filter((space) => this.machine.isMember(space, agent));
   }
 
+  /** Tests the agent's membership without visiting every space, because each past job has one. */
+  membershipOf(agent: Did): { has(space: string): boolean } {
+    return { has: (space) => this.machine.isMember(space as SpaceId, agent) };
+  }
+
   /** Returns the other nodes that host members of this agent's spaces, sorted. */
   nodesBeside(agent: Did): readonly NodeId[] {
     return [...new Set(this.spacesOf(agent).flatMap((space) => this.holders(space)))].sort(compareText);
