@@ -18,6 +18,10 @@ export function readUtf8(bytes: Uint8Array): string | undefined {
 
 const hasBuffer = typeof Buffer !== 'undefined';
 
+export function utf8Length(text: string): number {
+  return hasBuffer ? Buffer.byteLength(text) : utf8(text).length;
+}
+
 /** Encodes the lines, separated by newlines, without building their joined text. */
 export function utf8Lines(lines: readonly string[]): Uint8Array {
   if (!hasBuffer) return utf8(lines.join('\n'));

@@ -47,7 +47,8 @@ export function openQueue<Value, Result>(
     await ask('delete', {}).catch((error: AmpError) => {
       if (error.code !== 'AMP-2004') throw error;
     });
-    for (const state of taskStates) await clear(state);
+    // Cancelling needs room in the store, so the results go first.
+    for (const state of ['done', ...taskStates] as const) await clear(state);
     await ask('delete', {});
   }
 

@@ -12,6 +12,7 @@ export interface NatsCluster {
   /** The value for `--work-store`. */
   readonly url: string;
   readonly version: string;
+  readonly pids: readonly number[];
   /** Whether the servers fsync before they acknowledge, which NATS can do from 2.10 on. */
   readonly isSynced: boolean;
   /** `kill -9`. */
@@ -22,16 +23,27 @@ export interface NatsCluster {
 }
 
 /** Returns the version of `nats-server`, or `undefined` if it is not installed. */
-export function findNatsVersion(): Promise<string | undefined> {
-  return promisify(execFile)('nats-server', ['--version']).then(
+export function findNatsVersion(command = 'nats-server'): Promise<string | undefined> {
+  return promisify(execFile)(command, ['--version']).then(
     ({ stdout }) => /\d+\.\d+\.\d+/.exec(stdout)?.[0],
     () => undefined,
   );
 }
 
-/** `config` holds more lines for each server's configuration file. */
-export async function spawnNats(folder: string, { serverCount = 3, config = '' } = {}): Promise<NatsCluster> {
-  const version = await findNatsVersion();
+export interface SpawnNatsInit {
+  readonly serverCount?: number;
+  /** More lines for each server's configuration file. */
+  readonly config?: string;
+  /** More settings of JetStream, or false to turn it off. */
+  readonly jetstream?: string | false;
+  readonly command?: string;
+}
+
+export async function spawnNats(
+  folder: string,
+  { serverCount = 3, config = '', jetstream = '', command = 'nats-server' }: SpawnNatsInit = {},
+): Promise<NatsCluster> {
+  const version = await findNatsVersion(command);
   if (version === undefined) throw new AmpError('AMP-1503', 'nats-server is not installed.');
   const isSynced = !/^2\.\d\./.test(version);
   const ports = await findFreePorts(2 * serverCount);
@@ -45,14 +57,16 @@ export async function spawnNats(folder: string, { serverCount = 3, config = '' }
     const lines = [
       `server_name: nats-${at}`,
       `listen: "127.0.0.1:${ports[at]}"`,
-      `jetstream { store_dir: ${JSON.stringify(data)}${isSynced ? ', sync_interval: always' : ''} }`,
+      jetstream === false
+        ? ''
+        : `jetstream { store_dir: ${JSON.stringify(data)}${isSynced ? ', sync_interval: always' : ''}\n${jetstream} }`,
       serverCount === 1
         ? ''
         : `cluster { name: ampmesh, listen: "127.0.0.1:${ports[serverCount + at]}", routes: [${routes}] }`,
       config,
     ];
     writeFileSync(file, lines.join('\n'));
-    const server = spawn('nats-server', ['--config', file], { stdio: ['ignore', 'ignore', 'pipe'] });
+    const server = spawn(command, ['--config', file], { stdio: ['ignore', 'ignore', 'pipe'] });
     servers[at] = server;
     let lastLine = '';
     await new Promise<void>((resolve, reject) => {
@@ -73,6 +87,9 @@ export async function spawnNats(folder: string, { serverCount = 3, config = '' }
   return {
     url: all.map((port) => `nats://127.0.0.1:${port}`).join(),
     version,
+    get pids() {
+      return servers.map(({ pid }) => pid!);
+    },
     isSynced,
     kill,
     restart,

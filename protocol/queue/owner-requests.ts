@@ -111,12 +111,19 @@ export function clearTasks(
   const mayChange = ({ owner }: { readonly owner: string }) => owner === call.owner || mayForAll(call);
   if (state === 'waiting' || state === 'working') {
     const open = book.line.open.values().filter((task) => task.state === state && mayChange(task));
-    const page = open.take(lookedAtMax).toArray();
-    for (const task of page) book.stop(task, 'cancelled', atMs);
-    return { items: [page.length], next: page.length === lookedAtMax ? String(page.at(-1)!.seq) : undefined };
+    let count = 0;
+    for (const task of open.take(lookedAtMax).toArray()) {
+      book.stop(task, 'cancelled', atMs);
+      if (++count === lookedAtMax || !book.rows.hasRoom('other'))
+        return { items: [count], next: String(task.seq) };
+    }
+    return { items: [count] };
   }
   const ended = book.rows.listEnded(state, after, lookedAtMax);
   const own = ended.filter(mayChange);
-  for (const { id } of own) book.rows.forget(book.find(id)!);
+  for (const [at, { id, key }] of own.entries()) {
+    book.rows.forget(book.find(id)!);
+    if (!book.rows.hasRoom('other')) return { items: [at + 1], next: key };
+  }
   return { items: [own.length], next: ended[lookedAtMax - 1]?.key };
 }

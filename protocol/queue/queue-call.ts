@@ -20,6 +20,8 @@ export interface QueueCall {
   /** The same each time that the request is repeated. */
   readonly ticket: string;
   readonly request: QueueRequest;
+  /** The call as it was sent. */
+  readonly line: string;
 }
 
 export interface QueueAnswer {

@@ -1,5 +1,5 @@
 /** The storage layout of one queue in the replicated rows. */
-import { fileRowPrefix, type LeaderRows } from '../raft/index.ts';
+import { fileRowPrefix, type LeaderRows, type RoomNeed } from '../raft/index.ts';
 import { filesOfPayload, type TaskPayload } from './requests.ts';
 import type { QueuedState, QueueSettings, TaskRecord } from './task-record.ts';
 
@@ -70,6 +70,11 @@ export class QueueRows {
 
   keyOf(kind: keyof typeof rowPrefixes, rest = ''): string {
     return `${rowPrefixes[kind]}${this.#name}/${rest}`;
+  }
+
+  /** Whether the storage quota has room for one more change to a task. */
+  hasRoom(need: RoomNeed): boolean {
+    return this.#rows.judgeRoom(need) === 'fits';
   }
 
   /** Writes the queue head, which is the last write of every change. A log entry may end only here. */

@@ -14,6 +14,7 @@ import {
 } from '../raft/index.ts';
 import { adoptedForms } from './adopted-rows.ts';
 import { FileGate } from './file-gate.ts';
+import { judgeRoom, taskGrowthBytes } from './judge-room.ts';
 import { answerAboutTask, clearTasks, listTasks } from './owner-requests.ts';
 import { AnswerPage, judgeCall, maySee, type QueueAnswer, type QueueCall } from './queue-call.ts';
 import { decodeTask, QueueRows, rowPrefixes } from './queue-rows.ts';
@@ -100,11 +101,14 @@ export class QueueService implements ReplicatedService {
 
   tick(atMs: number): void {
     for (const call of this.#gate.expire(atMs)) this.#answer(call, stillCopying);
-    const hasCapacity = this.#countOpen() < queueLimits.openMax;
+    const { rows } = this.#parts;
+    const openCount = this.#countOpen();
+    rows.expectGrowth(openCount * taskGrowthBytes);
     for (const [name, queue] of this.#queues) {
       const { book, schedules, samples } = queue;
       book.tick(atMs);
-      if (hasCapacity) schedules.tick(atMs);
+      if (schedules.byName.size > 0 && openCount < queueLimits.openMax && rows.judgeRoom('add') === 'fits')
+        schedules.tick(atMs);
       this.#touched.add(queue);
       if (atMs - (samples.at(-1)?.atMs ?? -Infinity) >= 1_000)
         samples.push({ atMs, done: book.rows.head.totals.done });
@@ -112,7 +116,7 @@ export class QueueService implements ReplicatedService {
       if (!isUnused(queue)) continue;
       this.#queues.delete(name);
       const key = book.rows.keyOf('queue');
-      if (this.#parts.rows.getText(key) !== undefined) this.#parts.rows.set(key, undefined);
+      if (rows.getText(key) !== undefined) rows.set(key, undefined);
     }
   }
 
@@ -175,6 +179,9 @@ export class QueueService implements ReplicatedService {
     if (!this.#queues.has(name) && !isMeshQueue(name) && this.#queues.size >= queueLimits.queuesMax)
       return this.#answer(call, refuse('AMP-2005', `A mesh has at most ${queueLimits.queuesMax} queues.`));
     const queue = this.#open(name);
+    const noRoom = judgeRoom(this.#parts.rows, call, (id) => queue.book.find(id) !== undefined);
+    // This reply must not wait for a commit, which needs room too.
+    if (noRoom !== undefined) return this.#answer(call, noRoom, { isCommitted: true });
     this.#touched.add(queue);
     const answer = this.#runAt(queue, call, atMs);
     if (answer !== undefined) this.#answer(call, answer);
@@ -259,6 +266,7 @@ export class QueueService implements ReplicatedService {
         `There is no task ${unknown} in the queue ${book.name}. Add it before the tasks that depend on it.`,
         'with.after',
       );
+    this.#parts.rows.expectGrowth((this.#countOpen() + count) * taskGrowthBytes);
     return accept({ items: named.map((task) => ({ id: task.id, isNew: book.add(task, call.owner, atMs) })) });
   }
 
@@ -298,12 +306,17 @@ export class QueueService implements ReplicatedService {
     for (const { waiting } of this.#queues.values()) waiting.forget(isGone);
   }
 
-  #answer({ node, id }: Pick<QueueCall, 'node' | 'id'>, answer: Checked<QueueAnswer>): void {
+  #answer(
+    { node, id }: Pick<QueueCall, 'node' | 'id'>,
+    answer: Checked<QueueAnswer>,
+    { isCommitted = false } = {},
+  ): void {
     const line = JSON.stringify({ id, ...(answer.ok ? answer.value : { refusal: answer.refusal }) });
     const send = (): void => {
       if (this.#answers.get(node)?.push(line) === undefined) this.#answers.set(node, [line]);
     };
-    this.#parts.rows.whenCommitted(send);
+    if (isCommitted) send();
+    else this.#parts.rows.whenCommitted(send);
   }
 }
 

@@ -120,6 +120,7 @@ export class QueueStateMachine {
     const { isPaused, concurrency } = this.settings;
     const { leaseMs } = terms;
     if (isPaused || (concurrency > 0 && this.working.size >= concurrency)) return undefined;
+    if (!this.rows.hasRoom('work')) return undefined;
     const task = this.line.take(terms, atMs);
     if (task === undefined) return undefined;
     task.state = 'working';
@@ -317,12 +318,13 @@ export class QueueStateMachine {
 
   tick(atMs: number): void {
     for (const task of this.working) {
+      if (!this.rows.hasRoom('other')) return;
       if (atMs >= timeoutAt(task))
         this.#countFailure(task, { end: 'failed', error: `took longer than ${task.timeoutMs} ms` }, atMs);
       else if (atMs >= task.lease!.untilAt)
         this.#countFailure(task, { end: 'silent', error: 'the worker stopped renewing its lease' }, atMs);
     }
-    while (this.#deadlines.leastRank <= atMs) {
+    while (this.#deadlines.leastRank <= atMs && this.rows.hasRoom('other')) {
       const task = this.line.open.get(this.#deadlines.pop()!);
       if (task?.deadlineAt === undefined || task.deadlineAt > atMs) continue;
       task.reason = 'its deadline has passed';
@@ -338,7 +340,7 @@ export class QueueStateMachine {
       if (this.rows.head.kept[state] === 0) continue;
       for (const { id, endedAt } of this.rows.listEnded(state, undefined, forgottenAtOnce)) {
         this.#forgetAtMs = Math.min(this.#forgetAtMs, endedAt + keepMs);
-        if (endedAt + keepMs > atMs) break;
+        if (endedAt + keepMs > atMs || !this.rows.hasRoom('other')) break;
         this.rows.forget(this.rows.findEnded(id)!);
       }
     }

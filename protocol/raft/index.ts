@@ -4,8 +4,15 @@
  * `rows.set(key, value); rows.whenCommitted(answer)`.
  */
 export { isMajority } from './choose-keepers.ts';
-export { isEntry, type ReplicatedRow, rowsOfEntry } from './entry.ts';
-export { logHeadSchema, type StoredEntry, type StoreStatus, type WorkStore } from './external/work-store.ts';
+export { isEntry, type ReplicatedRow, rowsOfEntry, writeEntry } from './entry.ts';
+export type { RoomNeed } from './external/storage-room.ts';
+export {
+  logHeadSchema,
+  type Padding,
+  type StoredEntry,
+  type StoreStatus,
+  type WorkStore,
+} from './external/work-store.ts';
 export { fileRowPrefix, keeperBuckets, keyBeyond, restoreMarker } from './keeper-disk.ts';
 export { type KeeperInput, KeeperMachine } from './keeper-machine.ts';
 export type { LeaderRows } from './leader-rows.ts';

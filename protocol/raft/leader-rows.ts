@@ -1,6 +1,7 @@
 /** The leader's view of the rows, including its uncommitted changes. */
 import { compareText } from '../bytes.ts';
 import { type ReplicatedRow, rowsOfEntry } from './entry.ts';
+import { bytesOfRow, type RoomNeed, type RoomVerdict } from './external/storage-room.ts';
 import { type KeeperDisk, keyAfter, keyBeyond } from './keeper-disk.ts';
 import type { LogLeader } from './log-port.ts';
 import { packetLength } from './messages.ts';
@@ -19,6 +20,7 @@ export class LeaderRows {
   /** The changes for the next log entry, and the callbacks waiting for it. */
   readonly #open = new Map<string, string>();
   #openLength = 0;
+  #grownBytes = 0;
   #openActions: (() => void)[] = [];
   readonly #waiting: { readonly index: number; readonly actions: readonly (() => void)[] }[] = [];
 
@@ -54,6 +56,8 @@ export class LeaderRows {
   /** Sets a row in the open entry. `undefined` deletes it. */
   set(key: string, value: unknown): void {
     const text = value === undefined ? '' : JSON.stringify(value);
+    if (this.#leadership.room !== undefined)
+      this.#grownBytes += bytesOfRow(key, text) - bytesOfRow(key, this.getText(key));
     this.#openLength += text.length - (this.#open.get(key)?.length ?? -key.length);
     this.#open.set(key, text);
   }
@@ -61,6 +65,21 @@ export class LeaderRows {
   /** Whether the open entry has reached its size limit and should be appended before more rows are set. */
   get isFull(): boolean {
     return this.#openLength >= (this.#disk.isCache ? packetLength : storedEntryLength);
+  }
+
+  /** The storage quota, which is infinite if there is none. */
+  get bytesMax(): number {
+    return this.#leadership.room?.bytesMax ?? Number.POSITIVE_INFINITY;
+  }
+
+  /** Whether the storage quota has room for a change of this kind and size. */
+  judgeRoom(need: RoomNeed, bytes = 0): RoomVerdict {
+    return this.#leadership.room?.judge(need, this.#grownBytes + bytes, this.#openLength + bytes) ?? 'fits';
+  }
+
+  /** Keeps room for the rows to grow by this much. */
+  expectGrowth(bytes: number): void {
+    if (this.#leadership.room !== undefined) this.#leadership.room.owedBytes = bytes;
   }
 
   /**
@@ -74,11 +93,12 @@ export class LeaderRows {
   /** Appends the pending changes to the log as one atomic entry. */
   seal(): void {
     if (this.#open.size + this.#openActions.length === 0) return;
+    if (this.#leadership.room !== undefined) this.#leadership.room.rowBytes += this.#grownBytes;
     const index = this.#leadership.append(this.#open);
     for (const [key, value] of this.#open) this.#unfolded.set(key, { value, index });
     this.#waiting.push({ index, actions: this.#openActions });
     this.#open.clear();
-    this.#openLength = 0;
+    this.#openLength = this.#grownBytes = 0;
     this.#openActions = [];
   }
 

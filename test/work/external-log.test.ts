@@ -11,6 +11,7 @@ import {
   type LeaderRows,
   type StoredEntry,
   type WorkStore,
+  writeEntry,
 } from '../../protocol/raft/index.ts';
 import { RandomStream } from '../../sim/clock/random.ts';
 import { createSimDisk } from '../../sim/shell/sim-store.ts';
@@ -35,22 +36,37 @@ function createService({ rows }: { readonly rows: LeaderRows }) {
 
 function createModelStore(isConditional: boolean) {
   const model = { entries: [] as StoredEntry[], lastIndex: 0, trimCount: 0 };
-  const status = () => ({ lastIndex: model.lastIndex, replicaCount: 1, offlineCount: 0 });
+  const status = () => ({
+    firstIndex: model.entries[0]?.index ?? 0,
+    lastIndex: model.lastIndex,
+    replicaCount: 1,
+    offlineCount: 0,
+    bytes: JSON.stringify(model.entries).length,
+    bytesMax: Number.POSITIVE_INFINITY,
+    entryBytesMax: 150,
+  });
+  function appendOne(stored: StoredEntry): boolean {
+    if (stored.index !== model.lastIndex + 1)
+      return !isConditional || model.entries.some((one) => JSON.stringify(one) === JSON.stringify(stored));
+    model.lastIndex += 1;
+    return model.entries.push(stored) > 0;
+  }
   const store: WorkStore = {
     peek: async () => ({ ...status(), last: model.entries.at(-1) }),
     read: async (from) => ({
       ...status(),
       entries: model.entries.filter(({ index }) => index >= from).slice(0, 16),
     }),
-    async append(stored) {
-      if (stored.index !== model.lastIndex + 1)
-        return !isConditional || model.entries.some((one) => JSON.stringify(one) === JSON.stringify(stored));
-      model.lastIndex += 1;
-      return model.entries.push(stored) > 0;
+    async append(stored, { count, head } = { count: 0, head: stored.head }) {
+      const padding = { head, entry: writeEntry(head.previousTerm, []), isPadding: true } as const;
+      for (let index = stored.index - count; index < stored.index; index++)
+        if (!appendOne({ ...padding, index })) return false;
+      return appendOne(stored);
     },
+    reserve: async () => status(),
     async trim(first) {
+      if (model.entries[0]!.index < first) model.trimCount += 1;
       model.entries = model.entries.filter(({ index }) => index >= first);
-      model.trimCount += 1;
     },
     putFile: async () => true,
     getFile: async () => true,

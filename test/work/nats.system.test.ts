@@ -1,5 +1,4 @@
 /** The NATS JetStream work store, with real servers: the queue contract, lost nodes, migration and recovery. */
-import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -15,7 +14,7 @@ import type { StoredEntry } from '../../protocol/raft/index.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';
 import { runCommand } from '../permissions/scene.ts';
 import { testQueueContract } from './queue-contract.ts';
-import { listStores, untilRedundant } from './stores.ts';
+import { createCertificate, listStores, untilRedundant } from './stores.ts';
 
 const hasNats = (await listStores()).includes('nats');
 
@@ -84,11 +83,8 @@ describe.runIf(hasNats)('the work store', () => {
     'a server at an IP address is checked against its certificate for $names',
     async ({ names, outcome }) => {
       const folder = mkdtempSync(join(tmpdir(), 'ampmesh-nats-tls-'));
-      const [cert, key] = [join(folder, 'cert.pem'), join(folder, 'key.pem')];
-      const request = ['req', '-x509', '-newkey', 'ed25519', '-nodes', '-out', cert, '-keyout', key];
-      const subject = ['-subj', '/CN=test', '-addext', `subjectAltName=${names}`];
-      execFileSync('openssl', [...request, ...subject], { stdio: 'ignore' });
-      const { nats } = await startServer(`tls { cert_file: "${cert}", key_file: "${key}" }`);
+      const { cert, settings } = createCertificate(folder, names);
+      const { nats } = await startServer(`tls { ${settings} }`);
       const trusted = getCACertificates();
       setDefaultCACertificates([readFileSync(cert, 'utf8')]);
       const blobs = createBlobStore({ folder: join(folder, 'blobs') });

@@ -1,4 +1,6 @@
 /** The two stores for jobs and queues, for tests that run on both. */
+import { execFileSync } from 'node:child_process';
+import { homedir } from 'node:os';
 import { join } from 'node:path';
 import type { Agent } from '../../client/index.ts';
 import { QueueLink } from '../../client/queue/index.ts';
@@ -20,6 +22,23 @@ export async function listStores(): Promise<readonly WorkStoreKind[]> {
   if ((await findNatsVersion()) !== undefined) return ['raft', 'nats'];
   reportMissing('The tests of the NATS work store need nats-server.');
   return ['raft'];
+}
+
+/** Returns a `nats-server` of version 2.10 or later. Debian's is older, so `.ci/run` builds one. */
+export async function findCurrentNats(): Promise<string | undefined> {
+  const cache = process.env.XDG_CACHE_HOME ?? join(homedir(), '.cache');
+  for (const command of ['nats-server', join(cache, 'ampmesh-test-nats/nats-server')])
+    if (!/^2\.\d\./.test((await findNatsVersion(command)) ?? '2.0.0')) return command;
+  return void reportMissing('The test of handshake_first needs nats-server 2.10 or later.');
+}
+
+/** Creates a self-signed certificate. `settings` are the lines for a NATS server's `tls` block. */
+export function createCertificate(folder: string, names: string) {
+  const [cert, key] = [join(folder, 'cert.pem'), join(folder, 'key.pem')];
+  const request = ['req', '-x509', '-newkey', 'ed25519', '-nodes', '-out', cert, '-keyout', key];
+  const subject = ['-subj', '/CN=test', '-addext', `subjectAltName=${names}`];
+  execFileSync('openssl', [...request, ...subject], { stdio: 'ignore' });
+  return { cert, settings: `cert_file: "${cert}", key_file: "${key}"` };
 }
 
 /** For `nats`, starts a cluster of three servers. */

@@ -13,6 +13,8 @@ export interface NatsTarget {
   /** Each as `host:port`. */
   readonly servers: string[];
   readonly stream: string;
+  /** The JetStream domain, which a client of a leaf server names to reach the hub. */
+  readonly domain: { readonly domain: string } | undefined;
   readonly isTls: boolean;
   readonly login: { readonly user: string; readonly pass: string } | { readonly token: string } | undefined;
   readonly creds: Uint8Array | undefined;
@@ -23,8 +25,15 @@ export function readNatsSettings({ workStore = '', workStoreCreds = '', meshId }
   if (workStore.trim() === '') return undefined;
   const urls = workStore.split(',').map((text) => {
     const url = URL.parse(text.trim());
-    if (url === null || !/^(nats|tls):$/.test(url.protocol) || url.hostname === '' || url.search !== '')
-      throw invalid('workStore must be URLs like nats://host:4222 or tls://user:password@host:4222/STREAM.');
+    if (
+      url === null ||
+      !/^(nats|tls):$/.test(url.protocol) ||
+      url.hostname === '' ||
+      !/^(\?domain=[\w-]+)?$/.test(url.search)
+    )
+      throw invalid(
+        'workStore must be URLs like nats://host:4222 or tls://user:password@host:4222/STREAM?domain=NAME.',
+      );
     return url;
   });
   const names = new Set(urls.map(({ pathname }) => pathname.slice(1)).filter((name) => name !== ''));
@@ -32,11 +41,16 @@ export function readNatsSettings({ workStore = '', workStoreCreds = '', meshId }
   const [stream = `ampmesh-${createHash('sha256').update(meshId).digest('hex').slice(0, 16)}`] = names;
   if (names.size > 1 || !/^[\w-]{1,64}$/.test(stream))
     throw invalid('workStore must name one stream, with up to 64 letters, digits, "-" and "_".');
+  const [domain, ...otherDomains] = new Set(
+    urls.flatMap(({ searchParams }) => searchParams.getAll('domain')),
+  );
+  if (otherDomains.length > 0) throw invalid('workStore must name at most one JetStream domain.');
   const withLogin = urls.find(({ username }) => username !== '');
   const [user = '', pass = ''] = [withLogin?.username, withLogin?.password].map(decode);
   return {
     servers: urls.map(({ hostname, port }) => `${hostname}:${port || 4222}`),
     stream,
+    domain: domain === undefined ? undefined : { domain },
     isTls: urls.some(({ protocol }) => protocol === 'tls:'),
     login: user === '' ? undefined : pass === '' ? { token: user } : { user, pass },
     creds: workStoreCreds === '' ? undefined : readCreds(workStoreCreds),

@@ -1,237 +1,234 @@
 /**
- * The work store on NATS JetStream. The log is a stream with one message per entry: the head as JSON, a newline, and
+ * The work store on NATS JetStream. A log is a stream with one message per entry: the head as JSON, a newline, and
  * the entry. An entry's index is its sequence number, and `Nats-Expected-Last-Sequence` makes the append conditional.
+ * An entry above `max_payload` is cut into pieces, and its padding holds all but the last.
  */
-import { Readable } from 'node:stream';
-import { type ConnectionOptions, checkServerIdentity } from 'node:tls';
 import {
   AckPolicy,
   type Consumer,
   DeliverPolicy,
   DiscardPolicy,
   JetStreamApiCodes,
-  JetStreamApiError,
-  type JetStreamClient,
   type JetStreamManager,
-  jetstream,
-  jetstreamManager,
-  RetentionPolicy,
   StorageType,
   type StreamInfo,
 } from '@nats-io/jetstream';
-import { type ObjectStore, Objm } from '@nats-io/obj';
-import { connect, credsAuthenticator, type NatsConnection, nanos } from '@nats-io/transport-node';
+import { nanos } from '@nats-io/transport-node';
+import * as z from 'zod';
 import {
   isEntry,
   logHeadSchema,
+  type Padding,
   readLine,
   type StoredEntry,
   type StoreStatus,
   type WorkStore,
+  writeEntry,
 } from '../../../protocol/raft/index.ts';
 import type { BlobStore } from '../../blobs/blob-store.ts';
+import { hasCode, type NatsSession, SharedConnection } from './nats-connection.ts';
+import { NatsFiles } from './nats-files.ts';
 import type { NatsTarget } from './nats-settings.ts';
+import {
+  type AccountLimits,
+  checkLogStream,
+  createFirstStream,
+  findStream,
+  orInfinity,
+  readAccountLimits,
+  reserveRoom,
+} from './nats-streams.ts';
 
-interface Session {
-  readonly connection: NatsConnection;
-  readonly client: JetStreamClient;
-  readonly manager: JetStreamManager;
-}
-
-/** A request to a server that has just died is never answered. Every request is safe to repeat. */
-const requestTimeoutMs = 2_000;
-const fileTimeoutMs = 30_000;
 /** At most 25 MB of full entries. */
 const entriesPerRead = 64;
-/** A file may be stored this long before a row refers to it. */
-const fileGraceMs = 3_600_000;
+/** NATS calls a server offline only after minutes. A stream's leader hears from each replica every second. */
+const silentNanos = 4e9;
+/** The share of a message that an entry may fill. NATS returns single messages in base64, which adds a third. */
+const payloadShare = 0.7;
+const headBytes = 4_096;
+
+/** Begins a message that release 0.3.0 would misread. Such a node then stops following the log. */
+const formatMark = '2';
+const messageHeadSchema = logHeadSchema.extend({
+  isPadding: z.literal(true).optional(),
+  paddingCount: z.int().min(1).optional(),
+});
 
 export class NatsWorkStore implements WorkStore {
-  readonly #blobs: BlobStore;
-  readonly #target: NatsTarget;
+  readonly #connection: SharedConnection;
+  readonly #stream: string;
   readonly #subject: string;
-  #session: Promise<Session> | undefined;
-  #files: ObjectStore | undefined;
-  #reader: { readonly consumer: Consumer; next: number } | undefined;
-  /** When each file was last needed by {@link putFile}, oldest first. */
-  readonly #putAtMs = new Map<string, number>();
-  #isClosed = false;
+  readonly #files: NatsFiles;
+  #reader: { readonly session: NatsSession; readonly consumer: Consumer; next: number } | undefined;
+  #limits: AccountLimits | undefined;
+  /** Set while the stream has settings under which nothing may be appended. */
+  #isRejected = false;
 
   constructor(blobs: BlobStore, target: NatsTarget) {
-    this.#blobs = blobs;
-    this.#target = target;
-    this.#subject = `ampmesh.log.${target.stream}`;
+    this.#connection = new SharedConnection(target);
+    this.#stream = target.stream;
+    this.#subject = `ampmesh.log.${this.#stream}`;
+    this.#files = new NatsFiles(blobs, this.#stream);
   }
 
   peek() {
-    return this.#use(async ({ manager }) => {
-      const info = await this.#describe(manager);
-      const status = statusOf(info);
+    return this.#connection.use(async (session) => {
+      const info = await this.#describe(session.manager);
+      const status = this.#statusOf(session, info);
       if (info === undefined || info.state.messages === 0) return { ...status, last: undefined };
-      const last = await manager.streams.getMessage(this.#target.stream, { seq: status.lastIndex });
-      if (last === null) throw new Error('the last entry is not readable yet');
-      return { ...status, last: decode(last.seq, last.string()) };
+      const last = await this.#getMessage(session, status.lastIndex);
+      return { ...status, last: await this.#decode(session, status.lastIndex, last) };
     });
   }
 
   read(from: number) {
-    return this.#use(async (session) => {
-      const status = statusOf(await this.#describe(session.manager));
+    return this.#connection.use(async (session) => {
+      const status = this.#statusOf(session, await this.#describe(session.manager));
       const count = Math.min(entriesPerRead, status.lastIndex - from + 1);
       const entries: StoredEntry[] = [];
       if (count <= 0) return { ...status, entries };
       const consumer = await this.#takeReader(session, from);
       for await (const message of await consumer.fetch({ max_messages: count, expires: 1_000 }))
-        entries.push(decode(message.seq, message.string()));
+        entries.push(await this.#decode(session, message.seq, message.data));
       // A consumer that skipped or withheld entries is not used again. The server removes it when it is idle.
-      if (entries.length === count) this.#reader = { consumer, next: from + count };
+      if (entries.length === count) this.#reader = { session, consumer, next: from + count };
       if (entries.some(({ index }, at) => index !== from + at)) this.#reader = undefined;
       return { ...status, entries };
     });
   }
 
-  append({ index, head, entry }: StoredEntry) {
-    return this.#use(async ({ connection, client, manager }) => {
-      const { stream } = this.#target;
-      const text = `${JSON.stringify(head)}\n${entry}`;
-      if (index === 1 && (await this.#describe(manager)) === undefined)
-        await manager.streams.add({
-          name: stream,
-          description: 'ampmesh jobs, queues and workflow runs',
-          subjects: [this.#subject],
-          storage: StorageType.File,
-          discard: DiscardPolicy.New,
-          num_replicas: connection.info?.cluster === undefined ? 1 : 3,
-        });
-      try {
-        // Some servers ignore an expected sequence of 0, so the index is checked in the reply too.
-        const expect = { lastSequence: index - 1, ...(index === 1 && { lastSubjectSequence: 0 }) };
-        return (await client.publish(this.#subject, text, { expect, retries: 1 })).seq === index;
-      } catch (error) {
-        if (!hasCode(error, JetStreamApiCodes.StreamWrongLastSequence)) throw error;
-        return (await manager.streams.getMessage(stream, { seq: index }))?.string() === text;
+  append({ index, head, entry }: StoredEntry, padding: Padding = { count: 0, head }) {
+    return this.#connection.use(async (session) => {
+      const first = index - padding.count;
+      if ((first === 1 || this.#isRejected) && (await this.#describe(session.manager)) === undefined)
+        await this.#create(session.manager);
+      if (padding.count === 0)
+        return this.#publish(session, index, Buffer.from(`${JSON.stringify(head)}\n${entry}`));
+      const bytes = Buffer.from(entry);
+      const pieceBytes = Math.ceil(bytes.length / (padding.count + 1));
+      for (let at = 0; at <= padding.count; at++) {
+        const own = at < padding.count ? { ...padding.head, isPadding: true } : { ...head, paddingCount: at };
+        const piece = bytes.subarray(at * pieceBytes, (at + 1) * pieceBytes);
+        const message = Buffer.concat([Buffer.from(`${formatMark}${JSON.stringify(own)}\n`), piece]);
+        if (!(await this.#publish(session, first + at, message))) return false;
       }
+      return true;
     });
   }
 
   trim(index: number) {
-    return this.#use(async ({ manager }) => {
-      if (index > 1) await manager.streams.purge(this.#target.stream, { seq: index });
+    return this.#connection.use(async ({ manager }) => {
+      if (index > 1) await manager.streams.purge(this.#stream, { seq: index });
+    });
+  }
+
+  reserve(neededBytes: number) {
+    return this.#connection.use(async (session) => {
+      const { manager } = session;
+      const [info, limits] = await Promise.all([this.#describe(manager), readAccountLimits(manager)]);
+      this.#limits = limits;
+      const reserved = info && (await reserveRoom(manager, info, limits, { neededBytes, hasSpare: true }));
+      return this.#statusOf(session, info && { ...info, config: reserved!.config });
     });
   }
 
   putFile(sha256: string) {
-    return this.#use(async (session) => {
-      this.#putAtMs.delete(sha256);
-      this.#putAtMs.set(sha256, Date.now());
-      const files = await this.#openFiles(session);
-      if ((await files.info(sha256))?.deleted === false) return true;
-      if (this.#blobs.size(sha256) === undefined) return false;
-      await files.put(
-        { name: sha256 },
-        Readable.toWeb(this.#blobs.read(sha256)) as ReadableStream<Uint8Array>,
-      );
-      return true;
-    });
-  }
-
-  getFile(sha256: string) {
-    return this.#use(async (session) => {
-      if (this.#blobs.size(sha256) !== undefined) return true;
-      const found = await (await this.#openFiles(session)).get(sha256);
-      if (found === null) return false;
-      // The blob store checks the hash.
-      await Promise.all([this.#blobs.write(sha256, 0, found.data), found.error]);
-      return true;
-    });
-  }
-
-  dropFiles(isNeeded: (sha256: string) => boolean) {
-    return this.#use(async (session) => {
-      const oldMs = Date.now() - fileGraceMs;
-      for (const [sha256, atMs] of this.#putAtMs) if (atMs < oldMs) this.#putAtMs.delete(sha256);
-      const files = await this.#openFiles(session);
-      for (const { name, mtime } of await files.list())
-        if (Date.parse(mtime) < oldMs && !this.#putAtMs.has(name) && !isNeeded(name))
-          await files.delete(name);
-    });
-  }
-
-  async close(): Promise<void> {
-    this.#isClosed = true;
-    // A connection that failed needs no closing.
-    await this.#session?.then(
-      ({ connection }) => connection.close(),
-      () => undefined,
+    return this.#connection.use((session) =>
+      this.#files.put(session, sha256, async () => {
+        // A migration stores the files of the first entry before the entry.
+        if ((await this.#describe(session.manager)) === undefined) await this.#create(session.manager);
+        return session.manager.streams.info(this.#stream);
+      }),
     );
   }
 
-  /** Runs `work` on the connection, and words its errors for an operator. */
-  async #use<Result>(work: (session: Session) => Promise<Result>): Promise<Result> {
-    const { servers } = this.#target;
-    this.#session ??= this.#connect();
-    const opening = this.#session;
-    let session: Session | undefined;
-    try {
-      session = await opening;
-      return await work(session);
-    } catch (error) {
-      if (this.#session === opening && session?.connection.isClosed() !== false)
-        this.#session = this.#files = this.#reader = undefined;
-      const { name, message } = error as Error;
-      // The client library reports every request that nobody receives under this name.
-      const reason = name === 'JetStreamNotEnabled' ? 'JetStream or the stream is unavailable' : message;
-      throw new Error(`NATS at ${servers.join(', ')}: ${reason}.`, { cause: error });
-    }
+  getFile(sha256: string) {
+    return this.#connection.use((session) => this.#files.get(session, sha256));
   }
 
-  async #connect(): Promise<Session> {
-    if (this.#isClosed) throw new Error('the node is stopping');
-    const { servers, login, creds, isTls } = this.#target;
-    const connection = await connect({
-      servers,
-      name: 'ampmesh',
-      ...login,
-      ...(creds && { authenticator: credsAuthenticator(creds) }),
-      ...(isTls && { tls: createTlsOptions(servers) }),
-      timeout: requestTimeoutMs,
-      maxReconnectAttempts: -1,
-      reconnectTimeWait: 250,
-      pingInterval: 2 * requestTimeoutMs,
-      noAsyncTraces: true,
+  dropFiles(isNeeded: (sha256: string) => boolean) {
+    return this.#connection.use((session) => this.#files.drop(session, isNeeded));
+  }
+
+  close(): Promise<void> {
+    return this.#connection.close();
+  }
+
+  #create(manager: JetStreamManager): Promise<void> {
+    return createFirstStream(manager, {
+      name: this.#stream,
+      description: 'ampmesh jobs, queues and workflow runs',
+      subjects: [this.#subject],
+      storage: StorageType.File,
+      discard: DiscardPolicy.New,
     });
-    const options = { timeout: requestTimeoutMs, checkAPI: false };
-    const manager = await jetstreamManager(connection, options);
-    return { connection, manager, client: jetstream(connection, options) };
   }
 
-  /** Returns `undefined` if the stream does not exist. Rejects a stream that could drop entries by itself. */
+  /** Returns `undefined` if the stream does not exist. */
   async #describe(manager: JetStreamManager): Promise<StreamInfo | undefined> {
-    const { stream } = this.#target;
-    const info = await manager.streams.info(stream).catch((error: unknown) => {
-      if (!hasCode(error, JetStreamApiCodes.StreamNotFound)) throw error;
-    });
-    if (info === undefined) return undefined;
-    const { storage, retention, discard, max_age, max_msgs_per_subject, subjects } = info.config;
-    const isLossless =
-      storage === StorageType.File &&
-      retention === RetentionPolicy.Limits &&
-      discard === DiscardPolicy.New &&
-      max_age === 0 &&
-      max_msgs_per_subject <= 0;
-    if (!isLossless || subjects?.join() !== this.#subject)
-      throw new Error(
-        `the stream ${stream} needs the subject ${this.#subject}, file storage, limits retention, "discard new" and no maximum age`,
-      );
-    if (info.config.num_replicas > 1 && !info.cluster?.leader) throw new Error('the stream has no leader');
+    const info = await findStream(manager, this.#stream);
+    this.#isRejected = true;
+    if (info !== undefined) checkLogStream(info, this.#subject);
+    this.#isRejected = false;
     return info;
   }
 
-  async #takeReader({ manager, client }: Session, from: number): Promise<Consumer> {
+  #statusOf({ connection }: NatsSession, info: StreamInfo | undefined): StoreStatus {
+    const { config, state, cluster } = info ?? {};
+    const [bytes, replicaCount] = [state?.bytes ?? 0, config?.num_replicas ?? 0];
+    const freeBytes = (this.#limits?.freeBytes ?? Number.POSITIVE_INFINITY) / Math.max(1, replicaCount);
+    const messageBytes = Math.min(orInfinity(connection.info?.max_payload), orInfinity(config?.max_msg_size));
+    return {
+      firstIndex: state?.first_seq ?? 0,
+      lastIndex: state?.last_seq ?? 0,
+      replicaCount,
+      offlineCount:
+        cluster?.replicas?.filter(({ offline, active }) => offline || active > silentNanos).length ?? 0,
+      bytes,
+      // Other users of the account can take room that a stream has reserved.
+      bytesMax: Math.min(orInfinity(config?.max_bytes), bytes + freeBytes),
+      entryBytesMax: Math.max(messageBytes / 4, messageBytes * payloadShare - headBytes),
+    };
+  }
+
+  async #publish(session: NatsSession, index: number, message: Buffer): Promise<boolean> {
+    try {
+      // Some servers ignore an expected sequence of 0, so the index is checked in the reply too.
+      const expect = { lastSequence: index - 1, ...(index === 1 && { lastSubjectSequence: 0 }) };
+      return (await session.client.publish(this.#subject, message, { expect, retries: 1 })).seq === index;
+    } catch (error) {
+      if (!hasCode(error, JetStreamApiCodes.StreamWrongLastSequence)) throw error;
+      const stored = await session.manager.streams.getMessage(this.#stream, { seq: index });
+      return stored !== null && message.equals(stored.data);
+    }
+  }
+
+  async #getMessage({ manager }: NatsSession, seq: number): Promise<Uint8Array> {
+    const message = await manager.streams.getMessage(this.#stream, { seq });
+    if (message === null) throw new Error(`message ${seq} is not readable`);
+    return message.data;
+  }
+
+  async #decode(session: NatsSession, index: number, message: Uint8Array): Promise<StoredEntry> {
+    const unreadable = () => new Error(`message ${index} is not a log entry of this release`);
+    const { text, piece } = splitMessage(message);
+    const read = readLine(messageHeadSchema, text.startsWith(formatMark) ? text.slice(1) : text);
+    if (read === undefined) throw unreadable();
+    const { isPadding, paddingCount = 0, ...head } = read;
+    if (isPadding) return { index, head, entry: writeEntry(head.previousTerm, []), isPadding };
+    const pieces: Buffer[] = [];
+    for (let seq = index - paddingCount; seq < index; seq++)
+      pieces.push(splitMessage(await this.#getMessage(session, seq)).piece);
+    const entry = (paddingCount === 0 ? piece : Buffer.concat([...pieces, piece])).toString();
+    if (!isEntry(entry)) throw unreadable();
+    return { index, head, entry };
+  }
+
+  async #takeReader(session: NatsSession, from: number): Promise<Consumer> {
     const reader = this.#reader;
     this.#reader = undefined;
-    if (reader?.next === from) return reader.consumer;
-    const info = await manager.consumers.add(this.#target.stream, {
+    if (reader?.next === from && reader.session === session) return reader.consumer;
+    const info = await session.manager.consumers.add(this.#stream, {
       name: crypto.randomUUID(),
       deliver_policy: DeliverPolicy.StartSequence,
       opt_start_seq: from,
@@ -240,57 +237,12 @@ export class NatsWorkStore implements WorkStore {
       mem_storage: true,
       num_replicas: 1,
     });
-    return client.consumers.getConsumerFromInfo(info);
-  }
-
-  async #openFiles({ connection }: Session): Promise<ObjectStore> {
-    this.#files ??= await new Objm(jetstream(connection, { timeout: fileTimeoutMs })).create(
-      this.#target.stream,
-      {
-        description: 'files of ampmesh jobs and tasks',
-        storage: StorageType.File,
-        replicas: connection.info?.cluster === undefined ? 1 : 3,
-      },
-    );
-    return this.#files;
+    return session.client.consumers.getConsumerFromInfo(info);
   }
 }
 
-/**
- * The client library gives Node.js no name for a server that it reaches by IP address, so the certificate would be
- * checked against `localhost`. This checks it against the configured hosts instead.
- */
-function createTlsOptions(servers: readonly string[]): object {
-  const hosts = servers.map((server) => server.replace(/:\d+$/, '').replace(/^\[(.*)\]$/, '$1'));
-  return {
-    checkServerIdentity(name, certificate) {
-      const names = hosts.includes(name) ? [name] : hosts;
-      const errors = names.map((one) => checkServerIdentity(one, certificate));
-      return errors.includes(undefined) ? undefined : errors[0];
-    },
-  } satisfies ConnectionOptions;
-}
-
-/** NATS calls a server offline only after minutes. A stream's leader hears from each replica every second. */
-const silentNanos = 4e9;
-
-function statusOf(info: StreamInfo | undefined): StoreStatus {
-  return {
-    lastIndex: info?.state.last_seq ?? 0,
-    replicaCount: info?.config.num_replicas ?? 0,
-    offlineCount:
-      info?.cluster?.replicas?.filter(({ offline, active }) => offline || active > silentNanos).length ?? 0,
-  };
-}
-
-function decode(index: number, text: string): StoredEntry {
-  const end = text.indexOf('\n');
-  const [head, entry] = [readLine(logHeadSchema, text.slice(0, end)), text.slice(end + 1)];
-  if (head === undefined || !isEntry(entry))
-    throw new Error(`message ${index} is not a log entry of this release`);
-  return { index, head, entry };
-}
-
-function hasCode(error: unknown, code: number): boolean {
-  return error instanceof JetStreamApiError && error.code === code;
+function splitMessage({ buffer, byteOffset, length }: Uint8Array): { text: string; piece: Buffer } {
+  const message = Buffer.from(buffer, byteOffset, length);
+  const end = message.indexOf('\n');
+  return { text: message.toString('utf8', 0, end), piece: message.subarray(end + 1) };
 }

@@ -53,7 +53,11 @@ export function createCallReader(core: PeerCore, isTrusted: (node: NodeId) => bo
     return true;
   }
 
-  function readCall(node: NodeId, id: string, callerText = '', text = ''): Checked<QueueCall> {
+  function readCall(
+    node: NodeId,
+    line: string,
+    [id = '', callerText = '', text = '']: readonly string[],
+  ): Checked<QueueCall> {
     const caller = readCaller(callerText);
     if (
       caller?.attachment.node !== node ||
@@ -80,13 +84,15 @@ export function createCallReader(core: PeerCore, isTrusted: (node: NodeId) => bo
       role,
       ticket,
       request: request.value,
+      line,
     });
   }
 
   return (from, line) => {
-    const [id = '', caller, text] = line.split('\t', 3);
+    const fields = line.split('\t', 3);
+    const [id = ''] = fields;
     return compileIfHot(f.ticket).safeParse(id).success
-      ? { id, call: readCall(from, id, caller, text) }
+      ? { id, call: readCall(from, line, fields) }
       : undefined;
   };
 }

@@ -72,7 +72,9 @@ export class ExternalStore {
     this.#import.seen = undefined;
     this.#tick = -1;
     this.#disk.isCache = group.external !== undefined;
-    this.member = group.external && new StoreMember({ ...parts, caller: this.#caller }, this.#mayLead);
+    this.member =
+      group.external &&
+      new StoreMember({ ...parts, caller: this.#caller, hasHeartbeat: true }, this.#mayLead);
     return this.member;
   }
 

@@ -2,18 +2,26 @@
  * Watches the work store for a log that this node should join, and creates that log from a Raft group's rows. A new
  * mesh starts its log in the same way, with no rows.
  */
-import { rowsOfEntry, termOfEntry, writeEntry } from '../entry.ts';
+import { utf8Length } from '../../bytes.ts';
+import { termOfEntry, writeEntry } from '../entry.ts';
 import { createExternalGroupId } from '../group-finder.ts';
 import { entryOverhead, fileRowPrefix, isControlKey, type KeeperDisk } from '../keeper-disk.ts';
 import type { KeeperGroup } from '../messages.ts';
-import type { LogHead, StoreCaller, StoredEntry } from './work-store.ts';
+import { bytesOfRow } from './storage-room.ts';
+import {
+  countPadding,
+  type LogHead,
+  type StoreCaller,
+  type StoredEntry,
+  type StoreStatus,
+} from './work-store.ts';
 
 export class StoreImport {
   readonly #disk: KeeperDisk;
   readonly #caller: StoreCaller;
   #isBusy = false;
   /** The end of the store's log at the latest look. Unset while the store does not answer. */
-  seen: { readonly lastIndex: number; readonly last: StoredEntry | undefined } | undefined;
+  seen: (StoreStatus & { readonly last: StoredEntry | undefined }) | undefined;
 
   constructor(disk: KeeperDisk, caller: StoreCaller) {
     this.#disk = disk;
@@ -64,34 +72,37 @@ export class StoreImport {
         previousTerm: 1,
         length: 0,
         liveLength: 0,
+        rowBytes: 0,
       };
       this.#copy(start, { ...head, state: 'importing' }, '', isWanted);
     });
   }
 
-  #copy(index: number, before: LogHead, from: string, isWanted: () => boolean): void {
+  #copy(first: number, before: LogHead, from: string, isWanted: () => boolean): void {
     if (!isWanted()) return;
-    const { rows, to } = this.#disk.readPage(from);
-    const entry = writeEntry(
-      1,
-      rows.filter(([key]) => !isControlKey(key)),
-    );
+    const { rows: all, to } = this.#disk.readPage(from);
+    const rows = all.filter(([key]) => !isControlKey(key));
+    const entry = writeEntry(1, rows);
     const length = before.length + entry.length + entryOverhead;
-    const head = { ...before, length, liveLength: length, state: to === '' ? 'open' : 'importing' } as const;
+    const rowBytes = rows.reduce((sum, [key, value]) => sum + bytesOfRow(key, value), before.rowBytes ?? 0);
+    const state = to === '' ? 'open' : 'importing';
+    const head = { ...before, length, liveLength: length, rowBytes, state } as const;
+    const padding = { count: countPadding(utf8Length(entry), this.seen), head: before };
+    const index = first + padding.count;
     const stored = { index, head, entry };
     this.#isBusy = true;
     this.#caller.call(
       async (store) => {
-        for (const [key] of rowsOfEntry(entry))
-          if (key.startsWith(fileRowPrefix)) await store.putFile(key.split('/')[1]!);
-        const isStored = await store.append(stored);
-        if (isStored && to === '') await store.trim(head.start);
-        return isStored;
+        for (const [key] of rows) if (key.startsWith(fileRowPrefix)) await store.putFile(key.split('/')[1]!);
+        if (!(await store.append(stored, padding))) return undefined;
+        // What precedes this log is a closed log or an abandoned import.
+        if (from === '') await store.trim(head.start);
+        return store.reserve(rowBytes);
       },
-      (isStored) => {
+      (status) => {
         this.#isBusy = false;
-        if (isStored !== true) return;
-        this.seen = { lastIndex: index, last: stored };
+        if (status === undefined) return;
+        this.seen = { ...status, lastIndex: index, last: stored };
         if (to !== '') this.#copy(index + 1, head, to, isWanted);
       },
     );

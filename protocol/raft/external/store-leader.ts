@@ -1,50 +1,60 @@
 /**
  * The leader of a log in an external work store. Each append names its index, so a leader that has been replaced cannot
- * append. It compacts the log by appending all live rows again, and then trimming the entries before them.
+ * append. It also compacts the log, and keeps it within the store's quota.
  */
 import type { NodeId } from '../../brand.ts';
+import { utf8Length } from '../../bytes.ts';
 import { type ReplicatedRow, rowsOfEntry, writeEntry } from '../entry.ts';
-import { entryOverhead, fileRowPrefix, keyBeyond } from '../keeper-disk.ts';
+import { fileRowPrefix, type KeeperDisk, keyBeyond } from '../keeper-disk.ts';
 import { keeperTicks } from '../leadership.ts';
 import type { KeeperParts, LogLeader } from '../log-port.ts';
-import type { LogHead, StoreCaller, StoredEntry } from './work-store.ts';
+import { LogCompaction } from './log-compaction.ts';
+import { bytesOfRow, StorageRoom } from './storage-room.ts';
+import { countPadding, type LogHead, type StoreCaller, type StoredEntry } from './work-store.ts';
 
 export interface StoreParts extends KeeperParts {
   readonly caller: StoreCaller;
+  /** Whether an idle leader appends empty entries, by which its followers know that it is alive. */
+  readonly hasHeartbeat: boolean;
 }
 
-interface Compaction {
-  /** The index of the first entry that belongs to it. */
-  readonly start: number;
-  /** The key of the next row to append again. */
-  from: string;
-  liveLength: number;
-  /** The size of the log before `start`, known once that entry is sent. */
-  lengthBefore: number;
-  /** The index of the entry with the last rows. */
-  end?: number;
+interface Unsent {
+  readonly stored: StoredEntry;
+  readonly paddingCount: number;
+  readonly bytes: number;
 }
 
-/** A compaction starts when the log is this many times the size of the live rows, so it costs a constant share. */
-const growthFactor = 3;
-/** Heuristic: 2.5 MB per second, which leaves most of the store's time to requests. */
-const pagesPerTick = 4;
-const dropFilesTicks = 18_000;
+/** A compaction starts when outdated entries are this many times the size of the rows, so it costs a constant share. */
+const outdatedFactor = 2;
+/** An upper bound for what the store adds to each message, with the head. */
+const messageBytes = 512;
+/** Near the quota, a compaction that no request waits for starts after this much was written. */
+const writtenBytesMin = 64 * 1024;
+const statusTicks = 5 * keeperTicks.heartbeat;
+/** An hour, and five minutes under a quota. */
+const dropFilesTicks = { usual: 18_000, limited: 1_500 } as const;
 
 export class StoreLeader implements LogLeader {
   readonly isSettled = true;
   readonly isChanging = false;
   readonly released: readonly NodeId[] = [];
+  readonly room = new StorageRoom();
   readonly #parts: StoreParts;
-  /** The append that has not been confirmed. There is only one, or a later one could succeed after a failed one. */
-  #pending: StoredEntry | undefined;
+  /** They are sent one at a time, or a later one could succeed after a failed one. */
+  readonly #unsent: Unsent[] = [];
   #isSending = false;
   #tick = 0;
   #committedAtTick = 0;
+  #idleAtTick = 0;
   #failedAtTick = -1;
-  #pageCount = 0;
-  #compaction: Compaction | undefined;
-  #closeIndex: number | undefined;
+  #committedBytes = 0;
+  #compaction: LogCompaction | undefined;
+  #compactedAtTick = Number.NEGATIVE_INFINITY;
+  /** What was written since the last compaction began. The previous leader may have left outdated entries. */
+  #writtenBytes = writtenBytesMin;
+  #trimmedTo = 0;
+  #checkedAtTick = Number.NEGATIVE_INFINITY;
+  #isChecking = false;
   /** The head of the last committed entry. */
   head: LogHead;
   committed: number;
@@ -56,49 +66,58 @@ export class StoreLeader implements LogLeader {
     this.#parts = parts;
     this.head = claim.head;
     this.committed = claim.index;
+    this.room.rowBytes = claim.head.rowBytes ?? measureRows(parts.disk);
+    this.room.logBytes = (parts.caller.status?.bytes ?? claim.head.length) + messageBytes;
+    this.room.grant(parts.caller.status?.bytesMax);
   }
 
-  append(rows: Iterable<ReplicatedRow>, leader?: readonly NodeId[]): number {
-    const { disk } = this.#parts;
-    disk.append(writeEntry(disk.state.term, rows, leader));
-    return disk.lastIndex;
+  get #lastHead(): LogHead {
+    return this.#unsent.at(-1)?.stored.head ?? this.head;
+  }
+
+  append(rows: Iterable<ReplicatedRow>): number {
+    const { logBytes } = this.room;
+    const index = this.#append(rows, {});
+    this.#writtenBytes += this.room.logBytes - logBytes;
+    return index;
   }
 
   /** Appends the final entry, after which no node can lead this log. */
   close(): void {
-    this.#closeIndex ??= this.append([]);
+    if (this.#lastHead.state !== 'closed') this.#append([], { state: 'closed' });
   }
 
   tick(): void {
-    const { disk, caller } = this.#parts;
+    const { room } = this;
     this.#tick += 1;
-    this.#pageCount = 0;
-    if (this.committed === disk.lastIndex && this.#tick - this.#committedAtTick >= keeperTicks.heartbeat)
-      this.append([]);
+    room.tick();
+    if (this.#unsent.length === 0) {
+      this.#idleAtTick = this.#tick;
+      if (this.#parts.hasHeartbeat && this.#tick - this.#committedAtTick >= keeperTicks.heartbeat)
+        this.append([]);
+    }
     // Another node may reach the store, and may have taken over.
-    if (this.#tick - this.#committedAtTick > 2 * keeperTicks.silence) this.hasEnded = true;
-    if (this.#tick % (5 * keeperTicks.heartbeat) === 0 && caller.problem === undefined)
-      caller.call(
-        (store) => store.peek(),
-        (seen) => (caller.status = seen ?? caller.status),
-      );
-    if (this.#tick % dropFilesTicks === 0) this.#dropFiles();
+    if (this.#tick - Math.max(this.#committedAtTick, this.#idleAtTick) > 2 * keeperTicks.silence)
+      this.hasEnded = true;
+    if (this.#tick % dropFilesTicks[Number.isFinite(room.bytesMax) ? 'limited' : 'usual'] === 0)
+      this.#dropFiles();
   }
 
   send(): void {
-    const { disk, caller } = this.#parts;
-    if (this.#isSending || this.hasEnded || this.#failedAtTick === this.#tick) return;
+    if (this.hasEnded || this.#failedAtTick === this.#tick) return;
+    this.#checkStore();
+    if (this.#isSending) return;
     this.#compact();
-    if (this.committed === disk.lastIndex) return;
-    this.#pending ??= this.#describeNext();
-    const stored = this.#pending;
+    const [next] = this.#unsent;
+    if (next === undefined) return;
+    const padding = { count: next.paddingCount, head: { ...this.head, previousTerm: this.#term } };
     this.#isSending = true;
-    caller.call(
-      (store) => store.append(stored),
+    this.#parts.caller.call(
+      (store) => store.append(next.stored, padding),
       (isStored) => {
         this.#isSending = false;
         if (isStored === undefined) this.#failedAtTick = this.#tick;
-        else if (isStored) this.#commit(stored);
+        else if (isStored) this.#commit();
         else this.hasEnded = true;
       },
     );
@@ -108,59 +127,96 @@ export class StoreLeader implements LogLeader {
     return node === this.#parts.self;
   }
 
-  #describeNext(): StoredEntry {
-    const { disk } = this.#parts;
-    const index = this.committed + 1;
-    const entry = disk.entryAt(index);
-    const head = { ...this.head, previousTerm: disk.state.term };
-    const compaction = this.#compaction;
-    if (compaction?.start === index) compaction.lengthBefore = head.length;
-    head.length += entry.length + entryOverhead;
-    if (compaction?.end === index) {
-      const { start, liveLength, lengthBefore } = compaction;
-      Object.assign(head, { start, liveLength, length: head.length - lengthBefore });
-    }
-    if (this.#closeIndex === index) head.state = 'closed';
-    return { index, head, entry };
+  get #term(): number {
+    return this.#parts.disk.state.term;
   }
 
-  #commit({ index, head }: StoredEntry): void {
-    this.#pending = undefined;
-    this.committed = index;
+  #append(rows: Iterable<ReplicatedRow>, change: Partial<LogHead>, leader?: readonly NodeId[]): number {
+    const { disk, caller } = this.#parts;
+    const entry = writeEntry(this.#term, rows, leader);
+    const entryBytes = utf8Length(entry);
+    const paddingCount = countPadding(entryBytes, caller.status);
+    const bytes = entryBytes + (paddingCount + 1) * messageBytes;
+    for (let at = 0; at < paddingCount; at++) disk.append(writeEntry(this.#term, []));
+    disk.append(entry);
+    this.room.logBytes += bytes;
+    const { rowBytes, logBytes } = this.room;
+    const sizes = { length: logBytes, liveLength: rowBytes, rowBytes };
+    const head = { ...this.#lastHead, previousTerm: this.#term, ...sizes, ...change };
+    this.#unsent.push({ stored: { index: disk.lastIndex, head, entry }, paddingCount, bytes });
+    return disk.lastIndex;
+  }
+
+  #commit(): void {
+    const { stored, bytes } = this.#unsent.shift()!;
+    this.committed = stored.index;
     this.#committedAtTick = this.#tick;
-    this.head = head;
-    this.hasEnded ||= head.state === 'closed';
-    if (this.#compaction?.end !== index) return;
-    this.#compaction = undefined;
-    // If this fails, the next compaction trims these entries too.
-    this.#parts.caller.call(
-      (store) => store.trim(head.start),
-      () => undefined,
+    this.#committedBytes += bytes;
+    this.head = stored.head;
+    this.hasEnded ||= stored.head.state === 'closed';
+  }
+
+  /** Trims what has been compacted, renews the reservation of storage, and checks that the store still has this log. */
+  #checkStore(): void {
+    const { room, committed } = this;
+    const { caller, disk } = this.#parts;
+    const { start } = this.head;
+    const isTrimDue = this.#trimmedTo < start && (room.isTight || this.#compaction === undefined);
+    const isDue = isTrimDue || room.wantsQuota || this.#tick - this.#checkedAtTick >= statusTicks;
+    if (this.#isChecking || !isDue) return;
+    const mustTrim = this.#trimmedTo < start;
+    const [neededBytes, committedBytes] = [room.neededBytes, this.#committedBytes];
+    this.#isChecking = true;
+    this.#checkedAtTick = this.#tick;
+    caller.call(
+      async (store) => {
+        if (mustTrim) await store.trim(start);
+        return store.reserve(neededBytes);
+      },
+      (status) => {
+        this.#isChecking = false;
+        if (status === undefined) this.#failedAtTick = this.#tick;
+        if (status === undefined) return;
+        caller.status = status;
+        this.#trimmedTo = start;
+        const laterBytes = this.#unsent.reduce((sum, { bytes }) => sum + bytes, this.#committedBytes);
+        const logBytes = status.bytes + laterBytes - committedBytes;
+        if (room.logBytes - logBytes >= writtenBytesMin) room.noteFreed();
+        room.logBytes = logBytes;
+        room.grant(status.bytesMax);
+        const { firstIndex, lastIndex } = status;
+        this.hasEnded ||= lastIndex < committed || lastIndex > disk.lastIndex || firstIndex > this.head.start;
+      },
     );
   }
 
-  /** Appends the next page of live rows. Rows that changed since the compaction began are in the log already. */
   #compact(): void {
-    const { disk } = this.#parts;
-    const { length, liveLength } = this.head;
-    if (length > growthFactor * liveLength + disk.foldedLengthMax)
-      this.#compaction ??= { start: disk.lastIndex + 1, from: '', liveLength: 0, lengthBefore: 0 };
-    const compaction = this.#compaction;
-    if (compaction === undefined || compaction.end !== undefined || this.#closeIndex !== undefined) return;
-    // The applied rows must include every entry before `start`.
-    if (disk.folded < compaction.start - 1) return;
-    if (this.#pageCount >= pagesPerTick || disk.lastIndex - this.committed > pagesPerTick) return;
-    this.#pageCount += 1;
-    const changed = new Set(disk.unfolded.flatMap(rowsOfEntry).map(([key]) => key));
-    const { rows, to } = disk.readPage(compaction.from);
-    // The entry with which this node took over is trimmed too, so this batch names the leader again.
-    const index = this.append(
-      rows.filter(([key]) => !changed.has(key)),
-      disk.keepers,
+    const { disk, caller } = this.#parts;
+    const { room } = this;
+    const { start, state } = this.#lastHead;
+    if (this.#compaction?.isDone === true) this.#compaction = undefined;
+    if (this.#compaction === undefined && this.#isCompactionDue() && start <= disk.folded) {
+      this.#compaction = new LogCompaction(disk, caller, start);
+      this.#compactedAtTick = this.#tick;
+      this.#writtenBytes = disk.unfolded.reduce((sum, entry) => sum + entry.length, 0);
+      room.wantsCompaction = false;
+    }
+    if (state === 'closed' || start > (room.isTight ? this.#trimmedTo : this.head.start)) return;
+    const next = this.#compaction?.step();
+    // The entry with which this node took over is trimmed too, so each of these names the leader again.
+    if (next !== undefined) this.#append(next.rows, { start: next.start }, disk.keepers);
+  }
+
+  #isCompactionDue(): boolean {
+    const { room } = this;
+    const { foldedLengthMax } = this.#parts.disk;
+    if (this.#tick === this.#compactedAtTick || this.#trimmedTo < this.#lastHead.start) return false;
+    if (room.wantsCompaction) return this.#writtenBytes > 0;
+    const bytesMax = Math.min(outdatedFactor * room.rowBytes + foldedLengthMax, room.outdatedBytesMax);
+    return (
+      room.logBytes - room.rowBytes > bytesMax &&
+      this.#writtenBytes >= Math.min(writtenBytesMin, foldedLengthMax)
     );
-    compaction.liveLength += disk.entryAt(index).length;
-    compaction.from = to;
-    if (to === '') compaction.end = index;
   }
 
   #dropFiles(): void {
@@ -169,9 +225,24 @@ export class StoreLeader implements LogLeader {
       const prefix = `${fileRowPrefix}${sha256}/`;
       return this.hasEnded || disk.scanRows(prefix, keyBeyond(prefix), 1).length > 0;
     };
+    // A leader that has been replaced does not know the latest rows.
     caller.call(
-      (store) => store.dropFiles(isNeeded),
+      async (store) => (await store.peek()).lastIndex <= disk.lastIndex && store.dropFiles(isNeeded),
       () => undefined,
     );
   }
+}
+
+/** Release 0.3.0 did not record the size of the rows in the log. */
+function measureRows(disk: KeeperDisk): number {
+  let bytes = 0;
+  for (const [key, value] of new Map(disk.unfolded.flatMap(rowsOfEntry)))
+    bytes += bytesOfRow(key, value) - bytesOfRow(key, disk.getRow(key));
+  let from = '';
+  do {
+    const { rows, to } = disk.readPage(from);
+    for (const [key, value] of rows) bytes += bytesOfRow(key, value);
+    from = to;
+  } while (from !== '');
+  return bytes;
 }

@@ -101,9 +101,11 @@ export class StoreMember implements LogMember {
     this.#head = undefined;
     this.#call(
       (store) => store.peek(),
-      ({ last }) => {
+      ({ last, firstIndex }) => {
         this.problem = undefined;
         if (last?.head.group !== group) this.problem = 'It does not hold the log that this mesh uses.';
+        else if (firstIndex > last.head.start)
+          this.problem = `It has lost entries: its log begins at ${firstIndex} instead of ${last.head.start}.`;
         else if (disk.hasCopy && last.index < disk.lastIndex)
           this.problem = `It has lost entries: its log ends at ${last.index}, and this node has read ${disk.lastIndex}.`;
         else {
@@ -133,7 +135,8 @@ export class StoreMember implements LogMember {
         if (status.lastIndex < disk.lastIndex) this.#head = undefined;
         else if (status.lastIndex > disk.lastIndex) {
           if (entries.length > 0) this.#read();
-        } else {
+        } else if (status.firstIndex > this.#head!.start) this.#head = undefined;
+        else {
           this.#isCurrent = true;
           disk.markComplete();
         }

@@ -13,9 +13,11 @@ export const logHeadSchema = z.object({
   start: z.int().min(1),
   /** The term of the preceding entry. A reader whose own entry differs knows that the store has lost entries. */
   previousTerm: z.int().min(0),
-  /** The size of the entries from `start` on, and of the live rows at the last compaction, in characters. */
+  /** Estimated sizes of the log and of the live rows, by which a leader of release 0.3.0 compacts. */
   length: z.int().min(0),
   liveLength: z.int().min(0),
+  /** The exact size of the live rows. Release 0.3.0 does not write it. */
+  rowBytes: z.int().min(0).optional(),
 });
 export type LogHead = z.infer<typeof logHeadSchema>;
 
@@ -24,14 +26,33 @@ export interface StoredEntry {
   readonly head: LogHead;
   /** In the format of `entry.ts`. */
   readonly entry: string;
+  readonly isPadding?: true;
+}
+
+/** Empty entries before an entry that is too large for one message. The store spreads the entry over their messages. */
+export interface Padding {
+  readonly count: number;
+  /** Describes the log as it is without the large entry, because the append may stop halfway. */
+  readonly head: LogHead;
+}
+
+export function countPadding(entryBytes: number, status: StoreStatus | undefined): number {
+  return Math.max(0, Math.ceil(entryBytes / (status?.entryBytesMax ?? Number.POSITIVE_INFINITY)) - 1);
 }
 
 export interface StoreStatus {
+  /** The index of the first entry that has not been trimmed. */
+  readonly firstIndex: number;
   /** The index of the last entry ever appended, or 0. */
   readonly lastIndex: number;
   /** How many servers store the log, and how many of them are offline. */
   readonly replicaCount: number;
   readonly offlineCount: number;
+  /** The size of the log, and its quota. */
+  readonly bytes: number;
+  readonly bytesMax: number;
+  /** A larger entry needs {@link Padding}. */
+  readonly entryBytesMax: number;
 }
 
 /** Every method rejects if the store cannot be reached. The outcome of a rejected write is unknown. */
@@ -44,9 +65,11 @@ export interface WorkStore {
    * Appends the entry only if it is the next one. Resolves with true once it is durable at that index, also when an
    * earlier call stored it, and with false if another entry has the index or the log ends before it.
    */
-  append(stored: StoredEntry): Promise<boolean>;
+  append(stored: StoredEntry, padding?: Padding): Promise<boolean>;
   /** Deletes the entries before `index`. */
   trim(index: number): Promise<void>;
+  /** Adjusts the log's quota to what its rows need, as far as the store allows. */
+  reserve(neededBytes: number): Promise<StoreStatus>;
   /** Copies a file from this node to the store. Resolves with false if neither has it. */
   putFile(sha256: string): Promise<boolean>;
   /** Copies a file from the store to this node. Resolves with false if neither has it. */

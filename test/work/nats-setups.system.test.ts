@@ -1,0 +1,180 @@
+/** The work store on NATS servers as sites really configure them: quotas, limits, leaf servers and TLS. */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { getCACertificates, setDefaultCACertificates } from 'node:tls';
+import { jetstreamManager } from '@nats-io/jetstream';
+import { connect } from '@nats-io/transport-node';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { type AmpError, createAgentKey, type Queue } from '../../client/index.ts';
+import { QueueLink } from '../../client/queue/index.ts';
+import { findFreePorts, type SpawnNatsInit, spawnNats } from '../../node/local/spawn-nats.ts';
+import { type NodesInProcess, nodesInProcess, until } from '../harness/nodes.ts';
+import { runCommand } from '../permissions/scene.ts';
+import { createCertificate, findCurrentNats, listStores } from './stores.ts';
+
+const hasNats = (await listStores()).includes('nats');
+const currentNats = hasNats ? await findCurrentNats() : undefined;
+const megabytes = 1024 * 1024;
+
+function createMesh() {
+  const mesh = nodesInProcess();
+  const stops: (() => Promise<void>)[] = [];
+  onTestFinished(() => Promise.all(stops.map((stop) => stop())).then(mesh.stop));
+  async function startNats(init: SpawnNatsInit = {}) {
+    const nats = await spawnNats(join(mesh.folder, `nats${stops.length}`), { serverCount: 1, ...init });
+    stops.push(nats.stop);
+    return nats.url;
+  }
+  return { mesh, startNats };
+}
+
+async function openManager(url: string) {
+  const connection = await connect({ servers: url.split(',') });
+  onTestFinished(() => connection.close());
+  return jetstreamManager(connection);
+}
+
+const inAccount = (limits: string) =>
+  `accounts { team { jetstream { ${limits} }, users: [{ user: me, password: secret }] } }\nno_auth_user: me`;
+
+/** Stores tasks and a file, replaces the node by one with an empty disk, and works them off there. */
+async function expectRoundTrip(mesh: NodesInProcess, workStore: string, values: readonly unknown[] = [1, 2]) {
+  const first = await mesh.start({ workStore });
+  const [asker, owner] = [await mesh.attach(first, 'asker'), await createAgentKey()];
+  const files = [await asker.blobs.put('a', 'text/plain', new Uint8Array(300_000))];
+  const filed = await asker.queue('files', { owner }).add(1, { files });
+  const ids = await asker.queue('values', { owner }).addAll(values);
+  await first.stop();
+  const worker = await mesh.attach(await mesh.start({ workStore, bootstrap: [] }), 'worker');
+  worker.queue('files').serve(async (task) => (await worker.blobs.get(task.files[0]!)).length);
+  worker.queue('values').serve(({ value }) => value, { concurrency: 50 });
+  expect(await worker.queue('files').result(filed)).toBe(300_000);
+  expect(await Promise.all(ids.map((id) => worker.queue('values').result(id)))).toEqual(values);
+}
+
+/** Adds tasks of 1 kB until that is refused. */
+async function fill(queue: Queue): Promise<{ readonly ids: string[]; readonly refusal: AmpError }> {
+  const ids: string[] = [];
+  for (;;) {
+    const added = await Promise.allSettled(Array.from({ length: 100 }, () => queue.add('ä'.repeat(500))));
+    ids.push(...added.flatMap((one) => (one.status === 'fulfilled' ? one.value : [])));
+    const refused = added.find((one) => one.status === 'rejected');
+    if (refused !== undefined) return { ids, refusal: refused.reason };
+  }
+}
+
+describe.runIf(hasNats)('a quota of 8 MB', () => {
+  async function startLimited(init: SpawnNatsInit, streamBytes?: number) {
+    const { mesh, startNats } = createMesh();
+    const url = await startNats(init);
+    const node = await mesh.start({ workStore: `${url}/work` });
+    const agent = await mesh.attach(node, 'agent');
+    await agent.queue('other').add(1);
+    if (streamBytes !== undefined) {
+      await (await openManager(url)).streams.update('work', { max_bytes: streamBytes });
+      await until(() => node.peer.keeping.made!.machine.external!.member!.leadership!.room.bytesMax < 1e9);
+    }
+    return { node, agent, queue: agent.queue('full') };
+  }
+
+  test.each([
+    { on: 'the account', init: { config: inAccount('max_file: 8MB') } },
+    { on: 'the server', init: { jetstream: 'max_file_store: 8MB' } },
+    { on: 'the stream', init: {}, streamBytes: 8 * megabytes },
+  ])('on $on refuses new tasks, while working off and deleting go on', async ({ init, streamBytes }) => {
+    const { node, agent, queue } = await startLimited(init, streamBytes);
+    const { ids, refusal } = await fill(queue);
+    expect(refusal).toMatchObject({ code: 'AMP-2005', message: expect.stringContaining('store is full') });
+    expect(ids.length).toBeGreaterThan(1_800);
+    expect((await queue.stats()).waiting).toBe(ids.length);
+
+    const worker = queue.serve(() => 'done', { concurrency: 50 });
+    expect(new Set(await Promise.all(ids.map((id) => queue.result(id))))).toEqual(new Set(['done']));
+    await worker.stop();
+    expect(await queue.clear('done')).toBe(ids.length);
+
+    // The stream has now taken several times its quota.
+    expect((await fill(queue)).ids.length).toBeGreaterThan(1_800);
+    expect(await runCommand(node, 'queue', 'delete', 'full')).toMatchObject({ code: 0 });
+    await agent.queue('other').add(2);
+    expect((await agent.queue('other').stats()).waiting).toBe(2);
+  });
+
+  test('that results have filled makes workers wait until ended tasks are deleted', async () => {
+    const { agent, queue } = await startLimited({ config: inAccount('max_file: 8MB') });
+    await queue.addAll(Array(800).fill(0));
+    const worker = queue.serve(() => 'x'.repeat(10_000), { concurrency: 10 });
+    const link = new QueueLink(agent, 'full', { timeoutMs: 0 });
+    const report = { tasks: [{ id: 'unknown', fencing: 1, value: 'x'.repeat(60_000) }] };
+    await until(async () => String(await link.call('finish', report).catch(String)).includes('queue purge'));
+    expect((await queue.stats()).done).toBeLessThan(800);
+    await queue.clear('done');
+    await until(async () => (await queue.stats()).totals.done === 800);
+    expect((await queue.stats()).totals).toEqual({ added: 800, done: 800, errors: 0 });
+    await worker.stop();
+  });
+});
+
+describe.runIf(hasNats)('a NATS set-up', () => {
+  test('with max_msgs is refused by name, and works again without it', async () => {
+    const { mesh, startNats } = createMesh();
+    const url = await startNats();
+    const node = await mesh.start({ workStore: `${url}/work` });
+    const queue = (await mesh.attach(node, 'asker')).queue('kept');
+    await queue.add(1);
+    const { streams } = await openManager(url);
+    await streams.update('work', { max_msgs: 1_000 });
+    await until(() => node.peer.keeping.made!.machine.external!.problem !== undefined);
+    expect(await runCommand(node, 'doctor')).toMatchObject({
+      code: 1,
+      text: expect.stringMatching(/must have no\s+max_msgs/),
+    });
+    await streams.update('work', { max_msgs: -1 });
+    await queue.add(2);
+    expect((await queue.stats()).waiting).toBe(2);
+  });
+
+  test('whose account requires max_bytes stores tasks and files', async () => {
+    const { mesh, startNats } = createMesh();
+    await expectRoundTrip(mesh, await startNats({ config: inAccount('max_bytes_required: true') }));
+  });
+
+  test('with a max_payload of 128 kB stores batches and tasks that are larger', async () => {
+    const { mesh, startNats } = createMesh();
+    const values = [...Array(2_000).fill('value'), ...Array(20).fill('日'.repeat(16_000))];
+    await expectRoundTrip(mesh, await startNats({ config: 'max_payload: 128KB' }), values);
+  });
+
+  test.each([
+    { leaf: 'without JetStream', jetstream: false, query: '?domain=hub' },
+    { leaf: 'with its own JetStream', jetstream: 'domain: leaf', query: '' },
+    { leaf: "that uses its hub's JetStream domain", jetstream: 'domain: leaf', query: '?domain=hub' },
+  ] as const)('with a leaf server $leaf stores tasks and files', async ({ jetstream, query }) => {
+    const { mesh, startNats } = createMesh();
+    const address = `127.0.0.1:${(await findFreePorts(1))[0]}`;
+    const hub = await startNats({
+      config: `leafnodes { listen: "${address}" }`,
+      jetstream: 'domain: hub',
+    });
+    const leaf = await startNats({
+      config: `leafnodes { remotes: [{ url: "nats://${address}" }] }`,
+      jetstream,
+    });
+    await expectRoundTrip(mesh, `${leaf}/work${query}`);
+    const atHub = await Array.fromAsync((await openManager(hub)).streams.names());
+    expect(atHub.includes('work')).toBe(query !== '');
+  });
+
+  test.runIf(currentNats !== undefined)('with handshake_first TLS stores tasks and files', async () => {
+    const { mesh, startNats } = createMesh();
+    const { cert, settings } = createCertificate(mesh.folder, 'IP:127.0.0.1');
+    const trusted = getCACertificates();
+    setDefaultCACertificates([readFileSync(cert, 'utf8')]);
+    onTestFinished(() => setDefaultCACertificates(trusted));
+    const url = await startNats({
+      command: currentNats!,
+      config: `tls { ${settings}, handshake_first: true }`,
+    });
+    await expectRoundTrip(mesh, url.replace('nats:', 'tls:'));
+  });
+});
