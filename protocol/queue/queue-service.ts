@@ -55,6 +55,8 @@ export class QueueService implements ReplicatedService {
   readonly #queues = new Map<string, OpenQueue>();
   readonly #touched = new Set<OpenQueue>();
   readonly #answers = new Map<NodeId, string[]>();
+  /** `clear` requests that wait for their commit. A resent one would clear a further page, and not count it. */
+  readonly #clearing = new Set<string>();
   readonly #loaded: TaskRecord[] = [];
   #loadedKey: string | undefined;
 
@@ -223,6 +225,9 @@ export class QueueService implements ReplicatedService {
       case 'clear':
         if (isMeshQueue(book.name))
           return refuse('AMP-1212', 'Jobs and workflow runs are cancelled one at a time.');
+        if (this.#clearing.has(call.id)) return undefined;
+        this.#clearing.add(call.id);
+        this.#parts.rows.whenCommitted(() => this.#clearing.delete(call.id));
         return accept(clearTasks(book, call, request.with, atMs));
       case 'delete':
         return deleteQueue(queue);
