@@ -55,6 +55,8 @@ export interface BoardWorkerInit {
   readonly name: string;
   readonly setup: string | undefined;
   readonly concurrency: number;
+  /** The tasks in progress. A worker of several boards passes one set to all, so that `concurrency` limits their sum. */
+  readonly running?: Set<TaskLease> | undefined;
   /** For the setup command, and again for the work. */
   readonly timeoutMs: number;
   /** Claims no more tasks. */
@@ -78,7 +80,11 @@ export async function serveBoard(board: Board, init: BoardWorkerInit): Promise<v
   const here = await findBoard('.').catch(() => undefined);
   const clone = here !== undefined && board.name.startsWith(here.name) ? here.repository : undefined;
 
+  const { running = new Set() } = init;
+  const isFull = () => running.size >= init.concurrency;
+
   async function serveOne(): Promise<void> {
+    if (isFull()) return sleep(retryMs);
     const freshPaths = await listFreshPaths(board);
     const lease = await TaskLease.poll(
       board,
@@ -88,7 +94,8 @@ export async function serveBoard(board: Board, init: BoardWorkerInit): Promise<v
     if (lease === undefined) return;
     const folder = createTaskFolder();
     try {
-      if (drain.aborted) return;
+      if (drain.aborted || isFull()) return;
+      running.add(lease);
       const task = await prepareTask(board, lease.id, freshPaths, openMirror);
       const repository = await openMirror(task.base);
       init.note(`${task.id} started: ${task.title}`);
@@ -107,6 +114,7 @@ export async function serveBoard(board: Board, init: BoardWorkerInit): Promise<v
         );
       await lease.end('fail', { error: reasonOf(error).slice(0, 1_000).toWellFormed() });
     } finally {
+      running.delete(lease);
       await lease.releaseQuietly();
       await rm(folder, { recursive: true, force: true, maxRetries: 3 });
     }

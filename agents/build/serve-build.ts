@@ -6,7 +6,7 @@ import { type Agent, reasonOf } from '../../client/connection/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { oneLine } from '../../protocol/fence.ts';
 import { createTaskFolder } from '../adapters/watchdog.ts';
-import { type CodingTask, serveBoard } from '../board/board-worker.ts';
+import { type BoardWorkerInit, type CodingTask, serveBoard } from '../board/board-worker.ts';
 import { isTemporary } from '../board/merge-queue.ts';
 import { TaskLease } from '../board/task-lease.ts';
 import { createMirror } from '../git/index.ts';
@@ -17,7 +17,7 @@ import { attestDesign } from './design-claims.ts';
 import { type LeadInit, leadBuild, pollMs } from './lead-build.ts';
 import { workWithLlm } from './llm-worker.ts';
 
-export interface MemberInit extends LeadInit {
+export interface MemberInit extends LeadInit, Pick<BoardWorkerInit, 'running'> {
   readonly workerCount: number;
   /** How long the build must be without a lead before this member takes over. */
   readonly standbyMs: number;
@@ -73,6 +73,7 @@ export async function serveBuild(init: MemberInit): Promise<void> {
       // In a new project, the setup command fails until a task has written its package list. The checks run it again.
       setup: setup && `(${setup}\n) || true`,
       concurrency: workerCount,
+      running: init.running,
       timeoutMs: taskTimeoutMs,
       work: (coding) => doBuildTask(init, coding),
     });
@@ -118,6 +119,7 @@ export async function joinBuilds(
   const { signal, note, warn } = init;
   const serving = new Map<string, Promise<unknown>>();
   const refused = new Set<string>();
+  const running = new Set<TaskLease>();
   const pause = (ms: number) => sleep(ms, undefined, { signal }).catch(() => undefined);
 
   async function serve(name: string): Promise<void> {
@@ -130,9 +132,15 @@ export async function joinBuilds(
     note(`joins the build ${name}: ${oneLine(goal, 100)}`);
     const folder = createTaskFolder();
     const repository = await createMirror(join(folder, 'lead'), base);
-    await serveBuild({ ...init, build, builder, repository, standbyMs: lookMs, onWork: note }).finally(() =>
-      rm(folder, { recursive: true, force: true }),
-    );
+    await serveBuild({
+      ...init,
+      build,
+      builder,
+      repository,
+      running,
+      standbyMs: lookMs,
+      onWork: note,
+    }).finally(() => rm(folder, { recursive: true, force: true }));
   }
 
   for (; !signal.aborted; await pause(lookMs)) {

@@ -335,7 +335,7 @@ mkdir -p "$HOME"; echo "PATH='$PATH'" > "$HOME/.profile"; exec sh -c "$*"\n`,
     typed: { 'ampmesh queue delete': 'ampmesh queue add thumbnails b.png && ampmesh queue delete' },
     shows: ['HELLO', 'WORLD', 'Deleted thumbnails'],
   },
-  'web-ui': { shows: ['#code='] },
+  'web-ui': { typed: { 'npx ampmesh chat': 'echo /help | npx ampmesh chat' }, shows: ['#code=', '/build'] },
   'workflow-loops': {
     skipped: /flow plan/,
     typed: { '> route.yaml': '> route.yaml && cat route.yaml' },
