@@ -19,6 +19,7 @@ export interface TaskBrief {
   readonly read?: readonly string[];
   readonly protect?: readonly string[];
   readonly account?: Account;
+  onCaveat?(text: string): Promise<unknown>;
   /** Offers the tool `dispute` in place of `ask`, for the parts of the design with these names. */
   readonly design?: {
     readonly names: readonly string[];
@@ -91,11 +92,15 @@ export async function workWithLlm(
   };
   const head = (name: string, description: string) => ({ name, description, isWrite: false });
   const finish = defineTool(
-    head('finish', 'Run the checks. If they pass, the task is handed in.'),
-    {},
-    async () => {
+    head(
+      'finish',
+      'Run the checks. If they pass, the task is handed in. If not, you get their output. caveat: what the user must know, such as what you could not test.',
+    ),
+    { caveat: z.string().optional() },
+    async ({ caveat }) => {
       if (hasUnseenError) throw new Error('Not handed in, because an edit in this reply failed.');
       if ((await runChecks()) !== undefined) throw new Error(failure);
+      if (caveat) await brief.onCaveat?.(caveat);
       outcome ??= 'The worker found nothing to change.';
       return 'Handed in.';
     },
@@ -110,7 +115,10 @@ export async function workWithLlm(
           giveBack(input.question),
         )
       : defineTool(
-          head('dispute', 'Give the task back to the lead, because it or a part of the design cannot work.'),
+          head(
+            'dispute',
+            'Give the task back to the lead, because it or a part of the design cannot work. part: the name of that part.',
+          ),
           { reason: z.string(), part: z.string().optional() },
           async ({ reason, part = '' }) => {
             if (design.names.includes(part)) await design.dispute(part, reason);

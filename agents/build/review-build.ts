@@ -28,6 +28,7 @@ export interface BuildReport {
     /** `replaced`: by a task of a later plan. `unneeded`: it did not land, but its check passes. */
     readonly state: 'landed' | 'replaced' | 'unneeded' | 'failed';
     readonly commit?: string | undefined;
+    readonly caveat?: string | undefined;
     readonly reason?: string | undefined;
     readonly log?: string | undefined;
   }[];
@@ -40,6 +41,8 @@ export interface BuildReport {
   readonly spent: Spending;
 }
 
+/** The subject of the note in which a worker says what the user must know. */
+export const caveatNote = 'caveat';
 const logCharsMax = 2_000;
 
 /** Runs the commands in order on a fresh checkout of `commit`, and leaves a fresh checkout. */
@@ -87,7 +90,9 @@ export async function reviewBuild(
     const { boardId: id, text, check, isCurrent } = task;
     const title = oneLine(text, 100);
     if (landed.has(id)) {
-      tasks.push({ id, title, state: 'landed', commit: landed.get(id) });
+      const { notes = [] } = await board.call('show', { id });
+      const caveat = notes.findLast(({ about }) => about === caveatNote)?.text;
+      tasks.push({ id, title, state: 'landed', commit: landed.get(id), caveat });
       continue;
     }
     const { reason, rejection } = await showBoardTask(board, id);

@@ -5,6 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { type Agent, reasonOf } from '../../client/connection/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { oneLine } from '../../protocol/fence.ts';
+import { queueLimits } from '../../protocol/queue/requests.ts';
 import { createTaskFolder } from '../adapters/watchdog.ts';
 import { type BoardWorkerInit, type CodingTask, serveBoard } from '../board/board-worker.ts';
 import { isTemporary } from '../board/merge-queue.ts';
@@ -16,6 +17,7 @@ import type { Builder } from './builder.ts';
 import { attestDesign } from './design-claims.ts';
 import { type LeadInit, leadBuild, pollMs } from './lead-build.ts';
 import { workWithLlm } from './llm-worker.ts';
+import { caveatNote } from './review-build.ts';
 
 export interface MemberInit extends LeadInit, Pick<BoardWorkerInit, 'running'> {
   readonly workerCount: number;
@@ -99,6 +101,8 @@ async function doBuildTask({ build, builder, onWork }: MemberInit, coding: Codin
     setup: build.terms.setup,
     protect: build.terms.protect,
     account: build,
+    onCaveat: (text) =>
+      build.board.call('tell', { id, about: caveatNote, text: oneLine(text, queueLimits.noteLengthMax) }),
     design: {
       names: build.design.map(({ name }) => name),
       dispute: (part, reason) => attest('dispute', oneLine(`${id}: ${reason}`, 120), part),

@@ -67,6 +67,10 @@ export function describeReport(report: BuildReport): Line[] {
           `${failure ? `FAILED ${failure}` : `passed ${command}`}${isUsers ? ' (yours)' : ''}${lastLines(log)}`,
       ),
     ),
+    ...section(
+      'The workers add',
+      tasks.flatMap(({ id, caveat }) => (caveat ? `${id}: ${caveat}` : [])),
+    ),
     ...section('Read these changes, which may weaken tests', changedTests),
     ...section(
       'Disputed design',

@@ -1,12 +1,15 @@
 /** `ampmesh build` with real nodes, git and sandbox. The LLM is a script. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, globSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { globSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { text as readAll } from 'node:stream/consumers';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import type { BuildReport } from '../../agents/build/index.ts';
 import { openMemory } from '../../client/graph/index.ts';
 import { createRepository, runGit } from '../board/repositories.ts';
+import { until } from '../harness/nodes.ts';
 import { ampmesh, fromRoot, useIntegrationMesh } from '../integrations/integration-mesh.ts';
 import { hasChromium, inspectView, launchBrowser } from '../web-ui/browser.ts';
 import { callRoute, linkOf } from '../web-ui/scene.ts';
@@ -96,6 +99,23 @@ test('the chat builds in an empty folder after approval, with one call for the p
   expect(readdirSync(folder).sort()).toEqual(['.git', 'a.txt', 'b.txt']);
 });
 
+test('an agent takes no more tasks than it can work on, however many builds there are', async () => {
+  const go = Promise.withResolvers<void>();
+  const { file, server } = await play(
+    [plan('plan', task('a')), doWell('a')],
+    (name) => name !== 'plan' && go.promise,
+  );
+  const worker = start(mesh.folder, ['agent', 'run', file, '--name', 'busy']);
+  const builds = [1, 2].map(() => build(emptyFolder(), ['a file', '--agent', file, '--workers', '0']));
+  const count = (pattern: RegExp) => (worker.said.stdout + worker.said.stderr).match(pattern)?.length ?? 0;
+  await until(() => count(/joins the build/g) === 2 && count(/a started/g) > 0);
+  await sleep(5_000);
+  expect(count(/a started/g)).toBe(1);
+  go.resolve();
+  expect([(await Promise.all(builds)).map(({ code }) => code), server.calls.length]).toEqual([[0, 0], 4]);
+  worker.child.kill('SIGKILL');
+});
+
 test('a plan that the user declines starts nothing, and a used-up budget is reported as missing work', async () => {
   const { file, server } = await play([
     plan('plan', task('a'), task('b', { after: ['a'] })),
@@ -141,7 +161,11 @@ test('failures go back with their output, the lead plans again, and no worker ch
     doWell('a', 'a.2'),
     {
       conversation: 'task c.2',
-      calls: [write('c.txt', 'good\n'), write('b.test.sh', 'test -e b.txt\n'), finish],
+      calls: [
+        write('c.txt', 'good\n'),
+        write('b.test.sh', 'test -e b.txt\n'),
+        ['finish', { caveat: 'Not tried on Windows.' }],
+      ],
     },
   ]);
   const { code, report, stderr } = await build(repository, [
@@ -172,6 +196,7 @@ test('failures go back with their output, the lead plans again, and no worker ch
     'c.txt',
   ]);
   expect(report.changedTests).toEqual([expect.stringContaining('1 of the lines of b.test.sh')]);
+  expect(report.tasks.at(-1)!.caveat).toBe('Not tried on Windows.');
   expect(report.checks[0]).toEqual({ command: 'sh check.sh', isUsers: true });
   const claims = await openMemory(await mesh.attach(0, 'reader'), 'commons').query({ subject: report.board });
   expect(
@@ -221,19 +246,16 @@ test.runIf(hasSandbox && hasChromium)(
   },
 );
 
-test('a build completes after its lead and a worker are killed, and no landed task is done again', async () => {
+test('a model-written build completes after its lead and a worker are killed, and repeats no landed task', async () => {
+  const recording = readFileSync(fromRoot('test/build/recordings/tracker.json'), 'utf8');
+  const { goal, calls, acceptance } = JSON.parse(recording);
   const held = Promise.withResolvers<void>();
-  const script = [
-    plan('plan', task('a'), task('b', { after: ['a'] }), task('c', { after: ['b'] })),
-    doWell('a'),
-    doWell('b'),
-    doWell('c'),
-  ];
-  const doomed = await play(script, (name) => name === 'task b' && new Promise(() => held.resolve()));
-  const survivor = await play(script);
+  // The task "whole" starts when the other two have landed.
+  const doomed = await play(calls, (name) => name === 'task whole' && new Promise(() => held.resolve()));
+  const survivor = await play(calls);
   const [second, third] = [await mesh.start(), await mesh.start()];
   const folder = emptyFolder();
-  const lead = start(folder, ['build', 'three files', '--agent', doomed.file, '--workers', '0', '--yes']);
+  const lead = start(folder, ['build', goal, '--agent', doomed.file, '--workers', '0', '--yes']);
   const worker = start(mesh.folder, ['agent', 'run', doomed.file], envFor(second));
   await Promise.race([
     held.promise,
@@ -251,33 +273,17 @@ test('a build completes after its lead and a worker are killed, and no landed ta
   expect(heir.said.stdout + heir.said.stderr).toContain('takes over as the lead');
 
   const { code, report } = await build(folder, []);
-  expect([code, statesOf(report), report.spent.calls]).toEqual([0, ['a landed', 'b landed', 'c landed'], 4]);
-  expect(runGit(folder, 'log', '--format=%s', report.branch).split('\n')).toEqual([
-    'Write c',
-    'Write b',
-    'Write a',
-    'Start the project',
+  expect([code, statesOf(report), report.spent.calls]).toEqual([
+    0,
+    ['server landed', 'web landed', 'whole landed'],
+    4,
   ]);
-  expect(survivor.server.calls.map(({ prompt }) => nameConversation(prompt.text))).toEqual([
-    'task b',
-    'task c',
-  ]);
-});
-
-/** Each file has the replies that an LLM wrote in a real build, and the tests that its result must pass. */
-const recordings = fromRoot('test/build/recordings');
-for (const name of existsSync(recordings) ? readdirSync(recordings) : [])
-  test(`the model-written build ${name} replays, and its result passes tests that were written beforehand`, async () => {
-    const { goal, calls, acceptance } = JSON.parse(readFileSync(join(recordings, name), 'utf8'));
-    const { file } = await play(calls);
-    const folder = emptyFolder();
-    const { code, report, stderr } = await build(folder, [goal, '--agent', file]);
-    expect([code, report.missing], stderr).toEqual([0, []]);
-    runGit(folder, 'merge', report.branch);
-    writeFileSync(join(folder, 'acceptance.test.mjs'), acceptance);
-    const checking = spawn(process.execPath, ['--test', 'acceptance.test.mjs'], {
-      cwd: folder,
-      stdio: 'ignore',
-    });
-    expect(await once(checking, 'close')).toEqual([0, null]);
+  expect(runGit(folder, 'rev-list', '--count', report.branch)).toBe('4');
+  expect(survivor.server.calls.map(({ prompt }) => nameConversation(prompt.text))).toEqual(['task whole']);
+  runGit(folder, 'merge', report.branch);
+  writeFileSync(join(folder, 'acceptance.test.mjs'), acceptance);
+  const checking = spawn(process.execPath, ['--test', '--test-reporter=tap', 'acceptance.test.mjs'], {
+    cwd: folder,
   });
+  expect(await readAll(checking.stdout)).toMatch(/# pass 13\n# fail 0/);
+});
