@@ -64,6 +64,19 @@ test('a question is no result, and each follow-up starts from the earlier change
   expect(readFileSync(join(clone, 'yen.txt'), 'utf8')).toContain('euro.txt');
 });
 
+test('a change that no patch can hold is kept, and is not called done', async () => {
+  const out = mkdtempSync(join(mesh.folder, 'out-'));
+  const { code, stdout } = await launch([
+    ...ampmesh,
+    'ask',
+    'Change the code: write big.txt with Git LFS',
+    '--out',
+    out,
+  ]).ended;
+  expect([code, stdout]).toEqual([6, expect.stringContaining('Git LFS file big.txt')]);
+  expect(readFileSync(join(/kept in (.+?) on /.exec(stdout)![1]!, 'big.txt'), 'utf8')).toContain('old.txt');
+});
+
 test('a later workflow step starts from the changes of the earlier steps', async () => {
   const step = (name: string, after: string[] = []) => ({
     after,

@@ -1,4 +1,5 @@
 /** A fake coding agent. It implements the Agent Client Protocol and follows keywords in its task. */
+import { execSync } from 'node:child_process';
 import { readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
@@ -27,6 +28,7 @@ acp
         sessionId,
         update: { sessionUpdate: 'usage_update', used: 1_000 + call, size: 8_000 },
       });
+    if (text.includes('with Git LFS')) execSync('git lfs install --local && git lfs track big.txt');
     const written = [...text.matchAll(/write (\w+\.txt)/g)].at(-1)?.[1];
     if (written !== undefined) writeFileSync(written, readdirSync('.').join('\n'));
     else if (text.includes('ask about the currency'))
