@@ -49,6 +49,10 @@ export function createBuilder(
   return {
     ...settings,
     stop,
+    async canCallTools(): Promise<boolean> {
+      const able = init.models.map(({ tools, call }) => tools ?? call.canCallTools?.());
+      return (await Promise.all(able)).some((one) => one !== false);
+    },
     /** One conversation of the agent loop. A retry resumes it. */
     async converse(
       thought: Omit<Parameters<AgentLoop['write']>[0], 'step'>,
@@ -80,9 +84,9 @@ export function createBuilder(
     },
     /**
      * The names of a copy's files, and the whole content of as many as fit: those in `wanted`, and then all others if
-     * they fit together. No file is cut, because the LLM might write it back.
+     * they fit together. `isBrief` gives only the wanted ones. No file is cut, because the LLM might write it back.
      */
-    async describeFiles(copy: WorkingCopy, wanted: readonly string[]): Promise<Block[]> {
+    async describeFiles(copy: WorkingCopy, wanted: readonly string[], isBrief = false): Promise<Block[]> {
       const names = await listFiles(copy);
       if (names.length === 0) return ['The folder is empty.'];
       let left = Math.min(filesTokensMax, (await readWindow(init)) * filesShare);
@@ -102,6 +106,7 @@ export function createBuilder(
         left -= file.size;
         shown.push(file);
       }
+      if (isBrief) return shown;
       const others = [];
       for (const file of names
         .values()

@@ -1,19 +1,22 @@
 /** An LLM as the worker of a board: it edits a task's working copy with tools, until the task's checks pass. */
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { lexer, type Tokens } from 'marked';
 import * as z from 'zod';
 import { reasonOf } from '../../client/connection/index.ts';
 import { type AgentTool, type Block, defineTool } from '../../client/llm/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { CodingTask } from '../board/board-worker.ts';
 import { runCheck } from '../board/run-check.ts';
-import { createWorkspaceTools, runShell, type Workspace } from '../sandbox/index.ts';
+import { createWorkspaceTools, runShell, type Workspace, writeWorkspaceFile } from '../sandbox/index.ts';
 import { type Account, type Builder, describeWorkspace, listFiles } from './builder.ts';
 import { isProtected } from './guard-tests.ts';
 
 /** What a build adds to a task. */
 export interface TaskBrief {
   readonly checks?: readonly string[];
+  /** Those of the checks that test this task. */
+  readonly ownChecks?: readonly string[];
   readonly setup?: string | undefined;
   /** Further files for the first prompt. */
   readonly read?: readonly string[];
@@ -33,6 +36,8 @@ const conversationsMax = 3;
 const instructions = `Do the task below in your folder. Others may do other tasks at the same time, so keep to the task's files and to the agreed interfaces.
 Make all the tool calls that you can in one reply: write whole files, and end the same reply with finish.
 Write real code and real tests. Never delete, skip or weaken a test to pass it. Your changes are committed for you.`;
+const withoutTools =
+  'Do the task below. Reply only with code: the whole content of each file, in a code block of its own.';
 
 export async function workWithLlm(
   builder: Builder,
@@ -138,21 +143,43 @@ export async function workWithLlm(
   });
   const tools = [...createWorkspaceTools((act) => act(workspace)).map(watchErrors), finish, object];
 
+  const usesTools = await builder.canCallTools();
+
+  /** Takes a reply with one code block for each of the task's files as their content. Returns what is still wrong. */
+  async function checkReply(text: string): Promise<string | undefined> {
+    const blocks = lexer(text).filter(({ type }) => type === 'code') as Tokens.Code[];
+    const isFiles = blocks.length > 0 && blocks.length === task.paths.length;
+    if (!usesTools && !isFiles)
+      return `Write one code block for each of these files, and no other: ${task.paths.join(', ')}`;
+    try {
+      if (!usesTools)
+        for (const [at, block] of blocks.entries())
+          writeWorkspaceFile(workspace, task.paths[at]!, `${block.text}\n`);
+    } catch (error) {
+      return reasonOf(error);
+    }
+    const advice = usesTools ? 'Only write_file and edit_file change files.' : 'Write the corrected code.';
+    return (await runChecks()) && `The task is not done. ${advice}\n${failure!.slice(-2_000)}`;
+  }
+
   const start = await copy.snapshot();
   for (let count = 1; ; count += 1) {
-    const named = checks.flatMap((check) => check.split(/[\s"']+/));
+    // The checks of earlier tasks name files that an LLM without tools has no room for.
+    const named = (usesTools ? checks : (brief.ownChecks ?? [])).flatMap((check) => check.split(/[\s"']+/));
     const blocks: Block[] = [
-      `${instructions}\n${await describeWorkspace(builder, setup, { cwd, signal })}`,
+      usesTools
+        ? `${instructions}\n${await describeWorkspace(builder, setup, { cwd, signal })}`
+        : withoutTools,
       { label: `task ${task.id}`, text: task.text },
       ...task.notes.map(({ text }) => ({ label: 'a note on the task', text })),
-      ...(checks.length === 0 ? [] : [{ label: 'the checks that finish runs', text: checks.join('\n') }]),
-      ...(await builder.describeFiles(copy, [
-        ...edited,
-        ...(coding.conflicts ?? []),
-        ...task.paths,
-        ...(brief.read ?? []),
-        ...named,
-      ])),
+      ...(checks.length === 0 || !usesTools
+        ? []
+        : [{ label: 'the checks that finish runs', text: checks.join('\n') }]),
+      ...(await builder.describeFiles(
+        copy,
+        [...edited, ...(coding.conflicts ?? []), ...task.paths, ...(brief.read ?? []), ...named],
+        !usesTools,
+      )),
       ...(count > 1 || coding.conflicts !== undefined
         ? ['The files have the changes of an earlier attempt. Finish or correct them.']
         : []),
@@ -160,19 +187,18 @@ export async function workWithLlm(
         ? [{ label: 'files with merge conflicts to resolve', text: coding.conflicts.join('\n') }]
         : []),
       ...(failure === undefined ? [] : [{ label: 'why the earlier attempt failed', text: failure }]),
+      ...(usesTools ? [] : [`Write, in this order: ${task.paths.join(', ')}`]),
     ];
     try {
       const said = await builder.converse(
         {
           blocks,
-          tools,
+          tools: usesTools ? tools : [],
           readOutcome() {
             hasUnseenError = false;
             return outcome && '';
           },
-          check: async () =>
-            (await runChecks()) &&
-            `The task is not done. Only write_file and edit_file change files.\n${failure!.slice(-2_000)}`,
+          check: checkReply,
         },
         { request: task.title, signal, account },
       );

@@ -97,6 +97,7 @@ async function doBuildTask({ build, builder, onWork }: MemberInit, coding: Codin
     attestDesign(build, ...stance).catch((error: unknown) => onWork(`${id}: ${reasonOf(error)}`));
   return workWithLlm(builder, coding, {
     checks: await build.listChecks(coding.copy.reader, base, id),
+    ownChecks: planned === undefined ? [] : [planned.check],
     read: [...(planned?.read ?? []), ...before.flatMap(({ files }) => files)],
     setup: build.terms.setup,
     protect: build.terms.protect,

@@ -6,4 +6,9 @@
 export { networkChoices, openSandbox, type Sandbox, type SandboxSettings } from './open-sandbox.ts';
 export { runShell, type ShellInit, type ShellResult } from './run-shell.ts';
 export { openScratchTools } from './scratch-tools.ts';
-export { createWorkspaceTools, readWorkspaceFile, type Workspace } from './workspace-tools.ts';
+export {
+  createWorkspaceTools,
+  readWorkspaceFile,
+  type Workspace,
+  writeWorkspaceFile,
+} from './workspace-tools.ts';

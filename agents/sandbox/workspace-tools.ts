@@ -40,7 +40,7 @@ export function createWorkspaceTools(
   const write = defineTool(
     { name: 'write_file', description: 'Create a file, or replace all of it.', isWrite: true },
     { path, content: z.string() },
-    (input, call) => use((workspace) => writeFile(workspace, input.path, input.content), call),
+    (input, call) => use((workspace) => writeWorkspaceFile(workspace, input.path, input.content), call),
   );
   const edit = defineTool(
     { name: 'edit_file', description: 'Replace a text that occurs exactly once in a file.', isWrite: true },
@@ -49,7 +49,7 @@ export function createWorkspaceTools(
       use((workspace) => {
         const parts = readWorkspaceFile(workspace.cwd, input.path).split(input.old);
         if (parts.length !== 2) throw new Error(`The old text occurs ${parts.length - 1} times, not once.`);
-        return writeFile(workspace, input.path, parts.join(input.new));
+        return writeWorkspaceFile(workspace, input.path, parts.join(input.new));
       }, call),
   );
   const run = defineTool(
@@ -95,7 +95,7 @@ function showPage(text: string, from = 1): string {
   return `${page}\n[cut here; continue from line ${from + page.split('\n').length}]`;
 }
 
-function writeFile({ cwd, onWrite }: Workspace, path: string, content: string): string {
+export function writeWorkspaceFile({ cwd, onWrite }: Workspace, path: string, content: string): string {
   const { file, name } = locate(cwd, path);
   if (existsSync(file) && !statSync(file).isFile()) throw new Error(`${path} is not a regular file.`);
   onWrite?.(name);

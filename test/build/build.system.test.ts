@@ -116,6 +116,23 @@ test('an agent takes no more tasks than it can work on, however many builds ther
   worker.child.kill('SIGKILL');
 });
 
+test('an LLM without tools writes whole files, and corrects them from the output of the check', async () => {
+  const reply = (word: string) => ({
+    conversation: 'task a',
+    text: `Here it is:\n\n\`\`\`text\n${word}\n\`\`\``,
+  });
+  const { file, server } = await play([reply('bad'), reply('good')]);
+  writeFileSync(file, readFileSync(file, 'utf8').replace('name: played', 'name: played, tools: false'));
+  const [folder, planFile] = [emptyFolder(), join(file, '../plan.yaml')];
+  writeFileSync(planFile, JSON.stringify({ tasks: [task('a')] }));
+  const { code, report } = await build(folder, ['a file', '--agent', file, '--plan', planFile]);
+  expect([code, runGit(folder, 'show', `${report.branch}:a.txt`), server.calls.length]).toEqual([
+    0,
+    'good',
+    2,
+  ]);
+});
+
 test('a plan that the user declines starts nothing, and a used-up budget is reported as missing work', async () => {
   const { file, server } = await play([
     plan('plan', task('a'), task('b', { after: ['a'] })),
