@@ -32,7 +32,15 @@ export type {
   TaskShown,
 } from '../protocol/queue/task-record.ts';
 export type { Moderated, Quarantined } from '../protocol/space/moderation.ts';
-export type { EnvironmentContext, ObserverContext, ProgramContext } from '../protocol/study.ts';
+export type {
+  EnvironmentContext,
+  ObserverContext,
+  ProgramContext,
+  StepAgent,
+  StepContext,
+  StepEnvironmentContext,
+  StepObserverContext,
+} from '../protocol/study.ts';
 export {
   type AnswerPart,
   type ComposeInit,

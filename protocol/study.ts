@@ -49,3 +49,74 @@ export interface ObserverContext<Environment = unknown> {
    */
   timeUntil(figure: string, holds: boolean, sinceMs?: number): void;
 }
+
+/** A place in the space of a stepped model. On a grid, both coordinates are whole numbers. */
+export interface Position {
+  readonly x: number;
+  readonly y: number;
+}
+
+/** A number in each cell of the space, such as food or the strength of a trace. */
+export interface StepField {
+  /** Beyond the edge of a space that does not wrap, the value is 0. */
+  get(x: number, y: number): number;
+  set(x: number, y: number, value: number): void;
+  add(x: number, y: number, amount: number): void;
+  /** The sum over all cells. */
+  total(): number;
+}
+
+/** What the agents, the environment and the observer of a stepped model can all use. */
+export interface StepWorld<Agent = unknown> {
+  /** The current step, from 1. It is 0 before the first step. */
+  readonly step: number;
+  readonly agentCount: number;
+  /** The objects that the default export returned, by index. */
+  readonly agents: readonly Agent[];
+  readonly space: { readonly width: number; readonly height: number };
+  field(name: string): StepField;
+  positionOf(agent: number): Position;
+}
+
+/** The argument of a stepped agent's handlers. It refers to the agent whose handler is running. */
+export interface StepContext<Agent = unknown>
+  extends StepWorld<Agent>,
+    Position,
+    Pick<BehaviourContext, 'index' | 'count' | 'measure' | 'random'> {
+  /** Returns a random item of a list that is not empty. */
+  pick<Item>(items: readonly Item[]): Item;
+  /** A move across an edge wraps around, or stops at the edge if the space does not wrap. */
+  moveTo(x: number, y: number): void;
+  moveBy(dx: number, dy: number): void;
+  /** The other agents within the radius, by default 1, with the shortest way to each. */
+  nearby(radius?: number): { index: number; agent: Agent; dx: number; dy: number }[];
+  /** The cells of the grid within the radius, by default 1, without the agent's own. */
+  cellsAround(radius?: number): { x: number; y: number; dx: number; dy: number }[];
+  /** A random cell of the grid without an agent, or `undefined` if there is none. */
+  emptyCell(): Position | undefined;
+  /** The indices of the agent's neighbours in the scenario's `topology`. */
+  neighbours(): readonly number[];
+  /** One of {@link neighbours}, or `undefined` if there is none. */
+  randomNeighbour(): number | undefined;
+  /** Sends JSON data to the agent with the index `to`. */
+  send(message: { readonly to: number; readonly content: unknown }): void;
+}
+
+/** An agent of a stepped model. Its other properties are the state that other agents can read. */
+export interface StepAgent<Agent = unknown, Content = unknown> {
+  start?(context: StepContext<Agent>): void;
+  step(context: StepContext<Agent>): void;
+  /** Called after `step`. With simultaneous activation, all agents step before any of them advances. */
+  advance?(context: StepContext<Agent>): void;
+  on?(message: { readonly from: number; readonly content: Content }, context: StepContext<Agent>): void;
+}
+
+/** The argument of `makeEnvironment` in a stepped model. The interval of `every` is a number of steps. */
+export interface StepEnvironmentContext<Settings = BehaviourSettings>
+  extends EnvironmentContext<Settings>,
+    Omit<StepWorld, 'step'> {}
+
+/** The argument of `observe` in a stepped model. It is called before the first step and after each. Times are in steps. */
+export interface StepObserverContext<Agent = unknown, Environment = unknown>
+  extends Omit<ObserverContext<Environment>, 'atMs'>,
+    StepWorld<Agent> {}

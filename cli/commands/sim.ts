@@ -27,6 +27,7 @@ import { conclude, describeUnfinished, nameFailed, short } from '../sim/conclude
 import { collect, onePoint, parseGrid } from '../sim/grid-flags.ts';
 import { addResults } from '../sim/results.ts';
 import { refuseWithLive, runLive } from '../sim/run-live.ts';
+import { prepareRecordings } from '../sim/watch/serve-film.ts';
 import { addSimWatch } from '../sim/watch/watch.ts';
 
 interface RunFlags {
@@ -177,6 +178,7 @@ async function runScenario(scenario: string, flags: RunFlags, isSweep: boolean):
       : undefined,
     ...(flags.shard === undefined ? {} : { shard: parseShard(flags.shard) }),
     signal: abort.signal,
+    formatFilm: file.tree.entries.has('space') ? await prepareRecordings() : undefined,
     ...createProgress(file),
     manifest: {
       command: `ampmesh ${process.argv.slice(2).join(' ')}`,
@@ -234,7 +236,10 @@ function createProgress(file: ScenarioFile): Pick<RunnerInit, 'progress' | 'runn
         done === count,
       );
     },
-    running: (task, seconds) => show(`${finished}  at ${seconds} virtual s (${nameOf(task)})`),
+    running: (task, at) =>
+      show(
+        `${finished}  at ${'steps' in task.settings ? `step ${at}` : `${at} virtual s`} (${nameOf(task)})`,
+      ),
   };
 }
 

@@ -41,6 +41,8 @@ export function checkLiveAgents(scenario: PeersScenario): string {
   if (scenario.program !== undefined)
     throw refuse('a `program:`; call its function with the address of a node');
   if (scenario.agents !== undefined) throw refuse('a team of `agents:`; use `ampmesh eval`');
+  if (scenario.steps !== undefined)
+    throw refuse('a stepped model; use `mode: full` to run it on simulated nodes');
   if (behaviour === undefined) throw refuse('the standard workload; name a `behaviour:`');
   if (peers > nodesMax)
     throw refuse(`more than ${nodesMax} peers on one machine, and this scenario has ${peers}`);

@@ -13,7 +13,7 @@ export interface Replayed {
 /** @throws AmpError AMP-1904 if the run violates an invariant. */
 export function replaySeed(file: ScenarioFile, point: Point, seed: number, repeats: number): Replayed {
   const settings = resolveScenario(file, point);
-  if (file.model === peersModel && settings.mode !== 'light') {
+  if (file.model === peersModel && (settings.mode ?? 'full') === 'full') {
     const scenario = settings as PeersScenario;
     const outcome = compareRuns((log) => {
       const { result, world } = runPeers(scenario, seed, { log });

@@ -11,6 +11,7 @@ import { writeResults } from '../../sim/scenario/experiment.ts';
 import { openResults, readRecord } from '../../sim/scenario/results-folder.ts';
 import { json, print } from '../screen.ts';
 import { conclude } from './conclude.ts';
+import { prepareRecordings } from './watch/serve-film.ts';
 
 export function addResults(sim: Command): void {
   sim
@@ -26,7 +27,7 @@ export function addResults(sim: Command): void {
       for (const folder of folders)
         cpSync(join(folder, 'runs'), join(flags.out, 'runs'), { recursive: true });
       cpSync(join(folders[0]!, 'experiment.json'), join(flags.out, 'experiment.json'));
-      writeAgain(flags.out, flags.json === true);
+      return writeAgain(flags.out, flags.json === true);
     });
   sim
     .command('report')
@@ -80,13 +81,18 @@ function refuseMixture(folders: readonly string[]): void {
   }
 }
 
-function writeAgain(folder: string, isJson: boolean): void {
+async function writeAgain(folder: string, isJson: boolean): Promise<void> {
   const results = openResults(folder);
-  const summary = writeResults(results, folder, {
-    version: readProjectVersion(),
-    code: results.record.code,
-    machine: describeMachine(),
-  });
+  const summary = writeResults(
+    results,
+    folder,
+    {
+      version: readProjectVersion(),
+      code: results.record.code,
+      machine: describeMachine(),
+    },
+    'space' in results.record.settings ? await prepareRecordings() : undefined,
+  );
   conclude(results, folder, summary, isJson);
 }
 

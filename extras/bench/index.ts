@@ -192,6 +192,10 @@ export const benches: Readonly<Record<string, Bench>> = {
     about: 'the light mode of the simulator, against Mesa and the full mode',
     run: async (flags) => (await import('./swarm.ts')).runSwarmBench(flags),
   },
+  stepped: {
+    about: 'the stepped mode of the simulator, against Mesa',
+    run: async (flags) => (await import('./stepped.ts')).runSteppedBench(flags),
+  },
   sim: {
     about: 'simulated events per second, against SimPy',
     run: async (flags) =>

@@ -1,34 +1,15 @@
-/** One measurement of `bench swarm`, in a process of its own. Its argument and its output are JSON. */
+/** One measurement of `bench swarm` or `bench stepped`, in a process of its own. Its argument and its output are JSON. */
 import { fileURLToPath } from 'node:url';
-import { meanOf } from '../../analysis/statistics.ts';
-import { type PeersScenario, peersModel, runLight, runPeers } from '../../sim/peers/index.ts';
+import { type PeersScenario, peersModel, runInMode, runLight, runPeers } from '../../sim/peers/index.ts';
 import { openScenario } from '../../sim/scenario/built-in.ts';
 import { resolveScenario } from '../../sim/scenario/scenario-file.ts';
 import { cpuSeconds } from './report.ts';
+import type { SwarmRun, SwarmRunInit } from './swarm-process.ts';
 
-export interface SwarmRunInit {
-  readonly study: string;
-  readonly mode: 'light' | 'full';
-  readonly peers: number;
-  readonly seeds: number;
-  /** Shortens the run. */
-  readonly runMs?: number;
-}
-
-export interface SwarmRun {
-  /** CPU time of all threads, without starting the process: whole runs with their setup and results, and their run phases alone. */
-  readonly seconds: number;
-  readonly runSeconds: number;
-  readonly events: number;
-  readonly peakBytes: number;
-  /** The mean of the study's first metric. */
-  readonly result: number;
-}
-
-const { study, mode, peers, seeds, runMs }: SwarmRunInit = JSON.parse(process.argv[2]!);
+const { study, mode, peers, seeds, runMs, parameters = {} }: SwarmRunInit = JSON.parse(process.argv[2]!);
 process.chdir(fileURLToPath(new URL('../sim/studies', import.meta.url)));
 const file = openScenario(`${study}.yaml`);
-const given = resolveScenario(file, {}) as PeersScenario;
+const given = resolveScenario(file, parameters) as PeersScenario;
 const scenario = { ...given, mode, peers, phases: { ...given.phases, runMs: runMs ?? given.phases.runMs } };
 const program = peersModel.program!(scenario)!;
 const totals = { seconds: 0, runSeconds: 0, events: 0 };
@@ -40,11 +21,11 @@ const results = Array.from({ length: seeds }, (_, at) => {
     if (phase === 'runMs') endSeconds = cpuSeconds(start);
   };
   const { metrics, eventCount } =
-    mode === 'light'
+    mode === 'stepped' ? runInMode(scenario, at + 1, program) : mode === 'light'
       ? runLight(scenario, at + 1, program, { onPhaseOver })
       : runPeers(scenario, at + 1, { program, onPhaseOver }).result;
   // The full mode's checks after the run phase do not count against it.
-  totals.seconds += mode === 'light' ? cpuSeconds(start) : endSeconds;
+  totals.seconds += mode === 'full' ? endSeconds : cpuSeconds(start);
   totals.runSeconds += endSeconds - bootSeconds;
   totals.events += eventCount;
   return metrics[file.metrics[0]!] ?? 0;
@@ -52,6 +33,6 @@ const results = Array.from({ length: seeds }, (_, at) => {
 const run: SwarmRun = {
   ...totals,
   peakBytes: process.resourceUsage().maxRSS * 1_024,
-  result: meanOf(results),
+  results,
 };
 console.log(JSON.stringify(run));

@@ -2,9 +2,6 @@
  * The light mode on the naming game and the double bridge: against Mesa, against the full mode, and at 100,000 agents.
  * Mesa must be installed for the `python3` on the PATH.
  */
-import { execFile } from 'node:child_process';
-import { fileURLToPath } from 'node:url';
-import { promisify } from 'node:util';
 import { meanOf } from '../../analysis/statistics.ts';
 import {
   atLeast,
@@ -15,10 +12,8 @@ import {
   round,
   skippedGoal,
 } from './report.ts';
-import type { SwarmRun, SwarmRunInit } from './swarm-run.ts';
+import { type MesaRun, runMesa, runSwarm, type SwarmRun, type SwarmRunInit } from './swarm-process.ts';
 
-const run = promisify(execFile);
-const locate = (path: string) => fileURLToPath(new URL(path, import.meta.url));
 /** In the full mode, every deposit reaches every node. The bridge is therefore cut to its first deposits. */
 const studies = { 'naming-game': {}, 'double-bridge': { runMs: 2_000 } };
 
@@ -40,10 +35,9 @@ export async function runSwarmBench({ size, progress }: SwarmBenchOptions): Prom
       figures[`${study}.${name}`] = round(value);
       return round(value);
     };
-    const measure = async (init: Omit<SwarmRunInit, 'study'>): Promise<SwarmRun> => {
+    const measure = (init: Omit<SwarmRunInit, 'study'>): Promise<SwarmRun> => {
       progress?.(`${study}: ${init.peers} agents, ${init.mode} mode`);
-      const script = locate(`./swarm-run${import.meta.url.slice(-3)}`);
-      return JSON.parse((await run(process.execPath, [script, JSON.stringify({ study, ...init })])).stdout);
+      return runSwarm({ study, ...init });
     };
 
     const seeds = isTiny ? 1 : 10;
@@ -51,13 +45,13 @@ export async function runSwarmBench({ size, progress }: SwarmBenchOptions): Prom
     const rounds: { light: SwarmRun; events: MesaRun | undefined; steps: MesaRun | undefined }[] = [];
     for (let at = 0; at < (isTiny ? 1 : roundCount); at++)
       rounds.push({
-        steps: await runMesa(study, 'steps', peers, seeds),
+        steps: await runMesa('steps', { study, peers, seeds }),
         light: await measure({ mode: 'light', peers, seeds }),
         // This form takes so long that one measurement is enough.
-        events: at === 0 ? await runMesa(study, 'events', peers, seeds) : undefined,
+        events: at === 0 ? await runMesa('events', { study, peers, seeds }) : undefined,
       });
-    const summarize = (name: string, runs: readonly MesaRun[]): number => {
-      record(`${name}Result`, runs[0]!.result);
+    const summarize = (name: string, runs: readonly (MesaRun | SwarmRun)[]): number => {
+      record(`${name}Result`, meanOf(runs[0]!.results));
       const seconds = meanOf(runs.map((one) => one.seconds)) / seeds;
       record(`${name}MsPerRun`, 1_000 * seconds);
       return seconds;
@@ -66,11 +60,13 @@ export async function runSwarmBench({ size, progress }: SwarmBenchOptions): Prom
       'light',
       rounds.map(({ light }) => light),
     );
-    for (const form of ['events', 'steps'] as const) {
-      const name = `${study}, ${peers} agents: times as fast as Mesa with ${form}`;
-      const found = rounds.flatMap((one) => one[form] ?? []);
-      if (found.length === 0) goals.push(skippedGoal(name, '>= 1', 'Mesa is not installed'));
-      else goals.push(atLeast(name, round(summarize(`mesa.${form}`, found) / lightSeconds), 1));
+    const name = `${study}, ${peers} agents: times as fast as Mesa with events`;
+    const { events } = rounds[0]!;
+    if (events === undefined) goals.push(skippedGoal(name, '>= 1', 'Mesa is not installed'));
+    else {
+      goals.push(atLeast(name, round(summarize('mesa.events', [events]) / lightSeconds), 1));
+      // This form has no timers or delays, so `bench stepped` has its goal.
+      summarize('mesa.steps', rounds.map(({ steps }) => steps!));
     }
     if (!isTiny) {
       // Both sizes handle about the same number of events.
@@ -94,21 +90,4 @@ export async function runSwarmBench({ size, progress }: SwarmBenchOptions): Prom
       goals.push(atLeast(`${study}, ${peers} agents: times as fast as the full mode`, round(speedup), 50));
   }
   return { bench: 'swarm', machine: describeMachine(), figures, goals: isTiny ? [] : goals };
-}
-
-type MesaRun = Pick<SwarmRun, 'seconds' | 'result'>;
-
-async function runMesa(
-  study: string,
-  form: string,
-  peers: number,
-  seeds: number,
-): Promise<MesaRun | undefined> {
-  try {
-    const script = locate('./baseline/swarms_mesa.py');
-    return JSON.parse((await run('python3', [script, study, form, String(peers), String(seeds)])).stdout);
-  } catch (error) {
-    if (/ENOENT|No module named 'mesa'/.test(String(error))) return undefined;
-    throw error;
-  }
 }

@@ -23,17 +23,20 @@ const looked = new WeakMap<BehaviourProgram, Map<string, BehaviourFault | undefi
  * Constructs all agents once and returns the first error, or `undefined` if there is none.
  * @param settings the settings of each agent
  * @param common the settings of the environment
+ * @param stepped constructs a stepped model instead. Its `key` identifies the scenario.
  */
 export function findFault(
   program: BehaviourProgram,
   settings: readonly BehaviourSettings[],
   common: BehaviourSettings = {},
+  stepped?: { readonly key: unknown; make(realm: Realm): unknown },
 ): BehaviourFault | undefined {
   const known = looked.get(program) ?? new Map<string, BehaviourFault | undefined>();
   looked.set(program, known);
-  const key = JSON.stringify([settings, common]);
+  const key = JSON.stringify([settings, common, stepped?.key]);
   const makeAll = () => {
     const realm = new Realm(program);
+    if (stepped !== undefined) return void stepped.make(realm);
     const random = RandomStream.fromSeed(0);
     const agentCount = settings.length;
     realm.makeEnvironment({

@@ -10,5 +10,5 @@ export { findHang } from './find-hang.ts';
 export { FreshModule } from './fresh-module.ts';
 export { findChanged, type Outside, OutsideReader } from './outside.ts';
 export { type BehaviourProgram, type ReadProgram, readProgram } from './program.ts';
-export { createPulse, noAgent, reportVirtualTime } from './pulse.ts';
-export { Realm } from './realm.ts';
+export { createPulse, enterAgent, noAgent, reportProgress } from './pulse.ts';
+export { Realm, rejectPromise } from './realm.ts';

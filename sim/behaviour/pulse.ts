@@ -5,7 +5,7 @@
 import { workerData } from 'node:worker_threads';
 
 export interface Pulse {
-  /** The agent's index plus one (0 outside of agents), the calls so far, and the virtual seconds simulated. */
+  /** The agent's index plus one (0 outside of agents), the calls so far, and the virtual seconds or steps simulated. */
   readonly cells: Int32Array;
 }
 
@@ -32,9 +32,9 @@ export function leaveAgent(): void {
   own[0] = 0;
 }
 
-/** Publishes the run's virtual time, for progress messages. */
-export function reportVirtualTime(atMs: number): void {
-  own[2] = atMs / 1_000;
+/** Publishes the run's virtual seconds, or the step of a stepped model, for progress messages. */
+export function reportProgress(at: number): void {
+  own[2] = at;
 }
 
 /** Tells the watchdog that the thread is waiting for a real model, and does not hang. */

@@ -8,7 +8,12 @@ import {
   type Heard,
 } from '../../protocol/behaviour.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import type { EnvironmentContext, ObserverContext } from '../../protocol/study.ts';
+import type {
+  EnvironmentContext,
+  ObserverContext,
+  StepAgent,
+  StepObserverContext,
+} from '../../protocol/study.ts';
 import { badBehaviour, FreshModule } from './fresh-module.ts';
 import { OutsideReader } from './outside.ts';
 import type { BehaviourProgram } from './program.ts';
@@ -19,13 +24,15 @@ type MakeAgent = (
   agentCount: number,
   settings: BehaviourSettings,
   environment: unknown,
-) => Behaviour;
+) => unknown;
 
 export class Realm {
   readonly #path: string;
   readonly module: FreshModule;
   readonly #exports: Readonly<Record<string, unknown>>;
   #environment: unknown;
+  /** Stepped agents with the same given settings share the result, which saves a copy for each. */
+  readonly #fitted = new Map<BehaviourSettings, BehaviourSettings>();
 
   /**
    * @param outside records the files and environment variables that the behaviour reads
@@ -41,7 +48,7 @@ export class Realm {
   /**
    * Creates the shared environment. Call it before creating agents. Does nothing if the module lacks `makeEnvironment`.
    */
-  makeEnvironment(given: EnvironmentContext): void {
+  makeEnvironment(given: EnvironmentContext, unit = 'ms'): void {
     const { makeEnvironment } = this.#exports;
     if (typeof makeEnvironment !== 'function') return;
     const context: EnvironmentContext = {
@@ -49,7 +56,7 @@ export class Realm {
       settings: this.module.fit(given.settings),
       every: (intervalMs, change) => {
         if (!(intervalMs >= 1))
-          throw new RangeError(`\`every\` needs an interval of at least 1 ms, not ${intervalMs}`);
+          throw new RangeError(`\`every\` needs an interval of at least 1 ${unit}, not ${intervalMs}`);
         given.every(intervalMs, () => performNow(this.module, noAgent, 'every', change));
       },
     };
@@ -57,7 +64,7 @@ export class Realm {
   }
 
   /** Does nothing for a module without `observe`. */
-  observe(context: Omit<ObserverContext, 'environment'>): void {
+  observe(context: Omit<ObserverContext, 'environment'> | Omit<StepObserverContext, 'environment'>): void {
     const { observe } = this.#exports;
     if (typeof observe === 'function')
       performNow(this.module, noAgent, 'observe', () =>
@@ -66,18 +73,41 @@ export class Realm {
   }
 
   readonly make: BehaviourFactory = (index, agentCount, given) => {
-    const settings = this.module.fit(given);
+    const made = this.#make(index, agentCount, this.module.fit(given));
+    const fault = findBehaviourFault(made);
+    if (fault === undefined) return new GuardedBehaviour(this.module, index, made as Behaviour);
+    const advice =
+      Object(made).step === undefined ? '' : '; for a stepped model, add `steps:` to the scenario';
+    throw badBehaviour(`the default export of ${this.#path} ${fault} (agent a${index})${advice}`);
+  };
+
+  /** The caller must report the errors of the agent's handlers to {@link module}. */
+  makeStepAgent(index: number, agentCount: number, given: BehaviourSettings): StepAgent {
+    if (!this.#fitted.has(given)) this.#fitted.set(given, this.module.fit(given));
+    const made = this.#make(index, agentCount, this.#fitted.get(given)!);
+    const fault = findStepFault(made);
+    if (fault === undefined) return made as StepAgent;
+    throw badBehaviour(`the default export of ${this.#path} ${fault} (agent a${index})`);
+  }
+
+  #make(index: number, agentCount: number, settings: BehaviourSettings): unknown {
     const makeAgent = this.#exports.default as MakeAgent;
     if (makeAgent.constructor.name === 'AsyncFunction')
       throw badBehaviour(
         `the default export of ${this.#path} is async; list a file with async agents under \`program:\` instead of \`behaviour:\``,
       );
-    const made = this.module.perform(index, () => makeAgent(index, agentCount, settings, this.#environment));
-    const fault = findBehaviourFault(made);
-    if (fault !== undefined)
-      throw badBehaviour(`the default export of ${this.#path} ${fault} (agent a${index})`);
-    return new GuardedBehaviour(this.module, index, made);
-  };
+    return this.module.perform(index, () => makeAgent(index, agentCount, settings, this.#environment));
+  }
+}
+
+function findStepFault(made: unknown): string | undefined {
+  if (typeof made !== 'object' || made === null) return findBehaviourFault(made);
+  const { step, start, advance, on } = made as Readonly<Record<keyof StepAgent, unknown>>;
+  if (typeof step !== 'function')
+    return 'makes an agent without a function `step`, but the scenario has `steps`';
+  const isWrong = (handler: unknown) => handler !== undefined && typeof handler !== 'function';
+  const wrong = isWrong(start) ? 'start' : isWrong(advance) ? 'advance' : isWrong(on) ? 'on' : undefined;
+  return wrong && `makes an agent whose \`${wrong}\` is not a function. That name is reserved for a handler`;
 }
 
 /** Wraps an agent so that its errors include a source location. */
@@ -119,7 +149,7 @@ function performNow(module: FreshModule, index: number, name: string, call: () =
 }
 
 /** Returns a handler's answer unless it is a promise, because code after an `await` would never run. */
-function rejectPromise(module: FreshModule, index: number, name: string, answer: unknown): unknown {
+export function rejectPromise(module: FreshModule, index: number, name: string, answer: unknown): unknown {
   if (typeof answer !== 'object' || answer === null || !('then' in answer)) return answer;
   const advice = 'the handlers of a behaviour must be synchronous. Results arrive later, as messages';
   const whose = index === noAgent ? '' : ` of a${index}`;

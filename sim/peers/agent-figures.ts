@@ -2,6 +2,7 @@
 import type { Heard } from '../../protocol/behaviour.ts';
 import type { ObserverContext } from '../../protocol/study.ts';
 import type { AgentFigure, RunResult, SeriesPoint } from '../scenario/model.ts';
+import { findTrends } from './trends.ts';
 
 interface Figure {
   readonly kind: AgentFigure['kind'];
@@ -13,6 +14,8 @@ interface Figure {
 export class AgentFigures {
   readonly #figures = new Map<string, Figure>();
   readonly #series: SeriesPoint[] = [];
+  /** The samples after the end of the time series. */
+  readonly #later: SeriesPoint[] = [];
   #refused: RunResult['refused'];
   readonly #agentCount: number;
   /** The names that the observer has read. */
@@ -92,10 +95,14 @@ export class AgentFigures {
     return Object.fromEntries([...this.#figures].map(([name, figure]) => [name, reduce(figure)]));
   }
 
-  /** Adds the current values to the time series. */
-  sample(atMs: number): void {
+  /** Adds the current values to the time series. A sample that is not plotted only counts for {@link findTrends}. */
+  sample(at: number, isPlotted = true): void {
     for (const [metric, figure] of this.#figures)
-      this.#series.push({ metric, at: atMs, value: reduce(figure) });
+      (isPlotted ? this.#series : this.#later).push({ metric, at, value: reduce(figure) });
+  }
+
+  findTrends(): NonNullable<RunResult['trends']> {
+    return findTrends([...this.#series, ...this.#later]);
   }
 
   /** Records an error that a node returned to an agent. Otherwise, errors that an agent ignores would go unnoticed. */

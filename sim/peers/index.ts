@@ -15,7 +15,7 @@ export {
   type Heard,
 } from '../../protocol/behaviour.ts';
 export { linkPeers, PeerWorld, type PeerWorldInit } from './peer-world.ts';
-export { peersModel, runPeers } from './peers-model.ts';
+export { peersModel, runInMode, runPeers } from './peers-model.ts';
 export type { PeersScenario } from './peers-scenario.ts';
 export { runLight } from './run-light.ts';
 export type { SimAgent } from './sim-agent.ts';

@@ -1,11 +1,18 @@
 /** Starts, observes and summarizes the user's behaviour or program in one run. */
 import type { BehaviourSettings } from '../../protocol/behaviour.ts';
-import { type BehaviourProgram, FreshModule, OutsideReader, Realm } from '../behaviour/index.ts';
+import {
+  type BehaviourProgram,
+  FreshModule,
+  OutsideReader,
+  Realm,
+  reportProgress,
+} from '../behaviour/index.ts';
 import type { SimKernel } from '../clock/kernel.ts';
 import { RandomStream } from '../clock/random.ts';
 import { Thinker } from '../llm/index.ts';
 import { ProgramHost } from '../programs/index.ts';
 import type { RunResult } from '../scenario/model.ts';
+import { type StepClock, StepScheduler, type StepState } from '../steps/index.ts';
 import { TeamHost } from '../teams/team-host.ts';
 import { AgentFigures } from './agent-figures.ts';
 import { describeGraph } from './edge-list.ts';
@@ -14,8 +21,8 @@ import { answersOf, type PeersScenario, settingsOfAgents } from './peers-scenari
 import type { Witness } from './sim-agent.ts';
 import { connectAgents } from './topology.ts';
 
-/** The metric that times a stop condition with bounds. */
-const untilMetric = 'untilMs';
+/** Follows a stepped model. Called before the first step and after each. */
+export type OnStep = (state: StepState, isLast: boolean) => void;
 
 export class OwnCode {
   readonly figures: AgentFigures;
@@ -31,6 +38,11 @@ export class OwnCode {
   /** Set for a program. */
   #host: ProgramHost | undefined;
   readonly #team: TeamHost | undefined;
+  /** Set for a stepped model. */
+  readonly #scheduler: StepScheduler | undefined;
+  readonly #onStep: OnStep | undefined;
+  /** The metric that times a stop condition with bounds. */
+  readonly #untilMetric: string;
 
   readonly witness: Witness = {
     said: (agent, message) => this.#team?.witness.said?.(agent, message),
@@ -41,24 +53,35 @@ export class OwnCode {
     crashed: (place) => this.#host?.crashed(place),
   };
 
-  constructor(scenario: PeersScenario, seed: number, program: BehaviourProgram) {
+  constructor(scenario: PeersScenario, seed: number, program: BehaviourProgram, onStep?: OnStep) {
     this.#scenario = scenario;
+    this.#onStep = onStep;
+    this.#untilMetric = scenario.steps === undefined ? 'untilMs' : 'untilStep';
     this.#random = RandomStream.fromSeed(seed);
     this.figures = new AgentFigures(scenario.peers);
     this.#thinker = new Thinker({ models: scenario.languageModels ?? {}, path: answersOf(scenario), seed });
     if (scenario.behaviour !== undefined)
-      this.#realm = new Realm(program, this.#outside, scenario.mode === 'light');
+      this.#realm = new Realm(program, this.#outside, (scenario.mode ?? 'full') !== 'full');
     this.#module = this.#realm?.module ?? new FreshModule(program, this.#outside);
     this.#settings = settingsOfAgents(scenario, seed, this.#outside);
     const readFile = (path: string) => Buffer.from(this.#outside.files.readFileSync(path));
     const { topology = { kind: 'all' }, peers } = scenario;
     this.#neighbours = connectAgents(topology, peers, this.#random.split('topology'), readFile);
     this.#team = scenario.agents && new TeamHost({ scenario, seed, thinker: this.#thinker, readFile });
+    if (scenario.steps !== undefined)
+      this.#scheduler = new StepScheduler({
+        scenario,
+        realm: this.#realm!,
+        settings: this.#settings,
+        neighbours: this.#neighbours,
+        figures: this.figures,
+        random: this.#random.split('steps'),
+      });
   }
 
   describeAgents() {
     return {
-      behaviour: this.#realm?.make,
+      behaviour: this.#scheduler?.links.relay ?? this.#realm?.make,
       settings: this.#settings,
       neighbours: this.#neighbours,
       agentFigures: this.figures,
@@ -79,6 +102,7 @@ export class OwnCode {
   }
 
   makeEnvironment(kernel: SimKernel, isOver: () => boolean): void {
+    if (this.#scheduler !== undefined) return;
     const random = this.#random.split('environment');
     const every = (intervalMs: number, change: () => void): void => {
       kernel.schedule(kernel.nowMs() + intervalMs, () => {
@@ -91,21 +115,45 @@ export class OwnCode {
     this.#realm?.makeEnvironment({ agentCount, settings, random: () => random.unit(), every });
   }
 
-  /** @param atMs virtual time since the start */
-  observe(atMs: number): void {
-    const context = this.figures.forObserver(atMs);
-    this.#realm?.observe(context);
+  /** Runs a stepped model to its end. @param clock omitted in the stepped mode */
+  runSteps(clock?: StepClock): StepState {
+    const scheduler = this.#scheduler!;
+    const { steps = 0, until } = this.#scenario;
+    const stride = Math.ceil(steps / (until === undefined ? 100 : 200));
+    scheduler.run((step) => {
+      reportProgress(step);
+      this.observe(step);
+      const isLast = step === steps || this.isDone();
+      // A run that stops early reports at the next regular step, so that all runs share their sample times.
+      if (isLast || step % stride === 0)
+        this.figures.sample(Math.min(steps, stride * Math.ceil(step / stride)));
+      this.#onStep?.(scheduler.state, isLast);
+      return isLast;
+    }, clock);
+    return scheduler.state;
+  }
+
+  /** @param at the virtual ms since the start, or the step of a stepped model */
+  observe(at: number): void {
+    const context = this.figures.forObserver(at);
+    const world = this.#scheduler?.describeWorld();
+    this.#realm?.observe(world === undefined ? context : { ...context, ...world, step: at });
     const { until } = this.#scenario;
     if (typeof until !== 'object') return;
     const value = context.totalOf(until.metric) ?? Number.NaN;
-    context.timeUntil(untilMetric, value >= (until.atLeast ?? value) && value <= (until.atMost ?? value));
+    context.timeUntil(
+      this.#untilMetric,
+      value >= (until.atLeast ?? value) && value <= (until.atMost ?? value),
+    );
   }
 
   /** Whether the scenario's stop condition has become true. */
   isDone(): boolean {
     const { until } = this.#scenario;
     if (this.#team !== undefined) return this.#team.isDone;
-    return until !== undefined && this.figures.hasHappened(typeof until === 'string' ? until : untilMetric);
+    return (
+      until !== undefined && this.figures.hasHappened(typeof until === 'string' ? until : this.#untilMetric)
+    );
   }
 
   /**
@@ -121,6 +169,7 @@ export class OwnCode {
     );
     const team = this.#team?.result();
     const { responses } = this.#thinker;
+    const trends = this.isDone() ? {} : this.figures.findTrends();
     const notes = [...(result.notes ?? []), ...(team?.notes ?? []), ...this.#listNotes(own.metrics)];
     // An agent's metric overrides a model metric of the same name.
     return {
@@ -129,7 +178,8 @@ export class OwnCode {
       ...(own.refused && { refused: { ...own.refused, isNoneAccepted: acceptedCount === 0 } }),
       ...(this.#thinker.llms.length > 0 && { llms: this.#thinker.llms }),
       ...(responses && { responses }),
-      ...(team && { cases: team.cases }),
+      ...(team && { cases: team.cases, agentFiles: team.agentFiles }),
+      ...(Object.keys(trends).length > 0 && { trends }),
       ...(this.#neighbours && describeGraph(this.#neighbours)),
       ...(notes.length > 0 && { notes }),
       ownSettings: Object.fromEntries(inUse),
@@ -138,20 +188,20 @@ export class OwnCode {
     };
   }
 
-  /** Call after a light run, to let the next one reuse the compiled code. */
+  /** Call after a light or stepped run, to let the next one reuse the compiled code. */
   release(): void {
     this.#module.release();
   }
 
   #listNotes(metrics: RunResult['metrics']): readonly string[] {
-    const { until, topology, peers } = this.#scenario;
+    const { until, topology, peers, steps } = this.#scenario;
     const isolated = this.#neighbours?.filter(({ length }) => length === 0).length ?? 0;
     const awaited = typeof until === 'object' ? until.metric : until;
     return [
       awaited !== undefined &&
         !this.isDone() &&
         (awaited in metrics
-          ? 'Some runs reached the end of `runMs` before the condition of `until` was true. If the agents were still active then, all metrics of those runs describe an unfinished process.'
+          ? `Some runs reached the end of \`${steps === undefined ? 'runMs' : 'steps'}\` before the condition of \`until\` was true. If the agents were still active then, all metrics of those runs describe an unfinished process.`
           : `\`until\` names the metric ${awaited}, which some runs never recorded. Check its spelling.`),
       ...this.figures
         .listUnrecorded()

@@ -15,19 +15,21 @@ import { teamMetrics, teamProgram } from '../teams/team-keys.ts';
 import type { AgentFigures } from './agent-figures.ts';
 import { helpfulAgent } from './helpful-agent.ts';
 import { MailLedger } from './ledger.ts';
-import { OwnCode } from './own-code.ts';
+import { type OnStep, OwnCode } from './own-code.ts';
 import { PeerLog } from './peer-log.ts';
 import { PeerWorld } from './peer-world.ts';
 import { checkPeers, chooseIndex, derivePeers, type PeersScenario, peersKeys } from './peers-scenario.ts';
 import { runPhases, scheduleChurn } from './phases.ts';
 import { runLight } from './run-light.ts';
+import { runStepped } from './run-stepped.ts';
 import { joinWitnesses, type Witness } from './sim-agent.ts';
 import { createSpaceCheckers } from './space-checkers.ts';
 import { lastJoinMs, standardWorkload, Workload, type WorkloadSettings } from './workload.ts';
 
 export const peersModel: ScenarioModel = {
   name: 'peers',
-  about: 'agents on the real node runtime with invariant checkers, or without nodes in the light mode',
+  about:
+    'agents on the real node runtime with invariant checkers, or without nodes in the light and the stepped mode',
   keys: peersKeys,
   metrics: {
     deliveredShare: 'share of the accepted direct messages that were delivered, 0 to 1',
@@ -55,15 +57,23 @@ export const peersModel: ScenarioModel = {
   metricsByKey: { agents: teamMetrics },
   ownMetricsKeys: ['behaviour', 'program'],
   program: loadProgram,
-  run(settings, seed, program = loadProgram(settings as PeersScenario)) {
-    const scenario = settings as PeersScenario;
-    return scenario.mode === 'light'
-      ? runLight(scenario, seed, program!)
-      : runPeers(scenario, seed, { program }).result;
-  },
+  run: (settings, seed, program) => runInMode(settings as PeersScenario, seed, program),
 };
 
+/** Runs the scenario once, in the mode that it names. */
+export function runInMode(
+  scenario: PeersScenario,
+  seed: number,
+  program = loadProgram(scenario),
+  init: { readonly onStep?: OnStep } = {},
+): RunResult {
+  if (scenario.mode === 'stepped') return runStepped(scenario, seed, program!, init.onStep);
+  if (scenario.mode === 'light') return runLight(scenario, seed, program!, init);
+  return runPeers(scenario, seed, { ...init, program }).result;
+}
+
 export interface PeersRunInit {
+  readonly onStep?: OnStep;
   /** The peer under test, when it is not the real one. */
   readonly createPeer?: typeof createMeshPeer;
   /** Receives a description of every event, for comparing runs. */
@@ -96,7 +106,7 @@ export interface PeersRun {
 export function runPeers(scenario: PeersScenario, seed: number, init: PeersRunInit = {}): PeersRun {
   const program = init.program ?? loadProgram(scenario);
   return forbidAmbient(() =>
-    runInside(scenario, seed, init, program && new OwnCode(scenario, seed, program)),
+    runInside(scenario, seed, init, program && new OwnCode(scenario, seed, program, init.onStep)),
   );
 }
 
@@ -166,6 +176,7 @@ function runInside(
     kernel: world.kernel,
     startMs,
     own,
+    isUp: (agent) => world.agents[agent]!.isUp,
     look: (atMs, isLast) => follower?.look(atMs, isLast),
     onRunOver() {
       if (world.nowMs < endMs) {

@@ -8,6 +8,7 @@ import {
   FreshModule,
   findFault,
   OutsideReader,
+  type Realm,
   readProgram,
   tryMaking,
 } from '../behaviour/index.ts';
@@ -25,41 +26,46 @@ import {
   networkField,
 } from '../scenario/network-keys.ts';
 import { type Field, integer, number, optional, required, text } from '../scenario/shape.ts';
+import { checkSteps, defaultStepMs, type StepScenario, StepScheduler, stepKeys } from '../steps/index.ts';
 import { listCases, listMembers, type TeamScenario, teamKeys } from '../teams/team-keys.ts';
+import { AgentFigures } from './agent-figures.ts';
 import { countNodes } from './edge-list.ts';
 import { PeerWorld } from './peer-world.ts';
 import { drawSettings, type Population, populationField, settingsField } from './population.ts';
 import { connectAgents, findDegreeProblem, type TopologySettings, topologyField } from './topology.ts';
 import type { WorkloadSettings } from './workload.ts';
 
-export type PeersScenario = TeamScenario & {
-  readonly peers: number;
-  /** `light` runs a behaviour without nodes. @default 'full' */
-  readonly mode?: 'full' | 'light';
-  /** Ends the run phase early: the name of a condition that the observer times, or bounds for a metric. */
-  readonly until?: string | { readonly metric: string; readonly atLeast?: number; readonly atMost?: number };
-  readonly network: LinkSettings;
-  /** The discovery index. By default {@link chooseIndex} selects it by the number of peers. */
-  readonly index?: IndexChoice;
-  readonly behaviour?: string;
-  readonly program?: string;
-  readonly settings?: BehaviourSettings;
-  readonly population?: Population;
-  readonly topology?: TopologySettings;
-  readonly languageModels?: Readonly<Record<string, SimModelSettings>>;
-  readonly answers?: string;
-  readonly workload?: Partial<WorkloadSettings>;
-  readonly phases: { readonly bootMs: number; readonly runMs: number; readonly settleMs: number };
-  readonly faults?: readonly FaultEntry[];
-  readonly churn?: ChurnSettings;
-  readonly movesPerSecond?: number;
-  readonly undeliverablePerSecond?: number;
-  readonly skewMs?: number;
-  readonly readMs?: number;
-  readonly mustHappen?: readonly string[];
-  /** Every peer decodes its own bytes. */
-  readonly wire?: boolean;
-};
+export type PeersScenario = TeamScenario &
+  StepScenario & {
+    readonly peers: number;
+    /** `light` runs a behaviour without nodes, and `stepped` also without time. @default 'full', or 'stepped' with `steps` */
+    readonly mode?: 'full' | 'light' | 'stepped';
+    /** Ends the run phase early: the name of a condition that the observer times, or bounds for a metric. */
+    readonly until?:
+      | string
+      | { readonly metric: string; readonly atLeast?: number; readonly atMost?: number };
+    readonly network: LinkSettings;
+    /** The discovery index. By default {@link chooseIndex} selects it by the number of peers. */
+    readonly index?: IndexChoice;
+    readonly behaviour?: string;
+    readonly program?: string;
+    readonly settings?: BehaviourSettings;
+    readonly population?: Population;
+    readonly topology?: TopologySettings;
+    readonly languageModels?: Readonly<Record<string, SimModelSettings>>;
+    readonly answers?: string;
+    readonly workload?: Partial<WorkloadSettings>;
+    readonly phases: { readonly bootMs: number; readonly runMs: number; readonly settleMs: number };
+    readonly faults?: readonly FaultEntry[];
+    readonly churn?: ChurnSettings;
+    readonly movesPerSecond?: number;
+    readonly undeliverablePerSecond?: number;
+    readonly skewMs?: number;
+    readonly readMs?: number;
+    readonly mustHappen?: readonly string[];
+    /** Every peer decodes its own bytes. */
+    readonly wire?: boolean;
+  };
 
 const rate = optional(number(0, 1_000));
 
@@ -80,8 +86,8 @@ export const peersKeys: Readonly<Record<string, Field>> = {
     note: 'the number of nodes, with one agent each; required unless the topology is an edge list',
   },
   mode: {
-    ...optional({ type: 'text', oneOf: ['full', 'light'] }),
-    note: '`full` runs the real node runtime; `light` runs a behaviour without nodes, for large swarms',
+    ...optional({ type: 'text', oneOf: ['full', 'light', 'stepped'] }),
+    note: '`full` runs the real node runtime; `light` runs a behaviour without nodes, for large swarms; `stepped` runs a stepped model without delays',
   },
   until: {
     ...optional({
@@ -110,6 +116,7 @@ export const peersKeys: Readonly<Record<string, Field>> = {
     note: 'instead of a behaviour: a file whose default export starts ordinary agents of `ampmesh/client`',
   },
   ...teamKeys,
+  ...stepKeys,
   settings: settingsField,
   population: populationField,
   topology: topologyField,
@@ -139,7 +146,7 @@ export const peersKeys: Readonly<Record<string, Field>> = {
     }),
     note: 'overrides for the standard workload; each rate applies to the whole mesh',
   },
-  phases: required({
+  phases: optional({
     type: 'map',
     keys: { bootMs: required(number(1)), runMs: required(number(0)), settleMs: required(number(0)) },
   }),
@@ -190,14 +197,35 @@ const behaviourKeys = [
   'readMs',
 ];
 
-/** Takes an omitted `peers` from the edge list. */
+/** How long the agents of a stepped model take to join in the light and the full mode. */
+const stepBootMs = 2_000;
+
+/** Takes an omitted `peers` from the edge list, and the mode and phases of a stepped model from `steps`. */
 export const derivePeers: NonNullable<ScenarioModel['derive']> = (settings, fail) => {
-  const { peers, topology } = settings as Partial<PeersScenario>;
+  const scenario = settings as Partial<PeersScenario>;
+  const { steps, stepMs = defaultStepMs, mode = 'stepped', phases } = scenario;
+  checkSteps(scenario, fail);
+  if (steps !== undefined)
+    return {
+      ...countPeers(scenario, fail),
+      mode,
+      phases: { bootMs: stepBootMs, runMs: steps * stepMs, settleMs: 0 },
+    };
+  if (phases === undefined)
+    fail(
+      'phases',
+      '`phases` is missing',
+      'Add `phases: { bootMs: 2000, runMs: 20000, settleMs: 0 }`, or `steps:` for a stepped model.',
+    );
+  return countPeers(scenario, fail);
+};
+
+function countPeers({ peers, topology }: Partial<PeersScenario>, fail: Fail): { peers?: number } {
   if (peers !== undefined) return {};
   if (topology?.kind !== 'file')
     return fail('peers', '`peers` is missing', 'Write the number of nodes, such as `peers: 100`.');
   return { peers: tryEdgeList(() => countNodes(topology.path!, (path) => readFileSync(path)), fail) };
-};
+}
 
 /** Rejects contradictory settings and behaviours that cannot be loaded. */
 export const checkPeers: NonNullable<ScenarioModel['check']> = (settings, fail) => {
@@ -236,7 +264,7 @@ export const checkPeers: NonNullable<ScenarioModel['check']> = (settings, fail) 
 };
 
 function checkMode(scenario: PeersScenario, fail: Fail): void {
-  if (scenario.mode !== 'light') {
+  if ((scenario.mode ?? 'full') === 'full') {
     if (scenario.peers <= fullPeersMax) return;
     fail(
       'peers',
@@ -245,7 +273,8 @@ function checkMode(scenario: PeersScenario, fail: Fail): void {
     );
   }
   const key = fullModeKeys.find((one) => one in scenario);
-  if (key !== undefined) fail(key, `the light mode does not support \`${key}\``, 'Use `mode: full`.');
+  if (key !== undefined)
+    fail(key, `the ${scenario.mode} mode does not support \`${key}\``, 'Use `mode: full`.');
   if (scenario.behaviour === undefined) fail('mode', 'the light mode needs a behaviour', 'Add `behaviour:`.');
 }
 
@@ -312,7 +341,20 @@ function findScenarioFault(scenario: PeersScenario, behaviour: string): Fault | 
     if (!(error instanceof AmpError)) throw error;
     return { key: 'population', problem: String(error.facts.problem ?? error.message) };
   }
-  if (scenario.program === undefined) return findFault(read.value, settings, scenario.settings);
+  if (scenario.program === undefined) {
+    const make = (realm: Realm) =>
+      new StepScheduler({
+        scenario,
+        realm,
+        settings,
+        neighbours: undefined,
+        figures: new AgentFigures(scenario.peers),
+        random: RandomStream.fromSeed(0),
+      });
+    const stepped =
+      scenario.steps === undefined ? undefined : { key: [scenario.space, scenario.fields], make };
+    return findFault(read.value, settings, scenario.settings, stepped);
+  }
   return tryMaking(read.value, settings.length, () => {
     const module = loaded.get(read.value) ?? loadAlone(read.value);
     loaded.set(read.value, module);

@@ -1,8 +1,9 @@
 /** What both modes share: the run and settle phases with observation and a stop condition, and churn. */
-import { reportVirtualTime } from '../behaviour/index.ts';
+import { reportProgress } from '../behaviour/index.ts';
 import type { SimKernel } from '../clock/kernel.ts';
 import type { RandomStream } from '../clock/random.ts';
 import { drawLengthMs } from '../network/churn.ts';
+import { defaultStepMs } from '../steps/index.ts';
 import type { OwnCode } from './own-code.ts';
 import type { PeersScenario } from './peers-scenario.ts';
 
@@ -12,6 +13,7 @@ export interface PhasesInit {
   /** When the boot phase began, in Unix ms. */
   readonly startMs: number;
   readonly own: OwnCode | undefined;
+  isUp(agent: number): boolean;
   /** Called at each observation, with the time since the start. */
   look?(atMs: number, isLast: boolean): void;
   /** Called between the run phase and the settle phase. */
@@ -23,14 +25,23 @@ const sampleCounts = { fixed: 50, stoppable: 200 };
 const observeEveryMs = 100;
 
 /** Observes between events, so that observing does not change the run. */
-export function runPhases({ scenario, kernel, startMs, own, look, onRunOver }: PhasesInit): void {
+export function runPhases({ scenario, kernel, startMs, own, isUp, look, onRunOver }: PhasesInit): void {
+  if (scenario.steps !== undefined) {
+    own!.runSteps({ kernel, stepMs: scenario.stepMs ?? defaultStepMs, isUp });
+    return onRunOver();
+  }
   const { runMs, settleMs } = scenario.phases;
   const beginMs = kernel.nowMs();
   let lastMs = beginMs + runMs + settleMs;
+  let settleSampleMs = Number.POSITIVE_INFINITY;
   const observe = (): void => {
     const atMs = kernel.nowMs() - startMs;
-    reportVirtualTime(atMs);
+    reportProgress(atMs / 1_000);
     own?.observe(atMs);
+    if (atMs >= settleSampleMs) {
+      own?.figures.sample(atMs, false);
+      settleSampleMs += settleMs / sampleCounts.fixed;
+    }
     look?.(atMs, kernel.nowMs() >= lastMs);
   };
   const advance = (untilMs: number, mayStop: boolean): void => {
@@ -49,6 +60,7 @@ export function runPhases({ scenario, kernel, startMs, own, look, onRunOver }: P
   }
   const isEarly = kernel.nowMs() < beginMs + runMs;
   lastMs = kernel.nowMs() + settleMs;
+  if (settleMs > 0) settleSampleMs = kernel.nowMs() - startMs;
   onRunOver();
   advance(lastMs, false);
   if (lastMs % observeEveryMs !== 0) observe();

@@ -5,7 +5,7 @@ import { RandomStream } from '../clock/random.ts';
 import { LightMesh } from '../light/light-mesh.ts';
 import type { RunResult } from '../scenario/model.ts';
 import { toFaultRules } from '../scenario/network-keys.ts';
-import { OwnCode } from './own-code.ts';
+import { type OnStep, OwnCode } from './own-code.ts';
 import { linkPeers } from './peer-world.ts';
 import type { PeersScenario } from './peers-scenario.ts';
 import { type PhasesInit, runPhases, scheduleChurn } from './phases.ts';
@@ -13,6 +13,7 @@ import { createSharedVectors } from './shared-vectors.ts';
 import { lastJoinMs } from './workload.ts';
 
 export interface LightRunInit {
+  readonly onStep?: OnStep;
   /** Creates an observer of the run. Called before the first agent joins. */
   readonly follow?: (mesh: LightMesh, own: OwnCode) => PhasesInit['look'];
   /** Called at the end of each phase, so that benchmarks can time the phases. */
@@ -27,7 +28,7 @@ export function runLight(
   init: LightRunInit = {},
 ): RunResult {
   return forbidAmbient(() => {
-    const own = new OwnCode(scenario, seed, program);
+    const own = new OwnCode(scenario, seed, program, init.onStep);
     const result = runInside(scenario, seed, own, init);
     own.release();
     return result;
@@ -77,7 +78,15 @@ function runInside(scenario: PeersScenario, seed: number, own: OwnCode, init: Li
     init.onPhaseOver?.('runMs');
     if (crashes > 0) for (let index = 0; index < peers; index++) boot(index);
   };
-  runPhases({ scenario, kernel, startMs, own, onRunOver, ...(look && { look }) });
+  runPhases({
+    scenario,
+    kernel,
+    startMs,
+    own,
+    isUp: (agent) => world.isUp(agent),
+    onRunOver,
+    ...(look && { look }),
+  });
   init.onPhaseOver?.('settleMs');
   return own.complete(
     world.finish({

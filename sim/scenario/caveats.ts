@@ -3,8 +3,9 @@ import { envelopeTypes } from '../../protocol/messages.ts';
 import type { TeamScenario } from '../teams/team-keys.ts';
 import { describeBadResponses } from './llm-responses.ts';
 import type { FinishedRun } from './run-task.ts';
-import { countCensored, isKnown, sampleReader, typeOf } from './samples.ts';
+import { countCensored, groupByPoint, isKnown, sampleReader, typeOf } from './samples.ts';
 import type { ScenarioAbout } from './scenario-file.ts';
+import { describePoint } from './summary.ts';
 
 export function listCaveats(about: ScenarioAbout, runs: readonly FinishedRun[]): readonly string[] {
   const { metrics } = about;
@@ -22,6 +23,7 @@ export function listCaveats(about: ScenarioAbout, runs: readonly FinishedRun[]):
       `No agent counted or measured ${unknown.join(', ')} in any run. Check the spelling. For an event that may never happen, call \`context.count(name, 0)\` at the start.`,
     ...metrics.flatMap((metric) => [
       describeCensored(runs, metric),
+      describeTrend(runs, metric),
       describeUnmeasured(runs, metric),
       describeGuessedType(about, runs, metric),
     ]),
@@ -93,6 +95,28 @@ function describeCensored(runs: readonly FinishedRun[], metric: string): string 
   const count = countCensored(runs, metric);
   if (count === 0) return undefined;
   return `${metric} is censored in ${count} of ${runs.length} runs: those runs ended before the event occurred. Each counts with its full duration, so means that include such runs are lower bounds.`;
+}
+
+/** Grid points that a warning names. */
+const pointsMax = 3;
+
+/** Warns if a metric was moving the same way at the end of most runs of a grid point. Noise moves it both ways. */
+function describeTrend(runs: readonly FinishedRun[], metric: string): string | undefined {
+  const groups = groupByPoint(runs);
+  const found = groups.flatMap((group) =>
+    (['rising', 'falling'] as const)
+      .filter(
+        (way) => 2 * group.filter(({ result }) => result.trends?.[metric] === way).length > group.length,
+      )
+      .map((way) => ({ way, task: group[0]!.task })),
+  );
+  if (found.length === 0) return undefined;
+  const ways = [...new Set(found.map(({ way }) => way))].join(' or ');
+  const points = found.slice(0, pointsMax).map(({ task }) => describePoint(task.point));
+  const more = found.length > pointsMax ? ` and ${found.length - pointsMax} more` : '';
+  const where = groups.length > 1 ? ` (${points.join('; ')}${more})` : '';
+  const key = 'steps' in found[0]!.task.settings ? 'steps' : 'phases.runMs';
+  return `${metric} was still ${ways} when ${runs.length === 1 ? 'the run' : 'most runs'} ended${where}, so its value depends on the length of the run. If you need the settled value, raise \`${key}\`.`;
 }
 
 /**

@@ -9,6 +9,7 @@ import { fingerprintCode } from './code-version.ts';
 import { resolveKeys } from './deprecated-names.ts';
 import { drawFigures } from './figures.ts';
 import { listSettings } from './methods.ts';
+import { chooseRecorded, type FormatFilm, formatRecordings } from './recordings.ts';
 import { formatReport } from './report.ts';
 import { describeExperiment, type OpenedResults, writeRecord } from './results-folder.ts';
 import { RunStore } from './run-store.ts';
@@ -31,6 +32,8 @@ export interface ExperimentInit extends Omit<RunnerInit, 'store' | 'failed'> {
   readonly code?: string;
   /** Extra fields for the manifest: version, host and command. */
   readonly manifest?: Readonly<Record<string, unknown>>;
+  /** Without it, the report has no recordings. */
+  readonly formatFilm?: FormatFilm | undefined;
 }
 
 export interface ExperimentResult {
@@ -56,11 +59,14 @@ export async function runExperiment(file: ScenarioFile, init: ExperimentInit): P
     scenario = file.path,
     manifest,
     code: given,
+    formatFilm,
     ...runner
   } = init;
   const grid = { ...file.sweep, ...resolveKeys(own ?? {}, file.parameters) };
   const code = given ?? fingerprintCode(file, grid);
-  const tasks = planRuns(file, grid, parseSeeds(seeds), code);
+  const planned = planRuns(file, grid, parseSeeds(seeds), code);
+  const recorded = new Set(chooseRecorded(planned));
+  const tasks = planned.map((task) => (recorded.has(task) ? { ...task, isRecorded: true } : task));
   const record = describeExperiment(file, tasks, { scenario, grid, seeds, code });
   writeRecord(folder, record);
   const failed: FailedRun[] = [];
@@ -77,7 +83,7 @@ export async function runExperiment(file: ScenarioFile, init: ExperimentInit): P
     return { results, newCallIds, summary: undefined };
   refuseMixture(runs);
   const wallMs = Math.round(performance.now() - startMs);
-  return { results, newCallIds, summary: writeResults(results, folder, { ...manifest, wallMs }) };
+  return { results, newCallIds, summary: writeResults(results, folder, { ...manifest, wallMs }, formatFilm) };
 }
 
 function trackCalls(call: CallModel, ids: Set<string>): CallModel {
@@ -102,6 +108,7 @@ export function writeResults(
   { record, runs, failed }: OpenedResults,
   folder: string,
   manifest: Readonly<Record<string, unknown>> = {},
+  formatFilm?: FormatFilm,
 ): Summary {
   const { about, settings } = record;
   const summary = summarise(about, runs, failed);
@@ -114,17 +121,21 @@ export function writeResults(
   if (answers.length > 0) write('answers.jsonl', answers.join(''));
   write('junit.xml', formatJunit(summary));
   const figures = drawFigures(about, summary, runs);
-  write('report.html', formatReport(record, summary, runs, figures));
+  const tasks = [...runs, ...failed].map(({ task }) => task);
+  const recordings = formatFilm && formatRecordings(tasks, new RunStore(folder), formatFilm);
+  write('report.html', formatReport(record, summary, runs, figures, recordings));
   mkdirSync(join(folder, 'figures'), { recursive: true });
   for (const { name, svg, csv } of figures) {
     write(`figures/${name}.svg`, svg);
     write(`figures/${name}.csv`, csv);
   }
+  const agentFiles = runs.flatMap(({ result }) => result.agentFiles ?? []);
   const resolved = {
     scenario: about.name,
     parameters: about.parameters,
     settings,
     points: listSettings(runs),
+    ...(agentFiles.length > 0 && { agentFiles: Object.assign({}, ...agentFiles) }),
   };
   write('resolved.json', `${JSON.stringify(resolved, null, 2)}\n`);
   const seeds = [...new Set(runs.map(({ task }) => task.seed))];

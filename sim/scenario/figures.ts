@@ -153,7 +153,7 @@ function collectLines(
     if (countCensored(groups, y) > 0)
       return {
         ...line,
-        sentence: `No power law was fitted to ${y}${where}, because some runs are censored. Raise \`phases.runMs\`.`,
+        sentence: `No power law was fitted to ${y}${where}, because some runs are censored. Raise \`${'steps' in groups[0]!.task.settings ? 'steps' : 'phases.runMs'}\`.`,
       };
     const law = fitPowerLaw(samples);
     if (law === undefined)
@@ -299,7 +299,8 @@ function drawSeries(
   const isCounted = isOwn && !findMeasured(runs).has(name);
   const groups = groupByPoint(runs);
   const notes = new Set<string>();
-  const toX = (at: number) => (isOwn ? at / 1_000 : at);
+  const isStepped = isOwn && 'steps' in runs[0]!.task.settings;
+  const toX = (at: number) => (isOwn && !isStepped ? at / 1_000 : at);
   const isBounded =
     typeOf(about, runs, name) !== 'number' &&
     runs.every(({ result: { series = [] } }) =>
@@ -352,7 +353,7 @@ function drawSeries(
   const title = `${name} over time`;
   const drawn = drawBoth({
     title,
-    xName: isOwn ? 'virtual time, s' : 'at',
+    xName: isStepped ? 'step' : isOwn ? 'virtual time, s' : 'at',
     yName: about.meanings[name] || name,
     ...(isBounded && { yMax: 1 }),
     lines,

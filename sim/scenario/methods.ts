@@ -14,12 +14,13 @@ import { describeSeeds } from './sweep.ts';
 const modeWords = {
   full: 'In the full mode, agents ran on the real node software, with simulated links, clocks and disks.',
   light: 'In the light mode, agents communicated directly over simulated links, without the node software.',
+  stepped: 'In the stepped mode, there was no network, and messages arrived without delay or loss.',
 };
 
 /** The modes that the runs of a `peers` scenario used. */
 export function listModes(runs: readonly FinishedRun[]): readonly (keyof typeof modeWords)[] {
   const own = runs.filter(({ task }) => task.model === 'peers');
-  return [...new Set(own.map(({ task }) => (task.settings.mode === 'light' ? 'light' : 'full')))];
+  return [...new Set(own.map(({ task }) => (task.settings as PeersScenario).mode ?? 'full'))];
 }
 
 /** Names the interval that each metric really has. */
@@ -92,7 +93,8 @@ export function describeMethods(
   const [metric = ''] = about.metrics;
   const isTwoWay = groupByPoint(runs).every((group) => group.length > 1 && cellsOf(group, metric).length > 1);
   const pairing = isTwoWay ? 'question and seed, with both as crossed random factors' : unitOf(runs, metric);
-  const software = `the discrete-event simulator of ampmesh${version === undefined ? '' : ` ${version}`}`;
+  const isStepped = runs.every(({ task }) => task.settings.mode === 'stepped');
+  const software = `the ${isStepped ? '' : 'discrete-event '}simulator of ampmesh${version === undefined ? '' : ` ${version}`}`;
   const settings = listSettings(runs).map((one) => one.settings as Partial<PeersScenario>);
   const hasOwnCode = settings.some((one) => 'behaviour' in one || 'program' in one || 'agents' in one);
   return [
@@ -124,7 +126,7 @@ export function describeMethods(
           'If an event had not occurred when a run ended, its time is right-censored and counts as the duration of the run, so the reported means are lower bounds.',
         ]
       : []),
-    `The scenario’s settings are listed in the file resolved.json${settings.some((one) => Array.isArray(one.agents)) ? ', and the agents’ settings in the agent files that it names' : ''}. The checksum of the results is ${digest.slice(0, 16)}, and an exact repetition gives the same checksum.`,
+    `The scenario’s settings are listed in the file resolved.json${settings.some((one) => Array.isArray(one.agents)) ? `, and the agents’ settings ${runs[0]?.result.agentFiles ? 'too' : 'in the agent files that it names'}` : ''}. The checksum of the results is ${digest.slice(0, 16)}, and an exact repetition gives the same checksum.`,
     `The code that produced the results has the hash ${code}, which covers the simulator${hasOwnCode ? ' together with the agents’ code of this study' : ''}.`,
     ...(about.source === undefined ? [] : [`Source of the model: ${about.source}.`]),
   ]

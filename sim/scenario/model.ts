@@ -1,6 +1,7 @@
 /** The interface of a scenario model: its configuration keys, its metrics, and how it runs. */
 import type { BehaviourProgram, Outside } from '../behaviour/index.ts';
 import type { UsedLlm, UsedResponses } from '../llm/model-settings.ts';
+import type { FilmPart } from '../watch/film.ts';
 import type { Field } from './shape.ts';
 
 export interface RunResult {
@@ -8,6 +9,8 @@ export interface RunResult {
   readonly metrics: Readonly<Record<string, number>>;
   /** Metrics that are only lower bounds, because the run ended before the timed event occurred. */
   readonly censored?: readonly string[];
+  /** The user's metrics that were still changing when the run reached its time limit. */
+  readonly trends?: Readonly<Record<string, 'rising' | 'falling'>>;
   /** Notes that help to interpret the metrics. */
   readonly notes?: readonly string[];
   /** A digest of all events and metrics. The same settings and seed give the same digest. */
@@ -26,6 +29,10 @@ export interface RunResult {
   readonly graph?: AgentGraph;
   /** That graph as CSV. It is stored in a file of its own. */
   readonly edgeList?: string;
+  /** The recording for the report. It is stored in a file of its own. */
+  readonly film?: readonly FilmPart[];
+  /** The settings of a team's agent files, by path. */
+  readonly agentFiles?: Readonly<Record<string, unknown>>;
   /** The answer to each question of `cases:`. */
   readonly cases?: readonly CaseResult[];
   /** The counters and measurements of the user's agents, by name. */

@@ -30,6 +30,7 @@ export function formatReport(
   summary: Summary,
   runs: readonly FinishedRun[],
   figures: readonly Figure[],
+  recordings = '',
 ): string {
   const { about: file } = record;
   const title = escapeHtml(summary.scenario);
@@ -51,7 +52,7 @@ ${formatFailed(summary)}${listCaveats(file, runs)
 <p class="answer">${escapeHtml(answerStudyQuestion(file, runs))}</p>
 ${formatThresholds(summary)}
 <h2>Figures</h2>
-${figures.map(formatFigure).join('\n')}
+${figures.map(formatFigure).join('\n')}${recordings}
 <h2>Tables</h2>
 <p>${escapeHtml(describeIntervals(file, summary, runs))}</p>
 ${formatTable(file, summary, runs)}

@@ -4,6 +4,7 @@
  */
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import type { FilmPart } from '../watch/index.ts';
 import type { FailedRun, FinishedRun, RunTask } from './run-task.ts';
 
 /** Version of the result format. Files without a version are read as this one. */
@@ -17,8 +18,9 @@ export class RunStore {
     mkdirSync(this.#folder, { recursive: true });
   }
 
-  /** Returns the stored run of a task, if one exists with the same settings. */
+  /** Returns the stored run of a task, if one exists with the same settings and with the recording that it needs. */
   read(task: RunTask): FinishedRun | undefined {
+    if (task.isRecorded && !existsSync(this.#filmPath(task))) return undefined;
     const run = this.find(task.key);
     return run === undefined ? undefined : { task, result: run.result };
   }
@@ -46,8 +48,8 @@ export class RunStore {
 
   /** Stores a run and returns it without its events, to save memory. */
   write({ task, result }: FinishedRun): FinishedRun {
-    const { events, edgeList, ...kept } = result;
-    const { program: _, ...named } = task;
+    const { events, edgeList, film, ...kept } = result;
+    const { program: _, isRecorded: __, ...named } = task;
     const path = join(this.#folder, runFileOf(task));
     // Write the events first, so that a finished run always has them.
     if (events !== undefined)
@@ -56,6 +58,10 @@ export class RunStore {
         events.map((one) => `${JSON.stringify(one)}\n`).join(''),
       );
     if (edgeList !== undefined) writeFileSync(join(this.#folder, edgesFileOf(task)), edgeList);
+    if (film !== undefined) {
+      writeFileSync(`${path}.part`, JSON.stringify(film));
+      renameSync(`${path}.part`, this.#filmPath(task));
+    }
     const run = { format: resultFormat, task: named, result: kept };
     writeFileSync(`${path}.part`, `${JSON.stringify(run, null, 1)}\n`);
     renameSync(`${path}.part`, path);
@@ -73,6 +79,15 @@ export class RunStore {
   findFailure(key: string): FailedRun | undefined {
     const path = this.#failurePath(key);
     return existsSync(path) ? (JSON.parse(readFileSync(path, 'utf8')) as FailedRun) : undefined;
+  }
+
+  findFilm(task: RunTask): readonly FilmPart[] | undefined {
+    const path = this.#filmPath(task);
+    return existsSync(path) ? JSON.parse(readFileSync(path, 'utf8')) : undefined;
+  }
+
+  #filmPath({ key }: RunTask): string {
+    return join(this.#folder, `${key.slice(0, 32)}.film.json`);
   }
 
   #failurePath(key: string): string {

@@ -3,6 +3,7 @@ import { createHash } from 'node:crypto';
 import { toCanonicalJson } from '../../protocol/canonical.ts';
 import type { BehaviourProgram } from '../behaviour/index.ts';
 import { RunDigest } from '../clock/digest.ts';
+import { type FilmPart, filmModel } from '../watch/index.ts';
 import { fingerprintCode } from './code-version.ts';
 import type { RunResult, ScenarioModel } from './model.ts';
 import { resolveScenario, type ScenarioFile } from './scenario-file.ts';
@@ -19,6 +20,8 @@ export interface RunTask {
   readonly key: string;
   /** The user's code as bundled when the run was planned. It is not stored with the result. */
   readonly program?: BehaviourProgram;
+  /** Whether the result includes a recording for the report. */
+  readonly isRecorded?: boolean;
 }
 
 export interface FinishedRun {
@@ -61,10 +64,16 @@ export function keyOf({ model, settings, seed }: Omit<RunTask, 'key'>, code: str
   return createHash('sha256').update(toCanonicalJson({ code, model, settings, seed })).digest('hex');
 }
 
+/** The size of a recording in the report. */
+const recordingSize = { framesMax: 200, bytesMax: 3_000_000 };
+
 export function runTask(task: RunTask, models: readonly ScenarioModel[]): FinishedRun {
   const model = models.find(({ name }) => name === task.model);
   if (model === undefined) throw new RangeError(`there is no model ${task.model}`);
-  return { task, result: runModel(model, task.settings, task.seed, task.program) };
+  if (!task.isRecorded) return { task, result: runModel(model, task.settings, task.seed, task.program) };
+  const film: FilmPart[] = [];
+  const filmed = filmModel(model, (part) => film.push(part), recordingSize);
+  return { task, result: { ...runModel(filmed, task.settings, task.seed, task.program), film } };
 }
 
 /** Runs a model and extends its digest to cover the metrics, whatever the model's digest includes. */

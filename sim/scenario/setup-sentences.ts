@@ -3,6 +3,7 @@ import { basename } from 'node:path';
 import type { Latency } from '../network/link-model.ts';
 import type { PeersScenario } from '../peers/peers-scenario.ts';
 import { meanDegreeOf } from '../peers/topology.ts';
+import { defaultStepMs } from '../steps/index.ts';
 import type { RunResult } from './model.ts';
 import type { FaultEntry } from './network-keys.ts';
 import type { ScenarioAbout } from './scenario-file.ts';
@@ -36,7 +37,8 @@ export function describeSetup(
       ? [
           ...describeAgents(all, questionCounts),
           describeGraph(all),
-          ...describeNetwork(all),
+          ...describeSpace(all),
+          ...describeNetwork(all.filter(({ mode }) => mode !== 'stepped')),
           ...describePhases(all),
         ]
       : [describeFixed('The fixed parameters', all), ...describeNetwork(all)];
@@ -126,6 +128,28 @@ function describeGraph(all: Settings): string | false {
   return graphs.length > 0 && `The agents were connected by ${graphs.join(', or by ')}.`;
 }
 
+function describeSpace(all: Settings): readonly (string | false)[] {
+  const spaces = all.flatMap(({ space }) => space ?? []);
+  const size = either(spaces, ({ width, height }) => `${width} by ${height}`);
+  const kind = either(spaces, ({ kind, neighbourhood }) =>
+    kind === 'grid'
+      ? `a grid with ${neighbourhood === 'von-neumann' ? 'von Neumann' : 'Moore'} neighbourhoods`
+      : 'a continuous space',
+  );
+  const edges = either(spaces, ({ wrap = true }) => (wrap ? 'periodic' : 'closed'));
+  const fields = Object.keys(all[0]?.fields ?? {}).map((name) => {
+    const share = (key: 'decay' | 'diffusion') => either(all, ({ fields }) => percent(fields?.[name]?.[key]));
+    return (
+      all.some(({ fields }) => fields?.[name]?.decay || fields?.[name]?.diffusion) &&
+      `In each step, ${share('diffusion')} of the field “${name}” diffused to the eight adjacent cells, and ${share('decay')} decayed.`
+    );
+  });
+  return [
+    spaces.length > 0 && `The agents moved in ${kind}, of size ${size} and with ${edges} boundaries.`,
+    ...fields,
+  ];
+}
+
 function describeNetwork(all: Settings): readonly (string | false)[] {
   const links = all.flatMap(({ network }) => network ?? []);
   const faults = either(all, ({ faults = [] }) => joinWords(faults.map(describeFault)) || undefined);
@@ -197,6 +221,15 @@ function describePhases(all: Settings): readonly (string | false)[] {
     ];
     return `“${metric}” was ${joinWords(bounds.filter(Boolean))}`;
   });
+  if (all[0]?.steps !== undefined) {
+    const timed = all.filter(({ mode }) => mode !== 'stepped');
+    return [
+      `In each step, all agents acted ${either(all, ({ activation }) => (activation === 'simultaneous' ? 'simultaneously' : 'in a new random order'))}.`,
+      timed.length > 0 &&
+        `With a network, a step took ${either(timed, ({ stepMs = defaultStepMs }) => seconds(stepMs))} of simulated time.`,
+      `A run lasted ${until === '' ? 'for' : `until ${until}, but for at most`} ${either(all, ({ steps }) => steps)} steps, and metrics were read at its end.`,
+    ];
+  }
   return [
     `Agents joined during the first ${time('bootMs')} of simulated time.`,
     `The run then continued ${until === '' ? 'for' : `until ${until}, but for at most`} ${time('runMs')}.`,

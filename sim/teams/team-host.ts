@@ -16,7 +16,7 @@ import type { EventLoop } from '../programs/event-loop.ts';
 import { delay } from '../programs/virtual-time.ts';
 import type { CaseResult, RunResult } from '../scenario/model.ts';
 import type { TeamBridge, TeamPlan } from './team-bridge.ts';
-import { listCases, listMembers, type Member, type TeamScenario } from './team-keys.ts';
+import { describeAgentFiles, listCases, listMembers, type Member, type TeamScenario } from './team-keys.ts';
 
 export interface TeamHostInit {
   readonly scenario: TeamScenario;
@@ -124,7 +124,7 @@ export class TeamHost {
   }
 
   /** @throws AmpError AMP-1903 if the run ended before the last answer */
-  result(): Required<Pick<RunResult, 'metrics' | 'cases' | 'notes'>> {
+  result(): Required<Pick<RunResult, 'metrics' | 'cases' | 'notes' | 'agentFiles'>> {
     if (!this.isDone)
       throw new AmpError(
         'AMP-1903',
@@ -147,6 +147,7 @@ export class TeamHost {
     const unanswered = cases.find(({ answer }) => answer === '');
     return {
       cases,
+      agentFiles: describeAgentFiles(this.#members),
       metrics: {
         ...Object.fromEntries(means),
         busiestShare: Math.min(1, Math.max(0, ...this.#loads.values()) / Math.max(1, delivered)),

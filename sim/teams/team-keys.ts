@@ -1,6 +1,6 @@
 /** The scenario keys of a team of YAML agents, and the members and questions that they describe. */
 import { fileURLToPath } from 'node:url';
-import { type AgentFile, autoModel } from '../../agents/yaml/agent-fields.ts';
+import { type AgentFile, autoModel, secretForm } from '../../agents/yaml/agent-fields.ts';
 import { readAgentFile } from '../../agents/yaml/read-agent-file.ts';
 import { type EvalCase, parseCases } from '../../analysis/cases.ts';
 import { AmpError } from '../../protocol/errors.ts';
@@ -115,6 +115,28 @@ export function listMembers({ agents = [], teamSize }: TeamScenario, readFile: R
   });
   if (members.length === 0) throw new AmpError('AMP-1903', 'The team has no agents.');
   return members.map((member, at) => ({ ...member, name: `${member.file.name}-${at + 1}` }));
+}
+
+/**
+ * Returns the settings of the members' files by path, for results that get published. Headers, environment variables and
+ * the arguments of MCP servers may contain credentials, so they are hidden unless they only name a secret.
+ */
+export function describeAgentFiles(members: readonly Member[]): Record<string, unknown> {
+  const hide = (value: string) => (secretForm.test(value) ? value : '***');
+  const redact = (key: string, value: unknown): unknown => {
+    if (key === 'headers' || key === 'env')
+      return value && Object.fromEntries(Object.entries(value).map(([name, one]) => [name, hide(one)]));
+    if (key !== 'mcp' || value === undefined) return value;
+    const [first = '', ...rest] = Array.isArray(value) ? value : String(value).split(/\s+/);
+    if (/^https?:/i.test(first)) return `${URL.parse(first)?.origin}/***`;
+    return rest.length > 0 ? `${first.includes('=') ? '***' : first} ***` : first;
+  };
+  const files = Object.fromEntries(members.map(({ path, file }) => [path, file]));
+  return Object.fromEntries(
+    Object.keys(files)
+      .sort()
+      .map((path) => [path, JSON.parse(JSON.stringify(files[path], redact))]),
+  );
 }
 
 function findUnsupported({ knowledge, code, model, tools = [] }: AgentFile): string | undefined {

@@ -3,23 +3,35 @@
  * other models.
  */
 import type { Did } from '../../protocol/brand.ts';
-import { type PeersScenario, peersModel, runLight, runPeers } from '../peers/index.ts';
+import { type PeersScenario, peersModel, runInMode, runLight, runPeers } from '../peers/index.ts';
 import type { RunEvent, RunResult, ScenarioModel } from '../scenario/model.ts';
 import type { FilmEvent, FilmPart } from './film.ts';
 import { PeersCamera } from './peers-camera.ts';
+import { type FilmSize, StepCamera } from './step-camera.ts';
 
 type Show = (part: FilmPart) => void;
 
 const frameCount = 200;
 
-export function filmModel(model: ScenarioModel, show: Show): ScenarioModel {
+/** A size that a browser loads quickly. */
+const watchSize: FilmSize = { framesMax: 1_000, bytesMax: 30_000_000 };
+
+/** @param size applies to stepped models */
+export function filmModel(model: ScenarioModel, show: Show, size = watchSize): ScenarioModel {
   if (model !== peersModel) return { ...model, run: (...given) => showEvents(model.run(...given), show) };
   return {
     ...model,
     run(settings, seed, program) {
       const scenario = settings as PeersScenario;
-      let camera: PeersCamera | undefined;
+      let camera: PeersCamera | StepCamera | undefined;
       try {
+        if (scenario.steps !== undefined) {
+          const stepped = new StepCamera(scenario, size, show);
+          camera = stepped;
+          return runInMode(scenario, seed, program, {
+            onStep: (state, isLast) => stepped.look(state, isLast),
+          });
+        }
         if (scenario.mode === 'light')
           return runLight(scenario, seed, program!, {
             follow(mesh, own) {
@@ -51,8 +63,9 @@ export function filmModel(model: ScenarioModel, show: Show): ScenarioModel {
               neighbours: world.neighbours,
               figures: world.figures,
             };
-            camera = new PeersCamera({ scenario, world: view, figures, show });
-            return camera;
+            const full = new PeersCamera({ scenario, world: view, figures, show });
+            camera = full;
+            return full;
           },
         }).result;
       } catch (error) {

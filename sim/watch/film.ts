@@ -1,5 +1,8 @@
 /** The playback data of `sim watch`: a header, frames in time order, and an end record. */
 
+/** The playing time of one step of a stepped model. */
+export const filmStepMs = 50;
+
 export interface FilmHead {
   readonly type: 'head';
   /** Virtual ms. */
@@ -9,6 +12,8 @@ export interface FilmHead {
   /** Set when agents live on a grid. */
   readonly columnCount?: number;
   readonly edges: readonly (readonly [number, number])[];
+  /** Set for a stepped model, whose agents are drawn at their positions. */
+  readonly space?: { readonly width: number; readonly height: number; readonly isGrid: boolean };
   /** What the picture shows and leaves out. */
   readonly about: string;
 }
@@ -18,6 +23,14 @@ export interface FilmEvent {
   readonly text: string;
   readonly from?: number | undefined;
   readonly to?: number | undefined;
+}
+
+export interface FilmField {
+  readonly columns: number;
+  /** The largest absolute value. */
+  readonly max: number;
+  /** One byte for each cell, row by row from y = 0, in base64. */
+  readonly shades: string;
 }
 
 /** What happened since the frame before. */
@@ -33,6 +46,10 @@ export interface FilmFrame {
   readonly values: Readonly<Record<string, readonly (number | null)[]>>;
   /** Agents whose node is down. */
   readonly down: readonly number[];
+  /** Each agent's x and y as 16-bit big-endian shares of the space, in base64. */
+  readonly positions?: string;
+  /** The fields that changed. */
+  readonly fields?: Readonly<Record<string, FilmField>>;
 }
 
 export interface FilmEnd {

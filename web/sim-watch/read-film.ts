@@ -11,14 +11,19 @@ export function readFilm(parts: readonly FilmPart[]) {
   /** Of each figure that single agents have, over the whole film: a colour means the same at any moment. */
   const ranges = new Map<string, { readonly low: number; readonly high: number }>();
   for (const [name, values] of frames.flatMap((frame) => Object.entries(frame.values))) {
-    const known = [...values.filter((value) => value !== null), ...Object.values(ranges.get(name) ?? {})];
-    ranges.set(name, { low: Math.min(...known), high: Math.max(...known) });
+    let { low = Number.POSITIVE_INFINITY, high = Number.NEGATIVE_INFINITY } = ranges.get(name) ?? {};
+    for (const value of values) {
+      low = Math.min(low, value ?? low);
+      high = Math.max(high, value ?? high);
+    }
+    ranges.set(name, { low, high });
   }
   const valuesAt = (name: string, atMs: number) =>
     frames.findLast((frame) => frame.atMs <= atMs && Object.hasOwn(frame.values, name))?.values[name] ?? [];
   return {
     head: parts.find((part) => part.type === 'head'),
     end: parts.find((part) => part.type === 'end'),
+    frames,
     knownMs: frames.at(-1)?.atMs ?? 0,
     events: frames.flatMap((frame) => frame.events),
     leftOutCount: frames.reduce((sum, frame) => sum + frame.leftOutCount, 0),

@@ -5,9 +5,11 @@
 import { h, render } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import { showNumber } from '../../analysis/chart.ts';
-import type { FilmHead, FilmPart } from '../../sim/watch/index.ts';
+import { type FilmHead, type FilmPart, filmStepMs } from '../../sim/watch/film.ts';
 import { CurveView, EventList, layOutDots, MeshView, TimeBar, usePlayer } from '../widgets/index.ts';
+import { Choice } from './choice.ts';
 import { type Film, readFilm } from './read-film.ts';
+import { SpacePlayer } from './space-player.ts';
 
 /** A message is drawn for so long before it arrives, in ms of the viewer's time. */
 const passMs = 250;
@@ -110,21 +112,17 @@ function placeDots(film: Film, { names, columnCount }: FilmHead, figure: string,
   });
 }
 
-function Choice(props: { label: string; options: readonly string[]; at: number; onPick(at: number): void }) {
-  const onChange = ({ currentTarget }: Event) =>
-    props.onPick((currentTarget as HTMLSelectElement).selectedIndex);
-  const options = props.options.map((words, value) => h('option', { value }, words));
-  return h('label', null, `${props.label} `, h('select', { value: props.at, onChange }, options));
-}
-
 function draw(parts: readonly FilmPart[]): void {
   const film = readFilm(parts);
   const { head, end, knownMs } = film;
-  const words = end?.words ?? `Running: ${(knownMs / 1_000).toFixed(1)} virtual seconds so far.`;
+  const known = head?.space
+    ? `${knownMs / filmStepMs} steps`
+    : `${(knownMs / 1_000).toFixed(1)} virtual seconds`;
+  const words = end?.words ?? `Running: ${known} so far.`;
   const state = h('p', { id: 'state', class: end?.isFailed ? 'failed' : '' }, words);
-  const isEmpty = end !== undefined && knownMs === 0;
+  const isEmpty = end !== undefined && knownMs === 0 && !head?.space;
   render(
-    [state, head && (isEmpty ? head.about : h(Player, { film, head }))],
+    [state, head && (isEmpty ? head.about : h(head.space ? SpacePlayer : Player, { film, head }))],
     document.querySelector('main')!,
   );
 }
@@ -139,8 +137,13 @@ async function fetchParts(from: number): Promise<FilmPart[]> {
 
 const parts: FilmPart[] = JSON.parse(document.querySelector('#film')!.textContent);
 draw(parts);
+// In a report, the page is a frame that takes the height of its content.
+new ResizeObserver(() =>
+  frameElement?.setAttribute('height', String(document.documentElement.offsetHeight + 1)),
+).observe(document.body);
 while (parts.at(-1)?.type !== 'end') {
   await new Promise((resolve) => setTimeout(resolve, askEveryMs));
-  parts.push(...(await fetchParts(parts.length)));
-  draw(parts);
+  const added = await fetchParts(parts.length);
+  parts.push(...added);
+  if (added.length > 0) draw(parts);
 }

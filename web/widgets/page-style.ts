@@ -21,6 +21,9 @@ input { accent-color: var(--brand) }
 .time-bar input { flex: 1 1 10rem }
 .time-bar time { min-width: 8rem; text-align: right; font-variant-numeric: tabular-nums }
 .mesh { width: 100%; max-height: 70vh }
+.space { display: block; margin: 0 auto; max-width: 100%; border: 1px solid var(--line); background: #fff }
+.legend label { display: inline-block; margin-right: 1rem }
+.swatch { display: inline-block; width: .8rem; height: .8rem; margin: 0 .3rem }
 .edges { stroke: var(--line); fill: none }
 .pass { fill: var(--accent) }
 .pass path { stroke: var(--accent); opacity: .35 }

@@ -50,9 +50,11 @@ interface TimeBarProps {
   /** The times of the events before and after the selected moment. */
   readonly previousMs: number;
   readonly nextMs: number;
+  /** If set, the time is shown in steps of this length, and the buttons move by frames. */
+  readonly stepMs?: number;
 }
 
-export function TimeBar({ player, lengthMs, previousMs, nextMs }: TimeBarProps) {
+export function TimeBar({ player, lengthMs, previousMs, nextMs, stepMs }: TimeBarProps) {
   const { atMs, direction, speed } = player;
   const button = (words: string, onClick: () => void) => h('button', { type: 'button', onClick }, words);
   const numberOf = ({ currentTarget }: Event) => Number((currentTarget as HTMLInputElement).value);
@@ -61,8 +63,8 @@ export function TimeBar({ player, lengthMs, previousMs, nextMs }: TimeBarProps) 
     { class: 'time-bar' },
     button(direction > 0 ? 'Pause' : 'Play', () => player.toggle(1)),
     button(direction < 0 ? 'Pause' : 'Backwards', () => player.toggle(-1)),
-    button('Previous event', () => player.seek(previousMs)),
-    button('Next event', () => player.seek(nextMs)),
+    button(stepMs ? 'Previous frame' : 'Previous event', () => player.seek(previousMs)),
+    button(stepMs ? 'Next frame' : 'Next event', () => player.seek(nextMs)),
     h(
       'select',
       { 'aria-label': 'Speed', value: speed, onChange: (event: Event) => player.setSpeed(numberOf(event)) },
@@ -75,6 +77,12 @@ export function TimeBar({ player, lengthMs, previousMs, nextMs }: TimeBarProps) 
       value: atMs,
       onInput: (event: Event) => player.seek(numberOf(event)),
     }),
-    h('time', null, `${(atMs / 1_000).toFixed(2)} of ${(lengthMs / 1_000).toFixed(1)} s`),
+    h(
+      'time',
+      null,
+      stepMs
+        ? `step ${Math.floor(atMs / stepMs)} of ${lengthMs / stepMs}`
+        : `${(atMs / 1_000).toFixed(2)} of ${(lengthMs / 1_000).toFixed(1)} s`,
+    ),
   );
 }

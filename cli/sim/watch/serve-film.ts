@@ -12,7 +12,13 @@ import { pageStyle } from '../../../web/widgets/page-style.ts';
 
 type FormatPage = (parts: readonly FilmPart[]) => string;
 
-export async function prepareFilmPage(title: string, question: string): Promise<FormatPage> {
+/** The player for the recordings in a report, which has its own heading. */
+export function prepareRecordings(): Promise<FormatPage> {
+  return prepareFilmPage('Recording');
+}
+
+/** @param question without it, the page has no heading */
+export async function prepareFilmPage(title: string, question?: string): Promise<FormatPage> {
   const script = await bundlePage(
     fileURLToPath(new URL('../../../web/sim-watch/watch.page.ts', import.meta.url)),
   );
@@ -24,8 +30,7 @@ export async function prepareFilmPage(title: string, question: string): Promise<
 <meta http-equiv="content-security-policy" content="${policy}">
 <title>${escapeHtml(title)}</title>
 <style>${pageStyle}</style>
-<h1>${escapeHtml(title)}</h1>
-<p>${escapeHtml(question)}</p>
+${question === undefined ? '' : `<h1>${escapeHtml(title)}</h1>\n<p>${escapeHtml(question)}</p>`}
 <main></main>
 <script id="film" type="application/json">${JSON.stringify(parts).replaceAll('<', '\\u003c')}</script>
 <script type="module">${script}</script>

@@ -1,10 +1,10 @@
-"""The naming game and the double bridge of extras/sim/studies, written for Mesa.
+"""The swarm models of extras/sim/studies, written for Mesa 3.5.
 
-Each model comes in two forms. `events` is the same model as in the study, with its timers and delays, on Mesa's
-discrete-event simulator. `steps` simplifies it to Mesa's fastest form: once per virtual second every agent acts, in
-random order and without delays.
+In the form `steps`, every agent acts once per step, in random order and without delays. Schelling's model and the boids
+use Mesa's spaces as its own examples do. No model collects data before its end, which saves Mesa time. The form
+`events` has the timers and delays of the light mode, on Mesa's discrete-event simulator.
 
-Usage: python swarms_mesa.py STUDY FORM AGENTS SEEDS. Prints one line of JSON.
+Usage: python swarms_mesa.py STUDY FORM AGENTS SEEDS PARAMETERS. The parameters and the output are JSON.
 """
 
 import json
@@ -12,6 +12,9 @@ import sys
 import time
 
 import mesa
+import numpy as np
+from mesa.discrete_space import CellAgent, OrthogonalMooreGrid
+from mesa.experimental.continuous_space import ContinuousSpace, ContinuousSpaceAgent
 from mesa.experimental.devs.simulator import DEVSimulator
 
 
@@ -36,7 +39,7 @@ class Speaker(mesa.Agent):
 
 class NamingGame(mesa.Model):
     def __init__(self, count: int, seed: int) -> None:
-        super().__init__(seed=seed)
+        super().__init__(rng=seed)
         self.speakers = [Speaker(self, index) for index in range(count)]
 
     def step(self) -> None:
@@ -45,7 +48,7 @@ class NamingGame(mesa.Model):
         self.running = len(first) != 1 or any(one.words != first for one in self.speakers)
 
     def result(self) -> float:
-        return 1000 * self.steps
+        return self.steps
 
 
 class Ant(mesa.Agent):
@@ -60,19 +63,80 @@ class Ant(mesa.Agent):
 
 
 class DoubleBridge(mesa.Model):
-    def __init__(self, count: int, seed: int) -> None:
-        super().__init__(seed=seed)
-        self.trails = [0.0, 0.0]
+    def __init__(self, count: int, seed: int, steps: int = 60) -> None:
+        super().__init__(rng=seed)
+        self.trails, self.length = [0.0, 0.0], steps
         Ant.create_agents(self, count)
 
     def step(self) -> None:
-        self.trails = [trail * 0.5**0.1 for trail in self.trails]
+        self.trails = [trail * (1 - 0.067) for trail in self.trails]
         self.agents.shuffle_do("step")
-        self.running = self.steps < 60
+        self.running = self.steps < self.length
 
     def result(self) -> float:
         left = sum(ant.branch == 0 for ant in self.agents) / len(self.agents)
         return max(left, 1 - left)
+
+
+class Resident(CellAgent):
+    def __init__(self, model: "Schelling", cell: mesa.discrete_space.Cell, group: int) -> None:
+        super().__init__(model)
+        self.cell, self.group, self.similar = cell, group, 0.0
+
+    def step(self) -> None:
+        others = list(self.cell.neighborhood.agents)
+        self.similar = len([one for one in others if one.group == self.group]) / (len(others) or 1)
+        if self.similar < 0.4:
+            self.cell = self.model.grid.select_random_empty_cell()
+
+
+class Schelling(mesa.Model):
+    def __init__(self, count: int, seed: int, steps: int, side: int) -> None:
+        super().__init__(rng=seed)
+        self.length = steps
+        self.grid = OrthogonalMooreGrid((side, side), torus=True, capacity=1, random=self.random)
+        for index, cell in enumerate(self.random.sample(self.grid.all_cells.cells, count)):
+            Resident(self, cell, index % 2)
+
+    def step(self) -> None:
+        self.agents.shuffle_do("step")
+        self.running = self.steps < self.length
+
+    def result(self) -> float:
+        return self.agents.agg("similar", np.mean)
+
+
+class Boid(ContinuousSpaceAgent):
+    def __init__(self, model: "Boids", position: np.ndarray, angle: float) -> None:
+        super().__init__(model.space, model)
+        self.position, self.direction, self.alignment = position, np.array([np.cos(angle), np.sin(angle)]), 0.0
+
+    def step(self) -> None:
+        others, distances = self.get_neighbors_in_radius(radius=10)
+        self.alignment = 0.0
+        if others:
+            delta = self.space.calculate_difference_vector(self.position, agents=others)
+            directions = np.asarray([one.direction for one in others]).sum(axis=0)
+            self.alignment = self.direction @ directions / len(others)
+            steering = 0.03 * delta.sum(axis=0) - 0.015 * delta[distances < 2].sum(axis=0) + 0.05 * directions
+            self.direction += steering / len(others)
+            self.direction /= np.linalg.norm(self.direction)
+        self.position += self.direction
+
+
+class Boids(mesa.Model):
+    def __init__(self, count: int, seed: int, steps: int, side: int) -> None:
+        super().__init__(rng=seed)
+        self.length = steps
+        self.space = ContinuousSpace([[0, side], [0, side]], torus=True, random=self.random, n_agents=count)
+        Boid.create_agents(self, count, side * self.rng.random((count, 2)), 2 * np.pi * self.rng.random(count))
+
+    def step(self) -> None:
+        self.agents.shuffle_do("step")
+        self.running = self.steps < self.length
+
+    def result(self) -> float:
+        return self.agents.agg("alignment", np.mean)
 
 
 class TimedSpeaker(Speaker):
@@ -98,7 +162,7 @@ class TimedSpeaker(Speaker):
 
 class TimedModel(mesa.Model):
     def __init__(self, seed: int) -> None:
-        super().__init__(seed=seed)
+        super().__init__(rng=seed)
         self.simulator = DEVSimulator()
         self.simulator.setup(self)
         self.later = self.simulator.schedule_event_relative
@@ -154,6 +218,8 @@ class TimedDoubleBridge(TimedModel):
 MODELS = {
     "naming-game": {"steps": NamingGame, "events": TimedNamingGame},
     "double-bridge": {"steps": DoubleBridge, "events": TimedDoubleBridge},
+    "schelling": {"steps": Schelling},
+    "boids": {"steps": Boids},
 }
 
 
@@ -162,10 +228,10 @@ def main() -> None:
     start = time.process_time()
     results = []
     for seed in range(1, seeds + 1):
-        model = make(count, seed)
+        model = make(count, seed, **json.loads(sys.argv[5]))
         model.run_model()
         results.append(model.result())
-    print(json.dumps({"seconds": time.process_time() - start, "result": sum(results) / seeds}))
+    print(json.dumps({"seconds": time.process_time() - start, "results": results, "version": mesa.__version__}))
 
 
 if __name__ == "__main__":

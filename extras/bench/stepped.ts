@@ -1,0 +1,91 @@
+/** The stepped mode against stepped Mesa on four models: CPU time, and whether the results agree. */
+import { studentTails } from '../../analysis/distributions.ts';
+import { describe, differenceOf } from '../../analysis/intervals.ts';
+import { meanOf } from '../../analysis/statistics.ts';
+import type { BenchFlags } from './index.ts';
+import { atLeast, atMost, type BenchGoal, type BenchReport, describeMachine, round, skippedGoal } from './report.ts';
+import { type MesaRun, runMesa, runSwarm, type SwarmRun } from './swarm-process.ts';
+
+interface Model {
+  /** The name of our scenario file. */
+  readonly file: string;
+  parameters(peers: number): Record<string, number>;
+  /** A changed rule that the comparison must detect. */
+  readonly planted: Record<string, number>;
+  /** The number of seeds with 10,000 agents. */
+  readonly largeSeeds: number;
+}
+
+/** The spaces keep their density at every size. */
+const models: Readonly<Record<string, Model>> = {
+  'naming-game': { file: 'naming-game-steps', parameters: () => ({}), planted: { agreement: 0.7 }, largeSeeds: 3 },
+  'double-bridge': {
+    file: 'double-bridge-steps',
+    parameters: () => ({ steps: 60 }),
+    planted: { exponent: 1.5 },
+    largeSeeds: 10,
+  },
+  schelling: {
+    file: 'schelling',
+    parameters: (peers) => ({ steps: 20, side: Math.ceil(Math.sqrt(peers / 0.8)) }),
+    planted: { homophily: 0.35 },
+    largeSeeds: 5,
+  },
+  boids: {
+    file: 'boids',
+    parameters: (peers) => ({ steps: 10, side: Math.round(Math.sqrt(40 * peers)) }),
+    planted: { match: 0.07 },
+    largeSeeds: 1,
+  },
+};
+
+const seedCount = 30;
+/** 5 % over the four models together (Bonferroni). */
+const significance = 0.05 / Object.keys(models).length;
+
+export async function runSteppedBench({ size, progress }: BenchFlags): Promise<BenchReport> {
+  const isTiny = size === 'tiny';
+  const figures: Record<string, number> = {};
+  const goals: BenchGoal[] = [];
+  for (const [study, model] of Object.entries(models))
+    for (const peers of isTiny ? [10] : [1_000, 10_000]) {
+      const seeds = isTiny ? 2 : peers === 1_000 ? seedCount : model.largeSeeds;
+      const parameters = model.parameters(peers);
+      const name = `${study}, ${peers} agents`;
+      const record = (figure: string, value: number) => {
+        figures[`${study}.${peers}.${figure}`] = round(value);
+        return round(value);
+      };
+      const runOurs = (changed = {}) =>
+        runSwarm({ study: model.file, mode: 'stepped', peers, seeds, parameters: { ...parameters, ...changed } });
+      progress?.(`${name}, ${seeds} seeds`);
+      // The speed of a shared machine changes within seconds, so our runs are timed before and after those of Mesa.
+      const ours = await runOurs();
+      const mesa = await runMesa('steps', { study, peers, seeds, parameters });
+      const seconds = mesa === undefined ? ours.seconds : meanOf([ours.seconds, (await runOurs()).seconds]);
+      record('msPerRun', (1_000 * seconds) / seeds);
+      record('result', meanOf(ours.results));
+      const speed = `${name}: times as fast as Mesa`;
+      if (mesa === undefined) {
+        goals.push(skippedGoal(speed, '>= 5', 'Mesa is not installed'));
+        continue;
+      }
+      record('mesaMsPerRun', (1_000 * mesa.seconds) / seeds);
+      record('mesaResult', meanOf(mesa.results));
+      goals.push(atLeast(`${speed} ${mesa.version}`, round(mesa.seconds / seconds), 5));
+      if (peers === 10_000) continue;
+      const planted = await runOurs(model.planted);
+      record('plantedResult', meanOf(planted.results));
+      goals.push(
+        atLeast(`${name}: p of the difference from Mesa`, testDifference(mesa, ours), significance),
+        atMost(`${name}: p with a planted change`, testDifference(mesa, planted), significance),
+      );
+    }
+  return { bench: 'stepped', machine: describeMachine(), figures, goals: isTiny ? [] : goals };
+}
+
+/** The p-value of a t-test paired by seed, as in `ampmesh sim compare`. */
+function testDifference(mesa: MesaRun, ours: SwarmRun): number {
+  const { mean, deviation, count } = describe(mesa.results.map((one, at) => differenceOf([one, ours.results[at]!])));
+  return mean === 0 ? 1 : round(studentTails(mean / (deviation / Math.sqrt(count)), count - 1));
+}

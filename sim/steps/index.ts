@@ -1,0 +1,10 @@
+/**
+ * Stepped models: agents that act once in each step, in a space with fields of traces.
+ *
+ * @example
+ * new StepScheduler({ scenario, realm, settings, neighbours, figures, random }).run((step) => step === 100);
+ */
+export type { StepState } from './step-context.ts';
+export { checkSteps, defaultStepMs, type StepScenario, stepKeys } from './step-keys.ts';
+export type { StepClock } from './step-links.ts';
+export { StepScheduler } from './step-scheduler.ts';

@@ -1,0 +1,232 @@
+/**
+ * The positions of agents on a grid or in a continuous rectangle. Agents are kept in buckets, so a move takes constant
+ * time, and a query takes time in proportion to the area that it covers.
+ */
+import type { Position, StepContext } from '../../protocol/study.ts';
+import type { RandomStream } from '../clock/random.ts';
+import type { SpaceSettings } from './step-keys.ts';
+
+/** The mean number of agents in a bucket of a continuous space. On a grid, each cell is a bucket. */
+const bucketAgents = 2;
+
+const none = -1;
+
+export class Space {
+  readonly width: number;
+  readonly height: number;
+  /** Each agent's position as the agent itself sees it. */
+  readonly xs: Float64Array;
+  readonly ys: Float64Array;
+  /** Each agent's position as the others see it. It lags behind between {@link hold} and {@link commit}. */
+  readonly #seenXs: Float64Array;
+  readonly #seenYs: Float64Array;
+  readonly #isGrid: boolean;
+  readonly #isDiamond: boolean;
+  readonly #wraps: boolean;
+  readonly #columns: number;
+  readonly #rows: number;
+  /** Buckets per unit of length. */
+  readonly #xScale: number;
+  readonly #yScale: number;
+  /** The agents of each bucket, as a doubly linked list. */
+  readonly #first: Int32Array;
+  readonly #next: Int32Array;
+  readonly #previous: Int32Array;
+  readonly #buckets: Int32Array;
+  /** The first {@link #emptyCount} entries are the empty buckets. {@link #emptyAt} is the inverse. */
+  readonly #empty: Int32Array;
+  readonly #emptyAt: Int32Array;
+  #emptyCount: number;
+  #isHeld = false;
+
+  /** Places the agents at random. On a grid, each gets a cell of its own while there are empty ones. */
+  constructor(settings: SpaceSettings, agentCount: number, random: RandomStream) {
+    const { kind, width, height, wrap = true } = settings;
+    [this.width, this.height, this.#wraps] = [width, height, wrap];
+    this.#isGrid = kind === 'grid';
+    this.#isDiamond = settings.neighbourhood === 'von-neumann';
+    const side = Math.sqrt((bucketAgents * width * height) / agentCount);
+    const divide = (length: number) =>
+      this.#isGrid ? length : Math.max(1, Math.min(agentCount, Math.floor(length / side)));
+    [this.#columns, this.#rows] = [divide(width), divide(height)];
+    [this.#xScale, this.#yScale] = [this.#columns / width, this.#rows / height];
+    this.xs = new Float64Array(agentCount);
+    this.ys = new Float64Array(agentCount);
+    this.#seenXs = new Float64Array(agentCount);
+    this.#seenYs = new Float64Array(agentCount);
+    this.#next = new Int32Array(agentCount);
+    this.#previous = new Int32Array(agentCount);
+    this.#buckets = new Int32Array(agentCount).fill(none);
+    this.#emptyCount = this.#columns * this.#rows;
+    this.#first = new Int32Array(this.#emptyCount).fill(none);
+    this.#empty = this.#first.map((_, bucket) => bucket);
+    this.#emptyAt = this.#empty.slice();
+    for (let agent = 0; agent < agentCount; agent++) {
+      const { x, y } = this.#isGrid
+        ? (this.emptyCell(random) ?? { x: random.below(width), y: random.below(height) })
+        : { x: random.unit() * width, y: random.unit() * height };
+      this.move(agent, x, y);
+    }
+  }
+
+  /** @throws RangeError for a position that the space does not have */
+  move(agent: number, x: number, y: number): void {
+    if (!Number.isFinite(x) || !Number.isFinite(y))
+      throw new RangeError(`A position needs two finite numbers, not (${x}, ${y})`);
+    if (this.#isGrid && !(Number.isInteger(x) && Number.isInteger(y)))
+      throw new RangeError(
+        `A position on a grid needs whole numbers, not (${x}, ${y}). Round them, or use \`kind: continuous\``,
+      );
+    this.xs[agent] = this.#bound(x, this.width);
+    this.ys[agent] = this.#bound(y, this.height);
+    if (!this.#isHeld) this.#publish(agent);
+  }
+
+  /** Hides the following moves from other agents until {@link commit}. */
+  hold(): void {
+    this.#isHeld = true;
+  }
+
+  commit(): void {
+    this.#isHeld = false;
+    for (let agent = 0; agent < this.xs.length; agent++) this.#publish(agent);
+  }
+
+  positionOf(agent: number): Position {
+    return { x: this.#seenXs[agent]!, y: this.#seenYs[agent]! };
+  }
+
+  emptyCell(random: RandomStream): Position | undefined {
+    this.#needGrid('emptyCell');
+    if (this.#emptyCount === 0) return undefined;
+    const cell = this.#empty[random.below(this.#emptyCount)]!;
+    return { x: cell % this.#columns, y: Math.floor(cell / this.#columns) };
+  }
+
+  nearby(agent: number, radius: number, agents: readonly unknown[]): ReturnType<StepContext['nearby']> {
+    checkRadius(radius);
+    const reach = this.#isGrid ? Math.floor(radius) : radius;
+    const x = this.xs[agent]!;
+    const y = this.ys[agent]!;
+    const columns = this.#columns;
+    const rows = this.#rows;
+    const left = this.#firstBucket(x - reach, this.#xScale, columns);
+    const right = this.#lastBucket(x + reach, this.#xScale, columns, left);
+    const bottom = this.#firstBucket(y - reach, this.#yScale, rows);
+    const top = this.#lastBucket(y + reach, this.#yScale, rows, bottom);
+    const found: ReturnType<StepContext['nearby']> = [];
+    for (let row = bottom; row <= top; row++) {
+      const start = wrapOnce(row, rows) * columns;
+      for (let column = left; column <= right; column++) {
+        let index = this.#first[start + wrapOnce(column, columns)]!;
+        for (; index !== none; index = this.#next[index]!) {
+          const dx = this.#shorten(this.#seenXs[index]! - x, this.width);
+          const dy = this.#shorten(this.#seenYs[index]! - y, this.height);
+          if (index !== agent && this.#isWithin(dx, dy, reach))
+            found.push({ index, agent: agents[index], dx, dy });
+        }
+      }
+    }
+    return found;
+  }
+
+  cellsAround(agent: number, radius: number): ReturnType<StepContext['cellsAround']> {
+    this.#needGrid('cellsAround');
+    checkRadius(radius);
+    const { width, height } = this;
+    const reach = Math.floor(radius);
+    const ownX = this.xs[agent]!;
+    const ownY = this.ys[agent]!;
+    const left = this.#firstBucket(ownX - reach, 1, width);
+    const right = this.#lastBucket(ownX + reach, 1, width, left);
+    const bottom = this.#firstBucket(ownY - reach, 1, height);
+    const top = this.#lastBucket(ownY + reach, 1, height, bottom);
+    const found: ReturnType<StepContext['cellsAround']> = [];
+    for (let row = bottom; row <= top; row++)
+      for (let column = left; column <= right; column++) {
+        const x = wrapOnce(column, width);
+        const y = wrapOnce(row, height);
+        const dx = this.#shorten(x - ownX, width);
+        const dy = this.#shorten(y - ownY, height);
+        if ((dx !== 0 || dy !== 0) && this.#isWithin(dx, dy, reach)) found.push({ x, y, dx, dy });
+      }
+    return found;
+  }
+
+  #needGrid(method: string): void {
+    if (!this.#isGrid) throw new TypeError(`\`${method}\` needs a space with \`kind: grid\``);
+  }
+
+  #bound(at: number, length: number): number {
+    if (at >= 0 && at < length) return at;
+    if (this.#wraps) return ((at % length) + length) % length;
+    return at < 0 ? 0 : this.#isGrid ? length - 1 : length * (1 - Number.EPSILON);
+  }
+
+  /** The shorter of the two ways around. */
+  #shorten(way: number, length: number): number {
+    if (!this.#wraps) return way;
+    return 2 * way > length ? way - length : 2 * way < -length ? way + length : way;
+  }
+
+  #isWithin(dx: number, dy: number, radius: number): boolean {
+    if (!this.#isGrid) return dx * dx + dy * dy <= radius * radius;
+    if (this.#isDiamond) return Math.abs(dx) + Math.abs(dy) <= radius;
+    return Math.abs(dx) <= radius && Math.abs(dy) <= radius;
+  }
+
+  #firstBucket(from: number, scale: number, count: number): number {
+    return Math.max(this.#wraps ? -count : 0, Math.floor(from * scale)) | 0;
+  }
+
+  /** A range never covers a bucket twice, even if it reaches around the whole space. */
+  #lastBucket(to: number, scale: number, count: number, first: number): number {
+    return Math.min((this.#wraps ? first : 0) + count - 1, Math.floor(to * scale)) | 0;
+  }
+
+  #publish(agent: number): void {
+    const x = this.xs[agent]!;
+    const y = this.ys[agent]!;
+    this.#seenXs[agent] = x;
+    this.#seenYs[agent] = y;
+    const row = Math.min(this.#rows - 1, (y * this.#yScale) | 0);
+    const bucket = row * this.#columns + Math.min(this.#columns - 1, (x * this.#xScale) | 0);
+    if (bucket === this.#buckets[agent]) return;
+    if (this.#buckets[agent] !== none) this.#leave(agent);
+    this.#enter(agent, bucket);
+  }
+
+  #leave(agent: number): void {
+    const bucket = this.#buckets[agent]!;
+    const next = this.#next[agent]!;
+    const previous = this.#previous[agent]!;
+    if (next !== none) this.#previous[next] = previous;
+    if (previous !== none) this.#next[previous] = next;
+    else this.#first[bucket] = next;
+    if (this.#first[bucket] !== none) return;
+    this.#emptyAt[bucket] = this.#emptyCount;
+    this.#empty[this.#emptyCount++] = bucket;
+  }
+
+  #enter(agent: number, bucket: number): void {
+    const next = this.#first[bucket]!;
+    if (next === none) {
+      const last = this.#empty[--this.#emptyCount]!;
+      this.#empty[this.#emptyAt[bucket]!] = last;
+      this.#emptyAt[last] = this.#emptyAt[bucket]!;
+    } else this.#previous[next] = agent;
+    this.#next[agent] = next;
+    this.#previous[agent] = none;
+    this.#first[bucket] = agent;
+    this.#buckets[agent] = bucket;
+  }
+}
+
+function wrapOnce(at: number, count: number): number {
+  return at < 0 ? at + count : at >= count ? at - count : at;
+}
+
+function checkRadius(radius: number): void {
+  if (typeof radius !== 'number' || !(radius >= 0))
+    throw new RangeError(`A radius needs a number of at least 0, not ${radius}`);
+}

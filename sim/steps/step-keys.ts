@@ -1,0 +1,86 @@
+/** The scenario keys of a stepped model, and their validation. */
+import type { Fail } from '../scenario/model.ts';
+import { type Field, integer, number, optional, required, share } from '../scenario/shape.ts';
+
+export interface SpaceSettings {
+  readonly kind: 'grid' | 'continuous';
+  readonly width: number;
+  readonly height: number;
+  /** Whether opposite edges are joined, as on a torus. @default true */
+  readonly wrap?: boolean;
+  /** On a grid, whether diagonal cells are adjacent. @default 'moore' */
+  readonly neighbourhood?: 'moore' | 'von-neumann';
+}
+
+export interface FieldSettings {
+  /** The share of each value that is lost in a step. @default 0 */
+  readonly decay?: number;
+  /** The share of each value that spreads to the eight adjacent cells in a step. @default 0 */
+  readonly diffusion?: number;
+}
+
+export type StepScenario = {
+  /** Makes the behaviour a stepped model. */
+  readonly steps?: number;
+  /** @default 'random' */
+  readonly activation?: 'random' | 'simultaneous';
+  /** The virtual time of a step in the light and the full mode. */
+  readonly stepMs?: number;
+  readonly space?: SpaceSettings;
+  readonly fields?: Readonly<Record<string, FieldSettings>>;
+};
+
+export const defaultStepMs = 1_000;
+
+/** A grid takes 12 bytes for each cell, and a field 16, so these limits allow about 1 GB. */
+const [cellsMax, fieldsMax] = [4_000_000, 16];
+
+const wrap = optional({ type: 'boolean' });
+
+export const stepKeys: Readonly<Record<string, Field>> = {
+  steps: { ...optional(integer(1, 10_000_000)), note: 'the length of a run of a stepped model' },
+  activation: optional({ type: 'text', oneOf: ['random', 'simultaneous'] }),
+  stepMs: optional(integer(1, 3_600_000)),
+  space: optional({
+    type: 'cases',
+    cases: {
+      grid: {
+        width: required(integer(1, cellsMax)),
+        height: required(integer(1, cellsMax)),
+        wrap,
+        neighbourhood: optional({ type: 'text', oneOf: ['moore', 'von-neumann'] }),
+      },
+      continuous: { width: required(number(1, 1e9)), height: required(number(1, 1e9)), wrap },
+    },
+  }),
+  fields: optional({
+    type: 'table',
+    of: { type: 'map', keys: { decay: optional(share), diffusion: optional(share) } },
+  }),
+};
+
+/** Keys of the `peers` model that have no meaning in a stepped model. */
+const otherKeys = ['phases', 'program', 'agents', 'cases', 'languageModels', 'answers', 'workload'];
+
+export function checkSteps(scenario: StepScenario & { readonly mode?: string }, fail: Fail): void {
+  const { steps, mode, space, fields = {} } = scenario;
+  if (steps === undefined) {
+    const key = mode === 'stepped' ? 'mode' : Object.keys(stepKeys).find((one) => one in scenario);
+    if (key === undefined) return;
+    const name = key === 'mode' ? 'mode: stepped' : key;
+    fail(key, `\`${name}\` needs \`steps\``, 'Write the length of a run, such as `steps: 500`.');
+  }
+  const other = otherKeys.find((key) => key in scenario);
+  if (other !== undefined) fail(other, `\`${other}\` cannot be combined with \`steps\``, 'Remove it.');
+  if (!('behaviour' in scenario)) fail('steps', 'a stepped model needs a behaviour', 'Add `behaviour:`.');
+  const fieldCount = Object.keys(fields).length;
+  if (fieldCount > fieldsMax) fail('fields', `there are ${fieldCount} fields`, `Use at most ${fieldsMax}.`);
+  if (fieldCount > 0 && space === undefined)
+    fail('fields', '`fields` needs a `space`', 'Add `space: { kind: grid, width: 50, height: 50 }`.');
+  if (space === undefined || (space.kind === 'continuous' && fieldCount === 0)) return;
+  const { width, height } = space;
+  if (!Number.isInteger(width) || !Number.isInteger(height))
+    fail('space', 'the cells of a field are 1 by 1', 'Write whole numbers as `width` and `height`.');
+  if (width * height > cellsMax)
+    fail('space', `the space has ${width * height} cells`, `Use at most ${cellsMax}.`);
+}

@@ -1,0 +1,68 @@
+/** Draws one frame of a stepped model on a canvas: the fields as translucent layers, and the agents on top. */
+import type { FilmField, FilmHead } from '../../sim/watch/film.ts';
+
+export interface SpacePicture {
+  readonly space: NonNullable<FilmHead['space']>;
+  readonly fields: readonly { readonly field: FilmField; readonly colour: string }[];
+  /** As in a frame. Empty to draw no agents. */
+  readonly positions: string;
+  /** Each agent's value from 0 to 1. */
+  readonly shades: readonly (number | undefined)[];
+}
+
+/** The colours of the lowest and the highest value of agents, and those of fields (Okabe and Ito 2008). */
+export const agentColours = ['#14216b', '#e8490f'] as const;
+export const fieldColours = ['#009e73', '#56b4e9', '#cc79a7', '#e69f00', '#777777', '#f0e442'];
+
+const shadeCount = 16;
+
+const decode = (text: string) => Uint8Array.from(atob(text), (letter) => letter.charCodeAt(0));
+
+export function drawSpace(
+  canvas: HTMLCanvasElement,
+  { space, fields, positions, shades }: SpacePicture,
+): void {
+  const { width, height } = canvas;
+  const pen = canvas.getContext('2d')!;
+  pen.setTransform(1, 0, 0, -1, 0, height);
+  pen.clearRect(0, 0, width, height);
+  pen.imageSmoothingEnabled = !space.isGrid;
+  for (const { field, colour } of fields) pen.drawImage(drawField(field, colour), 0, 0, width, height);
+  const view = new DataView(decode(positions).buffer);
+  const count = view.byteLength / 4;
+  const spacing = Math.sqrt((width * height) / count);
+  const cell = space.isGrid ? width / space.width : Number.POSITIVE_INFINITY;
+  const radius = Math.max(1.5, Math.min(0.42 * cell, (space.isGrid ? 0.4 : 0.16) * spacing, 10));
+  // Agents in a large cell are spread over it, so that they do not hide each other.
+  const spread = space.isGrid ? Math.max(0, cell - 2.4 * radius) : 0;
+  const paths = new Map<number | undefined, Path2D>();
+  for (let agent = 0; agent < count; agent++) {
+    const x = (view.getUint16(4 * agent) / 0xffff) * width + spread * (((agent * 0.754877) % 1) - 0.5);
+    const y = (view.getUint16(4 * agent + 2) / 0xffff) * height + spread * (((agent * 0.56984) % 1) - 0.5);
+    const share = shades[agent];
+    const shade = share === undefined ? undefined : Math.round(share * shadeCount);
+    const path = paths.get(shade) ?? new Path2D();
+    paths.set(shade, path);
+    path.moveTo(x + radius, y);
+    path.arc(x, y, radius, 0, 2 * Math.PI);
+  }
+  for (const [shade, path] of [...paths].sort(([a = -1], [b = -1]) => a - b)) {
+    const [low, high] = agentColours;
+    pen.fillStyle =
+      shade === undefined ? '#444' : `color-mix(in oklab, ${high} ${(100 * shade) / shadeCount}%, ${low})`;
+    pen.fill(path);
+  }
+}
+
+function drawField({ columns, shades }: FilmField, colour: string): OffscreenCanvas {
+  const cells = decode(shades);
+  const image = new ImageData(columns, cells.length / columns);
+  for (let cell = 0; cell < cells.length; cell++) image.data[4 * cell + 3] = 0.85 * cells[cell]!;
+  const layer = new OffscreenCanvas(image.width, image.height);
+  const pen = layer.getContext('2d')!;
+  pen.putImageData(image, 0, 0);
+  pen.globalCompositeOperation = 'source-in';
+  pen.fillStyle = colour;
+  pen.fillRect(0, 0, image.width, image.height);
+  return layer;
+}
