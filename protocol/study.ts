@@ -88,7 +88,9 @@ export interface StepContext<Agent = unknown>
   /** A move across an edge wraps around, or stops at the edge if the space does not wrap. */
   moveTo(x: number, y: number): void;
   moveBy(dx: number, dy: number): void;
-  /** The other agents within the radius, by default 1, with the shortest way to each. */
+  /** The other agents within the radius, by default 1. */
+  agentsNearby(radius?: number): Agent[];
+  /** The same agents, each with its index and the shortest way to it. */
   nearby(radius?: number): { index: number; agent: Agent; dx: number; dy: number }[];
   /** The cells of the grid within the radius, by default 1, without the agent's own. */
   cellsAround(radius?: number): { x: number; y: number; dx: number; dy: number }[];

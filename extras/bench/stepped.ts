@@ -27,9 +27,9 @@ const models: Readonly<Record<string, Model>> = {
   },
   schelling: {
     file: 'schelling',
-    parameters: (peers) => ({ steps: 20, side: Math.ceil(Math.sqrt(peers / 0.8)) }),
+    parameters: (peers) => ({ steps: 50, side: Math.ceil(Math.sqrt(peers / 0.8)) }),
     planted: { homophily: 0.35 },
-    largeSeeds: 5,
+    largeSeeds: 3,
   },
   boids: {
     file: 'boids',

@@ -1,4 +1,5 @@
 /** One measurement of `bench swarm` or `bench stepped`, in a process of its own. Its argument and its output are JSON. */
+import { setTimeout } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { type PeersScenario, peersModel, runInMode, runLight, runPeers } from '../../sim/peers/index.ts';
 import { openScenario } from '../../sim/scenario/built-in.ts';
@@ -12,6 +13,11 @@ const file = openScenario(`${study}.yaml`);
 const given = resolveScenario(file, parameters) as PeersScenario;
 const scenario = { ...given, mode, peers, phases: { ...given.phases, runMs: runMs ?? given.phases.runMs } };
 const program = peersModel.program!(scenario)!;
+// V8 goes on compiling and collecting in the background after loading the modules, which is no part of a run.
+for (let start = process.cpuUsage(); ; start = process.cpuUsage()) {
+  await setTimeout(200);
+  if (cpuSeconds(start) < 0.003) break;
+}
 const totals = { seconds: 0, runSeconds: 0, events: 0 };
 const results = Array.from({ length: seeds }, (_, at) => {
   const start = process.cpuUsage();

@@ -92,9 +92,11 @@ export class ModuleContext {
 
   #isUnchanged(): boolean {
     for (const [object, before] of this.#builtIns!) {
-      const now = listState(object);
-      if (now.length !== before.length || now.some((value, at) => !Object.is(value, before[at])))
-        return false;
+      let [at, isSame] = [0, true];
+      visitState(object, (value) => {
+        isSame &&= Object.is(value, before[at++]);
+      });
+      if (!isSame || at !== before.length) return false;
     }
     return true;
   }
@@ -107,18 +109,21 @@ function recordObjects(roots: readonly object[]): ReadonlyMap<object, readonly u
   for (const object of found) {
     // The host's objects are shared by all contexts anyway.
     if (object instanceof Object && !roots.includes(object)) continue;
-    const state = listState(object);
+    const state: unknown[] = [];
+    visitState(object, (value) => state.push(value));
     states.set(object, state);
     for (const value of state) if (Object(value) === value) found.add(value as object);
   }
   return states;
 }
 
-function listState(object: object): readonly unknown[] {
-  const state: unknown[] = [Reflect.getPrototypeOf(object), Reflect.isExtensible(object)];
+function visitState(object: object, visit: (value: unknown) => void): void {
+  visit(Reflect.getPrototypeOf(object));
+  visit(Reflect.isExtensible(object));
   for (const key of Reflect.ownKeys(object)) {
     const { value, get, set, writable } = Reflect.getOwnPropertyDescriptor(object, key)!;
-    state.push(key, get ?? value, set ?? writable);
+    visit(key);
+    visit(get ?? value);
+    visit(set ?? writable);
   }
-  return state;
 }

@@ -16,6 +16,9 @@ export class AgentFigures {
   readonly #series: SeriesPoint[] = [];
   /** The samples after the end of the time series. */
   readonly #later: SeriesPoint[] = [];
+  /** The metric that was used last. Agents mostly repeat one, and comparing names is faster than a lookup. */
+  #lastName = '';
+  #last: Figure | undefined;
   #refused: RunResult['refused'];
   readonly #agentCount: number;
   /** The names that the observer has read. */
@@ -132,7 +135,11 @@ export class AgentFigures {
   }
 
   #find(kind: Figure['kind'], name: string, isObserved: boolean): Figure {
-    const known = this.#figures.get(name);
+    if (name !== this.#lastName || this.#last === undefined) {
+      this.#lastName = name;
+      this.#last = this.#figures.get(name);
+    }
+    const known = this.#last;
     if (known?.kind === kind) return known;
     if (known !== undefined)
       throw new TypeError(`"${name}" is both counted and measured. Rename one of them`);

@@ -17,6 +17,8 @@ export class Space {
   /** Each agent's position as the agent itself sees it. */
   readonly xs: Float64Array;
   readonly ys: Float64Array;
+  /** The result of the last {@link findNearby}. */
+  readonly found: Int32Array;
   /** Each agent's position as the others see it. It lags behind between {@link hold} and {@link commit}. */
   readonly #seenXs: Float64Array;
   readonly #seenYs: Float64Array;
@@ -54,6 +56,7 @@ export class Space {
     this.ys = new Float64Array(agentCount);
     this.#seenXs = new Float64Array(agentCount);
     this.#seenYs = new Float64Array(agentCount);
+    this.found = new Int32Array(agentCount);
     this.#next = new Int32Array(agentCount);
     this.#previous = new Int32Array(agentCount);
     this.#buckets = new Int32Array(agentCount).fill(none);
@@ -103,7 +106,8 @@ export class Space {
     return { x: cell % this.#columns, y: Math.floor(cell / this.#columns) };
   }
 
-  nearby(agent: number, radius: number, agents: readonly unknown[]): ReturnType<StepContext['nearby']> {
+  /** Writes the other agents within the radius to {@link found}, and returns their number. */
+  findNearby(agent: number, radius: number): number {
     checkRadius(radius);
     const reach = this.#isGrid ? Math.floor(radius) : radius;
     const x = this.xs[agent]!;
@@ -114,20 +118,33 @@ export class Space {
     const right = this.#lastBucket(x + reach, this.#xScale, columns, left);
     const bottom = this.#firstBucket(y - reach, this.#yScale, rows);
     const top = this.#lastBucket(y + reach, this.#yScale, rows, bottom);
-    const found: ReturnType<StepContext['nearby']> = [];
+    const { found } = this;
+    const first = this.#first;
+    const next = this.#next;
+    let count = 0;
     for (let row = bottom; row <= top; row++) {
       const start = wrapOnce(row, rows) * columns;
-      for (let column = left; column <= right; column++) {
-        let index = this.#first[start + wrapOnce(column, columns)]!;
-        for (; index !== none; index = this.#next[index]!) {
-          const dx = this.#shorten(this.#seenXs[index]! - x, this.width);
-          const dy = this.#shorten(this.#seenYs[index]! - y, this.height);
-          if (index !== agent && this.#isWithin(dx, dy, reach))
-            found.push({ index, agent: agents[index], dx, dy });
-        }
-      }
+      for (let column = left; column <= right; column++)
+        for (let other = first[start + wrapOnce(column, columns)]!; other !== none; other = next[other]!)
+          if (other !== agent) found[count++] = other;
     }
-    return found;
+    // A Moore neighbourhood is exactly the square of buckets.
+    if (this.#isGrid && !this.#isDiamond) return count;
+    let keptCount = 0;
+    for (let at = 0; at < count; at++) {
+      const other = found[at]!;
+      if (this.#isWithin(this.dx(agent, other), this.dy(agent, other), reach)) found[keptCount++] = other;
+    }
+    return keptCount;
+  }
+
+  /** The shortest way from an agent to another. */
+  dx(agent: number, other: number): number {
+    return this.#shorten(this.#seenXs[other]! - this.xs[agent]!, this.width);
+  }
+
+  dy(agent: number, other: number): number {
+    return this.#shorten(this.#seenYs[other]! - this.ys[agent]!, this.height);
   }
 
   cellsAround(agent: number, radius: number): ReturnType<StepContext['cellsAround']> {

@@ -12,11 +12,13 @@ export interface StepState {
   readonly agentCount: number;
   readonly agents: StepAgent[];
   readonly space: Space | undefined;
-  readonly fields: ReadonlyMap<string, TraceField>;
+  readonly fields: readonly TraceField[];
   readonly figures: AgentFigures;
   readonly random: RandomStream;
   /** `undefined` for a complete graph. */
   readonly neighbours: readonly (readonly number[])[] | undefined;
+  /** The `Array` of the model's realm. V8 inlines loops and methods only for arrays of a function's own realm. */
+  readonly List: ArrayConstructor;
   /** Sends a message from the current agent. */
   post(to: number, content: unknown): void;
 }
@@ -74,9 +76,8 @@ export class SharedContext implements StepContext {
 
   readonly field = (name: string): TraceField => {
     const { fields } = this.#state;
-    const field = fields.get(name);
-    if (field !== undefined) return field;
-    const known = fields.size === 0 ? 'has no `fields`' : `has only ${[...fields.keys()].join(', ')}`;
+    for (let at = 0; at < fields.length; at++) if (fields[at]!.name === name) return fields[at]!;
+    const known = fields.length === 0 ? 'has no `fields`' : `has only ${fields.map((one) => one.name).join(', ')}`;
     throw new RangeError(`There is no field "${name}". The scenario ${known}`);
   };
 
@@ -88,7 +89,23 @@ export class SharedContext implements StepContext {
   readonly moveBy = (dx: number, dy: number): void =>
     this.#space().move(this.#state.current, this.x + dx, this.y + dy);
 
-  readonly nearby = (radius = 1) => this.#space().nearby(this.#state.current, radius, this.agents);
+  readonly agentsNearby = (radius = 1): unknown[] => {
+    const space = this.#space();
+    const agents = new this.#state.List(space.findNearby(this.#state.current, radius));
+    for (let at = 0; at < agents.length; at++) agents[at] = this.agents[space.found[at]!];
+    return agents;
+  };
+
+  readonly nearby: StepContext['nearby'] = (radius = 1) => {
+    const space = this.#space();
+    const { current, List } = this.#state;
+    const others = new List(space.findNearby(current, radius));
+    for (let at = 0; at < others.length; at++) {
+      const index = space.found[at]!;
+      others[at] = { index, agent: this.agents[index], dx: space.dx(current, index), dy: space.dy(current, index) };
+    }
+    return others;
+  };
 
   readonly cellsAround = (radius = 1) => this.#space().cellsAround(this.#state.current, radius);
 

@@ -51,9 +51,10 @@ export class StepScheduler {
       step: 0,
       current: 0,
       agentCount,
-      agents: [],
+      agents: new realm.module.global.Array(),
+      List: realm.module.global.Array,
       space: space && new Space(space, agentCount, random.split('space')),
-      fields: new Map(Object.entries(fields).map(([name, own]) => [name, new TraceField(name, own, space!)])),
+      fields: Object.entries(fields).map(([name, own]) => new TraceField(name, own, space!)),
       figures,
       random: random.split('agents'),
       neighbours,
@@ -107,7 +108,7 @@ export class StepScheduler {
       if (activation === 'simultaneous') this.#stepTogether();
       else this.#stepInTurn();
       clock?.kernel.runUntil(startMs + state.step * clock.stepMs);
-      for (const field of state.fields.values()) field.update();
+      for (const field of state.fields) field.update();
       for (const { interval, change } of this.#changes) if (state.step % interval === 0) change();
     }
     this.#isOver = true;
@@ -132,7 +133,7 @@ export class StepScheduler {
   #stepTogether(): void {
     const { space, fields, agentCount } = this.state;
     const clock = this.#clock;
-    const shared = [...fields.values(), ...(space === undefined ? [] : [space])];
+    const shared = [...fields, ...(space === undefined ? [] : [space])];
     for (const part of shared) part.hold();
     for (let agent = 0; agent < agentCount; agent++)
       if (clock?.isUp(agent) ?? true) this.#call(agent, 'step');

@@ -10,7 +10,7 @@ const outside = -1;
 export class TraceField implements StepField {
   /** The values that agents read, row by row. */
   readonly cells: Float64Array;
-  readonly #name: string;
+  readonly name: string;
   readonly #width: number;
   readonly #height: number;
   readonly #wraps: boolean;
@@ -21,7 +21,7 @@ export class TraceField implements StepField {
   #written: Float64Array;
 
   constructor(name: string, settings: FieldSettings, { width, height, wrap = true }: SpaceSettings) {
-    [this.#name, this.#width, this.#height, this.#wraps] = [name, width, height, wrap];
+    [this.name, this.#width, this.#height, this.#wraps] = [name, width, height, wrap];
     [this.#decay, this.#diffusion] = [settings.decay ?? 0, settings.diffusion ?? 0];
     this.cells = new Float64Array(width * height);
     this.#spare = new Float64Array(width * height);
@@ -93,7 +93,7 @@ export class TraceField implements StepField {
 
   #find(x: number, y: number): number {
     if (!Number.isFinite(x) || !Number.isFinite(y))
-      throw new RangeError(`The field "${this.#name}" needs a position of two numbers, not (${x}, ${y})`);
+      throw new RangeError(`The field "${this.name}" needs a position of two numbers, not (${x}, ${y})`);
     const width = this.#width;
     const height = this.#height;
     if (x >= 0 && x < width && y >= 0 && y < height) return (y | 0) * width + (x | 0);
@@ -107,10 +107,10 @@ export class TraceField implements StepField {
     const cell = this.#find(x, y);
     if (cell === outside)
       throw new RangeError(
-        `(${x}, ${y}) is outside the field "${this.#name}", which has ${this.#width} by ${this.#height} cells`,
+        `(${x}, ${y}) is outside the field "${this.name}", which has ${this.#width} by ${this.#height} cells`,
       );
     if (!Number.isFinite(value))
-      throw new RangeError(`The field "${this.#name}" needs a finite number after x and y, not ${value}`);
+      throw new RangeError(`The field "${this.name}" needs a finite number after x and y, not ${value}`);
     return cell;
   }
 }

@@ -64,7 +64,7 @@ export class StepCamera {
       .filter(([, list]) => list.some((value) => value !== null))
       .slice(0, metricsMax)
       .map(([name, list]) => [name, list.map((value) => value && Number(value.toPrecision(4)))] as const);
-    const pictures = [...fields].map(([name, { cells }]) => [name, this.#shrink(cells)] as const);
+    const pictures = fields.map(({ name, cells }) => [name, this.#shrink(cells)] as const);
     const frame: FilmFrame = {
       type: 'frame',
       atMs: step * filmStepMs,

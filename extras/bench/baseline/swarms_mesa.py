@@ -180,7 +180,7 @@ class TimedNamingGame(TimedModel):
             self.simulator.run_for(100)
 
     def result(self) -> float:
-        return self.simulator.time
+        return self.time
 
 
 class TimedAnt(Ant):
@@ -204,8 +204,8 @@ class TimedDoubleBridge(TimedModel):
             self.later(ant.arrive, self.random.uniform(1000, 2500))
 
     def evaporate(self) -> list[float]:
-        share = 0.5 ** ((self.simulator.time - self.updated) / 10_000)
-        self.trails, self.updated = [self.trails[0] * share, self.trails[1] * share], self.simulator.time
+        share = 0.5 ** ((self.time - self.updated) / 10_000)
+        self.trails, self.updated = [self.trails[0] * share, self.trails[1] * share], self.time
         return self.trails
 
     def deposit(self, branch: int) -> None:

@@ -13,9 +13,9 @@ export default function makeAgent(index: number, _count: number, { homophily }: 
   return {
     group,
     start: ({ measure }) => measure('group', group),
-    step({ nearby, emptyCell, moveTo, measure }) {
-      const others = nearby(1);
-      const similar = others.filter(({ agent }) => agent.group === group).length / (others.length || 1);
+    step({ agentsNearby, emptyCell, moveTo, measure }) {
+      const others = agentsNearby(1);
+      const similar = others.reduce((count, other) => count + Number(other.group === group), 0) / (others.length || 1);
       measure('similar', similar);
       const cell = similar < homophily ? emptyCell() : undefined;
       if (cell !== undefined) moveTo(cell.x, cell.y);
