@@ -31,9 +31,15 @@ export function measureFullPeers(options: FullPeersOptions = {}): BenchPart {
   const isLong = options.isLong ?? false;
   const seconds = options.virtualSeconds ?? (isLong ? 60 : 20);
   const counts = options.peerCounts ?? (isLong ? [100, 300, 1_000] : [100, 300]);
+  const directoryCounts = options.directoryPeerCounts ?? (isLong ? [300, 900, 3_000, 10_000] : [300, 900]);
+  let caseCount = 0;
+  const announce = (name: string) => {
+    const title = `${name} (case ${++caseCount} of ${counts.length + directoryCounts.length + 1})`;
+    options.progress?.(title);
+    return (words: string) => options.progress?.(`${title}: ${words}`);
+  };
   const runs = counts.map((count) => {
-    options.progress?.(`${count} full peers`);
-    const run = measureStandard(count, seconds);
+    const run = measureStandard(count, seconds, 'gossip', announce(`${count} full peers`));
     for (const [name, value] of Object.entries(run)) figures[`peers${count}${name}`] = value;
     goals.push(atMost(`${count} full peers: CPU seconds per virtual second`, run.CpuPerVirtualSecond!, 1));
     const whole = `${count} full peers: CPU seconds of joining and ${seconds} virtual seconds of work`;
@@ -41,10 +47,8 @@ export function measureFullPeers(options: FullPeersOptions = {}): BenchPart {
     return run;
   });
   noteGrowth('growth', counts, runs);
-  const directoryCounts = options.directoryPeerCounts ?? (isLong ? [300, 900, 3_000, 10_000] : [300, 900]);
   const directoryRuns = directoryCounts.map((count) => {
-    options.progress?.(`${count} full peers with the directory`);
-    const run = measureStandard(count, seconds, 'dht');
+    const run = measureStandard(count, seconds, 'dht', announce(`${count} full peers with the directory`));
     for (const [name, value] of Object.entries(run)) figures[`directory${count}${name}`] = value;
     return run;
   });
@@ -60,7 +64,7 @@ export function measureFullPeers(options: FullPeersOptions = {}): BenchPart {
     ].map((goal) => (isWhole ? goal : { ...goal, value: null, ok: false })),
   );
   const faultyPeers = options.faultyPeers ?? (isLong ? 100 : 30);
-  options.progress?.(`${faultyPeers} full peers under faults`);
+  announce(`${faultyPeers} full peers under faults`);
   const faulty = measureFaultyPeers(faultyPeers);
   Object.assign(figures, faulty.figures);
   goals.push(...faulty.goals);
@@ -78,10 +82,26 @@ function growth(counts: readonly number[], first: number, last: number): number 
   return counts.length < 2 ? 0 : round(Math.log(last / first) / Math.log(counts.at(-1)! / counts[0]!));
 }
 
+/** Real time between two lines of progress. */
+const progressMs = 10_000;
+
+/** Reports the virtual time of a run that blocks the thread. The clock is read once per 1,024 events. */
+function reportProgress(world: PeerWorld, lengthMs: number, progress: (words: string) => void): void {
+  const [virtualStartMs, startMs] = [world.nowMs, performance.now()];
+  let [eventCount, shownMs] = [0, startMs];
+  world.kernel.watch(() => {
+    if (++eventCount % 1_024 !== 0 || performance.now() - shownMs < progressMs) return;
+    shownMs = performance.now();
+    const done = ((world.nowMs - virtualStartMs) / 1_000).toFixed(1);
+    progress(`${done} of about ${lengthMs / 1_000} virtual s after ${Math.round((shownMs - startMs) / 1_000)} s`);
+  });
+}
+
 function measureStandard(
   peerCount: number,
   seconds: number,
-  index: 'gossip' | 'dht' = 'gossip',
+  index: 'gossip' | 'dht',
+  progress: (words: string) => void,
 ): Record<string, number> {
   const before = heapBytes();
   const world = new PeerWorld({
@@ -94,8 +114,10 @@ function measureStandard(
     behaviour: helpfulAgent,
   });
   const workload = new Workload(world);
+  const bootMs = index === 'dht' ? 10_000 : 2_000;
+  reportProgress(world, (index === 'dht' ? 2 : 1) * bootMs + 3_000 + 1_000 * seconds, progress);
   const joinStart = process.cpuUsage();
-  workload.populate(index === 'dht' ? 10_000 : 2_000);
+  workload.populate(bootMs);
   // Records that were put while the mesh was small are put again where they belong now.
   if (index === 'dht') world.run(10_000);
   workload.openSpaces();

@@ -21,9 +21,10 @@ const models: Readonly<Record<string, Model>> = {
   'naming-game': { file: 'naming-game-steps', parameters: () => ({}), planted: { agreement: 0.7 }, largeSeeds: 3 },
   'double-bridge': {
     file: 'double-bridge-steps',
-    parameters: () => ({ steps: 60 }),
-    planted: { exponent: 1.5 },
-    largeSeeds: 10,
+    // With an exponent of 2, every run would end with all ants on one branch, which leaves nothing to compare.
+    parameters: () => ({ steps: 200, exponent: 1.2 }),
+    planted: { exponent: 1.3 },
+    largeSeeds: 3,
   },
   schelling: {
     file: 'schelling',

@@ -58,14 +58,14 @@ class Ant(mesa.Agent):
         trails = self.model.trails
         if self.branch is not None:
             trails[self.branch] += 1
-        left, right = (20 + trails[0]) ** 2, (20 + trails[1]) ** 2
-        self.branch = 0 if self.random.random() * (left + right) < left else 1
+        odds = ((20 + trails[1]) / (20 + trails[0])) ** self.model.exponent
+        self.branch = 0 if self.random.random() * (1 + odds) < 1 else 1
 
 
 class DoubleBridge(mesa.Model):
-    def __init__(self, count: int, seed: int, steps: int = 60) -> None:
+    def __init__(self, count: int, seed: int, steps: int = 60, exponent: float = 2) -> None:
         super().__init__(rng=seed)
-        self.trails, self.length = [0.0, 0.0], steps
+        self.trails, self.length, self.exponent = [0.0, 0.0], steps, exponent
         Ant.create_agents(self, count)
 
     def step(self) -> None:
