@@ -93,7 +93,9 @@ function reportProgress(world: PeerWorld, lengthMs: number, progress: (words: st
     if (++eventCount % 1_024 !== 0 || performance.now() - shownMs < progressMs) return;
     shownMs = performance.now();
     const done = ((world.nowMs - virtualStartMs) / 1_000).toFixed(1);
-    progress(`${done} of about ${lengthMs / 1_000} virtual s after ${Math.round((shownMs - startMs) / 1_000)} s`);
+    progress(
+      `${done} of about ${lengthMs / 1_000} virtual s after ${Math.round((shownMs - startMs) / 1_000)} s`,
+    );
   });
 }
 

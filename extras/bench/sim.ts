@@ -35,9 +35,13 @@ export interface SimBenchOptions {
 
 export async function runSimBench(options: SimBenchOptions = {}): Promise<BenchReport> {
   const progress = options.progress ?? (() => undefined);
+  if (options.fullPeers?.isLong)
+    progress(
+      'This takes about 15 minutes on an idle machine. The longest case, with 10,000 peers, is near the end.',
+    );
   const parts: BenchPart[] = [];
   const run = async (name: string, part: () => BenchPart | Promise<BenchPart>) => {
-    progress(name);
+    progress(`Part ${parts.length + 1} of 5: ${name}`);
     parts.push(await part());
   };
   await run('scheduler', measureScheduler);

@@ -3,7 +3,15 @@ import { studentTails } from '../../analysis/distributions.ts';
 import { describe, differenceOf } from '../../analysis/intervals.ts';
 import { meanOf } from '../../analysis/statistics.ts';
 import type { BenchFlags } from './index.ts';
-import { atLeast, atMost, type BenchGoal, type BenchReport, describeMachine, round, skippedGoal } from './report.ts';
+import {
+  atLeast,
+  atMost,
+  type BenchGoal,
+  type BenchReport,
+  describeMachine,
+  round,
+  skippedGoal,
+} from './report.ts';
 import { type MesaRun, runMesa, runSwarm, type SwarmRun } from './swarm-process.ts';
 
 interface Model {
@@ -18,7 +26,12 @@ interface Model {
 
 /** The spaces keep their density at every size. */
 const models: Readonly<Record<string, Model>> = {
-  'naming-game': { file: 'naming-game-steps', parameters: () => ({}), planted: { agreement: 0.7 }, largeSeeds: 3 },
+  'naming-game': {
+    file: 'naming-game-steps',
+    parameters: () => ({}),
+    planted: { agreement: 0.7 },
+    largeSeeds: 3,
+  },
   'double-bridge': {
     file: 'double-bridge-steps',
     // With an exponent of 2, every run would end with all ants on one branch, which leaves nothing to compare.
@@ -58,7 +71,13 @@ export async function runSteppedBench({ size, progress }: BenchFlags): Promise<B
         return round(value);
       };
       const runOurs = (changed = {}) =>
-        runSwarm({ study: model.file, mode: 'stepped', peers, seeds, parameters: { ...parameters, ...changed } });
+        runSwarm({
+          study: model.file,
+          mode: 'stepped',
+          peers,
+          seeds,
+          parameters: { ...parameters, ...changed },
+        });
       progress?.(`${name}, ${seeds} seeds`);
       // The speed of a shared machine changes within seconds, so our runs are timed before and after those of Mesa.
       const ours = await runOurs();
@@ -87,6 +106,8 @@ export async function runSteppedBench({ size, progress }: BenchFlags): Promise<B
 
 /** The p-value of a t-test paired by seed, as in `ampmesh sim compare`. */
 function testDifference(mesa: MesaRun, ours: SwarmRun): number {
-  const { mean, deviation, count } = describe(mesa.results.map((one, at) => differenceOf([one, ours.results[at]!])));
+  const { mean, deviation, count } = describe(
+    mesa.results.map((one, at) => differenceOf([one, ours.results[at]!])),
+  );
   return mean === 0 ? 1 : round(studentTails(mean / (deviation / Math.sqrt(count)), count - 1));
 }

@@ -43,7 +43,9 @@ export async function runMesa(
   // Idle threads of NumPy's linear algebra would count as CPU time.
   const env = { ...process.env, OPENBLAS_NUM_THREADS: '1' };
   try {
-    return JSON.parse((await run('python3', [locate('./baseline/swarms_mesa.py'), ...words], { env })).stdout);
+    return JSON.parse(
+      (await run('python3', [locate('./baseline/swarms_mesa.py'), ...words], { env })).stdout,
+    );
   } catch (error) {
     if (/ENOENT|No module named 'mesa'/.test(String(error))) return undefined;
     throw error;

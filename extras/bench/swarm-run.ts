@@ -27,9 +27,11 @@ const results = Array.from({ length: seeds }, (_, at) => {
     if (phase === 'runMs') endSeconds = cpuSeconds(start);
   };
   const { metrics, eventCount } =
-    mode === 'stepped' ? runInMode(scenario, at + 1, program) : mode === 'light'
-      ? runLight(scenario, at + 1, program, { onPhaseOver })
-      : runPeers(scenario, at + 1, { program, onPhaseOver }).result;
+    mode === 'stepped'
+      ? runInMode(scenario, at + 1, program)
+      : mode === 'light'
+        ? runLight(scenario, at + 1, program, { onPhaseOver })
+        : runPeers(scenario, at + 1, { program, onPhaseOver }).result;
   // The full mode's checks after the run phase do not count against it.
   totals.seconds += mode === 'full' ? endSeconds : cpuSeconds(start);
   totals.runSeconds += endSeconds - bootSeconds;

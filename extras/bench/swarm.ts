@@ -66,7 +66,10 @@ export async function runSwarmBench({ size, progress }: SwarmBenchOptions): Prom
     else {
       goals.push(atLeast(name, round(summarize('mesa.events', [events]) / lightSeconds), 1));
       // This form has no timers or delays, so `bench stepped` has its goal.
-      summarize('mesa.steps', rounds.map(({ steps }) => steps!));
+      summarize(
+        'mesa.steps',
+        rounds.map(({ steps }) => steps!),
+      );
     }
     if (!isTiny) {
       // Both sizes handle about the same number of events.

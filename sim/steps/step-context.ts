@@ -77,7 +77,8 @@ export class SharedContext implements StepContext {
   readonly field = (name: string): TraceField => {
     const { fields } = this.#state;
     for (let at = 0; at < fields.length; at++) if (fields[at]!.name === name) return fields[at]!;
-    const known = fields.length === 0 ? 'has no `fields`' : `has only ${fields.map((one) => one.name).join(', ')}`;
+    const known =
+      fields.length === 0 ? 'has no `fields`' : `has only ${fields.map((one) => one.name).join(', ')}`;
     throw new RangeError(`There is no field "${name}". The scenario ${known}`);
   };
 
@@ -102,7 +103,12 @@ export class SharedContext implements StepContext {
     const others = new List(space.findNearby(current, radius));
     for (let at = 0; at < others.length; at++) {
       const index = space.found[at]!;
-      others[at] = { index, agent: this.agents[index], dx: space.dx(current, index), dy: space.dy(current, index) };
+      others[at] = {
+        index,
+        agent: this.agents[index],
+        dx: space.dx(current, index),
+        dy: space.dy(current, index),
+      };
     }
     return others;
   };

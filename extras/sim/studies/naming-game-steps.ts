@@ -45,5 +45,8 @@ export default function makeAgent(index: number, _count: number, given: typeof s
 
 export function observe({ agents, timeUntil }: StepObserverContext<Speaker>) {
   const word = agents[0]!.words[0];
-  timeUntil('consensusStep', agents.every(({ words }) => words.length === 1 && words[0] === word));
+  timeUntil(
+    'consensusStep',
+    agents.every(({ words }) => words.length === 1 && words[0] === word),
+  );
 }

@@ -15,7 +15,8 @@ export default function makeAgent(index: number, _count: number, { homophily }: 
     start: ({ measure }) => measure('group', group),
     step({ agentsNearby, emptyCell, moveTo, measure }) {
       const others = agentsNearby(1);
-      const similar = others.reduce((count, other) => count + Number(other.group === group), 0) / (others.length || 1);
+      const similar =
+        others.reduce((count, other) => count + Number(other.group === group), 0) / (others.length || 1);
       measure('similar', similar);
       const cell = similar < homophily ? emptyCell() : undefined;
       if (cell !== undefined) moveTo(cell.x, cell.y);
