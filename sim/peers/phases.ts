@@ -23,10 +23,13 @@ export interface PhasesInit {
 /** Points of a time series. A run with a stop condition gets more, because it may use only the first few. */
 const sampleCounts = { fixed: 50, stoppable: 200 };
 const observeEveryMs = 100;
+/** When a stepped model begins. Nodes need some time after joining to learn where the agents are. */
+const firstStepMs = 5_000;
 
 /** Observes between events, so that observing does not change the run. */
 export function runPhases({ scenario, kernel, startMs, own, isUp, look, onRunOver }: PhasesInit): void {
   if (scenario.steps !== undefined) {
+    kernel.runUntil(startMs + firstStepMs);
     own!.runSteps({ kernel, stepMs: scenario.stepMs ?? defaultStepMs, isUp });
     return onRunOver();
   }

@@ -162,7 +162,7 @@ describe('the scheduler', () => {
   });
 
   test('skips agents that are down, and warns that the stepped mode ignores churn', () => {
-    const length = { kind: 'constant', ms: 3_000 };
+    const length = { kind: 'constant', ms: 4_000 };
     const keys = { churn: { share: 0.5, session: length, absence: length }, metrics: ['turns'] };
     const code = model(`c.count('turns')`);
     expect(study(code, keys).metrics.turns).toBe(60);

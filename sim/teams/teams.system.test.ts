@@ -86,6 +86,8 @@ phases: { bootMs: 100, runMs: 600000, settleMs: 0 }`,
   expect(readFileSync(join(folder, 'first/figures/accuracy-by-tokens.svg'), 'utf8')).toContain(
     'tokens per question',
   );
+  const { agentFiles } = JSON.parse(readFileSync(join(folder, 'first/resolved.json'), 'utf8'));
+  expect(agentFiles['member.yaml'].model).toMatchObject({ name: 'small', temperature: 0 });
   const answers = readFileSync(join(folder, 'first/answers.jsonl'), 'utf8').trim().split('\n');
   expect(answers.map((line) => JSON.parse(line).liars.length)).toEqual([1, 1, 2, 2]);
   expect(readFileSync(join(folder, 'first/report.html'), 'utf8')).toMatch(

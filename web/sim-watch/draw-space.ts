@@ -3,6 +3,7 @@ import type { FilmField, FilmHead } from '../../sim/watch/film.ts';
 
 export interface SpacePicture {
   readonly space: NonNullable<FilmHead['space']>;
+  /** The first is on top. */
   readonly fields: readonly { readonly field: FilmField; readonly colour: string }[];
   /** As in a frame. Empty to draw no agents. */
   readonly positions: string;
@@ -27,7 +28,7 @@ export function drawSpace(
   pen.setTransform(1, 0, 0, -1, 0, height);
   pen.clearRect(0, 0, width, height);
   pen.imageSmoothingEnabled = !space.isGrid;
-  for (const { field, colour } of fields) pen.drawImage(drawField(field, colour), 0, 0, width, height);
+  for (const { field, colour } of fields.toReversed()) pen.drawImage(drawField(field, colour), 0, 0, width, height);
   const view = new DataView(decode(positions).buffer);
   const count = view.byteLength / 4;
   const spacing = Math.sqrt((width * height) / count);

@@ -118,7 +118,7 @@ function draw(parts: readonly FilmPart[]): void {
   const known = head?.space
     ? `${knownMs / filmStepMs} steps`
     : `${(knownMs / 1_000).toFixed(1)} virtual seconds`;
-  const words = end?.words ?? `Running: ${known} so far.`;
+  const words = end?.words ?? (head === undefined ? 'Starting.' : `Running: ${known} so far.`);
   const state = h('p', { id: 'state', class: end?.isFailed ? 'failed' : '' }, words);
   const isEmpty = end !== undefined && knownMs === 0 && !head?.space;
   render(
