@@ -37,7 +37,7 @@ const models: Readonly<Record<string, Model>> = {
     // With an exponent of 2, every run would end with all ants on one branch, which leaves nothing to compare.
     parameters: () => ({ steps: 200, exponent: 1.2 }),
     planted: { exponent: 1.3 },
-    largeSeeds: 3,
+    largeSeeds: 5,
   },
   schelling: {
     file: 'schelling',

@@ -23,6 +23,9 @@ export interface StepSchedulerInit {
 /** Limit on the messages that are delivered at one moment, including replies. They take about 24 bytes each. */
 const messagesMax = 10_000_000;
 
+/** Agents that are loaded into the CPU's cache together. */
+const prefetchCount = 64;
+
 export class StepScheduler {
   readonly state: StepState;
   readonly links = new StepLinks(
@@ -119,6 +122,7 @@ export class StepScheduler {
     const clock = this.#clock;
     const startMs = clock?.kernel.nowMs() ?? 0;
     for (let turn = 0; turn < order.length; turn++) {
+      if (turn % prefetchCount === 0) this.#prefetch(turn);
       const agent = order[turn]!;
       if (clock !== undefined) {
         clock.kernel.runUntil(startMs + Math.floor((turn * clock.stepMs) / order.length));
@@ -128,6 +132,19 @@ export class StepScheduler {
       if (this.#hasAdvance) this.#call(agent, 'advance');
       if (this.#mailLength > 0) this.#deliver();
     }
+  }
+
+  /**
+   * Checks the next agents in one tight loop, in which the CPU overlaps their cache misses. In a random order, those
+   * misses otherwise take most of a large run's time.
+   */
+  #prefetch(turn: number): void {
+    const { agents } = this.state;
+    const order = this.#order;
+    const end = Math.min(order.length, turn + prefetchCount);
+    for (let at = turn; at < end; at++)
+      if (typeof agents[order[at]!]?.step !== 'function')
+        this.#init.realm.module.fail(order[at]!, new TypeError('Its handler `step` was overwritten'));
   }
 
   #stepTogether(): void {

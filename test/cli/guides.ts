@@ -197,7 +197,7 @@ mkdir -p "$HOME"; echo "PATH='$PATH'" > "$HOME/.profile"; exec sh -c "$*"\n`,
     files: { 'a.csv': '1,2\n', 'b.csv': '1,2\n2,3\n', 'c.csv': '1,2\n2,3\n3,4\n' },
     skipped: /out\/before/,
     typed: { 'sweep my-swarm.yaml': 'sweep my-swarm.yaml --set mode=light' },
-    shows: ['my-swarm.ts', 'report.html', 'http://127.0.0.1', 'reached', 'scales as peers', 'run.html'],
+    shows: ['my-swarm.ts', 'report.html', 'http://127.0.0.1', 'stepped mode', 'reached', 'scales as peers', 'run.html'],
   },
   operating: {
     skipped: /^useradd|^cp |^su |^systemctl|^npm install|--stun/,

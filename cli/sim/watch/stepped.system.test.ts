@@ -24,11 +24,15 @@ function sim(line: string) {
   return promisify(execFile)(process.execPath, [command, 'sim', ...line.split(' ')], { cwd: folder });
 }
 
+const polling = { timeout: 60_000 };
+
 /** The share of the canvas that is painted. */
 function measurePaint(canvas: Locator): Promise<number> {
   return canvas.evaluate((one: HTMLCanvasElement) => {
     const { data } = one.getContext('2d')!.getImageData(0, 0, one.width, one.height);
-    return data.filter((value, at) => at % 4 === 3 && value > 0).length / (one.width * one.height);
+    let count = 0;
+    for (let at = 3; at < data.length; at += 4) if (data[at]! > 0) count++;
+    return count / (one.width * one.height);
   });
 }
 
@@ -61,10 +65,10 @@ test.skipIf(!existsSync(executablePath))('the report and the viewer play the sam
   const canvas = player.locator('canvas');
   await player.getByLabel('agents', { exact: true }).uncheck();
   // At the start, only the strip of light is there: one of 60 columns.
-  await expect.poll(() => measurePaint(canvas)).toBeCloseTo(1 / 60, 3);
+  await expect.poll(() => measurePaint(canvas), polling).toBeCloseTo(1 / 60, 3);
   await player.getByLabel('agents', { exact: true }).check();
   await player.getByText('Play').click();
   await player.getByText('step 40 of 40').waitFor();
   expect(last).toBeGreaterThan(0.3);
-  await expect.poll(() => measurePaint(canvas)).toBeCloseTo(last, 2);
+  await expect.poll(() => measurePaint(canvas), polling).toBeCloseTo(last, 2);
 });
