@@ -54,7 +54,9 @@ function openFolder({ files = {} }: Guide, page: string) {
   const folder = mkdtempSync(join(tmpdir(), 'ampmesh-guide-'));
   const origin = new URL(server.url).origin;
   const localise = (text: string) => text.replaceAll(ollama, origin);
-  const printed = page.matchAll(/^```(?:yaml|sh|ts)\n((?:#!.*\n)?(?:#|\/\/) ([\w-]+\.(?:yaml|sh|ts))[\s\S]*?)^```$/gm);
+  const printed = page.matchAll(
+    /^```(?:yaml|sh|ts)\n((?:#!.*\n)?(?:#|\/\/) ([\w-]+\.(?:yaml|sh|ts))[\s\S]*?)^```$/gm,
+  );
   const all = {
     // A test must neither register a service with the system nor listen beyond loopback.
     'bin/ampmesh': `#!/bin/sh

@@ -28,7 +28,8 @@ export function drawSpace(
   pen.setTransform(1, 0, 0, -1, 0, height);
   pen.clearRect(0, 0, width, height);
   pen.imageSmoothingEnabled = !space.isGrid;
-  for (const { field, colour } of fields.toReversed()) pen.drawImage(drawField(field, colour), 0, 0, width, height);
+  for (const { field, colour } of fields.toReversed())
+    pen.drawImage(drawField(field, colour), 0, 0, width, height);
   const view = new DataView(decode(positions).buffer);
   const count = view.byteLength / 4;
   const spacing = Math.sqrt((width * height) / count);

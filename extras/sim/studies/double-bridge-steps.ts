@@ -9,7 +9,11 @@ interface Ant extends StepAgent {
   branch: number;
 }
 
-export default (_index: number, _count: number, given: typeof settings): Ant => ({ given, branch: -1, step: cross });
+export default (_index: number, _count: number, given: typeof settings): Ant => ({
+  given,
+  branch: -1,
+  step: cross,
+});
 
 // All ants share this function, which takes less memory than a closure for each.
 function cross(this: Ant, { field, random, measure }: StepContext) {

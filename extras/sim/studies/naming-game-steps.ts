@@ -13,7 +13,12 @@ type Content = { word: number; isReply: boolean };
 type Context = StepContext<Speaker>;
 
 // All agents share the handlers, which takes less memory than closures for each.
-export default (_index: number, _count: number, given: typeof settings): Speaker => ({ given, words: [], step, on });
+export default (_index: number, _count: number, given: typeof settings): Speaker => ({
+  given,
+  words: [],
+  step,
+  on,
+});
 
 function step(this: Speaker, context: Context) {
   if (this.words.length === 0) this.words = [context.index];
@@ -26,7 +31,8 @@ function step(this: Speaker, context: Context) {
 
 function on(this: Speaker, { from, content }: { from: number; content: Content }, context: Context) {
   if (content.isReply) agree(this, content.word);
-  else if (hear(this, content.word, context)) context.send({ to: from, content: { ...content, isReply: true } });
+  else if (hear(this, content.word, context))
+    context.send({ to: from, content: { ...content, isReply: true } });
 }
 
 /** Returns whether the hearer agrees on the word. */
