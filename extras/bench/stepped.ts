@@ -2,7 +2,6 @@
 import { studentTails } from '../../analysis/distributions.ts';
 import { describe, differenceOf } from '../../analysis/intervals.ts';
 import { meanOf } from '../../analysis/statistics.ts';
-import type { BenchFlags } from './index.ts';
 import {
   atLeast,
   atMost,
@@ -12,6 +11,7 @@ import {
   round,
   skippedGoal,
 } from './report.ts';
+import type { SwarmBenchOptions } from './swarm.ts';
 import { type MesaRun, runMesa, runSwarm, type SwarmRun } from './swarm-process.ts';
 
 interface Model {
@@ -57,7 +57,7 @@ const seedCount = 30;
 /** 5 % over the four models together (Bonferroni). */
 const significance = 0.05 / Object.keys(models).length;
 
-export async function runSteppedBench({ size, progress }: BenchFlags): Promise<BenchReport> {
+export async function runSteppedBench({ size, progress }: SwarmBenchOptions): Promise<BenchReport> {
   const isTiny = size === 'tiny';
   const figures: Record<string, number> = {};
   const goals: BenchGoal[] = [];
