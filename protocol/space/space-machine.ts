@@ -379,6 +379,13 @@ export class SpaceMachine implements Machine<SpaceInput, SpaceEffect> {
     return this.#spaces.get(id)?.entriesById.get(entryId)?.[0];
   }
 
+  spacesOf(agent: Did): readonly SpaceId[] {
+    const own = [...this.#spaces.values()].filter(
+      ({ id, authors }) => authors.has(agent) && this.isMember(id, agent),
+    );
+    return own.map(({ id }) => id).sort(compareText);
+  }
+
   spaces(): readonly SpaceId[] {
     return [...this.#spaces.keys()].sort(compareText);
   }

@@ -1,5 +1,5 @@
 /** `node test/web-ui/write-screenshots.ts`: regenerates the manual's pictures of the chat, with a scripted model. */
-import { cpSync, mkdtempSync, rmSync } from 'node:fs';
+import { appendFileSync, cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -48,6 +48,8 @@ try {
   await page.getByText('tickets').waitFor();
   await page.getByLabel('Path of a folder').fill('~/payroll');
   await page.getByLabel('Only with these people').fill('finance');
+  // The picture must not show this run's temporary folder.
+  await page.getByText(machine.home).evaluate((path) => path.replaceChildren('/home/dana/Documents'));
   await save('web-ui-shared');
 } finally {
   await browser.close();
@@ -64,6 +66,7 @@ async function startService(): Promise<string> {
   });
   const tools = `"${process.execPath}" "${join(import.meta.dirname, '../sharing/ticket-server.ts')}" log`;
   await machine.run('up', '--detach', '--name', 'office', '--address', '127.0.0.1', '--set', 'port=0');
+  appendFileSync(join(machine.home, '.ampmesh/service.yaml'), 'owner: dana\n');
   await machine.run('add', 'Documents', '--files');
   await machine.run('add', models.url, '--name', 'ollama', '--only', 'qwen3', '--window', '32768');
   await machine.run('add', '--mcp', tools, '--name', 'tickets');

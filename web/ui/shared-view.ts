@@ -44,7 +44,7 @@ export function SharedView({ now }: { readonly now: ShownNow }) {
     div(
       '',
       h1('', 'Shared'),
-      para('quiet', `What you can use in the team “${now.mesh}”. Files stay on their owners’ machines.`),
+      para('quiet', 'What your team shares with you. Files stay on their owners’ machines.'),
     ),
     card(
       'Folders',

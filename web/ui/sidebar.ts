@@ -56,7 +56,11 @@ export function Sidebar({
     div(
       'brand',
       icon('logo'),
-      div('grow cut', strong('ampmesh'), small(isMonitor ? `Team ${mesh}, node ${node}` : `Team ${mesh}`)),
+      div(
+        'grow cut',
+        strong('ampmesh'),
+        small(`${mesh === 'team' ? 'Your team' : `Team ${mesh}`}${isMonitor ? `, node ${node}` : ''}`),
+      ),
       iconButton('menu', 'Hide the sidebar', onHide),
     ),
     tag('nav')(

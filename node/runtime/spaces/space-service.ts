@@ -174,7 +174,7 @@ export class SpaceService implements TimerOwner {
 
   /** Returns the locally known spaces that the agent is a member of. */
   spacesOf(agent: Did): readonly SpaceId[] {
-    return this.machine.spaces().filter((space) => this.machine.isMember(space, agent));
+    return this.machine.spacesOf(agent);
   }
 
   /** Tests the agent's membership without visiting every space, because each past job has one. */
