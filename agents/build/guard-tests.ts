@@ -7,22 +7,28 @@ import { git, listChangedPaths, listCommits, tryGit, type WorkingCopy } from '..
 const testPath =
   /(^|\/)(tests?|specs?|__tests__|testdata)\/|(^|[/._-])(test|spec)s?([._-][^/]*)?\.\w+$|Tests?\.\w+$/;
 const testSettingsPath =
-  /(^|\/)(conftest\.py|(pytest|tox)\.ini|\.npmrc|\.mocharc[^/]*|(jest|vitest|ava)\.config\.\w+)$/;
+  /(^|\/)((conftest|sitecustomize)\.py|\.?(pytest|tox)\.(ini|toml)|\.(npm|yarn)rc(\.yml)?|\.mocharc[^/]*|(jest|vitest|ava)\.config\.\w+)$/;
 /** How those runners skip a test. */
 const skipMark =
   /^\+.*(\.(skip|only|todo|Skip)\w*\b|\b(xit|xdescribe|xfail)\b|\b(skip|todo): *[t'"]|@(Disabled|Ignore)|#\[ignore)/m;
+/** In a list of protected paths, this stands for all files of `testSettingsPath`, including new ones. */
+const allTestSettings = 'the settings of test runners';
+/** Files with many settings, and the settings in them that select tests. */
+const sharedSettingsPath = /(^|\/)(package\.json|pyproject\.toml|setup\.cfg)$/;
+const selectingSetting =
+  /^[+-].*(\b(addopts|testpaths|testPathIgnorePatterns|testMatch)\b|"(jest|mocha|ava)": *\{)/m;
 const packageScripts = z.object({ scripts: z.record(z.string(), z.string()) });
 
 export function isProtected(path: string, protect: readonly string[]): boolean {
+  if (protect.includes(allTestSettings) && testSettingsPath.test(path)) return true;
   return protect.some((one) => one === '.' || path === one || path.startsWith(`${one}/`));
 }
 
-/** The test files of a commit, and the files that the commands name. */
-export async function listProtectedPaths(repository: string, commit: string, commands: readonly string[]) {
+/** The test files among `files`, those that the commands name, and the test runners' settings. */
+export function listProtectedPaths(files: readonly string[], commands: readonly string[]): string[] {
   if (commands.length === 0) return [];
   const named = new Set(commands.flatMap((command) => command.split(/[\s"';&|<>=()]+/).map(posix.normalize)));
-  const files = (await git(repository, ['ls-tree', '-r', '-z', '--name-only', commit])).split('\0');
-  return files.filter((path) => named.has(path) || testPath.test(path) || testSettingsPath.test(path));
+  return [...files.filter((path) => named.has(path) || testPath.test(path)), allTestSettings];
 }
 
 /** Says how `commit` changes the user's checks, if it does. */
@@ -38,6 +44,9 @@ export async function findChangedCheck(
   const changed = paths.filter((path) => isProtected(path, protect));
   if (changed.length > 0)
     return `it changes the user's checks (${changed.join(', ')}), which must stay as they are`;
+  for (const path of protect.includes(allTestSettings) ? paths : [])
+    if (await selectsTests(repository, [base, commit], path))
+      return `it changes which tests run (${path}), on which the user's checks depend`;
   if (
     !paths.includes('package.json') ||
     !tests.some(({ command }) => /\b(npm|pnpm|yarn|bun)\b/.test(command))
@@ -87,24 +96,14 @@ export async function listWeakenedTests(repository: string, base: string, tip: s
       commit,
     ]);
     for (const [, status, path = ''] of changes.matchAll(/(\w)\0([^\0]+)\0/g)) {
-      if (testSettingsPath.test(path)) add(`changes the test settings ${path}`);
+      if (testSettingsPath.test(path) || (await selectsTests(repository, [commit], path)))
+        add(`changes the test settings ${path}`);
       else if (path === 'package.json') {
         const script = await findChangedScript(repository, `${commit}^`, commit);
         if (script !== undefined) add(`changes the script "${script}" of package.json`);
       } else if (testPath.test(path) && status === 'D') add(`deletes ${path}`);
       else if (testPath.test(path)) {
-        const args = [
-          '--literal-pathspecs',
-          'diff-tree',
-          '--patch',
-          '--text',
-          '--unified=0',
-          commit,
-          '--',
-          path,
-        ];
-        const patch = await git(repository, args);
-        const lines = patch.slice(patch.indexOf('\n@@'));
+        const lines = await readChangedLines(repository, [commit], path);
         const removedCount = lines.match(/^-.*\S/gm)?.length ?? 0;
         if (removedCount > 0) add(`removes or rewrites ${removedCount} of the lines of ${path}`);
         if (skipMark.test(lines)) add(`skips tests in ${path}`);
@@ -112,4 +111,29 @@ export async function listWeakenedTests(repository: string, base: string, tip: s
     }
   }
   return found;
+}
+
+async function selectsTests(repository: string, commits: readonly string[], path: string): Promise<boolean> {
+  return (
+    sharedSettingsPath.test(path) && selectingSetting.test(await readChangedLines(repository, commits, path))
+  );
+}
+
+/** The hunks of one commit, or between two. */
+async function readChangedLines(
+  repository: string,
+  commits: readonly string[],
+  path: string,
+): Promise<string> {
+  const patch = await git(repository, [
+    '--literal-pathspecs',
+    'diff-tree',
+    '--patch',
+    '--text',
+    '--unified=0',
+    ...commits,
+    '--',
+    path,
+  ]);
+  return patch.slice(patch.indexOf('\n@@'));
 }

@@ -55,8 +55,8 @@ export function checkPlan(
   if (JSON.stringify(design).length > designCharsMax)
     throw refuse(`its design has more than ${designCharsMax} characters`);
   if (tasks.length > tasksMax) throw refuse(`it has more than ${tasksMax} tasks`);
-  if (tasks.length === 0 && known.design === undefined)
-    throw refuse(['it has no task', ...missing].join('. '));
+  if (tasks.length + missing.length === 0 && known.design === undefined)
+    throw refuse('it has no task, and `missing` does not say why');
   const left = new Map(tasks.map((task) => [task.id, task]));
   if (left.size < tasks.length) throw refuse('two tasks have the same id');
   for (const task of tasks) {

@@ -9,6 +9,15 @@ import { block, type Line } from '../screen.ts';
 const section = (title: string, lines: readonly string[]): Line[] =>
   lines.length === 0 ? [] : ['', title, block(lines.join('\n'), '  ')];
 
+/** The end of a command's output, indented, without stack frames. */
+export const lastLines = (log = '') =>
+  log
+    .split('\n')
+    .filter((line) => !/^\s*($|at )/.test(line))
+    .slice(-15)
+    .map((line) => `\n    ${line}`)
+    .join('');
+
 export function describePlan(
   { design, tasks, missing }: Plan,
   { tests, protect, budget, branch, network }: BuildTerms,
@@ -44,15 +53,10 @@ export function describePlan(
 export function describeReport(report: BuildReport): Line[] {
   const { tasks, checks, branch, commit, changedTests } = report;
   const landedCount = tasks.filter(({ state }) => state === 'landed').length;
-  const lastLines = (log = '') =>
-    log
-      .split('\n')
-      .slice(-8)
-      .map((line) => `\n    ${line}`)
-      .join('')
-      .trimEnd();
+  const warning =
+    changedTests.length > 0 ? ` It has ${countOf(changedTests.length, 'change')} that may weaken tests.` : '';
   return [
-    `The build is ${report.isComplete ? 'complete' : 'NOT complete'}: ${landedCount} of ${countOf(tasks.length, 'task')} landed on the branch ${branch}.`,
+    `The build is ${report.isComplete ? 'complete' : 'NOT complete'}: ${landedCount} of ${countOf(tasks.length, 'task')} landed on the branch ${branch}.${warning}`,
     ...section(
       'Tasks',
       tasks.map(

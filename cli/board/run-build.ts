@@ -1,60 +1,28 @@
-/** `ampmesh build`, and `/build` in the chat: plans a build, asks for approval, serves it, and prints its report. */
-import { randomBytes } from 'node:crypto';
-import { readdirSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { parse, stringify } from 'yaml';
-import { findBoard, readPath } from '../../agents/board/board.ts';
+import { findBoard } from '../../agents/board/board.ts';
 import { fetchBranch, readBranch, refOfBoard } from '../../agents/board/branch.ts';
 import { openLocalBranch } from '../../agents/board/local-branch.ts';
 import { listBoardTasks } from '../../agents/board/task-states.ts';
-import { withWorkingCopy } from '../../agents/board/with-working-copy.ts';
 import {
   Build,
   type Builder,
   type BuildReport,
   type BuildTerms,
   checkMayBuild,
-  checkPlan,
   listBuilds,
-  listProtectedPaths,
-  runChecksAt,
   serveBuild,
-  startBuild,
-  writePlan,
 } from '../../agents/build/index.ts';
-import { findGitFolder, findRepository, git, readIdentity, tryGit } from '../../agents/git/index.ts';
+import { findRepository } from '../../agents/git/index.ts';
 import { openBuilder, openWorkspace, readBuilderFile } from '../../agents/yaml/open-builder.ts';
-import { readSaved } from '../../agents/yaml/read-agent-file.ts';
-import { type Agent, reasonOf } from '../../client/connection/index.ts';
-import { addSpending, type Spending } from '../../client/job/index.ts';
+import type { Agent } from '../../client/connection/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { oneLine } from '../../protocol/fence.ts';
-import { parseBudget } from '../ask/budget.ts';
 import { exitCodes } from '../exit.ts';
-import { type PersonFlags, readWhole } from '../jobs/as-person.ts';
 import { connectWorker, ensureNode } from '../jobs/connect-worker.ts';
-import { json, note, print } from '../screen.ts';
-import { describePlan, describeReport } from './describe-build.ts';
-import { readSandboxFlags, type SandboxFlags } from './sandbox-flags.ts';
-
-export interface BuildFlags
-  extends PersonFlags,
-    SandboxFlags,
-    Readonly<
-      Partial<Record<'setup' | 'agent' | 'workers' | 'budget' | 'plan' | 'replans' | 'branch', string>>
-    > {
-  readonly test?: readonly string[];
-  readonly protect?: readonly string[];
-  readonly yes?: boolean;
-  readonly dryRun?: boolean;
-  readonly cancel?: boolean;
-}
-
-interface Terminal {
-  confirm(question: string): Promise<boolean>;
-  readonly signal: AbortSignal;
-}
+import { command, json, note, print } from '../screen.ts';
+import { describeReport } from './describe-build.ts';
+import { type BuildFlags, planBuild, readCount, type Terminal } from './plan-build.ts';
+import { readSandboxFlags } from './sandbox-flags.ts';
 
 const goalCharsMax = 10_000;
 
@@ -70,7 +38,7 @@ export async function runBuild(
     throw new AmpError('AMP-1502', `Give either a goal of 1 to ${goalCharsMax} characters, or --cancel.`);
   const file = readBuilderFile(flags.agent, note);
   await ensureNode(flags);
-  const agent = await connectWorker(flags);
+  const agent = await connectWorker(flags, { isLasting: false });
   let builder: Builder | undefined;
   async function open(network?: BuildTerms['network']): Promise<Builder> {
     const settings = await openWorkspace(file, flags.agent, (given) => readSandboxFlags(flags, given));
@@ -113,7 +81,7 @@ export async function runBuild(
         standbyMs: 0,
         onWork: () => undefined,
       };
-      await whileShowingProgress(build, () => serveBuild(init));
+      await whileShowingProgress(build, flags, () => serveBuild(init));
     }
     return await showResult(build, repository, flags);
   } catch (error) {
@@ -123,12 +91,6 @@ export async function runBuild(
     builder?.stop();
     agent.close();
   }
-}
-
-function readCount(flag: string, text: string, max: number): number {
-  const count = readWhole(flag, text)!;
-  if (count < 0 || count > max) throw new AmpError('AMP-1502', `${flag} must be from 0 to ${max}.`);
-  return count;
 }
 
 /** The running build with this goal. Without a goal: the latest running build of this repository, or else the latest. */
@@ -152,111 +114,18 @@ async function findBuild(agent: Agent, goal: string | undefined): Promise<Build 
   return undefined;
 }
 
-/** Nothing is stored in the mesh before the user approves. Returns `undefined` if the user does not. */
-async function planBuild(
-  goal: string,
-  flags: BuildFlags,
-  { agent, builder, signal, confirm }: Terminal & { readonly agent: Agent; readonly builder: Builder },
-): Promise<Build | undefined> {
-  const { test: commands = [], setup } = flags;
-  if (commands.some((command) => command.trim() === ''))
-    throw new AmpError('AMP-1502', '--test needs a command.');
-  const limits = {
-    budget: parseBudget(flags.budget ?? 'tokens=2000000'),
-    replans: readCount('--replans', flags.replans ?? '2', 20),
-  };
-  const given = flags.plan === undefined ? undefined : readPlanFile(flags.plan);
-  await ensureRepository();
-  const { repository, name: boardName } = await findBoard('.');
-  const id = randomBytes(3).toString('hex');
-  const { name: branch } = await openLocalBranch(repository, flags.branch ?? `build/${id}`);
-  if ((await tryGit(repository, ['rev-parse', '--verify', '--quiet', `refs/heads/${branch}`])) !== undefined)
-    throw new AmpError('AMP-1502', `The branch ${branch} exists already. Give --branch a new name.`);
-  const base = await git(repository, ['rev-parse', 'HEAD']);
-  if ((await git(repository, ['status', '--porcelain'])) !== '')
-    note('The build starts from your last commit, without the files that you have not committed.');
-  const protect = flags.protect?.map(readPath) ?? (await listProtectedPaths(repository, base, commands));
-  let spent: Spending = {};
-  const { terms, plan } = await withWorkingCopy(repository, base, signal, async (copy) => {
-    const first =
-      commands.length === 0 ? [] : await runChecksAt(copy, base, commands, { ...builder, setup, signal });
-    const failed = first.filter(({ failure }) => failure !== undefined);
-    for (const { failure, log = '' } of failed)
-      note(`Before the build, ${failure}: ${oneLine(log.slice(-300), 300)}`);
-    const tests = first.map(({ command, failure }) => ({ command, isGate: failure === undefined }));
-    const terms = {
-      goal,
-      base,
-      branch,
-      tests,
-      setup,
-      protect,
-      network: builder.sandbox?.network ?? 'none',
-      ...limits,
-    };
-    if (given !== undefined) return { terms, plan: checkPlan(given, { protect }) };
-    note('The lead is planning.');
-    const account = {
-      terms,
-      get spent() {
-        return spent;
-      },
-      spend(used: Spending) {
-        spent = addSpending(spent, used);
-      },
-    };
-    const results = failed.map(({ failure, log }) => ({
-      label: 'a check that fails now',
-      text: `${failure}\n${log}`,
-    }));
-    return { terms, plan: await writePlan(builder, { terms, account, copy, signal, results }) };
-  });
-  const described = describePlan(plan, terms, { spent, isSandboxed: builder.sandbox !== undefined });
-  if (flags.dryRun === true) print(...(flags.json === true ? [json(plan)] : described));
-  else note(...described);
-  if (flags.dryRun !== true && (flags.yes === true || (await confirm('Start the build?'))))
-    return startBuild(agent, { name: `${boardName}-${id}`, repository, terms, plan, spent });
-  const path = join(await findGitFolder(repository), 'ampmesh-plan.yaml');
-  writeFileSync(path, stringify(plan));
-  note(`Nothing was started. To use or edit this plan, repeat the command with --plan ${path}`);
-  return undefined;
-}
-
-function readPlanFile(path: string): unknown {
-  const text = readSaved(path, 'The plan');
-  try {
-    return parse(text, { schema: 'failsafe' });
-  } catch (error) {
-    throw new AmpError('AMP-1502', `${path} is not valid YAML: ${reasonOf(error)}`);
-  }
-}
-
-/** An empty folder becomes a repository, even inside another one. Its first commit is empty, and unique. */
-async function ensureRepository(): Promise<void> {
-  const names = readdirSync('.');
-  if (names.length > 0 && (await findRepository('.')) !== undefined) return;
-  if (names.some((name) => name !== '.git'))
-    throw new AmpError(
-      'AMP-1502',
-      'This folder has files but no commit. Commit them with git, or use an empty folder.',
-    );
-  await git('.', ['init', '--quiet']);
-  const env = await readIdentity('.', 'ampmesh');
-  await git(
-    '.',
-    ['commit', '--allow-empty', '--message', `Start the project\n\nId: ${crypto.randomUUID()}\n`],
-    { env },
-  );
-}
-
 /** Reads the board, so that it also shows the work of other members and of another lead. */
-async function whileShowingProgress(build: Build, serve: () => Promise<void>): Promise<void> {
+async function whileShowingProgress(
+  build: Build,
+  flags: BuildFlags,
+  serve: () => Promise<void>,
+): Promise<void> {
   const shown = new Map<string, string>();
   let isServing = true;
   async function show(): Promise<void> {
     // `serveBuild` reports a mesh that does not answer.
     for (const { id, state, reason = '' } of await listBoardTasks(build.board).catch(() => [])) {
-      const line = `${id} ${state}${reason && ` (${oneLine(reason.replace(/; "ampmesh .*| \(answer with a note\)/, ''), 200)})`}`;
+      const line = `${id} ${state === 'held' ? 'in progress' : state}${reason && ` (${oneLine(reason.replace(/; "ampmesh .*| \(answer with a note\)/, ''), 200)})`}`;
       if (shown.get(id) !== line) note(line);
       shown.set(id, line);
     }
@@ -267,7 +136,7 @@ async function whileShowingProgress(build: Build, serve: () => Promise<void>): P
   try {
     await serve();
   } catch (error) {
-    note('The build is not finished. To resume it, run: ampmesh build');
+    noteUnfinished(flags);
     throw error;
   } finally {
     isServing = false;
@@ -285,9 +154,7 @@ async function showResult(build: Build, repository: string, flags: BuildFlags): 
   );
   if (advice !== undefined) note(advice);
   if (state === 'waiting' || state === 'working') {
-    note(
-      'The build is not finished. Agents with a workspace continue it. Resume it with "ampmesh build", or end it with "ampmesh build --cancel".',
-    );
+    noteUnfinished(flags);
     return exitCodes.interrupted;
   }
   await build.close();
@@ -299,4 +166,24 @@ async function showResult(build: Build, repository: string, flags: BuildFlags): 
   if (flags.json === true) print(json(report));
   else print(...describeReport(report));
   return report.isComplete ? exitCodes.ok : exitCodes.failure;
+}
+
+/** The owner's consent and the choice of the LLM are not stored in the mesh, so the command repeats them. */
+function noteUnfinished({
+  agent,
+  node,
+  network,
+  memory,
+  sandbox,
+  read = [],
+  passEnv = [],
+}: BuildFlags): void {
+  const values = { agent, node, network, memory, read, 'pass-env': passEnv };
+  const words = Object.entries(values).flatMap(([name, value = []]) =>
+    [value].flat().flatMap((one) => [`--${name}`, one]),
+  );
+  note(
+    'The build is not finished. Any agent of the mesh that has a workspace continues it. "ampmesh build --cancel" ends it. To resume it here:',
+    command('ampmesh', 'build', ...words, ...(sandbox === false ? ['--no-sandbox'] : [])),
+  );
 }

@@ -1,6 +1,6 @@
 /** `ampmesh build`: a team of LLM agents builds what one sentence describes. */
 import type { Command } from 'commander';
-import type { BuildFlags } from '../board/run-build.ts';
+import type { BuildFlags } from '../board/plan-build.ts';
 import { addSandboxFlags } from '../board/sandbox-flags.ts';
 import { confirm } from '../confirm.ts';
 import { addPersonCommand } from '../jobs/as-person.ts';
@@ -27,7 +27,7 @@ export function addBuildCommand(program: Command): void {
     .option('--setup <command>', 'shell command that runs before the checks, such as "npm ci"')
     .option(
       '--protect <path>',
-      'a file or folder that no worker may change. You can repeat this flag (default with --test: the existing test files, and the files that the command names)',
+      'a file or folder that no worker may change. You can repeat this flag (default with --test: the existing test files, the files that the command names, and the settings of test runners)',
       collect,
     )
     .option('--agent <file>', 'agent file with the LLM and the instructions (default: "model: auto")')

@@ -13,7 +13,7 @@ export async function ensureNode(flags: NodeChoice): Promise<void> {
 }
 
 /** Connects a worker that runs until it is stopped. It fails over between nodes and never gives up. */
-export async function connectWorker(flags: NodeChoice): Promise<Agent> {
+export async function connectWorker(flags: NodeChoice, { isLasting = true } = {}): Promise<Agent> {
   const agent = await connectAgent({
     nodes: findNodes(flags, 'agent').map(followAddress),
     name: `${hostname().slice(0, 50)}-${process.pid}`,
@@ -22,7 +22,7 @@ export async function connectWorker(flags: NodeChoice): Promise<Agent> {
     reachMs: 5_000,
     reconnectMs: Number.POSITIVE_INFINITY,
   });
-  noteService();
+  if (isLasting) noteService();
   agent.on('down', (reason) =>
     note(
       `Lost the connection to the node (${reason}). Trying ${flags.node ?? 'the nodes of this machine'} until one answers.`,

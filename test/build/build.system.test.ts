@@ -133,6 +133,23 @@ test('an LLM without tools writes whole files, and corrects them from the output
   ]);
 });
 
+test('a build does not start without the user’s uncommitted test, or if the lead finds nothing to do', async () => {
+  const repository = createRepository(mesh.folder);
+  const { file, server } = await play([
+    { conversation: 'plan', calls: [['plan', { tasks: [], missing: ['The check is mistyped.'] }]] },
+  ]);
+  const run = () => start(repository, ['build', 'a file', '--agent', file, '--test', 'flase', '--yes']).ended;
+  expect([await run(), server.calls.length]).toMatchObject([
+    { code: 2, stderr: expect.stringMatching(/mistyped[\s\S]*--test/) },
+    1,
+  ]);
+  writeFileSync(join(repository, 'new.test.js'), '');
+  expect([await run(), server.calls.length]).toMatchObject([
+    { code: 2, stderr: expect.stringContaining('not run your changes to new.test.js') },
+    1,
+  ]);
+});
+
 test('a plan that the user declines starts nothing, and a used-up budget is reported as missing work', async () => {
   const { file, server } = await play([
     plan('plan', task('a'), task('b', { after: ['a'] })),

@@ -49,7 +49,7 @@ try {
   await page.getByLabel('Path of a folder').fill('~/payroll');
   await page.getByLabel('Only with these people').fill('finance');
   // The picture must not show this run's temporary folder.
-  await page.getByText(machine.home).evaluate((path) => path.replaceChildren('/home/dana/Documents'));
+  await page.getByText(machine.home).evaluate((path) => path.replaceChildren('~/Documents'));
   await save('web-ui-shared');
 } finally {
   await browser.close();

@@ -131,6 +131,7 @@ td small { display: block }
 .prose th { background: var(--ground); color: inherit; font-size: inherit; font-weight: 600 }
 .code-block { background: var(--ground); overflow: hidden }
 .code-block .bar { padding: .1rem .3rem 0 .9rem }
+.build .code-block pre { white-space: pre-wrap; overflow-wrap: anywhere }
 .code-block pre { margin: 0; padding: 0 .9rem .8rem; white-space: pre; overflow-x: auto; outline-offset: -2px }
 .code-block .keyword { color: light-dark(#a3238e, #f0a3e2) } .code-block .string { color: var(--good) } .code-block .comment { color: var(--quiet) } .code-block :is(.class, .entity) { color: var(--brand) }
 mark.unsupported { color: inherit; background: color-mix(in srgb, var(--warn) 13%, transparent); text-decoration: underline wavy var(--warn) 1px; text-underline-offset: .25em }

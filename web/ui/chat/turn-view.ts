@@ -92,7 +92,12 @@ export function TurnView({ now, chat, versions, isLast, onOpen }: TurnProps) {
   }
 
   return tag('article')(
-    { class: 'turn', ref: article, 'aria-label': shortly(question, 80), 'aria-busy': isRunning },
+    {
+      class: build ? 'turn build' : 'turn',
+      ref: article,
+      'aria-label': shortly(question, 80),
+      'aria-busy': isRunning,
+    },
     form === 'edit'
       ? drawForm(
           'Ask again',

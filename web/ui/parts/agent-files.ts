@@ -103,7 +103,10 @@ export function FileList({ files }: { readonly files: readonly AgentsFile[] }) {
           div('grow', strong(file.name), ' ', small(counted(file.bytes, 'byte'))),
           h(ActForm, {
             isQuiet: true,
-            buttons: { open: open === key ? 'Hide' : 'Open', save: 'Download' },
+            buttons: {
+              ...(file.mediaType !== 'application/zip' && { open: open === key ? 'Hide' : 'Open' }),
+              save: 'Download',
+            },
             onSend: async (pressed) =>
               pressed === 'open'
                 ? setOpen(open === key ? undefined : key)

@@ -1,0 +1,34 @@
+import { mkdtempSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, expect, test } from 'vitest';
+import { findChangedCheck, listProtectedPaths, listWeakenedTests } from '../../agents/build/guard-tests.ts';
+import { commitFiles, createRepository, runGit } from '../board/repositories.ts';
+
+const folder = mkdtempSync(join(tmpdir(), 'ampmesh-guards-'));
+afterAll(() => rmSync(folder, { recursive: true }));
+const manifest = (more: object) => JSON.stringify({ scripts: { test: 'jest' }, ...more }, undefined, 2);
+const files = { 'package.json': manifest({}), 'test/a.js': 'check();\n', 'a.js': '' };
+
+test.each([
+  ['a test', true, { 'test/a.js': '' }],
+  ['the test script', true, { 'package.json': manifest({ scripts: { test: 'true' } }) }],
+  ['a new .npmrc', true, { '.npmrc': 'node-options=--test-skip-pattern=a' }],
+  ['a new conftest.py', true, { 'src/conftest.py': 'collect_ignore = ["test"]' }],
+  ['the runner’s key in package.json', true, { 'package.json': manifest({ jest: { roots: ['b'] } }) }],
+  ['pytest’s options', true, { 'pyproject.toml': '[tool.pytest.ini_options]\naddopts = "-k b"\n' }],
+  [
+    'the code, a dependency and a new test',
+    false,
+    { 'a.js': '1', 'test/b.js': '1', 'package.json': manifest({ devDependencies: { jest: '1' } }) },
+  ],
+])('a change to %s is refused and reported: %s', async (_, isRefused, change) => {
+  const repository = createRepository(folder, files);
+  const [base, commit] = [runGit(repository, 'rev-parse', 'HEAD'), commitFiles(repository, 'Change', change)];
+  const terms = {
+    protect: listProtectedPaths(Object.keys(files), ['npm test']),
+    tests: [{ command: 'npm test' }],
+  };
+  expect((await findChangedCheck(repository, { base, commit }, terms)) !== undefined).toBe(isRefused);
+  expect(await listWeakenedTests(repository, base, commit)).toHaveLength(isRefused ? 1 : 0);
+});
