@@ -45,6 +45,10 @@ export const serviceErrors = {
     name: 'not-admitted',
     todo: 'Ask the person who runs the mesh for a new join link, or to invite this node with `ampmesh mesh invite`.',
   },
+  'AMP-2014': {
+    name: 'partitions-refused',
+    todo: 'See "Partitions" in docs/work-store.md. A queue with one partition supports everything.',
+  },
   'AMP-2601': {
     name: 'bad-flow',
     todo: 'Nothing was run. docs/reference/workflow-file.md lists all fields.',

@@ -25,7 +25,9 @@ import { json, note, print, table } from '../screen.ts';
 
 interface QueueFlags
   extends PersonFlags,
-    Readonly<Partial<Record<'to' | 'lease' | 'tries' | 'pause' | 'keep' | 'concurrency', string>>> {
+    Readonly<
+      Partial<Record<'to' | 'lease' | 'tries' | 'pause' | 'keep' | 'concurrency' | 'partitions', string>>
+    > {
   readonly out: string;
   readonly state?: QueuedState;
   readonly wait?: boolean;
@@ -221,6 +223,10 @@ export function addQueueCommand(program: Command): void {
       '--concurrency <count>',
       'maximum number of tasks that may run at once, on all workers together (default: 0, which means no limit)',
     )
+    .option(
+      '--partitions <count>',
+      'on NATS: split the queue into this many partitions, which different nodes serve. Give 0 to keep it in the shared log (default: a busy queue gets one partition)',
+    )
     .option('--paused', 'pause the queue')
     .option('--no-paused', 'resume the queue');
   addKeepersCommand(parent);
@@ -247,12 +253,20 @@ function listQueues(flags: QueueFlags): Promise<void> {
     print(
       table(['queue', 'waiting', 'oldest', 'working', 'done', 'tasks/s', 'errors', 'dead', 'workers'], rows),
     );
+    for (const stats of all) if (stats.partitions !== undefined) print(describePartitions(stats));
     for (const { queue, schedules } of all)
       for (const { name, cron, timezone, nextAt, skippedCount } of schedules)
         print(
           `${queue}: schedule ${name}, "${cron}" in ${timezone}, next at ${showMoment(nextAt)}${skippedCount ? `; skipped ${countOf(skippedCount, 'time')}` : ''}`,
         );
   });
+}
+
+function describePartitions({ queue, partitions = [] }: QueueStats): string {
+  const places = [...Map.groupBy(partitions, ({ name }) => name)].map(([name, { length }]) =>
+    name === undefined ? `${length} moving, so the counts may be outdated` : `${length} on ${name}`,
+  );
+  return `${queue}: ${countOf(partitions.length, 'partition')} (${places.join(', ')})`;
 }
 
 async function listTasks({ agent, queue, flags }: Asked): Promise<void> {
@@ -379,6 +393,7 @@ async function configure({ agent, queue, flags }: Asked): Promise<void> {
     keepMs: readSpanMs('--keep', flags.keep),
     concurrency: readWhole('--concurrency', flags.concurrency),
     isPaused: flags.paused,
+    partitions: readWhole('--partitions', flags.partitions),
   });
   const row = [
     showSpan(set.leaseMs),
@@ -387,11 +402,15 @@ async function configure({ agent, queue, flags }: Asked): Promise<void> {
     showSpan(set.keepMs),
     set.concurrency || 'any',
     set.isPaused,
+    ...(set.partitions === undefined ? [] : [set.partitions]),
   ];
   print(
     flags.json === true
       ? json(set)
-      : table(['lease', 'tries', 'pause', 'keep', 'concurrency', 'paused'], [row.map(String)]),
+      : table(
+          ['lease', 'tries', 'pause', 'keep', 'concurrency', 'paused', 'partitions'].slice(0, row.length),
+          [row.map(String)],
+        ),
   );
 }
 

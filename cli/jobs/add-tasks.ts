@@ -190,6 +190,9 @@ async function checkCapacity(agent: Agent, count: number): Promise<void> {
       if (error.code !== 'AMP-1212') throw error;
     },
   );
+  // On NATS a large queue moves to a log of its own, which has no such limit.
+  const { explain } = await new QueueLink(agent, undefined).call('keepers', {});
+  if (stats !== undefined && explain.external !== undefined) return;
   const limit = stats === undefined ? queueLimits.openOfGuestMax : queueLimits.openMax;
   const openCount = (stats ?? []).reduce((sum, { waiting, working }) => sum + waiting + working, 0);
   if (openCount + count > limit)

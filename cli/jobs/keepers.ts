@@ -95,13 +95,19 @@ function describeRecovery({
   isKeeper,
   isRestored,
   isExternal,
+  partitionedQueues = [],
 }: ReplicaShown): readonly string[] {
   const tasks = Object.entries(openTasks).map(([queue, count]) => `${count} in ${queue}`);
   if (isExternal)
     return [
       `Kept: this node's copy, which ends at entry ${last.index}. Unfinished tasks: ${tasks.join(', ') || 'none'}.`,
+      ...(partitionedQueues.length === 0
+        ? []
+        : [
+            `Collected from the nodes that serve their partitions, without their order: ${partitionedQueues.join(', ')}.`,
+          ]),
       'Abandoned: the log in NATS. The work continues in a new Raft group.',
-      'Possibly lost: later entries that only NATS has. If NATS is reachable and there is still a leader, the recovery changes nothing.',
+      'Possibly lost: later entries that only NATS has. If NATS is reachable and there is still a leader, the recovery changes only queues that have lost a partition.',
     ];
   const names = otherKeepers.map(({ name, isHeard }) => `${name} (${isHeard ? 'connected' : 'unreachable'})`);
   return [

@@ -14,7 +14,7 @@ import { commandFlags, type NodeProcess, spawnNode } from '../../node/local/spaw
 import { readPackageInfo } from '../../node/package-info.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { startModelServer } from '../../test/models/model-server.ts';
-import { atMost, type BenchReport, describeMachine, round, skippedGoal } from './report.ts';
+import { atMost, type BenchReport, describeMachine, readCpuMs, round, skippedGoal } from './report.ts';
 
 export interface AskBenchInit {
   /** A clone of another release with its dependencies, or its installed package. */
@@ -105,19 +105,6 @@ export async function runAskBench({
 function findSentence(prompt: string): string {
   const locker = /What is the code of locker (L\d+)\?/.exec(prompt)?.[1];
   return new RegExp(`The code of locker ${locker} is \\d+\\.`).exec(prompt)?.[0] ?? 'I do not know.';
-}
-
-/** The CPU time of the processes, which other load distorts less than latency. It is 0 except on Linux. */
-function readCpuMs(pids: readonly number[]): number {
-  if (process.platform !== 'linux') return 0;
-  const tickMs = 10;
-  return sum(
-    pids.map((pid) => {
-      const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ').at(-1)!.split(' ');
-      // Fields 14 and 15 of proc(5): user and system time.
-      return (Number(fields[11]) + Number(fields[12])) * tickMs;
-    }),
-  );
 }
 
 async function loadRelease(folder: string): Promise<Release> {

@@ -73,9 +73,14 @@ export const benches: Readonly<Record<string, Bench>> = {
       ),
   },
   queue: {
-    about: 'tasks per second through a queue on five nodes, against BullMQ on one Redis',
+    about:
+      'a queue on one node against BullMQ, and on NATS against a plain work queue; scaling to four nodes',
     run: async (flags) =>
-      (await import('./queue.ts')).runQueueBench(ifTiny(flags, { taskShare: 0.01, roundCount: 1 })),
+      (await import('./queue.ts')).runQueueBench({
+        progress: flags.progress,
+        ...ifTiny(flags, { taskShare: 0.01, roundCount: 1 }),
+        ...(flags.size === 'large' && { backlogCount: 5_000_000 }),
+      }),
   },
   board: {
     about: 'latency of claiming a task on a board of 10,000, against a plain queue',

@@ -1,161 +1,243 @@
 /**
- * `bench queue`: throughput of no-op tasks, added in batches and run by twenty workers, from the first add to the last
- * accepted result. Five nodes that fsync, and five nodes on three NATS servers, are each compared with BullMQ on one
- * Redis that also fsyncs. Then the leader is killed, and the queues are filled to their limit.
+ * `bench queue`: no-op tasks, added in batches and run by twenty workers. One node is compared with BullMQ on one Redis,
+ * and nodes on three NATS servers with a plain JetStream work queue on the same servers. Everything fsyncs. On NATS it
+ * also measures how the CPU time of the busiest node falls with more nodes, and the memory of a large backlog.
  */
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { medianOf } from '../../analysis/statistics.ts';
-import { type Agent, connectAgent, createAgentKey } from '../../client/index.ts';
-import { QueueLink } from '../../client/queue/index.ts';
-import { findNatsVersion, spawnNats } from '../../node/local/spawn-nats.ts';
-import { type NodeProcess, spawnNode } from '../../node/local/spawn-node.ts';
+import type { Agent } from '../../client/index.ts';
+import { findNatsVersion, type NatsCluster, spawnNats } from '../../node/local/spawn-nats.ts';
 import { queueLimits } from '../../protocol/queue/requests.ts';
 import { buildCommand } from '../../scripts/build-command.ts';
 import { openBullmq, type QueueLoad } from './queue-bullmq.ts';
-import { atLeast, atMost, type BenchGoal, type BenchReport, describeMachine, skippedGoal } from './report.ts';
+import { measureJetStreamMs } from './queue-jetstream.ts';
+import { createPartitions, measureMeshMs, type QueueMesh, withQueueMesh, workerCount } from './queue-mesh.ts';
+import {
+  atLeast,
+  atMost,
+  type BenchGoal,
+  type BenchReport,
+  describeMachine,
+  readCpuMs,
+  skippedGoal,
+} from './report.ts';
 
-const nodeCount = 5;
-const workerCount = 20;
 /** Tasks that each worker holds at once, the same on both sides, and how many tasks are timed with it. */
 const loads = [
-  { concurrency: 25, taskCount: 10_000, ratioMin: 0.6 },
-  { concurrency: 1, taskCount: 3_000, ratioMin: 0.35 },
+  { concurrency: 25, taskCount: 10_000, ratioMin: 0.8 },
+  { concurrency: 1, taskCount: 3_000, ratioMin: 0.6 },
 ] as const;
-const leaderBytesMax = 512e6;
+/** The busiest node's CPU time per task, as a share of that with one node. */
+const clusters = [
+  { nodeCount: 1, shareMax: 1 },
+  { nodeCount: 2, shareMax: 0.65 },
+  { nodeCount: 4, shareMax: 0.4 },
+] as const;
+const cpuTaskCount = 20_000;
+const natsRatioMin = 0.4;
+const nodeMegabytesMax = 512;
 
-interface StoreRun {
-  readonly folder: string;
-  readonly command: string;
-  readonly flags: readonly string[];
-  readonly bullmq: Awaited<ReturnType<typeof openBullmq>>;
-  readonly taskShare: number;
-  readonly roundCount: number;
+export interface QueueBenchInit {
+  readonly taskShare?: number;
+  readonly roundCount?: number;
+  /** The open tasks for the measurement of memory on four nodes. */
+  readonly backlogCount?: number;
+  readonly progress?: ((line: string) => void) | undefined;
 }
 
-export async function runQueueBench({ taskShare = 1, roundCount = 3 } = {}): Promise<BenchReport> {
+interface Run extends Required<QueueBenchInit> {
+  readonly folder: string;
+  readonly command: string;
+  readonly figures: Record<string, number>;
+  readonly goals: BenchGoal[];
+}
+
+export async function runQueueBench(init: QueueBenchInit = {}): Promise<BenchReport> {
+  const { taskShare = 1, roundCount = 3, backlogCount = queueLimits.openMax * taskShare, progress } = init;
   const folder = mkdtempSync(join(tmpdir(), 'ampmesh-bench-queue-'));
-  const bullmq = await openBullmq(folder);
   try {
-    const shared = { command: await buildCommand(join(folder, 'package')), bullmq, taskShare, roundCount };
-    const { figures, goals } = await measureStore({ ...shared, folder: join(folder, 'raft'), flags: [] });
+    const command = await buildCommand(join(folder, 'package'));
+    const run: Run = {
+      folder,
+      command,
+      taskShare,
+      roundCount,
+      backlogCount,
+      progress,
+      figures: {},
+      goals: [],
+    };
+    await measureOneNode(run);
     if ((await findNatsVersion()) === undefined)
-      goals.push(skippedGoal('on NATS', 'measured', 'needs nats-server'));
+      run.goals.push(skippedGoal('on NATS', 'measured', 'needs nats-server'));
     else {
       const nats = await spawnNats(join(folder, 'servers'));
-      const run = { ...shared, folder: join(folder, 'nats'), flags: ['--work-store', nats.url] };
-      const onNats = await measureStore(run).finally(nats.stop);
-      // A server that acknowledges before it syncs is no fair rival, so its results get other names and meet no goal.
-      const prefix = nats.isSynced ? 'nats' : 'unsyncedNats';
-      for (const [name, value] of Object.entries(onNats.figures))
-        figures[`${prefix}${name[0]!.toUpperCase()}${name.slice(1)}`] = value;
-      goals.push(...onNats.goals.map((goal) => ({ ...goal, name: `NATS ${nats.version}: ${goal.name}` })));
+      await measureClusters(run, nats).finally(nats.stop);
     }
-    for (const { concurrency, ratioMin } of loads) {
-      const name = `against BullMQ, ${concurrency} at once in each worker`;
-      const best = Math.max(figures[`ratioAt${concurrency}`] ?? 0, figures[`natsRatioAt${concurrency}`] ?? 0);
-      if (bullmq !== undefined) goals.push(atLeast(name, best, ratioMin));
-      else goals.push(skippedGoal(name, `>= ${ratioMin}`, 'needs redis-server, bullmq and ioredis'));
-    }
-    return { bench: 'queue', machine: describeMachine(), figures, goals };
+    return { bench: 'queue', machine: describeMachine(), figures: run.figures, goals: run.goals };
   } finally {
-    await bullmq?.stop();
     rmSync(folder, { recursive: true, force: true });
   }
 }
 
-async function measureStore({ folder, command, flags, bullmq, taskShare, roundCount }: StoreRun) {
-  const nodes: NodeProcess[] = [];
-  const agents: Agent[] = [];
-  const figures: Record<string, number> = {};
-  const findKeepers = async () => (await new QueueLink(agents[0]!, undefined).call('keepers', {})).explain;
-  const findLeader = () => findKeepers().then(({ leader }) => nodes.find((node) => node.did === leader)!);
-  try {
-    for (let at = 0; at < nodeCount; at++) {
-      const bootstrap = nodes.flatMap((node) => node.addresses);
-      const place = { name: `n${at}`, data: join(folder, String(at)), mesh: `bench-queue-${process.pid}` };
-      nodes.push(await spawnNode({ ...place, command, flags, bootstrap }));
-    }
-    for (let at = 0; at < workerCount; at++) {
-      const order = nodes.map((_, step) => nodes[(at + step) % nodeCount]!);
-      const addresses = order.map((node) => ({ url: node.agentUrl, token: node.agentToken }));
-      agents.push(await connectAgent({ nodes: addresses, name: `w${at}`, key: await createAgentKey() }));
-    }
-    for (let count = 0; count < nodeCount; await sleep(200)) {
-      const { keeperCount, external } = await findKeepers();
-      count = keeperCount + (external?.standbyCount ?? 0);
-    }
-    for (const { concurrency, taskCount: fullCount } of loads) {
-      const taskCount = Math.ceil(fullCount * taskShare);
-      const [ours, theirs]: [number[], number[]] = [[], []];
-      for (let round = 0; round < roundCount; round++) {
-        const values = Array.from({ length: taskCount }, (_, at) => ({ file: `picture-${at}.png` }));
-        const load = {
-          name: `bench-${flags.length}-${concurrency}-${round}`,
-          concurrency,
-          workerCount,
-          values,
-        };
-        ours.push((taskCount * 1_000) / (await measureMs(agents, load)));
-        if (bullmq !== undefined) theirs.push((taskCount * 1_000) / (await bullmq.measureMs(load)));
+async function measureOneNode(run: Run): Promise<void> {
+  const { folder, figures, goals } = run;
+  const bullmq = await openBullmq(folder);
+  run.progress?.('One node against BullMQ');
+  await withQueueMesh({ ...run, folder: join(folder, 'raft'), nodeCount: 1, flags: [] }, async (mesh) => {
+    for (const { ratioMin, ...load } of loads) {
+      const at = load.concurrency;
+      const name = `one node against BullMQ, ${at} at once in each worker`;
+      const { rate, cpuMicros, baseline } = await compare(run, mesh, load, bullmq?.measureMs);
+      Object.assign(figures, { [`tasksPerSecondAt${at}`]: rate, [`cpuMicrosPerTaskAt${at}`]: cpuMicros });
+      if (baseline === undefined)
+        goals.push(skippedGoal(name, `>= ${ratioMin}`, 'needs redis-server, bullmq and ioredis'));
+      else {
+        Object.assign(figures, {
+          [`bullmqPerSecondAt${at}`]: baseline.rate,
+          [`ratioAt${at}`]: baseline.ratio,
+        });
+        goals.push(atLeast(name, baseline.ratio, ratioMin));
       }
-      figures[`tasksPerSecondAt${concurrency}`] = medianOf(ours);
-      if (bullmq === undefined) continue;
-      figures[`bullmqPerSecondAt${concurrency}`] = medianOf(theirs);
-      figures[`ratioAt${concurrency}`] = medianOf(ours.map((rate, at) => rate / theirs[at]!));
     }
-    // The order of tasks is decided by the same code on both stores.
-    const goals = flags.length === 0 ? [...(await measureOrder(agents))] : [];
-    figures.largestNodeMiB = Math.max(...nodes.map((node) => node.residentBytes())) / 2 ** 20;
-    await (await findLeader()).kill();
-    const single = { name: 'after', concurrency: 1, workerCount, values: [{}] };
-    figures.firstResultAfterLeaderKilledMs = await measureMs(agents, single);
-    const taskCount = Math.ceil(queueLimits.openMax * taskShare);
-    const peakBytes = await measureBacklogBytes(agents[0]!, await findLeader(), taskCount);
-    goals.push(
-      atMost(
-        `peak memory of the leader at ${taskCount} open tasks, MB`,
-        peakBytes / 1e6,
-        leaderBytesMax / 1e6,
-      ),
+    goals.push(...(await measureOrder(mesh.agents)));
+    figures.largestNodeMiB = mesh.nodes[0]!.residentBytes() / 2 ** 20;
+  }).finally(() => bullmq?.stop());
+}
+
+async function measureClusters(run: Run, nats: NatsCluster): Promise<void> {
+  const { figures, goals } = run;
+  // A server that acknowledges before it syncs is no fair comparison with Redis, so its results get other names.
+  const prefix = nats.isSynced ? 'nats' : 'unsyncedNats';
+  const title = `NATS ${nats.version}`;
+  for (const { nodeCount, shareMax } of clusters) {
+    run.progress?.(`Serving nodes on NATS: ${nodeCount}`);
+    const flags = ['--work-store', `${nats.url}/mesh${nodeCount}`];
+    await withQueueMesh(
+      { ...run, folder: join(run.folder, `nats${nodeCount}`), nodeCount, flags },
+      async (mesh) => {
+        for (const load of nodeCount === 1 ? loads : []) {
+          const at = load.concurrency;
+          const { rate, baseline } = await compare(
+            run,
+            mesh,
+            load,
+            (one) => measureJetStreamMs(nats.url, one),
+            1,
+          );
+          figures[`${prefix}TasksPerSecondAt${at}`] = rate;
+          figures[`${prefix}WorkQueuePerSecondAt${at}`] = baseline!.rate;
+          figures[`${prefix}RatioAt${at}`] = baseline!.ratio;
+          goals.push(
+            atLeast(
+              `${title}: against a plain work queue, ${at} at once in each worker`,
+              baseline!.ratio,
+              natsRatioMin,
+            ),
+          );
+        }
+        const load = { concurrency: 25, taskCount: cpuTaskCount };
+        const serverMs = readCpuMs(nats.pids);
+        const { rate, cpuMicros, taskCount } = await compare(run, mesh, load, undefined, nodeCount);
+        figures[`${prefix}TasksPerSecondOn${nodeCount}`] = rate;
+        figures[`${prefix}BusiestCpuMicrosPerTaskOn${nodeCount}`] = cpuMicros;
+        figures[`${prefix}ServersCpuMicrosPerTaskOn${nodeCount}`] =
+          ((readCpuMs(nats.pids) - serverMs) * 1_000) / taskCount;
+        const name = `${title}: CPU time per task of the busiest of ${nodeCount} nodes ÷ that of one node`;
+        const first = figures[`${prefix}BusiestCpuMicrosPerTaskOn1`]!;
+        if (nodeCount > 1)
+          goals.push(
+            first > 0
+              ? atMost(name, cpuMicros / first, shareMax)
+              : skippedGoal(name, `<= ${shareMax}`, 'needs Linux'),
+          );
+        if (nodeCount < clusters.at(-1)!.nodeCount) return;
+        const peakBytes = await measureBacklogBytes(run, mesh);
+        goals.push(
+          atMost(
+            `${title}: peak memory of any of ${nodeCount} nodes at ${run.backlogCount} open tasks, MB`,
+            peakBytes / 1e6,
+            nodeMegabytesMax,
+          ),
+        );
+      },
     );
-    return { figures, goals };
-  } finally {
-    for (const agent of agents) agent.close();
-    await Promise.all(nodes.map((node) => node.kill()));
   }
 }
 
-/** Adds tasks until `taskCount` are open, and returns the leader's highest resident memory meanwhile. */
-async function measureBacklogBytes(agent: Agent, leader: NodeProcess, taskCount: number): Promise<number> {
-  const { waiting, working } = await agent.queue('order').stats();
-  let peakBytes = 0;
-  for (let count = waiting + working; count < taskCount; ) {
-    const length = Math.min(5_000, taskCount - count);
-    await agent.queue('backlog').addAll(Array.from({ length }, () => ({ file: `picture-${count++}.png` })));
-    peakBytes = Math.max(peakBytes, leader.residentBytes());
+/** Alternates between the mesh and the baseline. The first round warms both up, and does not count. */
+async function compare(
+  { taskShare, roundCount }: Run,
+  mesh: QueueMesh,
+  { concurrency, taskCount: fullCount }: { readonly concurrency: number; readonly taskCount: number },
+  measureBaselineMs: ((load: QueueLoad) => Promise<number>) | undefined,
+  partitions = 0,
+) {
+  const taskCount = Math.ceil(fullCount * taskShare);
+  const values = Array.from({ length: taskCount }, (_, at) => ({ file: `picture-${at}.png` }));
+  const load = { name: `bench-${concurrency}-${fullCount}`, concurrency, workerCount, values };
+  const rounds: { rate: number; cpuMicros: number; other: number }[] = [];
+  if (partitions > 0) await createPartitions(mesh, load.name, partitions);
+  for (let round = 0; round <= roundCount; round++) {
+    const readAll = () => mesh.nodes.map(({ pid }) => readCpuMs([pid]));
+    const before = readAll();
+    const rate = (taskCount * 1_000) / (await measureMeshMs(mesh, load));
+    // Nodes write their rows up to a second after they have answered.
+    await sleep(1_200 * Math.min(1, 10 * taskShare));
+    const cpuMicros = (Math.max(...readAll().map((ms, at) => ms - before[at]!)) * 1_000) / taskCount;
+    const other = (taskCount * 1_000) / ((await measureBaselineMs?.(load)) ?? Number.NaN);
+    if (round > 0) rounds.push({ rate, cpuMicros, other });
   }
-  return Math.max(peakBytes, leader.residentBytes());
+  const median = (read: (round: (typeof rounds)[number]) => number) => medianOf(rounds.map(read));
+  return {
+    taskCount: taskCount * (roundCount + 1),
+    rate: median(({ rate }) => rate),
+    cpuMicros: median(({ cpuMicros }) => cpuMicros),
+    baseline: measureBaselineMs && {
+      rate: median(({ other }) => other),
+      ratio: median(({ rate, other }) => rate / other),
+    },
+  };
 }
 
-async function measureMs(
-  agents: readonly Agent[],
-  { name, concurrency, values }: QueueLoad,
+/** Fills one queue, kills a node, and waits until the others serve all tasks. Returns the highest memory of a node. */
+export async function measureBacklogBytes(
+  { backlogCount, figures, progress }: Pick<Run, 'backlogCount' | 'figures' | 'progress'>,
+  mesh: QueueMesh,
 ): Promise<number> {
-  const done = Promise.withResolvers<void>();
-  let count = 0;
-  const onAccepted = () => ++count === values.length && done.resolve();
-  const workers = agents.map((agent) =>
-    agent.queue(name).serve((task) => task.value, { concurrency, onAccepted }),
-  );
-  const startedAtMs = performance.now();
-  await agents[0]!.queue(name).addAll(values);
-  await done.promise;
-  const tookMs = performance.now() - startedAtMs;
-  await Promise.all(workers.map((worker) => worker.stop()));
-  return tookMs;
+  const { nodes, agents } = mesh;
+  let [peakBytes, count] = [0, 0];
+  const sampling = setInterval(() => {
+    peakBytes = Math.max(
+      peakBytes,
+      ...nodes.filter((node) => node.isAlive).map((node) => node.residentBytes()),
+    );
+  }, 100);
+  try {
+    await createPartitions(mesh, 'backlog', 3 * nodes.length);
+    const fill = async (agent: Agent) => {
+      while (count < backlogCount) {
+        const length = Math.min(5_000, backlogCount - count);
+        const values = Array.from({ length }, () => ({ file: `picture-${count++}.png` }));
+        if (count % 250_000 === 0)
+          progress?.(`Open tasks: ${count}, peak memory: ${Math.round(peakBytes / 1e6)} MB`);
+        await agent.queue('backlog').addAll(values);
+      }
+    };
+    await Promise.all(agents.slice(0, nodes.length).map(fill));
+    const killedAtMs = performance.now();
+    await nodes.at(-1)!.kill();
+    const { waiting } = await agents[0]!.queue('backlog', { timeoutMs: 600_000 }).stats();
+    figures.takeoverOfBacklogMs = performance.now() - killedAtMs;
+    if (waiting !== backlogCount)
+      throw new Error(`${backlogCount} tasks were added, but ${waiting} are waiting.`);
+    return peakBytes;
+  } finally {
+    clearInterval(sampling);
+  }
 }
 
 /**

@@ -1,5 +1,6 @@
 /** The report that every benchmark returns, with helpers for goals. */
 
+import { readFileSync } from 'node:fs';
 import { describeMachine, type Machine } from '../../analysis/machine.ts';
 import { medianOf } from '../../analysis/statistics.ts';
 
@@ -60,4 +61,15 @@ const readCpuUsage = process.cpuUsage.bind(process);
 export function cpuSeconds(since: NodeJS.CpuUsage): number {
   const { user, system } = readCpuUsage(since);
   return (user + system) / 1e6;
+}
+
+/** The CPU time of the processes, which other load distorts less than latency. It is 0 except on Linux. */
+export function readCpuMs(pids: readonly number[]): number {
+  if (process.platform !== 'linux') return 0;
+  const tickMs = 10;
+  return pids.reduce((sum, pid) => {
+    const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ').at(-1)!.split(' ');
+    // Fields 14 and 15 of proc(5): user and system time.
+    return sum + (Number(fields[11]) + Number(fields[12])) * tickMs;
+  }, 0);
 }

@@ -1,4 +1,5 @@
 /** Health checks for the replicated log that stores jobs, queues and workflow runs. */
+import { countOf } from '../../protocol/count-of.ts';
 import { countSpareKeepers, describeRedundancy } from '../../protocol/raft/redundancy.ts';
 import type { Problem } from '../adapters/peers/index.ts';
 import type { MeshPeer } from '../runtime/mesh-peer.ts';
@@ -21,9 +22,13 @@ export function countToleratedKeeperLosses(keeping: ReplicationModule): number |
 }
 
 export function findKeeperProblems(keeping: ReplicationModule): readonly Problem[] {
-  const found = [findSilentKeepers, findPendingRestore, findSecondGroups, findStoreProblems].flatMap((find) =>
-    find(keeping),
-  );
+  const found = [
+    findSilentKeepers,
+    findPendingRestore,
+    findSecondGroups,
+    findStoreProblems,
+    findPartitionProblems,
+  ].flatMap((find) => find(keeping));
   const machine = keeping.made?.machine;
   if (machine?.isStale !== true || keeping.isSeekingLeader) return found;
   if (machine.group?.external !== undefined && machine.external === undefined)
@@ -79,6 +84,41 @@ function findStoreProblems(keeping: ReplicationModule): readonly Problem[] {
     `${offlineCount} of the ${replicaCount} NATS servers that store jobs and queues ${offlineCount === 1 ? 'is' : 'are'} offline.`,
     'Start or replace the missing servers.',
   );
+}
+
+function findPartitionProblems(keeping: ReplicationModule): readonly Problem[] {
+  const { routes = [], lost = [] } = keeping.made?.partitions.table ?? {};
+  const unserved = routes.flatMap(({ queue, partitions }): Problem | [] => {
+    const waiting = partitions.filter(({ term }) => term === undefined);
+    if (waiting.length === 0) return [];
+    const { problem } = waiting.find((one) => one.problem !== undefined) ?? {};
+    const what = `${waiting.length} of the ${partitions.length} partitions of the queue ${queue} cannot be used`;
+    if (problem === undefined && waiting.every(({ node }) => node !== undefined))
+      return { kind: 'keepers', level: 'note', what: `${what} yet: nodes are loading them.`, todo: 'Wait.' };
+    const todo =
+      'Check the NATS servers. If the data is gone, follow "Lost work store" in docs/work-store.md.';
+    return {
+      kind: 'keepers',
+      level: 'fault',
+      what: `${what}. ${problem ?? 'No node can serve them.'}`,
+      todo,
+    };
+  });
+  const missing = Map.groupBy(
+    lost.filter(({ isMissing }) => isMissing),
+    ({ queue }) => queue,
+  );
+  return [
+    ...unserved,
+    ...[...missing].map(
+      ([queue, logs]): Problem => ({
+        kind: 'keepers',
+        level: 'fault',
+        what: `Since the recovery, the queue ${queue} lacks the tasks of ${countOf(logs.length, 'partition')}.`,
+        todo: `Start the nodes that served them. If they are lost, "ampmesh queue delete ${queue}" ends this message.`,
+      }),
+    ),
+  ];
 }
 
 /** The level is `fault` once the group cannot tolerate another failure. */

@@ -64,6 +64,7 @@ const audiences = {
   'conflicting-duplicate': 'operator',
   'socket-error': 'operator',
   'blob-problem': 'operator',
+  'partition-problem': 'operator',
   'blob-fetched': 'operator',
   'embedder-failed': 'operator',
   'model-download': 'operator',

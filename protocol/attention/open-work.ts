@@ -2,7 +2,9 @@
  * Lists unassigned work: requirements that no member has met or announced, and unanswered concerns. Claims
  * (`protocol/job/claims.ts`) decide who takes each item.
  */
+
 import type { Did } from '../brand.ts';
+import { hashShare } from '../hash-share.ts';
 import type { JobConcern, JobView, RequirementStatus } from '../job/job-view.ts';
 import { holderOf } from '../job/roles.ts';
 
@@ -61,13 +63,4 @@ export const tieSpreadMs = 300;
 export function volunteerDelayMs(fitness: number, self: string, id: string): number {
   const unfit = 1 - Math.min(1, Math.max(0, fitness));
   return Math.round(unfit * fitnessSpreadMs + hashShare(`${id} ${self}`) * tieSpreadMs);
-}
-
-/** FNV-1a with a final mix (as in MurmurHash3), as a share of 1: for spreading only. */
-function hashShare(text: string): number {
-  let hash = 0x811c9dc5;
-  for (let at = 0; at < text.length; at += 1) hash = Math.imul(hash ^ text.charCodeAt(at), 0x01000193);
-  hash = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b);
-  hash = Math.imul(hash ^ (hash >>> 13), 0xc2b2ae35);
-  return ((hash ^ (hash >>> 16)) >>> 0) / 2 ** 32;
 }

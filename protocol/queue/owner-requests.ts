@@ -23,7 +23,8 @@ export function answerAboutTask(
   const isResent = call.request.do === 'retry' && found.state === 'dead';
   if (found.owner !== call.owner && !mayForAll(call) && !isResent)
     return refuse('AMP-1212', `Only its owner or an operator may ${call.request.do} ${id}.`, 'do');
-  const obstacle = found.changedBy === call.ticket ? undefined : change(book, call, found, atMs);
+  const isSettled = found.changedBy === call.ticket || call.request.do === 'show';
+  const obstacle = isSettled ? undefined : change(book, call, book.load(found), atMs);
   if (obstacle !== undefined) return refuse('AMP-2004', `${id} ${obstacle}.`);
   const task = book.find(id)!;
   const showsCheckpoint = book.name === flowsQueue || task.stage !== undefined;
@@ -87,9 +88,14 @@ export function listTasks(
   const { items } = page;
   if (state === 'waiting' || state === 'working') {
     const afterSeq = Number(after ?? 0);
-    for (const task of book.line.open.values()) {
-      if (task.seq > afterSeq && task.state === state && maySee(call, task)) page.add(task);
-      if (page.isFull) return { items, next: String(task.seq) };
+    const isListed = (task: TaskRecord) => task.seq > afterSeq && task.state === state && maySee(call, task);
+    const loaded = book.line.open.values().filter(isListed);
+    const backlog = state === 'waiting' ? book.partition?.backlog : undefined;
+    const stored = backlog?.list(afterSeq, lookedAtMax, (owner) => maySee(call, { owner })) ?? [];
+    // Tasks from a backlog enter the memory out of order.
+    for (const task of book.partition ? [...loaded, ...stored].sort((a, b) => a.seq - b.seq) : loaded) {
+      page.add(task);
+      if (page.isFull || task === stored[lookedAtMax - 1]) return { items, next: String(task.seq) };
     }
     return { items };
   }
@@ -112,8 +118,11 @@ export function clearTasks(
   if (state === 'waiting' || state === 'working') {
     const open = book.line.open.values().filter((task) => task.state === state && mayChange(task));
     let count = 0;
-    for (const task of open.take(lookedAtMax).toArray()) {
-      book.stop(task, 'cancelled', atMs);
+    const page = open.take(lookedAtMax).toArray();
+    const backlog = state === 'waiting' && page.length < lookedAtMax ? book.partition?.backlog : undefined;
+    page.push(...(backlog?.list(0, lookedAtMax, (owner) => mayChange({ owner })) ?? []));
+    for (const task of page) {
+      book.stop(book.load(task), 'cancelled', atMs);
       if (++count === lookedAtMax || !book.rows.hasRoom('other'))
         return { items: [count], next: String(task.seq) };
     }

@@ -22,6 +22,8 @@ export interface QueueCall {
   readonly request: QueueRequest;
   /** The call as it was sent. */
   readonly line: string;
+  /** Whether its node can send it to a queue's partitions. */
+  canRoute?: boolean;
 }
 
 export interface QueueAnswer {

@@ -8,11 +8,17 @@ import type { QueuedState, QueueSettings, TaskRecord } from './task-record.ts';
  * arrive before their task.
  */
 export const rowPrefixes = {
+  /** Where a queue with partitions is stored. */
+  layout: 'l/',
   payload: 'p/',
   queue: 'q/',
   schedule: 's/',
   open: 't/',
   ended: 'u/',
+  /** Only in partitions: the tasks that wait on disk, their ids in order, and the size of each lane. */
+  backlog: 'v/',
+  inLane: 'w/',
+  lane: 'y/',
   /** Ended tasks by state and time, with their owners. */
   byEnd: 'x/',
 } as const;
@@ -27,7 +33,7 @@ export interface QueueHead {
   readonly totals: { added: number; done: number; errors: number };
 }
 
-type Part = 'input' | 'schedule' | `result-${number}` | `checkpoint-${number}`;
+export type PayloadPart = 'input' | 'schedule' | `result-${number}` | `checkpoint-${number}`;
 
 /** An open task as it is stored. */
 type OpenRow = TaskRecord & { readonly actual?: Pick<TaskRecord, 'state' | 'lease' | 'dueAt'> };
@@ -50,6 +56,14 @@ export function decodeTask(row: OpenRow): TaskRecord {
   const { actual, ...task } = row;
   // An older leader may have cancelled or restarted the task since.
   return task.dueAt === neverAt && task.endedAt === undefined ? { ...task, ...actual } : task;
+}
+
+export function listPayloadParts({ checkpoints, attempts }: TaskRecord): readonly PayloadPart[] {
+  return [
+    'input',
+    ...checkpoints.map(({ number }) => `checkpoint-${number}` as const),
+    ...attempts.filter(({ end }) => end === 'done').map(({ fencing }) => `result-${fencing}` as const),
+  ];
 }
 
 export class QueueRows {
@@ -100,6 +114,12 @@ export class QueueRows {
     return this.#rows.get(this.keyOf('ended', id));
   }
 
+  /** Reads a task in any state from the rows. */
+  findStored(id: string): TaskRecord | undefined {
+    const open = this.#rows.get<OpenRow>(this.keyOf('open', id)) ?? this.#rows.get(this.keyOf('backlog', id));
+    return open === undefined ? this.findEnded(id) : decodeTask(open);
+  }
+
   removeEnded(task: TaskRecord): void {
     this.#rows.set(this.keyOf('ended', task.id), undefined);
     this.#rows.set(this.#keyByEnd(task), undefined);
@@ -114,18 +134,18 @@ export class QueueRows {
     });
   }
 
-  savePayload(id: string, part: Part, { value, long, files }: TaskPayload): void {
+  savePayload(id: string, part: PayloadPart, { value, long, files }: TaskPayload): void {
     const key = this.keyOf('payload', `${id}/${part}`);
     if (value === undefined && long === undefined && files === undefined) return;
     this.#rows.set(key, { value, long, files });
     for (const file of filesOfPayload({ long, files })) this.#rows.set(`${fileRowPrefix}${file}/${key}`, 1);
   }
 
-  readPayload(id: string, part: Part): TaskPayload {
+  readPayload(id: string, part: PayloadPart): TaskPayload {
     return this.#rows.get(this.keyOf('payload', `${id}/${part}`)) ?? {};
   }
 
-  removePayload(id: string, part: Part): void {
+  removePayload(id: string, part: PayloadPart): void {
     const key = this.keyOf('payload', `${id}/${part}`);
     for (const file of filesOfPayload(this.readPayload(id, part)))
       this.#rows.set(`${fileRowPrefix}${file}/${key}`, undefined);
@@ -134,12 +154,8 @@ export class QueueRows {
 
   /** Remove an ended task with all that belongs to it. */
   forget(task: TaskRecord): void {
-    const parts = [
-      ...task.checkpoints.map(({ number }): Part => `checkpoint-${number}`),
-      ...task.attempts.filter(({ end }) => end === 'done').map(({ fencing }): Part => `result-${fencing}`),
-    ];
     this.removeEnded(task);
-    for (const part of ['input' as const, ...parts]) {
+    for (const part of listPayloadParts(task)) {
       this.removePayload(task.id, part);
       this.saveHead();
     }

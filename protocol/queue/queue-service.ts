@@ -1,10 +1,12 @@
-/** Serves all queues on the Raft leader. Each request goes to its queue, and each reply waits for a majority. */
+/** Serves the queues of one log on its leader. Each request goes to its queue, and each reply waits for its commit. */
 
 import type { ZodType } from 'zod';
 import type { NodeId } from '../brand.ts';
+import { compareText } from '../bytes.ts';
 import { accept, type Checked, refuse } from '../errors.ts';
 import {
   fileRowPrefix,
+  type Gathering,
   type KeeperPacket,
   packLines,
   type ReplicatedRow,
@@ -13,19 +15,17 @@ import {
   readLine,
 } from '../raft/index.ts';
 import { adoptedForms } from './adopted-rows.ts';
+import { Backlog } from './backlog.ts';
 import { FileGate } from './file-gate.ts';
 import { judgeRoom, taskGrowthBytes } from './judge-room.ts';
 import { answerAboutTask, clearTasks, listTasks } from './owner-requests.ts';
-import { AnswerPage, judgeCall, maySee, type QueueAnswer, type QueueCall } from './queue-call.ts';
+import { cursorSeparator, outdatedCursor } from './partitions/layout.ts';
+import { AnswerPage, judgeCall, type QueueAnswer, type QueueCall } from './queue-call.ts';
+import { addTasks, configureQueue, deleteQueue, isUnused } from './queue-requests.ts';
 import { decodeTask, QueueRows, rowPrefixes } from './queue-rows.ts';
-import { QueueStateMachine } from './queue-state.ts';
-import {
-  filesOfRequest,
-  isMeshQueue,
-  type QueueWith,
-  queueLimits,
-  type TaskConstraints,
-} from './requests.ts';
+import { type QueuePartition, QueueStateMachine } from './queue-state.ts';
+import { describeQueue, measureRate, type OpenQueue } from './queue-stats.ts';
+import { filesOfRequest, isMeshQueue, queueLimits } from './requests.ts';
 import { Schedules } from './schedules.ts';
 import type { QueueStats, TaskRecord } from './task-record.ts';
 import { WaitingCalls } from './waiting-calls.ts';
@@ -36,12 +36,23 @@ export type ReadQueueCall = (
   line: string,
 ) => { id: string; call: Checked<QueueCall> } | undefined;
 
-interface OpenQueue {
-  readonly book: QueueStateMachine;
-  readonly waiting: WaitingCalls;
-  readonly schedules: Schedules;
-  /** Samples of the number of finished tasks, taken about once a second. */
-  readonly samples: { readonly atMs: number; readonly done: number }[];
+/** Knows which queues have left the shared log for partitions. */
+export interface QueueDirectory {
+  isAway(queue: string): boolean;
+  /** Returns a reply if the shared log must not run the request. */
+  intercept(call: QueueCall): Checked<never> | 'forwarded' | undefined;
+  listStats(): readonly QueueStats[];
+  tick(service: QueueService, atMs: number): void;
+  /** Moves these queues, or all, back into the shared log. Returns nothing once they are there. */
+  gather(queues?: readonly string[]): Gathering | undefined;
+}
+
+/** A service runs the shared log and has a `directory`, or it runs one `partition`. */
+export interface QueueServiceInit {
+  readonly directory?: QueueDirectory;
+  readonly partition?: Omit<QueuePartition, 'backlog'> & { readonly queue: string };
+  /** The open tasks that this node has in memory, in all logs. */
+  readonly countLoaded: () => number;
 }
 
 /** The number of open tasks loaded per event loop turn, so that the leader keeps answering the other keepers. */
@@ -57,37 +68,71 @@ export class QueueService implements ReplicatedService {
   readonly #answers = new Map<NodeId, string[]>();
   /** `clear` requests that wait for their commit. A resent one would clear a further page, and not count it. */
   readonly #clearing = new Set<string>();
-  readonly #loaded: TaskRecord[] = [];
-  #loadedKey: string | undefined;
+  readonly #init: QueueServiceInit;
+  readonly #loading = this.#load('');
+  /** The time of the latest turn. */
+  #atMs = 0;
 
-  constructor(parts: ReplicatedServiceParts, readCall: ReadQueueCall) {
+  constructor(parts: ReplicatedServiceParts, readCall: ReadQueueCall, init: QueueServiceInit) {
     this.#parts = parts;
     this.#readCall = readCall;
+    this.#init = init;
     this.#gate = new FileGate(parts);
   }
 
+  get loadedCount(): number {
+    return this.#queues.values().reduce((sum, { book }) => sum + book.line.open.size, 0);
+  }
+
   load(atMs: number): boolean {
+    this.#atMs = atMs;
+    return this.#loading.next().done === true;
+  }
+
+  /** Loads a queue that has returned to this log, one page in each step. `onLoaded` is called in the last step. */
+  *loadQueue(name: string, onLoaded: () => void): Generator<void> {
+    yield* this.#load(`${name}/`);
+    onLoaded();
+  }
+
+  /** Stops serving a queue. Its waiting requests are resent by their nodes. Returns its last statistics. */
+  unloadQueue(name: string, atMs: number): QueueStats {
+    const stats = this.describe(name, atMs);
+    this.#touched.delete(this.#open(name));
+    this.#queues.delete(name);
+    return stats;
+  }
+
+  *#load(only: string): Generator<void> {
     const { rows } = this.#parts;
-    const page = rows.scan(rowPrefixes.open, this.#loadedKey, loadedAtOnce);
-    for (const [, value] of page) this.#loaded.push(decodeTask(JSON.parse(value)));
-    this.#loadedKey = page.at(-1)?.[0];
-    if (page.length === loadedAtOnce) return false;
-    const all = queueLimits.queuesMax * queueLimits.schedulesMax;
-    for (const [key] of rows.scan(rowPrefixes.queue, undefined, all)) this.#open(key.split('/')[1]!);
-    for (const [key, value] of rows.scan(rowPrefixes.schedule, undefined, all)) {
+    const isServed = (key: string) => only !== '' || !this.#init.directory?.isAway(key.split('/')[1]!);
+    const tasks: TaskRecord[] = [];
+    for (let after: string | undefined; ; yield) {
+      const page = rows.scan(`${rowPrefixes.open}${only}`, after, loadedAtOnce);
+      for (const [key, value] of page) if (isServed(key)) tasks.push(decodeTask(JSON.parse(value)));
+      if (page.length < loadedAtOnce) break;
+      after = page.at(-1)![0];
+    }
+    const scan = (prefix: string) =>
+      rows
+        .scan(`${prefix}${only}`, undefined, queueLimits.queuesMax * queueLimits.schedulesMax)
+        .filter(([key]) => isServed(key));
+    for (const [key] of scan(rowPrefixes.queue)) this.#open(key.split('/')[1]!);
+    for (const [key, value] of scan(rowPrefixes.schedule)) {
       const [, queue, name] = key.split('/');
       this.#open(queue!).schedules.byName.set(name!, JSON.parse(value));
     }
-    for (const task of this.#loaded.splice(0).sort((a, b) => a.seq - b.seq))
-      this.#open(task.queue).book.enter(task, atMs);
-    return true;
+    for (const task of tasks.sort((a, b) => a.seq - b.seq))
+      this.#open(task.queue).book.enter(task, this.#atMs);
   }
 
   hear(from: NodeId, { word, lines }: KeeperPacket, atMs: number): void {
     if (word.kind === 'gone') this.#forget((call) => call.node === from && call.agent === word.agent);
-    if (word.kind === 'calls') for (const line of lines) this.#hearCall(from, line, atMs);
+    if (word.kind === 'calls')
+      for (const line of lines) this.#hearCall(from, line, word.knowsPartitions, atMs);
     if (word.kind !== 'held') return;
     for (const { call, problem } of this.#gate.hear(from, word)) {
+      if (this.#isIntercepted(call)) continue;
       if (problem === undefined) this.#run(call, atMs);
       else
         this.#answer(
@@ -104,18 +149,19 @@ export class QueueService implements ReplicatedService {
   tick(atMs: number): void {
     for (const call of this.#gate.expire(atMs)) this.#answer(call, stillCopying);
     const { rows } = this.#parts;
-    const openCount = this.#countOpen();
-    rows.expectGrowth(openCount * taskGrowthBytes);
+    this.#atMs = atMs;
+    this.#expectGrowth(0);
+    this.#init.directory?.tick(this, atMs);
+    const hasCapacity = this.#init.countLoaded() < queueLimits.openMax;
     for (const [name, queue] of this.#queues) {
       const { book, schedules, samples } = queue;
       book.tick(atMs);
-      if (schedules.byName.size > 0 && openCount < queueLimits.openMax && rows.judgeRoom('add') === 'fits')
-        schedules.tick(atMs);
+      if (schedules.byName.size > 0 && hasCapacity && rows.judgeRoom('add') === 'fits') schedules.tick(atMs);
       this.#touched.add(queue);
       if (atMs - (samples.at(-1)?.atMs ?? -Infinity) >= 1_000)
         samples.push({ atMs, done: book.rows.head.totals.done });
       if (samples.length > samplesMax) samples.shift();
-      if (!isUnused(queue)) continue;
+      if (book.partition !== undefined || !isUnused(queue)) continue;
       this.#queues.delete(name);
       const key = book.rows.keyOf('queue');
       if (rows.getText(key) !== undefined) rows.set(key, undefined);
@@ -134,8 +180,13 @@ export class QueueService implements ReplicatedService {
   }
 
   /** Imports rows from another Raft group. If a task, schedule or setting exists in both, the local one is kept. */
-  adopt(adopted: readonly ReplicatedRow[], atMs: number): void {
+  adopt(adopted: readonly ReplicatedRow[], atMs: number): boolean {
     const { rows } = this.#parts;
+    const { directory } = this.#init;
+    const away = [...new Set(adopted.map(([key]) => key.split('/')[1]!))].filter((name) =>
+      directory?.isAway(name),
+    );
+    if (away.length > 0) return directory!.gather(away) === undefined;
     const tasks: TaskRecord[] = [];
     for (const [key, text] of adopted) {
       if (!adoptedForms.key.test(key)) continue;
@@ -145,7 +196,10 @@ export class QueueService implements ReplicatedService {
       const head = read(rowPrefixes.queue, adoptedForms.head);
       const payload = read(rowPrefixes.payload, adoptedForms.payload);
       const schedule = read(rowPrefixes.schedule, adoptedForms.schedule);
-      const task = read(rowPrefixes.open, adoptedForms.task) ?? read(rowPrefixes.ended, adoptedForms.task);
+      const task =
+        read(rowPrefixes.open, adoptedForms.task) ??
+        read(rowPrefixes.backlog, adoptedForms.task) ??
+        read(rowPrefixes.ended, adoptedForms.task);
       const book = () => this.#open(name).book;
       if (head !== undefined) book().configure({ ...head.settings, ...book().rows.head.settings });
       if (rows.getText(key) !== undefined) continue;
@@ -156,23 +210,59 @@ export class QueueService implements ReplicatedService {
       if (rows.isFull) rows.seal();
     }
     for (const task of tasks.sort((a, b) => a.seq - b.seq)) this.#open(task.queue).book.adopt(task, atMs);
+    return true;
+  }
+
+  gather(): Gathering | undefined {
+    return this.#init.directory?.gather();
+  }
+
+  describe(name: string, atMs: number): QueueStats {
+    return describeQueue(this.#open(name), atMs);
+  }
+
+  findReadyPriority(name: string, atMs: number): number | undefined {
+    return this.#open(name).book.findReadyPriority(atMs);
+  }
+
+  /** The queues that have at least so many open tasks, or finish at least so many in a second. */
+  listBusyQueues(least: { openCount: number; donePerSecond: number }, atMs: number): readonly string[] {
+    const isFast = (queue: OpenQueue) =>
+      queue.samples.length === samplesMax && measureRate(queue, atMs) >= least.donePerSecond;
+    const busy = this.#queues
+      .values()
+      .filter((queue) => queue.book.openCount >= least.openCount || isFast(queue));
+    return busy.map(({ book }) => book.name).toArray();
   }
 
   /** Returns the statistics of all queues, sorted by name. */
   listStats(atMs: number): readonly QueueStats[] {
-    return [...this.#queues.keys()].sort().map((name) => describeQueue(this.#open(name), atMs));
+    const own = [...this.#queues.values()].map((queue) => describeQueue(queue, atMs));
+    return [...own, ...(this.#init.directory?.listStats() ?? [])].sort((a, b) =>
+      compareText(a.queue, b.queue),
+    );
   }
 
-  #hearCall(node: NodeId, line: string, atMs: number): void {
+  #hearCall(node: NodeId, line: string, canRoute: true | undefined, atMs: number): void {
     const read = this.#readCall(node, line);
     if (read === undefined) return;
     if (!read.call.ok) return this.#answer({ node, id: read.id }, read.call);
     const call = read.call.value;
     const allowed = judgeCall(call);
     if (!allowed.ok) return this.#answer(call, allowed);
+    call.canRoute = canRoute === true;
+    if (this.#isIntercepted(call)) return;
     const files = filesOfRequest(call.request);
     if (files.length === 0) this.#run(call, atMs);
     else if (!this.#gate.hold(call, files, atMs)) this.#answer(call, stillCopying);
+  }
+
+  #isIntercepted(call: QueueCall): boolean {
+    const { directory, partition } = this.#init;
+    const isStray = partition !== undefined && call.request.queue !== partition.queue;
+    const reply = isStray ? refuse('AMP-1005', 'This log holds another queue.') : directory?.intercept(call);
+    if (reply !== undefined && reply !== 'forwarded') this.#answer(call, reply);
+    return reply !== undefined;
   }
 
   #run(call: QueueCall, atMs: number): void {
@@ -196,7 +286,8 @@ export class QueueService implements ReplicatedService {
     const all = (items: readonly unknown[]) => accept({ items });
     switch (request.do) {
       case 'add':
-        return this.#add(book, call, request.with, atMs);
+        this.#expectGrowth(request.with.tasks.length);
+        return addTasks(book, call, { ...request.with, loadedCount: this.#init.countLoaded() }, atMs);
       case 'claim':
         return void waiting.claim(call, request.with, atMs);
       case 'results':
@@ -221,8 +312,10 @@ export class QueueService implements ReplicatedService {
       case 'tell':
         return answerAboutTask(book, call, request.with.id, atMs);
       case 'list':
+        if (request.with.after?.includes(cursorSeparator)) return outdatedCursor;
         return accept(listTasks(book, call, request.with));
       case 'clear':
+        if (request.with.after?.includes(cursorSeparator)) return outdatedCursor;
         if (isMeshQueue(book.name))
           return refuse('AMP-1212', 'Jobs and workflow runs are cancelled one at a time.');
         if (this.#clearing.has(call.id)) return undefined;
@@ -232,8 +325,7 @@ export class QueueService implements ReplicatedService {
       case 'delete':
         return deleteQueue(queue);
       case 'configure':
-        book.configure(request.with);
-        return all([book.settings]);
+        return configureQueue(book, request.with);
       case 'schedule': {
         const set = schedules.set(request.with, call.owner, atMs);
         return set.ok ? all([set.value]) : set;
@@ -246,33 +338,6 @@ export class QueueService implements ReplicatedService {
       case 'recover':
         return accept(this.#describeAll(call, atMs));
     }
-  }
-
-  #add(
-    book: QueueStateMachine,
-    call: QueueCall,
-    { tasks }: QueueWith<'add'>,
-    atMs: number,
-  ): Checked<QueueAnswer> {
-    const { openMax, openOfGuestMax } = queueLimits;
-    const named = tasks.map((task, at) => ({ ...task, id: task.id ?? `${call.ticket}.${at}` }));
-    const count = named.filter(({ id }) => !book.line.open.has(id)).length;
-    if (this.#countOpen() + count > openMax)
-      return refuse('AMP-2005', `The queues of a mesh hold at most ${openMax} tasks that have not ended.`);
-    if (call.role === 'guest' && book.line.countOf(call.owner) + count > openOfGuestMax)
-      return refuse(
-        'AMP-2005',
-        `A client without the permission "join" can have at most ${openOfGuestMax} open tasks in a queue.`,
-      );
-    const unknown = findUnknownPredecessor(book, call, named);
-    if (unknown !== undefined)
-      return refuse(
-        'AMP-2002',
-        `There is no task ${unknown} in the queue ${book.name}. Add it before the tasks that depend on it.`,
-        'with.after',
-      );
-    this.#parts.rows.expectGrowth((this.#countOpen() + count) * taskGrowthBytes);
-    return accept({ items: named.map((task) => ({ id: task.id, isNew: book.add(task, call.owner, atMs) })) });
   }
 
   #describeAll({ request }: QueueCall, atMs: number): QueueAnswer {
@@ -290,15 +355,22 @@ export class QueueService implements ReplicatedService {
     return { items: page.items };
   }
 
-  #countOpen(): number {
-    return [...this.#queues.values()].reduce((sum, { book }) => sum + book.line.open.size, 0);
+  #expectGrowth(newCount: number): void {
+    const openCount = this.#queues.values().reduce((sum, { book }) => sum + book.openCount, newCount);
+    this.#parts.rows.expectGrowth(openCount * taskGrowthBytes);
   }
 
   #open(name: string): OpenQueue {
     const known = this.#queues.get(name);
     if (known !== undefined) return known;
     const { rows } = this.#parts;
-    const book = new QueueStateMachine(name, new QueueRows(rows, name));
+    const { partition } = this.#init;
+    const own = new QueueRows(rows, name);
+    const book = new QueueStateMachine(
+      name,
+      own,
+      partition && { ...partition, backlog: new Backlog(rows, own) },
+    );
     const waiting = new WaitingCalls(book, (call, items) =>
       this.#answer(call, accept({ items, finishMayClaim: true })),
     );
@@ -326,63 +398,3 @@ export class QueueService implements ReplicatedService {
 }
 
 const stillCopying = refuse('AMP-2007', 'The nodes that store the queues are still copying the files.');
-
-/** Predecessors must exist already or come earlier in the request, which rules out cycles. */
-function findUnknownPredecessor(
-  book: QueueStateMachine,
-  call: QueueCall,
-  tasks: readonly (TaskConstraints & { readonly id: string })[],
-): string | undefined {
-  const earlier = new Set<string>();
-  const isKnown = (id: string) => {
-    const found = book.find(id);
-    return found === undefined ? earlier.has(id) : maySee(call, found);
-  };
-  for (const { id, after } of tasks) {
-    const unknown = after?.find((one) => !isKnown(one));
-    if (unknown !== undefined && book.find(id) === undefined) return unknown;
-    earlier.add(id);
-  }
-  return undefined;
-}
-
-/** The next tick removes the queue's last row, unless a worker still serves it. */
-function deleteQueue({ book, schedules }: OpenQueue): Checked<QueueAnswer> {
-  const { kept } = book.rows.head;
-  const count = book.line.open.size + kept.done + kept.dead + kept.cancelled;
-  for (const name of [...schedules.byName.keys()]) schedules.remove(name);
-  if (count > 0)
-    return refuse('AMP-2004', `The queue ${book.name} still has ${count} tasks. Its schedules are removed.`);
-  book.resetSettings();
-  return accept({ items: [true] });
-}
-
-function isUnused({ book, schedules, waiting }: OpenQueue): boolean {
-  const { kept, settings } = book.rows.head;
-  const count = book.line.open.size + kept.done + kept.dead + kept.cancelled + schedules.byName.size;
-  return count === 0 && Object.keys(settings).length === 0 && waiting.idleWorkers.length === 0;
-}
-
-function describeQueue({ book, schedules, waiting, samples }: OpenQueue, atMs: number): QueueStats {
-  const { kept, totals } = book.rows.head;
-  let [delayed, oldestAt] = [0, atMs];
-  for (const { state, dueAt } of book.line.open.values()) {
-    if (state === 'waiting' && dueAt > atMs) delayed += 1;
-    else if (state === 'waiting') oldestAt = Math.min(oldestAt, dueAt);
-  }
-  const [first = { atMs, done: totals.done }] = samples;
-  return {
-    queue: book.name,
-    waiting: book.line.open.size - book.working.size,
-    delayed,
-    working: book.working.size,
-    ...kept,
-    oldestMs: atMs - oldestAt,
-    donePerSecond:
-      Math.round(((totals.done - first.done) * 10_000) / Math.max(1_000, atMs - first.atMs)) / 10,
-    totals,
-    workers: new Set([...waiting.idleWorkers, ...[...book.working].map((task) => task.lease!.worker)]).size,
-    settings: book.settings,
-    schedules: [...schedules.byName.values()],
-  };
-}

@@ -2,9 +2,11 @@
  * The task lifecycle of one queue on the leader: waiting, working under a lease, and finally done, dead or cancelled.
  * Only reports of the latest attempt count, so no task has two accepted results.
  */
+import type { Backlog } from './backlog.ts';
 import { MinHeap } from './min-heap.ts';
 import { type EndedState, endedStates, type QueueRows } from './queue-rows.ts';
-import { flowsQueue, isMeshQueue, type QueueWith, queueLimits } from './requests.ts';
+import { flowsQueue, type QueueWith, queueLimits } from './requests.ts';
+import { isSilenceFree, pauseOf } from './retry-rules.ts';
 import { type ClaimFilter, TaskLine } from './task-order.ts';
 import {
   defaultSettingsOf,
@@ -22,11 +24,19 @@ type Part<Verb extends 'add' | 'renew' | 'checkpoint' | 'finish' | 'fail' | 'rel
 type Claimer = Pick<TaskLease, 'worker' | 'name' | 'ticket'>;
 export type ClaimTerms = ClaimFilter & Pick<TaskLease, 'leaseMs'>;
 
+/** Which part of its queue a state machine holds, if the queue has logs of its own. */
+export interface QueuePartition {
+  readonly index: number;
+  readonly count: number;
+  readonly backlog: Backlog;
+  /** The workers that wait for tasks on other nodes. */
+  countWorkers(): number;
+}
+
+/** A queue with partitions keeps about this many tasks in memory, so that a burst does not pay for the backlog. */
+const loadedOfQueue = 20_000;
 /** Minimum lease after a leader change, because workers could not renew during the election. */
 const graceMs = 5_000;
-/** Consecutive lost runners before a job counts as failed: each of five keepers twice. */
-const lostCarriersMax = 10;
-const pauseMsMax = 3_600_000;
 const forgottenAtOnce = 1_000;
 const notesMax = 32;
 const none: readonly never[] = [];
@@ -34,6 +44,7 @@ const none: readonly never[] = [];
 export class QueueStateMachine {
   readonly name: string;
   readonly rows: QueueRows;
+  readonly partition: QueuePartition | undefined;
   readonly line = new TaskLine();
   readonly working = new Set<TaskRecord>();
   /** Ids of ended tasks whose waiters have not been notified yet. */
@@ -43,27 +54,46 @@ export class QueueStateMachine {
   #forgetAtMs = 0;
   settings: QueueSettings;
 
-  constructor(name: string, rows: QueueRows) {
+  constructor(name: string, rows: QueueRows, partition?: QueuePartition) {
     this.name = name;
     this.rows = rows;
-    this.settings = { ...defaultSettingsOf(name), ...rows.head.settings };
+    this.partition = partition;
+    this.settings = this.#readSettings();
   }
 
-  configure(change: QueueWith<'configure'>): void {
+  get openCount(): number {
+    return this.line.open.size + (this.partition?.backlog.size ?? 0);
+  }
+
+  #readSettings(): QueueSettings {
+    const partitions = this.partition && { partitions: this.partition.count };
+    return { ...defaultSettingsOf(this.name), ...this.rows.head.settings, ...partitions };
+  }
+
+  configure({ partitions: _, ...change }: QueueWith<'configure'>): void {
     Object.assign(this.rows.head.settings, change);
-    this.settings = { ...this.settings, ...this.rows.head.settings };
+    this.settings = this.#readSettings();
     this.#forgetAtMs = 0;
     this.rows.saveHead();
   }
 
   resetSettings(): void {
     this.rows.head.settings = {};
-    this.settings = defaultSettingsOf(this.name);
+    this.settings = this.#readSettings();
     this.rows.saveHead();
   }
 
   find(id: string): TaskRecord | undefined {
-    return this.line.open.get(id) ?? this.rows.findEnded(id);
+    return this.line.open.get(id) ?? this.partition?.backlog.find(id) ?? this.rows.findEnded(id);
+  }
+
+  /** Moves a task from the backlog into memory, where it can be changed. Any other task stays as it is. */
+  load(task: TaskRecord): TaskRecord {
+    if (task.endedAt !== undefined || this.line.open.has(task.id)) return task;
+    this.partition!.backlog.remove(task);
+    this.line.enter(task);
+    this.rows.saveOpen(task);
+    return task;
   }
 
   /** Put an open task into memory, in the order of `seq`. */
@@ -94,13 +124,24 @@ export class QueueStateMachine {
     const task: TaskRecord = {
       ...known,
       state: 'waiting',
-      seq: ++this.rows.head.seq,
+      seq: this.#takeSeq(),
       dueAt,
       failureCount: 0,
     };
     if (task.deadlineMs !== undefined) task.deadlineAt = dueAt + task.deadlineMs;
+    const { backlog, count = 1 } = this.partition ?? {};
+    const isBehind = backlog?.hasLane(task) || this.line.open.size >= loadedOfQueue / count;
+    if (isBehind && backlog?.accepts(task)) return backlog.push(task);
     this.enter(task, dueAt);
     this.rows.saveOpen(task);
+  }
+
+  /** Partitions count in steps, so that their tasks can be put together again. */
+  #takeSeq(): number {
+    const { index = 0, count = 1 } = this.partition ?? {};
+    const { head } = this.rows;
+    head.seq += count - ((head.seq + count - index) % count);
+    return head.seq;
   }
 
   /** Imports a task from another group of keepers, keeping its state. */
@@ -117,10 +158,10 @@ export class QueueStateMachine {
 
   /** Lease the next task, if one may begin. */
   claim(claimer: Claimer, atMs: number, terms: ClaimTerms = {}): TaskClaimed | undefined {
-    const { isPaused, concurrency } = this.settings;
-    const { leaseMs } = terms;
-    if (isPaused || (concurrency > 0 && this.working.size >= concurrency)) return undefined;
-    if (!this.rows.hasRoom('work')) return undefined;
+    const { leaseMs, id } = terms;
+    if (!this.#prepareClaim()) return undefined;
+    const named = id === undefined ? undefined : this.partition?.backlog.find(id);
+    if (named !== undefined) this.load(named);
     const task = this.line.take(terms, atMs);
     if (task === undefined) return undefined;
     task.state = 'working';
@@ -135,6 +176,21 @@ export class QueueStateMachine {
     this.#hold(task, task.lease);
     this.rows.saveOpen(task);
     return this.#describeClaimed(task, atMs);
+  }
+
+  /** The highest priority that a claim would get now. */
+  findReadyPriority(atMs: number): number | undefined {
+    return this.#prepareClaim() ? this.line.findReadyPriority(atMs) : undefined;
+  }
+
+  /** Returns whether a task may begin. The partitions divide the concurrency limit among them. */
+  #prepareClaim(): boolean {
+    const { isPaused, concurrency } = this.settings;
+    const { index = 0, count = 1 } = this.partition ?? {};
+    const isFull = concurrency > 0 && this.working.size >= Math.ceil((concurrency - index) / count);
+    if (isPaused || isFull || !this.rows.hasRoom('work')) return false;
+    this.partition?.backlog.refill(this);
+    return true;
   }
 
   /** The tasks already leased under this claim's ticket, to repeat a lost reply. */
@@ -330,6 +386,7 @@ export class QueueStateMachine {
       task.reason = 'its deadline has passed';
       this.stop(task, 'dead', atMs);
     }
+    if (this.rows.hasRoom('work')) this.partition?.backlog.refill(this);
     if (atMs >= this.#forgetAtMs) this.#forgetOld(atMs);
   }
 
@@ -396,33 +453,10 @@ function addNote(task: TaskRecord, note: Omit<TaskNote, 'number'>): void {
   task.notes = [...notes.filter((one) => one.about !== note.about), { number, ...note }].slice(-notesMax);
 }
 
-/**
- * Whether a lease expiry does not use up an attempt. For ordinary tasks, it is free if the attempt saved a checkpoint
- * or an earlier stage has finished its work.
- * Jobs and workflows run on nodes, which fail for unrelated reasons, so only many losses in a row count.
- */
-function isSilenceFree({ queue, lease, fencing, attempts, checkpoints, isReserved }: TaskRecord): boolean {
-  if (!isMeshQueue(queue))
-    return (lease!.step > 0 || isReserved === true) && fencing < queueLimits.historyMax;
-  const lastHeard = attempts.findLast(({ end }) => end !== 'silent')?.fencing ?? 0;
-  return fencing - Math.max(lastHeard, checkpoints.at(-1)?.fencing ?? 0) <= lostCarriersMax;
-}
-
 function keyOfClaim({ worker, ticket }: Claimer): string {
   return `${worker} ${ticket}`;
 }
 
 function timeoutAt({ lease, timeoutMs = Number.POSITIVE_INFINITY }: TaskRecord): number {
   return lease!.startedAt + timeoutMs;
-}
-
-/**
- * The retry delay: exponential backoff with up to 50 % deterministic jitter, so that tasks that failed together do not
- * retry together.
- */
-function pauseOf({ failureCount, seq, fencing }: TaskRecord, firstMs: number): number {
-  const jitter = ((seq + fencing) * 0.618_034) % 1;
-  return Math.round(
-    Math.min(Math.max(firstMs, pauseMsMax), firstMs * 2 ** (failureCount - 1)) * (1 + jitter / 2),
-  );
 }

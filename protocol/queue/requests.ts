@@ -16,8 +16,13 @@ export const queueLimits = {
   progressLengthMax: 8 * 1024,
   errorLengthMax: 500,
   waitMsMax: 10_000,
-  /** Tasks of a mesh that have not ended. The leader holds about 400 bytes of each in memory. */
+  /** Open tasks that one node has in memory, at about 400 bytes each. In the shared log that is all of them. */
   openMax: 500_000,
+  /** Further tasks that wait on disk in one partition. A node needs minutes to take over that many. */
+  backlogMax: 10_000_000,
+  /** Partitions of one queue, and of all queues. Each is a stream in NATS. */
+  partitionsMax: 128,
+  partitionsOfMeshMax: 512,
   /** The maximum number of open tasks of one guest in one queue. */
   openOfGuestMax: 1_000,
   queuesMax: 1_000,
@@ -135,6 +140,8 @@ export const queueRequests = {
     keepMs: f.unixMs.min(60_000).optional(),
     concurrency: f.count.optional(),
     isPaused: z.boolean().optional(),
+    /** Moves the queue into this many logs of its own, or with 0 back into the shared log. It needs NATS. */
+    partitions: z.int().min(0).max(queueLimits.partitionsMax).optional(),
   }),
   schedule: z.strictObject({
     name: word.max(64),

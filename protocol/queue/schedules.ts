@@ -63,10 +63,11 @@ export class Schedules {
       const { name, nextAt, terms, owner, overlap, lastTask = '', skippedCount = 0 } = schedule;
       if (nextAt > atMs) continue;
       const id = `${name}:${new Date(nextAt).toISOString()}`;
-      const previous = this.#book.line.open.get(lastTask);
+      const last = overlap === undefined ? undefined : this.#book.find(lastTask);
+      const previous = last?.endedAt === undefined ? last : undefined;
       const isSkipped = overlap === 'skip' && previous !== undefined;
       if (overlap === 'replace' && previous?.state === 'waiting')
-        this.#book.stop(previous, 'cancelled', atMs);
+        this.#book.stop(this.#book.load(previous), 'cancelled', atMs);
       if (!isSkipped)
         this.#book.add({ id, ...terms, ...this.#book.rows.readPayload(name, 'schedule') }, owner, atMs);
       const next = findNext(schedule, atMs);

@@ -87,11 +87,22 @@ export class TaskLine {
     return task;
   }
 
-  #findNext(stage: string | undefined, avoid: ClaimFilter['avoid'], atMs: number): TaskRecord | undefined {
+  /** The highest priority that is ready without a stage. It may be outdated until the next claim. */
+  findReadyPriority(atMs: number): number | undefined {
+    this.#makeDueReady(atMs);
+    const ready = this.#ready.get(undefined);
+    return ready && Math.max(...ready.keys());
+  }
+
+  #makeDueReady(atMs: number): void {
     while (this.#delayed.leastRank <= atMs) {
       const due = this.#delayed.pop()!;
       if (this.#mayStart(due, due.stage, atMs)) this.#makeReady(due, due.stage);
     }
+  }
+
+  #findNext(stage: string | undefined, avoid: ClaimFilter['avoid'], atMs: number): TaskRecord | undefined {
+    this.#makeDueReady(atMs);
     let task = this.#popStartable(stage, atMs);
     if (avoid === undefined || task === undefined) return task;
     const avoided = new KeyIndex<true>();

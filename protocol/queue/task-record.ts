@@ -146,6 +146,8 @@ export interface QueueSettings {
   /** The maximum number of tasks running at once across all workers; 0 means no limit. */
   readonly concurrency: number;
   readonly isPaused: boolean;
+  /** On NATS: the number of logs that hold this queue alone. It is absent, or 0, for a queue in the shared log. */
+  readonly partitions?: number;
 }
 
 export function defaultSettingsOf(queue: string): QueueSettings {
@@ -193,6 +195,16 @@ export interface QueueStats extends Readonly<Record<QueuedState, number>> {
   readonly workers: number;
   readonly settings: QueueSettings;
   readonly schedules: readonly TaskSchedule[];
+  /** Set if the queue has partitions. While one has no `node`, its share of the counts is outdated or missing. */
+  readonly partitions?: readonly PartitionShown[];
+}
+
+export interface PartitionShown {
+  /** The node that serves it, and that node's name. */
+  readonly node?: string | undefined;
+  readonly name?: string | undefined;
+  /** Its tasks that have not ended. */
+  readonly open?: number | undefined;
 }
 
 /** An item of the answer to `keepers`. */

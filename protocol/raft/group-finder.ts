@@ -37,6 +37,7 @@ interface HeardNode {
   readonly sinceMs: number;
   readonly name: string | undefined;
   readonly isStandby: boolean;
+  readonly knowsPartitions: boolean;
   /** The first and the latest announcement without an interruption in between. */
   readonly firstAtMs: number;
   readonly atMs: number;
@@ -105,6 +106,7 @@ export class GroupFinder {
         wants,
         intent: this.intentOf(self),
         isStandby: this.#isStandby || undefined,
+        knowsPartitions: this.#isStandby || undefined,
         isStale: this.isStale || undefined,
       });
   }
@@ -128,6 +130,7 @@ export class GroupFinder {
       atMs,
       name,
       isStandby,
+      knowsPartitions: word.knowsPartitions === true,
       firstAtMs: isContinuous ? before.firstAtMs : atMs,
     });
     this.#intents.delete(from);
@@ -163,10 +166,10 @@ export class GroupFinder {
     else if (!isStale && !this.#init.peers().some((node) => node === told.leader)) this.setStale(false);
   }
 
-  countStandbys(atMs: number): number {
+  listStandbys(atMs: number): readonly (readonly [NodeId, Pick<HeardNode, 'knowsPartitions'>])[] {
     return [...this.#heard].filter(
       ([node, heard]) => heard.isStandby && atMs - heard.atMs < freshMs && !this.#intents.has(node),
-    ).length;
+    );
   }
 
   nameOf(node: NodeId): string {

@@ -5,6 +5,7 @@
  */
 export { isMajority } from './choose-keepers.ts';
 export { isEntry, type ReplicatedRow, rowsOfEntry, writeEntry } from './entry.ts';
+export { SeparateLog } from './external/separate-log.ts';
 export type { RoomNeed } from './external/storage-room.ts';
 export {
   logHeadSchema,
@@ -13,10 +14,10 @@ export {
   type StoreStatus,
   type WorkStore,
 } from './external/work-store.ts';
-export { fileRowPrefix, keeperBuckets, keyBeyond, restoreMarker } from './keeper-disk.ts';
+export { fileRowPrefix, keeperBuckets, keyBeyond, restoreMarker, type StoreReader } from './keeper-disk.ts';
 export { type KeeperInput, KeeperMachine } from './keeper-machine.ts';
 export type { LeaderRows } from './leader-rows.ts';
-export type { ReplicatedService, ReplicatedServiceParts } from './leader-term.ts';
+export type { Gathering, ReplicatedService, ReplicatedServiceParts } from './leader-term.ts';
 export { keeperTickMs } from './leadership.ts';
 export {
   type ExternalLog,

@@ -157,6 +157,11 @@ export class KeeperMachine<Service extends ReplicatedService> implements Machine
     return !isMajority(keepers, (node) => this.#isConnected(node));
   }
 
+  /** A node that could take over the log in the work store, and whose release knows no partitions. */
+  findOlderStandby(atMs: number): NodeId | undefined {
+    return this.#finder.listStandbys(atMs).find(([, { knowsPartitions }]) => !knowsPartitions)?.[0];
+  }
+
   #isConnected(node: NodeId): boolean {
     return node === this.#init.self || this.#init.peers().includes(node);
   }
@@ -219,7 +224,8 @@ export class KeeperMachine<Service extends ReplicatedService> implements Machine
     const admin = this.#admin;
     if (admin?.isOpen !== true) return;
     const answer = this.isTrusted(from)
-      ? orderMigration(to, { group: this.group!, term: admin, external: this.external, atMs })
+      ? ((to === 'raft' ? admin.service?.gather?.() : undefined) ??
+        orderMigration(to, { group: this.group!, term: admin, external: this.external, atMs }))
       : ({
           state: 'refused',
           problem: 'Run the command on a node that the setting `keepers` names.',
@@ -274,7 +280,7 @@ export class KeeperMachine<Service extends ReplicatedService> implements Machine
       if (other.leader === undefined || this.#metAtTick === this.#tick) return;
       this.#metAtTick = this.#tick;
       this.#finder.announceTo(other.leader, 'answer');
-    } else {
+    } else if (admin.service?.gather?.() === undefined) {
       admin.mergeInto(other, atMs);
     }
   }
@@ -382,7 +388,7 @@ export class KeeperMachine<Service extends ReplicatedService> implements Machine
       names: keepers.map((node) => finder.nameOf(node)),
       silent: keepers.filter((node) => !leadership.isAvailable(node)),
       released: [...leadership.released],
-      external: group.external && this.external?.describe(finder.countStandbys(atMs)),
+      external: group.external && this.external?.describe(finder.listStandbys(atMs).length),
       isMigrating: admin.isMigrating || undefined,
     });
   }
@@ -432,7 +438,7 @@ export class KeeperMachine<Service extends ReplicatedService> implements Machine
 
   #adopt(from: NodeId, { group, groups, to }: RaftMessageOf<'adopt'>, entry: string, atMs: number): void {
     if (this.service === undefined || group !== this.group?.id) return this.#finder.announceTo(from);
-    this.service.adopt(rowsOfEntry(entry), atMs);
+    if (!this.service.adopt(rowsOfEntry(entry), atMs)) return;
     this.#admin!.rows.whenCommitted(() => {
       this.#effects.send(from, { kind: 'adopted', group, to });
       if (to === '') this.#finder.learn({ ...this.group!, absorbed: withAbsorbed(this.group!, groups) });

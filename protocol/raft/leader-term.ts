@@ -8,6 +8,8 @@ import { keeperTicks } from './leadership.ts';
 import type { KeeperParts, LogLeader, MembershipFacts } from './log-port.ts';
 import type { KeeperEffects, KeeperGroup, KeeperPacket, RaftMessageOf } from './messages.ts';
 
+export type Gathering = Pick<RaftMessageOf<'migration'>, 'state' | 'problem'>;
+
 /** The application service that runs on the leader for one term. */
 export interface ReplicatedService {
   /** Loads the next batch of rows. Returns true once loading is complete. */
@@ -15,8 +17,10 @@ export interface ReplicatedService {
   hear(from: NodeId, packet: KeeperPacket, atMs: number): void;
   tick(atMs: number): void;
   forgetNode(node: NodeId): void;
-  /** Imports rows from another group that is merging into this one. */
-  adopt(rows: readonly ReplicatedRow[], atMs: number): void;
+  /** Imports rows from another group that is merging into this one. Returns false if they must be sent again later. */
+  adopt(rows: readonly ReplicatedRow[], atMs: number): boolean;
+  /** Brings back the data that it keeps in other logs, before the rows move. Returns nothing once all is here. */
+  gather?(): Gathering | undefined;
   /** Writes pending changes into the open log entry before it is appended. */
   beforeSeal(atMs: number): void;
   /** Sends the responses whose entries have been committed. */
@@ -104,7 +108,7 @@ export class LeaderTerm<Service extends ReplicatedService> {
       this.resume();
   }
 
-  endTurn(facts: MembershipFacts, atMs: number): void {
+  endTurn(facts: MembershipFacts | undefined, atMs: number): void {
     const { leadership, rows } = this;
     const { disk } = this.#parts;
     this.isLoaded ||= this.#service.load(atMs);
@@ -121,7 +125,7 @@ export class LeaderTerm<Service extends ReplicatedService> {
     rows.release();
     this.#service.endTurn();
     // A group that is merging into another needs no more members.
-    leadership.regroup?.(this.isMoving ? { ...facts, candidates: [] } : facts);
+    if (facts !== undefined) leadership.regroup?.(this.isMoving ? { ...facts, candidates: [] } : facts);
     if (leadership.committed >= this.#sealed) this.#overdueAtMs = undefined;
     const isOverdue = this.#overdueAtMs !== undefined && atMs >= this.#overdueAtMs;
     if (isOverdue) this.#overdueAtMs = undefined;

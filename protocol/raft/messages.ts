@@ -56,6 +56,8 @@ export function nameOfKeeper(known: KeeperGroup | undefined, keeper: NodeId): st
   return known?.names?.[known.keepers.indexOf(keeper)] ?? keeper.slice(-8);
 }
 
+/** Names a partition's log. Without it, a message is about the shared log. */
+const log = f.name.optional();
 const inTerm = { group: f.name, term: whole };
 /** `restored` is present while a follower that has lost state waits to be readmitted. It identifies that restore. */
 const followerReply = { ...inTerm, restored: f.name.optional() };
@@ -73,6 +75,8 @@ const raftMessageSchema = z.discriminatedUnion('kind', [
     intent: z.enum(['never', 'leaving']).optional(),
     /** This node follows the log in the work store, and could lead it. */
     isStandby: z.literal(true).optional(),
+    /** Its release knows queues with partitions. */
+    knowsPartitions: z.literal(true).optional(),
     /** The sender has not heard the leader of `group` since one of the two restarted. */
     isStale: z.boolean().optional(),
   }),
@@ -108,9 +112,11 @@ const raftMessageSchema = z.discriminatedUnion('kind', [
   z.object({ kind: z.literal('hold'), files: z.array(f.sha256).max(4_096), agent: f.did }),
   z.object({ kind: z.literal('held'), file: f.sha256, problem: f.line.optional() }),
   /** Agents' requests to the leader and its responses, one per line. `gone` cancels a disconnected agent's requests. */
-  z.object({ kind: z.literal('calls') }),
-  z.object({ kind: z.literal('answers') }),
-  z.object({ kind: z.literal('gone'), agent: f.did }),
+  z.object({ kind: z.literal('calls'), log, knowsPartitions: z.literal(true).optional() }),
+  z.object({ kind: z.literal('answers'), log }),
+  z.object({ kind: z.literal('gone'), agent: f.did, log }),
+  /** The lines are defined in `protocol/queue/partitions/messages.ts`. */
+  z.object({ kind: z.literal('partitions') }),
 ]);
 export type RaftMessage = z.infer<typeof raftMessageSchema>;
 export type RaftMessageOf<Kind extends RaftMessage['kind']> = Extract<RaftMessage, { kind: Kind }>;

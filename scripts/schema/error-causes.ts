@@ -162,7 +162,8 @@ export const errorCauses: Readonly<Record<ErrorCode, string>> = {
   'AMP-2002': 'The task, job or workflow run does not exist, or is not visible to you.',
   'AMP-2003': 'You asked for a result, but the task or job ended without a result.',
   'AMP-2004': 'The current state of the task, job or workflow run does not allow this operation.',
-  'AMP-2005': 'The mesh has reached its limit of queues, or of unfinished tasks.',
+  'AMP-2005':
+    'The mesh has reached its limit of queues or of unfinished tasks, or its storage quota in NATS.',
   'AMP-2006': 'The schedule has an invalid cron pattern or time zone, or would never run.',
   'AMP-2007':
     'The nodes that store the queues are busy. They have too many waiting requests, or are still copying attached files.',
@@ -175,6 +176,8 @@ export const errorCauses: Readonly<Record<ErrorCode, string>> = {
   'AMP-2011': 'You tried to recover the jobs and queues on a node that has no copy of them.',
   'AMP-2012':
     'Jobs and queues cannot be moved between the built-in Raft group and NATS. The migration cannot start, or there is nothing to move.',
+  'AMP-2014':
+    'A queue cannot get the requested number of partitions, or a request needs something that a queue with several partitions does not support.',
   'AMP-2013':
     'The mesh accepts only invited nodes, and this node has no invitation. The node may also have the wrong swarm key (the shared secret of the mesh).',
   'AMP-2601': 'The workflow definition is invalid or too large.',

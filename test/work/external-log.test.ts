@@ -28,7 +28,7 @@ function createService({ rows }: { readonly rows: LeaderRows }) {
     hear: none,
     tick: none,
     forgetNode: none,
-    adopt: none,
+    adopt: () => true,
     beforeSeal: none,
     endTurn: none,
   };
@@ -71,6 +71,7 @@ function createModelStore(isConditional: boolean) {
     putFile: async () => true,
     getFile: async () => true,
     dropFiles: async () => undefined,
+    openLog: () => expect.unreachable(),
   };
   return { model, store };
 }

@@ -1,6 +1,6 @@
 /** Five nodes as processes, and `kill -9`. The long tier runs the full sizes on both stores, which takes an hour. */
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -13,7 +13,7 @@ import { RandomStream } from '../../sim/clock/random.ts';
 import { bin } from '../harness/command.ts';
 import { nodesAsProcesses, until } from '../harness/nodes.ts';
 import { isLong } from '../tiers.ts';
-import { listStores, openStore, untilRedundant } from './stores.ts';
+import { listStores, openStore, untilBalanced, untilRedundant } from './stores.ts';
 
 const killCount = isLong ? 50 : 4;
 const tasksPerKill = isLong ? 2_000 : 400;
@@ -21,6 +21,8 @@ const taskCount = killCount * tasksPerKill;
 const workerCount = isLong ? 20 : 5;
 
 const stores = isLong ? await listStores() : (['raft'] as const);
+/** `partitions` is NATS with a queue of eight partitions, whose nodes also leave and join. */
+const layouts = [...stores, ...((await listStores()).includes('nats') ? (['partitions'] as const) : [])];
 
 async function startFive(kind: WorkStoreKind) {
   const mesh = nodesAsProcesses();
@@ -144,23 +146,40 @@ test.runIf(isLong).each(stores)(
   },
 );
 
-test.each(stores)(
+test.each(layouts)(
   `%s: ${taskCount} tasks have one accepted result each after ${killCount} kills`,
   async (store) => {
-    const { nats, agent, patient, startAgent, killAndRestart, findLeader } = await startFive(store);
+    const isSpread = store === 'partitions';
+    const { mesh, nats, agent, patient, startAgent, killAndRestart, findLeader } = await startFive(
+      isSpread ? 'nats' : store,
+    );
     const random = RandomStream.fromSeed(1);
     const queue = agent.queue<number, [number, number]>('squares', patient);
+    if (isSpread) await queue.configure({ partitions: 8 });
     const told: string[] = [];
     const startWorker = (at: number) => startAgent(at, [], (line) => told.push(line));
     const workers = Array.from({ length: workerCount }, (_, at) => startWorker(at));
     const ids: string[] = [];
     const kills = { leaders: 0, others: 0, workers: 0, servers: 0 };
+    const changes = { left: 0, joined: 0 };
+    /** A node leaves cleanly, and a new one with an empty disk takes its port. */
+    async function replaceNode(at: number) {
+      await mesh.nodes[at]!.stop();
+      changes.left += 1;
+      const data = join(mesh.folder, `n${at}`);
+      for (const end of ['', '-wal']) rmSync(join(data, `node.sqlite${end}`), { force: true });
+      await mesh.restart(at, { port: Number(new URL(mesh.nodes[at]!.httpUrl).port) });
+      changes.joined += 1;
+    }
     // Each kill happens while a batch of tasks is being added and done.
     for (let round = 0; round < killCount; round++) {
       const [leader, before] = [await findLeader(), told.length + random.below(tasksPerKill / 2)];
-      const adding = queue.addAll(
-        Array.from({ length: tasksPerKill }, (_, at) => ids.length + at),
-        { tries: 20 },
+      // A task with a key is not in the partition of its id.
+      const keyOf = (at: number) => (isSpread && at % 10 === 0 ? `${round}-${at % 200}` : undefined);
+      const adding = Promise.all(
+        Array.from({ length: tasksPerKill }, (_, at) =>
+          queue.add(ids.length + at, { tries: 20, key: keyOf(at) }),
+        ),
       );
       await until(() => told.length > before);
       const [kind, at] = [
@@ -168,6 +187,7 @@ test.each(stores)(
         random.below(workerCount),
       ];
       kills[kind] += 1;
+      if (isSpread && round % 4 === 1) await replaceNode(random.below(5));
       if (kind === 'servers')
         await nats!.kill(kills.servers % 3).then(() => nats!.restart(kills.servers % 3));
       else if (kind !== 'workers')
@@ -187,9 +207,11 @@ test.each(stores)(
     // A killed worker may not have reported its last results. Every reported result must be the final one.
     const standing = new Set(ids.map((id, at) => `${id} ${results[at]![1]}`));
     expect(told.filter((line) => !standing.has(line))).toEqual([]);
+    if (isSpread) await untilBalanced(queue, 5);
     const stats = await queue.stats();
     console.log(
       kills,
+      changes,
       `${told.length} acceptances reported, ${results.filter(([, attempt]) => attempt > 1).length} tasks ran again`,
     );
     expect(stats).toMatchObject({

@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
-import type { Agent } from '../../client/index.ts';
+import type { Agent, Queue } from '../../client/index.ts';
 import { QueueLink } from '../../client/queue/index.ts';
 import { findNatsVersion, type NatsCluster, spawnNats } from '../../node/local/spawn-nats.ts';
 import type { WorkStoreKind } from '../../protocol/raft/index.ts';
@@ -53,5 +53,16 @@ export async function untilRedundant(agent: Agent, count: number): Promise<void>
   await until(async () => {
     const { explain } = await new QueueLink(agent, undefined, { timeoutMs: 600_000 }).call('keepers', {});
     return explain.keeperCount + (explain.external?.standbyCount ?? 0) === count;
+  });
+}
+
+/** Resolves once `nodeCount` nodes serve the queue's partitions in equal shares. */
+export async function untilBalanced(queue: Pick<Queue, 'stats'>, nodeCount: number): Promise<void> {
+  await until(async () => {
+    const shares = Map.groupBy((await queue.stats()).partitions ?? [], ({ node }) => node);
+    const sizes = [...shares.values()].map(({ length }) => length);
+    return (
+      shares.size === nodeCount && !shares.has(undefined) && Math.max(...sizes) - Math.min(...sizes) <= 1
+    );
   });
 }

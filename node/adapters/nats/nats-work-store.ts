@@ -33,14 +33,16 @@ import {
   type AccountLimits,
   checkLogStream,
   createFirstStream,
+  createLike,
   findStream,
   orInfinity,
   readAccountLimits,
   reserveRoom,
 } from './nats-streams.ts';
 
-/** At most 25 MB of full entries. */
-const entriesPerRead = 64;
+/** A read aims at this size, judging by the previous one. Applying it blocks the node for about 100 ms. */
+const readBytes = 2_000_000;
+const entriesPerRead = { least: 12, most: 64 } as const;
 /** NATS calls a server offline only after minutes. A stream's leader hears from each replica every second. */
 const silentNanos = 4e9;
 /** The share of a message that an entry may fill. NATS returns single messages in base64, which adds a third. */
@@ -54,21 +56,46 @@ const messageHeadSchema = logHeadSchema.extend({
   paddingCount: z.int().min(1).optional(),
 });
 
+interface Parent {
+  readonly store: NatsWorkStore;
+  readonly queue: string;
+}
+
 export class NatsWorkStore implements WorkStore {
+  readonly #blobs: BlobStore;
+  readonly #target: NatsTarget;
+  readonly #parent: Parent | undefined;
   readonly #connection: SharedConnection;
   readonly #stream: string;
   readonly #subject: string;
   readonly #files: NatsFiles;
   #reader: { readonly session: NatsSession; readonly consumer: Consumer; next: number } | undefined;
+  #readCount: number = entriesPerRead.least;
   #limits: AccountLimits | undefined;
   /** Set while the stream has settings under which nothing may be appended. */
   #isRejected = false;
 
-  constructor(blobs: BlobStore, target: NatsTarget) {
-    this.#connection = new SharedConnection(target);
+  /** `parent` is the store of the shared log, if this is a partition. */
+  constructor(blobs: BlobStore, target: NatsTarget, parent?: Parent) {
+    this.#blobs = blobs;
+    this.#target = target;
+    this.#parent = parent;
+    this.#connection = parent === undefined ? new SharedConnection(target) : parent.store.#connection;
     this.#stream = target.stream;
     this.#subject = `ampmesh.log.${this.#stream}`;
     this.#files = new NatsFiles(blobs, this.#stream);
+  }
+
+  openLog(name: string, queue: string): NatsWorkStore {
+    const target = { ...this.#target, stream: `${this.#stream}_${name}` };
+    return new NatsWorkStore(this.#blobs, target, { store: this, queue });
+  }
+
+  destroy(): Promise<void> {
+    return this.#connection.use(async ({ manager }) => {
+      for (const stream of [this.#files.stream, this.#stream])
+        if ((await findStream(manager, stream)) !== undefined) await manager.streams.delete(stream);
+    });
   }
 
   peek() {
@@ -84,12 +111,15 @@ export class NatsWorkStore implements WorkStore {
   read(from: number) {
     return this.#connection.use(async (session) => {
       const status = this.#statusOf(session, await this.#describe(session.manager));
-      const count = Math.min(entriesPerRead, status.lastIndex - from + 1);
+      const count = Math.min(this.#readCount, status.lastIndex - from + 1);
       const entries: StoredEntry[] = [];
       if (count <= 0) return { ...status, entries };
       const consumer = await this.#takeReader(session, from);
       for await (const message of await consumer.fetch({ max_messages: count, expires: 1_000 }))
         entries.push(await this.#decode(session, message.seq, message.data));
+      const length = entries.reduce((sum, { entry }) => sum + entry.length, 1);
+      const fitting = Math.floor((entries.length * readBytes) / length);
+      this.#readCount = Math.max(entriesPerRead.least, Math.min(entriesPerRead.most, fitting));
       // A consumer that skipped or withheld entries is not used again. The server removes it when it is idle.
       if (entries.length === count) this.#reader = { session, consumer, next: from + count };
       if (entries.some(({ index }, at) => index !== from + at)) this.#reader = undefined;
@@ -100,10 +130,11 @@ export class NatsWorkStore implements WorkStore {
   append({ index, head, entry }: StoredEntry, padding: Padding = { count: 0, head }) {
     return this.#connection.use(async (session) => {
       const first = index - padding.count;
-      if ((first === 1 || this.#isRejected) && (await this.#describe(session.manager)) === undefined)
-        await this.#create(session.manager);
+      const isMissing = (first === 1 || this.#isRejected) && !(await this.#describe(session.manager));
+      if (isMissing && first === 1) await this.#create(session.manager);
+      const mark = head.hasPartitions ? formatMark : '';
       if (padding.count === 0)
-        return this.#publish(session, index, Buffer.from(`${JSON.stringify(head)}\n${entry}`));
+        return this.#publish(session, index, Buffer.from(`${mark}${JSON.stringify(head)}\n${entry}`));
       const bytes = Buffer.from(entry);
       const pieceBytes = Math.ceil(bytes.length / (padding.count + 1));
       for (let at = 0; at <= padding.count; at++) {
@@ -136,7 +167,7 @@ export class NatsWorkStore implements WorkStore {
     return this.#connection.use((session) =>
       this.#files.put(session, sha256, async () => {
         // A migration stores the files of the first entry before the entry.
-        if ((await this.#describe(session.manager)) === undefined) await this.#create(session.manager);
+        if (!this.#parent && !(await this.#describe(session.manager))) await this.#create(session.manager);
         return session.manager.streams.info(this.#stream);
       }),
     );
@@ -154,14 +185,20 @@ export class NatsWorkStore implements WorkStore {
     return this.#connection.close();
   }
 
-  #create(manager: JetStreamManager): Promise<void> {
-    return createFirstStream(manager, {
+  async #create(manager: JetStreamManager): Promise<void> {
+    const config = {
       name: this.#stream,
-      description: 'ampmesh jobs, queues and workflow runs',
       subjects: [this.#subject],
       storage: StorageType.File,
       discard: DiscardPolicy.New,
-    });
+    };
+    if (this.#parent === undefined)
+      return createFirstStream(manager, { ...config, description: 'ampmesh jobs, queues and workflow runs' });
+    const { store, queue } = this.#parent;
+    const description = `a partition of the ampmesh queue ${queue}`;
+    await createLike(manager, await manager.streams.info(store.#stream), { description }, (like) =>
+      manager.streams.add({ ...like, ...config }),
+    );
   }
 
   /** Returns `undefined` if the stream does not exist. */

@@ -6,7 +6,7 @@ import { accept, type Checked, refuse } from '../../../protocol/errors.ts';
 import { readJsonObject } from '../../../protocol/json.ts';
 import { limits } from '../../../protocol/limits.ts';
 import * as f from '../../../protocol/message-fields.ts';
-import { edgeSchemas } from '../../../protocol/messages.ts';
+import { type EdgeMessageOf, edgeSchemas } from '../../../protocol/messages.ts';
 import {
   permitBytes,
   type QueueCall,
@@ -21,15 +21,27 @@ import type { PeerCore } from '../core/index.ts';
 
 const messageSchema = edgeSchemas.queue.loose();
 const callerSchema = z.object({ role: z.enum(queueRoles), attachment: attachmentSchema.loose() });
+export type Caller = z.infer<typeof callerSchema>;
 /** Cache size for verified callers and permits. Heuristic: more than the number of workers in a large mesh. */
 const rememberedMax = 4_096;
 
 /** Encodes a request as one tab-separated line: the node's call id, the caller and the agent's message. */
-export function writeCallLine(id: string, caller: z.infer<typeof callerSchema>, message: object): string {
+export function writeCallLine(id: string, caller: Caller, message: object): string {
   return `${id}\t${JSON.stringify(caller)}\t${JSON.stringify(message)}`;
 }
 
-export function createCallReader(core: PeerCore, isTrusted: (node: NodeId) => boolean): ReadQueueCall {
+/** Decodes a line that a call reader has accepted. */
+export function readCallLine(line: string): { caller: Caller; message: EdgeMessageOf<'queue'> } {
+  const [, caller, message] = line.split('\t', 3);
+  return { caller: JSON.parse(caller!), message: JSON.parse(message!) };
+}
+
+/** `mayForward` names the nodes that may send the requests of other nodes' agents. */
+export function createCallReader(
+  core: PeerCore,
+  isTrusted: (node: NodeId) => boolean,
+  mayForward: (node: NodeId) => boolean = () => false,
+): ReadQueueCall {
   const callers = new Map<string, { readonly role: QueueCall['role']; readonly attachment: Attachment }>();
   const permits = new Set<string>();
 
@@ -60,7 +72,8 @@ export function createCallReader(core: PeerCore, isTrusted: (node: NodeId) => bo
   ): Checked<QueueCall> {
     const caller = readCaller(callerText);
     if (
-      caller?.attachment.node !== node ||
+      caller === undefined ||
+      (caller.attachment.node !== node && !mayForward(node)) ||
       caller.attachment.expiresAt + limits.clockSkewMs < core.clock.nowMs()
     )
       return refuse('AMP-1101', 'The agent is not connected to the node that sent this request for it.');
@@ -74,7 +87,8 @@ export function createCallReader(core: PeerCore, isTrusted: (node: NodeId) => bo
     const { owner, ticket = id } = message;
     if (owner !== undefined && !isPermitted(agent, owner))
       return refuse('AMP-1101', "The owner's authorization is for a different agent.", 'owner');
-    const role = caller.role === 'operator' && !isTrusted(node) ? 'agent' : caller.role;
+    const role =
+      caller.role === 'operator' && !isTrusted(caller.attachment.node as NodeId) ? 'agent' : caller.role;
     return accept({
       node,
       id,

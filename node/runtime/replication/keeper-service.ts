@@ -1,5 +1,6 @@
 /** Runs the state machine that replicates the queues, and connects local agents to it. */
 import type { Did, NodeId } from '../../../protocol/brand.ts';
+import { toHex } from '../../../protocol/bytes.ts';
 import type { EdgeMessageOf } from '../../../protocol/messages.ts';
 import type { Write } from '../../../protocol/ports.ts';
 import {
@@ -11,6 +12,7 @@ import {
   readQueueRequest,
   rowPrefixes,
 } from '../../../protocol/queue/index.ts';
+import { isMoved } from '../../../protocol/queue/partitions/index.ts';
 import {
   type KeeperInput,
   KeeperMachine,
@@ -28,8 +30,11 @@ import type { PeerCore, TimerOwner } from '../core/index.ts';
 import { type LocalAgent, sendError } from '../presence/index.ts';
 import type { TokenService } from '../tokens/index.ts';
 import { createCallReader } from './call-reader.ts';
-import { CallRelay, type Isolation } from './call-relay.ts';
-import { type FetchReplicatedFile, ReplicatedFiles } from './replicated-files.ts';
+import { CallRelay, type RelayAnswer } from './call-relay.ts';
+import { explainOutage, type Isolation, onlyCopyWarning, turnedAway } from './explain-outage.ts';
+import { PartitionService } from './partitions/partition-service.ts';
+import type { PartitionParts } from './partitions/parts.ts';
+import { type FetchReplicatedFile, ReplicatedFiles, withWorkStore } from './replicated-files.ts';
 
 export interface ReplicationInit {
   readonly nodeName: string;
@@ -63,7 +68,8 @@ export class KeeperService implements TimerOwner {
   readonly #files: ReplicatedFiles;
   readonly machine: KeeperMachine<QueueService>;
   readonly #onDetachedWork: (() => void) | undefined;
-  readonly #workStore: WorkStore | undefined;
+  readonly #init: ReplicationInit;
+  readonly partitions: PartitionService;
   /** The leader's latest reply to {@link migrate}. */
   #migration: RaftMessageOf<'migration'> | undefined;
   #isTurnOpen = false;
@@ -79,20 +85,16 @@ export class KeeperService implements TimerOwner {
   ) {
     this.#core = core;
     this.#onDetachedWork = init.onDetachedWork;
-    this.#relay = new CallRelay(core, {
-      findStoreProblem: () => this.machine.external?.problem,
-      findIsolation: () => init.findIsolation?.(),
-      hasWorkStore: init.workStore !== undefined,
-    });
-    const fetch = init.fetchKeptFile ?? ((_file, _from, done) => core.clock.defer(() => done()));
-    this.#workStore = init.workStore;
-    this.#files = new ReplicatedFiles(core.store, (file, from, done) => {
-      if (this.isStopped) return;
-      fetch(file, from, (problem) => {
-        if (this.machine.group?.external === undefined) done(problem);
-        else void this.#syncFile(file, problem).then(done, (error: Error) => done(error.message));
-      });
-    });
+    this.#init = init;
+    this.#relay = new CallRelay(core);
+    const fetch: FetchReplicatedFile =
+      init.fetchKeptFile ?? ((_file, _from, done) => core.clock.defer(() => done()));
+    const fetchFile: FetchReplicatedFile = (...args) => this.isStopped || fetch(...args);
+    const findLog = () => {
+      const { external, leader } = this.machine.group ?? {};
+      return external && { store: init.workStore, mustUpload: leader === core.self };
+    };
+    this.#files = new ReplicatedFiles(core.store, withWorkStore(fetchFile, findLog));
     this.machine = new KeeperMachine(core.store, {
       self: core.self,
       sinceMs,
@@ -103,8 +105,24 @@ export class KeeperService implements TimerOwner {
       isRemoved: (node) => tokens.admissions.of(node) !== undefined && !tokens.admissions.admits(node),
       hasWorkStore: init.workStore !== undefined,
       foldedLengthMax: init.keptEntriesLengthMax,
-      createService: (parts) => new QueueService(parts, createCallReader(core, parts.isTrusted)),
+      createService: (parts) =>
+        new QueueService(parts, createCallReader(core, parts.isTrusted), {
+          directory: this.partitions.createDirectory(parts),
+          countLoaded: () => this.partitions.host.countLoaded(),
+        }),
     });
+    const parts: PartitionParts = {
+      core,
+      fetchFile,
+      workStore: init.workStore,
+      foldedLengthMax: init.keptEntriesLengthMax,
+      findGroup: () => this.machine.group,
+      isTrusted: (node) => this.machine.isTrusted(node),
+      isStopped: () => this.isStopped,
+      send: (to, packet) => this.#send(to, packet),
+      wake: () => this.#openTurn(),
+    };
+    this.partitions = new PartitionService(parts, this.machine, this.#relay);
     this.#openTurn();
   }
 
@@ -125,7 +143,22 @@ export class KeeperService implements TimerOwner {
     if (!allowed.ok) return sendError(agent, allowed.refusal, message.request);
     if (message.do === 'recover' && this.machine.group !== undefined && !this.machine.mayRecover)
       return sendError(agent, nothingToRecover, message.request);
-    this.#relay.add(agent, role, message);
+    const { link } = agent;
+    const { router } = this.partitions;
+    const caller = {
+      role,
+      get attachment() {
+        return agent.attachment;
+      },
+    };
+    const sinceMs = this.#core.clock.nowMs();
+    const reply = (answer: RelayAnswer) => this.#reply(agent, link, message, answer);
+    const route = (ticket: string) => router.run({ caller, message: { ...message, ticket }, sinceMs }, reply);
+    if (router.has(message.queue ?? '')) route(message.ticket ?? toHex(this.#core.rng.bytes(12)));
+    else
+      this.#relay.add({ caller, message }, (answer, id) =>
+        isMoved(answer.refusal) ? route(message.ticket ?? id) : reply(answer),
+      );
     this.#openTurn();
   }
 
@@ -142,29 +175,33 @@ export class KeeperService implements TimerOwner {
   /** Handles an agent's disconnection, so that the leader stops leasing tasks to it. */
   forget(agent: string): void {
     const leader = this.machine.group?.leader;
+    this.partitions.router.forget(({ caller }) => caller.attachment.agent === agent, agent);
     if (this.#relay.forget(agent) && leader !== undefined)
       this.#send(leader, { word: { kind: 'gone', agent }, lines: [] });
   }
 
   peerChanged(type: 'peer-up' | 'peer-down', node: NodeId): void {
+    if (type === 'peer-down') this.partitions.forgetNode(node);
     this.#step({ type, node, atMs: this.#core.clock.nowMs() });
   }
 
   hear(from: NodeId, { word, lines }: KeeperPacket): void {
+    if (this.isStopped || this.partitions.hear(from, { word, lines })) return;
     const { group } = this.machine;
     if (word.kind !== 'answers' && word.kind !== 'hold' && word.kind !== 'migration')
       return this.#step({ type: 'packet-received', from, word, lines, atMs: this.#core.clock.nowMs() });
     if (group?.leader !== from) return this.#core.countIgnored('keepers', 'not-from-leader');
     if (word.kind === 'hold') this.#hold(from, word);
     else if (word.kind === 'migration') this.#migration = word;
-    else for (const line of lines) this.#relay.receiveAnswer(line, group);
+    else for (const line of lines) this.#relay.receiveAnswer(line);
   }
 
   onTimer(timer: string, atMs: number): void {
     if (timer !== 'tick') return this.#openTurn();
     this.#isTicking = false;
     this.#files.tick(atMs);
-    const isWanted = this.#relay.tick(this.machine.group, atMs);
+    const isWanted = this.#tickRelay(atMs);
+    this.partitions.tick(atMs);
     this.#step({ type: 'ticked', chance: this.#core.rng.uint32() / 2 ** 32, isWanted, atMs });
     if (this.#relay.takeDueRecovery(atMs)) this.#step({ type: 'recovery-ordered', atMs });
   }
@@ -176,12 +213,45 @@ export class KeeperService implements TimerOwner {
       );
   }
 
-  /** Downloads a file that no neighbour has from the work store. The leader uploads it. Returns the problem, if any. */
-  async #syncFile(file: string, problem: string | undefined): Promise<string | undefined> {
-    const store = this.#workStore;
-    if (problem !== undefined) return (await store?.getFile(file)) === true ? undefined : problem;
-    if (this.machine.group?.leader !== this.#core.self || (await store?.putFile(file))) return undefined;
-    return 'The file is not in the work store.';
+  #reply(
+    agent: LocalAgent,
+    link: LocalAgent['link'],
+    message: EdgeMessageOf<'queue'>,
+    answer: RelayAnswer,
+  ): void {
+    const { request, do: what } = message;
+    const { items = [], next, finishMayClaim, refusal } = answer;
+    if (refusal !== undefined) return agent.link === link ? sendError(agent, refusal, request) : undefined;
+    const { keepers, leader, external } = this.machine.group!;
+    const isOnlyCopy =
+      keepers.length === 1 && external === undefined && this.#init.findIsolation?.() !== undefined;
+    const warning = isOnlyCopy ? onlyCopyWarning : undefined;
+    const explain = { keeperCount: keepers.length, next, leader, external, finishMayClaim, warning };
+    link?.send(
+      JSON.stringify({ type: 'found', request, what, items, complete: next === undefined, explain }),
+    );
+  }
+
+  /** Retries and fails requests. Returns true if one waits for a leader. */
+  #tickRelay(atMs: number): boolean {
+    const { group, external } = this.machine;
+    const { self, transport } = this.#core;
+    // Such a node must not start a group of its own, because the mesh may never get its tasks.
+    const isTurnedAway = group === undefined && this.#init.findIsolation?.() === 'turned-away';
+    // A worker keeps waiting, so that it starts when the node is invited.
+    if (isTurnedAway) this.#relay.refuseAll(turnedAway, 'claim');
+    const isLeaderless = group?.leader === undefined && !this.#relay.isIdle;
+    const isOverdue = this.#relay.tick(atMs, () => {
+      const message = explainOutage({
+        group,
+        storeProblem: external?.problem,
+        isolation: this.#init.findIsolation?.(),
+        hasWorkStore: external !== undefined,
+        near: [self, ...transport.peers()],
+      });
+      return { code: 'AMP-2001', message, path: '' };
+    });
+    return (isLeaderless || isOverdue) && !isTurnedAway;
   }
 
   #step(input: KeeperInput): void {
@@ -192,7 +262,7 @@ export class KeeperService implements TimerOwner {
       else if (effect.type === 'fetch-file') this.#files.want(effect.file);
       else
         void effect
-          .run(this.#workStore!)
+          .run(this.#init.workStore!)
           .then((apply) => this.#step({ type: 'store-answered', apply, atMs: this.#core.clock.nowMs() }));
     }
     this.#openTurn();
@@ -227,19 +297,21 @@ export class KeeperService implements TimerOwner {
     const { clock, timers } = this.#core;
     const atMs = clock.nowMs();
     this.#sendCalls(atMs);
+    const partitionsAtMs = this.partitions.endTurn(atMs);
     // Local calls have just run at a later time, and a claim must not be dated before the result that unblocked it.
     this.#step({ type: 'turn-ended', atMs: clock.nowMs() });
     this.#isTurnOpen = false;
     this.#noteGroup();
-    if (this.#onReleased !== undefined && this.machine.mayLeave) {
+    if (this.#onReleased !== undefined && this.machine.mayLeave && !this.partitions.isHandingOver) {
       this.#core.turn.afterCommit(this.#onReleased);
       this.#onReleased = undefined;
     }
-    const dueAtMs = this.machine.wakeAtMs;
-    if (dueAtMs !== undefined) timers.apply('keepers', { type: 'set-timer', timer: 'seal', dueAtMs }, this);
-    if (this.machine.isLoading) this.#openTurn();
+    const dueAtMs = Math.min(this.machine.wakeAtMs ?? partitionsAtMs, partitionsAtMs);
+    if (Number.isFinite(dueAtMs))
+      timers.apply('keepers', { type: 'set-timer', timer: 'seal', dueAtMs }, this);
+    if (this.machine.isLoading || this.partitions.host.isLoading) this.#openTurn();
     // A node that is not a Raft voter and has no pending requests needs no tick.
-    if (this.#isTicking || (this.#relay.isIdle && !this.machine.isActive)) return;
+    if (this.#isTicking || (this.#relay.isIdle && !this.machine.isActive && this.partitions.isAtRest)) return;
     this.#isTicking = true;
     timers.apply('keepers', { type: 'set-timer', timer: 'tick', dueAtMs: atMs + keeperTickMs }, this);
   }
@@ -250,8 +322,8 @@ export class KeeperService implements TimerOwner {
     const dueAtMs = this.#relay.gatherUntilMs;
     if (dueAtMs > atMs)
       return this.#core.timers.apply('keepers', { type: 'set-timer', timer: 'gather', dueAtMs }, this);
-    for (const lines of packLines(this.#relay.drain(group, atMs))) {
-      const packet = { word: { kind: 'calls' }, lines } as const;
+    for (const lines of packLines(this.#relay.drain(`${group.id} ${group.term}`, atMs))) {
+      const packet = { word: { kind: 'calls', knowsPartitions: true }, lines } as const;
       if (group.leader === this.#core.self) this.hear(group.leader, packet);
       else this.#send(group.leader, packet);
     }

@@ -1,7 +1,12 @@
 /** Fetches the files that replicated rows refer to, a few at a time. Rescans the rows after a failure or restart. */
 import type { Did } from '../../../protocol/brand.ts';
-import type { Store } from '../../../protocol/ports.ts';
-import { fileRowPrefix, keeperBuckets, keyBeyond } from '../../../protocol/raft/index.ts';
+import {
+  fileRowPrefix,
+  keeperBuckets,
+  keyBeyond,
+  type StoreReader,
+  type WorkStore,
+} from '../../../protocol/raft/index.ts';
 
 /** Ensures that a file is stored on this node. Calls `done` asynchronously, with a reason if the fetch failed. */
 export type FetchReplicatedFile = (
@@ -14,8 +19,25 @@ const fetchesMax = 4;
 const wantedMax = 10_000;
 const againMs = 60_000;
 
+/** Extends `fetch` for a log in a work store: a file that no neighbour has is downloaded, and the leader uploads. */
+export function withWorkStore(
+  fetch: FetchReplicatedFile,
+  findLog: () => { readonly store: WorkStore | undefined; readonly mustUpload: boolean } | undefined,
+): FetchReplicatedFile {
+  return (file, from, done) =>
+    fetch(file, from, (problem) => {
+      const log = findLog();
+      if (log === undefined) return done(problem);
+      async function sync(store: WorkStore | undefined, mustUpload: boolean): Promise<string | undefined> {
+        if (problem !== undefined) return (await store?.getFile(file)) === true ? undefined : problem;
+        return !mustUpload || (await store?.putFile(file)) ? undefined : 'The file is not in the work store.';
+      }
+      void sync(log.store, log.mustUpload).then(done, (error: Error) => done(error.message));
+    });
+}
+
 export class ReplicatedFiles {
-  readonly #store: Store;
+  readonly #store: StoreReader;
   readonly #fetch: FetchReplicatedFile;
   readonly #wanted = new Map<
     string,
@@ -27,7 +49,7 @@ export class ReplicatedFiles {
   #walkAtMs = 0;
   #mayLack = true;
 
-  constructor(store: Store, fetch: FetchReplicatedFile) {
+  constructor(store: StoreReader, fetch: FetchReplicatedFile) {
     this.#store = store;
     this.#fetch = fetch;
   }

@@ -32,6 +32,8 @@ export interface ReplicaShown {
   /** The number of unfinished tasks in each queue. */
   readonly openTasks: Readonly<Record<string, number>>;
   readonly otherKeepers: readonly KeeperShown[];
+  /** The queues whose tasks are in partitions, and not in this copy. */
+  readonly partitionedQueues: readonly string[];
 }
 
 /** How long a node that has started may take to hear a leader. Heuristic: the first dials, and two elections. */
@@ -78,7 +80,8 @@ export class ReplicationModule {
 
   /** Whether a task in this node's replica refers to the file. */
   holdsFile(sha256: string): boolean {
-    return this.#hasRow(`${fileRowPrefix}${sha256}/`);
+    const held = this.made?.isStopped === false ? [...this.made.partitions.host.held.values()] : [];
+    return this.#hasRow(`${fileRowPrefix}${sha256}/`) || held.some((one) => one.holdsFile(sha256));
   }
 
   /**
@@ -133,6 +136,12 @@ export class ReplicationModule {
       isExternal: group?.external !== undefined,
       last: machine?.disk.last ?? { term: 0, index: 0 },
       openTasks: Object.fromEntries(openTasks),
+      partitionedQueues: (
+        machine?.disk.scanRows(rowPrefixes.layout, keyBeyond(rowPrefixes.layout), Number.MAX_SAFE_INTEGER) ??
+        []
+      )
+        .filter(([, layout]) => JSON.parse(layout).current !== undefined)
+        .map(([key]) => key.split('/')[1]!),
       otherKeepers: (group?.keepers ?? [])
         .filter((node) => node !== self)
         .map((node) => ({

@@ -50,6 +50,15 @@ export class ExternalStore {
     return this.member !== undefined && this.problem === undefined && this.#disk.hasCopy && this.#mayLead();
   }
 
+  /** Whether this node offers to serve partitions. A short failure of the store does not change that. */
+  get mayServe(): boolean {
+    return this.member !== undefined && !this.isFailing && this.#mayLead();
+  }
+
+  get hasPartitions(): boolean {
+    return this.member?.hasPartitions === true;
+  }
+
   /** Whether the store has answered since this node started, and has no problem now. */
   get isReachable(): boolean {
     return this.#import.seen !== undefined && this.problem === undefined;

@@ -87,6 +87,10 @@ export class StoreLeader implements LogLeader {
     if (this.#lastHead.state !== 'closed') this.#append([], { state: 'closed' });
   }
 
+  markPartitions(): void {
+    if (this.#lastHead.hasPartitions !== true) this.#append([], { hasPartitions: true });
+  }
+
   tick(): void {
     const { room } = this;
     this.#tick += 1;

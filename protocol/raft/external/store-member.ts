@@ -45,6 +45,20 @@ export class StoreMember implements LogMember {
     return this.leadership?.committed ?? this.#parts.disk.lastIndex;
   }
 
+  /** Whether the latest read reached the end of the log. */
+  get isCurrent(): boolean {
+    return this.#isCurrent;
+  }
+
+  /** Whether the end of this turn will delete the local rows. */
+  get isRebuilding(): boolean {
+    return this.#rebuild !== undefined;
+  }
+
+  get hasPartitions(): boolean {
+    return (this.leadership?.head ?? this.#head)?.hasPartitions === true;
+  }
+
   /** Whether this node was the last leader of a log that is now closed. It must then continue the work in Raft. */
   get isSuccessor(): boolean {
     const { disk, self } = this.#parts;

@@ -18,6 +18,8 @@ export const logHeadSchema = z.object({
   liveLength: z.int().min(0),
   /** The exact size of the live rows. Release 0.3.0 does not write it. */
   rowBytes: z.int().min(0).optional(),
+  /** Set once a queue has had logs of its own. Release 0.3.0 would take it for empty, so it must not read on. */
+  hasPartitions: z.literal(true).optional(),
 });
 export type LogHead = z.infer<typeof logHeadSchema>;
 
@@ -76,6 +78,8 @@ export interface WorkStore {
   getFile(sha256: string): Promise<boolean>;
   /** Deletes the files that are not needed and were not put recently. */
   dropFiles(isNeeded: (sha256: string) => boolean): Promise<void>;
+  /** Returns a further log of this store, with files of its own. Its first append creates it. */
+  openLog(name: string, description: string): WorkStore & { destroy(): Promise<void> };
 }
 
 /** An effect: the shell awaits `run`, and passes the function that it returns back to the state machine as an input. */

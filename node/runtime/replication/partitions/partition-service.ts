@@ -1,0 +1,185 @@
+/** One node's part in queues with partitions. It reports to the leader of the shared log, and follows its table. */
+import type { NodeId } from '../../../../protocol/brand.ts';
+import type { QueueCall, QueueService } from '../../../../protocol/queue/index.ts';
+import { type PartitionTable, partitionMessageSchema } from '../../../../protocol/queue/partitions/index.ts';
+import {
+  type KeeperMachine,
+  type KeeperPacket,
+  type ReplicatedServiceParts,
+  readLine,
+} from '../../../../protocol/raft/index.ts';
+import { readCallLine } from '../call-reader.ts';
+import type { CallRelay, RelayAnswer, RelayedCall } from '../call-relay.ts';
+import { PartitionDirectory } from './partition-directory.ts';
+import { PartitionHost } from './partition-host.ts';
+import { PartitionRouter, withoutPartitions } from './partition-router.ts';
+import { type PartitionParts, reportMs, sendMessage } from './parts.ts';
+
+/** A node that serves nothing forgets the table after this time without a request. */
+const unusedMs = 30_000;
+
+export class PartitionService {
+  readonly #parts: PartitionParts;
+  readonly #machine: KeeperMachine<QueueService>;
+  readonly host: PartitionHost;
+  readonly router: PartitionRouter;
+  #directory: PartitionDirectory | undefined;
+  /** The calls of older nodes that are being forwarded, by node and id. Those nodes resend them. */
+  readonly #forwarded = new Map<string, RelayedCall>();
+  #nextTurn: PromiseWithResolvers<void> | undefined;
+  #tableId = '';
+  #reported = { atMs: Number.NEGATIVE_INFINITY, facts: '' };
+  table: PartitionTable | undefined;
+
+  constructor(parts: PartitionParts, machine: KeeperMachine<QueueService>, shared: CallRelay) {
+    this.#parts = parts;
+    this.#machine = machine;
+    this.host = new PartitionHost(parts, () => machine.service?.loadedCount ?? 0);
+    this.router = new PartitionRouter(parts, shared);
+  }
+
+  /** Whether this node has no use for the table. */
+  get isIdle(): boolean {
+    const isUsed = this.#parts.core.clock.nowMs() - this.router.usedAtMs < unusedMs;
+    const isMissing = this.#findDirectory()?.hasMissingLogs || this.table?.lost.some((one) => one.isMissing);
+    return !isUsed && !isMissing && this.host.isIdle && this.#machine.external?.hasPartitions !== true;
+  }
+
+  /** Whether it needs no ticks. */
+  get isAtRest(): boolean {
+    return this.isIdle && this.table === undefined;
+  }
+
+  /** Whether this node still serves partitions that another node could take. */
+  get isHandingOver(): boolean {
+    const { self } = this.#parts.core;
+    const { leader, external } = this.#machine.group ?? {};
+    const isAlone = leader === self && !external?.standbyCount;
+    return (
+      !isAlone &&
+      this.table?.routes.some(({ partitions }) => partitions.some(({ node }) => node === self)) === true
+    );
+  }
+
+  /** Called when this node begins a term as the leader of the shared log. */
+  createDirectory(term: ReplicatedServiceParts): PartitionDirectory {
+    const machine = this.#machine;
+    this.#directory = new PartitionDirectory(this.#parts, {
+      term,
+      host: this.host,
+      findService: () => (this.#parts.isStopped() ? undefined : machine.service),
+      findOlderNode: () => machine.findOlderStandby(this.#parts.core.clock.nowMs()),
+      markLog: () => machine.external?.member?.leadership?.markPartitions(),
+      forward: (call) => this.#forward(call),
+      nextTurn: () => (this.#nextTurn ??= Promise.withResolvers()).promise,
+    });
+    return this.#directory;
+  }
+
+  /** Handles a packet if it is about partitions, and returns whether it was. */
+  hear(from: NodeId, packet: KeeperPacket): boolean {
+    const { word, lines } = packet;
+    if (word.kind === 'partitions') this.#hearMessage(from, lines);
+    else if (!('log' in word) || word.log === undefined) {
+      if (word.kind === 'gone') this.#forgetForwarded(from, word.agent);
+      return false;
+    } else if (word.kind === 'answers') this.router.hearAnswers(from, word.log, lines);
+    else this.host.held.get(word.log)?.hear(from, packet);
+    return true;
+  }
+
+  forgetNode(node: NodeId): void {
+    for (const held of this.host.held.values()) held.forgetNode(node);
+    this.#forgetForwarded(node);
+    if (this.table !== undefined) this.#findDirectory()?.assigner.forgetNode(node);
+  }
+
+  tick(atMs: number): void {
+    this.host.tick(atMs);
+    this.router.tick(atMs);
+    if (!this.isIdle || this.table === undefined) return;
+    this.table = undefined;
+    this.#tableId = '';
+    this.router.setRoutes([]);
+  }
+
+  /** Returns when the next turn must end at the latest. */
+  endTurn(atMs: number): number {
+    const { core, send } = this.#parts;
+    if (this.#nextTurn !== undefined) core.turn.afterCommit(this.#nextTurn.resolve);
+    this.#nextTurn = undefined;
+    if (this.isIdle) return Number.POSITIVE_INFINITY;
+    const callsAtMs = this.router.sendCalls(atMs, (to, packet) =>
+      to === core.self ? void this.hear(to, packet) : send(to, packet),
+    );
+    this.host.endTurn(core.clock.nowMs());
+    this.#report(atMs);
+    return this.host.held
+      .values()
+      .reduce((least, { log }) => Math.min(least, log.term?.wakeAtMs ?? least), callsAtMs);
+  }
+
+  #findDirectory(): PartitionDirectory | undefined {
+    return this.#machine.service && this.#directory;
+  }
+
+  /** Reports once a second, and at once when something has changed that the leader waits for. */
+  #report(atMs: number): void {
+    const { leader, term } = this.#machine.group ?? {};
+    const isWilling = this.#machine.external?.mayServe === true;
+    const held = [...this.host.held.values()];
+    const states = held.map(({ log, service }) => Number(log.isCurrent) + Number(service !== undefined));
+    const facts = `${term} ${isWilling} ${states.join('')}`;
+    if (leader === undefined || (facts === this.#reported.facts && atMs - this.#reported.atMs < reportMs))
+      return;
+    this.#reported = { atMs, facts };
+    const report = { isWilling, held: held.map((one) => one.describe(atMs)), tableId: this.#tableId };
+    sendMessage(this.#parts, leader, { about: 'report', ...report });
+  }
+
+  #hearMessage(from: NodeId, [line = '', entry = '']: readonly string[]): void {
+    const { core, wake } = this.#parts;
+    const message = readLine(partitionMessageSchema, line);
+    const [atMs, isFromLeader] = [core.clock.nowMs(), from === this.#machine.group?.leader];
+    wake();
+    if (message === undefined) core.countIgnored('keepers', 'unreadable');
+    else if (message.about === 'ready') this.router.hearReady(from, message);
+    else if (message.about === 'report') this.#findDirectory()?.assigner.hear(from, message, atMs);
+    else if (message.about === 'copy') this.#findDirectory()?.hearCopy(from, message, entry, atMs);
+    else if (message.about === 'watch')
+      for (const log of message.logs) this.host.held.get(log)?.watch(from, message.workerCount, atMs);
+    else if (!isFromLeader) core.countIgnored('keepers', 'not-from-leader');
+    else if (message.about !== 'table') this.host.continueCopy(message.log, message.to);
+    else if (message.table !== undefined || message.tableId === this.#tableId) {
+      this.#tableId = message.tableId;
+      this.table = message.table ?? this.table!;
+      if (message.table !== undefined) this.router.setRoutes(this.table.routes);
+      this.host.follow(this.table, atMs);
+    }
+  }
+
+  #forward({ node, id, line, ticket }: QueueCall): void {
+    const key = `${node} ${id}`;
+    if (this.#forwarded.has(key)) return;
+    const { caller, message } = readCallLine(line);
+    const said = message.with && withoutPartitions(message.with);
+    const call = {
+      caller,
+      message: { ...message, ticket, with: said },
+      sinceMs: this.#parts.core.clock.nowMs(),
+    };
+    this.#forwarded.set(key, call);
+    this.router.run(call, (answer: RelayAnswer) => {
+      this.#forwarded.delete(key);
+      this.#parts.send(node, { word: { kind: 'answers' }, lines: [JSON.stringify({ id, ...answer })] });
+    });
+  }
+
+  #forgetForwarded(node: NodeId, agent?: string): void {
+    const isGone = ({ caller: { attachment } }: RelayedCall) =>
+      attachment.node === node && (agent ?? attachment.agent) === attachment.agent;
+    if (node === this.#parts.core.self || this.#forwarded.size === 0) return;
+    for (const [key, call] of this.#forwarded) if (isGone(call)) this.#forwarded.delete(key);
+    this.router.forget(isGone);
+  }
+}

@@ -1,0 +1,98 @@
+/** Handles the requests that fill, configure and delete a queue. */
+import { accept, type Checked, refuse } from '../errors.ts';
+import { maySee, type QueueAnswer, type QueueCall } from './queue-call.ts';
+import type { QueueStateMachine } from './queue-state.ts';
+import type { OpenQueue } from './queue-stats.ts';
+import { type QueueWith, queueLimits, type TaskConstraints } from './requests.ts';
+
+/** `loadedCount` is the number of open tasks that this node has in memory. */
+export function addTasks(
+  book: QueueStateMachine,
+  call: QueueCall,
+  { tasks, loadedCount }: QueueWith<'add'> & { readonly loadedCount: number },
+  atMs: number,
+): Checked<QueueAnswer> {
+  const { openMax, backlogMax, openOfGuestMax } = queueLimits;
+  const named = tasks.map((task, at) => ({ ...task, id: task.id ?? `${call.ticket}.${at}` }));
+  const { owner } = call;
+  const { backlog, count: partitionCount = 1 } = book.partition ?? {};
+  const fresh = named.filter(({ id }) => !book.line.open.has(id));
+  const count = fresh.length;
+  const loaded = fresh.filter((task) => task.delayMs || !backlog?.accepts({ ...task, owner }));
+  if (loaded.length > 0 && loadedCount + loaded.length > openMax)
+    return refuse(
+      'AMP-2005',
+      backlog === undefined
+        ? `The queues of a mesh hold at most ${openMax} tasks that have not ended.`
+        : `A node holds at most ${openMax} open tasks that have a key, locks, predecessors, a delay or a deadline.`,
+    );
+  if ((backlog?.size ?? 0) + count > backlogMax)
+    return refuse('AMP-2005', `A partition holds at most ${backlogMax} tasks that have not ended.`);
+  const ownCount =
+    call.role === 'guest' ? book.line.countOf(owner) + (backlog?.countOf(owner) ?? 0) : -Infinity;
+  if (ownCount + count > Math.ceil(openOfGuestMax / partitionCount))
+    return refuse(
+      'AMP-2005',
+      `A client without the permission "join" can have at most ${openOfGuestMax} open tasks in a queue.`,
+    );
+  const unknown = findUnknownPredecessor(book, call, named);
+  if (unknown !== undefined)
+    return refuse(
+      'AMP-2002',
+      `There is no task ${unknown} in the queue ${book.name}. Add it before the tasks that depend on it.`,
+      'with.after',
+    );
+  return accept({ items: named.map((task) => ({ id: task.id, isNew: book.add(task, call.owner, atMs) })) });
+}
+
+/** Predecessors must exist already or come earlier in the request, which rules out cycles. */
+function findUnknownPredecessor(
+  book: QueueStateMachine,
+  call: QueueCall,
+  tasks: readonly (TaskConstraints & { readonly id: string })[],
+): string | undefined {
+  const earlier = new Set<string>();
+  const isKnown = (id: string) => {
+    const found = book.find(id);
+    return found === undefined ? earlier.has(id) : maySee(call, found);
+  };
+  for (const { id, after } of tasks) {
+    const unknown = after?.find((one) => !isKnown(one));
+    if (unknown !== undefined && book.find(id) === undefined) return unknown;
+    earlier.add(id);
+  }
+  return undefined;
+}
+
+/** The next tick removes the queue's last row, unless a worker still serves it. */
+export function deleteQueue({ book, schedules }: OpenQueue): Checked<QueueAnswer> {
+  const { kept } = book.rows.head;
+  const count = book.openCount + kept.done + kept.dead + kept.cancelled;
+  for (const name of [...schedules.byName.keys()]) schedules.remove(name);
+  if (count > 0)
+    return refuse('AMP-2004', `The queue ${book.name} still has ${count} tasks. Its schedules are removed.`);
+  book.resetSettings();
+  return accept({ items: [true] });
+}
+
+export function isUnused({ book, schedules, waiting }: OpenQueue): boolean {
+  const { kept, settings } = book.rows.head;
+  const count = book.openCount + kept.done + kept.dead + kept.cancelled + schedules.byName.size;
+  return count === 0 && Object.keys(settings).length === 0 && waiting.idleWorkers.length === 0;
+}
+
+export function configureQueue(
+  book: QueueStateMachine,
+  change: QueueWith<'configure'>,
+): Checked<QueueAnswer> {
+  const { concurrency = 0 } = change;
+  const { count = 1 } = book.partition ?? {};
+  if (concurrency > 0 && concurrency < count)
+    return refuse(
+      'AMP-2014',
+      `A concurrency limit of ${concurrency} cannot be divided among ${count} partitions.`,
+      'with.concurrency',
+    );
+  book.configure(change);
+  return accept({ items: [book.settings] });
+}

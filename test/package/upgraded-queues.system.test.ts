@@ -1,0 +1,83 @@
+/** Tasks that release 0.3.0 has stored, on Raft and on NATS, are all there after a rolling upgrade. */
+import { execFileSync } from 'node:child_process';
+import { mkdirSync, symlinkSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { createAgentKey } from '../../client/index.ts';
+import { spawnNats } from '../../node/local/spawn-nats.ts';
+import { bin } from '../harness/command.ts';
+import { nodesAsProcesses, until } from '../harness/nodes.ts';
+import { listStores, untilBalanced, untilRedundant } from '../work/stores.ts';
+
+const values = Array.from({ length: 2_000 }, (_, at) => at);
+
+test.each(await listStores())('tasks stored by release 0.3.0 on %s are finished', async (store) => {
+  const mesh = nodesAsProcesses();
+  const nats = store === 'nats' ? await spawnNats(join(mesh.folder, 'nats'), { serverCount: 1 }) : undefined;
+  onTestFinished(() => Promise.resolve(nats?.stop()).then(mesh.stop));
+  const release = join(mesh.folder, 'old');
+  mkdirSync(release);
+  execFileSync('sh', ['-ec', 'git archive 95d2d7fd | tar x -C "$0"', release]);
+  symlinkSync(resolve('node_modules'), join(release, 'node_modules'));
+  const old = { command: join(release, 'cli/ampmesh.js'), flags: nats ? ['--work-store', nats.url] : [] };
+  for (let at = 0; at < 2; at++) await mesh.start(old);
+  const owner = await createAgentKey();
+  const first = await mesh.attach(0, 'first');
+  await untilRedundant(first, nats ? 2 : 1);
+  const stored = first.queue('stored', { owner });
+  await stored.configure({ tries: 7 });
+  await stored.schedule('yearly', { cron: '0 0 29 2 *' }, 'tick');
+  const serving = stored.serve((task) => (task.value === 'dead' ? task.giveUp('no') : task.value));
+  const [done, dead] = await stored.addAll(['done', 'dead']);
+  await until(async () => (await stored.stats()).dead === 1);
+  await serving.stop();
+  const filed = await stored.add('file', {
+    files: [await first.blobs.put('a', 'text/plain', Uint8Array.of(9))],
+  });
+  const ids = await Promise.all(values.map((at) => stored.add(at, at % 10 === 0 ? { key: 'tens' } : {})));
+
+  async function upgrade(at: number) {
+    await mesh.nodes[at]!.stop();
+    await mesh.restart(at, { command: bin });
+  }
+  await upgrade(0);
+  await upgrade(1);
+  const agent = await mesh.attach(0, 'upgraded');
+  const queue = agent.queue('stored', { owner });
+  const expected = {
+    waiting: 2_001,
+    done: 1,
+    dead: 1,
+    settings: { tries: 7 },
+    schedules: [{ name: 'yearly' }],
+  };
+  expect(await queue.stats()).toMatchObject(expected);
+  let worker = agent;
+  if (nats !== undefined) {
+    // A node of release 0.3.0 that could lead would take a queue with partitions for empty.
+    const older = await mesh.start(old);
+    await untilRedundant(agent, 3);
+    await expect(queue.configure({ partitions: 4 })).rejects.toThrow('n2 runs a release without partitions');
+    await older.stop();
+    await untilRedundant(agent, 2);
+    await queue.configure({ partitions: 4 });
+    await untilBalanced(queue, 2);
+    expect(await queue.stats()).toMatchObject(expected);
+    // It can still use the queue through the leader.
+    worker = await mesh.attach(await mesh.restart(2), 'older');
+  }
+
+  const tens: unknown[] = [];
+  worker.queue('stored').serve(
+    async ({ value, files }) => {
+      if (Number(value) % 10 === 0) tens.push(value);
+      return files[0] === undefined ? value : [...(await worker.blobs.get(files[0]))];
+    },
+    { concurrency: 50 },
+  );
+  expect(await Promise.all(ids.map((id) => worker.queue('stored').result(id)))).toEqual(values);
+  expect(tens).toEqual(values.filter((at) => at % 10 === 0));
+  expect([await queue.result(done!), await queue.result(filed)]).toEqual(['done', [9]]);
+  expect(await queue.show(dead!)).toMatchObject({ state: 'dead', reason: 'no' });
+  if (nats !== undefined) await untilRedundant(agent, 2);
+});
