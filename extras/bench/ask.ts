@@ -8,7 +8,7 @@ import { loadavg, tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { pathToFileURL } from 'node:url';
-import { medianOf, sum } from '../../analysis/statistics.ts';
+import { medianOf } from '../../analysis/statistics.ts';
 import * as ownClient from '../../client/index.ts';
 import { commandFlags, type NodeProcess, spawnNode } from '../../node/local/spawn-node.ts';
 import { readPackageInfo } from '../../node/package-info.ts';

@@ -9,6 +9,8 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { medianOf } from '../../analysis/statistics.ts';
 import type { Agent } from '../../client/index.ts';
+import { makeId } from '../../client/make-id.ts';
+import { QueueLink } from '../../client/queue/index.ts';
 import { findNatsVersion, type NatsCluster, spawnNats } from '../../node/local/spawn-nats.ts';
 import { queueLimits } from '../../protocol/queue/requests.ts';
 import { buildCommand } from '../../scripts/build-command.ts';
@@ -36,7 +38,8 @@ const clusters = [
   { nodeCount: 2, shareMax: 0.65 },
   { nodeCount: 4, shareMax: 0.4 },
 ] as const;
-const cpuTaskCount = 20_000;
+/** For each node and round, so that every node's code is equally warm. */
+const cpuTaskCount = 10_000;
 const natsRatioMin = 0.4;
 const nodeMegabytesMax = 512;
 
@@ -139,7 +142,7 @@ async function measureClusters(run: Run, nats: NatsCluster): Promise<void> {
             ),
           );
         }
-        const load = { concurrency: 25, taskCount: cpuTaskCount };
+        const load = { concurrency: 25, taskCount: cpuTaskCount * nodeCount };
         const serverMs = readCpuMs(nats.pids);
         const { rate, cpuMicros, taskCount } = await compare(run, mesh, load, undefined, nodeCount);
         figures[`${prefix}TasksPerSecondOn${nodeCount}`] = rate;
@@ -218,16 +221,21 @@ export async function measureBacklogBytes(
   }, 100);
   try {
     await createPartitions(mesh, 'backlog', 3 * nodes.length);
+    // Whole requests, because checking each task in this process would take a quarter of the time.
     const fill = async (agent: Agent) => {
       while (count < backlogCount) {
-        const length = Math.min(5_000, backlogCount - count);
-        const values = Array.from({ length }, () => ({ file: `picture-${count++}.png` }));
+        const length = Math.min(queueLimits.batchMax, backlogCount - count);
+        const tasks = Array.from({ length }, () => ({
+          id: makeId(),
+          value: { file: `picture-${count++}.png` },
+        }));
         if (count % 250_000 === 0)
           progress?.(`Open tasks: ${count}, peak memory: ${Math.round(peakBytes / 1e6)} MB`);
-        await agent.queue('backlog').addAll(values);
+        await new QueueLink(agent, 'backlog', { timeoutMs: 600_000 }).call('add', { tasks });
       }
     };
-    await Promise.all(agents.slice(0, nodes.length).map(fill));
+    await Promise.all(agents.map(fill));
+    progress?.(`Killing a node, peak memory: ${Math.round(peakBytes / 1e6)} MB`);
     const killedAtMs = performance.now();
     await nodes.at(-1)!.kill();
     const { waiting } = await agents[0]!.queue('backlog', { timeoutMs: 600_000 }).stats();

@@ -71,7 +71,10 @@ export class PartitionService {
       findOlderNode: () => machine.findOlderStandby(this.#parts.core.clock.nowMs()),
       markLog: () => machine.external?.member?.leadership?.markPartitions(),
       forward: (call) => this.#forward(call),
-      nextTurn: () => (this.#nextTurn ??= Promise.withResolvers()).promise,
+      nextTurn: () => {
+        this.#nextTurn ??= Promise.withResolvers();
+        return this.#nextTurn.promise;
+      },
     });
     return this.#directory;
   }
