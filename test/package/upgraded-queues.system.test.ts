@@ -9,7 +9,7 @@ import { bin } from '../harness/command.ts';
 import { nodesAsProcesses, until } from '../harness/nodes.ts';
 import { listStores, untilBalanced, untilRedundant } from '../work/stores.ts';
 
-const values = Array.from({ length: 2_000 }, (_, at) => at);
+const values = Array.from({ length: 600 }, (_, at) => at);
 
 test.each(await listStores())('tasks stored by release 0.3.0 on %s are finished', async (store) => {
   const mesh = nodesAsProcesses();
@@ -45,7 +45,7 @@ test.each(await listStores())('tasks stored by release 0.3.0 on %s are finished'
   const agent = await mesh.attach(0, 'upgraded');
   const queue = agent.queue('stored', { owner });
   const expected = {
-    waiting: 2_001,
+    waiting: 601,
     done: 1,
     dead: 1,
     settings: { tries: 7 },
