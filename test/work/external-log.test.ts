@@ -41,7 +41,7 @@ function createModelStore(isConditional: boolean) {
     lastIndex: model.lastIndex,
     replicaCount: 1,
     offlineCount: 0,
-    bytes: JSON.stringify(model.entries).length,
+    bytes: model.entries.reduce((sum, { entry }) => sum + entry.length + 200, 0),
     bytesMax: Number.POSITIVE_INFINITY,
     entryBytesMax: 150,
   });
