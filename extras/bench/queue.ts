@@ -220,7 +220,7 @@ export async function measureBacklogBytes(
     );
   }, 100);
   try {
-    await createPartitions(mesh, 'backlog', 3 * nodes.length);
+    await createPartitions(mesh, 'backlog', nodes.length);
     // Whole requests, because checking each task in this process would take a quarter of the time.
     const fill = async (agent: Agent) => {
       while (count < backlogCount) {
@@ -234,7 +234,7 @@ export async function measureBacklogBytes(
         await new QueueLink(agent, 'backlog', { timeoutMs: 600_000 }).call('add', { tasks });
       }
     };
-    await Promise.all(agents.map(fill));
+    await Promise.all(agents.slice(0, nodes.length).map(fill));
     progress?.(`Killing a node, peak memory: ${Math.round(peakBytes / 1e6)} MB`);
     const killedAtMs = performance.now();
     await nodes.at(-1)!.kill();
