@@ -15,6 +15,7 @@ import { branchQueueOf, branchTaskId, commitSchema, ensureBranch } from '../boar
 import { git } from '../git/index.ts';
 import { networkChoices } from '../sandbox/index.ts';
 import { listPlannedTasks, type Plan, planSchema } from './plan.ts';
+import { testCountsSchema } from './test-counts.ts';
 
 export const leadStage = 'lead';
 const queueName = 'board.builds';
@@ -26,7 +27,7 @@ const termsSchema = z.object({
   base: commitSchema,
   branch: z.string(),
   /** The user's checks. A gate passed at the start, so every commit must pass it. The others must pass at the end. */
-  tests: z.array(z.object({ command: z.string(), isGate: z.boolean() })),
+  tests: z.array(z.object({ command: z.string(), isGate: z.boolean(), counts: testCountsSchema.optional() })),
   setup: z.string().optional(),
   protect: z.array(z.string()),
   network: z.enum(networkChoices),

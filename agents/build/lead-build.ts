@@ -51,7 +51,8 @@ export async function leadBuild(lease: TaskLease, given: LeadInit): Promise<void
         found.checks.some(({ failure }) => failure) || found.tasks.some(({ state }) => state === 'failed');
       const { plans } = build.state;
       if (!isStuck || plans.length > build.terms.replans || plans.at(-1)!.tasks.length === 0) return found;
-      note('No task can proceed, so the lead plans again.');
+      const why = found.checks.find(({ failure }) => failure)?.failure ?? 'a task has failed';
+      note(`The lead plans again, because ${why}.`);
       const hasLanded = ({ boardId }: Build['tasks'][number]) =>
         found.tasks.some(({ id, state }) => id === boardId && state === 'landed');
       const earlier = {
@@ -176,6 +177,6 @@ function describeResults(build: Build, { tasks, checks, design }: BuildReport): 
         ({ failure, isUsers }) =>
           failure !== undefined && (isUsers || !tasks.some(({ state }) => state === 'failed')),
       )
-      .map(({ failure, log }) => ({ label: 'a check that fails now', text: `${failure}\n${log}` })),
+      .map(({ failure, log = '' }) => ({ label: 'a check that fails now', text: `${failure}\n${log}` })),
   ];
 }

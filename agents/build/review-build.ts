@@ -8,12 +8,14 @@ import type { Build } from './build.ts';
 import type { WorkspaceSettings } from './builder.ts';
 import { findClaims } from './design-claims.ts';
 import { listWeakenedTests } from './guard-tests.ts';
+import { findShortfall, readTestCounts, type TestCounts } from './test-counts.ts';
 
 export interface CheckResult {
   readonly command: string;
   /** How it failed, if it did, and the end of its output. */
   readonly failure?: string | undefined;
   readonly log?: string | undefined;
+  readonly counts: TestCounts;
 }
 
 export interface BuildReport {
@@ -60,8 +62,13 @@ export async function runChecksAt(
   await copy.resetTo(commit);
   const broken = setup === undefined ? undefined : await runCheck(setup, { ...shell, isSetup: true });
   for (const command of new Set(commands)) {
-    const failed = broken ?? (await runCheck(command, shell));
-    results.push({ command, failure: failed?.reason, log: failed?.log.slice(-logCharsMax).toWellFormed() });
+    let output = '';
+    const onOutput = (text: string) => {
+      output = text;
+    };
+    const failed = broken ?? (await runCheck(command, { ...shell, onOutput }));
+    const log = failed?.log.slice(-logCharsMax).toWellFormed();
+    results.push({ command, failure: failed?.reason, log, counts: readTestCounts(output) });
   }
   await copy.resetTo(commit);
   return results;
@@ -83,7 +90,14 @@ export async function reviewBuild(
   );
   const own = terms.tests.map(({ command }) => command);
   const commands = [...own, ...counted.map(({ check }) => check)];
-  const results = await runChecksAt(copy, commit, commands, { ...settings, setup: terms.setup, signal });
+  const ran = await runChecksAt(copy, commit, commands, { ...settings, setup: terms.setup, signal });
+  const results = ran.map((one) => {
+    const shortfall = findShortfall(
+      terms.tests.find(({ command }) => command === one.command)?.counts,
+      one.counts,
+    );
+    return { ...one, failure: one.failure ?? (shortfall && `${JSON.stringify(one.command)} ${shortfall}`) };
+  });
   const passes = (check: string) => results.find(({ command }) => command === check)?.failure === undefined;
   const tasks: BuildReport['tasks'][number][] = [];
   for (const task of planned) {

@@ -14,6 +14,8 @@ export interface ShellInit {
   readonly sandbox?: Sandbox | undefined;
   /** A setup command may have a network where other commands have none. */
   readonly isSetup?: boolean;
+  /** Receives the end of the output, also of a command that succeeds. */
+  readonly onOutput?: (log: string) => void;
   /** Further environment variables. A sandbox passes none on. */
   readonly env?: Readonly<Record<string, string>>;
 }
@@ -72,6 +74,7 @@ export async function runShell(command: string, init: ShellInit): Promise<ShellR
   clearInterval(watch);
   if (temporary !== undefined) await removeFolder(temporary);
   init.signal.throwIfAborted();
+  init.onOutput?.(log);
   const exitCode = running.exitCode();
   const ending = exitCode === null ? 'was killed' : `ended with exit code ${exitCode}`;
   return {

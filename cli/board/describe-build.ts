@@ -67,8 +67,8 @@ export function describeReport(report: BuildReport): Line[] {
     ...section(
       `Checks on ${commit.slice(0, 12)}${checks.some(({ isUsers }) => isUsers) ? '' : ' (all written by agents)'}`,
       checks.map(
-        ({ command, failure, log, isUsers }) =>
-          `${failure ? `FAILED ${failure}` : `passed ${command}`}${isUsers ? ' (yours)' : ''}${lastLines(log)}`,
+        ({ command, failure, log, isUsers, counts }) =>
+          `${failure ? `FAILED ${failure}` : `passed ${command}`}${isUsers ? ' (yours)' : ''}${counts.skipped > 0 ? `, with ${counts.skipped} SKIPPED` : ''}${lastLines(log)}`,
       ),
     ),
     ...section(

@@ -74,7 +74,11 @@ export async function planBuild(
       commands.length === 0 ? [] : await runChecksAt(copy, base, commands, { ...builder, setup, signal });
     const failed = first.filter(({ failure }) => failure !== undefined);
     for (const { failure, log } of failed) note(block(`Before the build, ${failure}.${lastLines(log)}`));
-    const tests = first.map(({ command, failure }) => ({ command, isGate: failure === undefined }));
+    const tests = first.map(({ command, failure, counts }) => ({
+      command,
+      isGate: failure === undefined,
+      counts,
+    }));
     const terms = {
       goal,
       base,

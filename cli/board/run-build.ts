@@ -183,7 +183,7 @@ function noteUnfinished({
     [value].flat().flatMap((one) => [`--${name}`, one]),
   );
   note(
-    'The build is not finished. Any agent of the mesh that has a workspace continues it. "ampmesh build --cancel" ends it. To resume it here:',
+    'The build is not finished. It waits, unless the mesh has an agent with a workspace. "ampmesh build --cancel" ends it. To resume it here:',
     command('ampmesh', 'build', ...words, ...(sandbox === false ? ['--no-sandbox'] : [])),
   );
 }

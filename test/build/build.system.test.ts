@@ -150,6 +150,21 @@ test('a build does not start without the user’s uncommitted test, or if the le
   ]);
 });
 
+test('code that skips the user’s test does not complete the build', async () => {
+  const repository = createRepository(mesh.folder, {
+    'a.py': 'def f(): return 0\n',
+    'test_a.py': 'import unittest, a\nclass T(unittest.TestCase):\n  def test(self): assert a.f() == 1\n',
+  });
+  const check = 'python3 -B -m unittest';
+  const lazy = write('a.py', 'import unittest\ndef f(): raise unittest.SkipTest("later")\n');
+  const { file } = await play([
+    plan('plan', task('a', { check })),
+    { conversation: 'task a', calls: [lazy, finish] },
+  ]);
+  const { code, report } = await build(repository, ['f', '--agent', file, '--test', check, '--replans', '0']);
+  expect([code, report.checks[0]!.failure]).toEqual([1, expect.stringContaining('skips 1 of its tests')]);
+});
+
 test('a plan that the user declines starts nothing, and a used-up budget is reported as missing work', async () => {
   const { file, server } = await play([
     plan('plan', task('a'), task('b', { after: ['a'] })),
@@ -231,7 +246,7 @@ test('failures go back with their output, the lead plans again, and no worker ch
   ]);
   expect(report.changedTests).toEqual([expect.stringContaining('1 of the lines of b.test.sh')]);
   expect(report.tasks.at(-1)!.caveat).toBe('Not tried on Windows.');
-  expect(report.checks[0]).toEqual({ command: 'sh check.sh', isUsers: true });
+  expect(report.checks[0]).toEqual({ command: 'sh check.sh', isUsers: true, counts: { ran: 0, skipped: 0 } });
   const claims = await openMemory(await mesh.attach(0, 'reader'), 'commons').query({ subject: report.board });
   expect(
     claims.map(({ body, attestations }) => `${body.text} ${attestations.map(({ stance }) => stance)}`).sort(),

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { findChangedCheck, listProtectedPaths, listWeakenedTests } from '../../agents/build/guard-tests.ts';
+import { findShortfall, readTestCounts } from '../../agents/build/test-counts.ts';
 import { commitFiles, createRepository, runGit } from '../board/repositories.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-guards-'));
@@ -31,4 +32,24 @@ test.each([
   };
   expect((await findChangedCheck(repository, { base, commit }, terms)) !== undefined).toBe(isRefused);
   expect(await listWeakenedTests(repository, base, commit)).toHaveLength(isRefused ? 1 : 0);
+});
+
+test.each([
+  [
+    'unittest',
+    'Ran 5 tests in 0.1s\n\nFAILED (failures=2)',
+    'Ran 5 tests in 0.1s\n\nOK',
+    'Ran 5 tests in 0.1s\n\nOK (skipped=2)',
+  ],
+  ['node:test', 'ℹ tests 5\nℹ fail 2\nℹ skipped 0', 'ℹ tests 6\nℹ skipped 0', 'ℹ tests 3\nℹ skipped 0'],
+  [
+    'pytest',
+    '= 2 failed, 3 passed, 1 skipped in 0.1s =',
+    '= 5 passed, 1 skipped in 0.1s =',
+    '= 5 passed, 1 skipped, 2 xfailed in 0.1s =',
+  ],
+  ['Mocha', '  3 passing (4ms)\n  2 failing', '  5 passing (4ms)', ''],
+])('a run of %s that passes without the failing tests falls short', (_, before, good, short) => {
+  const judge = (after: string) => findShortfall(readTestCounts(before), readTestCounts(after));
+  expect([judge(good), judge(short)]).toEqual([undefined, expect.stringContaining('before the build')]);
 });
