@@ -173,7 +173,7 @@ async function measureClusters(run: Run, nats: NatsCluster): Promise<void> {
 
 /** Alternates between the mesh and the baseline. The first round warms both up, and does not count. */
 async function compare(
-  { taskShare, roundCount }: Run,
+  { taskShare, roundCount, progress }: Run,
   mesh: QueueMesh,
   { concurrency, taskCount: fullCount }: { readonly concurrency: number; readonly taskCount: number },
   measureBaselineMs: ((load: QueueLoad) => Promise<number>) | undefined,
@@ -192,6 +192,10 @@ async function compare(
     await sleep(1_200 * Math.min(1, 10 * taskShare));
     const cpuMicros = (Math.max(...readAll().map((ms, at) => ms - before[at]!)) * 1_000) / taskCount;
     const other = (taskCount * 1_000) / ((await measureBaselineMs?.(load)) ?? Number.NaN);
+    const baseline = measureBaselineMs === undefined ? '' : `, baseline ${Math.round(other)}/s`;
+    progress?.(
+      `${concurrency} at once: ${Math.round(rate)}/s${baseline}, ${Math.round(cpuMicros)} µs of CPU per task`,
+    );
     if (round > 0) rounds.push({ rate, cpuMicros, other });
   }
   const median = (read: (round: (typeof rounds)[number]) => number) => medianOf(rounds.map(read));
