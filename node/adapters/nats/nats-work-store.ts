@@ -43,6 +43,8 @@ import {
 /** A read aims at this size, judging by the previous one. Applying it blocks the node for about 100 ms. */
 const readBytes = 2_000_000;
 const entriesPerRead = { least: 12, most: 64 } as const;
+/** The server removes a consumer after this time without a read. */
+const readerIdleMs = 10_000;
 /** NATS calls a server offline only after minutes. A stream's leader hears from each replica every second. */
 const silentNanos = 4e9;
 /** The share of a message that an entry may fill. NATS returns single messages in base64, which adds a third. */
@@ -69,7 +71,9 @@ export class NatsWorkStore implements WorkStore {
   readonly #stream: string;
   readonly #subject: string;
   readonly #files: NatsFiles;
-  #reader: { readonly session: NatsSession; readonly consumer: Consumer; next: number } | undefined;
+  #reader:
+    | { readonly session: NatsSession; readonly consumer: Consumer; next: number; atMs: number }
+    | undefined;
   #readCount: number = entriesPerRead.least;
   #limits: AccountLimits | undefined;
   /** Set while the stream has settings under which nothing may be appended. */
@@ -121,7 +125,8 @@ export class NatsWorkStore implements WorkStore {
       const fitting = Math.floor((entries.length * readBytes) / length);
       this.#readCount = Math.max(entriesPerRead.least, Math.min(entriesPerRead.most, fitting));
       // A consumer that skipped or withheld entries is not used again. The server removes it when it is idle.
-      if (entries.length === count) this.#reader = { session, consumer, next: from + count };
+      if (entries.length === count)
+        this.#reader = { session, consumer, next: from + count, atMs: Date.now() };
       if (entries.some(({ index }, at) => index !== from + at)) this.#reader = undefined;
       return { ...status, entries };
     });
@@ -264,13 +269,14 @@ export class NatsWorkStore implements WorkStore {
   async #takeReader(session: NatsSession, from: number): Promise<Consumer> {
     const reader = this.#reader;
     this.#reader = undefined;
-    if (reader?.next === from && reader.session === session) return reader.consumer;
+    const isAlive = reader?.session === session && Date.now() - reader.atMs < readerIdleMs / 2;
+    if (isAlive && reader.next === from) return reader.consumer;
     const info = await session.manager.consumers.add(this.#stream, {
       name: crypto.randomUUID(),
       deliver_policy: DeliverPolicy.StartSequence,
       opt_start_seq: from,
       ack_policy: AckPolicy.None,
-      inactive_threshold: nanos(10_000),
+      inactive_threshold: nanos(readerIdleMs),
       mem_storage: true,
       num_replicas: 1,
     });
