@@ -54,3 +54,15 @@ test('a logarithmic axis covers the intervals, and marks those that reach 0', ()
   expect(draw(50)).not.toContain('clipped');
   expect(draw(0)).toMatch(/class="clipped".*continues below the axis/s);
 });
+
+test('a logarithmic axis is labelled, and intervals have caps', () => {
+  const draw = (xs: number[]) =>
+    drawPlot({
+      ...names,
+      xName: 'rate',
+      lines: [{ name: '', points: xs.map((x) => ({ x, y: 2, low: 1, high: 3 })) }],
+    });
+  expect(draw([0.001, 0.8])).toContain('>rate (log scale)<');
+  expect(draw([1, 2])).not.toContain('log scale');
+  expect(draw([1, 2]).match(/m-5 0h10/g)).toHaveLength(4);
+});

@@ -85,14 +85,18 @@ export function drawPlot(init: PlotInit, width = widths.wide): string {
   return renderChart({
     title: init.title,
     description: `${init.yName} by ${init.xName}`,
-    x: chooseXAxis(init, width),
-    y: numberAxis(init.yName, { min, max, isLog: isLogLog }, 5),
+    x: labelScale(chooseXAxis(init, width)),
+    y: labelScale(numberAxis(init.yName, { min, max, isLog: isLogLog }, 5)),
     width,
     isCaptioned: true,
     footerHeight: legend.height,
     draw: (scale) =>
       [...init.lines.map((_, index) => drawLine(init, index, scale, clip)), legend.svg].join('\n'),
   });
+}
+
+function labelScale(axis: Axis): Axis {
+  return axis.isLog ? { ...axis, label: `${axis.label} (log scale)` } : axis;
 }
 
 function isCurve(line: PlotLine): boolean {
@@ -157,8 +161,11 @@ function drawLine(
   const marks = shown.map(({ x, y, low = y, high = y, isCensored }) => {
     const isClipped = isLogLog === true && low <= 0;
     const end = isClipped ? `${n(scale.x(x))},${scale.bottom}` : at(x, clip(low));
+    const top = at(x, clip(high));
+    const caps = (isClipped ? [top] : [end, top]).map((one) => `M${one}m-5 0h10`).join('');
     return [
-      `<path d="M${end}L${at(x, clip(high))}" stroke="${colour}"/>`,
+      `<path d="M${end}L${top}" stroke="${colour}" stroke-width="1.5"/>`,
+      low < high ? `<path class="caps" d="${caps}" stroke="${colour}" stroke-width="1.5"/>` : '',
       mark(at(x, y)),
       isCensored ? drawArrow(at(x, y), colour) : '',
       isClipped ? drawClipMark(end, colour) : '',

@@ -33,6 +33,7 @@ import { addSimWatch } from '../sim/watch/watch.ts';
 interface RunFlags {
   readonly set: readonly string[];
   readonly seeds?: string;
+  readonly seed?: string;
   readonly jobs: string;
   readonly out?: string;
   readonly json?: boolean;
@@ -115,6 +116,7 @@ function addRuns(sim: Command): void {
         [],
       )
       .option('--seeds <seeds>', 'random seeds to run, as a range (1..30) or a list (1,2,7)')
+      .addOption(new Option('--seed <seed>', 'the same as --seeds').conflicts('seeds'))
       .addOption(
         new Option('-j, --jobs <count>', 'number of worker threads').default(
           String(availableParallelism()),
@@ -123,14 +125,16 @@ function addRuns(sim: Command): void {
       )
       .option(
         '--out <folder>',
-        'folder for the results. If the folder already has the result of a run, that run is skipped',
+        'folder for the results. If the folder already has the result of a run, that run is skipped. The report of another experiment is moved to earlier/ in the folder',
       )
       .option(
         '--shard <i/n>',
         'run only one part (shard) of the experiment. For example, 2/3 runs the second of three parts',
       )
       .option('--json', 'print the summary as one line of JSON')
-      .action((scenario: string, flags: RunFlags) => runScenario(scenario, flags, isSweep));
+      .action((scenario: string, { seed, ...flags }: RunFlags) =>
+        runScenario(scenario, { ...flags, ...(seed !== undefined && { seeds: seed }) }, isSweep),
+      );
     if (!isSweep)
       command.option(
         '--live',
@@ -178,6 +182,7 @@ async function runScenario(scenario: string, flags: RunFlags, isSweep: boolean):
       : undefined,
     ...(flags.shard === undefined ? {} : { shard: parseShard(flags.shard) }),
     signal: abort.signal,
+    onMoved: note,
     formatFilm: file.tree.entries.has('space') ? await prepareRecordings() : undefined,
     ...createProgress(file),
     manifest: {

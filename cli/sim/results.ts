@@ -7,9 +7,10 @@ import { readProjectVersion } from '../../node/package-info.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { compareExperiments } from '../../sim/scenario/compare.ts';
 import { compareLevels } from '../../sim/scenario/contrasts.ts';
+import { keepEarlierResults } from '../../sim/scenario/earlier-results.ts';
 import { writeResults } from '../../sim/scenario/experiment.ts';
 import { openResults, readRecord } from '../../sim/scenario/results-folder.ts';
-import { json, print } from '../screen.ts';
+import { json, note, print } from '../screen.ts';
 import { conclude } from './conclude.ts';
 import { prepareRecordings } from './watch/serve-film.ts';
 
@@ -23,6 +24,7 @@ export function addResults(sim: Command): void {
     .option('--json', 'print the summary as one line of JSON')
     .action((folders: string[], flags: { out: string; json?: boolean }) => {
       refuseMixture(folders);
+      keepEarlierResults(flags.out, readRecord(folders[0]!)!, note);
       mkdirSync(join(flags.out, 'runs'), { recursive: true });
       for (const folder of folders)
         cpSync(join(folder, 'runs'), join(flags.out, 'runs'), { recursive: true });
@@ -92,6 +94,7 @@ async function writeAgain(folder: string, isJson: boolean): Promise<void> {
       machine: describeMachine(),
     },
     'space' in results.record.settings ? await prepareRecordings() : undefined,
+    note,
   );
   conclude(results, folder, summary, isJson);
 }

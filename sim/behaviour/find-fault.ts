@@ -10,10 +10,12 @@ import { Realm } from './realm.ts';
 const makingMsMax = 10_000;
 
 export interface BehaviourFault {
-  /** The scenario key to which the error is attributed. */
-  readonly key: 'behaviour' | 'settings';
+  /** The scenario key to which the error is attributed, or `code` if the scenario is not at fault. */
+  readonly key: 'behaviour' | 'settings' | 'code';
   /** The problem as one sentence without a full stop, including file and line. */
   readonly problem: string;
+  /** Set if the code threw an error or made a forbidden call. */
+  readonly error?: AmpError;
 }
 
 /** Cached results by program and settings, because a sweep validates every point of its grid. */
@@ -63,11 +65,12 @@ export function tryMaking(
     return undefined;
   } catch (error) {
     if (error instanceof AmpError) {
-      const { problem = error.message, key } = error.facts;
-      return { key: key === 'settings' ? key : 'behaviour', problem: String(problem) };
+      const { problem, key } = error.facts;
+      if (problem === undefined) return { key: 'code', problem: error.what.replace(/\.$/, ''), error };
+      return { key: key === 'settings' || key === 'code' ? key : 'behaviour', problem: String(problem) };
     }
     if ((error as NodeJS.ErrnoException).code !== 'ERR_SCRIPT_EXECUTION_TIMEOUT') throw error;
-    const problem = `${program.path} takes over ${makingMsMax / 1000} s to create ${agentCount} agents. Check for an endless loop.`;
-    return { key: 'behaviour', problem };
+    const problem = `${program.path} takes over ${makingMsMax / 1000} s to create ${agentCount} agents. Check for an endless loop`;
+    return { key: 'code', problem };
   }
 }

@@ -119,7 +119,7 @@ export class FreshModule {
   }
 }
 
-/** `problem` is a sentence without a full stop. `key` is the scenario key that caused it. */
+/** `problem` is a sentence without a full stop. `key` is the scenario key that caused it, or `code` if none did. */
 export function badBehaviour(problem: string, key = 'behaviour'): AmpError {
   return new AmpError('AMP-1506', `${problem.replace(/^the/, 'The')}.`, { problem, key });
 }

@@ -26,7 +26,7 @@ export interface BehaviourProgram {
 export type ReadProgram =
   | { readonly ok: true; readonly value: BehaviourProgram }
   /** `problem` is one sentence without a full stop that names the error and its line. */
-  | { readonly ok: false; readonly problem: string };
+  | { readonly ok: false; readonly problem: string; readonly isInCode?: boolean };
 
 interface Known {
   readonly program: BehaviourProgram;
@@ -76,7 +76,11 @@ export function readProgram(path: string): ReadProgram {
       define: ownAddress,
     });
   } catch (error) {
-    return { ok: false, problem: `${path} cannot be loaded: ${describeFailure(error as BuildFailure)}` };
+    return {
+      ok: false,
+      problem: `${path} cannot be loaded: ${describeFailure(error as BuildFailure)}`,
+      isInCode: statSync(whole).isFile() && /\.[cm]?[jt]sx?$/.test(path),
+    };
   }
   const [map, code] = built.outputFiles.map(({ text }) => text) as [string, string];
   const program = { path, folder, code, map, hash: hashSources(map) };

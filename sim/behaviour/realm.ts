@@ -15,6 +15,7 @@ import type {
   StepObserverContext,
 } from '../../protocol/study.ts';
 import { badBehaviour, FreshModule } from './fresh-module.ts';
+import { MisnamedHandlers } from './misnamed-handlers.ts';
 import { OutsideReader } from './outside.ts';
 import type { BehaviourProgram } from './program.ts';
 import { enterAgent, noAgent } from './pulse.ts';
@@ -33,6 +34,7 @@ export class Realm {
   #environment: unknown;
   /** Stepped agents with the same given settings share the result, which saves a copy for each. */
   readonly #fitted = new Map<BehaviourSettings, BehaviourSettings>();
+  readonly #misnamed: Readonly<Record<'module' | 'behaviour' | 'stepped', MisnamedHandlers>>;
 
   /**
    * @param outside records the files and environment variables that the behaviour reads
@@ -43,6 +45,17 @@ export class Realm {
     this.#path = program.path;
     this.module = new FreshModule(program, outside, isReusable);
     this.#exports = this.module.load();
+    this.#misnamed = {
+      module: new MisnamedHandlers(program, ['makeEnvironment', 'observe']),
+      behaviour: new MisnamedHandlers(program, ['start']),
+      stepped: new MisnamedHandlers(program, ['start', 'advance', 'on']),
+    };
+    this.#misnamed.module.check(this.#exports);
+  }
+
+  /** Warnings about functions of the module and its agents that were probably meant as handlers. */
+  listMisnamed(): readonly string[] {
+    return Object.values(this.#misnamed).flatMap(({ warnings }) => warnings);
   }
 
   /**
@@ -75,10 +88,16 @@ export class Realm {
   readonly make: BehaviourFactory = (index, agentCount, given) => {
     const made = this.#make(index, agentCount, this.module.fit(given));
     const fault = findBehaviourFault(made);
-    if (fault === undefined) return new GuardedBehaviour(this.module, index, made as Behaviour);
+    if (fault === undefined) {
+      this.#misnamed.behaviour.check(made as Behaviour);
+      return new GuardedBehaviour(this.module, index, made as Behaviour);
+    }
     const advice =
       Object(made).step === undefined ? '' : '; for a stepped model, add `steps:` to the scenario';
-    throw badBehaviour(`the default export of ${this.#path} ${fault} (agent a${index})${advice}`);
+    throw badBehaviour(
+      `the default export of ${this.#path} ${fault} (agent a${index})${advice}`,
+      advice === '' ? 'code' : 'behaviour',
+    );
   };
 
   /** The caller must report the errors of the agent's handlers to {@link module}. */
@@ -86,8 +105,10 @@ export class Realm {
     if (!this.#fitted.has(given)) this.#fitted.set(given, this.module.fit(given));
     const made = this.#make(index, agentCount, this.#fitted.get(given)!);
     const fault = findStepFault(made);
-    if (fault === undefined) return made as StepAgent;
-    throw badBehaviour(`the default export of ${this.#path} ${fault} (agent a${index})`);
+    if (fault !== undefined)
+      throw badBehaviour(`the default export of ${this.#path} ${fault} (agent a${index})`, 'code');
+    this.#misnamed.stepped.check(made as StepAgent);
+    return made as StepAgent;
   }
 
   #make(index: number, agentCount: number, settings: BehaviourSettings): unknown {

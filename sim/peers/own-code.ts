@@ -1,5 +1,6 @@
 /** Starts, observes and summarizes the user's behaviour or program in one run. */
 import type { BehaviourSettings } from '../../protocol/behaviour.ts';
+import { suggest } from '../../protocol/suggest.ts';
 import {
   type BehaviourProgram,
   FreshModule,
@@ -197,18 +198,19 @@ export class OwnCode {
     const { until, topology, peers, steps } = this.#scenario;
     const isolated = this.#neighbours?.filter(({ length }) => length === 0).length ?? 0;
     const awaited = typeof until === 'object' ? until.metric : until;
+    const adviseOn = (name: string) => suggest(name, Object.keys(metrics)) || ' Check its spelling.';
     return [
+      ...(this.#realm?.listMisnamed() ?? []),
       awaited !== undefined &&
         !this.isDone() &&
         (awaited in metrics
           ? `Some runs reached the end of \`${steps === undefined ? 'runMs' : 'steps'}\` before the condition of \`until\` was true. If the agents were still active then, all metrics of those runs describe an unfinished process.`
-          : `\`until\` names the metric ${awaited}, which some runs never recorded. Check its spelling.`),
+          : `\`until\` names the metric ${awaited}, which some runs never recorded.${adviseOn(awaited)}`),
       ...this.figures
         .listUnrecorded()
         .filter((name) => name !== awaited)
         .map(
-          (name) =>
-            `\`observe\` reads the metric ${name}, which some runs never recorded. Check its spelling.`,
+          (name) => `\`observe\` reads the metric ${name}, which some runs never recorded.${adviseOn(name)}`,
         ),
       topology?.kind === 'scale-free' &&
         topology.neighbours !== undefined &&

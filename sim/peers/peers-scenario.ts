@@ -248,6 +248,17 @@ export const checkPeers: NonNullable<ScenarioModel['check']> = (settings, fail) 
   }
   const fault = findScenarioFault(scenario, behaviour);
   if (fault === undefined) return;
+  if (fault.key === 'code')
+    throw (
+      fault.error ??
+      new AmpError(
+        'AMP-1907',
+        `${fault.problem.replace(/^the /, 'The ')}.`,
+        { path: behaviour },
+        undefined,
+        'Correct the agent’s code.',
+      )
+    );
   if (program !== undefined && fault.key === 'behaviour')
     fail(
       'program',
@@ -326,14 +337,15 @@ function tryEdgeList<Result>(read: () => Result, fail: Fail): Result {
 }
 
 interface Fault {
-  readonly key: 'settings' | 'population' | 'behaviour';
+  readonly key: 'settings' | 'population' | 'behaviour' | 'code';
+  readonly error?: AmpError;
   /** One sentence without its full stop. */
   readonly problem: string;
 }
 
 function findScenarioFault(scenario: PeersScenario, behaviour: string): Fault | undefined {
   const read = readProgram(behaviour);
-  if (!read.ok) return { key: 'behaviour', problem: read.problem };
+  if (!read.ok) return { key: read.isInCode ? 'code' : 'behaviour', problem: read.problem };
   let settings: readonly BehaviourSettings[];
   try {
     settings = settingsOfAgents(scenario, 0);

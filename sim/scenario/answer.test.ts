@@ -62,3 +62,24 @@ test('gives the figure alone where nothing was varied, and says when one run is 
 test('seeds are written as they are read', () => {
   for (const text of ['1..30', '7', '1,5,10..12']) expect(describeSeeds(parseSeeds(text))).toBe(text);
 });
+
+test.each([
+  [[294, 300, 323, 332, 191], /has a peak of 332 when x is 3, and from end to end falls from 294 to 191/],
+  [[5, 1, 5], /has a trough of 1 when x is 1, and from end to end is 5 /],
+  [[5, 9, 1, 6], /a peak of 9 when x is 1 and a trough of 1 when x is 2,/],
+  [[1, 5, 3, 8], /a local peak of 5 when x is 1, and from end to end rises/],
+  [[1, 2, 2, 3], /°C\) rises from 1 to 3/],
+])('names the peak or trough, if any, of the means %j', (means, expected) => {
+  const runs = runsOf(
+    means.map((_, x) => ({ x })),
+    ({ x }) => means[Number(x)]!,
+  );
+  expect(answerStudyQuestion(about, runs)).toMatch(expected);
+});
+
+test('says that a peak within the noise may be noise', () => {
+  const runs = runsOf([{ x: 0 }, { x: 1 }, { x: 2 }], ({ x }, seed) =>
+    x === 1 ? [9, -8, 7, -4][seed - 1]! : 0,
+  );
+  expect(answerStudyQuestion(about, runs)).toContain('peak of 1 when x is 1 (this may be noise)');
+});

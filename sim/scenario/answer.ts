@@ -31,6 +31,10 @@ interface Effect {
   readonly size: number;
 }
 
+/** The paired differences between two levels of a parameter. */
+type Change = ReturnType<typeof describe> &
+  ReturnType<typeof standardErrorOf> & { readonly pairs: readonly (readonly [number, number])[] };
+
 /** Describes the first metric. Returns an empty string if no run has it. */
 export function answerStudyQuestion(about: ScenarioAbout, all: readonly FinishedRun[]): string {
   const metric = about.metrics[0] ?? '';
@@ -76,7 +80,8 @@ function describeInteraction({ labels = {} }: ScenarioAbout, found: Comparison):
 
 /**
  * Compares the smallest level of a numeric parameter with the largest. Categories have no order, so those with the
- * lowest and the highest mean are compared, with an interval that allows for this selection (Bonferroni).
+ * lowest and the highest mean are compared, with an interval that allows for this selection (Bonferroni). A peak or
+ * trough between the ends comes first.
  */
 function describeEffect(
   { labels = {}, unusedParameters = [], metrics: [metric = ''] }: ScenarioAbout,
@@ -96,25 +101,88 @@ function describeEffect(
   const isOrdered = given.every((level) => typeof level === 'number');
   const rankOf = (level: ScalarValue) => (isOrdered ? Number(level) : meanAt(runs, level));
   const levels = given.filter((level) => !Number.isNaN(rankOf(level))).sort((a, b) => rankOf(a) - rankOf(b));
-  const [first, last] = [levels[0]!, levels.at(-1)!];
-  const groups = [...Map.groupBy(runs, ({ task }) => task.seed).values()].filter((own) =>
-    [first, last].every((level) => Number.isFinite(meanAt(own, level))),
-  );
-  const pairs = groups.map((own) => [meanAt(own, first), meanAt(own, last)] as const);
-  if (pairs.length === 0 || levels.length < 2) return undefined;
-  const differences = pairs.map(([before, after]) => after - before);
-  const { mean, deviation, count } = describe(differences);
   const cellsAt = (some: readonly FinishedRun[], level: ScalarValue) =>
     cellsOf(
       some.filter(({ task }) => task.point[parameter] === level),
       metric,
     );
-  const cells = groups.map((own) => subtractRows(cellsAt(own, last), cellsAt(own, first)));
-  const { error, degrees, isTwoWay } = standardErrorOf(differences, cells);
+  const compare = (from: ScalarValue, to: ScalarValue): Change | undefined => {
+    const groups = [...Map.groupBy(runs, ({ task }) => task.seed).values()].filter((own) =>
+      [from, to].every((level) => Number.isFinite(meanAt(own, level))),
+    );
+    if (groups.length === 0) return undefined;
+    const pairs = groups.map((own) => [meanAt(own, from), meanAt(own, to)] as const);
+    const differences = pairs.map(([before, after]) => after - before);
+    const cells = groups.map((own) => subtractRows(cellsAt(own, to), cellsAt(own, from)));
+    return { pairs, ...describe(differences), ...standardErrorOf(differences, cells) };
+  };
+  const change = levels.length < 2 ? undefined : compare(levels[0]!, levels.at(-1)!);
+  const label = labels[parameter] ?? parameter;
+  const ends = change && describeEnds(change, levels, label, isOrdered, unit);
+  if (!isOrdered) return ends;
+  const curve = levels
+    .map((level) => ({ level, mean: meanAt(runs, level) }))
+    .filter(({ mean }) => Number.isFinite(mean));
+  const means = curve.map(({ mean }) => mean);
+  const turns = findTurns(means);
+  if (turns.length === 0) return ends;
+  const testCount = (curve.length * (curve.length - 1)) / 2;
+  const phrases = turns.map(({ at, sign, sides, isGlobal }) => {
+    const { level, mean } = curve[at]!;
+    const isClear = sides.every((side) => {
+      const found = compare(curve[side]!.level, level);
+      if (found === undefined || found.count < 2) return false;
+      return sign * found.mean > studentQuantile(1 - 0.025 / testCount, found.degrees) * found.error;
+    });
+    const digits = Math.max(...sides.map((side) => countDigitsApart(mean, means[side]!)));
+    const kind = `${isGlobal ? '' : 'local '}${sign > 0 ? 'peak' : 'trough'}`;
+    return `a ${kind} of ${show(mean, digits)} when ${label} is ${level}${isClear ? '' : ' (this may be noise)'}`;
+  });
+  return {
+    size: Math.max(...means) - Math.min(...means),
+    words: `has ${phrases.join(' and ')}${ends === undefined ? '' : `, and from end to end ${ends.words}`}`,
+  };
+}
+
+/**
+ * Finds the highest and the lowest mean, if they are not at an end. A curve that turns only between those two gets its
+ * most prominent local peak. `sides` are the positions on the left and the right that differ most from the turn.
+ */
+function findTurns(means: readonly number[]) {
+  // Smaller differences are rounding errors.
+  const tolerance = 1e-9 * Math.max(...means.map(Math.abs));
+  const found = [1, -1].flatMap((sign) => {
+    const heights = means.map((mean) => sign * mean);
+    const top = Math.max(...heights);
+    const lowestIn = (from: number, to?: number) =>
+      heights.indexOf(Math.min(...heights.slice(from, to)), from);
+    return heights
+      .slice(1, -1)
+      .map((height, before) => {
+        const at = before + 1;
+        const sides = [lowestIn(0, at), lowestIn(at + 1)];
+        const prominence = Math.min(...sides.map((side) => height - heights[side]!));
+        return { at, sign, sides, prominence, isGlobal: height === top };
+      })
+      .filter(({ prominence }) => prominence > tolerance)
+      .sort((a, b) => Number(b.isGlobal) - Number(a.isGlobal) || b.prominence - a.prominence)
+      .slice(0, 1);
+  });
+  const global = found.filter(({ isGlobal }) => isGlobal);
+  return global.length > 0 ? global : found.slice(0, 1);
+}
+
+function describeEnds(
+  { pairs, mean, deviation, count, error, degrees, isTwoWay }: Change,
+  levels: readonly ScalarValue[],
+  label: string,
+  isOrdered: boolean,
+  unit: Unit,
+): Effect {
+  const [first, last] = [levels[0]!, levels.at(-1)!];
   const [before, after] = showApart(
     ...([0, 1].map((side) => meanOf(pairs.map((pair) => pair[side]!))) as [number, number]),
   );
-  const label = labels[parameter] ?? parameter;
   const way = isOrdered ? `${label} from ${first} to ${last}` : label;
   const size = Math.abs(mean);
   if (before === after && deviation === 0)

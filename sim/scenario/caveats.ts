@@ -1,5 +1,6 @@
 /** Lists warnings about an experiment's results, as sentences for the terminal and the HTML report. */
 import { envelopeTypes } from '../../protocol/messages.ts';
+import { suggest } from '../../protocol/suggest.ts';
 import type { TeamScenario } from '../teams/team-keys.ts';
 import { describeBadResponses } from './llm-responses.ts';
 import type { FinishedRun } from './run-task.ts';
@@ -10,6 +11,8 @@ import { describePoint } from './summary.ts';
 export function listCaveats(about: ScenarioAbout, runs: readonly FinishedRun[]): readonly string[] {
   const { metrics } = about;
   const unknown = metrics.filter((name) => !isKnown(runs, name));
+  const recorded = [...new Set(runs.flatMap(({ result }) => Object.keys(result.metrics)))];
+  const spelling = unknown.map((name) => suggest(name, recorded)).join('') || ' Check the spelling.';
   const unused = (about.unusedParameters ?? []).filter((name) => runs.some(({ task }) => name in task.point));
   return [
     describeRefused(runs),
@@ -20,7 +23,7 @@ export function listCaveats(about: ScenarioAbout, runs: readonly FinishedRun[]):
         `\`$${name}\` is used nowhere in the scenario, so changing ${name} has no effect. Write \`$${name}\` where its value belongs${about.model.name === 'peers' ? `, such as \`settings: { ${name}: $${name} }\`` : ''}.`,
     ),
     unknown.length > 0 &&
-      `No agent counted or measured ${unknown.join(', ')} in any run. Check the spelling. For an event that may never happen, call \`context.count(name, 0)\` at the start.`,
+      `No agent counted or measured ${unknown.join(', ')} in any run.${spelling} For an event that may never happen, call \`context.count(name, 0)\` at the start.`,
     ...metrics.flatMap((metric) => [
       describeCensored(runs, metric),
       describeTrend(runs, metric),

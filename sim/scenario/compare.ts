@@ -249,7 +249,7 @@ function describeVerdict(one: Omit<Comparison, 'verdict'>, testCount: number): s
   const left = one.leftMean < 0 ? `(${show(one.leftMean)})` : show(one.leftMean);
   const found = `${sides}: ${show(one.rightMean)} − ${left} = ${show(difference)}, ${describeRange(one, testCount)}`;
   if (pairCount < pairsMin)
-    return `Cannot tell whether ${metric}${where} differs (${found}): ${pairCount} ${one.pairedBy}s are too few, run ${pairsMin} or more.`;
+    return `Cannot tell whether ${metric}${where} differs (${found}): ${pairCount} ${one.pairedBy}s are too few for the test. Below ${pairsMin}, even differences that all have the same sign may be chance, and the interval holds only for normally distributed noise. Run ${pairsMin} or more.`;
   if (interval.low === 0 && interval.high === 0)
     return `${metric}${where} is the same in all ${pairCount} pairs (${sides}).`;
   const tested = `${found}, ${describeTest(one, testCount)}`;

@@ -7,6 +7,7 @@ import { findChanged } from '../behaviour/index.ts';
 import type { CallModel } from '../llm/index.ts';
 import { fingerprintCode } from './code-version.ts';
 import { resolveKeys } from './deprecated-names.ts';
+import { keepEarlierResults, keepStaleFigures, type OnMoved, type outputFiles } from './earlier-results.ts';
 import { drawFigures } from './figures.ts';
 import { listSettings } from './methods.ts';
 import { chooseRecorded, type FormatFilm, formatRecordings } from './recordings.ts';
@@ -20,7 +21,7 @@ import { formatJunit, formatMetricsCsv, formatSummary, type Summary, summarise }
 import { parseSeeds } from './sweep.ts';
 
 export interface ExperimentInit extends Omit<RunnerInit, 'store' | 'failed'> {
-  /** The output folder. An existing experiment in it is resumed. */
+  /** The output folder. The same experiment in it is resumed, and another one is moved to `earlier/`. */
   readonly folder: string;
   /** The scenario's name in printed commands. @default its path */
   readonly scenario?: string;
@@ -34,6 +35,7 @@ export interface ExperimentInit extends Omit<RunnerInit, 'store' | 'failed'> {
   readonly manifest?: Readonly<Record<string, unknown>>;
   /** Without it, the report has no recordings. */
   readonly formatFilm?: FormatFilm | undefined;
+  readonly onMoved?: OnMoved;
 }
 
 export interface ExperimentResult {
@@ -60,6 +62,7 @@ export async function runExperiment(file: ScenarioFile, init: ExperimentInit): P
     manifest,
     code: given,
     formatFilm,
+    onMoved,
     ...runner
   } = init;
   const grid = { ...file.sweep, ...resolveKeys(own ?? {}, file.parameters) };
@@ -68,6 +71,7 @@ export async function runExperiment(file: ScenarioFile, init: ExperimentInit): P
   const recorded = new Set(chooseRecorded(planned));
   const tasks = planned.map((task) => (recorded.has(task) ? { ...task, isRecorded: true } : task));
   const record = describeExperiment(file, tasks, { scenario, grid, seeds, code });
+  keepEarlierResults(folder, record, onMoved);
   writeRecord(folder, record);
   const failed: FailedRun[] = [];
   const startMs = performance.now();
@@ -83,7 +87,8 @@ export async function runExperiment(file: ScenarioFile, init: ExperimentInit): P
     return { results, newCallIds, summary: undefined };
   refuseMixture(runs);
   const wallMs = Math.round(performance.now() - startMs);
-  return { results, newCallIds, summary: writeResults(results, folder, { ...manifest, wallMs }, formatFilm) };
+  const summary = writeResults(results, folder, { ...manifest, wallMs }, formatFilm, onMoved);
+  return { results, newCallIds, summary };
 }
 
 function trackCalls(call: CallModel, ids: Set<string>): CallModel {
@@ -109,10 +114,12 @@ export function writeResults(
   folder: string,
   manifest: Readonly<Record<string, unknown>> = {},
   formatFilm?: FormatFilm,
+  onMoved?: OnMoved,
 ): Summary {
   const { about, settings } = record;
   const summary = summarise(about, runs, failed);
-  const write = (name: string, text: string) => writeFileSync(join(folder, name), text);
+  const write = (name: (typeof outputFiles)[number] | `figures/${string}`, text: string) =>
+    writeFileSync(join(folder, name), text);
   write('summary.json', formatSummary(summary));
   write('metrics.csv', formatMetricsCsv(runs, about.metrics));
   const answers = runs.flatMap(({ task: { point, seed }, result: { cases = [] } }) =>
@@ -124,6 +131,11 @@ export function writeResults(
   const tasks = [...runs, ...failed].map(({ task }) => task);
   const recordings = formatFilm && formatRecordings(tasks, new RunStore(folder), formatFilm);
   write('report.html', formatReport(record, summary, runs, figures, recordings));
+  keepStaleFigures(
+    folder,
+    figures.map(({ name }) => name),
+    onMoved,
+  );
   mkdirSync(join(folder, 'figures'), { recursive: true });
   for (const { name, svg, csv } of figures) {
     write(`figures/${name}.svg`, svg);

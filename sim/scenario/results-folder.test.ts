@@ -1,5 +1,5 @@
 /** Finished results can be read anywhere, whatever became of the scenario that made them. */
-import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
@@ -94,4 +94,26 @@ test('those of a newer version are refused by name', async () => {
   const path = join(out, 'experiment.json');
   writeFileSync(path, readFileSync(path, 'utf8').replace('"format": 1', '"format": 2'));
   expect(() => openResults(out)).toThrow(/AMP-1903 .*format 2, but this version of ampmesh reads format 1/);
+});
+
+test('another experiment in the same folder moves them away whole, and says so', async () => {
+  const { out, summary } = await make('reused');
+  const page = readFileSync(join(out, 'report.html'), 'utf8');
+  writeFileSync(join(out, 'figures/mine.png'), '');
+  const notices: string[] = [];
+  const onMoved = (sentence: string) => notices.push(sentence);
+  const run = () => runExperiment(openScenario(scenario), { folder: out, seeds: '1', onMoved });
+  await run();
+  await run();
+  const earlier = join(out, 'earlier/1');
+  expect(notices).toEqual([expect.stringContaining(earlier)]);
+  expect(readdirSync(join(out, 'figures'))).toEqual(['mine.png']);
+  expect(readdirSync(join(earlier, 'figures'))).toEqual(['right.csv', 'right.svg']);
+  expect(readFileSync(join(earlier, 'report.html'), 'utf8')).toBe(page);
+  expect(writeResults(openResults(earlier), earlier)).toEqual(summary);
+  // A folder that an earlier release has mixed.
+  cpSync(join(earlier, 'figures'), join(out, 'figures'), { recursive: true });
+  await run();
+  expect(readdirSync(join(out, 'figures'))).toEqual(['mine.png']);
+  expect(readdirSync(join(out, 'earlier/2/figures'))).toHaveLength(2);
 });

@@ -42,7 +42,7 @@ export interface OpenedResults {
   readonly failed: readonly FailedRun[];
 }
 
-const recordFile = 'experiment.json';
+export const recordFile = 'experiment.json';
 
 export function describeExperiment(
   file: ScenarioFile,

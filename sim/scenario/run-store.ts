@@ -53,18 +53,14 @@ export class RunStore {
     const path = join(this.#folder, runFileOf(task));
     // Write the events first, so that a finished run always has them.
     if (events !== undefined)
-      writeFileSync(
+      replaceFile(
         join(this.#folder, eventsFileOf(task)),
         events.map((one) => `${JSON.stringify(one)}\n`).join(''),
       );
-    if (edgeList !== undefined) writeFileSync(join(this.#folder, edgesFileOf(task)), edgeList);
-    if (film !== undefined) {
-      writeFileSync(`${path}.part`, JSON.stringify(film));
-      renameSync(`${path}.part`, this.#filmPath(task));
-    }
+    if (edgeList !== undefined) replaceFile(join(this.#folder, edgesFileOf(task)), edgeList);
+    if (film !== undefined) replaceFile(this.#filmPath(task), JSON.stringify(film));
     const run = { format: resultFormat, task: named, result: kept };
-    writeFileSync(`${path}.part`, `${JSON.stringify(run, null, 1)}\n`);
-    renameSync(`${path}.part`, path);
+    replaceFile(path, `${JSON.stringify(run, null, 1)}\n`);
     rmSync(this.#failurePath(task.key), { force: true });
     return { task, result: kept };
   }
@@ -73,7 +69,7 @@ export class RunStore {
   writeFailure({ task, what }: FailedRun): void {
     const { program: _, ...named } = task;
     const text = JSON.stringify({ format: resultFormat, task: named, what }, null, 1);
-    writeFileSync(this.#failurePath(task.key), `${text}\n`);
+    replaceFile(this.#failurePath(task.key), `${text}\n`);
   }
 
   findFailure(key: string): FailedRun | undefined {
@@ -93,6 +89,12 @@ export class RunStore {
   #failurePath(key: string): string {
     return join(this.#folder, `${key.slice(0, 32)}.failed.json`);
   }
+}
+
+/** Writes atomically, and leaves hard links to the old file unchanged. */
+function replaceFile(path: string, text: string): void {
+  writeFileSync(`${path}.part`, text);
+  renameSync(`${path}.part`, path);
 }
 
 /** Returns the name of a run's result file in `runs/`. */

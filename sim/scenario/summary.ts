@@ -127,20 +127,40 @@ export function formatSummary(summary: Summary): string {
 
 /**
  * Formats the results as tidy CSV, with one row per run and metric, or per point of a series. `t` is empty for a metric
- * of the whole run.
+ * of the whole run. A count that has not begun is 0, as in the statistics and the plots.
  */
 export function formatMetricsCsv(runs: readonly FinishedRun[], named: readonly string[] = []): string {
   const parameters = [...new Set(runs.flatMap(({ task }) => Object.keys(task.point)))];
   const rows = [['run', 'seed', ...parameters, 't', 'metric', 'value']];
+  const measured = findMeasured(runs);
+  const counted = [...new Set(runs.flatMap(({ result }) => Object.keys(result.agentFigures ?? {})))].filter(
+    (metric) => !measured.has(metric),
+  );
+  const timesByPoint = new Map(
+    groupByPoint(runs).map((group) => {
+      const times = new Set(group.flatMap(({ result }) => (result.series ?? []).map(({ at }) => at)));
+      return [JSON.stringify(group[0]!.task.point), [...times].sort((a, b) => a - b)];
+    }),
+  );
+  const isDeliveryNamed = named.includes('deliveredShare') || named.includes('handedShare');
   for (const { task, result } of runs) {
     const head = [task.index, task.seed, ...parameters.map((name) => task.point[name] ?? '')].map(String);
     // A metric that the scenario names by its alias appears under both names.
-    for (const [metric, value] of Object.entries(addReleasedNames(result.metrics)))
+    for (const [metric, value] of Object.entries(addReleasedNames(result.metrics))) {
+      // The stepped mode has no network, so this share is always 1.
+      if (metric === 'handedShare' && task.settings.mode === 'stepped' && !isDeliveryNamed) continue;
       if (metric in result.metrics || named.includes(metric)) rows.push([...head, '', metric, String(value)]);
+    }
+    for (const metric of counted) if (!(metric in result.metrics)) rows.push([...head, '', metric, '0']);
     const { handedShare, deliveredShare } = result.metrics;
     if (named.includes('deliveredShare') && deliveredShare === undefined && handedShare !== undefined)
       rows.push([...head, '', 'deliveredShare', String(handedShare)]);
     for (const metric of result.censored ?? []) rows.push([...head, '', `${metric}.censored`, '1']);
+    for (const metric of counted) {
+      const firstAt = result.series?.find((one) => one.metric === metric)?.at ?? Number.POSITIVE_INFINITY;
+      for (const at of timesByPoint.get(JSON.stringify(task.point))!)
+        if (at < firstAt) rows.push([...head, String(at), metric, '0']);
+    }
     for (const { metric, at, value } of result.series ?? [])
       rows.push([...head, String(at), metric, String(value)]);
   }

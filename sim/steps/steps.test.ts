@@ -7,6 +7,7 @@ import { RandomStream } from '../clock/random.ts';
 import { openScenario } from '../scenario/built-in.ts';
 import { listCaveats } from '../scenario/caveats.ts';
 import { planRuns, runTask } from '../scenario/run-task.ts';
+import { formatMetricsCsv } from '../scenario/summary.ts';
 import { Space } from './space.ts';
 import type { SpaceSettings } from './step-keys.ts';
 import { TraceField } from './trace-field.ts';
@@ -224,5 +225,56 @@ describe('the warning about a metric that is still changing', () => {
       phases: { bootMs: 1, runMs: 5_000, settleMs: 5_000 },
     };
     expect(named(study(code, keys, [1, 2, 3]))).toEqual(expected);
+  });
+});
+
+describe('common mistakes', () => {
+  test('the table has a row for a count that stayed 0, at the end and at each step', () => {
+    const seeds = [1, 2, 3, 4, 5, 6];
+    const { runs } = study(model("if (c.step === 5 && c.random() < 0.1) c.count('found');"), {}, seeds);
+    expect(new Set(runs.map(({ result }) => 'found' in result.metrics)).size).toBe(2);
+    const csv = formatMetricsCsv(runs, ['found']);
+    for (const at of ['', '7']) {
+      const values = [...csv.matchAll(new RegExp(`,${at},found,(.*)`, 'g'))].map(([, value]) =>
+        Number(value),
+      );
+      expect(values).toEqual(runs.map(({ result }) => result.metrics.found ?? 0));
+    }
+    expect(csv).not.toContain('handedShare');
+  });
+
+  test.each([
+    ['setup', 'start', model('', 'setup(c) { c.count("a"); }')],
+    ['strat', 'start', model('', 'strat: (c) => c.count("a")')],
+    ['onMessage', 'on', 'class A { step() {} onMessage() {} }\nexport default () => new A();'],
+    ['makeEnviroment', 'makeEnvironment', `${model('')}export function makeEnviroment() {}`],
+  ])('a function `%s` is taken for `%s`', (name, meant, code) => {
+    expect(study(code).caveats).toMatch(new RegExp(`\`${name}\` in .* never called.*\`${meant}\``));
+  });
+
+  test.each([
+    model('this.setup(c);', 'setup() {}'),
+    model('this[c.pick(["init"])]();', 'init() {}'),
+    model('', 'distanceTo() {}, setup: 1'),
+    model('', 'start() {}, setup() {}'),
+    `function init() { return 1; }\n${model('if (init()) { c.count("a"); }', 'init')}`,
+  ])('a helper is not taken for a handler: %j', (code) => {
+    expect(study(code).caveats).not.toContain('never called');
+  });
+
+  test.each([
+    [`${model('')}export function makeEnvironment() { null.x; }`, /^AMP-1907 .*\.ts:4:/],
+    ['export default () => { throw new Error("no"); };', /^AMP-1907 .*\.ts:1:/],
+    ['export default () => ({ step() {}, at: Math.random() });', /^AMP-1905 /],
+    ['export default () => ({ step() {}, start: 1 });', /^AMP-1907 .*`start`/],
+    ['export default (', /^AMP-1907 .*line 1/],
+  ])('an error in the code does not blame the scenario: %j', (code, expected) => {
+    expect(() => study(code)).toThrow(expected);
+    expect(() => study(code)).not.toThrow(/\.yaml|scenario file|Write the path|\w\.\. /);
+  });
+
+  test('a misspelt metric gets a suggestion', () => {
+    const { caveats } = study(model("c.count('collected');"), { metrics: ['colected'] });
+    expect(caveats).toContain('Did you mean "collected"?');
   });
 });
