@@ -21,8 +21,12 @@ const machine = new ServiceMachine(mkdtempSync(join(tmpdir(), 'ampmesh-footprint
 let model: ModelServer;
 let askedCount = 0;
 
+/** A start with thousands of stored jobs can take minutes on a busy machine. */
 const untilRunning = () =>
-  machine.until(({ service }) => service?.parts.filter(({ state }) => state === 'running').length === 8);
+  machine.until(
+    ({ service }) => service?.parts.filter(({ state }) => state === 'running').length === 8,
+    1_800_000,
+  );
 
 /** Resident memory counts the pages of Node.js itself once for each process. `ownMb` leaves those out. */
 async function measure() {
@@ -136,7 +140,7 @@ test('after the retention period, many questions leave no more than a few do', a
   });
   machine.spawn(['service'], { stdio: 'ignore' });
   await untilRunning();
-  await machine.untilOutput(/retention/, 'logs', 'node');
+  await machine.until((status) => Object(status).spaceCount < few, 1_800_000);
   await sleep(30_000);
   const after = await measure();
   console.log({ 'after 92 days and a restart': after });

@@ -73,9 +73,9 @@ export class ServiceMachine {
     return JSON.parse((await this.try('status', '--json')).out);
   }
 
-  /** Polls the status, and throws with the last one after `patienceMs`. */
-  async until(holds: (status: MachineStatus) => unknown): Promise<MachineStatus> {
-    for (const untilMs = Date.now() + patienceMs; ; await sleep(300)) {
+  /** Polls the status, and throws with the last one after `timeoutMs`. */
+  async until(holds: (status: MachineStatus) => unknown, timeoutMs = patienceMs): Promise<MachineStatus> {
+    for (const untilMs = Date.now() + timeoutMs; ; await sleep(300)) {
       const status = await this.status();
       if (holds(status)) return status;
       if (Date.now() > untilMs) throw new Error(`Never ${holds}: ${JSON.stringify(status)}`);
