@@ -42,8 +42,7 @@ export async function findChangedCheck(
 ): Promise<string | undefined> {
   const paths = await listChangedPaths(repository, base, commit);
   const changed = paths.filter((path) => isProtected(path, protect));
-  if (changed.length > 0)
-    return `it changes the user's checks (${changed.join(', ')}), which must stay as they are`;
+  if (changed.length > 0) return `it changes the user's checks (${changed.join(', ')})`;
   for (const path of protect.includes(allTestSettings) ? paths : [])
     if (await selectsTests(repository, [base, commit], path))
       return `it changes which tests run (${path}), on which the user's checks depend`;

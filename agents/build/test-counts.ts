@@ -6,6 +6,8 @@ export type TestCounts = z.infer<typeof testCountsSchema>;
 
 /** unittest and node:test state a total, which includes the skipped tests. */
 const total = /^(?:Ran|[ℹ#] tests) (\d+)/gm;
+/** node:test counts a file in which no test ran as one test. */
+const wholeFile = /^(?:[✔✖]|(?:not )?ok \d+ -) (\S+\.[cm]?[jt]s)(?: \(|$)/gm;
 /** pytest, Jest, Vitest, Mocha, AVA and Cargo. */
 const ended = /\b(\d+) (?:tests? )?(?:passed|failed|passing|failing)\b/g;
 const skipped =
@@ -15,7 +17,8 @@ export function readTestCounts(output: string): TestCounts {
   const sum = (pattern: RegExp) =>
     output.matchAll(pattern).reduce((all, [, ...groups]) => all + Number(groups.find(Boolean)), 0);
   const skippedCount = sum(skipped);
-  return { ran: sum(total) > 0 ? sum(total) - skippedCount : sum(ended), skipped: skippedCount };
+  const fileCount = new Set(output.matchAll(wholeFile).map(([, path]) => path)).size;
+  return { ran: sum(total) > 0 ? sum(total) - skippedCount - fileCount : sum(ended), skipped: skippedCount };
 }
 
 /** Says how a passing run falls short of an earlier one. A run in which no test was counted is no measure. */

@@ -83,6 +83,6 @@ export function describeReport(report: BuildReport): Line[] {
     ...section('Missing', report.missing),
     '',
     `${countOf(report.planCount, 'plan')}, ${describeAmounts(report.spent) || 'no LLM call'}.`,
-    ...(landedCount > 0 ? [`To get the result, run: git merge ${branch}`] : []),
+    ...(landedCount > 0 && report.isComplete ? [`To get the result, run: git merge ${branch}`] : []),
   ];
 }

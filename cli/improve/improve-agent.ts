@@ -177,7 +177,7 @@ function describeResult({ winner, proposalCount }: SearchResult): readonly strin
     `Difference: ${mean} points${low === high ? ', the same in every case' : ` (95 % interval: ${low} to ${high})`}.`,
     isReliable
       ? 'The gain is reliable.'
-      : 'No reliable gain, so the file is unchanged. A small gain needs more cases to show.',
+      : 'No reliable gain, so the file is unchanged. Too few test cases improved to rule out chance, so add cases.',
   ];
 }
 

@@ -109,7 +109,13 @@ export async function searchInstructions(init: SearchInit): Promise<SearchResult
     onProgress(`Round ${round}/${init.rounds}: ${await tryProposal(front[round % front.length]!, round)}.`);
   }
   if (proposalCount === 0 && proposalFailure !== undefined)
-    throw new AmpError('AMP-1507', `The proposer gave no instructions: ${proposalFailure}`);
+    throw new AmpError(
+      'AMP-1507',
+      `The proposer gave no instructions: ${proposalFailure}`,
+      {},
+      undefined,
+      'Check the proposer’s LLM, or choose a more capable one with --proposer.',
+    );
 
   const best = rank(pool)[0]!;
   if (gainOf(best) <= 0) return { proposalCount, failures };

@@ -48,6 +48,12 @@ test.each([
     '= 5 passed, 1 skipped in 0.1s =',
     '= 5 passed, 1 skipped, 2 xfailed in 0.1s =',
   ],
+  [
+    'a file that exits early',
+    '✖ slug (1ms)\nℹ tests 1',
+    '✔ slug (1ms)\nℹ tests 1',
+    '✔ test/slug.test.js (9ms)\nℹ tests 1',
+  ],
   ['Mocha', '  3 passing (4ms)\n  2 failing', '  5 passing (4ms)', ''],
 ])('a run of %s that passes without the failing tests falls short', (_, before, good, short) => {
   const judge = (after: string) => findShortfall(readTestCounts(before), readTestCounts(after));
