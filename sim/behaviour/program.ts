@@ -76,9 +76,13 @@ export function readProgram(path: string): ReadProgram {
       define: ownAddress,
     });
   } catch (error) {
+    const failure = describeFailure(error as BuildFailure);
+    const advice = failure.includes('Top-level await')
+      ? '. Move it into a function, such as `export default async function main(context)` in a program'
+      : '';
     return {
       ok: false,
-      problem: `${path} cannot be loaded: ${describeFailure(error as BuildFailure)}`,
+      problem: `${path} cannot be loaded: ${failure}${advice}`,
       isInCode: statSync(whole).isFile() && /\.[cm]?[jt]sx?$/.test(path),
     };
   }
