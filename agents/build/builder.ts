@@ -34,7 +34,7 @@ export type Builder = ReturnType<typeof createBuilder>;
 const retryDelaysMs = [1_000, 5_000, 20_000];
 /** Files get this share of the context window. The rest is for instructions, tool calls and their results. */
 const filesShare = 0.25;
-/** Each call repeats the first prompt, so a large window is not filled. */
+/** The cap for files even in a large context window, because every later call sends them again. */
 const filesTokensMax = 16_000;
 
 const programs = 'npm python3 pytest go cargo java ruby php gcc g++ make sqlite3';

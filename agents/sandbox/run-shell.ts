@@ -12,7 +12,7 @@ export interface ShellInit {
   readonly signal: AbortSignal;
   readonly timeoutMs: number;
   readonly sandbox?: Sandbox | undefined;
-  /** A setup command may have a network where other commands have none. */
+  /** With `network: setup`, the sandbox gives only this command the machine's network. */
   readonly isSetup?: boolean;
   /** Receives the end of the output, also of a command that succeeds. */
   readonly onOutput?: (log: string) => void;

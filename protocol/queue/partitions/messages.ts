@@ -58,7 +58,7 @@ export const partitionMessageSchema = z.discriminatedUnion('about', [
   z.object({ about: z.literal('table'), tableId: f.line, table: table.optional() }),
   /** From a node with workers, once a second: it wants to know when these partitions have tasks. */
   z.object({ about: z.literal('watch'), logs: z.array(logName), workerCount: whole }),
-  /** The highest priority that is ready in each partition, or null. */
+  /** For each partition, the highest priority of a task that can start, or null if none can. */
   z.object({ about: z.literal('ready'), logs: z.array(z.tuple([logName, z.int().nullable()])) }),
   /** One page of a lost log's rows, in the packet's second line, and its confirmation. An empty `to` marks the last. */
   z.object({ about: z.enum(['copy', 'copied']), log: logName, to: f.line }),

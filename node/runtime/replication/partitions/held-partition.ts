@@ -61,7 +61,7 @@ export class HeldPartition {
   readonly #init: HeldPartitionInit;
   readonly #files: ReplicatedFiles;
   readonly #watchers = new Map<NodeId, Watcher>();
-  /** The version of the layout under which this node should serve. */
+  /** The version of the queue's partition layout that this node serves. Unset if it serves no requests. */
   #version: number | undefined;
   /** Set while a move uses the log, so that the table does not count. */
   isBorrowed = false;
