@@ -47,7 +47,7 @@ export function openQueue<Value, Result>(
     await ask('delete', {}).catch((error: AmpError) => {
       if (error.code !== 'AMP-2004') throw error;
     });
-    // Cancelling needs room in the store, so the results go first.
+    // Cancelling needs storage in the store, so the results go first.
     for (const state of ['done', ...taskStates] as const) await clear(state);
     await ask('delete', {});
   }

@@ -123,7 +123,7 @@ export function clearTasks(
     page.push(...(backlog?.list(0, lookedAtMax, (owner) => mayChange({ owner })) ?? []));
     for (const task of page) {
       book.stop(book.load(task), 'cancelled', atMs);
-      if (++count === lookedAtMax || !book.rows.hasRoom('other'))
+      if (++count === lookedAtMax || !book.rows.hasStorage('other'))
         return { items: [count], next: String(task.seq) };
     }
     return { items: [count] };
@@ -132,7 +132,7 @@ export function clearTasks(
   const own = ended.filter(mayChange);
   for (const [at, { id, key }] of own.entries()) {
     book.rows.forget(book.find(id)!);
-    if (!book.rows.hasRoom('other')) return { items: [at + 1], next: key };
+    if (!book.rows.hasStorage('other')) return { items: [at + 1], next: key };
   }
   return { items: [own.length], next: ended[lookedAtMax - 1]?.key };
 }

@@ -1,5 +1,5 @@
 /** The storage layout of one queue in the replicated rows. */
-import { fileRowPrefix, type LeaderRows, type RoomNeed } from '../raft/index.ts';
+import { fileRowPrefix, type LeaderRows, type StorageNeed } from '../raft/index.ts';
 import { filesOfPayload, type TaskPayload } from './requests.ts';
 import type { QueuedState, QueueSettings, TaskRecord } from './task-record.ts';
 
@@ -86,9 +86,9 @@ export class QueueRows {
     return `${rowPrefixes[kind]}${this.#name}/${rest}`;
   }
 
-  /** Whether the storage quota has room for one more change to a task. */
-  hasRoom(need: RoomNeed): boolean {
-    return this.#rows.judgeRoom(need) === 'fits';
+  /** Whether the storage quota allows one more change to a task. */
+  hasStorage(need: StorageNeed): boolean {
+    return this.#rows.checkQuota(need) === 'fits';
   }
 
   /** Writes the queue head, which is the last write of every change. A log entry may end only here. */

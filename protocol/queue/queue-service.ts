@@ -16,8 +16,8 @@ import {
 } from '../raft/index.ts';
 import { adoptedForms } from './adopted-rows.ts';
 import { Backlog } from './backlog.ts';
+import { checkQuota, taskGrowthBytes } from './check-quota.ts';
 import { FileGate } from './file-gate.ts';
-import { judgeRoom, taskGrowthBytes } from './judge-room.ts';
 import { answerAboutTask, clearTasks, listTasks } from './owner-requests.ts';
 import { cursorSeparator, outdatedCursor } from './partitions/layout.ts';
 import { AnswerPage, judgeCall, type QueueAnswer, type QueueCall } from './queue-call.ts';
@@ -156,7 +156,7 @@ export class QueueService implements ReplicatedService {
     for (const [name, queue] of this.#queues) {
       const { book, schedules, samples } = queue;
       book.tick(atMs);
-      if (schedules.byName.size > 0 && hasCapacity && rows.judgeRoom('add') === 'fits') schedules.tick(atMs);
+      if (schedules.byName.size > 0 && hasCapacity && rows.checkQuota('add') === 'fits') schedules.tick(atMs);
       this.#touched.add(queue);
       if (atMs - (samples.at(-1)?.atMs ?? -Infinity) >= 1_000)
         samples.push({ atMs, done: book.rows.head.totals.done });
@@ -271,9 +271,9 @@ export class QueueService implements ReplicatedService {
     if (!this.#queues.has(name) && !isMeshQueue(name) && this.#queues.size >= queueLimits.queuesMax)
       return this.#answer(call, refuse('AMP-2005', `A mesh has at most ${queueLimits.queuesMax} queues.`));
     const queue = this.#open(name);
-    const noRoom = judgeRoom(this.#parts.rows, call, (id) => queue.book.find(id) !== undefined);
-    // This reply must not wait for a commit, which needs room too.
-    if (noRoom !== undefined) return this.#answer(call, noRoom, { isCommitted: true });
+    const overQuota = checkQuota(this.#parts.rows, call, (id) => queue.book.find(id) !== undefined);
+    // This reply must not wait for a commit, which needs storage too.
+    if (overQuota !== undefined) return this.#answer(call, overQuota, { isCommitted: true });
     this.#touched.add(queue);
     const answer = this.#runAt(queue, call, atMs);
     if (answer !== undefined) this.#answer(call, answer);

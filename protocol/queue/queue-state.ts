@@ -188,7 +188,7 @@ export class QueueStateMachine {
     const { isPaused, concurrency } = this.settings;
     const { index = 0, count = 1 } = this.partition ?? {};
     const isFull = concurrency > 0 && this.working.size >= Math.ceil((concurrency - index) / count);
-    if (isPaused || isFull || !this.rows.hasRoom('work')) return false;
+    if (isPaused || isFull || !this.rows.hasStorage('work')) return false;
     this.partition?.backlog.refill(this);
     return true;
   }
@@ -374,19 +374,19 @@ export class QueueStateMachine {
 
   tick(atMs: number): void {
     for (const task of this.working) {
-      if (!this.rows.hasRoom('other')) return;
+      if (!this.rows.hasStorage('other')) return;
       if (atMs >= timeoutAt(task))
         this.#countFailure(task, { end: 'failed', error: `took longer than ${task.timeoutMs} ms` }, atMs);
       else if (atMs >= task.lease!.untilAt)
         this.#countFailure(task, { end: 'silent', error: 'the worker stopped renewing its lease' }, atMs);
     }
-    while (this.#deadlines.leastRank <= atMs && this.rows.hasRoom('other')) {
+    while (this.#deadlines.leastRank <= atMs && this.rows.hasStorage('other')) {
       const task = this.line.open.get(this.#deadlines.pop()!);
       if (task?.deadlineAt === undefined || task.deadlineAt > atMs) continue;
       task.reason = 'its deadline has passed';
       this.stop(task, 'dead', atMs);
     }
-    if (this.rows.hasRoom('work')) this.partition?.backlog.refill(this);
+    if (this.rows.hasStorage('work')) this.partition?.backlog.refill(this);
     if (atMs >= this.#forgetAtMs) this.#forgetOld(atMs);
   }
 
@@ -397,7 +397,7 @@ export class QueueStateMachine {
       if (this.rows.head.kept[state] === 0) continue;
       for (const { id, endedAt } of this.rows.listEnded(state, undefined, forgottenAtOnce)) {
         this.#forgetAtMs = Math.min(this.#forgetAtMs, endedAt + keepMs);
-        if (endedAt + keepMs > atMs || !this.rows.hasRoom('other')) break;
+        if (endedAt + keepMs > atMs || !this.rows.hasStorage('other')) break;
         this.rows.forget(this.rows.findEnded(id)!);
       }
     }

@@ -6,7 +6,7 @@
 export { isMajority } from './choose-keepers.ts';
 export { isEntry, type ReplicatedRow, rowsOfEntry, writeEntry } from './entry.ts';
 export { SeparateLog } from './external/separate-log.ts';
-export type { RoomNeed } from './external/storage-room.ts';
+export type { StorageNeed } from './external/storage-quota.ts';
 export {
   logHeadSchema,
   type Padding,

@@ -1,7 +1,7 @@
 /** The leader's view of the rows, including its uncommitted changes. */
 import { compareText } from '../bytes.ts';
 import { type ReplicatedRow, rowsOfEntry } from './entry.ts';
-import { bytesOfRow, type RoomNeed, type RoomVerdict } from './external/storage-room.ts';
+import { bytesOfRow, type QuotaVerdict, type StorageNeed } from './external/storage-quota.ts';
 import { type KeeperDisk, keyAfter, keyBeyond } from './keeper-disk.ts';
 import type { LogLeader } from './log-port.ts';
 import { packetLength } from './messages.ts';
@@ -56,7 +56,7 @@ export class LeaderRows {
   /** Sets a row in the open entry. `undefined` deletes it. */
   set(key: string, value: unknown): void {
     const text = value === undefined ? '' : JSON.stringify(value);
-    if (this.#leadership.room !== undefined)
+    if (this.#leadership.quota !== undefined)
       this.#grownBytes += bytesOfRow(key, text) - bytesOfRow(key, this.getText(key));
     this.#openLength += text.length - (this.#open.get(key)?.length ?? -key.length);
     this.#open.set(key, text);
@@ -69,17 +69,17 @@ export class LeaderRows {
 
   /** The storage quota, which is infinite if there is none. */
   get bytesMax(): number {
-    return this.#leadership.room?.bytesMax ?? Number.POSITIVE_INFINITY;
+    return this.#leadership.quota?.bytesMax ?? Number.POSITIVE_INFINITY;
   }
 
-  /** Whether the storage quota has room for a change of this kind and size. */
-  judgeRoom(need: RoomNeed, bytes = 0): RoomVerdict {
-    return this.#leadership.room?.judge(need, this.#grownBytes + bytes, this.#openLength + bytes) ?? 'fits';
+  /** Whether the storage quota allows a change of this kind and size. */
+  checkQuota(need: StorageNeed, bytes = 0): QuotaVerdict {
+    return this.#leadership.quota?.judge(need, this.#grownBytes + bytes, this.#openLength + bytes) ?? 'fits';
   }
 
-  /** Keeps room for the rows to grow by this much. */
+  /** Reserves storage for the rows to grow by this much. */
   expectGrowth(bytes: number): void {
-    if (this.#leadership.room !== undefined) this.#leadership.room.owedBytes = bytes;
+    if (this.#leadership.quota !== undefined) this.#leadership.quota.owedBytes = bytes;
   }
 
   /**
@@ -93,7 +93,7 @@ export class LeaderRows {
   /** Appends the pending changes to the log as one atomic entry. */
   seal(): void {
     if (this.#open.size + this.#openActions.length === 0) return;
-    if (this.#leadership.room !== undefined) this.#leadership.room.rowBytes += this.#grownBytes;
+    if (this.#leadership.quota !== undefined) this.#leadership.quota.rowBytes += this.#grownBytes;
     const index = this.#leadership.append(this.#open);
     for (const [key, value] of this.#open) this.#unfolded.set(key, { value, index });
     this.#waiting.push({ index, actions: this.#openActions });

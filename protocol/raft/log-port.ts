@@ -4,7 +4,7 @@
  */
 import type { NodeId } from '../brand.ts';
 import type { ReplicatedRow } from './entry.ts';
-import type { StorageRoom } from './external/storage-room.ts';
+import type { StorageQuota } from './external/storage-quota.ts';
 import type { KeeperDisk } from './keeper-disk.ts';
 import type { KeeperEffects, RaftMessageOf } from './messages.ts';
 
@@ -43,7 +43,7 @@ export interface LogLeader {
   /** Keepers that are shutting down and that the group no longer needs. */
   readonly released: readonly NodeId[];
   /** Set for a log in a work store, which may have a quota. */
-  readonly room?: StorageRoom;
+  readonly quota?: StorageQuota;
   /** Appends an entry and returns its index. It is lost if the term ends before it is committed. */
   append(rows: Iterable<ReplicatedRow>): number;
   /** Advances the commit index, if it depends on this node's own copy. */

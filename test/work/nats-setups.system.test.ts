@@ -72,7 +72,7 @@ describe.runIf(hasNats)('a quota of 8 MB', () => {
     await agent.queue('other').add(1);
     if (streamBytes !== undefined) {
       await (await openManager(url)).streams.update('work', { max_bytes: streamBytes });
-      await until(() => node.peer.keeping.made!.machine.external!.member!.leadership!.room.bytesMax < 1e9);
+      await until(() => node.peer.keeping.made!.machine.external!.member!.leadership!.quota.bytesMax < 1e9);
     }
     return { node, agent, queue: agent.queue('full') };
   }

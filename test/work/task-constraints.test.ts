@@ -16,7 +16,7 @@ function loadQueue(stored: Map<string, string>, atMs = 0): QueueStateMachine {
     set: (key: string, value: unknown) =>
       value === undefined ? stored.delete(key) : stored.set(key, JSON.stringify(value)),
     scan: () => [],
-    judgeRoom: () => 'fits',
+    checkQuota: () => 'fits',
   };
   const queue = new QueueStateMachine('q', new QueueRows(rows as unknown as LeaderRows, 'q'));
   const open = [...stored]

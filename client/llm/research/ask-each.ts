@@ -60,8 +60,8 @@ export function createAskEach(member: Member): DocumentTool<typeof shape> {
       if (count > itemsMax || list.matchCount > files.length)
         throw new Error(`${list.matchCount} files match, with more than ${itemsMax} sections. Use a filter.`);
       let left = context.passagesMax * passageTokens;
-      const room = count > copyMax.sections ? 0 : Math.max(0, Math.floor(left / count) - labelTokens);
-      const copyTokens = Math.min(copyMax.tokens, room);
+      const shareTokens = count > copyMax.sections ? 0 : Math.max(0, Math.floor(left / count) - labelTokens);
+      const copyTokens = Math.min(copyMax.tokens, shareTokens);
       const id = digestJson([question, files]).slice(0, 10);
       const batch = { id, question, files, sectionPassages, copyTokens };
       // An earlier lead may have asked the same.

@@ -50,7 +50,7 @@ export async function canResearch(member: Member): Promise<boolean> {
 /** The requester's passages that fit this member's LLM, the best first. */
 export async function chooseFirstPassages(member: Member): Promise<readonly Evidence[]> {
   const { research, passages = [] } = teamOf(member);
-  let left = Math.min(firstTokensMax, (await readRoom(member)) * shares.firstPassages);
+  let left = Math.min(firstTokensMax, (await readFreeTokens(member)) * shares.firstPassages);
   // More rows of a long table only tempt an LLM to add up a sample.
   const distinct = [...passages, ...(research?.passages ?? [])].filter(
     (one, at, all) =>
@@ -81,7 +81,7 @@ export function describeNextStep(sources: readonly Evidence[]): string {
 }
 
 /** The tokens that one call may use. A research makes several calls, so one gets only a part of the budget. */
-async function readRoom(member: Member): Promise<number> {
+async function readFreeTokens(member: Member): Promise<number> {
   return Math.min(await readWindow(member.init), (teamOf(member).research?.budgetTokens ?? Infinity) / 2);
 }
 
@@ -104,7 +104,10 @@ export async function createResearchTools(
   notebook: Notebook,
   depth = 0,
 ): Promise<readonly AgentTool[]> {
-  const passagesMax = Math.max(2, Math.floor(((await readRoom(member)) * shares.toolResult) / passageTokens));
+  const passagesMax = Math.max(
+    2,
+    Math.floor(((await readFreeTokens(member)) * shares.toolResult) / passageTokens),
+  );
   const tools: Record<string, DocumentTool> = {
     ...documentTools,
     // Members that are asked by the lead do not occupy the whole team.

@@ -4,12 +4,12 @@ import type { StreamInfo } from '@nats-io/jetstream';
 import { type ObjectStore, Objm } from '@nats-io/obj';
 import type { BlobStore } from '../../blobs/blob-store.ts';
 import type { NatsSession } from './nats-connection.ts';
-import { createLike, findStream, readAccountLimits, reserveRoom } from './nats-streams.ts';
+import { createLike, findStream, readAccountLimits, reserveStorage } from './nats-streams.ts';
 
 /** A file may be stored this long before a row refers to it. A request waits at most 8 s for its files. */
 const graceMs = 600_000;
 const chunkBytesMax = 128 * 1024;
-/** Room for a file's metadata and for deletion markers. */
+/** Storage for a file's metadata and for deletion markers. */
 const overheadBytes = 64 * 1024;
 
 export class NatsFiles {
@@ -40,7 +40,7 @@ export class NatsFiles {
     try {
       if (known !== undefined) await this.#reserve(session, known.info);
       const files = known?.files ?? (await this.#create(session, await findLog()));
-      // Half of the limit leaves room for the protocol's overhead on leaf connections.
+      // Half of the limit leaves a margin for the protocol's overhead on leaf connections.
       const max_chunk_size = Math.min(chunkBytesMax, session.connection.info!.max_payload >> 1);
       const content = Readable.toWeb(this.#blobs.read(sha256)) as ReadableStream<Uint8Array>;
       await files.put({ name: sha256, options: { max_chunk_size } }, content);
@@ -84,6 +84,6 @@ export class NatsFiles {
 
   async #reserve({ manager }: NatsSession, info: StreamInfo): Promise<void> {
     const neededBytes = info.state.bytes + this.#uploadingBytes + overheadBytes;
-    await reserveRoom(manager, info, await readAccountLimits(manager), { neededBytes, hasSpare: false });
+    await reserveStorage(manager, info, await readAccountLimits(manager), { neededBytes, hasSpare: false });
   }
 }

@@ -1,6 +1,6 @@
 /**
  * Creates streams and manages their size. If storage is limited, each stream reserves its share with `max_bytes`, so
- * that NATS itself keeps the streams from taking each other's room.
+ * that NATS itself keeps the streams from taking each other's storage.
  */
 import {
   DiscardPolicy,
@@ -20,7 +20,7 @@ const spareBytes = { least: 2 * mebibyte, usual: 4 * mebibyte, most: 64 * mebiby
 const probeBytes = 1024 * mebibyte;
 /** Error codes of the server, from its `errors.json`. */
 const replicasNotSupported = 10_074;
-const noRoomCodes = [10_002, 10_023, 10_047, 10_122];
+const outOfStorageCodes = [10_002, 10_023, 10_047, 10_122];
 const noSuitablePeers = 10_005;
 
 export interface AccountLimits {
@@ -66,7 +66,7 @@ export function findStream(manager: JetStreamManager, name: string): Promise<Str
   });
 }
 
-/** Rejects a stream that could drop entries, or stop accepting them while it has room. */
+/** Rejects a stream that could drop entries, or stop accepting them while storage is free. */
 export function checkLogStream({ config, cluster }: StreamInfo, subject: string): void {
   const wrong = Object.entries({
     [`the subject ${subject}`]: config.subjects?.join() !== subject,
@@ -120,7 +120,7 @@ export async function createLike<Made>(
  * Grows or shrinks a stream's reservation to suit `neededBytes`, as far as NATS allows. A `max_bytes` that an operator
  * has set stays as it is.
  */
-export async function reserveRoom(
+export async function reserveStorage(
   manager: JetStreamManager,
   info: StreamInfo,
   limits: AccountLimits,
@@ -139,7 +139,9 @@ export async function reserveRoom(
   const steps = isShort && wanted > least ? [1, 2, 4, 8, 16] : [1];
   const sizes = steps.map((part) => least + Math.max(0, wanted - least) / part);
   const update = (bytes: number) => manager.streams.update(config.name, withReservation(config, bytes));
-  return trySizes(sizes, update).catch((error: unknown) => (isNoRoom(error) ? info : Promise.reject(error)));
+  return trySizes(sizes, update).catch((error: unknown) =>
+    isOutOfStorage(error) ? info : Promise.reject(error),
+  );
 }
 
 function findSpareBytes(
@@ -164,16 +166,18 @@ function isReserved({ description = '', max_bytes }: StreamConfig): boolean {
   return description.endsWith(`; ampmesh reserved ${max_bytes} bytes`);
 }
 
-/** Returns the result for the first size that NATS has room for. */
+/** Returns the result for the first size that NATS has storage for. */
 async function trySizes<Result>(
   [bytes, ...rest]: readonly number[],
   use: (bytes: number) => Promise<Result>,
 ): Promise<Result> {
   return use(bytes!).catch((error: unknown) =>
-    rest.length > 0 && isNoRoom(error) ? trySizes(rest, use) : Promise.reject(error),
+    rest.length > 0 && isOutOfStorage(error) ? trySizes(rest, use) : Promise.reject(error),
   );
 }
 
-function isNoRoom(error: unknown): boolean {
-  return hasCode(error, ...noRoomCodes) || (hasCode(error, noSuitablePeers) && /storage/.test(String(error)));
+function isOutOfStorage(error: unknown): boolean {
+  return (
+    hasCode(error, ...outOfStorageCodes) || (hasCode(error, noSuitablePeers) && /storage/.test(String(error)))
+  );
 }

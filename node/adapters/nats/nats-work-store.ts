@@ -37,7 +37,7 @@ import {
   findStream,
   orInfinity,
   readAccountLimits,
-  reserveRoom,
+  reserveStorage,
 } from './nats-streams.ts';
 
 /** A read aims at this size, judging by the previous one. Applying it blocks the node for about 100 ms. */
@@ -163,7 +163,7 @@ export class NatsWorkStore implements WorkStore {
       const { manager } = session;
       const [info, limits] = await Promise.all([this.#describe(manager), readAccountLimits(manager)]);
       this.#limits = limits;
-      const reserved = info && (await reserveRoom(manager, info, limits, { neededBytes, hasSpare: true }));
+      const reserved = info && (await reserveStorage(manager, info, limits, { neededBytes, hasSpare: true }));
       return this.#statusOf(session, info && { ...info, config: reserved!.config });
     });
   }
@@ -227,7 +227,7 @@ export class NatsWorkStore implements WorkStore {
       offlineCount:
         cluster?.replicas?.filter(({ offline, active }) => offline || active > silentNanos).length ?? 0,
       bytes,
-      // Other users of the account can take room that a stream has reserved.
+      // Other users of the account can take storage that a stream has reserved.
       bytesMax: Math.min(orInfinity(config?.max_bytes), bytes + freeBytes),
       entryBytesMax: Math.max(messageBytes / 4, messageBytes * payloadShare - headBytes),
     };

@@ -76,7 +76,7 @@ export function* copyQueue(init: QueueCopyInit): Generator<readonly FileCopy[], 
             ? 'a predecessor in another partition'
             : findUnsupported({ ...task, after: undefined });
           if (targets.length > 1 && need !== undefined) return `the task ${task.id} has ${need}`;
-          if (!target.hasRoom('work')) yield files.splice(0);
+          if (!target.hasStorage('work')) yield files.splice(0);
           for (const part of listPayloadParts(task)) copyPayload(task.id, part, from, to);
           if (kind === 'ended') target.saveEnded(task);
           else if (openMax === undefined && backlogs[to]!.accepts(task)) backlogs[to]!.push(task);

@@ -1,6 +1,6 @@
 /**
  * One pass of compaction, as in a log-structured file system: it reads the oldest entries, and returns their rows that
- * are still current. Once those are appended again, the entries can be trimmed. So it needs room for only one entry,
+ * are still current. Once those are appended again, the entries can be trimmed. So it needs storage for only one entry,
  * and a new leader continues where the old one stopped.
  */
 import { type ReplicatedRow, rowsOfEntry } from '../entry.ts';

@@ -7,7 +7,7 @@ import { termOfEntry, writeEntry } from '../entry.ts';
 import { createExternalGroupId } from '../group-finder.ts';
 import { entryOverhead, fileRowPrefix, isControlKey, type KeeperDisk } from '../keeper-disk.ts';
 import type { KeeperGroup } from '../messages.ts';
-import { bytesOfRow } from './storage-room.ts';
+import { bytesOfRow } from './storage-quota.ts';
 import {
   countPadding,
   type LogHead,

@@ -9,7 +9,7 @@ import { fileRowPrefix, type KeeperDisk, keyBeyond } from '../keeper-disk.ts';
 import { keeperTicks } from '../leadership.ts';
 import type { KeeperParts, LogLeader } from '../log-port.ts';
 import { LogCompaction } from './log-compaction.ts';
-import { bytesOfRow, StorageRoom } from './storage-room.ts';
+import { bytesOfRow, StorageQuota } from './storage-quota.ts';
 import { countPadding, type LogHead, type StoreCaller, type StoredEntry } from './work-store.ts';
 
 export interface StoreParts extends KeeperParts {
@@ -38,7 +38,7 @@ export class StoreLeader implements LogLeader {
   readonly isSettled = true;
   readonly isChanging = false;
   readonly released: readonly NodeId[] = [];
-  readonly room = new StorageRoom();
+  readonly quota = new StorageQuota();
   readonly #parts: StoreParts;
   /** They are sent one at a time, or a later one could succeed after a failed one. */
   readonly #unsent: Unsent[] = [];
@@ -66,9 +66,9 @@ export class StoreLeader implements LogLeader {
     this.#parts = parts;
     this.head = claim.head;
     this.committed = claim.index;
-    this.room.rowBytes = claim.head.rowBytes ?? measureRows(parts.disk);
-    this.room.logBytes = (parts.caller.status?.bytes ?? claim.head.length) + messageBytes;
-    this.room.grant(parts.caller.status?.bytesMax);
+    this.quota.rowBytes = claim.head.rowBytes ?? measureRows(parts.disk);
+    this.quota.logBytes = (parts.caller.status?.bytes ?? claim.head.length) + messageBytes;
+    this.quota.grant(parts.caller.status?.bytesMax);
   }
 
   get #lastHead(): LogHead {
@@ -76,9 +76,9 @@ export class StoreLeader implements LogLeader {
   }
 
   append(rows: Iterable<ReplicatedRow>): number {
-    const { logBytes } = this.room;
+    const { logBytes } = this.quota;
     const index = this.#append(rows, {});
-    this.#writtenBytes += this.room.logBytes - logBytes;
+    this.#writtenBytes += this.quota.logBytes - logBytes;
     return index;
   }
 
@@ -92,9 +92,9 @@ export class StoreLeader implements LogLeader {
   }
 
   tick(): void {
-    const { room } = this;
+    const { quota } = this;
     this.#tick += 1;
-    room.tick();
+    quota.tick();
     if (this.#unsent.length === 0) {
       this.#idleAtTick = this.#tick;
       if (this.#parts.hasHeartbeat && this.#tick - this.#committedAtTick >= keeperTicks.heartbeat)
@@ -103,7 +103,7 @@ export class StoreLeader implements LogLeader {
     // Another node may reach the store, and may have taken over.
     if (this.#tick - Math.max(this.#committedAtTick, this.#idleAtTick) > 2 * keeperTicks.silence)
       this.hasEnded = true;
-    if (this.#tick % dropFilesTicks[Number.isFinite(room.bytesMax) ? 'limited' : 'usual'] === 0)
+    if (this.#tick % dropFilesTicks[Number.isFinite(quota.bytesMax) ? 'limited' : 'usual'] === 0)
       this.#dropFiles();
   }
 
@@ -143,8 +143,8 @@ export class StoreLeader implements LogLeader {
     const bytes = entryBytes + (paddingCount + 1) * messageBytes;
     for (let at = 0; at < paddingCount; at++) disk.append(writeEntry(this.#term, []));
     disk.append(entry);
-    this.room.logBytes += bytes;
-    const { rowBytes, logBytes } = this.room;
+    this.quota.logBytes += bytes;
+    const { rowBytes, logBytes } = this.quota;
     const sizes = { length: logBytes, liveLength: rowBytes, rowBytes };
     const head = { ...this.#lastHead, previousTerm: this.#term, ...sizes, ...change };
     this.#unsent.push({ stored: { index: disk.lastIndex, head, entry }, paddingCount, bytes });
@@ -162,14 +162,14 @@ export class StoreLeader implements LogLeader {
 
   /** Trims what has been compacted, renews the reservation of storage, and checks that the store still has this log. */
   #checkStore(): void {
-    const { room, committed } = this;
+    const { quota, committed } = this;
     const { caller, disk } = this.#parts;
     const { start } = this.head;
-    const isTrimDue = this.#trimmedTo < start && (room.isTight || this.#compaction === undefined);
-    const isDue = isTrimDue || room.wantsQuota || this.#tick - this.#checkedAtTick >= statusTicks;
+    const isTrimDue = this.#trimmedTo < start && (quota.isTight || this.#compaction === undefined);
+    const isDue = isTrimDue || quota.wantsQuota || this.#tick - this.#checkedAtTick >= statusTicks;
     if (this.#isChecking || !isDue) return;
     const mustTrim = this.#trimmedTo < start;
-    const [neededBytes, committedBytes] = [room.neededBytes, this.#committedBytes];
+    const [neededBytes, committedBytes] = [quota.neededBytes, this.#committedBytes];
     this.#isChecking = true;
     this.#checkedAtTick = this.#tick;
     caller.call(
@@ -185,9 +185,9 @@ export class StoreLeader implements LogLeader {
         this.#trimmedTo = start;
         const laterBytes = this.#unsent.reduce((sum, { bytes }) => sum + bytes, this.#committedBytes);
         const logBytes = status.bytes + laterBytes - committedBytes;
-        if (room.logBytes - logBytes >= writtenBytesMin) room.noteFreed();
-        room.logBytes = logBytes;
-        room.grant(status.bytesMax);
+        if (quota.logBytes - logBytes >= writtenBytesMin) quota.noteFreed();
+        quota.logBytes = logBytes;
+        quota.grant(status.bytesMax);
         const { firstIndex, lastIndex } = status;
         this.hasEnded ||= lastIndex < committed || lastIndex > disk.lastIndex || firstIndex > this.head.start;
       },
@@ -196,29 +196,29 @@ export class StoreLeader implements LogLeader {
 
   #compact(): void {
     const { disk, caller } = this.#parts;
-    const { room } = this;
+    const { quota } = this;
     const { start, state } = this.#lastHead;
     if (this.#compaction?.isDone === true) this.#compaction = undefined;
     if (this.#compaction === undefined && this.#isCompactionDue() && start <= disk.folded) {
       this.#compaction = new LogCompaction(disk, caller, start);
       this.#compactedAtTick = this.#tick;
       this.#writtenBytes = disk.unfolded.reduce((sum, entry) => sum + entry.length, 0);
-      room.wantsCompaction = false;
+      quota.wantsCompaction = false;
     }
-    if (state === 'closed' || start > (room.isTight ? this.#trimmedTo : this.head.start)) return;
+    if (state === 'closed' || start > (quota.isTight ? this.#trimmedTo : this.head.start)) return;
     const next = this.#compaction?.step();
     // The entry with which this node took over is trimmed too, so each of these names the leader again.
     if (next !== undefined) this.#append(next.rows, { start: next.start }, disk.keepers);
   }
 
   #isCompactionDue(): boolean {
-    const { room } = this;
+    const { quota } = this;
     const { foldedLengthMax } = this.#parts.disk;
     if (this.#tick === this.#compactedAtTick || this.#trimmedTo < this.#lastHead.start) return false;
-    if (room.wantsCompaction) return this.#writtenBytes > 0;
-    const bytesMax = Math.min(outdatedFactor * room.rowBytes + foldedLengthMax, room.outdatedBytesMax);
+    if (quota.wantsCompaction) return this.#writtenBytes > 0;
+    const bytesMax = Math.min(outdatedFactor * quota.rowBytes + foldedLengthMax, quota.outdatedBytesMax);
     return (
-      room.logBytes - room.rowBytes > bytesMax &&
+      quota.logBytes - quota.rowBytes > bytesMax &&
       this.#writtenBytes >= Math.min(writtenBytesMin, foldedLengthMax)
     );
   }

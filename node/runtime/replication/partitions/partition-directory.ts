@@ -215,7 +215,7 @@ export class PartitionDirectory implements QueueDirectory {
       : undefined;
   }
 
-  /** Under a quota, a move could fail for lack of room, so only a user starts one. */
+  /** Under a quota, a move could fail for lack of storage, so only a user starts one. */
   #spreadBusyQueue(service: QueueService, atMs: number): void {
     if (Number.isFinite(this.#rows.bytesMax)) return;
     const queue = service.listBusyQueues(busy, atMs).find((name) => {

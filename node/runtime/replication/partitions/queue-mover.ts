@@ -75,7 +75,7 @@ export class QueueMover {
       if (step.done) return;
       await this.#copyFiles(step.value, sources, targets);
       await this.commit(rowsOf(targets), check);
-      await this.#untilRoom(rowsOf(targets), 'work', check);
+      await this.#untilStorageIsFree(rowsOf(targets), 'work', check);
     }
   }
 
@@ -87,10 +87,10 @@ export class QueueMover {
   /** Deletes a queue's rows from the shared log. */
   async clear(queue: string): Promise<void> {
     const { rows } = this.#init;
-    await this.#untilRoom([rows], 'other');
+    await this.#untilStorageIsFree([rows], 'other');
     for (const _ of deleteQueueRows(rows, queue)) {
       await this.commit([rows]);
-      await this.#untilRoom([rows], 'other');
+      await this.#untilStorageIsFree([rows], 'other');
     }
   }
 
@@ -114,10 +114,14 @@ export class QueueMover {
     }
   }
 
-  #untilRoom(logs: readonly LeaderRows[], need: 'work' | 'other', check?: () => void): Promise<void> {
+  #untilStorageIsFree(
+    logs: readonly LeaderRows[],
+    need: 'work' | 'other',
+    check?: () => void,
+  ): Promise<void> {
     return this.#until(() => {
-      const verdicts = logs.map((rows) => rows.judgeRoom(need));
-      if (verdicts.includes('full')) throw new Error('the storage quota in NATS has no room for a copy');
+      const verdicts = logs.map((rows) => rows.checkQuota(need));
+      if (verdicts.includes('full')) throw new Error('the storage quota in NATS is too small for a copy');
       return !verdicts.includes('later');
     }, check);
   }

@@ -5,11 +5,11 @@
 import { utf8Length } from '../../bytes.ts';
 
 /** `add` stores new tasks, `work` lets stored ones grow, and `other` reads, cancels or deletes. */
-export type RoomNeed = 'add' | 'work' | 'other';
-/** `later`: a compaction or a larger reservation may make room. */
-export type RoomVerdict = 'fits' | 'later' | 'full';
+export type StorageNeed = 'add' | 'work' | 'other';
+/** `later`: a compaction or a larger reservation may help. */
+export type QuotaVerdict = 'fits' | 'later' | 'full';
 
-/** The share of the usable room that rows may fill. Compaction gets slower as the share approaches 1. */
+/** The share of the usable storage that rows may fill. Compaction gets slower as the share approaches 1. */
 const shares = { add: 0.75, work: 0.9 } as const;
 /** A few entries of the largest size. */
 const marginBytesMax = 2 * 1024 * 1024;
@@ -22,7 +22,7 @@ export function bytesOfRow(key: string, value: string | undefined): number {
   return value ? key.length + utf8Length(value) + 2 : 0;
 }
 
-export class StorageRoom {
+export class StorageQuota {
   /** The quota, which is infinite if the store has none. */
   bytesMax = Number.POSITIVE_INFINITY;
   /** The size of the log, with the entries that have not been sent yet. */
@@ -31,12 +31,12 @@ export class StorageRoom {
   rowBytes = 0;
   /** How much the rows will grow when all open tasks end. */
   owedBytes = 0;
-  /** Set when a request was deferred: the store should be asked for more room, or the log should be compacted. */
+  /** Set when a request was deferred: the store should be asked for more storage, or the log should be compacted. */
   wantsQuota = false;
   wantsCompaction = false;
   #tick = 0;
   #askedAtTick = Number.NEGATIVE_INFINITY;
-  readonly #deferred = new Map<RoomNeed, { readonly sinceTick: number; readonly lastTick: number }>();
+  readonly #deferred = new Map<StorageNeed, { readonly sinceTick: number; readonly lastTick: number }>();
 
   get #marginBytes(): number {
     return Math.min(this.bytesMax / 4, marginBytesMax);
@@ -52,7 +52,7 @@ export class StorageRoom {
     return this.bytesMax - this.logBytes < 2 * this.#marginBytes;
   }
 
-  /** The size of outdated entries at which they take half of the room that the rows leave. */
+  /** The size of outdated entries at which they take half of the storage that the rows leave. */
   get outdatedBytesMax(): number {
     return (this.bytesMax - this.#marginBytes - this.rowBytes) / 2;
   }
@@ -69,10 +69,10 @@ export class StorageRoom {
   }
 
   /** Whether the log can take `logBytes` more, while the rows grow by `rowBytes`. */
-  judge(need: RoomNeed, rowBytes: number, logBytes: number): RoomVerdict {
+  judge(need: StorageNeed, rowBytes: number, logBytes: number): QuotaVerdict {
     if (this.bytesMax === Number.POSITIVE_INFINITY) return 'fits';
     const marginBytes = this.#marginBytes;
-    // Cancelling a task takes about a third of the room that finishing it takes.
+    // Cancelling a task takes about a third of the storage that finishing it takes.
     const liveBytes = this.rowBytes + rowBytes + this.owedBytes / (need === 'add' ? 1 : 3);
     if (need !== 'other' && liveBytes > shares[need] * (this.bytesMax - marginBytes)) {
       if (this.#tick - this.#askedAtTick < retryTicks) return 'full';
