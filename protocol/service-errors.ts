@@ -18,7 +18,7 @@ export const serviceErrors = {
     name: 'wrong-task-state',
     todo: 'To see the current state, run `ampmesh queue show`, `ampmesh jobs show` or `ampmesh flow show`.',
   },
-  'AMP-2005': { name: 'queues-full', todo: 'Wait until tasks have ended, or start more workers.' },
+  'AMP-2005': { name: 'queues-full', todo: 'Add the tasks again when the queue has fewer.' },
   'AMP-2006': {
     name: 'bad-schedule',
     todo: 'Give a cron pattern such as "0 6 * * MON" and a time zone such as Europe/Berlin.',

@@ -10,6 +10,7 @@ import type { Checkup } from '../../node/maintenance/index.ts';
 import { countOf } from '../../protocol/count-of.ts';
 import { AmpError, multilingualAdvice } from '../../protocol/errors.ts';
 import { embedderFeature } from '../../protocol/own-marks.ts';
+import type { QueueStats } from '../../protocol/queue/task-record.ts';
 import {
   awaitService,
   hasService,
@@ -18,6 +19,7 @@ import {
 } from '../../server/service/service-client.ts';
 import { exitCodes } from '../exit.ts';
 import { findNodes, findServiceNode } from '../find-nodes.ts';
+import { describeFullStore } from '../jobs/queue-notices.ts';
 import { type OperatorFlags, withOperatorFlags } from '../operator-calls.ts';
 import { json, print, table } from '../screen.ts';
 import { printProblems } from './status.ts';
@@ -146,22 +148,26 @@ async function probeQueues({ agentUrl: url, token }: NodeAccess, checkup: Checku
   ]);
   const key = await createAgentKey();
   const agent = await connectAgent({ nodes: [{ url, token }], name: 'doctor', key, transient: true });
-  const what = await Promise.race([
-    new QueueLink(agent, undefined).call('keepers', {}, { timeoutMs: 0 }).then(
-      () => undefined,
+  const found = await Promise.race([
+    Array.fromAsync(new QueueLink(agent, undefined, { timeoutMs: 0 }).page<QueueStats>('stats', {})).catch(
       (error: AmpError) => `Jobs and queues refused a test request: ${error.what}`,
     ),
     sleep(probeMs, `Jobs and queues did not answer a test request within ${probeMs / 1_000} s.`, {
       ref: false,
     }),
   ]).finally(() => agent.close());
-  if (what === undefined) return checkup;
+  if (typeof found !== 'string') {
+    const full = found
+      .filter(({ isStoreFull }) => isStoreFull)
+      .map(({ queue }) => ({ kind: 'keepers', level: 'fault', ...describeFullStore(queue) }) as const);
+    return { ...checkup, problems: [...problems, ...full] };
+  }
   const todo =
     'Check that a majority of the nodes or NATS servers that store them is running, and run this command again.';
   return {
     ...checkup,
     toleratedLosses: { ...toleratedLosses, queues: -1 },
-    problems: [...problems, { kind: 'keepers', level: 'fault', what, todo }],
+    problems: [...problems, { kind: 'keepers', level: 'fault', what: found, todo }],
   };
 }
 

@@ -143,6 +143,8 @@ async function runNode(given: Record<string, unknown>): Promise<void> {
     log.info({ signal }, 'stopping');
     await node.stop();
     process.exitCode = signal === 'SIGINT' ? 130 : 0;
+    // The NATS client can leave a socket open after a reconnection, which would keep the process alive for minutes.
+    setTimeout(() => process.exit(), 1_000).unref();
   };
   process.once('SIGTERM', () => void stop('SIGTERM'));
   process.once('SIGINT', () => void stop('SIGINT'));

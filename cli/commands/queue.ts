@@ -1,6 +1,5 @@
 /** `ampmesh queue`: add tasks, serve them, and see how a queue does. */
 
-import { setTimeout as sleep } from 'node:timers/promises';
 import { type Command, Option } from 'commander';
 import type { Agent } from '../../client/connection/index.ts';
 import { type Queue, QueueLink } from '../../client/queue/index.ts';
@@ -8,8 +7,7 @@ import { countOf } from '../../protocol/count-of.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { scheduleOverlaps, taskStates } from '../../protocol/queue/requests.ts';
 import type { QueuedState, QueueStats, TaskRecord } from '../../protocol/queue/task-record.ts';
-import { exitCodes } from '../exit.ts';
-import { addTasks, fetchEnded, printEnded } from '../jobs/add-tasks.ts';
+import { addTasks } from '../jobs/add-tasks.ts';
 import {
   addPersonCommand,
   asPerson,
@@ -19,6 +17,8 @@ import {
   showSpan,
 } from '../jobs/as-person.ts';
 import { addKeepersCommand } from '../jobs/keepers.ts';
+import { noteFullStore } from '../jobs/queue-notices.ts';
+import { checkQueueExists, printResults, readStats } from '../jobs/queue-results.ts';
 import { serveCommand } from '../jobs/serve-command.ts';
 import { printTask, printTasks, showMoment } from '../jobs/show-task.ts';
 import { json, note, print, table } from '../screen.ts';
@@ -31,6 +31,7 @@ interface QueueFlags
   readonly out: string;
   readonly state?: QueuedState;
   readonly wait?: boolean;
+  readonly delete?: boolean;
   readonly dead?: boolean;
   readonly all?: boolean;
   readonly paused?: boolean;
@@ -47,7 +48,6 @@ interface Asked {
 /** The maximum number of rows in a table. `--json` lists all. */
 const shownMax = 200;
 const endedStates = ['done', 'dead', 'cancelled'] as const;
-const progressMs = 5_000;
 
 export function addQueueCommand(program: Command): void {
   const parent = program
@@ -164,6 +164,10 @@ export function addQueueCommand(program: Command): void {
     printResults,
   )
     .option('--wait', 'if you give no task id, wait until all tasks have ended before printing the results')
+    .option(
+      '--delete',
+      'delete each task once its result is printed. With --wait, results are printed as they arrive, in no fixed order',
+    )
     .option('--out <folder>', 'folder for result files, with one subfolder for each task', 'ampmesh-out');
   add('cancel <queue> [id]', 'cancel a task, or dismiss a task that has failed permanently', (asked) =>
     asked.flags.all === true
@@ -179,7 +183,7 @@ export function addQueueCommand(program: Command): void {
     );
   add(
     'purge <queue>',
-    'delete your tasks that have ended, together with their results. Add --operator to include the tasks of all users',
+    'delete your tasks that have ended, together with their results, whether or not you have fetched them. Add --operator to include the tasks of all users',
     (asked) =>
       clearTasks(asked, asked.flags.state === undefined ? endedStates : [asked.flags.state], 'deleted'),
   ).addOption(new Option('--state <state>', 'delete only tasks in this state').choices(endedStates));
@@ -254,6 +258,7 @@ function listQueues(flags: QueueFlags): Promise<void> {
       table(['queue', 'waiting', 'oldest', 'working', 'done', 'tasks/s', 'errors', 'dead', 'workers'], rows),
     );
     for (const stats of all) if (stats.partitions !== undefined) print(describePartitions(stats));
+    all.forEach(noteFullStore);
     for (const { queue, schedules } of all)
       for (const { name, cron, timezone, nextAt, skippedCount } of schedules)
         print(
@@ -283,79 +288,6 @@ async function listTasks({ agent, queue, flags }: Asked): Promise<void> {
   }
   if (tasks.length === 0) await checkQueueExists({ agent, queue });
   printTasks(tasks, flags);
-}
-
-async function printResults({ agent, queue, id, flags }: Asked): Promise<void> {
-  const { ids, lack } = id === '' ? await listDone({ agent, queue, id, flags }) : { ids: [id] };
-  while (ids.length > 0) {
-    const some = ids.splice(0, shownMax).map((one) => fetchEnded(queue, one));
-    for (const ended of await Promise.all(some)) await printEnded(agent, ended, flags);
-  }
-  if (lack === undefined) return;
-  note(lack);
-  process.exitCode = exitCodes.failure;
-}
-
-/** Ids of finished tasks in submission order. `lack` describes the tasks that have no result. */
-async function listDone(asked: Asked): Promise<{ ids: string[]; lack?: string }> {
-  const { queue, flags } = asked;
-  const list = (state: QueuedState) =>
-    Array.fromAsync(queue.list(state), ({ id, seq, firstSeq }) => ({ id, order: firstSeq ?? seq }));
-  const hasAny = async (state: QueuedState) =>
-    (await queue.list(state)[Symbol.asyncIterator]().next()).done !== true;
-  let toldAtMs = 0;
-  while (
-    flags.wait === true &&
-    ((await hasAny('waiting')) || (await hasAny('working')) || (await hasAny('waiting')))
-  ) {
-    if (Date.now() - toldAtMs > progressMs) {
-      toldAtMs = Date.now();
-      await noteProgress(queue);
-    }
-    await sleep(1_000);
-  }
-  const missing: string[] = [];
-  for (const state of ['waiting', 'working', 'dead'] as const) {
-    const { length } = await list(state);
-    if (length > 0) missing.push(`${length} ${state}`);
-  }
-  const done = await list('done');
-  const cancelled = await list('cancelled');
-  if (cancelled.length > 0) note(`Cancelled tasks have no result and are left out: ${cancelled.length}.`);
-  if (done.length + missing.length === 0) await checkQueueExists(asked);
-  const advice = missing.every((one) => one.endsWith('dead'))
-    ? `Retry them with "queue retry ${queue.name} --dead", or dismiss them with "queue cancel ${queue.name} --dead".`
-    : 'Add --wait to wait for open tasks.';
-  const lack = `Some results are missing: ${done.length} done, ${missing.join(', ')}. ${advice}`;
-  const ids = done.sort((a, b) => a.order - b.order).map(({ id }) => id);
-  return missing.length === 0 ? { ids } : { ids, lack };
-}
-
-/** Prints the queue's progress. Guests are not permitted to read the counts. */
-async function noteProgress(queue: Queue): Promise<void> {
-  const stats = await queue.stats().catch((error: AmpError) => {
-    if (error.code !== 'AMP-1212') throw error;
-  });
-  if (stats === undefined) return note('Waiting for open tasks.');
-  const { done, working, waiting, dead, workers } = stats;
-  note(`${done} done, ${working} working, ${waiting} waiting, ${dead} dead; workers: ${workers}.`);
-}
-
-/** Distinguishes a mistyped queue name from an empty queue. Guests are not permitted to list queues. */
-async function checkQueueExists({ agent, queue }: Pick<Asked, 'agent' | 'queue'>): Promise<void> {
-  const all = await Array.fromAsync(new QueueLink(agent, undefined).page<QueueStats>('stats', {})).catch(
-    (error: AmpError) => {
-      if (error.code !== 'AMP-1212') throw error;
-    },
-  );
-  const names = all
-    ?.filter((one) => one.totals.added + one.workers + one.schedules.length > 0)
-    .map((one) => one.queue);
-  if (names?.includes(queue.name) === false)
-    throw new AmpError(
-      'AMP-1502',
-      `There is no queue "${queue.name}". In use: ${names.slice(0, 20).join(', ') || 'none'}.`,
-    );
 }
 
 async function retry(asked: Asked): Promise<void> {
@@ -424,4 +356,8 @@ async function clearTasks(
   let count = 0;
   for (const state of states) count += await queue.clear(state);
   print(flags.json === true ? json({ [verb]: count }) : `Tasks ${verb}: ${count}.`);
+  const stats = flags.json === true || flags.operator === true ? undefined : await readStats(queue);
+  const leftCount = states.reduce((sum, state) => sum + (stats?.[state] ?? 0), 0);
+  if (leftCount > 0)
+    note(`Not ${verb}: ${leftCount} that are newer or belong to other users. --operator includes all users.`);
 }

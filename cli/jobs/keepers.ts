@@ -20,7 +20,7 @@ interface KeeperFlags extends PersonFlags {
 }
 
 export function addKeepersCommand(parent: Command): void {
-  addPersonCommand(parent, 'keepers', 'list the keepers: the nodes that store jobs and queues with Raft')
+  addPersonCommand(parent, 'keepers', 'list the nodes that store jobs and queues, or on NATS their leader')
     .option(
       '--recover',
       'restart the queues from the data that this node has. Use this flag when you have permanently lost a majority of the keepers',

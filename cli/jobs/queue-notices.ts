@@ -1,6 +1,7 @@
 /** The lines on stderr that tell the user about slow queue requests and about warnings in their replies. */
 import type { QueueInit, QueueLink } from '../../client/queue/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { adviseOnFullStore, type QueueStats } from '../../protocol/queue/task-record.ts';
 import { note } from '../screen.ts';
 
 /** Heuristic: longer than a Raft election, and much shorter than a command's timeout. */
@@ -17,10 +18,7 @@ export function watchQueueRequests(
   const askNode = agent.askNode.bind(agent);
   let isQuiet = flags.json === true;
   function noteWait(): void {
-    if (!isQuiet)
-      note(
-        'Waiting for the nodes that store jobs and queues. A majority of them must answer; check with "ampmesh doctor".',
-      );
+    if (!isQuiet) note('Waiting for the nodes that store jobs and queues. To see why, run "ampmesh doctor".');
     isQuiet = true;
   }
   agent.askNode = async (message) => {
@@ -46,4 +44,15 @@ export function watchQueueRequests(
       hasWarned = true;
     },
   };
+}
+
+export function describeFullStore(queue: string): { readonly what: string; readonly todo: string } {
+  return {
+    what: `The workers of the queue ${queue} wait, because the work store is full.`,
+    todo: adviseOnFullStore(queue),
+  };
+}
+
+export function noteFullStore({ queue, isStoreFull }: QueueStats): void {
+  if (isStoreFull) note(Object.values(describeFullStore(queue)).join(' '));
 }

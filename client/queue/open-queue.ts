@@ -1,6 +1,6 @@
 /** Opens a named queue of the mesh. A queue is created on first use. */
 import { AmpError } from '../../protocol/errors.ts';
-import { type QueueVerb, type QueueWith, taskStates } from '../../protocol/queue/requests.ts';
+import { type QueueVerb, type QueueWith, queueLimits, taskStates } from '../../protocol/queue/requests.ts';
 import type { QueuedState } from '../../protocol/queue/task-record.ts';
 import { makeId } from '../make-id.ts';
 import { checkedPart } from './attempt.ts';
@@ -55,6 +55,14 @@ export function openQueue<Value, Result>(
   return {
     name,
     clear,
+    async remove(ids) {
+      const kept: string[] = [];
+      for (let at = 0; at < ids.length; at += queueLimits.batchMax) {
+        const some = ids.slice(at, at + queueLimits.batchMax);
+        kept.push(...(await link.call<string>('remove', { ids: some })).items);
+      }
+      return kept;
+    },
     delete: deleteQueue,
     add,
     async addAll(values, terms) {

@@ -48,6 +48,12 @@ export interface QueueFound<Item> {
   };
 }
 
+interface CallInit {
+  readonly ticket?: string;
+  readonly timeoutMs?: number;
+  readonly onRetry?: (error: AmpError) => void;
+}
+
 const passing: ReadonlySet<ErrorCode> = new Set(['AMP-1505', 'AMP-2001', 'AMP-2007']);
 const againMs = 100;
 /** A longer value travels as a file; beside a list of files only a short one fits. */
@@ -78,7 +84,11 @@ export class QueueLink {
   async call<Item, Verb extends QueueVerb = QueueVerb>(
     verb: Verb,
     said: QueueWith<Verb>,
-    { ticket = newTicket(), timeoutMs = this.#init.timeoutMs ?? this.#init.patienceMs ?? 60_000 } = {},
+    {
+      ticket = newTicket(),
+      timeoutMs = this.#init.timeoutMs ?? this.#init.patienceMs ?? 60_000,
+      onRetry,
+    }: CallInit = {},
   ): Promise<QueueFound<Item>> {
     const message = {
       type: 'queue',
@@ -97,6 +107,7 @@ export class QueueLink {
         // The keepers are still replicating large files, so extend the timeout.
         if (isPassing(error) && error.code === 'AMP-2007') untilMs = Date.now() + timeoutMs;
         if (!isPassing(error) || Date.now() >= untilMs) throw error;
+        onRetry?.(error);
       }
       await new Promise((resolve) => setTimeout(resolve, againMs));
     }

@@ -107,6 +107,8 @@ export interface Queue<Value = unknown, Result = unknown> {
   cancel(id: string): Promise<TaskShown>;
   /** Cancels all of the caller's waiting or working tasks, or deletes all in an ended state. Returns their number. */
   clear(state: QueuedState): Promise<number>;
+  /** Deletes these tasks with their results. Returns the ids that remain, because they are not done or not the caller's. */
+  remove(ids: readonly string[]): Promise<string[]>;
   /** Deletes the queue with all its tasks, results, schedules and settings. Needs the operator's token. */
   delete(): Promise<void>;
   /** Send a dead, cancelled or degraded task again, with all its tries, from its last checkpoint. */

@@ -11,7 +11,7 @@ import { isPassing, newTicket, type QueueLink } from './queue-link.ts';
 import type { QueuedTask, QueueWorker, ServeQueueInit } from './queue-types.ts';
 
 const lookMs = 100;
-const forever = { timeoutMs: Number.POSITIVE_INFINITY };
+const outageNoticeMs = 60_000;
 
 export function serveQueue<Value, State>(
   link: QueueLink,
@@ -31,6 +31,8 @@ export function serveQueue<Value, State>(
   /** The idempotency ticket. It is reused until a claim returns tasks, so that a lost reply is repeated. */
   let ticket = newTicket();
   let wake = (): void => undefined;
+  let outage = { message: '', atMs: 0 };
+  const forever = { timeoutMs: Number.POSITIVE_INFINITY, onRetry: noteOutage };
   const parts = { ...init, link, work, report, onProblem, onWorked };
 
   function onWorked(): void {
@@ -42,6 +44,14 @@ export function serveQueue<Value, State>(
     const error =
       problem instanceof AmpError ? problem : new AmpError('AMP-1502', String(problem), {}, problem);
     if (error.code !== 'AMP-1211') (init.onProblem ?? link.agent.report)(error);
+  }
+
+  /** Requests are repeated ten times a second, so each reason is reported only once a minute. */
+  function noteOutage(error: AmpError): void {
+    const isKnown = error.message === outage.message && Date.now() - outage.atMs < outageNoticeMs;
+    if (error.code !== 'AMP-2001' || isKnown) return;
+    outage = { message: error.message, atMs: Date.now() };
+    init.onProblem?.(error);
   }
 
   async function report(verb: ReportVerb, said: TaskReport): Promise<ReportAnswer> {
@@ -84,7 +94,7 @@ export function serveQueue<Value, State>(
       return items;
     } catch (error) {
       if (!isPassing(error)) throw error;
-      if (error.code === 'AMP-2001') init.onProblem?.(error);
+      noteOutage(error);
       await new Promise((resolve) => setTimeout(resolve, lookMs));
       return [];
     }

@@ -8,6 +8,7 @@ const figures: Readonly<Record<string, readonly [help: string, read: (stats: Que
   dead_tasks: ['Dead letters.', (stats) => stats.dead],
   oldest_seconds: ['How long the oldest waiting task has been due.', (stats) => stats.oldestMs / 1_000],
   workers: ['Agents that serve the queue.', (stats) => stats.workers],
+  store_full: ['1 while workers wait for storage in NATS.', (stats) => Number(stats.isStoreFull === true)],
   added_total: ['Tasks added.', (stats) => stats.totals.added],
   done_total: ['Results accepted.', (stats) => stats.totals.done],
   errors_total: ['Attempts that failed or timed out.', (stats) => stats.totals.errors],

@@ -3,7 +3,8 @@ import { utf8Length } from '../bytes.ts';
 import { type Checked, refuse } from '../errors.ts';
 import type { LeaderRows, StorageNeed } from '../raft/index.ts';
 import type { QueueCall } from './queue-call.ts';
-import type { QueueVerb } from './requests.ts';
+import type { QueueRequest, QueueVerb } from './requests.ts';
+import { adviseOnFullStore } from './task-record.ts';
 
 /** How much a task's rows grow until it has ended with a small result. Measured: 450 bytes. */
 export const taskGrowthBytes = 600;
@@ -37,11 +38,18 @@ export function checkQuota(
   const verdict = rows.checkQuota(need, isRepeated ? 0 : utf8Length(line) + tasks.length * bytesPerTask);
   if (verdict === 'fits') return undefined;
   if (verdict === 'later') return refuse('AMP-2007', 'The work store is freeing storage within its quota.');
-  const full = `The work store is full: this log may use ${(rows.bytesMax / 1e6).toFixed(1)} MB in NATS.`;
-  if (need === 'other') return refuse('AMP-2001', `${full} Raise the quota in NATS.`);
-  const todo = 'Delete ended tasks with "ampmesh queue purge", or raise the quota in NATS.';
+  return refuseAsFull(request, `it gets ${(rows.bytesMax / 1e6).toFixed(1)} MB in NATS`, need);
+}
+
+export function refuseAsFull(
+  request: QueueRequest,
+  reason: string,
+  need = needs[request.do],
+): Checked<never> {
+  const full = `The work store is full: ${reason}.`;
+  if (need === 'add') return refuse('AMP-2005', `${full} ${adviseOnFullStore(request.queue)}`);
   // Workers repeat their requests after AMP-2001, so no result is dropped.
-  return need === 'add'
-    ? refuse('AMP-2005', `${full} This request added nothing. ${todo}`)
-    : refuse('AMP-2001', `${full} Workers wait. ${todo}`);
+  const todo =
+    need === 'work' ? `Workers wait. ${adviseOnFullStore(request.queue)}` : 'Raise the quota in NATS.';
+  return refuse('AMP-2001', `${full} ${todo}`);
 }

@@ -128,11 +128,32 @@ export function clearTasks(
     }
     return { items: [count] };
   }
-  const ended = book.rows.listEnded(state, after, lookedAtMax);
+  // The cursor carries the time of the first page. Nobody can have read a result that arrived later.
+  const [afterKey, beganAt = atMs] = after?.split(' ') ?? [];
+  const ended = book.rows
+    .listEnded(state, afterKey, lookedAtMax)
+    .filter(({ endedAt }) => after === undefined || endedAt <= Number(beganAt));
   const own = ended.filter(mayChange);
   for (const [at, { id, key }] of own.entries()) {
     book.rows.forget(book.find(id)!);
-    if (!book.rows.hasStorage('other')) return { items: [at + 1], next: key };
+    if (!book.rows.hasStorage('other')) return { items: [at + 1], next: `${key} ${beganAt}` };
   }
-  return { items: [own.length], next: ended[lookedAtMax - 1]?.key };
+  const last = ended[lookedAtMax - 1];
+  return { items: [own.length], next: last && `${last.key} ${beganAt}` };
+}
+
+/** Answers with the tasks that remain, so that a repeated request gets the same answer. */
+export function removeTasks(
+  book: QueueStateMachine,
+  call: QueueCall,
+  { ids }: QueueWith<'remove'>,
+): QueueAnswer {
+  const kept = ids.filter((id) => {
+    const task = book.find(id);
+    if (task === undefined) return false;
+    if (task.state !== 'done' || (task.owner !== call.owner && !mayForAll(call))) return maySee(call, task);
+    book.rows.forget(task);
+    return false;
+  });
+  return { items: kept };
 }

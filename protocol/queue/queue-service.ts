@@ -8,6 +8,7 @@ import {
   fileRowPrefix,
   type Gathering,
   type KeeperPacket,
+  noStorageForFile,
   packLines,
   type ReplicatedRow,
   type ReplicatedService,
@@ -16,9 +17,9 @@ import {
 } from '../raft/index.ts';
 import { adoptedForms } from './adopted-rows.ts';
 import { Backlog } from './backlog.ts';
-import { checkQuota, taskGrowthBytes } from './check-quota.ts';
+import { checkQuota, refuseAsFull, taskGrowthBytes } from './check-quota.ts';
 import { FileGate } from './file-gate.ts';
-import { answerAboutTask, clearTasks, listTasks } from './owner-requests.ts';
+import { answerAboutTask, clearTasks, listTasks, removeTasks } from './owner-requests.ts';
 import { cursorSeparator, outdatedCursor } from './partitions/layout.ts';
 import { AnswerPage, judgeCall, type QueueAnswer, type QueueCall } from './queue-call.ts';
 import { addTasks, configureQueue, deleteQueue, isUnused } from './queue-requests.ts';
@@ -134,6 +135,8 @@ export class QueueService implements ReplicatedService {
     for (const { call, problem } of this.#gate.hear(from, word)) {
       if (this.#isIntercepted(call)) continue;
       if (problem === undefined) this.#run(call, atMs);
+      else if (problem.includes(noStorageForFile))
+        this.#refuseOverQuota(call, refuseAsFull(call.request, noStorageForFile), atMs);
       else
         this.#answer(
           call,
@@ -272,11 +275,17 @@ export class QueueService implements ReplicatedService {
       return this.#answer(call, refuse('AMP-2005', `A mesh has at most ${queueLimits.queuesMax} queues.`));
     const queue = this.#open(name);
     const overQuota = checkQuota(this.#parts.rows, call, (id) => queue.book.find(id) !== undefined);
-    // This reply must not wait for a commit, which needs storage too.
-    if (overQuota !== undefined) return this.#answer(call, overQuota, { isCommitted: true });
+    if (overQuota !== undefined) return this.#refuseOverQuota(call, overQuota, atMs);
     this.#touched.add(queue);
     const answer = this.#runAt(queue, call, atMs);
     if (answer !== undefined) this.#answer(call, answer);
+  }
+
+  #refuseOverQuota(call: QueueCall, answer: Checked<never>, atMs: number): void {
+    const queue = this.#queues.get(call.request.queue);
+    if (queue !== undefined && !answer.ok && answer.refusal.code === 'AMP-2001') queue.fullAtMs = atMs;
+    // This reply must not wait for a commit, which needs storage too.
+    this.#answer(call, answer, { isCommitted: true });
   }
 
   /** `undefined` for a request that waits. */
@@ -322,6 +331,9 @@ export class QueueService implements ReplicatedService {
         this.#clearing.add(call.id);
         this.#parts.rows.whenCommitted(() => this.#clearing.delete(call.id));
         return accept(clearTasks(book, call, request.with, atMs));
+      case 'remove':
+        if (isMeshQueue(book.name)) return refuse('AMP-1212', 'Jobs and workflow runs cannot be removed.');
+        return accept(removeTasks(book, call, request.with));
       case 'delete':
         return deleteQueue(queue);
       case 'configure':

@@ -10,7 +10,12 @@ export interface OpenQueue {
   readonly schedules: Schedules;
   /** Samples of the number of finished tasks, taken about once a second. */
   readonly samples: { readonly atMs: number; readonly done: number }[];
+  /** When a worker was last told to wait for storage. */
+  fullAtMs?: number;
 }
+
+/** A worker that waits for storage asks again much sooner. */
+const fullForMs = 5_000;
 
 export function describeQueue(queue: OpenQueue, atMs: number): QueueStats {
   const { book, schedules, waiting } = queue;
@@ -33,6 +38,7 @@ export function describeQueue(queue: OpenQueue, atMs: number): QueueStats {
     workers: Math.max(workers.size, book.partition?.countWorkers() ?? 0),
     settings: book.settings,
     schedules: [...schedules.byName.values()],
+    ...(atMs - (queue.fullAtMs ?? -Infinity) < fullForMs && { isStoreFull: true }),
   };
 }
 
@@ -65,5 +71,6 @@ export function addStats(queue: string, parts: readonly QueueStats[]): QueueStat
     workers: max((part) => part.workers),
     settings: parts[0]?.settings ?? defaultSettingsOf(queue),
     schedules: parts.flatMap((part) => part.schedules),
+    ...(parts.some((part) => part.isStoreFull) && { isStoreFull: true }),
   };
 }

@@ -127,6 +127,8 @@ export const queueRequests = {
   cancel: z.strictObject({ id: word }),
   /** Cancels one page of open tasks, or deletes one page of ended ones. Only the caller's own, unless it is an operator. */
   clear: z.strictObject({ state: z.enum(taskStates), after: f.line.optional() }),
+  /** Deletes those of these tasks that are done and that the caller may clear. The answer lists the ids that remain. */
+  remove: z.strictObject({ ids: z.array(word).min(1).max(queueLimits.batchMax) }),
   /** Removes the schedules and settings of a queue that has no tasks. */
   delete: z.strictObject({}),
   retry: z.strictObject({ id: word }),

@@ -1,6 +1,7 @@
 /** The stored records of tasks and queues. Times are integer Unix ms by the leader's clock. */
 import {
   flowsQueue,
+  isMeshQueue,
   jobsQueue,
   type QueueWith,
   type TaskConstraints,
@@ -195,8 +196,15 @@ export interface QueueStats extends Readonly<Record<QueuedState, number>> {
   readonly workers: number;
   readonly settings: QueueSettings;
   readonly schedules: readonly TaskSchedule[];
+  /** Set while workers wait because the work store has reached its quota. */
+  readonly isStoreFull?: true | undefined;
   /** Set if the queue has partitions. While one has no `node`, its share of the counts is outdated or missing. */
   readonly partitions?: readonly PartitionShown[];
+}
+
+export function adviseOnFullStore(queue: string): string {
+  const name = isMeshQueue(queue) ? 'QUEUE' : queue;
+  return `Raise the quota in NATS, or save and delete results with "ampmesh queue result ${name} --json --delete >> FILE".`;
 }
 
 export interface PartitionShown {

@@ -9,6 +9,7 @@ export { SeparateLog } from './external/separate-log.ts';
 export type { StorageNeed } from './external/storage-quota.ts';
 export {
   logHeadSchema,
+  noStorageForFile,
   type Padding,
   type StoredEntry,
   type StoreStatus,

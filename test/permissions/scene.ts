@@ -11,8 +11,9 @@ export async function runCommand(
   ...args: readonly string[]
 ): Promise<{ readonly code: number; readonly text: string }> {
   let text = '';
-  const keep = (chunk: unknown): boolean => {
+  const keep = (chunk: unknown, onWritten?: unknown): boolean => {
     text += String(chunk);
+    if (typeof onWritten === 'function') onWritten();
     return true;
   };
   const spies = [

@@ -6,7 +6,6 @@ import { jetstreamManager } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { type AmpError, createAgentKey, type Queue } from '../../client/index.ts';
-import { QueueLink } from '../../client/queue/index.ts';
 import { findFreePorts, type SpawnNatsInit, spawnNats } from '../../node/local/spawn-nats.ts';
 import { type NodesInProcess, nodesInProcess, until } from '../harness/nodes.ts';
 import { runCommand } from '../permissions/scene.ts';
@@ -100,17 +99,65 @@ describe.runIf(hasNats)('a quota of 8 MB', () => {
     expect((await agent.queue('other').stats()).waiting).toBe(2);
   });
 
-  test('that results have filled makes workers wait until ended tasks are deleted', async () => {
+  /** Serves 1,500 tasks with results of 10 kB, until the worker says that it waits. */
+  async function fillWithResults(partitions = 0) {
+    const { node, queue } = await startLimited({ config: inAccount(`max_file: ${partitions ? 16 : 8}MB`) });
+    if (partitions > 0) await queue.configure({ partitions });
+    const ids = await queue.addAll(Array(1_500).fill(0));
+    const problems: string[] = [];
+    const onProblem = ({ message }: Error) => problems.push(message);
+    const worker = queue.serve(() => 'x'.repeat(10_000), { concurrency: 10, onProblem });
+    onTestFinished(() => void worker.stop());
+    await until(() => problems.some((one) => one.includes('store is full')));
+    return { node, queue, ids, problems };
+  }
+
+  test('that results have filled is reported, and a purge spares the results that waited', async () => {
+    const { node, queue, problems } = await fillWithResults();
+    expect(await runCommand(node, 'doctor')).toMatchObject({
+      code: 1,
+      text: expect.stringMatching(/queue full wait, because the work store is\s+full/),
+    });
+    expect(problems).toHaveLength(1);
+    const { done } = await queue.stats();
+    // More than one page, so that workers deliver while the purge runs.
+    expect(done).toBeGreaterThan(100);
+    expect(await queue.clear('done')).toBe(done);
+    await until(async () => (await queue.stats()).done > 0);
+  });
+
+  test.each([0, 2])('lets `result --delete` fetch more than fits, with %i partitions', async (partitions) => {
+    const { node, queue, ids } = await fillWithResults(partitions);
+    const { code, text } = await runCommand(
+      node,
+      'queue',
+      'result',
+      'full',
+      '--wait',
+      '--delete',
+      '--json',
+      '--operator',
+    );
+    const lines = text.split('\n').filter((line) => line.startsWith('{'));
+    expect(lines.map((line) => JSON.parse(line).id).sort()).toEqual(ids.toSorted());
+    expect(code).toBe(0);
+    expect(await queue.stats()).toMatchObject({ done: 0, totals: { done: 1_500, errors: 0 } });
+  });
+
+  test('that a log has used up leaves storage for files once the log is empty', async () => {
     const { agent, queue } = await startLimited({ config: inAccount('max_file: 8MB') });
-    await queue.addAll(Array(800).fill(0));
-    const worker = queue.serve(() => 'x'.repeat(10_000), { concurrency: 10 });
-    const link = new QueueLink(agent, 'full', { timeoutMs: 0 });
-    const report = { tasks: [{ id: 'unknown', fencing: 1, value: 'x'.repeat(60_000) }] };
-    await until(async () => String(await link.call('finish', report).catch(String)).includes('queue purge'));
-    expect((await queue.stats()).done).toBeLessThan(800);
-    await queue.clear('done');
-    await until(async () => (await queue.stats()).totals.done === 800);
-    expect((await queue.stats()).totals).toEqual({ added: 800, done: 800, errors: 0 });
+    const filing = agent.queue('other');
+    await fill(queue);
+    const problems: string[] = [];
+    const worker = filing.serve(
+      async (task) => task.attach(await agent.blobs.put('a', 'text/plain', new Uint8Array(1_000_000))),
+      { onProblem: ({ message }) => problems.push(message) },
+    );
+    await until(() => problems.some((one) => one.includes('no storage for a file')));
+    await queue.clear('waiting');
+    await queue.clear('cancelled');
+    await until(async () => (await filing.stats()).done === 1);
+    expect((await filing.stats()).totals.errors).toBe(0);
     await worker.stop();
   });
 });

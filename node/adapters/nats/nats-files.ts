@@ -2,9 +2,17 @@
 import { Readable } from 'node:stream';
 import type { StreamInfo } from '@nats-io/jetstream';
 import { type ObjectStore, Objm } from '@nats-io/obj';
+import { noStorageForFile } from '../../../protocol/raft/index.ts';
 import type { BlobStore } from '../../blobs/blob-store.ts';
 import type { NatsSession } from './nats-connection.ts';
-import { createLike, findStream, readAccountLimits, reserveStorage } from './nats-streams.ts';
+import {
+  createLike,
+  findStream,
+  isOutOfStorage,
+  orInfinity,
+  readAccountLimits,
+  reserveStorage,
+} from './nats-streams.ts';
 
 /** A file may be stored this long before a row refers to it. A request waits at most 8 s for its files. */
 const graceMs = 600_000;
@@ -38,13 +46,16 @@ export class NatsFiles {
     const bytes = size * 1.02 + overheadBytes;
     this.#uploadingBytes += bytes;
     try {
-      if (known !== undefined) await this.#reserve(session, known.info);
+      const { config, state } = (known && (await this.#reserve(session, known.info))) ?? {};
+      if ((state?.bytes ?? 0) + bytes > orInfinity(config?.max_bytes)) throw new Error(noStorageForFile);
       const files = known?.files ?? (await this.#create(session, await findLog()));
       // Half of the limit leaves a margin for the protocol's overhead on leaf connections.
       const max_chunk_size = Math.min(chunkBytesMax, session.connection.info!.max_payload >> 1);
       const content = Readable.toWeb(this.#blobs.read(sha256)) as ReadableStream<Uint8Array>;
       await files.put({ name: sha256, options: { max_chunk_size } }, content);
       return true;
+    } catch (error) {
+      throw isOutOfStorage(error) ? new Error(noStorageForFile, { cause: error }) : error;
     } finally {
       this.#uploadingBytes -= bytes;
     }
@@ -82,8 +93,8 @@ export class NatsFiles {
     );
   }
 
-  async #reserve({ manager }: NatsSession, info: StreamInfo): Promise<void> {
+  async #reserve({ manager }: NatsSession, info: StreamInfo): Promise<StreamInfo> {
     const neededBytes = info.state.bytes + this.#uploadingBytes + overheadBytes;
-    await reserveStorage(manager, info, await readAccountLimits(manager), { neededBytes, hasSpare: false });
+    return reserveStorage(manager, info, await readAccountLimits(manager), { neededBytes, hasSpare: false });
   }
 }

@@ -22,6 +22,7 @@ const probeBytes = 1024 * mebibyte;
 const replicasNotSupported = 10_074;
 const outOfStorageCodes = [10_002, 10_023, 10_047, 10_122];
 const noSuitablePeers = 10_005;
+const storeFailed = 10_077;
 
 export interface AccountLimits {
   /** Whether streams must or should have `max_bytes`. */
@@ -118,13 +119,17 @@ export async function createLike<Made>(
 
 /**
  * Grows or shrinks a stream's reservation to suit `neededBytes`, as far as NATS allows. A `max_bytes` that an operator
- * has set stays as it is.
+ * has set stays as it is. A stream that `isQuiet` returns its surplus sooner, so that the others can have it.
  */
 export async function reserveStorage(
   manager: JetStreamManager,
   info: StreamInfo,
   limits: AccountLimits,
-  { neededBytes, hasSpare }: { readonly neededBytes: number; readonly hasSpare: boolean },
+  {
+    neededBytes,
+    hasSpare,
+    isQuiet,
+  }: { readonly neededBytes: number; readonly hasSpare: boolean; readonly isQuiet?: boolean },
 ): Promise<StreamInfo> {
   const { config, state } = info;
   const isUnlimited = config.max_bytes <= 0;
@@ -132,7 +137,7 @@ export async function reserveStorage(
   const spare = hasSpare ? findSpareBytes(limits, config.num_replicas) : 0;
   const wanted = Math.min(limits.streamBytesMax, Math.max(2 * neededBytes + spare, 1.25 * state.bytes));
   const isShort = config.max_bytes < Math.min(wanted, (hasSpare ? 1.3 : 1) * neededBytes + spare / 2);
-  if (!isShort && config.max_bytes <= 4 * wanted) return info;
+  if (!isShort && config.max_bytes <= (isQuiet ? 1.25 : 4) * wanted) return info;
   // NATS deletes messages to meet a lower limit, so the limit stays above the stream with the writes in flight.
   const least = isShort && !isUnlimited ? config.max_bytes : state.bytes + spareBytes.least;
   if (!isShort && least >= config.max_bytes) return info;
@@ -176,8 +181,9 @@ async function trySizes<Result>(
   );
 }
 
-function isOutOfStorage(error: unknown): boolean {
+export function isOutOfStorage(error: unknown): boolean {
   return (
-    hasCode(error, ...outOfStorageCodes) || (hasCode(error, noSuitablePeers) && /storage/.test(String(error)))
+    hasCode(error, ...outOfStorageCodes) ||
+    (hasCode(error, noSuitablePeers, storeFailed) && /storage|bytes exceeded/.test(String(error)))
   );
 }

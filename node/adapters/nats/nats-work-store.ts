@@ -50,6 +50,8 @@ const silentNanos = 4e9;
 /** The share of a message that an entry may fill. NATS returns single messages in base64, which adds a third. */
 const payloadShare = 0.7;
 const headBytes = 4_096;
+/** A log is quiet if its size has changed by less than this for this long. */
+const [quietBytes, quietMs] = [256 * 1024, 4_000];
 
 /** Begins a message that release 0.3.0 would misread. Such a node then stops following the log. */
 const formatMark = '2';
@@ -76,6 +78,7 @@ export class NatsWorkStore implements WorkStore {
     | undefined;
   #readCount: number = entriesPerRead.least;
   #limits: AccountLimits | undefined;
+  #quiet = { bytes: 0, sinceMs: Date.now() };
   /** Set while the stream has settings under which nothing may be appended. */
   #isRejected = false;
 
@@ -163,7 +166,10 @@ export class NatsWorkStore implements WorkStore {
       const { manager } = session;
       const [info, limits] = await Promise.all([this.#describe(manager), readAccountLimits(manager)]);
       this.#limits = limits;
-      const reserved = info && (await reserveStorage(manager, info, limits, { neededBytes, hasSpare: true }));
+      const [atMs, bytes] = [Date.now(), info?.state.bytes ?? 0];
+      if (Math.abs(bytes - this.#quiet.bytes) > quietBytes) this.#quiet = { bytes, sinceMs: atMs };
+      const need = { neededBytes, hasSpare: true, isQuiet: atMs - this.#quiet.sinceMs > quietMs };
+      const reserved = info && (await reserveStorage(manager, info, limits, need));
       return this.#statusOf(session, info && { ...info, config: reserved!.config });
     });
   }

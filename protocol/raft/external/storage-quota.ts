@@ -61,9 +61,9 @@ export class StorageQuota {
     this.#tick += 1;
   }
 
-  /** Records the quota that the store has granted. */
+  /** Records the quota that the store has granted. After a refusal to raise it, requests fail without asking again. */
   grant(bytesMax = Number.POSITIVE_INFINITY): void {
-    if (this.wantsQuota) this.#askedAtTick = this.#tick;
+    if (this.wantsQuota && bytesMax <= this.bytesMax) this.#askedAtTick = this.#tick;
     this.wantsQuota = false;
     this.bytesMax = bytesMax;
   }

@@ -57,6 +57,9 @@ export interface StoreStatus {
   readonly entryBytesMax: number;
 }
 
+/** Part of the message with which `putFile` rejects at a storage quota. */
+export const noStorageForFile = 'the quota leaves no storage for a file';
+
 /** Every method rejects if the store cannot be reached. The outcome of a rejected write is unknown. */
 export interface WorkStore {
   /** Returns the status and the last entry. */

@@ -64,6 +64,10 @@ export class SpreadQueue {
       case 'list':
       case 'clear':
         return this.#page(call, request.with);
+      case 'remove': {
+        const answers = await links.askAll(call, request.with);
+        return findRefused(answers) ?? { items: answers.flatMap(({ items = [] }) => items) };
+      }
       case 'schedule':
         return this.#schedule(call, request.with);
       default: {

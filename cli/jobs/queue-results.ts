@@ -1,0 +1,143 @@
+/** `ampmesh queue result`: prints results, says which are missing, and can delete those that it has printed. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Agent } from '../../client/connection/index.ts';
+import { isPassing, type Queue, QueueLink } from '../../client/queue/index.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import type { QueuedState, QueueStats } from '../../protocol/queue/task-record.ts';
+import { exitCodes } from '../exit.ts';
+import { note } from '../screen.ts';
+import { fetchEnded, printEnded } from './add-tasks.ts';
+import type { PersonFlags } from './as-person.ts';
+import { noteFullStore } from './queue-notices.ts';
+
+interface Asked {
+  readonly agent: Agent;
+  readonly queue: Queue;
+  /** Empty for all tasks. */
+  readonly id: string;
+  readonly flags: PersonFlags & { readonly out: string; readonly wait?: boolean; readonly delete?: boolean };
+}
+
+const fetchedAtOnce = 200;
+const progressMs = 5_000;
+
+export async function printResults(asked: Asked): Promise<void> {
+  const { agent, queue, id, flags } = asked;
+  /** The tasks that are printed and still stored. A deleted id can return as a new task. */
+  const printed = new Set<string>();
+  const kept = new Set<string>();
+  let printedCount = 0;
+
+  async function printNew(done: readonly string[]): Promise<void> {
+    for (const ids = done.filter((one) => !kept.has(one)); ids.length > 0; ) {
+      const some = ids.splice(0, fetchedAtOnce);
+      const fetching = some.filter((one) => !printed.has(one)).map((one) => fetchEnded(queue, one));
+      for (const ended of await Promise.all(fetching)) {
+        await printEnded(agent, ended, flags);
+        printed.add(ended.task.id);
+        printedCount += 1;
+      }
+      if (flags.delete !== true) continue;
+      await flushOutput();
+      for (const one of await queue.remove(some)) kept.add(one);
+      for (const one of some) printed.delete(one);
+    }
+  }
+
+  if (id !== '') await printNew([id]);
+  else {
+    if (flags.wait === true)
+      await untilAllEnded(queue, async () => flags.delete && printNew(await listIds(queue, 'done')));
+    const missing: string[] = [];
+    for (const state of ['waiting', 'working', 'dead'] as const) {
+      const { length } = await listIds(queue, state);
+      if (length > 0) missing.push(`${length} ${state}`);
+    }
+    const done = await listIds(queue, 'done');
+    const { length: cancelledCount } = await listIds(queue, 'cancelled');
+    if (cancelledCount > 0) note(`Cancelled tasks have no result and are left out: ${cancelledCount}.`);
+    await printNew(done);
+    if (missing.length > 0) reportMissing(queue, printedCount, missing);
+    else if (printedCount === 0) {
+      await checkQueueExists(asked);
+      note(`The queue ${queue.name} has no result that you may see.`);
+    }
+  }
+  if (kept.size === 0) return;
+  note(`Not deleted: ${kept.size} that belong to other users or run again. --operator includes all users.`);
+  process.exitCode = exitCodes.failure;
+}
+
+function reportMissing({ name }: Queue, doneCount: number, missing: readonly string[]): void {
+  const advice = missing.every((one) => one.endsWith('dead'))
+    ? `Retry them with "queue retry ${name} --dead", or dismiss them with "queue cancel ${name} --dead".`
+    : 'Add --wait to wait for open tasks.';
+  note(`Some results are missing: ${doneCount} done, ${missing.join(', ')}. ${advice}`);
+  process.exitCode = exitCodes.failure;
+}
+
+/** Rejects if the output could not be written, for example to a full disk. */
+function flushOutput(): Promise<void> {
+  return new Promise((resolve, reject) => {
+    process.stdout.write('', (error) => (error ? reject(error) : resolve()));
+  });
+}
+
+/** In the order in which they were added. */
+async function listIds(queue: Queue, state: QueuedState): Promise<string[]> {
+  const tasks = await Array.fromAsync(queue.list(state), ({ id, seq, firstSeq }) => ({
+    id,
+    order: firstSeq ?? seq,
+  }));
+  return tasks.sort((a, b) => a.order - b.order).map(({ id }) => id);
+}
+
+/** Like the workers, it outlasts an outage that begins while it waits. */
+async function untilAllEnded(queue: Queue, meanwhile: () => Promise<unknown>): Promise<void> {
+  const hasAny = async (state: QueuedState) =>
+    (await queue.list(state)[Symbol.asyncIterator]().next()).done !== true;
+  for (let toldAtMs = 0; ; await sleep(1_000)) {
+    try {
+      if (!((await hasAny('waiting')) || (await hasAny('working')) || (await hasAny('waiting')))) return;
+      await meanwhile();
+      if (Date.now() - toldAtMs <= progressMs) continue;
+      toldAtMs = Date.now();
+      await noteProgress(queue);
+    } catch (error) {
+      if (toldAtMs === 0 || !isPassing(error) || error.code !== 'AMP-2001') throw error;
+      note(`Still waiting. ${error.what}`);
+    }
+  }
+}
+
+async function noteProgress(queue: Queue): Promise<void> {
+  const stats = await readStats(queue);
+  if (stats === undefined) return note('Waiting for open tasks.');
+  const { done, working, waiting, dead, workers } = stats;
+  note(`${done} done, ${working} working, ${waiting} waiting, ${dead} dead; workers: ${workers}.`);
+  noteFullStore(stats);
+}
+
+/** Returns `undefined` for a guest, who may not read the counts. */
+export function readStats(queue: Queue): Promise<QueueStats | undefined> {
+  return queue
+    .stats()
+    .catch((error: AmpError) => (error.code === 'AMP-1212' ? undefined : Promise.reject(error)));
+}
+
+/** Distinguishes a mistyped queue name from an empty queue. Guests are not permitted to list queues. */
+export async function checkQueueExists({ agent, queue }: Pick<Asked, 'agent' | 'queue'>): Promise<void> {
+  const all = await Array.fromAsync(new QueueLink(agent, undefined).page<QueueStats>('stats', {})).catch(
+    (error: AmpError) => {
+      if (error.code !== 'AMP-1212') throw error;
+    },
+  );
+  const names = all
+    ?.filter((one) => one.totals.added + one.workers + one.schedules.length > 0)
+    .map((one) => one.queue);
+  if (names?.includes(queue.name) === false)
+    throw new AmpError(
+      'AMP-1502',
+      `There is no queue "${queue.name}". In use: ${names.slice(0, 20).join(', ') || 'none'}.`,
+    );
+}
