@@ -62,7 +62,12 @@ test('a logarithmic axis is labelled, and intervals have caps', () => {
       xName: 'rate',
       lines: [{ name: '', points: xs.map((x) => ({ x, y: 2, low: 1, high: 3 })) }],
     });
-  expect(draw([0.001, 0.8])).toContain('>rate (log scale)<');
+  expect(draw([0.001, 0.8])).toContain('>rate, log scale<');
+  const readTicks = (xs: number[]) =>
+    [...draw(xs).matchAll(/"middle"[^>]*>([\d.]+)</g)].map(([, text]) => text);
+  expect(readTicks([0, 0.005, 0.02, 0.1, 1])).toEqual(['0', '0.005', '0.02', '0.1', '1']);
+  expect(draw([0, 0.005, 1])).toContain('log scale after 0');
+  expect(readTicks([1, 1.001, 1.002, 2])).toEqual(['1', '2']);
   expect(draw([1, 2])).not.toContain('log scale');
   expect(draw([1, 2]).match(/m-5 0h10/g)).toHaveLength(4);
 });

@@ -66,10 +66,15 @@ const markers = [
 const markersMax = 40;
 /** More bands than this would hide each other. */
 const bandsMax = 3;
+/** The x axis is logarithmic if its largest value is this many times the smallest. */
+const logRatioMin = 30;
+/** The least share of a plot's width between its first and last point. */
+const axisShare = 0.62;
 const legendSizes = { char: 6.6, row: 18, key: 44, margin: 12 };
 
 /** Returns a complete SVG document. */
-export function drawPlot(init: PlotInit, width = widths.wide): string {
+export function drawPlot(given: PlotInit, width = widths.wide): string {
+  const { init, zeroAt } = placeZero(given);
   const points = init.lines.flatMap(({ points, samples = [], traces = [], fit = [] }) =>
     [points, samples, fit, ...traces].flat(),
   );
@@ -85,7 +90,7 @@ export function drawPlot(init: PlotInit, width = widths.wide): string {
   return renderChart({
     title: init.title,
     description: `${init.yName} by ${init.xName}`,
-    x: labelScale(chooseXAxis(init, width)),
+    x: labelScale(chooseXAxis(init, width, zeroAt), zeroAt === undefined ? '' : ' after 0'),
     y: labelScale(numberAxis(init.yName, { min, max, isLog: isLogLog }, 5)),
     width,
     isCaptioned: true,
@@ -95,8 +100,28 @@ export function drawPlot(init: PlotInit, width = widths.wide): string {
   });
 }
 
-function labelScale(axis: Axis): Axis {
-  return axis.isLog ? { ...axis, label: `${axis.label} (log scale)` } : axis;
+function labelScale(axis: Axis, more = ''): Axis {
+  return axis.isLog ? { ...axis, label: `${axis.label}, log scale${more}` } : axis;
+}
+
+/** A control value of 0 beside values that need a logarithmic axis is drawn at `zeroAt`, to the left of them. */
+function placeZero(init: PlotInit): { readonly init: PlotInit; readonly zeroAt?: number } {
+  const [first, least = 1, ...rest] = listXs(init.lines);
+  const ratio = (rest.at(-1) ?? least) / least;
+  if (first !== 0 || ratio < logRatioMin || init.labels || init.isScatter || init.lines.some(isCurve))
+    return { init };
+  const zeroAt = least / ratio ** 0.2;
+  const move = (points: readonly PlotPoint[] = []) => points.map((one) => ({ ...one, x: one.x || zeroAt }));
+  const lines = init.lines.map((line) => ({
+    ...line,
+    points: move(line.points),
+    samples: move(line.samples),
+  }));
+  return { init: { ...init, lines }, zeroAt };
+}
+
+function listXs(lines: readonly PlotLine[]): number[] {
+  return [...new Set(lines.flatMap(({ points }) => points.map(({ x }) => x)))].sort((a, b) => a - b);
 }
 
 function isCurve(line: PlotLine): boolean {
@@ -104,17 +129,29 @@ function isCurve(line: PlotLine): boolean {
 }
 
 /** Curves get round ticks. Points get ticks at their values, and a margin. */
-function chooseXAxis({ xName: label, lines, labels, isLogLog, isScatter }: PlotInit, width: number): Axis {
-  const xs = [...new Set(lines.flatMap(({ points }) => points.map(({ x }) => x)))].sort((a, b) => a - b);
+function chooseXAxis(
+  { xName: label, lines, labels, isLogLog, isScatter }: PlotInit,
+  width: number,
+  zeroAt?: number,
+): Axis {
+  const xs = listXs(lines);
   const [min = 0, max = min] = [xs[0], xs.at(-1)];
   if (lines.every(isCurve)) return numberAxis(label, { min, max, isLog: isLogLog === true }, width / 100);
   if (isScatter && !isLogLog)
     return numberAxis(label, { min: Math.min(0, min), max: max + 0.05 * Math.abs(max) }, width / 100);
-  const isLog = labels === undefined && min > 0 && max > min && (isLogLog === true || max / min >= 30);
+  const isLog =
+    labels === undefined && min > 0 && max > min && (isLogLog === true || max / min >= logRatioMin);
   const margin = isLog ? (max / min) ** 0.08 : 0.08 * (max - min || 1);
-  const ticks = xs
-    .filter((_, i) => i % Math.ceil(xs.length / 8) === 0)
-    .map((at) => ({ at, text: labels?.[at] ?? String(Number(at.toPrecision(4))) }));
+  const shareAt = (x: number) => (isLog ? Math.log(x / min) / Math.log(max / min) : (x - min) / (max - min));
+  const ticks: { at: number; text: string }[] = [];
+  for (const at of xs.filter((_, i) => i % Math.ceil(xs.length / 8) === 0)) {
+    const text = labels?.[at] ?? String(at === zeroAt ? 0 : Number(at.toPrecision(4)));
+    const last = ticks.at(-1);
+    const gap = last && (shareAt(at) - shareAt(last.at)) * axisShare * width;
+    // A number is left out if it would touch the previous one.
+    if (labels || !last || gap! > ((text.length + last.text.length) / 2 + 1) * legendSizes.char)
+      ticks.push({ at, text });
+  }
   return {
     label,
     isLog,

@@ -380,7 +380,7 @@ export const errorTable = {
   },
   'AMP-1907': {
     name: 'behaviour-failed',
-    todo: 'Fix the agent’s code at the given line. An agent stops when its code throws an error.',
+    todo: 'Fix the agent’s code at the given line. An error ends the agent, and a simulated run with it.',
   },
   ...serviceErrors,
 } as const satisfies Record<`AMP-${string}`, { name: string; todo: string }>;

@@ -171,7 +171,12 @@ export class OwnCode {
     const team = this.#team?.result();
     const { responses } = this.#thinker;
     const trends = this.isDone() ? {} : this.figures.findTrends();
-    const notes = [...(result.notes ?? []), ...(team?.notes ?? []), ...this.#listNotes(own.metrics)];
+    const notes = [
+      ...(result.notes ?? []),
+      ...(team?.notes ?? []),
+      ...this.#listNotes(own.metrics),
+      ...(this.#scheduler?.notes ?? []),
+    ];
     // An agent's metric overrides a model metric of the same name.
     return {
       ...result,

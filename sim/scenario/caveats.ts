@@ -119,7 +119,7 @@ function describeTrend(runs: readonly FinishedRun[], metric: string): string | u
   const more = found.length > pointsMax ? ` and ${found.length - pointsMax} more` : '';
   const where = groups.length > 1 ? ` (${points.join('; ')}${more})` : '';
   const key = 'steps' in found[0]!.task.settings ? 'steps' : 'phases.runMs';
-  return `${metric} was still ${ways} when ${runs.length === 1 ? 'the run' : 'most runs'} ended${where}, so its value depends on the length of the run. If you need the settled value, raise \`${key}\`.`;
+  return `${metric} was still ${ways} when ${runs.length === 1 ? 'the run' : 'most runs'} ended${where}, so its value depends on the length of the run. That is normal for a running total. If you need a settled value, raise \`${key}\`.`;
 }
 
 /**

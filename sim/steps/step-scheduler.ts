@@ -87,6 +87,16 @@ export class StepScheduler {
     }
   }
 
+  /** Warnings about the run so far. */
+  get notes(): readonly string[] {
+    return this.state.fields
+      .filter(({ isOverdrawn }) => isOverdrawn)
+      .map(
+        ({ name }) =>
+          `Simultaneous agents took more from a cell of the field "${name}" than it had, so it became negative. For a resource that agents compete for, use \`activation: random\`.`,
+      );
+  }
+
   /** The part of the context that the environment and the observer get. */
   describeWorld(): Omit<StepWorld, 'step'> {
     const { agentCount, agents, space, field, positionOf } = this.#context;

@@ -124,6 +124,14 @@ describe('the scheduler', () => {
     });
   });
 
+  test('warns if simultaneous agents take the same unit from a field', () => {
+    const take = `const food = c.field('food'); if (food.get(0, 0) >= 1) food.add(0, 0, -1);`;
+    const code = `${model(take)}export function makeEnvironment({ field }) { field('food').set(0, 0, 4); }`;
+    const keys = { space: grid, fields: { food: {} } };
+    expect(study(code, { ...keys, activation: 'simultaneous' }).caveats).toContain('"food" than it had');
+    expect(study(code, keys).caveats).not.toContain('than it had');
+  });
+
   test('draws a new order in each step, from the seed alone', () => {
     const code = `let last = 0; ${model(`if (last < c.step) c.count('first'); last = c.step;`)}`;
     const { runs, agentFigures } = study(code, { steps: 1_200 }, [1, 2, 1]);

@@ -19,6 +19,8 @@ export class TraceField implements StepField {
   readonly #spare: Float64Array;
   /** The values that agents change: {@link cells}, or a copy between {@link hold} and {@link commit}. */
   #written: Float64Array;
+  /** Whether simultaneous agents have taken more from a cell than it had, although each saw enough. */
+  isOverdrawn = false;
 
   constructor(name: string, settings: FieldSettings, { width, height, wrap = true }: SpaceSettings) {
     [this.name, this.#width, this.#height, this.#wraps] = [name, width, height, wrap];
@@ -38,7 +40,10 @@ export class TraceField implements StepField {
   }
 
   add(x: number, y: number, amount: number): void {
-    this.#written[this.#findWritable(x, y, amount)]! += amount;
+    const cell = this.#findWritable(x, y, amount);
+    const sum = this.#written[cell]! + amount;
+    if (sum < 0 && this.cells[cell]! + amount >= 0) this.isOverdrawn = true;
+    this.#written[cell] = sum;
   }
 
   total(): number {
