@@ -14,7 +14,11 @@ const bytesBetween = 2 * 1024 * 1024;
  */
 const oldBytesMax = 16 * 1024 * 1024;
 
-type Collect = (options: { readonly type: 'minor' | 'major'; readonly execution: 'sync' }) => void;
+type Collect = (options: {
+  readonly type: 'minor' | 'major';
+  readonly execution: 'sync';
+  readonly flavor?: 'last-resort';
+}) => void;
 
 let collect: Collect | undefined;
 let passedBytes = 0;
@@ -31,6 +35,12 @@ export function countPassed(bytes: number): void {
   if (process.memoryUsage().arrayBuffers < usedBytes + oldBytesMax) return;
   collect({ type: 'major', execution: 'sync' });
   usedBytes = process.memoryUsage().arrayBuffers;
+}
+
+/** Returns the heap's free pages to the operating system. After an ordinary collection, V8 keeps them for reuse. */
+export function releaseFreePages(): void {
+  collect ??= findCollector();
+  collect({ type: 'major', execution: 'sync', flavor: 'last-resort' });
 }
 
 /** V8 exposes `gc` only to contexts created after the flag is set. */

@@ -18,6 +18,7 @@ import type { Libp2pTransport } from '../adapters/libp2p-transport-types.ts';
 import type { Problem } from '../adapters/peers/index.ts';
 import { copyStore, type SqliteStore } from '../adapters/sqlite-store.ts';
 import type { BlobStore } from '../blobs/blob-store.ts';
+import { releaseFreePages } from '../blobs/collect-buffers.ts';
 import type { MembershipAdmin } from '../operator/index.ts';
 import type { MeshPeer } from '../runtime/mesh-peer.ts';
 import type { LocalAgent } from '../runtime/presence/index.ts';
@@ -33,6 +34,8 @@ const reportedLagMin = 100;
 const sweepEveryMs = 3_600_000;
 /** A laptop may never run for an hour at a time. */
 const firstSweepMs = 30_000;
+/** These hold about 10 MB. An idle node would not collect them by itself. */
+const releasedSpacesMin = 200;
 
 export interface MaintenanceSettings {
   /** Number of events retained, and of messages recorded for the `why` command. @default 20,000 */
@@ -115,6 +118,8 @@ export function createMaintenance(
   // Left by a backup that was interrupted.
   for (const name of globSync('snapshot-*.sqlite', { cwd: init.data })) rmSync(join(init.data, name));
   let onExpiry: ((beforeMs: number) => void) | undefined;
+  /** Spaces that have expired since memory was last released. */
+  let expiredCount = 0;
   sweepLater(firstSweepMs);
   peer.tokens.onPurge = () => {
     try {
@@ -149,7 +154,13 @@ export function createMaintenance(
 
   function sweepLater(delayMs: number): void {
     clock.setTimer(clock.nowMs() + delayMs, () => {
-      const isDone = sweep().spaceCount === 0;
+      const { spaceCount } = sweep();
+      const isDone = spaceCount === 0;
+      expiredCount += spaceCount;
+      if (isDone && expiredCount >= releasedSpacesMin) {
+        expiredCount = 0;
+        releaseFreePages();
+      }
       if (isDone && init.keepHistoryDays && freeDiskBytes(init.data) > 3 * store.bytes())
         store.compactIfSparse();
       sweepLater(isDone ? sweepEveryMs : 100);

@@ -112,6 +112,26 @@ describe('plays', () => {
     );
   });
 
+  test('a node deletes the records that expired while it was stopped', () => {
+    const { mesh, asker, good } = startMesh();
+    runJob(mesh, asker, [{ agent: good, part: 'cause', isGood: true }]);
+    const countRows = () => {
+      mesh.crash(0);
+      const store = mesh.disks[0]!.open();
+      const counts = ['discovery/playbook', 'discovery/outcome'].map(
+        (bucket) => store.scan(bucket, '', '', 9).length,
+      );
+      store.close();
+      return counts;
+    };
+    expect(countRows()).toEqual([1, 1]);
+    for (const at of [1, 2]) mesh.crash(at);
+    mesh.run(31 * 24 * 3_600_000);
+    mesh.restart(0);
+    mesh.run(1_000);
+    expect(countRows()).toEqual([0, 0]);
+  });
+
   test('a history record that the requester did not sign, or about itself, is rejected and reported', () => {
     const { mesh, asker, good } = startMesh();
     runJob(mesh, asker, [{ agent: good, part: 'cause', isGood: true }]);

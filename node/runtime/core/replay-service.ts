@@ -15,6 +15,8 @@ const printLength = 24;
 const rowLengthMax = 16 * printLength;
 /** A row is closed this long after its first message, even if it is not full. */
 const rowSpanMs = 60_000;
+/** More than a node at full load writes between two sweeps. */
+const sweptRowsMax = 100_000;
 
 export class ReplayService {
   readonly #parts: EventLogComponents;
@@ -27,7 +29,7 @@ export class ReplayService {
   constructor(parts: EventLogComponents) {
     this.#parts = parts;
     const nowMs = parts.clock.nowMs();
-    for (const row of parts.store.scan(seenBucket, '', '', Number.MAX_SAFE_INTEGER)) {
+    for (const row of parts.store.scan(seenBucket, this.#oldestKey, '', Number.MAX_SAFE_INTEGER)) {
       // Assume the latest time that the row can cover, so that no entry is forgotten too early.
       const atMs = Math.min(nowMs, Number.parseInt(row.key.slice(0, 14), 10) + rowSpanMs);
       const prints = row.value as string;
@@ -65,10 +67,13 @@ export class ReplayService {
     return verdict;
   }
 
-  /** Deletes rows that are older than twice the deduplication window. */
+  /** Rows that are older than twice the deduplication window are not needed. */
+  get #oldestKey(): string {
+    return String(Math.max(0, this.#parts.clock.nowMs() - 2 * windowMs)).padStart(14, '0');
+  }
+
   sweep(): void {
-    const before = String(this.#parts.clock.nowMs() - 2 * windowMs).padStart(14, '0');
-    for (const row of this.#parts.store.scan(seenBucket, '', before, 1_000))
+    for (const row of this.#parts.store.scan(seenBucket, '', this.#oldestKey, sweptRowsMax))
       this.#parts.turn.persist(seenBucket, row.key, null);
   }
 }

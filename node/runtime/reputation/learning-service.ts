@@ -34,6 +34,7 @@ import type { GossipVerdict } from '../../../protocol/ports.ts';
 import type { PeerCore } from '../core/index.ts';
 import { encodePacket } from '../core/index.ts';
 import type { LocalAgent, LocalAgents, Speaker } from '../presence/index.ts';
+import { loadRecords } from './load-records.ts';
 import {
   contentText,
   type ObservedTeamRecord,
@@ -363,11 +364,8 @@ export function createLearningService(components: LearningServiceComponents): Le
   }
 
   function start(): void {
-    for (const { value } of core.store.scan(teamRecordBucket, '', '', Number.MAX_SAFE_INTEGER)) {
-      const play = decodeTeamRecord(value as Uint8Array, context());
-      if (play.ok) step({ type: 'play-loaded', atMs: core.clock.nowMs(), play: play.value });
-      else core.countIgnored('playbook', play.refusal.code);
-    }
+    for (const play of loadRecords(core, teamRecordBucket, (bytes) => decodeTeamRecord(bytes, context())))
+      step({ type: 'play-loaded', atMs: core.clock.nowMs(), play });
     prune();
   }
 

@@ -33,6 +33,7 @@ import { encodePacket } from '../core/index.ts';
 import type { LocalAgent, LocalAgents } from '../presence/index.ts';
 import { sendError } from '../presence/index.ts';
 import { type AwardedTask, createAwardedTasks, type TaskVerdict } from './awarded-tasks.ts';
+import { loadRecords } from './load-records.ts';
 import { checkContent } from './schema-check.ts';
 
 const publishMs = 1_000;
@@ -333,10 +334,7 @@ export function createOutcomeService(components: OutcomeServiceComponents): Outc
   }
 
   function start(): void {
-    const rows = core.store.scan(outcomeBucket, '', '', Number.MAX_SAFE_INTEGER);
-    const outcomes = rows
-      .map((row) => decodeOutcome(row.value as Uint8Array, context()))
-      .flatMap((read) => (read.ok ? [read.value] : []));
+    const outcomes = loadRecords(core, outcomeBucket, (bytes) => decodeOutcome(bytes, context()));
     const atMs = core.clock.nowMs();
     for (const { body } of outcomes)
       if (agents.get(body.rater as Did) !== undefined) trusted.add(body.rater as Did);
