@@ -35,6 +35,13 @@ export function print(...lines: readonly Line[]): void {
   write(process.stdout, lines);
 }
 
+/** Resolves once stdout has taken all data. Rejects if it could not, for example to a full disk. */
+export function flushOutput(): Promise<void> {
+  return new Promise((resolve, reject) => {
+    process.stdout.write('', (error) => (error ? reject(error) : resolve()));
+  });
+}
+
 /** Prints messages for the user to stderr. */
 export function note(...lines: readonly Line[]): void {
   write(process.stderr, lines);

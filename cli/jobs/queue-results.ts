@@ -5,7 +5,7 @@ import { isPassing, type Queue, QueueLink } from '../../client/queue/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { QueuedState, QueueStats } from '../../protocol/queue/task-record.ts';
 import { exitCodes } from '../exit.ts';
-import { note } from '../screen.ts';
+import { flushOutput, note } from '../screen.ts';
 import { fetchEnded, printEnded } from './add-tasks.ts';
 import type { PersonFlags } from './as-person.ts';
 import { noteFullStore } from './queue-notices.ts';
@@ -74,13 +74,6 @@ function reportMissing({ name }: Queue, doneCount: number, missing: readonly str
     : 'Add --wait to wait for open tasks.';
   note(`Some results are missing: ${doneCount} done, ${missing.join(', ')}. ${advice}`);
   process.exitCode = exitCodes.failure;
-}
-
-/** Rejects if the output could not be written, for example to a full disk. */
-function flushOutput(): Promise<void> {
-  return new Promise((resolve, reject) => {
-    process.stdout.write('', (error) => (error ? reject(error) : resolve()));
-  });
 }
 
 /** In the order in which they were added. */
