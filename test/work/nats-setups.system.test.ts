@@ -1,12 +1,14 @@
 /** The work store on NATS servers as sites really configure them: quotas, limits, leaf servers and TLS. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { getCACertificates, setDefaultCACertificates } from 'node:tls';
 import { jetstreamManager } from '@nats-io/jetstream';
 import { connect } from '@nats-io/transport-node';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { type AmpError, createAgentKey, type Queue } from '../../client/index.ts';
 import { findFreePorts, type SpawnNatsInit, spawnNats } from '../../node/local/spawn-nats.ts';
+import { partitionOf } from '../../protocol/queue/partitions/index.ts';
 import { type NodesInProcess, nodesInProcess, until } from '../harness/nodes.ts';
 import { runCommand } from '../permissions/scene.ts';
 import { createCertificate, findCurrentNats, listStores } from './stores.ts';
@@ -142,6 +144,21 @@ describe.runIf(hasNats)('a quota of 8 MB', () => {
     expect(lines.map((line) => JSON.parse(line).id).sort()).toEqual(ids.toSorted());
     expect(code).toBe(0);
     expect(await queue.stats()).toMatchObject({ done: 0, totals: { done: 1_500, errors: 0 } });
+  });
+
+  test('that one partition has used up costs the tasks of another no attempt', async () => {
+    const { queue } = await startLimited({ config: inAccount('max_file: 16MB') });
+    const leaseMs = 3_000;
+    await queue.configure({ partitions: 2, leaseMs });
+    await queue.addAll(Array(1_500).fill(0));
+    const problems: string[] = [];
+    const worker = queue.serve(({ id }) => 'x'.repeat(partitionOf({ id }, 2) === 0 ? 10_000 : 1), {
+      onProblem: ({ message }) => problems.push(message),
+    });
+    onTestFinished(() => void worker.stop());
+    await until(() => problems.some((one) => one.includes('store is full')));
+    await sleep(2 * leaseMs);
+    expect((await queue.stats()).totals.errors).toBe(0);
   });
 
   test('that a log has used up leaves storage for files once the log is empty', async () => {

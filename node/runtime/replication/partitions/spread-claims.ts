@@ -68,8 +68,9 @@ export class SpreadClaims {
 
   async report(call: RoutedCall, { tasks, claim }: Reports): Promise<RelayAnswer> {
     const groups = Map.groupBy(tasks.keys(), (at) => this.placeOf(tasks[at]!.id));
-    const earlier = claim === undefined || this.#isKnown(call) ? [] : await this.#findEarlier(call);
-    const wantsTasks = claim !== undefined && earlier.length === 0;
+    // A repeated report claims nothing new, because a full partition may refuse it many times.
+    const wantsTasks = claim !== undefined && this.#isKnown(call);
+    const earlier = claim === undefined || wantsTasks ? [] : await this.#findEarlier(call);
     const atMs = this.#parts.core.clock.nowMs();
     const chosen = wantsTasks ? this.dealer.pick(atMs, (index) => groups.has(index)) : undefined;
     if (this.dealer.workers.has(agentOf(call))) this.dealer.workers.set(agentOf(call), atMs);
@@ -95,7 +96,12 @@ export class SpreadClaims {
       );
     const failed = (await Promise.all(asked)).find(({ refusal }) => refusal !== undefined);
     const problem = failed ?? (await this.#searchLost(call, tasks, reports));
-    if (problem !== undefined) return this.#doubt(call, problem);
+    if (problem !== undefined) {
+      // A refusal carries no tasks, so their leases would expire.
+      for (const [index, some] of Map.groupBy(claimed, ({ id }) => this.placeOf(id)))
+        await this.#release(index, call, some);
+      return this.#doubt(call, problem);
+    }
     if (claimed.length === 0) chosen?.noteEmpty();
     if (call.message.do !== 'renew' && call.message.do !== 'checkpoint')
       for (const { id } of tasks)
@@ -145,17 +151,16 @@ export class SpreadClaims {
     };
     this.#running.set(giveUp, index);
     void this.#links.ask(index, call, terms, 'claim').then((answer) => {
-      const tasks = this.#noteClaimed(index, answer.items ?? []).map(({ id, fencing }) => ({ id, fencing }));
+      const tasks = this.#noteClaimed(index, answer.items ?? []);
       if (this.#running.delete(giveUp)) resolve(answer.refusal ? this.#doubt(call, answer) : answer);
-      else if (tasks.length > 0)
-        void this.#links.ask(
-          index,
-          { ...call, sinceMs: this.#parts.core.clock.nowMs() },
-          { tasks },
-          'release',
-        );
+      else if (tasks.length > 0) void this.#release(index, call, tasks);
     });
     return promise;
+  }
+
+  #release(index: number, call: RoutedCall, claimed: readonly TaskClaimed[]): Promise<RelayAnswer> {
+    const tasks = claimed.map(({ id, fencing }) => ({ id, fencing }));
+    return this.#links.ask(index, { ...call, sinceMs: this.#parts.core.clock.nowMs() }, { tasks }, 'release');
   }
 
   #noteClaimed(index: number, items: readonly unknown[]): readonly TaskClaimed[] {
