@@ -26,10 +26,11 @@ export async function main(args: readonly string[]): Promise<void> {
   }
 }
 
-/** Exits quietly when the reader closes the pipe, as with `| head`. */
+/** A reader may close the pipe, as `| head` does. Anything else, such as a full disk, is a failure. */
 function endWithReader(error: NodeJS.ErrnoException): void {
-  if (error.code !== 'EPIPE') throw error;
-  process.exit(exitCodes.ok);
+  if (error.code === 'EPIPE') process.exit(exitCodes.ok);
+  note(`The output could not be written: ${error.message}`);
+  process.exit(exitCodes.failure);
 }
 
 /** A flag that takes a list may also be repeated. Commander would keep only its last value. */

@@ -151,7 +151,7 @@ export async function addTasks(name: string, said: readonly string[], flags: Add
         : '';
       if (texts.length > 1)
         note(
-          `Stored ${storedCount} of ${texts.length} tasks, whose ids are printed. Value number ${texts.length - tasks.length - some.length + added.indexOf(failure) + 1} is the first that failed.${doubt} ${flags.unique === true ? 'Repeat the command to add the rest.' : 'Repeating the command would add the stored tasks again; --unique prevents that from the start.'}`,
+          `Stored ${storedCount} of ${texts.length} tasks, whose ids are printed. Value number ${texts.length - tasks.length - some.length + added.indexOf(failure) + 1} is the first that failed.${doubt} ${flags.unique === true ? 'Repeat the command to add the rest. A value whose task you have deleted would be added again, so leave those out.' : 'Repeating the command would add the stored tasks again; --unique prevents that from the start.'}`,
         );
       throw failure.reason;
     }

@@ -20,6 +20,8 @@ interface Asked {
 
 const fetchedAtOnce = 200;
 const progressMs = 5_000;
+const keptReason =
+  'Their tasks were restarted, or another user or machine added them. To delete those of others, add --operator.';
 
 export async function printResults(asked: Asked): Promise<void> {
   const { agent, queue, id, flags } = asked;
@@ -39,7 +41,10 @@ export async function printResults(asked: Asked): Promise<void> {
       }
       if (flags.delete !== true) continue;
       await flushOutput();
-      for (const one of await queue.remove(some)) kept.add(one);
+      const left = await queue.remove(some);
+      if (left.length > 0 && kept.size === 0 && flags.wait === true)
+        note(`Some results are printed but not deleted. ${keptReason}`);
+      for (const one of left) kept.add(one);
       for (const one of some) printed.delete(one);
     }
   }
@@ -64,7 +69,7 @@ export async function printResults(asked: Asked): Promise<void> {
     }
   }
   if (kept.size === 0) return;
-  note(`Not deleted: ${kept.size} that belong to other users or run again. --operator includes all users.`);
+  note(`Results that were not deleted: ${kept.size}. ${keptReason}`);
   process.exitCode = exitCodes.failure;
 }
 
@@ -126,7 +131,7 @@ export async function checkQueueExists({ agent, queue }: Pick<Asked, 'agent' | '
     },
   );
   const names = all
-    ?.filter((one) => one.totals.added + one.workers + one.schedules.length > 0)
+    ?.filter((one) => one.totals.added + one.workers + one.schedules.length > 0 || one.partitions)
     .map((one) => one.queue);
   if (names?.includes(queue.name) === false)
     throw new AmpError(
