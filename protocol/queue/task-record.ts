@@ -204,7 +204,7 @@ export interface QueueStats extends Readonly<Record<QueuedState, number>> {
 
 export function adviseOnFullStore(queue: string): string {
   const name = isMeshQueue(queue) ? 'QUEUE' : queue;
-  return `Raise the quota in NATS, or save and delete results with "ampmesh queue result ${name} --json --delete >> FILE".`;
+  return `Raise the quota in NATS, or save and delete results with "ampmesh queue result ${name} --wait --json --delete >> FILE".`;
 }
 
 export interface PartitionShown {
