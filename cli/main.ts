@@ -9,7 +9,7 @@ import { exitCodeOf, exitCodes, reportError } from './exit.ts';
 import { note } from './screen.ts';
 
 export async function main(args: readonly string[]): Promise<void> {
-  process.stdout.on('error', endWithReader);
+  process.stdout.on('error', exitOnOutputError);
   followSupervisor();
   // Before its modules load, which is most of the time that a start takes.
   if (args[0] === 'node' && !args.includes('--help')) markStarting();
@@ -26,8 +26,8 @@ export async function main(args: readonly string[]): Promise<void> {
   }
 }
 
-/** A reader may close the pipe, as `| head` does. Anything else, such as a full disk, is a failure. */
-function endWithReader(error: NodeJS.ErrnoException): void {
+/** Exits with success if the reader closed the pipe, as `| head` does, and with a failure on any other error. */
+function exitOnOutputError(error: NodeJS.ErrnoException): void {
   if (error.code === 'EPIPE') process.exit(exitCodes.ok);
   note(`The output could not be written: ${error.message}`);
   process.exit(exitCodes.failure);

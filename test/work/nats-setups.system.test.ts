@@ -146,7 +146,7 @@ describe.runIf(hasNats)('a quota of 8 MB', () => {
     expect(await queue.stats()).toMatchObject({ done: 0, totals: { done: 1_500, errors: 0 } });
   });
 
-  test('that one partition has used up costs the tasks of another no attempt', async () => {
+  test('that one partition has used up does not make tasks of another fail', async () => {
     const { queue } = await startLimited({ config: inAccount('max_file: 16MB') });
     const leaseMs = 3_000;
     await queue.configure({ partitions: 2, leaseMs });

@@ -68,7 +68,7 @@ export class SpreadClaims {
 
   async report(call: RoutedCall, { tasks, claim }: Reports): Promise<RelayAnswer> {
     const groups = Map.groupBy(tasks.keys(), (at) => this.placeOf(tasks[at]!.id));
-    // A repeated report claims nothing new, because a full partition may refuse it many times.
+    // A worker is unknown after a refusal. Its retries claim no new tasks, which each refusal would have to release.
     const wantsTasks = claim !== undefined && this.#isKnown(call);
     const earlier = claim === undefined || wantsTasks ? [] : await this.#findEarlier(call);
     const atMs = this.#parts.core.clock.nowMs();
@@ -97,7 +97,7 @@ export class SpreadClaims {
     const failed = (await Promise.all(asked)).find(({ refusal }) => refusal !== undefined);
     const problem = failed ?? (await this.#searchLost(call, tasks, reports));
     if (problem !== undefined) {
-      // A refusal carries no tasks, so their leases would expire.
+      // The worker gets only the refusal. Tasks claimed for it would lose an attempt when their leases expire.
       for (const [index, some] of Map.groupBy(claimed, ({ id }) => this.placeOf(id)))
         await this.#release(index, call, some);
       return this.#doubt(call, problem);
