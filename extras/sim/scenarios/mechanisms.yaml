@@ -1,7 +1,7 @@
 name: mechanisms
 question: What do bidding, reputation, traces, the graph and votes contribute, with churn and 20 % liars?
 model: peers
-parameters: { peers: 100, questions: 30, rated: 0.8, eachLie: 0.05, churn: 0.2 }
+parameters: { peers: 100, questions: 60, rated: 0.8, eachLie: 0.05, churn: 0.2 }
 seeds: 1..6
 peers: $peers
 teamSize: $peers
