@@ -1,6 +1,7 @@
 /** Keeps workers from changing the user's checks, and finds the changes that may weaken other tests. */
 import { posix } from 'node:path';
 import * as z from 'zod';
+import { oneLine } from '../../protocol/fence.ts';
 import { git, listChangedPaths, listCommits, tryGit, type WorkingCopy } from '../git/index.ts';
 
 /** The file names and folders that the common test runners use. */
@@ -22,6 +23,15 @@ const packageScripts = z.object({ scripts: z.record(z.string(), z.string()) });
 export function isProtected(path: string, protect: readonly string[]): boolean {
   if (protect.includes(allTestSettings) && testSettingsPath.test(path)) return true;
   return protect.some((one) => one === '.' || path === one || path.startsWith(`${one}/`));
+}
+
+/** Names a folder instead of its many paths, so that the list fits on one line. */
+export function describeProtected(protect: readonly string[]): string {
+  const byFolder = Map.groupBy(protect, (path) => path.split('/')[0]);
+  const names = [...byFolder].flatMap(([folder, paths]) =>
+    paths.length > 8 ? `${paths.length} files in ${folder}/` : paths,
+  );
+  return oneLine(names.join(', '), 600);
 }
 
 /** The test files among `files`, those that the commands name, and the test runners' settings. */

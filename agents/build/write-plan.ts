@@ -9,6 +9,7 @@ import type { WorkingCopy } from '../git/index.ts';
 import { createWorkspaceTools, runShell } from '../sandbox/index.ts';
 import type { BuildTerms } from './build.ts';
 import { type Account, type Builder, describeWorkspace, listFiles } from './builder.ts';
+import { describeProtected } from './guard-tests.ts';
 import { checkPlan, type Plan, planSchema } from './plan.ts';
 
 export interface PlanRequest {
@@ -86,7 +87,7 @@ export async function writePlan(builder: Builder, request: PlanRequest): Promise
           : [
               {
                 label: 'files that no task may change; new tests go in new files',
-                text: oneLine(protect.join(', '), 600),
+                text: describeProtected(protect),
               },
             ]),
         ...(isEmpty ? [] : ['Whatever your own commands change is discarded.']),

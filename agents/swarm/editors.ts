@@ -3,9 +3,9 @@ import { lexer, type Tokens } from 'marked';
 import * as z from 'zod';
 import { addSpending, type Spending } from '../../client/job/index.ts';
 import { type Block, defineTool } from '../../client/llm/index.ts';
-import type { Attempt, AttemptContext, Proposal, Swarm, Trail } from '../../client/swarm/index.ts';
+import type { Attempt, AttemptContext, Proposal, Swarm } from '../../client/swarm/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { fenceRule, fenceText, oneLine } from '../../protocol/fence.ts';
+import { fenceRule, fenceText } from '../../protocol/fence.ts';
 import { describeWorkspace, listFiles } from '../build/builder.ts';
 import { type Builder, isProtected } from '../build/index.ts';
 import type { WorkingCopy } from '../git/index.ts';
@@ -16,6 +16,7 @@ import {
   type Workspace,
   writeWorkspaceFile,
 } from '../sandbox/index.ts';
+import { describeTask, describeTrails } from './describe-task.ts';
 import { lastLineOf } from './read-score.ts';
 import { readOutput, type SearchPlace } from './score-commits.ts';
 
@@ -37,7 +38,6 @@ const summarySchema = z.object({
   lesson: z.string().optional(),
   direction: z.string().optional(),
 });
-const shownDiffCharsMax = 3_000;
 
 function readSummary(line: string): z.infer<typeof summarySchema> {
   try {
@@ -79,41 +79,6 @@ export function editWithProgram(command: string, sandbox: Sandbox | undefined): 
   };
 }
 
-function describeTrails(trails: ReadonlyMap<string, Trail>): string {
-  const lines = [...trails]
-    .slice(0, 20)
-    .map(
-      ([name, { tried, improved }]) => `${name} (tried ${tried.toFixed(1)}, improved ${improved.toFixed(1)})`,
-    );
-  return lines.join('\n') || 'None.';
-}
-
-/** What other agents wrote is labelled, so that it reaches the LLM as data. */
-function describeTask({ swarm: { view }, terms, protect, parent, best, related, trails }: EditTask) {
-  const included = view.lineage([view.find(parent.id)!]);
-  const others = [...new Set([...best, ...related])].filter((one) => one !== view.start);
-  const describe = (one: Attempt) =>
-    `- ${one.idea} [${one.failure ?? `score ${one.score.toPrecision(5)}, ${one.status}`}${included.has(one) ? ', in your files' : ''}] ${one.lesson ?? ''}`;
-  return [
-    `You are one of several workers that improve a program. Make one focused change that makes its score ${view.terms.goal === 'minimize' ? 'lower' : 'higher'}, and keep its behaviour.
-Your files score ${parent.score.toPrecision(5)}; the start scored ${view.start.score.toPrecision(5)}. Do not repeat an earlier attempt or a direction that others are trying.
-Your change is committed, tested and measured for you, perhaps on hidden cases too. Never special-case the benchmark, and leave no scratch files.`,
-    { label: 'the goal', text: view.terms.title },
-    { label: 'the command that prints the score', text: terms.scorer },
-    {
-      label: 'the tests, which must pass',
-      text: terms.tests.map(({ command }) => command).join('\n') || 'None.',
-    },
-    { label: 'files that you may not change', text: oneLine(protect.join(', '), 600) },
-    { label: 'earlier attempts', text: others.map(describe).join('\n') || 'None.' },
-    { label: 'directions of the workers', text: describeTrails(trails) },
-    ...best
-      .filter((one) => !included.has(one) && (one.diff?.length ?? Infinity) <= shownDiffCharsMax)
-      .slice(0, 2)
-      .map(({ diff = '' }) => ({ label: 'a change that helped, and that your files lack', text: diff })),
-  ];
-}
-
 /** The coding agent runs outside the sandbox, under its own permission rules. */
 export function editWithAcp(command: string, onNotice: (line: string) => void): Editor {
   const edit: Editor = async (task) => {
@@ -149,7 +114,11 @@ export function editWithLlm(builder: Builder): Editor {
     let hasUnseenError = false;
     const workspace: Workspace = {
       cwd,
-      run: (command) => runShell(command, { ...shell, cwd }),
+      async run(command) {
+        const result = await runShell(command, { ...shell, cwd });
+        hasUnseenError ||= result.failure !== undefined;
+        return result;
+      },
       onWrite(path) {
         if (isProtected(path, protect)) throw new Error(`${path} is protected.`);
       },
@@ -208,7 +177,7 @@ export function editWithLlm(builder: Builder): Editor {
       ...describeTask(task),
       ...(await builder.describeFiles(copy, [...namedIn(`${title} ${terms.scorer}`, files), ...changed])),
       usesTools
-        ? `Call announce first, and finish last. Make all the tool calls that you can in one reply. ${await describeWorkspace(builder, terms.setup, { cwd, signal })}`
+        ? `Call announce together with your first reads, and choose again if another worker has the same direction. Call finish last. Make all the tool calls that you can in one reply. ${await describeWorkspace(builder, terms.setup, { cwd, signal })}`
         : 'Reply with one sentence that names one file and your idea, and then the whole new file in one code block.',
     ];
     const account = {

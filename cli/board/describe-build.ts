@@ -1,6 +1,12 @@
 /** A build's plan and report as text. */
 
-import { type BuildReport, type BuildTerms, listUnguarded, type Plan } from '../../agents/build/index.ts';
+import {
+  type BuildReport,
+  type BuildTerms,
+  describeProtected,
+  listUnguarded,
+  type Plan,
+} from '../../agents/build/index.ts';
 import type { Sandbox } from '../../agents/sandbox/index.ts';
 import type { Spending } from '../../client/job/index.ts';
 import { countOf } from '../../protocol/count-of.ts';
@@ -47,7 +53,7 @@ export function describePlan(
     ),
     ...section(unguardedTitle, listUnguarded(tests)),
     ...section('Toolchains from your PATH', sandbox?.toolchains ?? []),
-    ...section('No worker may change', protect.length === 0 ? [] : [oneLine(protect.join(', '), 500)]),
+    ...section('No worker may change', protect.length === 0 ? [] : [describeProtected(protect)]),
     '',
     `Budget: ${describeAmounts(budget)}.${spent.calls ? ` Planning used ${describeAmounts(spent)}.` : ''}`,
     sandbox !== undefined

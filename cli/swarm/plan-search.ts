@@ -2,7 +2,7 @@
 import { readPath } from '../../agents/board/board.ts';
 import { openLocalBranch } from '../../agents/board/local-branch.ts';
 import { withWorkingCopy } from '../../agents/board/with-working-copy.ts';
-import { isProtected, listUnguarded, runChecksAt } from '../../agents/build/index.ts';
+import { describeProtected, isProtected, listUnguarded, runChecksAt } from '../../agents/build/index.ts';
 import { git, tryGit } from '../../agents/git/index.ts';
 import {
   listScorerFiles,
@@ -14,7 +14,6 @@ import { type Agent, reasonOf } from '../../client/connection/index.ts';
 import { measureStart, publishSwarm } from '../../client/swarm/index.ts';
 import { countOf } from '../../protocol/count-of.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { oneLine } from '../../protocol/fence.ts';
 import { describeAmounts, parseBudget } from '../ask/budget.ts';
 import { lastLines, section } from '../board/describe-build.ts';
 import { chooseProtected, type Terminal } from '../board/plan-build.ts';
@@ -90,9 +89,7 @@ export async function planSearch(
       'Every attempt must pass',
       terms.tests.map(({ command }) => command),
     ),
-    ...section('No worker may change (--protect replaces this list)', [
-      oneLine(search.protect.join(', '), 500),
-    ]),
+    ...section('No worker may change (--protect replaces this list)', [describeProtected(search.protect)]),
     ...section('Toolchains from your PATH', sandbox?.toolchains ?? []),
     ...section('Warnings', [
       ...listWarnings(terms),
