@@ -8,7 +8,7 @@ import { AmpError } from '../../../protocol/errors.ts';
 import { type BenchPart, type BenchReport, describeMachine } from '../report.ts';
 import { measureCost, measureCrowd, measureGitCost } from './cost.ts';
 import { createPacking, readTours } from './problems.ts';
-import { measureQuality } from './quality.ts';
+import { measureQuality, measureTraces } from './quality.ts';
 import type { BenchMesh } from './run-workers.ts';
 
 type Flags = Partial<Record<'size' | 'data' | 'part', string | undefined>> & {
@@ -18,21 +18,26 @@ type Flags = Partial<Record<'size' | 'data' | 'part', string | undefined>> & {
 export async function runSwarmSearchBench({ size, data, part, progress }: Flags): Promise<BenchReport> {
   const isTiny = size === 'tiny';
   const tours = data === undefined ? [] : readTours(data);
-  const parts: Record<string, ((mesh: BenchMesh) => Promise<BenchPart>)[]> = {
-    tours: tours.map((tour) => (mesh) => measureQuality(mesh, tour)),
-    packing: [(mesh) => measureQuality(mesh, createPacking(isTiny ? 5 : 26))],
-    cost: [measureCost],
-    git: [measureGitCost],
-    crowd: [measureCrowd],
+  const onMesh = (measure: (mesh: BenchMesh) => Promise<BenchPart>) => () =>
+    withMesh(isTiny, (mesh) => measure({ ...mesh, progress }));
+  const parts: Record<string, (() => Promise<BenchPart>)[]> = {
+    tours: tours.map((tour) => onMesh((mesh) => measureQuality(mesh, tour))),
+    traces: tours.map((tour) => () => measureTraces(tour, isTiny)),
+    packing: [onMesh((mesh) => measureQuality(mesh, createPacking(isTiny ? 5 : 26)))],
+    cost: [onMesh(measureCost)],
+    git: [onMesh(measureGitCost)],
+    crowd: [onMesh(measureCrowd)],
   };
   const names = part?.split(',') ?? (isTiny ? ['packing'] : Object.keys(parts));
   if (!names.every((name) => Object.hasOwn(parts, name)))
     throw new AmpError('AMP-1502', `--part takes ${Object.keys(parts).join(', ')}.`);
-  if (names.includes('tours') && data === undefined)
-    throw new AmpError('AMP-1502', 'The part "tours" needs --data with a folder of TSPLIB files.');
+  if ((names.includes('tours') || names.includes('traces')) && data === undefined)
+    throw new AmpError(
+      'AMP-1502',
+      'The parts "tours" and "traces" need --data with a folder of TSPLIB files.',
+    );
   const results: BenchPart[] = [];
-  for (const measure of names.flatMap((name) => parts[name]!))
-    results.push(await withMesh(isTiny, (mesh) => measure({ ...mesh, progress })));
+  for (const measure of names.flatMap((name) => parts[name]!)) results.push(await measure());
   return {
     bench: 'swarm-search',
     machine: describeMachine(),

@@ -1,4 +1,5 @@
 /** Compares the swarm with other uses of the same number of attempts. */
+import { describe } from '../../../analysis/intervals.ts';
 import { meanOf } from '../../../analysis/statistics.ts';
 import { shortestTour, type WorkerPort } from '../../../client/swarm/index.ts';
 import { atLeast, type BenchPart, round } from '../report.ts';
@@ -63,4 +64,23 @@ export async function measureQuality(
       : []),
   ];
   return { figures, goals };
+}
+
+/** Ten seeds cannot show a small effect, so these workers share their attempts and traces in memory, which allows 100. */
+export async function measureTraces(instance: Instance, isTiny: boolean): Promise<BenchPart> {
+  const [seedCount, attempts] = isTiny ? [2, 2] : [100, 25];
+  async function search(seed: number, change: (port: WorkerPort) => WorkerPort): Promise<number> {
+    const port = change(await openPrivatePort(instance, workerCount));
+    await Promise.all(
+      Array.from({ length: workerCount }, (_, at) => runWorker(port, instance, attempts, `${seed} ${at}`)),
+    );
+    return port.view.gain(port.view.byClaim[0]!.score, port.view.start.score);
+  }
+  const pairs: (readonly [number, number])[] = [];
+  for (let seed = 1; seed <= seedCount; seed += 1)
+    pairs.push([await search(seed, (port) => port), await search(seed, withoutTraces)]);
+  const plainGain = meanOf(pairs.map(([, plain]) => plain));
+  const { mean, interval } = describe(pairs.map(([traced, plain]) => (100 * (traced - plain)) / plainGain));
+  const name = `${instance.name}: traces raise the gain by, %`;
+  return { figures: { [name]: round(mean), [`${name} (margin)`]: round(interval.high - mean) }, goals: [] };
 }
