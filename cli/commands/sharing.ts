@@ -64,7 +64,7 @@ export function addSharingCommands(program: Command): void {
     );
   addNodeFlags(tools.command('list', { isDefault: true }))
     .argument('[text...]', 'what a tool should do')
-    .summary('list the tools that you may call, or search them by meaning')
+    .summary('list the tools that you may call, or find some by semantic search')
     .addHelpText(
       'before',
       'Examples:\n  ampmesh tools "report a broken printer" --json      with the tools’ arguments\n',
