@@ -10,7 +10,11 @@ import { addSearchFlags } from '../swarm/search-flags.ts';
 const collect = (one: string, all: string[] = []) => [...all, one];
 
 export function addBuildCommand(program: Command): void {
-  const build = addPersonCommand(program, 'build [goal]', 'let a team of LLM agents build and test software')
+  const build = addPersonCommand(
+    program,
+    'build [goal]',
+    'let agents build software, or search for the version with the best score',
+  )
     .description(
       'A lead plans the goal, workers do its tasks in a sandbox, and only tested commits land on a new branch. Run it in an empty folder or a git repository. Without a goal, it resumes the latest build of this repository, or prints its report. More: docs/build.md',
     )

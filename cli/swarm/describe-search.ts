@@ -21,6 +21,7 @@ export type SearchReport = ReturnType<typeof summariseSearch> & {
 };
 
 const listedMax = 10;
+const failuresMin = 3;
 const endTexts: Readonly<Record<string, string>> = {
   time: 'its time was up',
   attempts: 'it reached the limit on attempts',
@@ -34,19 +35,37 @@ export const showScore = (score: number) =>
 const findReason = (view: SwarmView, one: Attempt) =>
   one.failure ?? view.verdictsOn(one.id).find(({ reason }) => reason)?.reason;
 
+/** Names the workers that used up several attempts without one score. */
+export function listFailingWorkers({ attempts }: SwarmView): string[] {
+  return [...Map.groupBy(attempts, ({ worker }) => worker)]
+    .filter(([, own]) => own.length >= failuresMin && own.every(({ status }) => status === 'failed'))
+    .map(
+      ([worker, own]) => `All ${own.length} attempts of ${worker} failed. The last: ${own.at(-1)!.failure}`,
+    );
+}
+
 export function summariseSearch({ id, view }: Swarm, { best, certificate, ...result }: SwarmResult) {
   const brief = (one: Attempt) => ({ id: one.id, worker: one.worker, idea: one.idea, lesson: one.lesson });
   const unverified = view.attempts.filter(
     ({ status, score }) =>
       (status === 'hypothesis' || status === 'local') && view.gain(score, best.score) > 0,
   );
+  const droppedIds = new Set(result.dropped.map((one) => one.id));
+  const dropped = result.dropped.map((one) => {
+    const attempt = view.find(one.id)!;
+    const isInherited = [...view.lineage([attempt])].some(
+      (other) => other !== attempt && droppedIds.has(other.id),
+    );
+    return { ...one, worker: attempt.worker, score: attempt.score, isInherited };
+  });
   return {
     search: id,
     ...result,
+    dropped,
     isCertified: certificate !== undefined,
     nodeCount: new Set([...view.members.values()].map(({ node }) => node)).size,
     failedCount: view.attempts.filter(({ status }) => status === 'failed').length,
-    unverifiedCount: unverified.filter((one) => !result.dropped.some((other) => other.id === one.id)).length,
+    unverifiedCount: unverified.filter((one) => !droppedIds.has(one.id)).length,
     helped: [...view.lineage([best])]
       .filter((one) => one !== view.start && !one.isMerge)
       .sort((a, b) => a.at - b.at)
@@ -82,6 +101,7 @@ export function describeSearch(report: SearchReport): Line[] {
       ...lines.slice(0, listedMax).map((line) => oneLine(line, 400)),
       ...(lines.length > listedMax ? [`and ${lines.length - listedMax} more (see --json)`] : []),
     ]);
+  const inheritedCount = report.dropped.filter(({ isInherited }) => isInherited).length;
   const size = ({ before, after }: SearchReport['helped'][number]) => Math.abs(after - before);
   const present = (...lines: (string | false | undefined)[]) =>
     lines.filter((line) => typeof line === 'string');
@@ -94,7 +114,7 @@ export function describeSearch(report: SearchReport): Line[] {
       measured &&
         (verifierCount > 0
           ? `Verified on ${countOf(verifierCount, 'node')} other than its author's.`
-          : 'Nobody else verified it: it was made and measured on one node.'),
+          : 'Nobody else verified it: only the node that made it has measured it.'),
       report.isCertified &&
         `The nodes agreed on it by BFT consensus.${certificateFile ? ` The certificate is ${certificateFile}` : ''}`,
       certificateFailure && `It has NO BFT certificate. ${certificateFailure}`,
@@ -109,10 +129,12 @@ export function describeSearch(report: SearchReport): Line[] {
       'Rejected by verifiers',
       report.rejected.map(({ worker, reason }) => `${worker}: ${reason}`),
     ),
-    ...list(
-      'Better scores that failed the final checks',
-      report.dropped.map(({ idea, reason }) => `${oneLine(idea, 100)} (${reason})`),
-    ),
+    ...list('Better scores that failed the final checks', [
+      ...report.dropped
+        .filter(({ isInherited }) => !isInherited)
+        .map((one) => `${showScore(one.score)}  ${oneLine(one.idea, 100)} (${one.worker}), ${one.reason}`),
+      ...present(inheritedCount > 0 && `and ${countOf(inheritedCount, 'attempt')} that built on those`),
+    ]),
     ...section(
       'Warnings',
       present(
@@ -147,7 +169,7 @@ export function showProgress(
     const isFast = fresh.length > attemptLinesMax;
     for (const { worker, isMerge, idea, failure, claimed } of isFast ? [] : fresh)
       write(
-        `${oneLine(worker, 64)} ${isMerge ? 'merged' : 'tried'}: ${oneLine(idea, 100)} → ${oneLine(failure ?? showScore(claimed), 300)}`,
+        `${oneLine(worker, 64)} ${isMerge ? 'merged' : 'tried'}: ${oneLine(idea, 100)} → ${failure === undefined ? showScore(claimed) : `failed: ${oneLine(failure, 300)}`}`,
       );
     for (const one of view.attempts.filter(
       (one) => (isRejected(one) || one.status === 'no-gain') && !refused.has(one),
@@ -162,7 +184,7 @@ export function showProgress(
     }
     if (isFast || best !== shownBest)
       write(
-        `Best after ${countOf(view.attemptCount, 'attempt')}: ${showScore(best.score)}${best === view.start ? '' : ` by ${oneLine(best.worker, 64)}, ${best.status === 'local' ? 'measured on its own node only' : 'verified'}`}`,
+        `Best after ${countOf(view.attemptCount, 'attempt')}: ${showScore(best.score)}${best === view.start ? '' : ` by ${oneLine(best.worker, 64)}, ${best.status === 'local' ? 'measured on its own node only' : 'reproduced on another node'}`}`,
       );
     shownBest = best;
   }

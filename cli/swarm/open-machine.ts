@@ -18,17 +18,18 @@ export type Machine = Awaited<ReturnType<typeof openMachine>>;
 const expandHome = (command: string) => command.replaceAll(/(?<=\s|^)~(?=\/)/g, () => `"${homedir()}"`);
 
 /** The files and folders that the owner's own command names by their absolute path. */
-function listNamedPaths(command = ''): string[] {
+function listPaths(command = ''): string[] {
   return (expandHome(command).match(/(?:"[^"]*"|'[^']*'|[^\s"';&|<>=()])+/g) ?? [])
     .map((word) => word.replaceAll(/["']/g, ''))
     .filter(
       (path) =>
         isAbsolute(path) &&
         dirname(path) !== path &&
-        !/^\/(dev|proc|usr|s?bin|workspace)\b|^\/tmp\/?$/.test(path) &&
-        existsSync(path),
+        !/^\/(dev|proc|usr|s?bin|workspace)\b|^\/tmp\/?$/.test(path),
     );
 }
+
+const listNamedPaths = (command?: string) => listPaths(command).filter((path) => existsSync(path));
 
 export async function openMachine(
   agent: Agent,
@@ -55,6 +56,8 @@ export async function openMachine(
       'AMP-1502',
       `Workers could read ${leaked}, which --holdout names. Keep it out of --read and --worker.`,
     );
+  for (const path of listPaths(flags.worker).filter((one) => !existsSync(one)))
+    note(`Warning: --worker names ${path}, which does not exist.`);
   let stop = (): void => undefined;
 
   async function openEditor(): Promise<Editor> {

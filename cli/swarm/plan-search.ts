@@ -84,11 +84,13 @@ export async function planSearch(
     describeAmounts(budget),
   ];
   const plan = [
-    `The search will ${goal} the number that "${terms.scorer}" prints. The last commit scores ${measured.scores.map(showScore).join(', ')}.`,
+    `The search will ${goal} the number that "${terms.scorer}" prints. In ${countOf(measured.scores.length, 'run')}, the last commit scores ${measured.scores.map(showScore).join(', ')}.`,
     ...section(
       'Every attempt must pass',
       terms.tests.map(({ command }) => command),
     ),
+    ...section('The result must also improve', flags.holdout === undefined ? [] : [flags.holdout]),
+    ...section('Workers on this machine run', [flags.worker ?? flags.acp ?? []].flat()),
     ...section('No worker may change (--protect replaces this list)', [describeProtected(search.protect)]),
     ...section('Toolchains from your PATH', sandbox?.toolchains ?? []),
     ...section('Warnings', [

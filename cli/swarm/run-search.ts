@@ -20,7 +20,13 @@ import type { Terminal } from '../board/plan-build.ts';
 import { exitCodes } from '../exit.ts';
 import { connectWorker, ensureNode } from '../jobs/connect-worker.ts';
 import { json, note, print } from '../screen.ts';
-import { describeSearch, type SearchReport, showProgress, summariseSearch } from './describe-search.ts';
+import {
+  describeSearch,
+  listFailingWorkers,
+  type SearchReport,
+  showProgress,
+  summariseSearch,
+} from './describe-search.ts';
 import { type Machine, openMachine } from './open-machine.ts';
 import { listWarnings, planSearch } from './plan-search.ts';
 import { type SavedSearch, saveSearch } from './saved-search.ts';
@@ -155,7 +161,10 @@ async function finish(
       );
       throw error;
     });
-  const warnings = listWarnings(search.terms);
+  const warnings = [
+    ...listWarnings(search.terms),
+    ...listFailingWorkers(swarm.view).map((line) => oneLine(line, 500)),
+  ];
   const isFinal =
     result.certificateFailure === undefined && !result.dropped.some(({ outcome }) => outcome === 'unable');
   if (!isFinal) warnings.push('Not all final checks could run. "ampmesh build" repeats them.');
