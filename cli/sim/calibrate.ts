@@ -94,7 +94,7 @@ export function planLive(scenario: string, point: Point, seed: number): LivePlan
 export async function untilInterrupted<T>(work: (signal: AbortSignal) => Promise<T>): Promise<T | undefined> {
   const abort = new AbortController();
   const stop = () => abort.abort();
-  process.once('SIGINT', stop);
+  process.once('SIGINT', stop).once('SIGTERM', stop);
   try {
     return await work(abort.signal);
   } catch (error) {
@@ -102,7 +102,7 @@ export async function untilInterrupted<T>(work: (signal: AbortSignal) => Promise
     process.exitCode = exitCodes.interrupted;
     return undefined;
   } finally {
-    process.off('SIGINT', stop);
+    process.off('SIGINT', stop).off('SIGTERM', stop);
   }
 }
 

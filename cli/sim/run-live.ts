@@ -3,7 +3,7 @@
  * their simulation.
  */
 
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { appendFileSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { comparePairs, describe, type SampleComparison } from '../../analysis/intervals.ts';
 import { countOf } from '../../protocol/count-of.ts';
@@ -105,7 +105,7 @@ async function runTeamBoth(
 ): Promise<void> {
   const { runLiveTeam } = await import('./live-team.ts');
   mkdirSync(folder, { recursive: true });
-  noteProgress('simulating');
+  noteProgress(`simulating ${countOf(tasks.length, 'run')} first`);
   const simulated = await runTasks(tasks, {
     workerCount: 1,
     failed: ({ task, what }) => {
@@ -118,12 +118,17 @@ async function runTeamBoth(
       );
     },
   });
+  const path = join(folder, `live-${new Date().toISOString().replaceAll(':', '-')}.jsonl`);
+  for (const run of simulated) saveAnswers(path, 'simulated', run);
   const real: FinishedRun[] = [];
   for (const task of tasks) {
+    const progress = (words: string) =>
+      noteProgress(`real run ${real.length + 1} of ${tasks.length}, ${words}`);
     const result = await untilInterrupted((signal) =>
-      runLiveTeam(task.settings as PeersScenario, { seed: task.seed, progress: noteProgress, signal }),
+      runLiveTeam(task.settings as PeersScenario, { seed: task.seed, progress, signal }),
     );
-    if (result === undefined) return;
+    if (result === undefined) return note(`Answers of the finished runs: ${path}`);
+    saveAnswers(path, 'real', { task, result });
     real.push({ task, result });
   }
   const isSeen = (metric: string) => metric in real[0]!.result.metrics;
@@ -173,16 +178,6 @@ async function runTeamBoth(
       ),
       ...unwatched.map((metric) => `${metric} cannot be measured on real nodes.`),
     );
-  const answers = Object.entries({ simulated, real }).flatMap(([nodes, runs]) =>
-    runs.flatMap(({ task: { point, seed }, result }) =>
-      result.cases!.map(
-        ({ metrics: { messages: _, ...own }, ...one }) =>
-          `${JSON.stringify({ nodes, point, seed, ...one, ...own })}\n`,
-      ),
-    ),
-  );
-  const path = join(folder, `live-${new Date().toISOString().replaceAll(':', '-')}.jsonl`);
-  writeFileSync(path, answers.join(''));
   note(`Answers of both runs: ${path}`);
   if (seeds.length < pairsMin)
     note(`Warning: With fewer than ${pairsMin} seeds, overlapping intervals say little.`);
@@ -193,6 +188,14 @@ async function runTeamBoth(
   for (const warning of new Set(real.flatMap(({ result }) => result.notes ?? [])))
     note(`Warning: ${warning}`);
   if (!ok) process.exitCode = exitCodes.threshold;
+}
+
+function saveAnswers(path: string, nodes: string, { task: { point, seed }, result }: FinishedRun): void {
+  const lines = result.cases!.map(
+    ({ metrics: { messages: _, ...own }, ...one }) =>
+      `${JSON.stringify({ nodes, point, seed, ...one, ...own })}\n`,
+  );
+  appendFileSync(path, lines.join(''));
 }
 
 function describeOverlap(real: DescribedFigure, simulated: DescribedFigure): string {

@@ -62,10 +62,11 @@ export function describeAblation({ metrics, points, comparisons, unchanged }: Ab
     }),
   ]);
   const notes = [
-    'Brackets are 95 % intervals, and differences are paired.',
+    'Brackets are 95 % intervals, and differences are paired. A value without them is the same in all runs.',
     seedCount < pairsMin
       ? `A test needs ${pairsMin} seeds, and this has ${seedCount}.`
       : 'Each p has Holm’s correction within its metric.',
+    ...(comparisons.some(({ isClear }) => isClear) ? [] : ['More --seeds would show smaller differences.']),
     ...unchanged.map(
       (variant) => `${variant} repeats the baseline exactly: it changes nothing in this scenario.`,
     ),

@@ -210,7 +210,7 @@ function describeEnds(
     size,
     words: isOrdered
       ? `does not clearly change with ${way} (${range})`
-      : `does not clearly depend on ${way} (${last} minus ${first}: ${range})`,
+      : `does not clearly depend on ${way} (${after} with ${last} and ${before} with ${first}: ${range})`,
   };
 }
 
