@@ -55,8 +55,19 @@ export async function findMembers(
   const unknown = names.filter(
     (name) => !able.some((one) => one.did === name || one.name === name || isAgentNamed(one.name, name)),
   );
-  const shared = unknown.length === 0 ? [] : await listModels(agent);
+  const shared = unknown.length === 0 ? [] : await listModels(agent, { wantsDown: true });
   const models = unknown.filter((name) => shared.some((one) => one.name === name));
+  for (const name of models) {
+    const servers = shared.filter((one) => one.name === name);
+    if (servers.every(({ isDown }) => isDown))
+      throw new AmpError(
+        'AMP-1406',
+        `The server of ${name} on ${servers[0]!.machine} does not answer.`,
+        { model: name },
+        undefined,
+        'Start it, or leave that model out of --agent.',
+      );
+  }
   const only = await findNamed(
     agent,
     names.filter((name) => !models.includes(name)),

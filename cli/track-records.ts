@@ -59,9 +59,12 @@ export function describeChoice({ leads, bids, vote }: NonNullable<EarlierJob['te
       columns.slice(0, count),
       rows.map((row) => row.slice(0, count)),
     ),
-    'A reserve was not needed, or stated no answer. The match compares its description with the request. The price is per million tokens, the mean of input and output.',
+    ...(rows.some(([, part]) => part === 'reserve')
+      ? ['A reserve was not needed, or stated no answer.']
+      : []),
+    '"Expected right" is the record on similar requests. The match compares the description with the request. The price is per million tokens, the mean of input and output.',
     isWeighted
-      ? 'The voters are asked from the top, until the rest would hardly change the answer. Agents that err together share their weight.'
-      : 'The highest score leads. It grows with the record and the match, falls with price and load, and varies a little so that little-known agents are tried.',
+      ? 'In a vote, the weights decide: the answer with the largest sum wins. They come from all known answers, and agents that err together share theirs. Voters are asked from the top, until the rest would hardly change the answer.'
+      : 'The highest score leads. It grows with the record and the match, falls with price and load, and varies a little so that little-known agents are tried. "ampmesh agents" shows all records.',
   ];
 }

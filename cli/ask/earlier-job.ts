@@ -1,9 +1,10 @@
 /** Reads the parts of `job.json` that `ask --continue` and `why` need. */
 
-import { readFileSync } from 'node:fs';
+import { existsSync, readFileSync } from 'node:fs';
 import { isAbsolute, join, normalize } from 'node:path';
 import * as z from 'zod';
 import { AmpError } from '../../protocol/errors.ts';
+import { labelsFile, resultsFile } from '../../protocol/job/labels.ts';
 import { conversationSchema, type Turn } from '../../protocol/job/messages.ts';
 import { patchFileName } from '../../protocol/own-marks.ts';
 import { privateOwnersSchema } from '../../protocol/privacy/index.ts';
@@ -50,7 +51,9 @@ export function readEarlierJob(out: string): EarlierJob {
   } catch (cause) {
     throw new AmpError(
       'AMP-1502',
-      `${file} has no earlier job, or only labels, whose votes are in results.jsonl. Run "ampmesh ask" first, or give the folder of the earlier answer with --out.`,
+      existsSync(join(out, labelsFile))
+        ? `The last job labelled many items, and has no single answer. Each item's votes are in ${join(out, resultsFile)}.`
+        : `${file} has no earlier job. Run "ampmesh ask" first, or give the folder of the earlier answer with --out.`,
       { file },
       cause,
     );

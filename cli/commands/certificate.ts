@@ -46,7 +46,10 @@ function verify(file: string, flags: { readonly json?: boolean }): void {
   }
   const facts = describe(checked.value);
   if (flags.json === true) print(json({ ok: true, ...facts }));
-  else print(...facts.text.split('\n'));
+  else {
+    print(...facts.text.split('\n'));
+    note('The certificate is valid.');
+  }
 }
 
 /**

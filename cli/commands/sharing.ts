@@ -127,7 +127,10 @@ async function listModels(flags: NodeChoice): Promise<void> {
   const [best] = rankChatModels(all.filter(({ mayCall, isDown }) => mayCall && !isDown));
   for (const machine of new Set(models.filter(({ isDown }) => isDown).map((model) => model.machine)))
     note(`Start the model server on ${machine}. Its models return by themselves.`);
-  if (best !== undefined) note(`Without an LLM agent, "ampmesh ask" uses ${best.name}.`);
+  if (best !== undefined)
+    note(
+      `Without an LLM agent, "ampmesh ask" uses ${best.name}, until a trial or ratings show which model is best.`,
+    );
   note(`OpenAI clients use ${node.httpUrl}/v1, with a token as the API key.`);
 }
 

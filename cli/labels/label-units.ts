@@ -41,14 +41,16 @@ export async function labelUnits(units: readonly Unit[], run: LabelRun): Promise
         left,
       ).catch((error: unknown) => {
         if (!signal.aborted) run.onProblem(errorTextOf(error));
-        return { results: new Map<Unit, LabelledItem[]>(), spent: {} };
+        return { results: new Map<Unit, LabelledItem[]>(), spent: {}, hasNoVoter: false };
       });
       spent = addSpending(spent, job.spent);
       if (job.results.size > 0) run.onDone(job.results);
       const missed = batch.filter(({ unit }) => !job.results.has(unit));
       open.push(...missed.filter((one) => ++one.attempts < attemptsMax));
-      failures = job.results.size > 0 ? 0 : failures + 1;
-      if (failures > 0 && !signal.aborted) await new Promise((resolve) => setTimeout(resolve, pauseMs));
+      // Voters that gave up have retried their LLMs already.
+      failures = job.results.size > 0 ? 0 : job.hasNoVoter ? failuresMax : failures + 1;
+      if (failures > 0 && failures < failuresMax && !signal.aborted)
+        await new Promise((resolve) => setTimeout(resolve, pauseMs));
     }
   }
 
@@ -99,7 +101,9 @@ async function runBatch(units: readonly Unit[], run: LabelRun, budget: Spending 
       ...(result.view.team?.outcome?.notes ?? []),
     ];
     if (!run.signal.aborted) for (const problem of problems) run.onProblem(problem);
-    return { results, spent: addSpending({}, result.spent ?? {}) };
+    const { team, gaveUps } = result.view;
+    const hasNoVoter = team?.bids.every((bid) => gaveUps.some((one) => one.agent === bid.agent)) === true;
+    return { results, spent: addSpending({}, result.spent ?? {}), hasNoVoter };
   } finally {
     agent.close();
   }

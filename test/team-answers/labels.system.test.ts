@@ -16,6 +16,8 @@ const itemCount = isLong ? 2_000 : 240;
 const kindOf = (number: number) => (number % 2 === 0 ? 'bug' : 'feature');
 const stops: (() => void)[] = [];
 let callCount = 0;
+/** While it is set, every LLM fails, and this collects the jobs' spaces. */
+let failedJobs: Set<string> | undefined;
 
 beforeAll(async () => {
   await mesh.startSome(3);
@@ -25,11 +27,13 @@ beforeAll(async () => {
       async function call({ prompt }: { prompt: string }) {
         const number = Number(/ticket (\d+)/.exec(prompt)![1]);
         callCount += 1;
+        if (failedJobs !== undefined) throw new Error('The server is down.');
         const isWrong = name === 'sloppy' && number % 3 === 0;
         const choice = kindOf(number + Number(isWrong));
         // One server ignores the schema.
         return { text: name === 'steady' ? `${choice}.` : JSON.stringify({ choice }), tokenCount: 10 };
       }
+      agent.on('message', ({ type, space }) => void (type === 'invite' && failedJobs?.add(space!)));
       stops.push(serveModel(agent, { can: 'Sorts tickets', models: [{ name, call }] }));
       return agent;
     }),
@@ -116,6 +120,15 @@ test('a checked table, saved with semicolons, teaches the mesh who is right', as
   });
   expect((await run(['why'])).output).toMatch(/sloppy[ │]+reserve/);
   expect(await run(['rate', 'bad'])).toMatchObject({ code: 0 });
+});
+
+test('a run ends after one job if all voters have given up', async () => {
+  writeTickets(5);
+  failedJobs = new Set();
+  const { code, errors } = await run([...label, '--out', 'down']);
+  const jobCount = failedJobs.size;
+  failedJobs = undefined;
+  expect([code, errors, jobCount]).toEqual([1, expect.stringContaining('The server is down.'), 1]);
 });
 
 test('a run that is killed continues, and a killed node loses and repeats no item', {

@@ -99,8 +99,10 @@ export async function chooseTeam(
   if (running === undefined && bidders.length < needed)
     throw new AmpError(
       'AMP-1406',
-      `This needs ${needed} LLM ${needed === 1 ? 'agent' : 'agents'}, and ${bidders.length} bid. Start more: ampmesh agent run FILE --count ${needed}`,
+      `This needs ${needed} LLM ${needed === 1 ? 'agent' : 'agents'}, and ${bidders.length} bid.`,
       { troubles: ['too few LLM agents'] },
+      undefined,
+      `"ampmesh models" shows whether a model's server is down. Start more: ampmesh agent run FILE --count ${needed}`,
     );
   const promising =
     needed > 0
