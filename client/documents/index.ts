@@ -13,9 +13,9 @@ export {
   type UnreadFile,
 } from './attachment-reader.ts';
 export { addCitations } from './check/add-citations.ts';
-export { type CitationFault, checkCitations, commonFactors, countUncited } from './check/check-citations.ts';
+export { type CitationFault, checkCitations, countUncited } from './check/check-citations.ts';
 export { listCitations, replaceCitations } from './check/citations.ts';
-export { hasRivalFigure } from './check/compare-facts.ts';
+export { commonFactors, hasRivalFigure } from './check/compare-facts.ts';
 export { addMonths } from './check/derive-fact.ts';
 export { findFacts } from './check/facts.ts';
 export { findFalseQuotations } from './check/quotations.ts';

@@ -101,10 +101,8 @@ test.each([
   'The notice period is 45 days【1】.',
   'The notice period is 45 days. 【1†L2-L3】 The rent is €1.2k [^1].',
   'The lease runs for three years [1].',
-  'The account was overdrawn by 340 euros [1].',
   'Die Frist beträgt 3 Monate, und der Umsatz 3.400.000 € [2].',
   'Net sales were $4.21 billion, and other income was -$57 million [4].',
-  'The rent rose by 150 euros, or 12.5%, from 1,200 euros [1] to 1,350 euros [3].',
   'That is 12 × €1,350 = €16,200 a year [3].',
   'With 19% VAT, 1,350 euros become 1,606.50 euros [3].',
   'It began on 1 March 2026 and runs for 36 months, so it ends on 28 February 2029 [1].',
@@ -115,7 +113,13 @@ test.each([
 test.each([
   [
     'The rent rose by 150 euros [1][3].',
-    'No source states 150 euros. It equals 1,350 euros a month − 1,200 euros a month.',
+    'No source states 150 euros. It equals 1,350 euros a month − 1,200 euros a month. Its direction was not checked.',
+  ],
+  ['The account was overdrawn by 340 euros [1].', expect.stringContaining('as a negative number')],
+  ['Other income was $57 million [4].', expect.stringContaining('as a negative number')],
+  [
+    'The rent rose by 150 euros, or 12.5%, from 1,200 euros [1] to 1,350 euros [3].',
+    expect.stringContaining('The direction of 150 euros'),
   ],
   ['Výpovědní lhůta je čtyři měsíce [5].', expect.stringContaining('Numbers in words were not checked')],
 ])('the reader learns how %s passed', (answer, remark) =>
@@ -133,4 +137,69 @@ test.each([
   ['I cannot tell.', 'I cannot tell.'],
 ])('a citation is added only to what a source states: %s', (answer, expected) =>
   expect(addCitations(answer, { sources: lease, background: ['What is the notice period?'] })).toBe(expected),
+);
+
+test('a list shares the citation of the line that introduces it, and "i.e." ends no sentence', () => {
+  const answer = 'The lease says [1]:\n- 24 months\n\nFor 24 months the rent is fixed, i.e. €1,250 [1].';
+  expect(countUncited(answer, { sources })).toBe(0);
+});
+
+const table =
+  '| Site | Sales (£000) | Waste (kg) | Staff |\n|---|---|---|---|\n| Hull | 4,310 | 1,870 | 41 |\n| Bath | 2,150 | 640 | 17 |';
+const faultsOf = (source: string, claim: string) =>
+  checkCitations(`That makes ${claim} [1].`, { sources: [source] });
+
+test.each([
+  [table, '£4.31 million', '£4,310'],
+  [table, '£6.46 million', '$6.46 million'],
+  [table, '£6,460,000 (4,310 + 2,150)', '£6,460 (4,310 + 2,150)'],
+  [table, '1.87 tonnes', '1,870 tonnes'],
+  [table, '2,510 kg', '2,510 lb'],
+  ['In millions of EUR. Loans 310. Bonds 425.', '€735 million', '€735'],
+  ['The halls have 310 m² and 145 m².', '455 sqm', '455 sq ft'],
+  ['The fee is CAD 4,150.', '$4,150', 'AUD 4,150'],
+  ['Rent is DKK 9,100 and heating DKK 1,250.', 'DKK 10,350', 'NOK 10,350'],
+  ['We have 45 seats at $19 per seat per month.', '$10,260 a year', '$855 a year'],
+  ['Cash is €640,000 and we spend €40,000 a month.', '16 months', '16 weeks'],
+  [
+    'She has 30 days and took 13 days.',
+    '17 days, with 13 days of 30 days used',
+    '17 weeks, with 13 days of 30 days used',
+  ],
+  [
+    'Cost €51,000, scrap value €3,000, life 6 years.',
+    '€8,000: (€51,000 − €3,000) ÷ 6',
+    '€8,500: (€51,000 − €3,000) ÷ 6',
+  ],
+])('a doubt asks for a repair and fails no answer: %#', (source, right, wrong) => {
+  expect(faultsOf(source, right)).toEqual([]);
+  expect(faultsOf(source, wrong)).toEqual([{ problem: expect.any(String), claims: [] }]);
+});
+
+test.each([
+  ['Gross £2,900, tax £412.30, pension £145, loan £61.', '£2,281.70', '£2,218.70'],
+  ['We bought 14 desks at $215 and 9 chairs at $88.', '$3,802', '$3,820'],
+  ['We buy 35 lamps at €48, less 15%.', '€1,428', '€1,482'],
+  ['The fee is £135 an hour for 26 hours, plus £410.', '£3,920: £3,510 and £410', '£3,290: £3,510 and £410'],
+  ['We invest $8,000 at 5%.', '$8,000 × 1.05 × 1.05 × 1.05 × 1.05 = $9,724.05', '$8,000 × 1.05 = $8,500'],
+  ['The grant covers 65% of the cost.', '35%', '45%'],
+  ['Orders went from 1,240 to 1,330.', 'about 7%', 'about 9%'],
+  ['Claims went from 450 to 360.', '20%', '30%'],
+  ['The margin is 175 bps over 3.5%.', '5.25%', '5.25 bps'],
+  ['There are 530 guests. A bus has 48 seats.', '12 buses', '13 buses'],
+  ['It cost €470 for 13 people.', 'about €36 each', 'about €38 each'],
+  ['The five-year loan began in June 2023.', 'June 2028', 'May 2028'],
+  ['Sent on 3 April, received on 21 April.', '18 days', '28 days'],
+  ['Sent on 20 April, due in 14 days.', '4 May', '6 May'],
+])('arithmetic on "%s" gives %s, not %s', (source, right, wrong) => {
+  expect(faultsOf(source, right)).toEqual([]);
+  expect(faultsOf(source, wrong)).toMatchObject([{ isFigure: true }]);
+});
+
+test.each(['$1.85 a share', '45 days', '12%', '830 employees'])(
+  'a header in millions does not apply to %s',
+  (claim) =>
+    expect(faultsOf('$ million | 2025\nPer share | 1.85\nDSO | 45\nMargin | 12\nStaff | 830', claim)).toEqual(
+      [],
+    ),
 );

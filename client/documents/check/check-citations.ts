@@ -1,9 +1,9 @@
 /** Checks an answer against its numbered sources: citations, numbers, dates, quotations and names. No LLM is involved. */
 import { oneLine } from '../../../protocol/fence.ts';
 import { citation, listCitations, listMarker, splitSentences, withoutCode } from './citations.ts';
-import { findNamesakes, isStated } from './compare-facts.ts';
-import { deriveFact } from './derive-fact.ts';
+import { applyHeader, findNamesakes, isRelabelled, isSameAmount, isStated } from './compare-facts.ts';
 import { type Fact, findDeclaredScales, findFacts } from './facts.ts';
+import { findDerived } from './find-derived.ts';
 import { findFalseQuotations } from './quotations.ts';
 import { findMisplacedWords, isTakenFrom, listOwnWords } from './shared-words.ts';
 import { hasForeignUnit } from './vocabulary.ts';
@@ -11,7 +11,7 @@ import { hasForeignUnit } from './vocabulary.ts';
 export interface CitationFault {
   /** A sentence for the LLM and for the reader. */
   readonly problem: string;
-  /** The words of the answer that no source supports. */
+  /** The words of the answer that no source supports. A doubt has none: it asks for a repair, but fails no answer. */
   readonly claims: readonly string[];
   /** The claims are numbers or dates, in digits or in words. */
   readonly isFigure?: boolean;
@@ -32,9 +32,6 @@ export interface CheckInit {
   readonly onRemark?: (remark: string) => void;
 }
 
-/** These convert between units of time and to percentages, so no source states them. */
-export const commonFactors = [1, 2, 3, 4, 7, 12, 24, 52, 60, 100, 365, 1000];
-
 /** Returns at most one fault of each kind for each sentence. */
 export function checkCitations(
   answer: string,
@@ -52,16 +49,31 @@ export function checkCitations(
     const [claimed, stated] = [findFacts(claim, { tableScales }), own.flatMap(factsOf)];
     const hasOwnWords = listOwnWords(claim, [...own, ...claimed.map((fact) => fact.text)]).length > 0;
     const known = [...stated, ...given];
-    const unstated = claimed.filter((fact) => !isStated(fact, known, hasOwnWords));
+    const unstated = claimed.filter(
+      (fact) =>
+        !isStated(fact, known, hasOwnWords) &&
+        !isStated(
+          fact,
+          known.map((one) => applyHeader(one, fact)),
+          hasOwnWords,
+        ),
+    );
     return { text, cited, end, own, claim, claimed, stated, unstated, hasOwnWords };
   });
-  const derived = findDerived(sentences, background.slice(0, 1).flatMap(factsOf), onRemark);
+  const { derived, doubts } = findDerived(sentences, background.slice(0, 1).flatMap(factsOf), onRemark);
 
   return sentences.flatMap(({ text, cited, end, own, claim, claimed, stated, ...sentence }) => {
     const unknown = listCitations(text).filter((number) => sources[number - 1] === undefined);
     const unstated = sentence.unstated.filter((fact) => !derived.has(fact));
     if (onRemark && claimed.length === 0 && own.length > 0 && hasForeignUnit(claim))
       onRemark(`Numbers in words were not checked in: “${oneLine(text.replaceAll(citation, ''), 80)}”`);
+    const copied = claimed.filter(
+      (fact) => fact.kind === 'number' && fact.form !== 'word' && !sentence.unstated.includes(fact),
+    );
+    const doubted = [
+      ...claimed.flatMap((fact) => doubts.get(fact) ?? []),
+      ...copied.flatMap((fact) => doubtCopy(fact, [...stated, ...given], onRemark) ?? []),
+    ];
     const where = cited.length > 0 ? 'the cited source' : needsCitations ? 'a cited source' : 'the sources';
     const invented = cited.length === 0 ? [] : findInventedNames(claim, [...sources, ...background]);
     // A number that the cited source states shows that the citation is right.
@@ -91,6 +103,7 @@ export function checkCitations(
               `Not in ${where}: ${oneLine(unstated.map((fact) => describeFact(fact, stated)).join('; '), 200)}`,
           ).map((one) => ({ ...one, isFigure: true }))
         : fault(names, (list) => `Not in ${where}: ${list}`)),
+      ...doubted.slice(0, 1).map((problem) => ({ problem: oneLine(problem, 300), claims: [] })),
       ...quotations.flatMap((quoted) =>
         fault([quoted], (list) => `Not a quotation from the sources: “${list}”`),
       ),
@@ -111,92 +124,23 @@ function describeFact(fact: Fact, stated: readonly Fact[]): string {
   return namesake === undefined ? fact.text : `${fact.phrase} (it has ${namesake.phrase})`;
 }
 
-interface Sentence {
-  readonly claim: string;
-  readonly claimed: readonly Fact[];
-  /** The facts of its sources. */
-  readonly stated: readonly Fact[];
-  readonly unstated: readonly Fact[];
-  readonly hasOwnWords: boolean;
-}
-
-/** A longer answer is searched for operands only in the sentences around a number. */
-const nearSentences = 12;
-/** An answer with more unstated numbers needs a repair in any case. */
-const derivedMax = 40;
-
-/** The unstated facts that follow by arithmetic from stated ones, and from the numbers of the question. */
-function findDerived(
-  sentences: readonly Sentence[],
-  asked: readonly Fact[],
-  onRemark: CheckInit['onRemark'],
-): ReadonlySet<Fact> {
-  const open = new Set(sentences.flatMap(({ unstated }) => unstated));
-  const derived = new Set<Fact>();
-  const isFactor = ({ readings, units }: Fact) =>
-    (commonFactors.includes(Number(readings[0])) ||
-      (units !== undefined && /^(?:\d|1[0-2])$/.test(readings[0]!))) &&
-    (units?.every(({ kind }) => kind === 'months' || kind === 'hours') ?? true);
-  // An answer may give its result before the steps, so a second round uses the results of the first.
-  for (const isLastRound of open.size > derivedMax ? [] : [false, true])
-    for (const [at, { claim, claimed, stated, unstated, hasOwnWords }] of sentences.entries())
-      for (const fact of unstated.filter((one) => !derived.has(one))) {
-        if (
-          isStated(
-            { ...fact, form: undefined },
-            [...derived].filter((one) => one.units && fact.units),
-          )
-        )
-          derived.add(fact);
-        // With the source's own words before it, a number is a wrong copy and no result.
-        const isCopy = stated.some(
-          (one) =>
-            one.before?.length === 2 &&
-            one.before.join() === fact.before?.join() &&
-            one.units?.[0]?.kind === fact.units?.[0]?.kind,
-        );
-        const isPrecise = fact.kind === 'number' && /[1-9]\D*\d.*[1-9]/.test(fact.text);
-        if (isCopy && !hasOwnWords && !isPrecise) continue;
-        const near = sentences
-          .slice(Math.max(0, at - nearSentences), at + nearSentences)
-          .flatMap((one) => one.claimed);
-        const shown = [
-          ...near.filter(
-            (one) => !open.has(one) || derived.has(one) || (claimed.includes(one) && isFactor(one)),
-          ),
-          ...asked,
-        ];
-        const amounts = stated.filter(
-          ({ kind, text, form, units, noun, isInTable }) =>
-            kind === 'date' ||
-            (form !== 'day' && form !== 'group' && (units || noun || isInTable || text.length > 1)),
-        );
-        const mayHide =
-          isLastRound &&
-          findNamesakes(fact, stated).length === 0 &&
-          (isPrecise ||
-            (!isCopy && (hasOwnWords || claimed.length > 1 || !/\p{L}{4}.* \p{L}{4}/u.test(claim))));
-        // The operands may be copied from a table in thousands, without its scale.
-        const scales = [...new Set(stated.flatMap((one) => (one.scales?.includes(1) ? one.scales : [])))];
-        const scaled = {
-          ...fact,
-          scales: (fact.scales ?? [1]).flatMap((own) =>
-            [...new Set([1, ...scales])].filter((one) => one <= own).map((one) => own / one),
-          ),
-        };
-        const found = deriveFact(
-          scaled,
-          shown.filter((one) => one !== fact),
-          true,
-        );
-        const hidden = found || !mayHide ? undefined : deriveFact(fact, [...shown, ...amounts], false);
-        if (hidden)
-          onRemark?.(
-            `No source states ${fact.phrase ?? fact.text}. It equals ${oneLine(hidden.formula, 200)}.`,
-          );
-        for (const one of (found ?? hidden) ? [fact, ...(found ?? hidden)!.operands] : []) derived.add(one);
-      }
-  return derived;
+/** Returns a doubt if a stated number disagrees with its header, currency code or period. A dropped minus gets a remark. */
+function doubtCopy(fact: Fact, known: readonly Fact[], onRemark: CheckInit['onRemark']): string | undefined {
+  const origins = known
+    .filter((one) => one.kind === 'number' && isSameAmount(fact, one))
+    .map((one) => applyHeader(one, fact));
+  const [first] = origins;
+  if (first === undefined) return undefined;
+  if (!origins.some((one) => isSameAmount(fact, one) && !isRelabelled(fact, [one])))
+    return `The unit or scale of ${fact.phrase} may be wrong. The source has ${first.phrase}.`;
+  if (
+    !fact.sign &&
+    origins.every(
+      ({ sign, isInTable, text }) => sign === '-' || (sign === '(' && isInTable && !/^\d{4}$/.test(text)),
+    )
+  )
+    onRemark?.(`The source gives ${fact.phrase} as a negative number. Its direction was not checked.`);
+  return undefined;
 }
 
 /** Counts the sentences that take something from a cited source, but have no citation of their own. */
@@ -206,7 +150,10 @@ export function countUncited(answer: string, { sources, background = [] }: Check
   const [stated, given] = [cited, background].map((texts) =>
     texts.flatMap((text) => findFacts(text, { isSource: true })),
   );
+  let isInCitedList = false;
   return splitSentences(prose).filter(({ text }) => {
+    if (isInCitedList && listMarker.test(text)) return false;
+    isInCitedList = /:\W*$/.test(text) && listCitations(text).length > 0;
     // Headings, introductions and table rows share the citations of the lines beside them.
     if (listCitations(text).length > 0 || /^\s*[#|]|:\W*$/.test(text)) return false;
     const claim = text.replace(listMarker, '');

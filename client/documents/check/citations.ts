@@ -51,6 +51,7 @@ export function splitSentences(prose: string) {
         last !== undefined &&
         (/(^|[^\d.,])\d{1,2}\. $/.test(last.text) ||
           (/(?<!\p{L})\p{L}{1,4}\. $/u.test(last.text) && /^\d/.test(segment)) ||
+          (/(?<!\p{L})\p{Ll}\.\p{Ll}\. $/u.test(last.text) && /^\p{Sc}/u.test(segment)) ||
           (last.text.match(/["“”„«»]/g)?.length ?? 0) % 2 === 1);
       const head = last === undefined ? '' : isOpen ? segment : (leadingCitations.exec(segment)?.[0] ?? '');
       if (last !== undefined) [last.text, last.end] = [last.text + head, last.end + head.length];

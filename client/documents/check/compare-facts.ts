@@ -1,6 +1,6 @@
 /** Decides whether a source states a fact: the same date, or the same amount with the same scale, unit and sign. */
 import { type Fact, findFacts } from './facts.ts';
-import type { Unit } from './vocabulary.ts';
+import { dimensionOf, isCurrencyCode, type Unit } from './vocabulary.ts';
 
 /** `hasOwnWords`: the fact's sentence has words that its source lacks. One of them may stand for a minus, as "loss" does. */
 export function isStated(fact: Fact, known: readonly Fact[], hasOwnWords = true): boolean {
@@ -21,6 +21,54 @@ export function isStated(fact: Fact, known: readonly Fact[], hasOwnWords = true)
     (noun !== undefined && noun === fact.noun) || (units && fact.units && isSameUnit(units, fact.units));
   return !isMeasure && !numbers.some(isRival);
 }
+
+export const isMoney = ({ units, code }: Pick<Fact, 'units' | 'code'>) =>
+  isCurrencyCode(code ?? '') || units?.some((one) => dimensionOf(one) === 'money') === true;
+
+/** Whether two units measure the same thing and differ, as days and months do. */
+export const isRivalUnit = (a: Fact['units'] = [], b: Fact['units'] = []) =>
+  !isSameUnit(a, b) && a.some((one) => b.some((other) => dimensionOf(one) === dimensionOf(other)));
+
+/** A source's number as its header describes it, if the header is about amounts like `claimed`. */
+export function applyHeader(stated: Fact, claimed: Fact): Fact {
+  const { header, text } = stated;
+  if (header === undefined || claimed.units === undefined) return stated;
+  const { units = isMoney(claimed) ? claimed.units : [], code, scale } = header;
+  if (!isSameUnit(units, claimed.units) && !isRivalUnit(units, claimed.units)) return stated;
+  // A table in millions gives amounts per share as they are, with cents.
+  const scales =
+    (scale === 1 && isMoney(claimed)) || /[.,]\d\d$/.test(text) ? (stated.scales ?? [1]) : [scale];
+  return { ...stated, units, code, scales, phrase: `${stated.phrase} under “${header.text}”` };
+}
+
+/** Whether a fact has another currency code or period than the numbers that it comes from, and nothing converts it. */
+export function isRelabelled({ code, period }: Fact, origins: readonly Fact[]): boolean {
+  const codes = [...new Set(origins.flatMap((one) => one.code ?? []))];
+  const hasExchangeRate = origins.some((one) => !one.code && one.readings[0]?.includes('.'));
+  const hasPeriodFactor = origins.some(
+    (one) =>
+      isFactor(one) ||
+      isSameUnit(one.period ?? [], period ?? []) ||
+      (isRivalUnit(one.units, period) && !one.period),
+  );
+  return (
+    (code !== undefined &&
+      codes.length === 1 &&
+      codes[0] !== code &&
+      isCurrencyCode(code) === isCurrencyCode(codes[0]!) &&
+      !hasExchangeRate) ||
+    (!hasPeriodFactor && origins.some((one) => isRivalUnit(one.period, period)))
+  );
+}
+
+/** These convert between units of time and to percentages, so no source states them. */
+export const commonFactors = [1, 2, 3, 4, 7, 12, 24, 52, 60, 100, 365, 1000];
+
+/** Whether a number may convert between units, as 12 or "5 days" does. */
+export const isFactor = ({ readings, units }: Fact) =>
+  (commonFactors.includes(Number(readings[0])) ||
+    (units !== undefined && /^(?:\d|1[0-2])$/.test(readings[0]!))) &&
+  (units?.every((one) => dimensionOf(one) === 'time') ?? true);
 
 /** The numbers with the same digits, whatever their scale, unit and sign. */
 export function findNamesakes({ readings }: Fact, known: readonly Fact[]): readonly Fact[] {
@@ -61,7 +109,8 @@ function hasSameSign(claimed: Fact, stated: Fact, hasOwnWords: boolean): boolean
   return stated.isInTable === true || (hasOwnWords && claimed.before?.at(-1) !== stated.before?.at(-1));
 }
 
-function isSameAmount(claimed: Fact, stated: Fact): boolean {
+/** Whether two numbers are equal after scales and units are converted, whatever their signs. */
+export function isSameAmount(claimed: Fact, stated: Fact): boolean {
   if (stated.form === 'day' && (claimed.units !== undefined || claimed.scales?.includes(1) === false))
     return false;
   return listRatios(claimed.units, stated).some((ratio) =>

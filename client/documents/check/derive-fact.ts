@@ -1,38 +1,74 @@
-/** Finds the one step of arithmetic that leads to a number or date of an answer, such as the difference of two cited prices. */
-import { isSameUnit, isValueOf, listRatios } from './compare-facts.ts';
+/** Finds the arithmetic that leads to a number or date of an answer, such as the difference of two cited prices. */
+import {
+  isFactor,
+  isMoney,
+  isRelabelled,
+  isRivalUnit,
+  isSameUnit,
+  isValueOf,
+  listRatios,
+} from './compare-facts.ts';
 import type { Fact } from './facts.ts';
-
-export interface Derivation {
-  /** For the reader, as in "145 − 110". */
-  readonly formula: string;
-  readonly operands: readonly Fact[];
-}
-
-interface Result extends Derivation {
-  readonly value: number;
-}
+import {
+  type Derivation,
+  kindOf,
+  listChains,
+  listComplements,
+  listSteps,
+  listValues,
+  nameOf,
+  type Result,
+  toFactor,
+  type Value,
+} from './list-steps.ts';
 
 /** These bound the search, which tries all pairs, and all sums of a few numbers. */
-const [operandsMax, summandsMax, chainedMax] = [32, 10, 5];
+const [operandsMax, summandsMax] = [32, 10];
 /**
  * Among many results, one equals a wrong number by chance. This many may have its order of magnitude, by the number of
  * its significant digits.
  */
 const rivalsMax = [0, 3, 10, 60, 400];
+/** The same limit for a search of several steps: about 2 % of the numbers with that many digits. */
+const strictRivalsMax = [0, 1, 3, 20, 200];
 /** The weeks, months and quarters of a year. */
 const periodCounts = [52, 12, 4];
 const dayMs = 86_400_000;
 
 /** With `isShown`, the answer itself names the operands, so that a chance result is unlikely and can be seen. */
 export function deriveFact(fact: Fact, known: readonly Fact[], isShown: boolean): Derivation | undefined {
-  const operands = known
-    .filter((one, at) => one !== fact && (isShown || at === known.findIndex((other) => isSame(one, other))))
-    .slice(0, operandsMax);
+  const operands: Fact[] = [];
+  for (const one of known)
+    if (
+      operands.length < operandsMax &&
+      one !== fact &&
+      (isShown || !operands.some((other) => isSame(one, other)))
+    )
+      operands.push(one);
   const numbers = operands.filter(({ kind }) => kind === 'number');
   const dates = operands.filter(({ kind }) => kind === 'date');
   if (fact.kind === 'date') return deriveDate(fact, dates, numbers);
   const digits = fact.readings[0]!.replace('.', '').replaceAll(/^0+|0+$/g, '').length;
   const isShare = fact.units?.some(({ kind }) => kind === '%') === true;
+  let doubtful: Derivation | undefined;
+  function pick(results: readonly Result[], limit: number): Derivation | undefined {
+    const matches = results.filter(({ value }) =>
+      isValueOf(fact, value, true, (isShown || numbers.length === 2) && isShare ? 1 : isShare ? 2 : 3),
+    );
+    const found = matches.find((one) => !hasOtherUnit(fact, one)) ?? matches[0];
+    if (found === undefined) return undefined;
+    const near = results.filter(({ value }) => value > found.value / 3 && value < found.value * 3);
+    const rivals = [...new Set(near.map(({ value }) => Number(value.toPrecision(12))))];
+    // Only other round results compete with one that needs no rounding.
+    const isExact = isValueOf(fact, found.value, false);
+    const close = rivals.filter(
+      (value) => !isExact || value === Number(value.toPrecision(Math.min(digits || 1, 12))),
+    );
+    if (rivals.length > limit && close.length > strictRivalsMax[Math.min(digits, 4)]!) return undefined;
+    if (!hasOtherUnit(fact, found)) return found;
+    if (rivals.length <= limit) doubtful ??= { ...found, hasOtherUnit: true };
+    return undefined;
+  }
   for (const list of [
     listRates,
     listSums,
@@ -40,45 +76,43 @@ export function deriveFact(fact: Fact, known: readonly Fact[], isShown: boolean)
     listTotals,
     () => listSpans(fact, dates),
     ...(isShown && digits > 1 ? [listChains] : []),
+    listComplements,
   ]) {
-    const results = list(fact, numbers);
-    const found = results.find(({ value }) =>
-      isValueOf(fact, value, true, isShown && isShare ? 1 : isShare ? 2 : 3),
-    );
-    const rivals = new Set(
-      results
-        .map(({ value }) => value)
-        .filter((value) => found && value > found.value / 3 && value < found.value * 3),
-    );
-    if (
-      found !== undefined &&
-      ((isShown && list !== listChains) || rivals.size <= rivalsMax[Math.min(digits + Number(isShown), 4)]!)
-    )
-      return found;
+    const limit =
+      isShown && list !== listChains ? Infinity : rivalsMax[Math.min(digits + Number(isShown), 4)]!;
+    const found = pick(list(fact, numbers), limit);
+    if (found !== undefined) return found;
   }
-  return undefined;
+  for (const results of doubtful ? [] : listSteps(fact, numbers, digits)) {
+    const found = pick(results, 0);
+    if (found !== undefined) return found;
+  }
+  return doubtful;
 }
 
-const isSame = (a: Fact, b: Fact) => (a.phrase ?? a.text) === (b.phrase ?? b.text);
-const nameOf = ({ phrase, text }: Fact) => phrase ?? text;
-const kindOf = ({ units }: Fact) => units?.[0]?.kind;
+/** The formula that the answer itself writes out, if the fact is its result. */
+export function matchFormula(
+  fact: Fact,
+  values: readonly number[],
+  operands: readonly Fact[],
+): Derivation | undefined {
+  const result = { operands, formula: '', isRaw: true };
+  const isMatch = values.some((one) => isValueOf(fact, kindOf(fact) === '%' ? 100 * one : one, true, 2));
+  return isMatch && !hasOtherUnit(fact, result) ? result : undefined;
+}
 
-/** Each reading of each number, converted to `units` where that is possible. */
-function listValues(numbers: readonly Fact[], units?: Fact['units']) {
-  return numbers.flatMap((fact) =>
-    (units && fact.units ? listRatios(units, fact) : [1]).flatMap((ratio) =>
-      fact.readings.flatMap((reading) =>
-        (fact.scales ?? [1]).map((scale) => ({
-          fact,
-          value: Number(reading) * scale * ratio * (fact.sign === '-' ? -1 : 1),
-        })),
-      ),
-    ),
+function hasOtherUnit(fact: Fact, { operands, isRaw, formula }: Omit<Result, 'value'>): boolean {
+  const units = operands.flatMap((one) => [...(one.units ?? []), ...(one.per ?? [])]);
+  const isConverted =
+    /[×÷]/.test(formula) &&
+    operands.some((one) => (isMoney(fact) ? !one.units && one.readings[0]?.includes('.') : isFactor(one)));
+  return (
+    (operands.length > 1 && isRelabelled(fact, operands)) ||
+    (isRaw === true && !isConverted && isRivalUnit(fact.units, units))
   );
 }
 
-type Value = ReturnType<typeof listValues>[number];
-
+const isSame = (a: Fact, b: Fact) => (a.phrase ?? a.text) === (b.phrase ?? b.text);
 function combine(
   firsts: readonly Value[],
   seconds: readonly Value[],
@@ -152,36 +186,11 @@ function listRates(fact: Fact, numbers: readonly Fact[]): readonly Result[] {
   });
 }
 
-/** Two steps over numbers that the answer shows, whatever their units, as in "6 × 8 hours × £4.25". */
-function listChains(_fact: Fact, numbers: readonly Fact[]): readonly Result[] {
-  const values = listValues(numbers.slice(0, chainedMax));
-  const firsts = combine(values, values, {
-    'a × b': (a, b) => a * b,
-    '(a + b)': (a, b) => a + b,
-    '(a − b)': (a, b) => a - b,
-    'a ÷ b': (a, b) => a / b,
-  });
-  const seconds = firsts.flatMap(({ value, formula, operands }) =>
-    values
-      .filter(({ fact }) => !operands.includes(fact))
-      .flatMap(({ fact, value: next }) =>
-        Object.entries({
-          '×': value * next,
-          '+': value + next,
-          '−': Math.abs(value - next),
-          '÷': value / next,
-        }).map(([sign, result]) => ({
-          value: result,
-          formula: `${formula} ${sign} ${nameOf(fact)}`,
-          operands: [...operands, fact],
-        })),
-      ),
-  );
-  return [...firsts, ...seconds];
-}
-
 function listProducts(fact: Fact, numbers: readonly Fact[]): readonly Result[] {
-  const shares = listValues(numbers.filter((one) => kindOf(one) === '%'));
+  const shares = listValues(
+    numbers.filter((one) => kindOf(one) === '%'),
+    [{ kind: '%', factor: 1 }],
+  );
   const plain = numbers.filter((one) => kindOf(one) !== '%');
   const [all, alike] = [listValues(plain), listAlike(fact, plain)];
   const areAlike = ({ operands: [a, b] }: Result) => !a!.units || !b!.units || isSameUnit(a!.units, b!.units);
@@ -192,10 +201,7 @@ function listProducts(fact: Fact, numbers: readonly Fact[]): readonly Result[] {
       'a ÷ (a + b)': (a, b) => (100 * a) / (a + b),
     }).filter(({ operands: [a, b] }) => kindOf(a!) === kindOf(b!));
   const others = all.filter((one) => fact.units === undefined || kindOf(one.fact) !== kindOf(fact));
-  const periods = periodCounts.map((value) => ({
-    value,
-    fact: { text: String(value), kind: 'number', readings: [] } satisfies Fact,
-  }));
+  const periods = listValues(periodCounts.map(toFactor));
   const rates = alike.filter(
     ({ fact: { per } }) =>
       per?.some(({ kind }) => kind === 'months' || kind === 'hours') &&
@@ -222,7 +228,7 @@ function listProducts(fact: Fact, numbers: readonly Fact[]): readonly Result[] {
       periods,
       { 'a × b': (a, b) => a * b, 'a ÷ b': (a, b) => a / b },
     ),
-    ...quantities,
+    ...quantities.map((one) => ({ ...one, isRaw: true })),
   ];
 }
 
@@ -262,16 +268,23 @@ function listTotals(fact: Fact, numbers: readonly Fact[]): readonly Result[] {
   });
 }
 
-function listDays({ readings }: Fact): readonly number[] {
+/** A date without a year lies in the year of another date, or else in a year without a leap day. */
+function listDays({ readings }: Fact, dates: readonly Fact[], firstDay?: number): readonly number[] {
+  const someYear = dates.map((one) => Number.parseInt(one.readings[0] ?? '', 10)).find(Boolean) ?? 2001;
   const days = readings
     .map((one) => one.split('-').map(Number))
-    .map(([year, month, day]) => Date.UTC(year!, month! - 1, day));
+    .map(([year, month, day]) => Date.UTC(year || someYear, month! - 1, day || (year && firstDay)));
   return days.filter((ms) => !Number.isNaN(ms));
 }
 
 /** The time between two dates, in the fact's unit. A period may include its last day. */
 function listSpans({ units }: Fact, dates: readonly Fact[]): readonly Result[] {
-  const values = dates.flatMap((fact) => listDays(fact).map((ms) => ({ fact, value: ms / dayMs })));
+  const values = dates.flatMap((fact) =>
+    listDays(fact, dates, units?.[0]?.kind === 'months' ? 1 : undefined).map((ms) => ({
+      fact,
+      value: ms / dayMs,
+    })),
+  );
   return (units ?? []).flatMap(({ kind, factor }) =>
     kind === 'hours'
       ? combine(values, values, {
@@ -286,12 +299,14 @@ function listSpans({ units }: Fact, dates: readonly Fact[]): readonly Result[] {
 
 /** A date plus or minus a duration. A term may end on the day before. */
 function deriveDate(fact: Fact, dates: readonly Fact[], numbers: readonly Fact[]): Derivation | undefined {
+  const isMonth = fact.readings.every((one) => /^\d.*\*$/.test(one));
   const isWanted = (ms: number) => {
     const day = new Date(ms);
     const parts = [day.getUTCFullYear(), day.getUTCMonth() + 1, day.getUTCDate()];
     return fact.readings.some(
       (one) =>
-        !one.endsWith('*') && one.split('-').every((part, at) => part === '*' || Number(part) === parts[at]),
+        (isMonth || !one.endsWith('*')) &&
+        one.split('-').every((part, at) => part === '*' || Number(part) === parts[at]),
     );
   };
   for (const date of dates)
@@ -299,10 +314,16 @@ function deriveDate(fact: Fact, dates: readonly Fact[], numbers: readonly Fact[]
       for (const { kind, factor } of duration.units ?? [])
         for (const sign of kind === 'hours' || kind === 'months' ? [1, -1] : []) {
           const amount = sign * Number(duration.readings[0]) * factor;
-          const ends = listDays(date).map((ms) =>
+          const ends = listDays(date, dates, isMonth ? 1 : undefined).map((ms) =>
             kind === 'hours' ? ms + (amount * dayMs) / 24 : addMonths(ms, amount),
           );
-          if (ends.some((ms) => isWanted(ms) || (kind === 'months' && isWanted(ms - sign * dayMs))))
+          if (
+            ends.some(
+              (ms) =>
+                isWanted(ms) ||
+                (kind === 'months' && !date.readings[0]?.endsWith('*') && isWanted(ms - sign * dayMs)),
+            )
+          )
             return {
               formula: `${date.text} ${sign > 0 ? '+' : '−'} ${nameOf(duration)}`,
               operands: [date, duration],

@@ -1,5 +1,5 @@
 /** Finds the numbers and dates in a text, so that code can compare an answer with its sources in any notation. */
-import { findScale, findSpelled, findUnit, fold, locales, type Unit } from './vocabulary.ts';
+import { findScale, findSpelled, findUnit, fold, isCurrencyCode, locales, type Unit } from './vocabulary.ts';
 
 export interface Fact {
   /** As it is written. */
@@ -13,8 +13,14 @@ export interface Fact {
   readonly scales?: readonly number[];
   /** What its unit or currency may be. */
   readonly units?: readonly Unit[] | undefined;
+  /** What `units` cannot tell apart: the ISO code of a currency, or `m` or `ft` for an area. */
+  readonly code?: string | undefined;
+  /** What the header of its table says about it. A header may not apply to every cell. */
+  readonly header?: Header | undefined;
   /** The second unit of a rate, as in "900 euros a month". */
   readonly per?: readonly Unit[] | undefined;
+  /** `per`, or else the last unit of a double rate. */
+  readonly period?: readonly Unit[] | undefined;
   /** `(` stands for brackets, in which accounts write negative amounts. */
   readonly sign?: '+' | '-' | '(' | undefined;
   /** The word after it, without a plural "s". */
@@ -24,6 +30,11 @@ export interface Fact {
   readonly isInTable?: boolean;
   /** The number with its sign, scale and unit, as it is written. */
   readonly phrase?: string;
+}
+
+interface Header extends Pick<Fact, 'units' | 'code'> {
+  readonly text: string;
+  readonly scale: number;
 }
 
 let months: { readonly numbers: ReadonlyMap<string, number>; readonly pattern: RegExp } | undefined;
@@ -67,6 +78,8 @@ const capitalised = /(?<=[\p{Ll},] [*_]*)\p{Lu}\p{Ll}{2,}(?!\p{L})/gu;
 const spelledWordsMax = 5;
 /** Signs and units stand within this many characters of their number. */
 const nearChars = 48;
+/** A longer text is a sentence. */
+const headerCharsMax = 80;
 
 export interface FindInit {
   /** The parts of dates and of digit groups also count as numbers, because an answer may quote one part. */
@@ -117,6 +130,7 @@ export function findFacts(
   );
   const declared = findDeclaredScales(rest);
   const isInTable = findTableLines(rest);
+  const headers = isSource ? findHeaders(rest) : undefined;
   function toFact(at: number, number: string, readings: readonly string[], form?: Fact['form']): Fact {
     const around = readAround(
       rest.slice(Math.max(0, at - nearChars), at),
@@ -125,7 +139,17 @@ export function findFacts(
     );
     const lent = declared.length > 0 ? declared : isInTable(at) ? tableScales : [];
     const scales = around.scales.includes(1) ? [...around.scales, ...lent] : around.scales;
-    return { text: number, kind: 'number', readings, form, ...around, scales, isInTable: isInTable(at) };
+    const header = around.units || !around.scales.includes(1) ? undefined : headers?.get(at);
+    return {
+      text: number,
+      kind: 'number',
+      readings,
+      form,
+      ...around,
+      scales,
+      header,
+      isInTable: isInTable(at),
+    };
   }
   // Without a sign of decimal commas, "1,200 million" is not 1.2 million.
   const hasDecimalCommas = /\d,\d{1,2}(?![\d,])|\d\.\d{3}(?!\d)|[à-ÿ]/.test(rest);
@@ -161,6 +185,36 @@ function findTableLines(text: string): (at: number) => boolean {
   for (const { 0: line, index } of text.matchAll(/[^\n]+/g))
     if (/\||[,;]\p{L}|\p{L}[,;][-\d]|^[-\d.,;]+$/u.test(line)) isRow.fill(1, index, index + line.length);
   return (at) => isRow[at] === 1;
+}
+
+/** The header of each number, by position: the label of its row, else that of its column, else a caption before it. */
+function findHeaders(text: string): ReadonlyMap<number, Header | undefined> {
+  const headers = new Map<number, Header | undefined>();
+  let columns: readonly (Header | undefined)[] | undefined;
+  let caption: Header | undefined;
+  for (const { 0: line, index } of text.matchAll(/[^\n]+/g)) {
+    const isRow = line.includes('|');
+    const cells = [...line.matchAll(isRow ? /[^|]+/g : /.+?(?:[.:] |$)/g)];
+    const labels = cells.map(([cell]) => readHeader(cell));
+    columns = isRow ? (columns ?? labels) : undefined;
+    for (const [at, cell] of cells.entries()) {
+      if ((!isRow || (columns === labels && at === 0)) && (labels[at]?.scale ?? 1) > 1) caption = labels[at];
+      for (const number of cell[0].matchAll(numberPattern))
+        headers.set(index + cell.index + number.index, (columns && (labels[0] ?? columns[at])) ?? caption);
+    }
+  }
+  return headers;
+}
+
+/** Reads a label such as "Weight (kg)", "Sales, £m" or "In thousands of USD". */
+function readHeader(label: string): Header | undefined {
+  if (label.length > headerCharsMax || /\d/.test(label.replaceAll(/\b(?:\p{L}+\d+|20\d\d|000)/gu, '')))
+    return undefined;
+  const code = label.match(/[A-Z]{3}\b/g)?.find(isCurrencyCode);
+  const bracketed = /(\p{L}+|%)\)/u.exec(label)?.[1];
+  const units = findUnit(code ?? /\p{Sc}/u.exec(label)?.[0] ?? bracketed ?? '')?.units;
+  const [scale = 1] = findDeclaredScales(label);
+  return units || code || (bracketed && scale > 1) ? { text: label.trim(), units, code, scale } : undefined;
 }
 
 /** The scales that a text declares for all of its amounts, as in "(in thousands)", "£m" or "$000". */
@@ -214,6 +268,8 @@ function readAround(before: string, number: string, after: string) {
   const trailing = leading ? undefined : take((one) => findUnit(one)?.units, 1);
   const units = leading ?? trailing;
   const [perText = '', perWord = ''] = rate.exec(rest) ?? [];
+  // "$24 per seat per month"
+  const period = /^( \p{L}{3} |\/)\p{L}+\1(\p{L}{2,})/u.exec(rest)?.[2] ?? '';
   const per = units && perWord.length > 1 ? findUnit(perWord)?.units : undefined;
   // "3 to 4 million"
   const shared = /^(?: ?[-–] ?| \p{L}{1,3} )\p{Sc}?[\d.,]+ ?(\p{L}+)/u.exec(after)?.[1];
@@ -230,7 +286,10 @@ function readAround(before: string, number: string, after: string) {
           ),
         ],
     units: isAmbiguous && after.startsWith('m') ? undefined : units,
-    ...{ per, sign, noun },
+    ...{ per, sign, noun, period: per ?? findUnit(period)?.units },
+    code:
+      [currency, /^ ?(?:\p{Ll}+ )?([A-Z]{3})\b/u.exec(after)?.[1] ?? ''].find(isCurrencyCode) ??
+      /^ ?(?:sq\.? ?(m|ft)|(m)sq)\b/.exec(after)?.slice(1).join(''),
     before: (
       before
         .slice(0, before.length - lead.length)

@@ -45,10 +45,12 @@ const furtherUnits: readonly (readonly [words: string, kind: string, factor: num
   ['mw megawatt megawatts', 'power', 1e6],
   ['kwh', 'energy', 1],
   ['mwh', 'energy', 1e3],
+  ['gwh', 'energy', 1e6],
   ['p pence', '£', 0.01],
   ['ct cent cents', '$', 0.01],
   ['ct cent cents', '€', 0.01],
   ['percentage', '%', 1],
+  ['bp bps basispoint basispoints', '%', 0.01],
 ];
 const currencies = ['EUR', 'USD', 'GBP', 'CHF', 'JPY', 'SEK', 'PLN', 'INR'];
 
@@ -120,6 +122,15 @@ export function findUnit(written: string) {
   const [words, word] = [loadUnits(), fold(written)];
   const stem = words.get(word.replace(/(?<=e)[ns]$/, ''));
   return words.get(word) ?? (stem?.locales.has('de') && !stem.locales.has('en') ? stem : undefined);
+}
+
+const loadCodes = once(() => new Set(Intl.supportedValuesOf('currency')));
+export const isCurrencyCode = (written: string) => loadCodes().has(written);
+
+/** Units of one dimension can be mistaken for each other, even where no fixed factor converts them. */
+export function dimensionOf({ kind }: Unit): string {
+  if (kind === 'hours' || kind === 'months') return 'time';
+  return kind in factors || kind === 'power' || kind === 'energy' ? kind : 'money';
 }
 
 const loadScales = once(() => {

@@ -160,7 +160,9 @@ function hasNewNumber(text: string, question: string, faults: readonly CitationF
     withoutCitations(text)
       .replaceAll(/^\W*\d+[.)] /gm, '')
       .match(/\d{2,}|\d(?= \p{L})/gu) ?? [];
-  return faults.length === 0 && numbers.some((number) => !question.includes(number));
+  return (
+    faults.every(({ claims }) => claims.length === 0) && numbers.some((number) => !question.includes(number))
+  );
 }
 
 /** Whether a text is about our rules instead of the request: it has their words, and no number or name of a source. */

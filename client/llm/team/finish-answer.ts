@@ -108,7 +108,9 @@ async function judgeDraft(member: Member, draft: Draft): Promise<{ text: string;
       ...(member.writtenBy && { writtenBy: oneLine([...member.writtenBy].join(', '), 300) }),
       ...(isNotFound && { isNotFound }),
       ...(hasWrongFigure && { hasWrongFigure }),
-      ...(numbers?.length && checked.isFromDocuments && checked.faults.length === 0 && { isVerified: true }),
+      ...(numbers?.length &&
+        checked.isFromDocuments &&
+        checked.faults.length + checked.remarks.length === 0 && { isVerified: true }),
       ...(conflict.length > 0 && { conflict }),
     },
   };
