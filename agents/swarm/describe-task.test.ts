@@ -1,8 +1,7 @@
 import { expect, test } from 'vitest';
 import { type Entry, type SwarmTerms, SwarmView } from '../../client/swarm/index.ts';
 import type { Did } from '../../protocol/brand.ts';
-import { describeTask } from './describe-task.ts';
-import type { EditTask } from './editors.ts';
+import { describeTask, type EditTask } from './describe-task.ts';
 
 test('the prompt names each idea once, and offers only the diffs of gains that no merge has tried', () => {
   const originOf = (id: string) => ({ id, at: 0, author: id as Did, node: id });

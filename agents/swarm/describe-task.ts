@@ -1,7 +1,21 @@
 /** The prompt of an LLM worker: the goal, and what the other workers have tried. */
-import { type Attempt, isRejected, type SwarmView, type Trail } from '../../client/swarm/index.ts';
+import {
+  type Attempt,
+  type AttemptContext,
+  isRejected,
+  type Swarm,
+  type SwarmView,
+  type Trail,
+} from '../../client/swarm/index.ts';
 import { describeProtected } from '../build/index.ts';
-import type { EditTask } from './editors.ts';
+import type { WorkingCopy } from '../git/index.ts';
+import type { SearchPlace } from './score-commits.ts';
+
+export interface EditTask extends AttemptContext, SearchPlace {
+  readonly swarm: Swarm;
+  /** Has the parent's files, after the setup. */
+  readonly copy: WorkingCopy;
+}
 
 const shownDiffs = { count: 3, charsMax: 3_000 };
 const shownTrailsMax = 20;

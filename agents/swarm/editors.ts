@@ -3,12 +3,11 @@ import { lexer, type Tokens } from 'marked';
 import * as z from 'zod';
 import { addSpending, type Spending } from '../../client/job/index.ts';
 import { type Block, defineTool } from '../../client/llm/index.ts';
-import type { Attempt, AttemptContext, Proposal, Swarm } from '../../client/swarm/index.ts';
+import type { Attempt, Proposal } from '../../client/swarm/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { fenceRule, fenceText } from '../../protocol/fence.ts';
 import { describeWorkspace, listFiles } from '../build/builder.ts';
 import { type Builder, isProtected } from '../build/index.ts';
-import type { WorkingCopy } from '../git/index.ts';
 import {
   createWorkspaceTools,
   runShell,
@@ -16,15 +15,9 @@ import {
   type Workspace,
   writeWorkspaceFile,
 } from '../sandbox/index.ts';
-import { describeTask, describeTrails } from './describe-task.ts';
+import { describeTask, describeTrails, type EditTask } from './describe-task.ts';
 import { lastLineOf } from './read-score.ts';
-import { readOutput, type SearchPlace } from './score-commits.ts';
-
-export interface EditTask extends AttemptContext, SearchPlace {
-  readonly swarm: Swarm;
-  /** Has the parent's files, after the setup. */
-  readonly copy: WorkingCopy;
-}
+import { readOutput } from './score-commits.ts';
 
 type Summary = Pick<Proposal, 'idea' | 'lesson'>;
 export interface Editor {

@@ -22,7 +22,12 @@ test('the report blames the attempt that failed the holdout, and not those that 
     ['drop items', 'cheat', undefined, 100],
     ['widen the window', 'honest', 'drop items', 90],
   ]);
-  const dropped = view.attempts.map(({ id, idea }) => ({ id, idea, outcome: 'invalid', reason: 'holdout' }));
+  const dropped = view.attempts.map(({ id, idea }) => ({
+    id,
+    idea,
+    outcome: 'invalid' as const,
+    reason: 'holdout',
+  }));
   const result = { best: view.start, dropped, isImproved: false, verifierCount: 0, attemptCount: 2 };
   const report = summariseSearch({ id: 'one', view } as Swarm, { ...result, endReason: 'time', spent: {} });
   const text = JSON.stringify(describeSearch(report));
