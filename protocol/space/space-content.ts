@@ -1,5 +1,5 @@
 /** The contents of one space: its membership and its message log, with a digest for anti-entropy. */
-import type { Did, SpaceId } from '../brand.ts';
+import type { Did, NodeId, SpaceId } from '../brand.ts';
 import { compareText } from '../bytes.ts';
 import { CompactMap } from '../compact-map.ts';
 import type { Members } from '../records.ts';
@@ -32,6 +32,8 @@ export interface SpaceContent {
   readonly authors: Set<Did>;
   /** The entries were deleted, and none is accepted any more. */
   isErased?: boolean;
+  /** Of a closed space: the nodes that have sent an equal digest since its last change. */
+  inStep?: Set<NodeId> | undefined;
   bytes: number;
   xorHigh: number;
   xorLow: number;

@@ -244,3 +244,37 @@ test('a node that only lacks entries keeps its sync interval, and one with extra
       .some(({ type }) => type === 'set-timer');
   expect([isWokenBy([entry(1), entry(2)].map(entryKeyOf)), isWokenBy([])]).toEqual([false, true]);
 });
+
+describe('the anti-entropy of a closed space', () => {
+  const all = ['a', 'b'] as NodeId[];
+
+  /** Counts the rounds of half an hour, in which the `agreeing` nodes send an equal digest once. */
+  function countRounds(agreeing: readonly NodeId[], lateEntry?: SpaceEntry): number {
+    const machine = open();
+    machine.step({
+      type: 'members-seen',
+      record: members(2, [owner], { closed: true }),
+      hash: 'h2',
+      atMs: 0,
+    });
+    const packet = { kind: 'digest', digests: [{ space, version: 2, count: 0, xor: [0, 0] }] } as const;
+    for (const node of agreeing) machine.step({ type: 'packet', node, packet, isHolder: true, atMs: 0 });
+    if (lateEntry) machine.step({ type: 'entry-seen', entry: lateEntry, atMs: 0 });
+    let count = 0;
+    for (let atMs = 30_000; atMs < 1_800_000; atMs += 30_000) {
+      const effects = machine.step({ type: 'timer-fired', timer: 'space-sync', atMs });
+      if (!effects.some(({ type }) => type === 'find-holders')) continue;
+      machine.step({ type: 'holders-found', space, nodes: all, all, atMs });
+      count += 1;
+    }
+    return count;
+  }
+
+  test('ends early once all holders are in step', () => {
+    expect(countRounds(all)).toBe(3);
+  });
+
+  test('continues while a holder is silent, or may lack a late entry', () => {
+    expect([countRounds(all.slice(1)), countRounds(all, entry(1))]).toEqual([30, 30]);
+  });
+});

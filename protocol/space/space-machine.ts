@@ -71,11 +71,12 @@ export type SpaceInput =
   | (MachineInput & { readonly type: 'erased'; readonly space: SpaceId })
   /** Like `erased`, and the membership record goes too. */
   | (MachineInput & { readonly type: 'expired'; readonly space: SpaceId })
-  /** The other nodes known to hold the space. This is the response to `find-holders`. */
+  /** The response to `find-holders`: the `nodes` to compare with now, and `all` other nodes known to hold the space. */
   | (MachineInput & {
       readonly type: 'holders-found';
       readonly space: SpaceId;
       readonly nodes: readonly NodeId[];
+      readonly all?: readonly NodeId[];
     })
   | (MachineInput & {
       readonly type: 'loaded';
@@ -133,7 +134,7 @@ export class SpaceMachine implements Machine<SpaceInput, SpaceEffect> {
       case 'expired':
         return this.#expire(input.space);
       case 'holders-found':
-        return this.#greet(input.space, input.nodes);
+        return this.#greet(input.space, input.nodes, input.all);
       case 'loaded':
         return this.#load(input.members, input.entries, input.atMs);
       case 'timer-fired':
@@ -259,8 +260,10 @@ export class SpaceMachine implements Machine<SpaceInput, SpaceEffect> {
       digest.count === space.entries.size &&
       digest.xor[0] === space.xorHigh &&
       digest.xor[1] === space.xorLow;
-    if (isEqual) return ignore('in-step');
-    return [{ type: 'send-packet', node, packet: pullOf(space) }];
+    if (!isEqual) return [{ type: 'send-packet', node, packet: pullOf(space) }];
+    if (space.members.closed === true && this.#syncing.has(space.id))
+      space.inStep = (space.inStep ?? new Set<NodeId>()).add(node);
+    return ignore('in-step');
   }
 
   #answerPull(
@@ -282,9 +285,11 @@ export class SpaceMachine implements Machine<SpaceInput, SpaceEffect> {
     return effects.length > 0 ? effects : ignore('in-step');
   }
 
-  #greet(id: SpaceId, nodes: readonly NodeId[]): readonly SpaceEffect[] {
+  #greet(id: SpaceId, nodes: readonly NodeId[], all?: readonly NodeId[]): readonly SpaceEffect[] {
     const space = this.#spaces.get(id);
     if (space?.members === undefined) return ignore('unknown-space');
+    const mayEnd = space.members.closed === true && space.idleRounds >= closedRoundsMin;
+    if (mayEnd && all?.every((node) => space.inStep?.has(node))) this.#endSync(space);
     return nodes.map((node) => ({
       type: 'send-packet',
       node,
@@ -299,19 +304,23 @@ export class SpaceMachine implements Machine<SpaceInput, SpaceEffect> {
       if (space.nextSyncAtMs > atMs) continue;
       space.idleRounds += 1;
       space.nextSyncAtMs = atMs + Math.min(syncCapMs, syncFirstMs * 2 ** Math.min(space.idleRounds, 10));
-      if (space.members?.closed === true && space.idleRounds >= closedRoundsMax) {
-        space.nextSyncAtMs = Number.POSITIVE_INFINITY;
-        this.#syncing.delete(space.id);
-      }
+      if (space.members?.closed === true && space.idleRounds >= closedRoundsMax) this.#endSync(space);
       effects.push({ type: 'find-holders', space: space.id, members: membersOf(space) });
     }
     return effects.concat(this.#armForAll());
+  }
+
+  #endSync(space: SpaceContent): void {
+    space.nextSyncAtMs = Number.POSITIVE_INFINITY;
+    space.inStep = undefined;
+    this.#syncing.delete(space.id);
   }
 
   /** Resets the anti-entropy backoff after a change. It never postpones a round, so busy spaces still sync. */
   #wake(space: SpaceContent, atMs: number): readonly SpaceEffect[] {
     if (!space.isErased) this.#syncing.set(space.id, space);
     space.idleRounds = 0;
+    space.inStep?.clear();
     space.nextSyncAtMs = Math.min(space.nextSyncAtMs, atMs + syncFirstMs);
     return this.#arm(space.nextSyncAtMs);
   }
@@ -398,6 +407,8 @@ const syncFirstMs = 500;
 const syncCapMs = 30_000;
 /** A dissolved space then syncs only when a node connects, so that old jobs cost an idle node nothing: 13 minutes. */
 const closedRoundsMax = 30;
+/** It stops sooner once all holders are in step. These rounds let the others learn that of this node too. */
+const closedRoundsMin = 3;
 const parkedMax = 256;
 /** Returns why a membership record is rejected, or `undefined` if it is accepted. */
 function judgeMembers(known: SpaceContent | undefined, record: Members, hash: string): string | undefined {

@@ -128,15 +128,14 @@ export class SpaceService implements TimerOwner {
 
   /** Starts anti-entropy for a space with this node, if the node hosts one of its members. */
   greet(space: SpaceId, node: NodeId): void {
-    if (this.holders(space).includes(node)) this.#compare(space, [node]);
+    if (this.holders(space).includes(node))
+      this.#step({ type: 'holders-found', space, nodes: [node], atMs: this.#core.clock.nowMs() });
   }
 
   #compareInTurn(space: SpaceId): void {
-    this.#compare(space, this.#turns.next(space, this.holders(space)));
-  }
-
-  #compare(space: SpaceId, nodes: readonly NodeId[]): void {
-    if (nodes.length > 0) this.#step({ type: 'holders-found', space, nodes, atMs: this.#core.clock.nowMs() });
+    const all = this.holders(space);
+    const nodes = this.#turns.next(space, all);
+    this.#step({ type: 'holders-found', space, nodes, all, atMs: this.#core.clock.nowMs() });
   }
 
   /**
