@@ -132,7 +132,9 @@ export class GradeBook {
       return nearness.get(other)!;
     }
     const weighed = agents.map((agent) => this.#weigh(agent, nowMs));
-    const qualities: readonly Quality[] = weighed.map((own) => this.#estimate(own, nowMs, nearnessOf));
+    const qualities: readonly Quality[] = weighed.map((own) =>
+      this.#estimate(own, nowMs, topic && nearnessOf),
+    );
     return {
       qualities,
       listJudged: (positions: readonly number[]) => listJudged(positions.map((at) => weighed[at]!)),

@@ -104,18 +104,11 @@ export function weighGrades(
 /** `nearnessOf` gives the cosine similarity of a job's request and the present one, or 0 if either is unknown. */
 export function estimateQuality(
   weighed: readonly Weighed[],
-  nearnessOf: (job: GradedJob) => number = () => 0,
+  nearnessOf?: (job: GradedJob) => number,
 ): Quality {
   const all = tally(weighed);
   const overall = (all.good + priorStrength / 2) / (all.count + priorStrength);
-  const nearness = weighed.map(({ grade }) => nearnessOf(grade.job));
-  const usual = nearness.reduce((sum, one) => sum + one, 0) / (weighed.length + topics.usualStrength);
-  const near = tally(
-    weighed.map(({ grade, weight }, at) => ({
-      grade,
-      weight: (weight * Math.max(0, nearness[at]! - usual)) / (1 - usual) / topics.step,
-    })),
-  );
+  const near = nearnessOf === undefined ? { good: 0, count: 0 } : tallyNear(weighed, nearnessOf);
   return {
     mean: (near.good + overall * topics.strength) / (near.count + topics.strength),
     evidence: all.count,
@@ -129,14 +122,25 @@ interface Tally {
   readonly count: number;
 }
 
-export function tally(weighed: readonly Weighed[]): Tally {
+export function tally(weighed: readonly Weighed[], reweigh?: (weight: number, at: number) => number): Tally {
   let [good, count] = [0, 0];
-  for (const { grade, weight } of weighed) {
+  for (let at = 0; at < weighed.length; at++) {
+    const { grade, weight: own } = weighed[at]!;
     if (grade.score === undefined) continue;
+    const weight = reweigh?.(own, at) ?? own;
     good += weight * grade.score;
     count += weight;
   }
   return { good, count };
+}
+
+function tallyNear(weighed: readonly Weighed[], nearnessOf: (job: GradedJob) => number): Tally {
+  const nearness = weighed.map(({ grade }) => nearnessOf(grade.job));
+  const usual = nearness.reduce((sum, one) => sum + one, 0) / (weighed.length + topics.usualStrength);
+  return tally(
+    weighed,
+    (weight, at) => (weight * Math.max(0, nearness[at]! - usual)) / (1 - usual) / topics.step,
+  );
 }
 
 const without = (all: Tally, part: Tally): Tally => ({
@@ -178,6 +182,7 @@ function limitRaters(weighed: readonly Weighed[]): void {
 }
 
 function limitDissenters(groups: readonly (readonly Weighed[])[]): void {
+  if (groups.length < 2) return;
   const all = tally(groups.flat());
   for (const group of groups) {
     const own = tally(group);

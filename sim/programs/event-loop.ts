@@ -10,6 +10,13 @@ import type { SimKernel } from '../clock/kernel.ts';
 /** Evaluating any script in a context drains that context's microtask queue. */
 const runPromises = new Script('');
 const makeWrapper = new Script('(call) => (...given) => call(...given)');
+/** Set on a promise that has a handler. A WeakSet of all promises would slow every garbage collection. */
+const isAwaited = Symbol('isAwaited');
+type WatchedPromise = Promise<unknown> & { [isAwaited]?: true };
+
+function markAwaited(_promise: Promise<unknown>, parent: WatchedPromise | undefined): void {
+  if (parent !== undefined) parent[isAwaited] = true;
+}
 
 export class EventLoop {
   /** Index of the running program. Timers and sockets that it starts are attributed to it. */
@@ -20,7 +27,6 @@ export class EventLoop {
   readonly adopt: <Call extends (...given: never[]) => unknown>(call: Call) => Call;
   readonly #module: FreshModule;
   readonly #kernel: SimKernel;
-  readonly #awaited = new WeakSet<object>();
 
   constructor(module: FreshModule, kernel: SimKernel) {
     this.#module = module;
@@ -45,7 +51,7 @@ export class EventLoop {
     this.#module.perform(program, () => {
       const settled: Promise<unknown>[] = [];
       const stopHooks = promiseHooks.createHook({
-        init: (_, parent) => parent !== undefined && this.#awaited.add(parent),
+        init: markAwaited,
         settled: (promise) => settled.push(promise),
       });
       try {
@@ -59,8 +65,8 @@ export class EventLoop {
   }
 
   /** Throws the first unhandled rejection now. Node would report it only after the run, without agent or time. */
-  #throwUnhandled(settled: readonly Promise<unknown>[]): void {
-    const unawaited = settled.filter((promise) => !this.#awaited.has(promise));
+  #throwUnhandled(settled: readonly WatchedPromise[]): void {
+    const unawaited = settled.filter((promise) => !promise[isAwaited]);
     if (unawaited.length === 0) return;
     const reasons: unknown[] = [];
     const keep = this.adopt((reason: unknown) => reasons.push(reason));

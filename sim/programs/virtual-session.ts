@@ -64,7 +64,7 @@ export class VirtualSession {
     if (this.#joined !== undefined) {
       const { agent, seen } = this.#joined;
       if (read.ok && edge === undefined) witness.said?.(seen, JSON.parse(text));
-      return void peer.agents.receive(agent, text);
+      return void peer.agents.receive(agent, text, read);
     }
     if (!read.ok) return this.#refuse(read.refusal);
     if (edge?.type !== 'join' || edge.name === undefined || edge.acknowledge !== true) {

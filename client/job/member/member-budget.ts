@@ -100,8 +100,11 @@ export function createMemberBudget({ agent, space, job, onProblem }: MemberBudge
   }
 
   const running = new Set<Spending>();
-  function reportRunning(): void {
-    if (!job.aborted) report({ running: [...running].reduce(addSpending, {}) }).catch(onProblem);
+  let hasUnreportedEnd = false;
+  function reportRunning(usage?: JobMessage, parent?: string): void {
+    hasUnreportedEnd = false;
+    if (!job.aborted)
+      report({ ...usage, running: [...running].reduce(addSpending, {}) }, parent).catch(onProblem);
   }
 
   return {
@@ -111,7 +114,9 @@ export function createMemberBudget({ agent, space, job, onProblem }: MemberBudge
       reportRunning();
       return () => {
         running.delete(call);
-        reportRunning();
+        // The call's usage normally follows at once, and one message then reports both.
+        hasUnreportedEnd = true;
+        queueMicrotask(() => hasUnreportedEnd && reportRunning());
       };
     },
     async open() {
@@ -124,7 +129,8 @@ export function createMemberBudget({ agent, space, job, onProblem }: MemberBudge
           // Report at once, because the job may end while the expert still waits for a tool or a person.
           const usage = granted === undefined ? { spent: { calls: 1, ...used } } : { spentSoFar: spent };
           total = addSpending(total, usage.spent ?? {});
-          if (!job.aborted) report(usage, granted?.request).catch(onProblem);
+          if (hasUnreportedEnd) reportRunning(usage, granted?.request);
+          else if (!job.aborted) report(usage, granted?.request).catch(onProblem);
         },
         close() {
           if (granted === undefined) return;

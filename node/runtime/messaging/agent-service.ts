@@ -144,8 +144,7 @@ export class AgentService {
   // Messages from agents.
 
   /** Handles one message from a connected agent. Returns false if the message is malformed. Never throws. */
-  receive(agent: LocalAgent, text: string): boolean {
-    const read = readAgentMessage(text);
+  receive(agent: LocalAgent, text: string, read = readAgentMessage(text)): boolean {
     if (!read.ok) return this.#refuseMessage(agent, read.refusal, aboutOf(text));
     const said = read.value;
     const proceed = (): boolean => {
