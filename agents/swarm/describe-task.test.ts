@@ -24,10 +24,10 @@ test('the prompt names each idea once, and offers only the diffs of gains that n
     blocks.flatMap((block) => (typeof block !== 'string' && block.label.startsWith(start) ? block.text : []));
   expect(textsOf('earlier attempts')[0]!.split(' \n')).toEqual([
     '- cache [from 100.00 to 80.000, in your files]',
-    '- inline [from 100.00 to 90.000, an unconfirmed gain]',
-    '- skip [from 80.000 to 77.000, an unconfirmed gain]',
+    '- inline [from 100.00 to 90.000, an unconfirmed gain, not in your files]',
+    '- skip [from 80.000 to 77.000, an unconfirmed gain, not in your files]',
     '- sort [from 80.000 to 85.000, no gain] ',
   ]);
-  expect(textsOf('a change')).toEqual(['+skip']);
+  expect(textsOf('a change')).toEqual(['skip\n+skip']);
   expect(textsOf('files that')).toEqual(['bench.py, 90 files in tests/']);
 });

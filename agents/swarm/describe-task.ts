@@ -17,7 +17,7 @@ export interface EditTask extends AttemptContext, SearchPlace {
   readonly copy: WorkingCopy;
 }
 
-const shownDiffs = { count: 3, charsMax: 3_000 };
+const shownDiffs = { count: 3, charsMax: 12_000 };
 const shownTrailsMax = 20;
 
 export function describeTrails(trails: ReadonlyMap<string, Trail>): string {
@@ -37,10 +37,26 @@ const claimsGain = (view: SwarmView, one: Attempt) =>
 function describeAttempt(view: SwarmView, one: Attempt, isIncluded: boolean): string {
   const scores = `from ${scoreBefore(view, one).toPrecision(5)} to ${one.score.toPrecision(5)}`;
   const isConfirmed = one.status === 'verified' || one.status === 'local';
-  const gain = isConfirmed ? 'a confirmed gain' : 'an unconfirmed gain';
+  const gain = `${isConfirmed ? 'a confirmed' : 'an unconfirmed'} gain, not in your files`;
   const outcome = isRejected(one) ? 'rejected by the verifiers' : claimsGain(view, one) ? gain : 'no gain';
   const summary = one.failure ?? `${scores}, ${isIncluded ? 'in your files' : outcome}`;
   return `- ${one.idea} [${summary}] ${one.lesson ?? ''}`;
+}
+
+/** The changes with the largest claimed gains, as far as they fit the prompt together. */
+function listDiffs(view: SwarmView, attempts: readonly Attempt[]) {
+  const gainOf = (one: Attempt) => view.gain(one.claimed, scoreBefore(view, one));
+  const texts = new Map<string, string>();
+  let charsLeft = shownDiffs.charsMax;
+  for (const { idea, diff } of attempts.toSorted((a, b) => gainOf(b) - gainOf(a))) {
+    if (!diff || texts.has(diff) || diff.length > charsLeft || texts.size === shownDiffs.count) continue;
+    texts.set(diff, `${idea}\n${diff}`);
+    charsLeft -= diff.length;
+  }
+  return [...texts.values()].map((text) => ({
+    label: 'a change that seemed to help, and that your files lack',
+    text,
+  }));
 }
 
 /** What other agents wrote is labelled, so that it reaches the LLM as data. */
@@ -53,7 +69,7 @@ export function describeTask({ swarm: { view }, terms, protect, parent, best, re
   const others = [...new Set(known.map(sourceOf))];
   const lacking = others.filter((one) => claimsGain(view, one) && !included.has(one) && !merged.has(one));
   const noiseAdvice =
-    '\nScores are noisy, so a gain of a few per cent cannot be confirmed. You may combine several unconfirmed gains into one change.';
+    '\nScores are noisy, so a gain within the noise stays unconfirmed. You may combine several such gains into one change, which is no repetition.';
   return [
     `You are one of several workers that improve a program. Make one focused change that makes its score ${view.terms.goal === 'minimize' ? 'lower' : 'higher'}, and keep its behaviour.
 Your files score ${parent.score.toPrecision(5)}; the start scored ${view.start.score.toPrecision(5)}. Do not repeat an earlier attempt or a direction that others are trying.
@@ -73,12 +89,6 @@ Your change is committed, tested and measured for you, perhaps on hidden cases t
       label: 'directions of the workers, with fading counts of attempts and of claimed gains',
       text: describeTrails(trails),
     },
-    ...lacking
-      .filter(({ diff }) => (diff?.length ?? Infinity) <= shownDiffs.charsMax)
-      .slice(0, shownDiffs.count)
-      .map(({ diff = '' }) => ({
-        label: 'a change that seemed to help, and that your files lack',
-        text: diff,
-      })),
+    ...listDiffs(view, lacking),
   ];
 }

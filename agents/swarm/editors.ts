@@ -170,7 +170,7 @@ export function editWithLlm(builder: Builder): Editor {
       ...describeTask(task),
       ...(await builder.describeFiles(copy, [...namedIn(`${title} ${terms.scorer}`, files), ...changed])),
       usesTools
-        ? `Call announce together with your first reads, and choose again if another worker has the same direction. Call finish last. Make all the tool calls that you can in one reply. ${await describeWorkspace(builder, terms.setup, { cwd, signal })}`
+        ? `In your first reply, only call announce and read files. Choose again if another worker has the same direction. Then edit, and call finish last. Make all the tool calls that you can in one reply. ${await describeWorkspace(builder, terms.setup, { cwd, signal })}`
         : 'Reply with one sentence that names one file and your idea, and then the whole new file in one code block.',
     ];
     const account = {
