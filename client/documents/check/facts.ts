@@ -212,7 +212,9 @@ function readHeader(label: string): Header | undefined {
     return undefined;
   const code = label.match(/[A-Z]{3}\b/g)?.find(isCurrencyCode);
   const bracketed = /(\p{L}+|%)\)/u.exec(label)?.[1];
-  const units = findUnit(code ?? /\p{Sc}/u.exec(label)?.[0] ?? bracketed ?? '')?.units;
+  // "Hours" and "km" name the unit of a column, whereas "Year" and "Month" name its rows.
+  const bare = /^\s*(\p{L}+s|\p{Ll}{2})\s*$/u.exec(label)?.[1] ?? '';
+  const units = findUnit(code ?? /\p{Sc}/u.exec(label)?.[0] ?? bracketed ?? bare)?.units;
   const [scale = 1] = findDeclaredScales(label);
   return units || code || (bracketed && scale > 1) ? { text: label.trim(), units, code, scale } : undefined;
 }

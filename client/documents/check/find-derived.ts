@@ -29,6 +29,7 @@ export function findDerived(
   const open = new Set(sentences.flatMap(({ unstated }) => unstated));
   const derived = new Set<Fact>();
   const doubts = new Map<Fact, string>();
+  const operandsOf = new Map<Fact, readonly Fact[]>();
   // An answer may give its result before the steps, so each round uses the results of the earlier ones.
   for (const isLateRound of open.size > derivedMax ? [] : [false, true, false])
     for (const [at, { claim, claimed, stated, unstated, hasOwnWords }] of sentences.entries())
@@ -89,7 +90,13 @@ export function findDerived(
         if (result === undefined) continue;
         const [name, formula] = [fact.phrase ?? fact.text, oneLine(result.formula, 200)];
         const wrong = formulas.find((one) => isContradicted(scaled, result, one, near));
-        if (wrong)
+        // A miscopied operand also follows backwards from the result that the source's own number gave.
+        const origins = result.operands.flatMap((one) => operandsOf.get(one) ?? []);
+        const miscopied = findNamesakes(fact, origins).find((one) => !open.has(one));
+        operandsOf.set(fact, result.operands);
+        if (miscopied)
+          doubts.set(fact, `${name} may be wrong. The source has ${miscopied.phrase ?? miscopied.text}.`);
+        else if (wrong)
           doubts.set(fact, `The formula beside ${name} gives ${Number(wrong.values[0]!.toPrecision(10))}.`);
         else if (result.hasOtherUnit || ignoresHeader(fact, result, stated))
           doubts.set(fact, `The unit or scale of ${name} may be wrong. Its digits equal ${formula}.`);

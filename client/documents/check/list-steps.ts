@@ -36,7 +36,11 @@ export function listValues(numbers: readonly Fact[], units?: Fact['units']) {
       fact.readings.flatMap((reading) =>
         (fact.scales ?? [1]).map((scale) => ({
           fact,
-          value: Number(reading) * scale * ratio * (fact.sign === '-' ? -1 : 1),
+          value:
+            Number(reading) *
+            scale *
+            ratio *
+            (fact.sign === '-' || (fact.sign === '(' && fact.isInTable) ? -1 : 1),
         })),
       ),
     ),
