@@ -22,7 +22,8 @@ export async function runSwarmSearchBench({ size, data, part, progress }: Flags)
     withMesh(isTiny, (mesh) => measure({ ...mesh, progress }));
   const parts: Record<string, (() => Promise<BenchPart>)[]> = {
     tours: tours.map((tour) => onMesh((mesh) => measureQuality(mesh, tour))),
-    traces: tours.map((tour) => () => measureTraces(tour, isTiny)),
+    traces: tours.map((tour) => () => measureTraces(tour, isTiny ? 2 : 100, 25)),
+    'early-traces': tours.map((tour) => () => measureTraces(tour, isTiny ? 2 : 400, 6)),
     packing: [onMesh((mesh) => measureQuality(mesh, createPacking(isTiny ? 5 : 26)))],
     cost: [onMesh(measureCost)],
     git: [onMesh(measureGitCost)],
@@ -31,11 +32,9 @@ export async function runSwarmSearchBench({ size, data, part, progress }: Flags)
   const names = part?.split(',') ?? (isTiny ? ['packing'] : Object.keys(parts));
   if (!names.every((name) => Object.hasOwn(parts, name)))
     throw new AmpError('AMP-1502', `--part takes ${Object.keys(parts).join(', ')}.`);
-  if ((names.includes('tours') || names.includes('traces')) && data === undefined)
-    throw new AmpError(
-      'AMP-1502',
-      'The parts "tours" and "traces" need --data with a folder of TSPLIB files.',
-    );
+  const empty = names.find((name) => parts[name]!.length === 0);
+  if (empty !== undefined)
+    throw new AmpError('AMP-1502', `The part "${empty}" needs --data with a folder of TSPLIB files.`);
   const results: BenchPart[] = [];
   for (const measure of names.flatMap((name) => parts[name]!)) results.push(await measure());
   return {

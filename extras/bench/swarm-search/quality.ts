@@ -66,9 +66,12 @@ export async function measureQuality(
   return { figures, goals };
 }
 
-/** Ten seeds cannot show a small effect, so these workers share their attempts and traces in memory, which allows 100. */
-export async function measureTraces(instance: Instance, isTiny: boolean): Promise<BenchPart> {
-  const [seedCount, attempts] = isTiny ? [2, 2] : [100, 25];
+/** Ten seeds cannot show a small effect, so these workers share their attempts and traces in memory, which allows hundreds. */
+export async function measureTraces(
+  instance: Instance,
+  seedCount: number,
+  attempts: number,
+): Promise<BenchPart> {
   async function search(seed: number, change: (port: WorkerPort) => WorkerPort): Promise<number> {
     const port = change(await openPrivatePort(instance, workerCount));
     await Promise.all(
@@ -81,6 +84,6 @@ export async function measureTraces(instance: Instance, isTiny: boolean): Promis
     pairs.push([await search(seed, (port) => port), await search(seed, withoutTraces)]);
   const plainGain = meanOf(pairs.map(([, plain]) => plain));
   const { mean, interval } = describe(pairs.map(([traced, plain]) => (100 * (traced - plain)) / plainGain));
-  const name = `${instance.name}: traces raise the gain by, %`;
+  const name = `${instance.name}, ${workerCount * attempts} attempts: traces raise the gain by, %`;
   return { figures: { [name]: round(mean), [`${name} (margin)`]: round(interval.high - mean) }, goals: [] };
 }
