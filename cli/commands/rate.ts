@@ -99,7 +99,7 @@ async function rate(said: string, flags: AgentFlags & { readonly job?: string })
     if (flags.json === true) print(json({ job: job.id, score }));
     else
       print(
-        `Rated ${score} of 1${score < 0.5 ? ', and removed from the cache' : ''}: the answer to "${asked.query.slice(0, 200)}"`,
+        `Rated ${score}${score < 0.5 ? ', and removed from the cache' : ''}: the answer to "${asked.query.slice(0, 200)}"`,
         ...(score < 0.5 ? ['If the wrong agent answered, ask again with --agent NAME.'] : []),
       );
   });

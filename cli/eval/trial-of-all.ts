@@ -7,6 +7,7 @@ import { AmpError } from '../../protocol/errors.ts';
 import { printableLine } from '../../protocol/printable.ts';
 import { type AgentFlags, asAgent, findMembers } from '../as-agent.ts';
 import { exitCodes } from '../exit.ts';
+import { openLearnedRows } from '../labels/learned-rows.ts';
 import { readLabelCases } from '../labels/read-corrections.ts';
 import { isTableName } from '../labels/read-rows.ts';
 import { json, note, print, table } from '../screen.ts';
@@ -29,11 +30,16 @@ const casesAtOnce = 4;
 const failuresMax = 8;
 
 export async function runTrialOfAll(flags: TrialFlags): Promise<void> {
-  const { cases, isOnlyCorrections } = readTrialCases(flags);
+  const learned = flags.learn === true ? openLearnedRows(flags.cases) : undefined;
+  const { cases, isOnlyCorrections, skippedCount } = readTrialCases(flags, learned?.has);
+  if (skippedCount > 0)
+    note(
+      `Skipping ${countOf(skippedCount, 'row')} that the mesh has learned already. To teach them to a new agent, delete ${learned?.path}.`,
+    );
   if (cases.length === 0)
     throw new AmpError(
       'AMP-1502',
-      `${flags.cases} has no cases. Correct the column "label" where it is wrong, and put an x under "checked" where it is right.`,
+      `${flags.cases} has no ${skippedCount > 0 ? 'new ' : ''}cases. Correct the column "label" where it is wrong, and put an x under "checked" where it is right.`,
     );
   const source = flags.learn !== true ? undefined : isOnlyCorrections ? 'correction' : 'known';
   const tell = (line: string) => void (flags.json === true || note(line));
@@ -70,6 +76,7 @@ export async function runTrialOfAll(flags: TrialFlags): Promise<void> {
         scored.push(...scores.map((score) => ({ ...score, subject: one.subject })));
         for (const { name, problem } of scores) if (problem !== undefined) report(`${name}: ${problem}`);
         failures = scores.some(({ score }) => score !== undefined) ? 0 : failures + 1;
+        if (failures === 0) learned?.add(one);
         if (failures === 0 && ++answeredCount % 10 === 0)
           tell(`${answeredCount} of ${cases.length} cases are answered.`);
       }
@@ -96,8 +103,11 @@ export async function runTrialOfAll(flags: TrialFlags): Promise<void> {
   );
 }
 
-function readTrialCases({ cases: path, question, options }: TrialFlags) {
-  if (isTableName(path)) return readLabelCases(path, { question, options });
+function readTrialCases(
+  { cases: path, question, options }: TrialFlags,
+  isLearned?: (one: EvalCase) => boolean,
+) {
+  if (isTableName(path)) return readLabelCases(path, { question, options }, isLearned);
   const cases = readCases(path).map((one, at): EvalCase => {
     const labels = options ?? one.options;
     const answers = one.answers.map(
@@ -115,7 +125,7 @@ function readTrialCases({ cases: path, question, options }: TrialFlags) {
       ask: question === undefined ? one.ask : `${question}\n\n${one.ask}`,
     };
   });
-  return { cases, isOnlyCorrections: false };
+  return { cases, isOnlyCorrections: false, skippedCount: 0 };
 }
 
 /** An LLM agent bids for every case, so it has missed those for which no bid arrived. A program chooses its cases. */

@@ -9,6 +9,7 @@ export interface LabelCases {
   readonly cases: readonly EvalCase[];
   /** Only wrong labels were marked, so the cases are no fair sample. */
   readonly isOnlyCorrections: boolean;
+  readonly skippedCount: number;
 }
 
 /**
@@ -18,6 +19,7 @@ export interface LabelCases {
 export function readLabelCases(
   path: string,
   given: { question?: string | undefined; options?: readonly string[] | undefined },
+  isSkipped?: (one: EvalCase) => boolean,
 ): LabelCases {
   const fail = (problem: string): never => {
     throw new AmpError('AMP-1502', `${path} ${problem}`, { file: path });
@@ -50,8 +52,10 @@ export function readLabelCases(
     };
     return [{ isCorrected, case: { ...one, options, subject: cell('subject') || undefined } }];
   });
+  const kept = marked.filter((one) => !isSkipped?.(one.case));
   return {
-    cases: marked.map((one) => one.case),
-    isOnlyCorrections: marked.every(({ isCorrected }) => isCorrected),
+    cases: kept.map((one) => one.case),
+    isOnlyCorrections: kept.every(({ isCorrected }) => isCorrected),
+    skippedCount: marked.length - kept.length,
   };
 }

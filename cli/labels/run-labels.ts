@@ -22,7 +22,7 @@ import type { AskCommandInit } from '../run-ask.ts';
 import { json, note, print, table } from '../screen.ts';
 import { findCheckedLabels } from './checked-labels.ts';
 import { labelUnits } from './label-units.ts';
-import { listUnits, type Unit } from './list-units.ts';
+import { appendInputColumns, listUnits, type Unit } from './list-units.ts';
 import { openProgressFile } from './progress-file.ts';
 
 /** The summary lists this many of the most frequent labels. */
@@ -92,7 +92,8 @@ export async function runLabels(
     spent,
     problems: [...problems],
   };
-  const files = doneCount === 0 ? [] : await withFolderLock(out, () => writeResults(init, items, summary));
+  const files =
+    doneCount === 0 ? [] : await withFolderLock(out, () => writeResults(init, units, items, summary));
   if (isComplete) progress.remove();
   if (init.write === undefined) print(json({ ...summary, files }));
   else {
@@ -150,7 +151,9 @@ function describeDoubt(counts: ReturnType<typeof summarise>, csv: string): reado
         : `${doubtfulCount} have a confidence below ${sureMin}.`
     }`,
     ...(singleVoterCount > 0
-      ? [`${singleVoterCount} rest on one voter alone. To find the doubtful ones among those, use --vote 3.`]
+      ? [
+          `For ${countOf(singleVoterCount, 'item')}, only one voter answered. To find the doubtful ones among those, use --vote 3.`,
+        ]
       : []),
     ...(missingVoterCount > 0
       ? [`On ${missingVoterCount}, a voter failed or was gone. The column "dissent" names it.`]
@@ -163,6 +166,7 @@ function describeDoubt(counts: ReturnType<typeof summarise>, csv: string): reado
 /** Moves the previous result away first, because a person may have edited it. */
 async function writeResults(
   { out, intent, team, write }: AskCommandInit,
+  units: readonly Unit[],
   items: readonly LabelledItem[],
   summary: object,
 ) {
@@ -175,7 +179,10 @@ async function writeResults(
     string,
   ];
   const contents = [
-    [csv, writeLabels(listLabelRows(items, { text: intent, options: team?.options }))],
+    [
+      csv,
+      writeLabels(appendInputColumns(listLabelRows(items, { text: intent, options: team?.options }), units)),
+    ],
     [lines, items.map(({ file: _, ...item }) => `${JSON.stringify(item)}\n`).join('')],
     [job, `${JSON.stringify({ job: makeId(), ...summary, written: [csv, lines] }, null, 2)}\n`],
   ] as const;

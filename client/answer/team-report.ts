@@ -143,7 +143,7 @@ export function describeGrounds(team: TeamView | undefined, certificateLink?: st
 function describeConfidence(confidence: number | null): string {
   return confidence === null
     ? 'Confidence: too little evidence. Ratings and `ampmesh trial --learn` add some.'
-    : `Confidence: ${Math.min(99, Math.round(confidence * 100))} %, judging by earlier questions with known answers.`;
+    : `Confidence: ${Math.min(99, Math.round(confidence * 100))} %, if this question resembles those with known answers. Otherwise it is unknown.`;
 }
 
 /** The notes of the check and of the searches, each once, as far as they concern the answer. */

@@ -107,6 +107,8 @@ test('a checked table, saved with semicolons, teaches the mesh who is right', as
     label: 'feature',
     checked: 'x',
   });
+  const again = await run(['trial', '--cases', csvPath(), '--learn', '--json']);
+  expect(JSON.parse(again.output)).toMatchObject({ caseCount: 1 });
   const asked = await run([
     'ask',
     `Sort ticket 3.${' It is long.'.repeat(100)}`,
@@ -120,6 +122,17 @@ test('a checked table, saved with semicolons, teaches the mesh who is right', as
   });
   expect((await run(['why'])).output).toMatch(/sloppy[ │]+reserve/);
   expect(await run(['rate', 'bad'])).toMatchObject({ code: 0 });
+});
+
+test('the rows of Excel’s Unicode text are the items, and their columns are kept', async () => {
+  const table = '\ufeffid\ttext\r\n007\t"Sort ticket 2,\nplease"\r\n008\tSort ticket 5\r\n';
+  writeFileSync(join(mesh.folder, 'tickets.txt'), table, 'utf16le');
+  expect(await run([...label, '--fresh'])).toMatchObject({ code: 0 });
+  expect(
+    readRows()
+      .map((row) => `${row['input: id']} ${row.label}`)
+      .sort(),
+  ).toEqual(['007 bug', '008 feature']);
 });
 
 test('a run ends after one job if all voters have given up', async () => {
