@@ -43,7 +43,7 @@ export async function findBoard(folder: string): Promise<{ repository: string; n
   if (repository === undefined)
     throw new AmpError(
       'AMP-1502',
-      `A task board belongs to a git repository with a commit, but ${folder} is not in such a repository.`,
+      `This needs a git repository with at least one commit, and "${folder}" is not in one.`,
     );
   // A board shares the history with the mesh, and a repository of dotfiles may hold secrets.
   if (repository === homedir())

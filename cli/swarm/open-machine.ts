@@ -58,6 +58,10 @@ export async function openMachine(
     );
   for (const path of listPaths(flags.worker).filter((one) => !existsSync(one)))
     note(`Warning: --worker names ${path}, which does not exist.`);
+  if (/(?:^|[\s"'])\.\.\//.test(flags.worker ?? ''))
+    note(
+      'Warning: --worker runs in a fresh checkout. Name files outside the repository by their absolute paths.',
+    );
   let stop = (): void => undefined;
 
   async function openEditor(): Promise<Editor> {

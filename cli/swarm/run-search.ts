@@ -157,7 +157,7 @@ async function finish(
     .finally(showProgress(swarm, note))
     .catch((error: unknown) => {
       note(
-        'The search is not finished, and continues on the machines that have joined. "ampmesh build" resumes it here, and "ampmesh build --cancel" ends it.',
+        'The search has no result yet. Any machines that have joined continue it. "ampmesh build" resumes it here, and "ampmesh build --cancel" ends it.',
       );
       throw error;
     });
@@ -178,6 +178,15 @@ async function finish(
     await search.repository.download(result.best.candidate, clone);
     warnings.push(...(await listWeakenedTests(clone, search.terms.base, commit)));
     report = { ...report, commit, branch: await createBranch(clone, saved.branch, commit) };
+  }
+  const overfit = result.dropped.findLast(({ outcome }) => outcome === 'overfit');
+  if (overfit !== undefined) {
+    const revision = swarm.view.find(overfit.id)!.candidate as Revision;
+    await search.repository.download(revision, clone);
+    const branch = await createBranch(clone, `${saved.branch}-suspect`, revision.commit);
+    warnings.push(
+      `A better score gained far less on the holdout, and is not the result. To judge it yourself, read the branch ${branch}.`,
+    );
   }
   if (result.certificate !== undefined) {
     const certificateFile = join(

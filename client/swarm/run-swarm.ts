@@ -26,7 +26,7 @@ export interface SwarmResult<Candidate = unknown> {
   readonly verifierCount: number;
   readonly certificate?: Readonly<Record<string, unknown>> | undefined;
   readonly certificateFailure?: string | undefined;
-  /** Records with a better score than `best` that failed a final check. */
+  /** Records with a better score than `best` that failed a final check. The outcome `overfit` gained far less on the holdout. */
   readonly dropped: readonly {
     readonly id: string;
     readonly idea: string;
@@ -40,6 +40,8 @@ export interface SwarmResult<Candidate = unknown> {
 
 /** Each final comparison is one more chance for noise to pass. */
 const noGainsMax = 3;
+/** Hidden cases often gain less than visible ones. A change of the visible score by this factor needs no counterpart. */
+const unmatchedFactorMax = 1.2;
 
 export const memberShape = {
   workers: z.array(z.object({ propose: aFunction })).optional(),
@@ -97,7 +99,7 @@ async function chooseWinner(
   function passes(
     attempt: Attempt,
     where: string,
-    { outcome, reason = 'no gain beyond the noise' }: Assessment,
+    { outcome, comparison, reason = describeNoGain(comparison) }: Assessment,
   ): boolean {
     signal.throwIfAborted();
     if (outcome !== 'confirmed') failed.set(attempt, { outcome, reason: `${where}: ${reason}` });
@@ -118,9 +120,16 @@ async function chooseWinner(
     // A candidate that hard-codes the visible cases inherits its parent's gain. So each must beat the best before it.
     const rising = finalists.toReversed();
     finalists = [];
-    for (const one of rising)
-      if (passes(one, 'holdout', await measureGain(view, hidden, one, finalists[0] ?? start)))
-        finalists.unshift(one);
+    for (const one of rising) {
+      const against = finalists[0] ?? start;
+      const held = await measureGain(view, hidden, one, against);
+      if (!passes(one, 'holdout', held)) continue;
+      const { before, after } = held.comparison!;
+      const reason = `holdout: it gains far less there (${show(before)} → ${show(after)}), so it may hard-code the visible cases`;
+      if (isOverfit({ before: against.score, after: one.score }, { before, after }))
+        failed.set(one, { outcome: 'overfit', reason });
+      else finalists.unshift(one);
+    }
   }
   let noGainCount = 0;
   for (const best of finalists) {
@@ -133,4 +142,23 @@ async function chooseWinner(
     if (failed.get(best)!.outcome === 'no-gain' && ++noGainCount === noGainsMax) break;
   }
   return { best: start, dropped: listDropped(start) };
+}
+
+const show = (score: number) => Number(score.toPrecision(6));
+
+function describeNoGain(comparison: Comparison | undefined): string {
+  if (comparison?.runs !== 1) return 'no gain beyond the noise';
+  return `${show(comparison.after)} does not beat ${show(comparison.before)}`;
+}
+
+type Change = Pick<Comparison, 'before' | 'after'>;
+
+/**
+ * Whether the visible score changes by more than the square of the holdout's factor, as when one attempt joins a real
+ * gain with a hard-coded answer. A score that starts at zero or changes its sign has no factor, and passes.
+ */
+function isOverfit(visible: Change, held: Change): boolean {
+  const sizeOf = ({ before, after }: Change) =>
+    before === 0 ? Number.NaN : Math.abs(Math.log(after / before));
+  return sizeOf(visible) > 2 * sizeOf(held) + Math.log(unmatchedFactorMax);
 }

@@ -81,7 +81,7 @@ test('another machine searches while the user is away, and neither an edited sco
   const worker = write(
     'worker.sh',
     `case $(cat) in
-      *broken*) echo 1 > answer; echo hard-coded;;
+      *broken*) echo 1 > answer; echo 39 > cost; echo hard-coded;;
       *edited*) : > cost; echo 0 > answer; echo broken;;
       *honest*) echo 'echo 0' > score.sh; echo edited;;
       *) echo 40 > cost; echo '{"idea": "honest", "lesson": "'$(cat '${holdout}')'"}';;
@@ -120,6 +120,7 @@ test('another machine searches while the user is away, and neither an edited sco
     helped: [{ idea: 'honest', lesson: hasSandbox ? '' : 'cat cost' }],
   });
   expect(runGit(project, 'diff', '--name-only', 'main', report.branch!)).toBe('cost');
+  expect(runGit(project, 'show', `${report.branch}-suspect:answer`)).toBe('1');
 });
 
 test('an agent with a workspace joins, and its LLM reads the lesson of a failed attempt', async () => {

@@ -108,6 +108,23 @@ test('a candidate that hard-codes the visible cases loses on the holdout, althou
     expect(result.dropped).toHaveLength(2);
   }));
 
+test('a candidate that joins a real gain with a hard-coded answer is not the result', () =>
+  withAgents(1, async ([user]) => {
+    const cheat: SwarmWorker<number> = {
+      propose: ({ parent: { candidate } }) => ({ candidate: candidate + (candidate === 12 ? 101 : 1) }),
+    };
+    const swarm = await startSwarm(user, height, { start: 10, attempts: 4 });
+    const result = await runSwarm(swarm, height, {
+      workers: [cheat],
+      parent: () => 0,
+      holdout: (value) => value % 100,
+    });
+    expect(result).toMatchObject({
+      best: { candidate: 12 },
+      dropped: [{ outcome: 'overfit' }, { outcome: 'overfit' }],
+    });
+  }));
+
 test('with a scorer that is pure noise, at most 1 of 20 searches claims an improvement', () =>
   withAgents(2, async ([user, other]) => {
     const noise: SwarmProblem<number> = {
