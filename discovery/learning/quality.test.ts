@@ -34,6 +34,13 @@ test('evidence decays', () => {
   expect(estimate(grades(100, 0.9), {}, gradeHalfLifeMs).evidence).toBeCloseTo(50);
 });
 
+test('three corrections of twenty answers lower an agent less than one of one, and the rest earn it nothing', () => {
+  const unjudged = grades(17, 0, { source: 'finished' }).map((grade) => ({ ...grade, score: undefined }));
+  const busy = estimate([...unjudged, ...grades(3, 0, { source: 'correction' })]).mean;
+  expect(busy).toBeGreaterThan(estimate(grades(1, 0, { source: 'correction' })).mean);
+  expect(busy).toBeLessThan(0.5);
+});
+
 test('a record mostly lapses when the model or the instructions change', () => {
   const record = grades(300, 0.9, { source: 'known' }, { edition: 'old' });
   expect(estimate(record, { edition: 'old' }).evidence).toBeCloseTo(300);

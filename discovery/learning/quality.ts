@@ -90,12 +90,16 @@ export function weighGrades(
   const isOutdated = ({ grade }: Weighed) =>
     differs(grade.edition, current.edition) || differs(grade.version, current.version);
   lapse(all.filter(isOutdated));
+  const bySource = (source: EvidenceSource) => all.filter(({ grade }) => grade.job.source === source);
+  // Only wrong answers are corrected, so their number alone would punish the busiest agent.
+  const corrected = bySource('correction');
+  const unjudged = bySource('finished').filter(({ grade }) => grade.score === undefined);
+  for (const one of corrected) one.weight *= corrected.length / (corrected.length + unjudged.length);
   const proofs = all.filter(({ grade }) => isProof(grade.job.source));
   limitRaters(proofs);
   lapse(listBeforeChange(proofs));
   // Proof outweighs agreement and finishing, however much of those there is.
   const proof = tally(proofs).count;
-  const bySource = (source: EvidenceSource) => all.filter(({ grade }) => grade.job.source === source);
   limitTo(bySource('vote'), votesMax / (1 + proof / priorStrength));
   if (proof > 0.5) limitTo(bySource('finished'), Math.min(proof, priorStrength) / 4);
   return all;

@@ -205,9 +205,10 @@ async function measureRatings(setting: Setting): Promise<BenchPart> {
   };
 }
 
-/** The node's choice of a lead after 20 jobs for each of these sources. Five meshes learn from different questions. */
+/** The node's choice of a lead after 20 jobs for each of these sources. Each mesh learns from different questions. */
 function learningFrom(used: readonly Source[]): Part {
-  const [meshCount, jobCount] = [5, 20];
+  // With one source, the result depends more on luck.
+  const [meshCount, jobCount] = [used.length === 1 ? 20 : 5, 20];
   async function run(setting: Setting): Promise<BenchPart> {
     const { questions } = split(setting);
     const unused = setting.cases.slice(setting.knownCount + setting.questionCount);
