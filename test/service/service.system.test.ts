@@ -52,7 +52,9 @@ beforeAll(async () => {
   machine.write('legal.yaml', agentFile('Answers questions about vacation days'));
   await machine.run('up', ...(await ownPortFlags()));
   writeFileSync(stateFile, `${readFileSync(stateFile, 'utf8')}# My comment\nowner: dana\n`);
-  await machine.run('add', 'Documents');
+  // The first test expects the share to have one file.
+  machine.write('Documents/drafts/leave.md', 'Every employee has 40 vacation days.\n');
+  await machine.run('add', 'Documents', '--exclude', 'drafts/');
   machine.env.LEGAL_KEY = key;
   await machine.run('add', 'legal.yaml');
   delete machine.env.LEGAL_KEY;
