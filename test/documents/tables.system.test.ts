@@ -193,3 +193,29 @@ test('a label in two spellings is named, but only if the query uses its column',
   ]);
   expect(await noticesOf('SELECT sum(n) FROM t')).toBeUndefined();
 });
+
+test('a header of years without a first name is not reported as a lost row', async () => {
+  const content = '2024,2025,2026,2027\nNorth,9,2,7,4\nSouth,5,8,1,3\n';
+  const { rows, notices } = await query('years.csv', content, 'SELECT sum("2024") FROM t');
+  expect([rows, notices]).toEqual([[['14']], undefined]);
+});
+
+test('the author of a query sees the title and the upper header row', async () => {
+  const content = 'In thousands\nDay,Leeds,York\n,LDS,YRK\n2026-01-05,1,2\n2026-01-06,3,4\n2026-01-07,5,9\n';
+  const { rows, schema } = await query('towns.csv', content, 'SELECT count(*), sum(YRK) FROM t');
+  expect([rows, schema]).toEqual([[['3', '15']], expect.stringMatching(/In thousands.*Leeds \| York/)]);
+});
+
+test('blank lines in a list of names are not counted', async () => {
+  const { rows } = await query('guests.csv', 'Guest\nAna\n\nBo\n\nNA\nCy\n', 'SELECT count(*) FROM t');
+  expect(rows).toEqual([['4']]);
+});
+
+test('a query that falls on a cover sheet names the other sheets', async () => {
+  const { utils, write } = sheetLibrary();
+  const book = utils.book_new(utils.aoa_to_sheet([['Export'], ['Made by Ana']]), 'Cover');
+  utils.book_append_sheet(book, utils.json_to_sheet([{ item: 'nail', price: 2 }]), 'Orders');
+  const file = write(book, { type: 'buffer', bookType: 'xlsx' });
+  expect((await query('book.xlsx', file, 'SELECT count(*) FROM t')).notices?.join()).toContain('Orders');
+  expect((await query('book.xlsx', file, 'SELECT count(*) FROM t', 'Cover')).notices).toBeUndefined();
+});

@@ -1,6 +1,7 @@
 /** Finds the table that a query means. A large CSV file is read in pieces, with the layout that a sample shows. */
 import { isUtf8 } from 'node:buffer';
 import { countOf } from '../../../protocol/count-of.ts';
+import { oneLine } from '../../../protocol/fence.ts';
 import { decodeText } from '../../files/table/decode.ts';
 import { parseRecords, sniffDialect } from '../../files/table/dialect.ts';
 import { readNumber } from '../../files/table/numbers.ts';
@@ -32,6 +33,7 @@ export interface OpenTable {
 
 /** A larger CSV file would take too much time and memory as a whole. */
 const wholeBytesMax = 8 * 2 ** 20;
+const aboveCharsMax = 1_000;
 const pieceBytes = 2 ** 19;
 const sample = { headRecords: 1_000, pieceCount: 100, pieceBytes: 4_096 } as const;
 const [columnsMax, unpackedBytesMax] = [16_384, 2 ** 26];
@@ -71,12 +73,16 @@ export function openTable(name: string, bytes: Buffer, wanted: string | undefine
     wanted === undefined
       ? found.filter((other) => other.sheet !== own && other.records.slice(0, 50).some(isAlike))
       : [];
+  const mayBeCover = wanted === undefined && found.length > 1 && layout.columns.length === 1;
   const warnings = [
     ...layout.warnings.map((warning) => warning.replace('; save each as a file', '')),
     ...(hiddenCount > 0
       ? [
           `${countOf(hiddenCount, 'row')} of ${hiddenCount + rows.records.length} left out: a filter or the author hides them.`,
         ]
+      : []),
+    ...(mayBeCover && twins.length === 0
+      ? [`Only the sheet “${sheet}” was read. All sheets: ${names}.`]
       : []),
     ...(twins.length > 0
       ? [
@@ -92,6 +98,7 @@ export function openTable(name: string, bytes: Buffer, wanted: string | undefine
     ...(read.hasHiddenColumns ? ['Hidden columns are left out.'] : []),
     ...(offset > 0 ? [`t begins at row ${offset + 1}.`] : []),
     ...layout.notes.filter((note) => !layout.warnings.includes(note) && frame.header !== null),
+    ...quoteAbove(read.records, layout),
   ];
   const facts = { isSheet: read.kind === 'sheet', hasHeader: frame.header !== null };
   return {
@@ -102,6 +109,13 @@ export function openTable(name: string, bytes: Buffer, wanted: string | undefine
     notes,
     warnings,
   };
+}
+
+/** A title or an upper header row may state the unit, or what the columns mean. */
+function quoteAbove(records: readonly Row[], { frame }: Layout): readonly string[] {
+  const above = records.slice(0, frame.start).filter((row) => row.some(Boolean));
+  const text = above.map((row) => row.slice(0, row.findLastIndex(Boolean) + 1).join(' | ')).join(' / ');
+  return text === '' ? [] : [`Above the table: “${oneLine(text, aboveCharsMax)}”.`];
 }
 
 function skipRecords(read: Records, count: number): Records {
@@ -140,7 +154,10 @@ function openLargeTable(given: Buffer): OpenTable {
   });
   if (layout === undefined) throw new Error('it has no text');
   const { frame, width, columns } = layout;
-  const [notes, warnings] = [[...frame.notes], frame.header === null ? ['No header was found.'] : []];
+  const [notes, warnings] = [
+    [...frame.notes, ...quoteAbove(records, layout)],
+    frame.header === null ? ['No header was found.'] : [],
+  ];
   const totals = { records: [] as Row[], numbers: [] as number[] };
   const amounts = columns.flatMap(({ at, column: { form } }) =>
     form?.kind === 'number' ? { at, mark: form.mark } : [],

@@ -5,6 +5,8 @@ import { isMissing, isMissingWord, readBoolean, shapeOf } from './values.ts';
 type Row = readonly string[];
 
 export interface TableFrame {
+  /** The number of records above the table and its header. */
+  readonly start: number;
   /** Index of the first record that is a row of data. */
   readonly first: number;
   /** Cells of the header; `null` when the file has none. */
@@ -36,10 +38,8 @@ export function findFrame(records: readonly Row[]): TableFrame {
   }
   const body = records.slice(start, start + sampleRecords);
   const above = lastComment(records, start, width);
-  if (!hasHeader(body, kinds)) {
-    if (above !== null) return { first: start, header: above, groups: null, units: null, kinds, notes };
-    return { first: start, header: null, groups: null, units: null, kinds, notes };
-  }
+  if (!hasHeader(body, kinds))
+    return { start, first: start, header: above, groups: null, units: null, kinds, notes };
   const over = records[start - 1];
   const groups = over !== undefined && over.length === width && countFilled(over) > 1 ? over : null;
   const next = nextFilled(records, start + 1);
@@ -48,11 +48,11 @@ export function findFrame(records: readonly Row[]): TableFrame {
   const first = units === null ? start + 1 : next + 1;
   const names = records[start]!;
   if (!isShifted(names, records.slice(first, first + sampleRecords)))
-    return { first, header: names, groups, units, kinds, notes };
+    return { start, first, header: names, groups, units, kinds, notes };
   notes.push(
     'The header has one name less than the rows have cells: the first column has none, as R writes it.',
   );
-  return { first, header: ['', ...names], groups, units, kinds, notes };
+  return { start, first, header: ['', ...names], groups, units, kinds, notes };
 }
 
 /** Detects a header that is one cell short, as R and pandas write it when the first column holds row names. */

@@ -50,7 +50,8 @@ export function keepRows(records: readonly Row[], init: RowsInit): Rows {
       );
       break;
     }
-    if (width > 1 && record.every(isMissing)) {
+    // In a single column of numbers or dates, a blank line is a missing value.
+    if (width > 1 ? record.every(isMissing) : frame.kinds[0] === 'text' && countFilled(record) === 0) {
       odd.blank += 1;
       continue;
     }

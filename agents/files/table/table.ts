@@ -147,7 +147,7 @@ export function layOutTable(read: Records): Layout | undefined {
   const [notes, warnings] = [[...read.notes], [...(read.warnings ?? [])]];
   const frame: TableFrame =
     read.isNamed === true || read.told?.isNamed === true
-      ? { first: 1, header: records[0]!, groups: null, units: null, kinds: [], notes: [] }
+      ? { start: 0, first: 1, header: records[0]!, groups: null, units: null, kinds: [], notes: [] }
       : findFrame(records);
   notes.push(...frame.notes);
   const names = nameColumns(records, frame, { notes, warnings, columnsMax: read.columnsMax ?? columnsMax });
@@ -202,14 +202,14 @@ export function describeTotals({ records, numbers }: Rows): readonly string[] {
 /** A wrong guess about the header loses rows, or counts the header as one. */
 function doubtFrame(
   records: Records['records'],
-  { first, header, kinds }: TableFrame,
+  { start, first, header, kinds }: TableFrame,
   offset: number,
 ): readonly string[] {
   if (header === null && kinds.length > 0)
     return [`No header was found, so row ${offset + first + 1} is data.`];
   const isRow = (record: readonly string[]) =>
     hasQuantity(record, kinds) && countFilled(record) > Math.max(1, kinds.length / 2);
-  const at = records.slice(0, first).findIndex((record) => record !== header && isRow(record));
+  const at = records.slice(0, start).findIndex(isRow);
   return at < 0
     ? []
     : [`Row ${offset + at + 1} (“${labelOf(records[at]!)}”) stands above the table and was left out.`];
