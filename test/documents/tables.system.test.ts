@@ -219,3 +219,14 @@ test('a query that falls on a cover sheet names the other sheets', async () => {
   expect((await query('book.xlsx', file, 'SELECT count(*) FROM t')).notices?.join()).toContain('Orders');
   expect((await query('book.xlsx', file, 'SELECT count(*) FROM t', 'Cover')).notices).toBeUndefined();
 });
+
+test('the first words of a name select a sheet, with a notice, if they fit only one', async () => {
+  const { utils, write } = sheetLibrary();
+  const book = utils.book_new();
+  for (const [price, name] of ['Costs 2025', 'Costs 2026', 'Sales to June'].entries())
+    utils.book_append_sheet(book, utils.json_to_sheet([{ item: 'nail', price }]), name);
+  const file = write(book, { type: 'buffer', bookType: 'xlsx' });
+  const { rows, notices } = await query('book.xlsx', file, 'SELECT sum(price) FROM t', 'sales');
+  expect([rows, notices]).toEqual([[['2']], [expect.stringContaining('Sales to June')]]);
+  await expect(query('book.xlsx', file, 'SELECT 1', 'Costs')).rejects.toThrow('Costs 2026');
+});

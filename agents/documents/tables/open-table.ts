@@ -53,7 +53,10 @@ export function openTable(name: string, bytes: Buffer, wanted: string | undefine
     base === undefined
       ? records.filter((row) => row.some(Boolean)).length > 1
       : (sheet ?? base).toLowerCase() === base.toLowerCase();
-  let read = found.find(isWanted) ?? (wanted === undefined ? found[0] : undefined);
+  // Small LLMs shorten a sheet's name to its first words.
+  const longer = found.filter(({ sheet }) => sheet?.toLowerCase().startsWith(`${base?.toLowerCase()} `));
+  const guessed = longer.length === 1 && !found.some(isWanted) ? longer[0] : undefined;
+  let read = found.find(isWanted) ?? (wanted === undefined ? found[0] : guessed);
   let layout = read && layOutTable({ ...read, columnsMax });
   for (let left = Number(count) - 1; left > 0 && read && layout; left -= 1) {
     read = layout.rows.nextAt === undefined ? undefined : skipRecords(read, layout.rows.nextAt);
@@ -81,7 +84,7 @@ export function openTable(name: string, bytes: Buffer, wanted: string | undefine
           `${countOf(hiddenCount, 'row')} of ${hiddenCount + rows.records.length} left out: a filter or the author hides them.`,
         ]
       : []),
-    ...(mayBeCover && twins.length === 0
+    ...((mayBeCover && twins.length === 0) || guessed
       ? [`Only the sheet “${sheet}” was read. All sheets: ${names}.`]
       : []),
     ...(twins.length > 0
