@@ -68,7 +68,7 @@ export function describeAblation({ metrics, points, comparisons, unchanged }: Ab
       : 'Each p has Holm’s correction within its metric.',
     ...(comparisons.some(({ isClear }) => isClear) ? [] : ['More --seeds would show smaller differences.']),
     ...unchanged.map(
-      (variant) => `${variant} repeats the baseline exactly: it changes nothing in this scenario.`,
+      (variant) => `${variant} repeats the baseline exactly: it changes nothing in this scenario, which may never use it.`,
     ),
   ];
   return { tables, notes };

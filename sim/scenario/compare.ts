@@ -141,14 +141,18 @@ export function testContrasts(contrasts: readonly Contrast[]): readonly Comparis
   return found.map((one, i): Comparison => {
     const isClear = corrected[i]! < level && one.pairCount >= pairsMin;
     const judged = { ...one, p: corrected[i]!, isClear };
-    const { censoredCount } = tested[i]!;
+    const { censoredCount, pairedBy, cells } = tested[i]!;
+    const luck =
+      isClear && pairedBy === 'question' && (cells?.[0]?.length ?? 0) < pairsMin
+        ? ` [with fewer than ${pairsMin} seeds, this may be early luck in what the mesh learned]`
+        : '';
     const cut =
       censoredCount === 0
         ? ''
         : ` [${censoredCount} censored runs ended before the event, and count with their full duration]`;
     return {
       ...judged,
-      verdict: `${one.effectOf ? 'Interaction: ' : ''}${describeVerdict(judged, found.length)}${cut}`,
+      verdict: `${one.effectOf ? 'Interaction: ' : ''}${describeVerdict(judged, found.length)}${cut}${luck}`,
     };
   });
 }

@@ -354,6 +354,8 @@ suite('an experiment', () => {
     const summary = summarise(strict, runs);
     expect(summary.ok).toBe(false);
     expect(formatJunit(summary)).toContain('failures="1"');
+    const failed = [{ point: {}, seed: 3, what: 'The rule failed.' }];
+    expect(formatJunit({ ...summary, thresholds: [], failed })).toContain('tests="1" failures="1"');
   });
 
   it('is judged only at the points that a threshold names', async () => {

@@ -167,15 +167,22 @@ export function formatMetricsCsv(runs: readonly FinishedRun[], named: readonly s
   return stringifyCsv(rows, '\n');
 }
 
-/** One test case per threshold and point, for continuous integration. */
+/** One test case per threshold and point, and one per failed run, for continuous integration. */
 export function formatJunit(summary: Summary): string {
-  const failures = summary.thresholds.filter((threshold) => !threshold.ok).length;
-  const cases = summary.thresholds.map((threshold) => {
-    const name = escapeHtml(`${describeThreshold(threshold)} at ${describePoint(threshold.point)}`);
-    const body = threshold.ok
-      ? '/>'
-      : `><failure message="${escapeHtml(`the measured value is ${threshold.value}`)}"/></testcase>`;
-    return `  <testcase classname="${escapeHtml(summary.scenario)}" name="${name}"${body}`;
+  const results = [
+    ...summary.thresholds.map((threshold) => ({
+      name: `${describeThreshold(threshold)} at ${describePoint(threshold.point)}`,
+      failure: threshold.ok ? undefined : `the measured value is ${threshold.value}`,
+    })),
+    ...(summary.failed ?? []).map(({ point, seed, what }) => ({
+      name: `seed ${seed} at ${describePoint(point)}`,
+      failure: what,
+    })),
+  ];
+  const failures = results.filter(({ failure }) => failure !== undefined).length;
+  const cases = results.map(({ name, failure }) => {
+    const body = failure === undefined ? '/>' : `><failure message="${escapeHtml(failure)}"/></testcase>`;
+    return `  <testcase classname="${escapeHtml(summary.scenario)}" name="${escapeHtml(name)}"${body}`;
   });
   const head = `<testsuite name="${escapeHtml(summary.scenario)}" tests="${cases.length}" failures="${failures}">`;
   return ['<?xml version="1.0" encoding="UTF-8"?>', head, ...cases, '</testsuite>', ''].join('\n');
