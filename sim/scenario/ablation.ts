@@ -68,7 +68,8 @@ export function describeAblation({ metrics, points, comparisons, unchanged }: Ab
       : 'Each p has Holm’s correction within its metric.',
     ...(comparisons.some(({ isClear }) => isClear) ? [] : ['More --seeds would show smaller differences.']),
     ...unchanged.map(
-      (variant) => `${variant} repeats the baseline exactly: it changes nothing in this scenario, which may never use it.`,
+      (variant) =>
+        `${variant} repeats the baseline exactly: it changes nothing in this scenario, which may never use it.`,
     ),
   ];
   return { tables, notes };
