@@ -6,7 +6,7 @@ import { describeSearch, listFailingWorkers, summariseSearch } from './describe-
 const originOf = (id: string) => ({ id, at: 0, author: id as Did, node: id });
 
 function viewOf(
-  attempts: readonly (readonly [id: string, worker: string, parent?: string, score?: number])[],
+  attempts: readonly (readonly [id: string, worker: string, parent?: string | undefined, score?: number])[],
 ) {
   const view = new SwarmView({ goal: 'minimize', startScore: 400 } as SwarmTerms, originOf('start'));
   for (const [idea, worker, parent = view.start.id, score] of attempts)
