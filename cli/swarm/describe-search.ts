@@ -22,6 +22,8 @@ export type SearchReport = ReturnType<typeof summariseSearch> & {
 
 const listedMax = 10;
 const failuresMin = 3;
+/** The report warns if less of the visible gain than this appears on the holdout. */
+const carriedShareMin = 0.75;
 const endTexts: Readonly<Record<string, string>> = {
   time: 'its time was up',
   attempts: 'it reached the limit on attempts',
@@ -74,12 +76,15 @@ export function summariseSearch({ id, view }: Swarm, { best, certificate, ...res
         before: (view.find(one.parents[0]!) ?? view.start).score,
         after: one.score,
       }))
-      .filter(({ before, after }) => view.gain(after, before) > 0),
+      .filter(({ id: own, before, after }) => own === best.id || view.gain(after, before) > 0),
     rejected: view.attempts
       .filter(isRejected)
       .map((one) => ({ ...brief(one), reason: findReason(view, one) })),
   };
 }
+
+const shareOf = ({ before, after }: Comparison) =>
+  Math.abs(after - before) / Math.max(Math.abs(before), Math.abs(after));
 
 function describeComparison({ before, after, runs, noise }: Comparison): string {
   const change =
@@ -139,6 +144,10 @@ export function describeSearch(report: SearchReport): Line[] {
       'Warnings',
       present(
         ...(report.warnings ?? []),
+        measured &&
+          holdout &&
+          shareOf(holdout) < carriedShareMin * shareOf(measured) &&
+          'The holdout gains clearly less than the visible cases. Check the result for special cases.',
         unverifiedCount > 0 &&
           `${countOf(unverifiedCount, 'attempt')} claimed a better score that was not verified.`,
       ),

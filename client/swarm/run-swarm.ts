@@ -41,7 +41,7 @@ export interface SwarmResult<Candidate = unknown> {
 /** Each final comparison is one more chance for noise to pass. */
 const noGainsMax = 3;
 /** Hidden cases often gain less than visible ones. A change of the visible score by this factor needs no counterpart. */
-const unmatchedFactorMax = 1.2;
+const unmatchedFactorMax = { exact: 1.02, noisy: 1.2 };
 
 export const memberShape = {
   workers: z.array(z.object({ propose: aFunction })).optional(),
@@ -118,16 +118,26 @@ async function chooseWinner(
     .sort((a, b) => view.gain(b.score, a.score));
   if (hidden !== undefined) {
     // A candidate that hard-codes the visible cases inherits its parent's gain. So each must beat the best before it.
-    const rising = finalists.toReversed();
+    const rising = finalists.toSorted((a, b) => view.gain(a.score, b.score) || a.at - b.at);
+    const suspects: Attempt[] = [];
+    const slack = unmatchedFactorMax[view.terms.exact ? 'exact' : 'noisy'];
     finalists = [];
     for (const one of rising) {
       const against = finalists[0] ?? start;
       const held = await measureGain(view, hidden, one, against);
+      const { before = 0, after = 0 } = held.comparison ?? {};
+      // A hard-coded answer fixes the visible score, however much honest work builds on it.
+      const isSuspect =
+        suspects.some((other) => !beats(one, other) && view.lineage([one]).has(other)) ||
+        isOverfit(
+          { before: against.score, after: one.score },
+          { before, after: view.gain(after, before) > 0 ? after : before },
+          slack,
+        );
+      if (isSuspect) suspects.push(one);
       if (!passes(one, 'holdout', held)) continue;
-      const { before, after } = held.comparison!;
-      const reason = `holdout: it gains far less there (${show(before)} → ${show(after)}), so it may hard-code the visible cases`;
-      if (isOverfit({ before: against.score, after: one.score }, { before, after }))
-        failed.set(one, { outcome: 'overfit', reason });
+      const reason = `holdout: its visible gain does not carry over (${show(before)} → ${show(after)}), so it may hard-code the visible cases`;
+      if (isSuspect) failed.set(one, { outcome: 'overfit', reason });
       else finalists.unshift(one);
     }
   }
@@ -157,8 +167,8 @@ type Change = Pick<Comparison, 'before' | 'after'>;
  * Whether the visible score changes by more than the square of the holdout's factor, as when one attempt joins a real
  * gain with a hard-coded answer. A score that starts at zero or changes its sign has no factor, and passes.
  */
-function isOverfit(visible: Change, held: Change): boolean {
+function isOverfit(visible: Change, held: Change, slack: number): boolean {
   const sizeOf = ({ before, after }: Change) =>
     before === 0 ? Number.NaN : Math.abs(Math.log(after / before));
-  return sizeOf(visible) > 2 * sizeOf(held) + Math.log(unmatchedFactorMax);
+  return sizeOf(visible) > 2 * sizeOf(held) + Math.log(slack);
 }

@@ -125,6 +125,25 @@ test('a candidate that joins a real gain with a hard-coded answer is not the res
     });
   }));
 
+test('a small hard-coded gain is not the result, even after honest work on top of it', () =>
+  withAgents(1, async ([user]) => {
+    const [visible, hidden] = [
+      [100, 104, 118, 118],
+      [100, 104, 106, 115],
+    ];
+    const problem = { ...height, score: (step: number) => visible[step]! };
+    const swarm = await startSwarm(user, problem, { start: 0, attempts: 3 });
+    const result = await runSwarm(swarm, problem, {
+      workers: [climber],
+      parent: () => 0,
+      holdout: (step) => hidden[step]!,
+    });
+    expect(result).toMatchObject({
+      best: { candidate: 1 },
+      dropped: [{ outcome: 'overfit' }, { outcome: 'overfit' }],
+    });
+  }));
+
 test('with a scorer that is pure noise, at most 1 of 20 searches claims an improvement', () =>
   withAgents(2, async ([user, other]) => {
     const noise: SwarmProblem<number> = {
