@@ -13,8 +13,10 @@ const current = {
   'norlund.md':
     '# Supply Agreement\n\nContract no. SA-2023-118 with Norlund Packaging.\n\n## 12. Termination\n\nWe must give Norlund 120 days of notice.',
   'parking.md': '# Parking\n\nA staff parking permit costs 35 euros.',
+  'm7.txt': 'Memo 7, 3 March 2026\nThe bicycle allowance is £150 a year.',
 };
 const amendments = {
+  'm12.txt': 'Memo 12, 9 September 2026\nThe figure in Memo 7 is reduced to £135.',
   'memo-14.txt':
     'MEMO, 12 May 2026\n\nThe ceiling in section 2 of the Travel and Subsistence Policy becomes 145 euros a night.',
   'scan0042.md':
@@ -68,6 +70,7 @@ test.each([true, false])(
   'an amendment in other words and with an older file date reaches the LLM (tools: %s)',
   async (tools) => {
     expect(await readFirstPrompt('What is the hotel limit?', tools)).toContain('145 euros');
+    expect(await readFirstPrompt('What is the bicycle allowance?', tools)).toContain('£135');
     expect(await readFirstPrompt('How much notice must we give Norlund?', tools)).toMatch(
       /"45 days" inserted\.\n\n\(The file begins: Addendum 2 to SA-2023-118/,
     );
@@ -86,5 +89,10 @@ test('patterns exclude more, or share what is left out by default', () => {
     isSkipped: () => false,
     exclude: ['*.md', '!node_modules', '!README.md'],
   });
-  expect(files.map(({ file }) => file).sort()).toEqual(['memo-14.txt', 'site/node_modules/a/README.md']);
+  expect(files.map(({ file }) => file).sort()).toEqual([
+    'm12.txt',
+    'm7.txt',
+    'memo-14.txt',
+    'site/node_modules/a/README.md',
+  ]);
 });

@@ -117,7 +117,7 @@ test.each([
   ['semi-notes.csv', 'sum(Amount)', '4730', /^$/],
   ['de-tab.tsv', 'sum(Betrag)', '4730', /“1.250” has two readings/],
   ['nohead.csv', 'count(*)', '3', /No header/],
-  ['ragged.csv', 'sum(Amount), min(Item)', '2190 A', /1 row longer than the header/],
+  ['ragged.csv', 'sum(Amount), min(Item)', '2190 A', /1 row longer than the header.*Check row \d/],
 ])('%s: %s is %s', async (file, select, value, notice) => {
   const { rows, notices = [] } = await invented(file, `SELECT ${select} FROM t`);
   expect([rows.flat().join(' '), notices.join(' ')]).toEqual([value, expect.stringMatching(notice)]);
@@ -229,4 +229,20 @@ test('the first words of a name select a sheet, with a notice, if they fit only 
   const { rows, notices } = await query('book.xlsx', file, 'SELECT sum(price) FROM t', 'sales');
   expect([rows, notices]).toEqual([[['2']], [expect.stringContaining('Sales to June')]]);
   await expect(query('book.xlsx', file, 'SELECT 1', 'Costs')).rejects.toThrow('Costs 2026');
+});
+
+test('a subtotal that does not add up is left out or reported', async () => {
+  const rows = [
+    'Ink,Ana,120',
+    'Tape,Bo,35',
+    'Jan total,,155',
+    'Pens,Cy,47',
+    'Clips,Bo,11',
+    'Feb total,,368',
+    'Glue,Ana,9',
+  ];
+  const sum = (lines: readonly string[]) =>
+    query('supplies.csv', `Item,By,Amount\n${lines.join('\n')}\n`, 'SELECT sum(Amount) FROM t');
+  expect((await sum(rows)).rows).toEqual([['222']]);
+  expect((await sum(rows.slice(3))).notices?.join()).toContain('row 4');
 });

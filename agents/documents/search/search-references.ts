@@ -29,6 +29,7 @@ const [candidatesMax, filesMax, passagesPerFileMax, keysMax] = [20, 8, 2, 24];
 
 /** A phrase that identifies the document. */
 interface Key {
+  readonly text: string;
   readonly match: string;
   readonly stem: string;
   readonly certainty: number;
@@ -49,7 +50,8 @@ export async function searchReferences(
   const titles = [...new Set(names)].map((title) =>
     weighTerms(index, title).filter(({ word }) => !/^(?:\d|(?:19|20)\d\d)$/.test(word)),
   );
-  const keys = listKeys(index, about);
+  const serial = readSerial(firstLine);
+  const keys = listKeys(index, about, serial);
   const [terms, vector] = [weighTerms(index, about.subject), await embed(about.subject)];
   const [ofSubject, ofTitle] = [terms, titles.flat()].map((some) => matchRarest(index, some, scope));
   const ofKeys = keys.map(({ match }) => match).join(' OR ');
@@ -69,7 +71,14 @@ export async function searchReferences(
   const files = [...Map.groupBy(others, ({ document }) => document)].map(([document, nominees]) => {
     const passages = withStart(index, document, nominees);
     const has = (stem: string) => passages.some(({ stems }) => hasTerm(stems, { stem }));
-    const byKey = Math.max(0, ...keys.filter(({ stem }) => has(stem)).map(({ certainty }) => certainty));
+    // Each contract has its own "Amendment 1".
+    const isNamesake = (key: string) =>
+      key === serial &&
+      passages.some(({ excerpt }) => [excerpt.title, excerpt.text].some((one) => readSerial(one) === key));
+    const byKey = Math.max(
+      0,
+      ...keys.filter(({ text, stem }) => has(stem) && !isNamesake(text)).map(({ certainty }) => certainty),
+    );
     const byTitle = Math.max(...titles.map((title) => measureTitle(title, passages)));
     const matches = passages.map((candidate) => ({
       candidate,
@@ -174,7 +183,14 @@ function isProperName(db: PassageIndex['db'], name: string): boolean {
   return findFacts(`in ${name}`).length === 0 && !texts.some(isWritten);
 }
 
-function listKeys({ db }: PassageIndex, { file, title, opening, subject }: ReferredDocument): readonly Key[] {
+/** A word and a small number that head a document, as in "Memo 7, 3 March 2026". */
+const readSerial = (text = '') => /^[# ]*(\p{Lu}\p{L}+ \d{1,3})(?=[,:\n]| [-–—(]|$)/u.exec(text)?.[1];
+
+function listKeys(
+  { db }: PassageIndex,
+  { file, title, opening, subject }: ReferredDocument,
+  serial: string | undefined,
+): readonly Key[] {
   const start = `${title}\n${opening}`;
   const dates = findFacts(start).filter(
     ({ kind, readings }) => kind === 'date' && !readings[0]!.includes('*'),
@@ -193,6 +209,9 @@ function listKeys({ db }: PassageIndex, { file, title, opening, subject }: Refer
   const phrases = [
     ...codes.map((text) => ({ text, certainty: certainties.code })),
     ...(title.trim().includes(' ') ? [{ text: title, certainty: certainties.title }] : []),
+    ...(serial && !dates.some(({ text }) => text.startsWith(serial))
+      ? [{ text: serial, certainty: certainties.title }]
+      : []),
     ...dates.map(({ text }) => ({ text, certainty: certainties.date })),
     ...findNames(start)
       .filter((name) => isProperName(db, name))
@@ -208,6 +227,7 @@ function listKeys({ db }: PassageIndex, { file, title, opening, subject }: Refer
     return count === 0
       ? []
       : {
+          text,
           match,
           stem: stems[at]!,
           certainty: certainty * rarityOf(count) ** (certainty === certainties.code ? 0.5 : 1.5),

@@ -40,6 +40,7 @@ export function keepRows(records: readonly Row[], init: RowsInit): Rows {
   const header = frame.header?.join('\0');
   const end = init.isPart ? records.length : endOfRows(records, init);
   let nextAt: number | undefined;
+  let firstLong = '';
   for (let index = frame.first; index < end && kept.length < rowsMax; index += 1) {
     const record = records[index]!;
     if (hidden?.has(index)) continue;
@@ -65,7 +66,11 @@ export function keepRows(records: readonly Row[], init: RowsInit): Rows {
       continue;
     }
     if (record.length < width) odd.short += 1;
-    if (record.length > width && countFilled(record.slice(width)) > 0) odd.long += 1;
+    if (record.length > width && countFilled(record.slice(width)) > 0 && ++odd.long === 1)
+      firstLong = `row ${offset + index + 1}, which ends with “${record
+        .slice(width - 1)
+        .join(' | ')
+        .slice(0, 60)}”`;
     kept.push(record);
     numbers.push(offset + index + 1);
   }
@@ -75,7 +80,9 @@ export function keepRows(records: readonly Row[], init: RowsInit): Rows {
   if (odd.short > 0)
     notes.push(`${countOf(odd.short, 'row')} shorter than the header: the missing cells count as missing.`);
   if (odd.long > 0)
-    warn(`${countOf(odd.long, 'row')} longer than the header: the surplus cells were left out.`);
+    warn(
+      `${countOf(odd.long, 'row')} longer than the header: the surplus cells were left out, so a sum may be wrong. Check ${firstLong}.`,
+    );
   return { records: kept, numbers, nextAt };
 }
 

@@ -164,8 +164,14 @@ export function layOutTable(read: Records): Layout | undefined {
   const left = new Set([...findTotals(typed.columns), ...summing]);
   const [rows, totals] = [choose((row) => !left.has(row)), choose((row) => left.has(row))];
   for (const list of [notes, warnings]) list.push(...describeTotals(totals));
+  // A subtotal such as "Feb total" need not add up: it may be outdated, or include hidden rows.
+  const hasParts = left.size > 1 || (hidden?.size ?? 0) > 0 || totals.numbers[0]! < rows.numbers.at(-1)!;
+  const mayBeSubtotal = (record: readonly string[]) =>
+    hasParts || countFilled(record) < countFilled(rows.records[0]!);
   const doubtful = rows.records.findIndex((record) =>
-    record.some((cell) => cell.length < 20 && isTotalLabel(cell, true)),
+    record.some(
+      (cell) => cell.length < 30 && isTotalLabel(cell) && (isTotalLabel(cell, true) || mayBeSubtotal(record)),
+    ),
   );
   if (doubtful >= 0)
     warnings.push(

@@ -73,7 +73,8 @@ export function findTotals(columns: readonly Column[]): readonly number[] {
     const isLast = row === rowCount - 1;
     const isSum = holds(numbers, row, part, proof) || holds(numbers, row, all, proof);
     // A total that is not the sum, because of rounding or hidden rows, still lacks the other labels of a row.
-    if (isSum || (isCalled(row, totalWord) && (isLast || filledOf(row) < usual))) {
+    const isLikeEarlier = isNamed && filledOf(row) < usual && found.some(({ isSure }) => isSure);
+    if (isSum || isLikeEarlier || (isCalled(row, totalWord) && (isLast || filledOf(row) < usual))) {
       found.push({ row, isSure: isNamed || isLast });
       part.sums.fill(0);
       part.count = 0;
