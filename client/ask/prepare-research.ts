@@ -154,12 +154,19 @@ export function withLikelyChanges(
   const rival = references
     .slice(0, 3)
     .find((one) => !best.some(isSame(one)) && hasRivalFigure(figures, one.text));
+  const added = [...changes.filter((one) => !best.some(isSame(one))), ...(rival ? [rival] : [])];
+  // A change may itself have been changed.
+  const further = references.find(
+    (one) =>
+      ![...best, ...added].some(isSame(one)) &&
+      added.some(({ file, text }) => file === one.refersTo && hasRivalFigure(findFacts(text), one.text)),
+  );
   return [
     ...best.map((one) => {
       const { refersTo, reference } = changes.find(isSame(one)) ?? {};
       return refersTo === undefined ? one : { ...one, via: undefined, refersTo, reference };
     }),
-    ...changes.filter((one) => !best.some(isSame(one))),
-    ...(rival ? [rival] : []),
+    ...added,
+    ...(further ? [further] : []),
   ];
 }

@@ -13,6 +13,8 @@ const anchorShareMin = 0.8;
 /** A file needs this score. One that names the document also needs this share of the best file's. */
 const [scoreMin, shareOfBestMin] = [0.22, 0.6];
 const [mentionMin, alikeMax] = [0.4, 3];
+/** A chain of amendments is followed this far, and only by number or title: a shared name or date is too vague. */
+const [furtherHopsMax, furtherMentionMin] = [2, 0.9];
 
 /**
  * Returns passages of files that refer to the best of `passages`, each with `refersTo`. For each of those documents, at
@@ -34,53 +36,67 @@ export async function findReferences(
   const matches = passages.filter(
     ({ score, via }) => !via && score >= Math.max(relevantScoreMin, 0.6 * passages[0]!.score),
   );
-  const found = await Promise.all(
-    anchors.map(async (anchor, at) => {
-      const { file, title = '', text, opening = text } = anchor;
-      const about = {
-        file,
-        title,
-        opening: opening.slice(0, openingCharsMax).toWellFormed(),
-        subject: describeSubject(question, anchor),
-      };
-      const owners = anchor.isRestricted ? [anchor.agent] : init.owners;
-      // An owner of an earlier release ignores `about`, and searches for the title.
-      const result = await searchDocuments(agent, title.trim() || file.slice(-200), {
-        ...init,
-        about,
-        owners,
-        limit: 24,
-        followLinks: false,
-      });
-      const others = result.passages.filter((one) => one.agent !== anchor.agent || one.file !== file);
-      const good = groupByFile(others.filter(({ score }) => score >= scoreMin));
-      // A file that is merely alike may be a replacement in other words, unless the question's own words have found it.
-      const alike = good.filter(
-        ([best]) =>
-          !isNaming(best!) && !matches.some((one) => one.file === best!.file && one.agent === best!.agent),
-      );
-      const naming = good.filter(
-        ([best]) => isNaming(best!) && best!.score >= shareOfBestMin * others[0]!.score,
-      );
-      const files = [
-        ...naming.slice(0, fileCounts[at]),
-        ...alike.slice(0, naming.length > 0 || at > 0 ? 1 : alikeMax),
-      ];
-      const isOriginal = (one: Passage) => isEarlierByText(toHead(one), toHead(anchor));
-      const likely = files.findIndex(([best]) => best!.reference?.isLikelyChange && !isOriginal(best!));
-      return files.flatMap((own, rank) =>
-        own.slice(0, isNaming(own[0]!) && rank < 2 ? 2 : 1).map(({ reference, ...one }) => ({
-          ...one,
-          ...(reference && { reference: { ...reference, isLikelyChange: rank === likely } }),
-          ...(isNaming({ reference }) && { refersTo: file }),
-        })),
-      );
-    }),
-  );
-  return found.flat();
+
+  async function follow(anchor: Passage, at: number): Promise<readonly Passage[]> {
+    const { file, title = '', text, opening = text } = anchor;
+    const about = {
+      file,
+      title,
+      opening: opening.slice(0, openingCharsMax).toWellFormed(),
+      subject: describeSubject(question, anchor),
+    };
+    const owners = anchor.isRestricted ? [anchor.agent] : init.owners;
+    // An owner of an earlier release ignores `about`, and searches for the title.
+    const result = await searchDocuments(agent, title.trim() || file.slice(-200), {
+      ...init,
+      about,
+      owners,
+      limit: 24,
+      followLinks: false,
+    });
+    const others = result.passages.filter((one) => one.agent !== anchor.agent || one.file !== file);
+    const good = groupByFile(others.filter(({ score }) => score >= scoreMin));
+    // A file that is merely alike may be a replacement in other words, unless the question's own words have found it.
+    const alike = good.filter(
+      ([best]) =>
+        !isNaming(best!) && !matches.some((one) => one.file === best!.file && one.agent === best!.agent),
+    );
+    const naming = good.filter(
+      ([best]) => isNaming(best!) && best!.score >= shareOfBestMin * others[0]!.score,
+    );
+    const files = [
+      ...naming.slice(0, fileCounts[at]),
+      ...alike.slice(0, naming.length > 0 || at > 0 ? 1 : alikeMax),
+    ];
+    const isOriginal = (one: Passage) => isEarlierByText(toHead(one), toHead(anchor));
+    const likely = files.findIndex(([best]) => best!.reference?.isLikelyChange && !isOriginal(best!));
+    return files.flatMap((own, rank) =>
+      own.slice(0, isNaming(own[0]!) && rank < 2 ? 2 : 1).map(({ reference, ...one }) => ({
+        ...one,
+        ...(reference && { reference: { ...reference, isLikelyChange: rank === likely } }),
+        ...(isNaming({ reference }) && { refersTo: file }),
+      })),
+    );
+  }
+
+  const found = (await Promise.all(anchors.map(follow))).flat();
+  // An amendment may itself be amended or withdrawn, by a file that names only that amendment.
+  const isIn = (list: readonly Passage[], one: Passage) =>
+    list.some(({ agent: owner, file }) => owner === one.agent && file === one.file);
+  const findChange = (list: readonly Passage[]) =>
+    list.find((one) => (one.reference?.isLikelyChange || isSurelyNaming(one)) && !isIn(anchors, one));
+  for (let hop = 0, change = findChange(found); change !== undefined && hop < furtherHopsMax; hop += 1) {
+    const further = (await follow(change, 0)).filter(
+      (one) => isSurelyNaming(one) && !isIn([...anchors, ...found], one),
+    );
+    found.push(...further);
+    change = findChange(further);
+  }
+  return found;
 }
 
 const isNaming = ({ reference }: Pick<Passage, 'reference'>) => (reference?.mention ?? 0) >= mentionMin;
+const isSurelyNaming = ({ reference }: Passage) => (reference?.mention ?? 0) >= furtherMentionMin;
 
 const toHead = ({ file, title = '', text, opening = text }: Passage) => ({ file, title, opening });
 

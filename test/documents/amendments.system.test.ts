@@ -8,6 +8,7 @@ import { type Strategy, startTeam } from '../../cli/eval/strategies.ts';
 import type { ModelRequest } from '../../client/llm/index.ts';
 
 const current = {
+  'fp.md': '# Finance Policy FP-2\n\nSupplier invoices above the threshold of £1,000 need director approval.',
   'travel.md':
     '# Travel and Subsistence Policy\n\n## 1. Rail\n\nBook second class.\n\n## 2. Hotels\n\nThe hotel limit is 110 euros a night.',
   'norlund.md':
@@ -16,6 +17,8 @@ const current = {
   'm7.txt': 'Memo 7, 3 March 2026\nThe bicycle allowance is £150 a year.',
 };
 const amendments = {
+  'm14.md': 'Memo 14, 2 April 2026\nThe threshold in FP-2 becomes £2,500.',
+  'm19.md': 'Memo 19, 8 July 2026\nMemo 14 is withdrawn after the audit. Use £750 from today.',
   'm12.txt': 'Memo 12, 9 September 2026\nThe figure in Memo 7 is reduced to £135.',
   'memo-14.txt':
     'MEMO, 12 May 2026\n\nThe ceiling in section 2 of the Travel and Subsistence Policy becomes 145 euros a night.',
@@ -71,6 +74,7 @@ test.each([true, false])(
   async (tools) => {
     expect(await readFirstPrompt('What is the hotel limit?', tools)).toContain('145 euros');
     expect(await readFirstPrompt('What is the bicycle allowance?', tools)).toContain('£135');
+    expect(await readFirstPrompt('Which supplier invoices need director approval?', tools)).toContain('£750');
     expect(await readFirstPrompt('How much notice must we give Norlund?', tools)).toMatch(
       /"45 days" inserted\.\n\n\(The file begins: Addendum 2 to SA-2023-118/,
     );
