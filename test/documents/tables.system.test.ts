@@ -246,3 +246,8 @@ test('a subtotal that does not add up is left out or reported', async () => {
   expect((await sum(rows)).rows).toEqual([['222']]);
   expect((await sum(rows.slice(3))).notices?.join()).toContain('row 4');
 });
+
+test('a bank statement whose amounts all end in a minus has a sum', async () => {
+  const content = 'Payee;Amount\nAna;1.882,56-\nBo;462,25-\nCy;34,58-\n';
+  expect((await query('bank.csv', content, 'SELECT sum(Amount) FROM t')).rows).toEqual([['-2379.39']]);
+});

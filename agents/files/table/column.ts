@@ -246,8 +246,8 @@ function chooseReader(survey: ColumnSurvey, evidence: FileEvidence, notes: strin
     return null;
   }
   if (numbers.count / probe.length < probeShareMin) return null;
-  // `1935-`: from then on. A column of which all is negative is not written so.
-  if (probe.every((cell) => /\d\s*[-–]\s*$/.test(cell))) return null;
+  // `1935-`: from then on. A bank statement has the same form, but with cents.
+  if (probe.every((cell) => /\d(?<![.,]\d\d)\s*[-–]\s*$/.test(cell))) return null;
   if (areYears(name, probe) || areMonths(probe)) return yearReader;
   return isOneUnit(survey, notes) ? numberReader(survey, evidence, notes) : null;
 }
