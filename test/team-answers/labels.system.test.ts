@@ -16,6 +16,7 @@ const itemCount = isLong ? 2_000 : 240;
 const kindOf = (number: number) => (number % 2 === 0 ? 'bug' : 'feature');
 const stops: (() => void)[] = [];
 let callCount = 0;
+const prompts = new Set<string>();
 /** While it is set, every LLM fails, and this collects the jobs' spaces. */
 let failedJobs: Set<string> | undefined;
 
@@ -27,6 +28,7 @@ beforeAll(async () => {
       async function call({ prompt }: { prompt: string }) {
         const number = Number(/ticket (\d+)/.exec(prompt)![1]);
         callCount += 1;
+        prompts.add(prompt);
         if (failedJobs !== undefined) throw new Error('The server is down.');
         const isWrong = name === 'sloppy' && number % 3 === 0;
         const choice = kindOf(number + Number(isWrong));
@@ -99,6 +101,8 @@ test('a checked table, saved with semicolons, teaches the mesh who is right', as
     0,
     { name: 'sloppy', score: 24 / 36 },
   ]);
+  // The trial measures the very prompts that labelling uses.
+  expect(prompts.size).toBe(36);
   expect((await run(['agents'])).output).toMatch(/sloppy[ │]+65 %[ │]+36 \(36 known\)[ │]+[▁-█]{20}/);
   writeFileSync(csvPath(), readFileSync(csvPath(), 'utf8').replace(/(ticket 2, [^;]*;)"bug"/, '$1"feature"'));
   writeTickets(37);

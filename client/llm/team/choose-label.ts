@@ -2,22 +2,30 @@
 import { labelForm } from '../answers.ts';
 import type { Block } from '../prompt.ts';
 import { type Member, teamOf, think } from './member.ts';
+import { userWords } from './prompts.ts';
 
-/** Has the LLM choose one of the job's fixed labels. An item comes last, so that a server can cache the rest. */
-export async function chooseLabel(
-  member: Member,
-  step: string,
-  material: readonly Block[],
-  item?: Block,
-): Promise<string> {
-  const options = teamOf(member).options!;
+/** A line to label. Its place in the file says nothing about it, and would make the prompt differ from a trial's. */
+export const describeLine = (text: string): Block => ({ label: 'the item', text });
+
+/** Has the LLM choose one of the job's fixed labels. */
+export async function chooseLabel(member: Member, step: string, material: readonly Block[]): Promise<string> {
+  const { options = [], isTrial } = teamOf(member);
+  const request = userWords(member);
   const blocks = [
-    ...material,
+    ...material.flatMap((block) => (isTrial && block === request ? splitCase(request) : [block])),
     { label: 'its options', text: options.join('\n') },
-    ...(item === undefined ? [] : [item]),
     'Choose exactly one option.',
   ];
   return think(member, member.job.signal, (context) =>
     member.loop.fill(labelForm(options), { step, blocks }, context),
   );
+}
+
+/**
+ * A labelled case is a question, a blank line and an item. It gets the prompt of such an item, because a small LLM's
+ * accuracy depends on the layout, and the confidence of a label rests on the trial.
+ */
+function splitCase(request: string): readonly Block[] {
+  const at = request.indexOf('\n\n');
+  return at < 0 ? [request] : [request.slice(0, at), describeLine(request.slice(at + 2))];
 }

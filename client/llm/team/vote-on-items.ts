@@ -7,7 +7,7 @@ import { runningIntentions } from '../../../protocol/job/roles.ts';
 import { type ReplyTally, tallyReplies } from '../../../protocol/selection/index.ts';
 import { BudgetUsedUp, errorTextOf } from '../../job/index.ts';
 import { type Item, listItems } from './attachments.ts';
-import { chooseLabel } from './choose-label.ts';
+import { chooseLabel, describeLine } from './choose-label.ts';
 import { type Member, postNote, teamOf, think, untilSpace } from './member.ts';
 import { describeBackground, userWords } from './prompts.ts';
 
@@ -43,7 +43,10 @@ export async function voteOnItems(member: Member, plan: TeamPlan): Promise<void>
           ? think(member, job.signal, (context) =>
               loop.write({ step, blocks: [...blocks, items[index]!, rule] }, context),
             )
-          : chooseLabel(member, step, blocks, items[index]);
+          : chooseLabel(member, step, [
+              ...blocks,
+              plan.each === 'line' ? describeLine(items[index]!.text) : items[index]!,
+            ]);
       const item = await reply.then(
         (text) => ({ index, text }),
         (error: unknown) => {
