@@ -240,6 +240,8 @@ test('up and agent run wait for a node that does not respond for a while', async
 });
 
 test('remove deletes the index and leaves no gap in searches, and down leaves no process', async () => {
+  // The part may still be reconnecting after the pause of its node.
+  await machine.untilPart('Documents', ({ agents }) => agents?.some(({ name }) => name === 'dana/Documents'));
   await machine.run('remove', 'dana/Documents');
   expect(existsSync(join(machine.home, '.ampmesh/agents/Documents-0/documents-2.db'))).toBe(false);
   expect((await machine.try('search', 'vacation days')).said).not.toContain('Documents');
