@@ -173,7 +173,7 @@ test('every item gets a vote among fixed labels although a voter dies, and the d
       roles: copiesOf(3),
       delayMs: () => 1_000,
       reply(call) {
-        const number = Number(quoted(call, 'tickets.txt')!.replace('=ticket ', ''));
+        const number = Number(quoted(call, 'the item')!.replace('=ticket ', ''));
         return { choice: number % 2 === Number(number === 3 && call.by === 'member-1') ? 'bug' : 'feature' };
       },
     },
