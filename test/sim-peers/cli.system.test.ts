@@ -34,7 +34,7 @@ test('a swarm written by `sim new` is well formed, runs, and its behaviour is un
   expect(summary.points[0]!.metrics.reached.mean).toBeGreaterThan(15);
 });
 
-test('a finished run is not repeated until its behaviour changes', { timeout: 60_000 }, () => {
+test('a finished run is not repeated until its behaviour changes', () => {
   const again = () => {
     const { status, stdout, stderr } = sim(
       'run',
