@@ -22,7 +22,7 @@ export type SearchReport = ReturnType<typeof summariseSearch> & {
 
 const listedMax = 10;
 const failuresMin = 3;
-/** The report warns if less of the visible gain than this appears on the holdout. */
+/** The report warns if the holdout's gain is below this share of the visible gain. */
 const carriedShareMin = 0.75;
 const endTexts: Readonly<Record<string, string>> = {
   time: 'its time was up',

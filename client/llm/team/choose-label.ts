@@ -4,7 +4,7 @@ import type { Block } from '../prompt.ts';
 import { type Member, teamOf, think } from './member.ts';
 import { userWords } from './prompts.ts';
 
-/** A line to label. Its place in the file says nothing about it, and would make the prompt differ from a trial's. */
+/** The prompt block of one line. It omits the file name and line number, which a trial's case does not have. */
 export const describeLine = (text: string): Block => ({ label: 'the item', text });
 
 /** Has the LLM choose one of the job's fixed labels. */
