@@ -1,20 +1,14 @@
 /**
- * Implements `Keys` with Ed25519 (RFC 8032) on synchronous `node:crypto`. Private keys are stored as 32-byte seeds in
+ * Implements `Keys` with Ed25519 (RFC 8032) on libsodium or `node:crypto`. Private keys are stored as 32-byte seeds in
  * the node's store, in the bucket `keys`, keyed by DID.
  */
-import {
-  createPublicKey,
-  type KeyObject,
-  hash as nodeHash,
-  sign as nodeSign,
-  verify as nodeVerify,
-} from 'node:crypto';
+import { createPublicKey, type KeyObject, hash as nodeHash, verify as nodeVerify } from 'node:crypto';
 import type { Did } from '../../protocol/brand.ts';
 import { decodeDid, encodeDid } from '../../protocol/did.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { Keys, Rng, Store } from '../../protocol/ports.ts';
 import { BoundedCache } from './bounded-cache.ts';
-import { readPrivateKey } from './signing/private-key.ts';
+import { createSigner, readPrivateKey, type Sign } from './signing/private-key.ts';
 import { SigningThread } from './signing/signing-thread.ts';
 import { findSodium } from './sodium.ts';
 
@@ -43,7 +37,7 @@ export interface Ed25519Keys extends Keys {
 
 export function createEd25519Keys({ store, rng }: Ed25519KeysComponents): Ed25519Keys {
   const publicKeys = new BoundedCache<Did, ReturnType<typeof readPublicKey>>(publicKeysMax);
-  const privateKeys = new BoundedCache<Did, { seed: Uint8Array; key: KeyObject }>(privateKeysMax);
+  const privateKeys = new BoundedCache<Did, { seed: Uint8Array; sign: Sign }>(privateKeysMax);
   const thread = new SigningThread();
 
   function exportSeed(did: Did): Uint8Array {
@@ -55,7 +49,7 @@ export function createEd25519Keys({ store, rng }: Ed25519KeysComponents): Ed2551
   const privateOf = (did: Did) =>
     privateKeys.get(did, () => {
       const seed = exportSeed(did);
-      return { seed, key: readPrivateKey(seed) };
+      return { seed, sign: createSigner(seed) };
     });
 
   return {
@@ -67,11 +61,11 @@ export function createEd25519Keys({ store, rng }: Ed25519KeysComponents): Ed2551
       return did;
     },
     has: (did) => store.get(keysBucket, did) !== undefined,
-    sign: (did, bytes) => new Uint8Array(nodeSign(null, bytes, privateOf(did).key)),
+    sign: (did, bytes) => privateOf(did).sign(bytes),
     signAhead(did, bytes) {
-      const { seed, key } = privateOf(did);
+      const { seed, sign } = privateOf(did);
       const signed = thread.begin(seed, bytes);
-      return () => signed?.() ?? new Uint8Array(nodeSign(null, bytes, key));
+      return () => signed?.() ?? sign(bytes);
     },
     verify(did, bytes, signature) {
       if (signature.length !== signatureBytes) return false;

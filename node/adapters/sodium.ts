@@ -1,5 +1,5 @@
 /**
- * Loads the optional libsodium. It verifies signatures in under half of OpenSSL's time and needs no per-packet setup.
+ * Loads the optional libsodium. It signs and verifies in about half of OpenSSL's time and needs no per-packet setup.
  */
 import { createRequire } from 'node:module';
 
@@ -10,6 +10,8 @@ interface Sodium {
   crypto_scalarmult_base(into: Bytes, privateKey: Bytes): void;
   /** @throws Error for a key of the wrong length or of small order. */
   crypto_scalarmult(into: Bytes, privateKey: Bytes, publicKey: Bytes): void;
+  crypto_sign_seed_keypair(publicKey: Bytes, secretKey: Bytes, seed: Bytes): void;
+  crypto_sign_detached(into: Bytes, signed: Bytes, secretKey: Bytes): void;
   crypto_sign_verify_detached(signature: Bytes, signed: Bytes, publicKey: Bytes): boolean;
   crypto_aead_chacha20poly1305_ietf_encrypt(
     into: Bytes,

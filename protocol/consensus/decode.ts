@@ -4,6 +4,7 @@
  */
 import type { Sha256 } from '../brand.ts';
 import { toCanonicalJson } from '../canonical.ts';
+import { compileIfHot } from '../decode.ts';
 import { accept, type Checked, refuse } from '../errors.ts';
 import {
   type Certificate,
@@ -13,11 +14,14 @@ import {
   consensusMessageSchema,
   type Vote,
   valueLengthMax,
+  voteMessageSchema,
 } from './records.ts';
 
 /** Validates a message's schema and sizes. `readJsonObject` has already checked depth, key count and numbers. */
 export function decodeConsensusMessage(input: unknown): Checked<ConsensusMessage> {
-  const parsed = consensusMessageSchema.safeParse(input);
+  // Most messages are votes. The whole schema cannot be compiled, because a proposed value is recursive.
+  const schema = Object(input).type === 'vote' ? compileIfHot(voteMessageSchema) : consensusMessageSchema;
+  const parsed = schema.safeParse(input);
   if (!parsed.success) {
     const issue = parsed.error.issues[0]!;
     return refuse('AMP-1005', `The consensus message is malformed: ${issue.message}.`, issue.path.join('.'));

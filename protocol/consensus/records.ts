@@ -132,11 +132,12 @@ export interface ProposedValue {
 }
 const proposed = { proposal: proposalSchema, value: z.json() };
 const polkas = z.array(certificateSchema).max(polkasMax).optional();
+export const voteMessageSchema = z.strictObject({ type: z.literal('vote'), vote: voteSchema, polkas });
 
 /** The wire schema of consensus messages. `decode.ts` converts to and from {@link ConsensusMessage}. */
 export const consensusMessageSchema = z.discriminatedUnion('type', [
   z.strictObject({ type: z.literal('proposal'), ...proposed, polkas }),
-  z.strictObject({ type: z.literal('vote'), vote: voteSchema, polkas }),
+  voteMessageSchema,
   z.strictObject({
     type: z.literal('certificate'),
     certificate: certificateSchema,
