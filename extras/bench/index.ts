@@ -40,16 +40,25 @@ function ifTiny<Options>({ size }: BenchFlags, options: Options): Partial<Option
 
 export const benches: Readonly<Record<string, Bench>> = {
   ask: {
-    about: 'latency of a lookup on three nodes with an instant mock LLM, against another release',
+    about:
+      'CPU time, messages and latency of a lookup on three nodes with an instant mock LLM, against another release',
     run: async (flags) =>
       (await import('./ask.ts')).runAskBench({
         ...flags,
-        ...ifTiny(flags, { lookupCount: 2, warmUpCount: 1 }),
+        ...ifTiny(flags, { roundCount: 1, roundSize: 2, warmUpCount: 1 }),
       }),
   },
   models: {
     about: 'overhead of a shared model against direct calls and LiteLLM, and scheduling over three servers',
     run: async (flags) => (await import('./sharing/models.ts')).runModelsBench(flags),
+  },
+  openai: {
+    about: 'questions per second at /v1 with 32 clients, against another release and a LangGraph server',
+    run: async (flags) =>
+      (await import('./openai.ts')).runOpenAiBench({
+        ...flags,
+        ...ifTiny(flags, { roundCount: 1, roundSize: 4 }),
+      }),
   },
   tools: {
     about: 'how often a search finds the right shared tool',

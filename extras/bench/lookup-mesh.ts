@@ -1,13 +1,15 @@
 /** A mesh for benchmarks of lookups: a requester, an LLM agent and a shared folder, each on its own real node. */
 import { spawn } from 'node:child_process';
-import { mkdirSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { pathToFileURL } from 'node:url';
 import * as ownClient from '../../client/index.ts';
 import { commandFlags, type NodeProcess, spawnNode } from '../../node/local/spawn-node.ts';
 import { readPackageInfo } from '../../node/package-info.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { startModelServer } from '../../test/models/model-server.ts';
+import { type ModelServer, startModelServer } from '../../test/models/model-server.ts';
 import { readCpuMs } from './report.ts';
 
 export interface Release {
@@ -23,16 +25,52 @@ export const ownRelease: Release = {
   client: ownClient,
 };
 
-const lockerCount = 100;
+/** This release, and the one in `folder`: a clone with its dependencies, or an installed package. */
+export async function listReleases(folder: string | undefined): Promise<readonly Release[]> {
+  return folder === undefined ? [ownRelease] : [ownRelease, await loadRelease(resolve(folder))];
+}
+
+async function loadRelease(folder: string): Promise<Release> {
+  const [manifest, command] = [join(folder, 'package.json'), join(folder, 'cli/ampmesh.js')];
+  const entry: unknown =
+    existsSync(command) &&
+    existsSync(manifest) &&
+    JSON.parse(readFileSync(manifest, 'utf8')).exports?.['./client'];
+  if (typeof entry !== 'string')
+    throw new AmpError(
+      'AMP-1502',
+      `--release must name a clone or an installed package of ampmesh, and ${folder} is neither.`,
+    );
+  // Yjs warns when it is loaded twice, but the two releases share no document.
+  Reflect.deleteProperty(globalThis, '__ $YJS$ __');
+  return { command, client: await import(pathToFileURL(join(folder, entry)).href) };
+}
+
+export const lockerCount = 100;
 const readyMsMax = 120_000;
 const codeOf = (locker: number) => String(1_000 + ((locker * 7_919) % 9_000));
-const questionOf = (locker: number) => `What is the code of locker L${locker}?`;
+export const questionOf = (locker: number) => `What is the code of locker L${locker}?`;
+export const answerOf = (locker: number) => `The code of locker L${locker} is ${codeOf(locker)}.`;
 
 /** The mock repeats the sentence about the locker, and so fails if retrieval did not deliver that sentence. */
 export function startLookupLlm() {
   return startModelServer({
     scripts: { lookup: (prompt) => ({ text: `${findSentence(JSON.stringify(prompt))} [1]` }) },
   });
+}
+
+/** Calls `use` with the mock and an empty folder. Afterwards it runs `endings`, the last one first. */
+export async function withLookupLlm<Result>(
+  use: (llm: ModelServer, folder: string, endings: (() => unknown)[]) => Promise<Result>,
+): Promise<Result> {
+  const llm = await startLookupLlm();
+  const folder = mkdtempSync(join(tmpdir(), 'ampmesh-bench-'));
+  const endings = [() => rmSync(folder, { recursive: true, force: true, maxRetries: 3 }), llm.stop];
+  try {
+    return await use(llm, folder, endings);
+  } finally {
+    for (const end of endings.reverse()) await end();
+  }
 }
 
 function findSentence(prompt: string): string {
@@ -47,13 +85,11 @@ export async function startMesh(
   llmUrl: string,
   endings: (() => unknown)[],
   execArgv: readonly string[] = [],
+  proxy = async (agentUrl: string) => agentUrl,
 ) {
   mkdirSync(join(folder, 'lockers'), { recursive: true });
   for (let locker = 0; locker < lockerCount; locker++)
-    writeFileSync(
-      join(folder, `lockers/${locker}.md`),
-      `# Locker L${locker}\n\nThe code of locker L${locker} is ${codeOf(locker)}.\n`,
-    );
+    writeFileSync(join(folder, `lockers/${locker}.md`), `# Locker L${locker}\n\n${answerOf(locker)}\n`);
   const agentFile = { can: 'Answers questions about the office', model: { url: llmUrl, name: 'lookup' } };
   writeFileSync(join(folder, 'clerk.yaml'), JSON.stringify(agentFile));
   const nodes: NodeProcess[] = [];
@@ -71,8 +107,12 @@ export async function startMesh(
     endings.push(node.kill);
   }
   const pids = [process.pid, ...nodes.map(({ pid }) => pid)];
-  function startAgent({ agentUrl, agentToken }: NodeProcess, ...args: string[]): void {
-    const own = { AMPMESH_NODE: agentUrl, AMPMESH_TOKEN: agentToken, AMPMESH_HOME: join(folder, 'home') };
+  async function startAgent({ agentUrl, agentToken }: NodeProcess, ...args: string[]): Promise<void> {
+    const own = {
+      AMPMESH_NODE: await proxy(agentUrl),
+      AMPMESH_TOKEN: agentToken,
+      AMPMESH_HOME: join(folder, 'home'),
+    };
     const env = { AMPMESH_EMBEDDER: 'builtin', ...process.env, ...own };
     const child = spawn(process.execPath, [...commandFlags(), ...execArgv, command, ...args], {
       cwd: folder,
@@ -82,9 +122,9 @@ export async function startMesh(
     endings.push(() => child.kill('SIGKILL'));
     pids.push(child.pid!);
   }
-  startAgent(nodes[1]!, 'agent', 'run', 'clerk.yaml');
-  startAgent(nodes[2]!, 'share', 'lockers');
-  const address = { url: nodes[0]!.agentUrl, token: nodes[0]!.agentToken };
+  await startAgent(nodes[1]!, 'agent', 'run', 'clerk.yaml');
+  await startAgent(nodes[2]!, 'share', 'lockers');
+  const address = { url: await proxy(nodes[0]!.agentUrl), token: nodes[0]!.agentToken };
   const agent = await client.connectAgent({
     nodes: [address],
     name: 'bench',
@@ -108,7 +148,7 @@ export async function startMesh(
     const timeMs = performance.now() - startedMs;
     const cpuMs = readCpuMs(pids) - cpuBeforeMs;
     const { text } = client.composeAnswer(result);
-    if (result.end !== 'complete' || !text.startsWith(`The code of locker L${locker} is ${codeOf(locker)}.`))
+    if (result.end !== 'complete' || !text.startsWith(answerOf(locker)))
       throw new Error(`A lookup ended as "${result.end}" with a wrong answer: ${text}`);
     return { timeMs, cpuMs, result };
   }
