@@ -59,6 +59,19 @@ export function isExpress(message: { to?: unknown; space?: unknown; ext?: unknow
   );
 }
 
+/** Whether a message is a job's request, an offer or a job message. More follow, and nobody waits for their delivery receipts. */
+export function isJobTraffic({
+  type,
+  job,
+  fencing,
+}: {
+  type: string;
+  job?: unknown;
+  fencing?: unknown;
+}): boolean {
+  return job === true || type === 'capability_match' || (type === 'progress' && fencing === 0);
+}
+
 /** Tags the capability records that summarise an agent's documents. Discovery returns them only to queries that name the tag. */
 export const documentsTag = 'amp/documents';
 /** Tag the records of shared models and tools. Discovery returns these too only to queries that name the tag. */

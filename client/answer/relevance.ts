@@ -39,12 +39,13 @@ export function rankParts(
   offers: readonly OfferFacts[],
 ): readonly RankedPart[] {
   const offerOf = new Map(offers.map((offer) => [offer.agent, offer]));
-  const texts = parts.map((part) => {
+  // Words that all parts share have no weight, so a single part need not be read.
+  const texts = (parts.length === 1 ? [] : parts).map((part) => {
     const said = `${readableText(part.content).slice(0, charsRead)} ${offerOf.get(part.author)?.offer ?? ''}`;
     // Ignore a verbatim copy of the question, which would otherwise look relevant.
     return new Set(wordsOf(said.toLowerCase().replaceAll(goal.toLowerCase(), ' ')));
   });
-  const weights = weighWords(wordsOf(goal.toLowerCase()), texts);
+  const weights = weighWords(texts.length === 0 ? [] : wordsOf(goal.toLowerCase()), texts);
   const total = [...weights.values()].reduce((sum, weight) => sum + weight, 0);
   const wishes = listSubrequests(goal);
   const ranked = parts.map((part, at) => {

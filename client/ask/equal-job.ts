@@ -30,7 +30,7 @@ import { followSpace, type Space } from '../space/index.ts';
 /** Runs the request as this agent's own job. Resolves with `undefined` if it yields to an equal one. */
 type RunOwn = (
   init: AskInit,
-  hooks: Pick<JobHooks, 'onAsked' | 'givesWay'>,
+  hooks: Pick<JobHooks, 'onAsked' | 'givesWay' | 'onDissolving'>,
 ) => Promise<JobResult | undefined>;
 
 /**
@@ -195,8 +195,13 @@ async function runOwn(
     for (const reader of job.readers)
       void answer(agent, id, reader, { equalAsk: 'joined', offers: job.offers }).catch(init.onProblem);
   }, spaceMs / 3);
+  let withdrawn: Promise<unknown> | undefined;
+  // Cancels the broadcast, so that no requester tries to join a finished job.
+  const withdraw = () =>
+    (withdrawn ??= agent.send({ type: 'cancel', task: id, thread: id }).catch(init.onProblem));
   try {
     return await run(hooked, {
+      onDissolving: withdraw,
       onAsked(asked) {
         id = asked;
         own.set(id, job);
@@ -214,8 +219,7 @@ async function runOwn(
     if (job.space === undefined)
       for (const reader of job.readers)
         void answer(agent, id, reader, { equalAsk: 'over' }).catch(init.onProblem);
-    // Cancel the broadcast, so that no requester tries to join a finished job.
-    if (agent.isUp) await agent.send({ type: 'cancel', task: id, thread: id }).catch(init.onProblem);
+    if (agent.isUp) await withdraw();
   }
 }
 

@@ -235,8 +235,8 @@ export async function openAgent(init: AgentInit): Promise<Agent> {
     if (over !== undefined) throw over;
     const accepted = outbox.add(message, id);
     // Acknowledge first, so that a request is not redelivered after its reply has been accepted.
-    if (!isExpress(message)) acknowledger.flush();
-    connection.send(message);
+    if (!isExpress(message)) acknowledger.flush(true);
+    connection.send(message, true);
     emit('sent', { at: sealer.latestAt, ...whole, from: agent.did } as Envelope);
     return accepted;
   }
@@ -245,7 +245,7 @@ export async function openAgent(init: AgentInit): Promise<Agent> {
     const request = `q${++requestNumber}`;
     const answer = Promise.withResolvers<Record<string, unknown>>();
     if (over !== undefined) throw over;
-    const isSent = connection.send({ ...message, request });
+    const isSent = connection.send({ ...message, request }, true);
     answers.set(request, answer);
     const fail = (): void => {
       answers.delete(request);

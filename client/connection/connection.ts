@@ -2,6 +2,7 @@
  * The WebSocket connection to a node. It joins, and fails over to another node when one is lost. It uses the platform's
  * WebSocket, in Node.js and in browsers.
  */
+import { batchFeature } from '../../protocol/batch-frame.ts';
 import type { Did } from '../../protocol/brand.ts';
 import { fromBase64Url, readUtf8, toBase64Url, utf8 } from '../../protocol/bytes.ts';
 import { findCertificateError } from '../../protocol/certificate-error.ts';
@@ -10,6 +11,7 @@ import { limits } from '../../protocol/limits.ts';
 import { longFeature } from '../../protocol/long-content/index.ts';
 import { transientFeature } from '../../protocol/own-marks.ts';
 import type { AgentKey } from './agent-key.ts';
+import { createFrameWriter } from './frame-writer.ts';
 import type { ResumeSecrets } from './resume-secrets.ts';
 
 export interface NodeAddress {
@@ -62,10 +64,10 @@ export interface Connection {
   /** The node that the agent is attached to now. */
   node(): NodeAddress;
   /**
-   * Sends a message. Returns false if there is no connection. @throws AmpError AMP-1002 if it exceeds the node's size
-   * limit.
+   * Sends a message, with `mayWait` at the end of this event-loop turn. Returns false if there is no connection.
+   * @throws AmpError AMP-1002 if it exceeds the node's size limit.
    */
-  send(message: object): boolean;
+  send(message: object, mayWait?: boolean): boolean;
   close(): void;
 }
 
@@ -92,6 +94,8 @@ const heartbeat = { everyMs: 10_000, silentLooksMax: 4, nonce: 'amp/heartbeat' }
 export function openConnection(init: ConnectionInit): Connection {
   const reconnectMs = init.reconnectMs ?? 30_000;
   let socket: WebSocket | undefined;
+  let hasBatches = false;
+  const writer = createFrameWriter((frame) => isUp && socket?.send(frame));
   let isUp = false;
   let isClosed = false;
   let isFirst = true;
@@ -231,6 +235,7 @@ export function openConnection(init: ConnectionInit): Connection {
     attempts = 0;
     lateCount = 0;
     seq = message.seq;
+    hasBatches = message.features?.includes(batchFeature) === true;
     if (message.resume !== undefined) init.secrets.keep(node().url, message.resume);
     const resume = init.key === undefined ? init.secrets.of(node().url) : undefined;
     messageBytesMax = message.limits?.messageBytesMax ?? limits.messageBytesMax;
@@ -287,7 +292,7 @@ export function openConnection(init: ConnectionInit): Connection {
     init.onLost(error);
   }
 
-  function send(message: object): boolean {
+  function send(message: object, mayWait = false): boolean {
     if (!isUp || socket === undefined) return false;
     const text = JSON.stringify(message);
     // The node would close the connection on an oversized message, and again on every resend.
@@ -295,7 +300,7 @@ export function openConnection(init: ConnectionInit): Connection {
       const what = `The message has more than ${messageBytesMax} bytes.`;
       throw new AmpError('AMP-1002', what, { bytesMax: messageBytesMax });
     }
-    socket.send(text);
+    writer.write(text, mayWait && hasBatches);
     return true;
   }
 
@@ -309,6 +314,7 @@ export function openConnection(init: ConnectionInit): Connection {
     whenUp: () => up.promise,
     send,
     close() {
+      writer.flush();
       isClosed = true;
       init.secrets.release();
       isUp = false;

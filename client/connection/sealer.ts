@@ -41,13 +41,21 @@ const aheadMsMax = 30_000;
 
 export function createSealer({ key, name, welcome, keep }: SealerInit): Sealer {
   let latestAt = 0;
+  let counter = { at: 0, count: 0 };
   let last: Promise<unknown> = Promise.resolve();
+
+  /** A space orders the entries of one millisecond by id, so ids count up (RFC 9562, section 6.2, method 1). */
+  function makeOrderedId(at: number): string {
+    counter = { at, count: counter.at === at ? Math.min(0xfff, counter.count + 1) : 0 };
+    const id = makeId(at);
+    return `${id.slice(0, 15)}${counter.count.toString(16).padStart(3, '0')}${id.slice(18)}`;
+  }
 
   async function seal(saying: Draft): Promise<Sealed> {
     const node = await welcome();
     const at = Math.max(Date.now(), Math.min(latestAt, Date.now() + aheadMsMax));
     latestAt = Math.max(latestAt, at);
-    const id = saying.id ?? makeId(at);
+    const id = saying.id ?? makeOrderedId(at);
     const head = { amp: '1', id, mesh: node.mesh, name, at, ttlMs: saying.ttlMs ?? ttlDefaultMs };
     const said = key === undefined ? { ...saying, id } : { ...saying, ...head, from: key.did };
     const { message, whole } = await pack(said as JsonObject, node);

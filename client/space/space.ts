@@ -16,7 +16,7 @@ import { asSigned } from '../../protocol/long-content/index.ts';
 import type { Envelope, Requirement } from '../../protocol/messages.ts';
 import type { Members } from '../../protocol/records.ts';
 import type { Agent, Saying } from '../connection/index.ts';
-import { makeId } from '../connection/index.ts';
+import { makeId, sha256 } from '../connection/index.ts';
 
 export interface Space {
   readonly id: string;
@@ -53,6 +53,7 @@ export function followSpace(
   const listeners = new Set<() => void>();
   let record = known?.members;
   let cached: JobView | undefined;
+  const readView = () => (cached ??= viewJob([...entries.values()]));
 
   function changed(): void {
     cached = undefined;
@@ -69,16 +70,16 @@ export function followSpace(
   }
 
   /** Adds a digest of the referenced entries to a message about the work. */
-  async function withDigest(saying: Saying): Promise<Saying> {
+  function withDigest(saying: Saying): Saying {
     if (!digestedTypes.has(saying.type)) return saying;
     const referred = referencesOf(saying).flatMap((one) => entries.get(one) ?? []);
-    const digest = await digestOf(referred, saying);
+    const digest = digestOf(referred, saying);
     return { ...saying, context: { ...saying.context, digest } } as Saying;
   }
 
   /** Digests the current contributions and open concerns, newest first, so that truncation drops the oldest. */
   async function wholeDigest(): Promise<ContextDigest> {
-    const view = viewJob([...entries.values()]);
+    const view = readView();
     const ends = [...listCurrent(view), ...view.concerns.filter((one) => one.isOpen)];
     const ids = [...ends].sort((a, b) => b.at - a.at).map((one) => one.id);
     return digestOf(
@@ -87,20 +88,18 @@ export function followSpace(
     );
   }
 
-  async function digestOf(
+  function digestOf(
     referred: readonly Envelope[],
     said: Partial<Pick<Saying, 'thread' | 'parent' | 'context'>>,
-  ): Promise<ContextDigest> {
+  ): ContextDigest {
     return digestContext(
       {
         space: id,
         thread: said.thread,
         parent: said.parent,
         membersVersion: record?.version ?? 0,
-        view: viewJob([...entries.values()]),
-        entries: await Promise.all(
-          referred.map(async (entry) => ({ entry, hash: await hashOfEntry(entry) })),
-        ),
+        view: readView(),
+        entries: referred.map((entry) => ({ entry, hash: hashOfEntry(entry) })),
       },
       limits.contextBytesMax - utf8(JSON.stringify(said.context ?? {})).length - digestFrameBytes,
     );
@@ -144,9 +143,9 @@ export function followSpace(
     get isClosed() {
       return record?.closed === true;
     },
-    view: () => (cached ??= viewJob([...entries.values()])),
+    view: readView,
     digest: wholeDigest,
-    post: async (saying) => agent.send(await withDigest({ ...saying, space: id } as Saying)),
+    post: async (saying) => agent.send(withDigest({ ...saying, space: id } as Saying)),
     onChange(listener) {
       listeners.add(listener);
       return () => listeners.delete(listener);
@@ -168,9 +167,8 @@ export function followSpace(
 const digestFrameBytes = 32;
 
 /** The hexadecimal SHA-256 of an entry as signed, excluding delivery metadata. */
-export async function hashOfEntry(entry: Envelope): Promise<string> {
-  const signed = utf8(toCanonicalJson(asSigned(entry)));
-  return toHex(new Uint8Array(await crypto.subtle.digest('SHA-256', signed as BufferSource)));
+export function hashOfEntry(entry: Envelope): string {
+  return toHex(sha256(utf8(toCanonicalJson(asSigned(entry)))));
 }
 
 /** Sent with an acceptance to declare that this agent can witness claims. */
@@ -244,7 +242,7 @@ export async function connectSpace(
   init: ConnectInit,
 ): Promise<Connected> {
   const id = makeId();
-  const space = followSpace(agent, id);
+  const space = followSpace(agent, id, { entries: [], members: undefined });
   const accepted = new Set<Did>();
   const able = new Set<Did>();
   const refused = new Map<Did, string>();

@@ -1,6 +1,7 @@
 /** Reads an agent's socket, and applies backpressure when the agent sends too fast or repeatedly exceeds a quota. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { WebSocket } from 'ws';
+import { batchMessagesMax, batchSeparator } from '../../protocol/batch-frame.ts';
 import { renderError } from '../runtime/presence/index.ts';
 import { createReadBudget, type ReadBudgetInit } from './read-budget.ts';
 
@@ -78,7 +79,8 @@ export function createPacedReader(socket: WebSocket, init: PacedReaderInit): Pac
   }
 
   socket.on('message', (data, isBinary) => {
-    waiting.push([data as Buffer, isBinary]);
+    for (const part of isBinary ? [data as Buffer] : splitBatch(data as Buffer))
+      waiting.push([part, isBinary]);
     goOn();
   });
   // Messages received before the close are still processed.
@@ -98,4 +100,15 @@ export function createPacedReader(socket: WebSocket, init: PacedReaderInit): Pac
     },
     inTurn,
   };
+}
+
+/** Beyond the limit, the rest stays in one piece, which is then refused as invalid JSON. */
+function splitBatch(frame: Buffer): readonly Buffer[] {
+  const parts: Buffer[] = [];
+  for (let rest = frame; ; ) {
+    const end = rest.indexOf(batchSeparator.charCodeAt(0));
+    if (end < 0 || parts.length === batchMessagesMax - 1) return [...parts, rest];
+    parts.push(rest.subarray(0, end));
+    rest = rest.subarray(end + 1);
+  }
 }

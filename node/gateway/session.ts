@@ -5,6 +5,7 @@
 
 import type { Writable } from 'node:stream';
 import type { WebSocket } from 'ws';
+import { batchFeature } from '../../protocol/batch-frame.ts';
 import type { Did } from '../../protocol/brand.ts';
 import { toBase64Url } from '../../protocol/bytes.ts';
 import { readAgentMessage } from '../../protocol/decode.ts';
@@ -386,7 +387,7 @@ export function runSession(
         resume: attached.resume,
         seq: agent.attachment.seq,
         alternatives: init.alternatives(),
-        features: listFeatures(init.embedder),
+        features: [...listFeatures(init.embedder), batchFeature],
         limits: {
           messagesPerSecondMax: init.messagesPerSecondMax,
           mailboxMs: limits.mailboxMs,

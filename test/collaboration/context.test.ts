@@ -66,7 +66,7 @@ test('a signed message carries the digest of its context, with the hash of each 
     parent: goal,
     goal: 'a guide to the city',
     open: [{ id: 'map', text: 'a map' }],
-    entries: [{ id: goal, author: asker.did, type: 'broadcast', hash: await hashOfEntry(entry) }],
+    entries: [{ id: goal, author: asker.did, type: 'broadcast', hash: hashOfEntry(entry) }],
   });
 });
 

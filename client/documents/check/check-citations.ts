@@ -147,9 +147,7 @@ function doubtCopy(fact: Fact, known: readonly Fact[], onRemark: CheckInit['onRe
 export function countUncited(answer: string, { sources, background = [] }: CheckInit): number {
   const prose = withoutCode(answer);
   const cited = listCitations(prose).flatMap((number) => sources[number - 1] ?? []);
-  const [stated, given] = [cited, background].map((texts) =>
-    texts.flatMap((text) => findFacts(text, { isSource: true })),
-  );
+  let facts: readonly (readonly Fact[])[] | undefined;
   let isInCitedList = false;
   return splitSentences(prose).filter(({ text }) => {
     if (isInCitedList && listMarker.test(text)) return false;
@@ -157,6 +155,8 @@ export function countUncited(answer: string, { sources, background = [] }: Check
     // Headings, introductions and table rows share the citations of the lines beside them.
     if (listCitations(text).length > 0 || /^\s*[#|]|:\W*$/.test(text)) return false;
     const claim = text.replace(listMarker, '');
+    facts ??= [cited, background].map((texts) => texts.flatMap((one) => findFacts(one, { isSource: true })));
+    const [stated, given] = facts;
     const isFromSource = (fact: Fact) =>
       fact.form === 'word'
         ? stated!.some(({ noun, readings }) => noun === fact.noun && readings[0] === fact.readings[0])

@@ -39,11 +39,13 @@ export function replaceCitations(text: string, renumber: (cited: number) => numb
   );
 }
 
+let segmenter: Intl.Segmenter | undefined;
+
 /** Each sentence with the sources that it cites, or else those of the next sentence in its line that cites any. */
 export function splitSentences(prose: string) {
-  const segmenter = new Intl.Segmenter('en', { granularity: 'sentence' });
   return [...prose.matchAll(/[^\n]+/g)].flatMap(({ 0: line, index: lineAt }) => {
     const parts: { text: string; end: number }[] = [];
+    segmenter ??= new Intl.Segmenter('en', { granularity: 'sentence' });
     for (const { segment } of segmenter.segment(line)) {
       const last = parts.at(-1);
       // A citation after the full stop belongs to the sentence before it, as does the rest of a quotation, a date or "no. 4".

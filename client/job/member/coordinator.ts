@@ -81,15 +81,20 @@ export function createCoordinator(components: CoordinatorComponents): Coordinato
 
   async function act(): Promise<number> {
     const plan = planCoordination(factsNow());
-    const forMs = space.view().team === undefined ? leaseMs : leadLeaseMs;
-    if (plan.lease !== undefined) await announce(plan.lease === 'take' ? forMs : 0);
+    const { team, intentions } = space.view();
+    const forMs = team === undefined ? leaseMs : leadLeaseMs;
+    const announced = plan.lease && announce(plan.lease === 'take' ? forMs : 0);
+    // The first lease of the best bidder has no rival, so it travels with the lead's first notes.
+    if (intentions.length > 0 || team?.bids[0]?.agent !== agent.did) await announced;
     if (plan.isHolder !== isHolder) {
       isHolder = plan.isHolder;
       onNote(isHolder ? 'coordinates' : 'coordinates no more');
       components.onLease?.();
     }
+    await announced;
     if (!isHolder) return plan.nextLookAtMs;
-    if (isUnfinished(space.view())) await seeWhoIsThere();
+    const hasOthers = factsNow().members.some((did) => did !== agent.did);
+    if (hasOthers && isUnfinished(space.view())) await seeWhoIsThere();
     const duties = planDuties(factsNow());
     if (duties.ask.length > 0) await ask(duties.ask);
     if (duties.close !== undefined) await close(duties.close);

@@ -129,7 +129,10 @@ export function serveJobs(agent: Agent, role: JobRole, init: MemberInit = {}): S
     for (const [key, { ask }] of recentAsks) if (ask === message.thread) recentAsks.delete(key);
     const provides = judged.get(message.thread ?? '') ?? [];
     kept.keep(id, provides);
-    enter(followSpace(agent, id), provides, digestOf(message));
+    const digest = digestOf(message);
+    // An agent that has just bid for a new job has no history to fetch.
+    const isNew = provides.length > 0 && digest === undefined && message.delivery?.redelivered !== true;
+    enter(followSpace(agent, id, isNew ? { entries: [], members: undefined } : undefined), provides, digest);
     await agent.send({
       type: 'accept',
       to: message.from,

@@ -48,6 +48,8 @@ export interface JobHooks {
   /** Called before the team is formed. It resolves with true if this request yields to an earlier equal one. */
   givesWay?(id: string): Promise<boolean>;
   onRunning?(job: RunningJob): void;
+  /** Messages that this sends share the commit of the job's end. */
+  onDissolving?(): Promise<unknown>;
   /** The id of the detached job that this is an attempt at. */
   readonly detached?: string;
   /** The LLM usage of earlier attempts at this job. */
@@ -287,7 +289,7 @@ async function superviseTeam(run: Run, team: Team, space: Space): Promise<JobRes
     };
     const ended = await untilEffect(run, 'end', begin, perform);
     // The result stands even if the members cannot be notified: they leave once the requester is gone.
-    await Promise.allSettled([space.dissolve(ended.over.end)]);
+    await Promise.allSettled([space.dissolve(ended.over.end), hooks.onDissolving?.()]);
     space.forget();
     const result = describeResult(space, { ...run, ...ended.over, troubles: ended.troubles, offers, names });
     return { ...withoutDeclined(result), spent: budget.spent() };

@@ -35,6 +35,7 @@ export async function openSpace(
       teamAnswer.id,
       brief.bids.map((bid) => bid.agent),
     );
+  let briefed: Promise<void> | undefined;
   const { space } = await connectSpace(agent, members, {
     awaited: early.map((offer) => offer.agent),
     goal: init.query,
@@ -45,13 +46,17 @@ export async function openSpace(
     ...(isPrivateJob({ team: brief }) && { policy: { privateOwners: brief?.delegation?.owners } }),
     async prepare(space) {
       await inherited?.bring(space);
-      if (brief !== undefined) await briefTeam(space, brief);
+      briefed = brief && briefTeam(space, brief);
+      // The brief travels with the goal. A private job waits, because its team must never start without the brief.
+      if (isPrivateJob({ team: brief })) await briefed;
+      else briefed?.catch(() => undefined);
     },
     isReviewRequired: init.review === true,
     isBudgeted: init.budget !== undefined,
     ...(init.context === undefined ? {} : { context: init.context }),
     ...(init.files === undefined ? {} : { attachments: [...init.files] }),
   });
+  await briefed;
   return space;
 }
 

@@ -34,12 +34,14 @@ export async function finishAnswer(member: Member, draft: Draft, signal: AbortSi
   const { text, outcome } = await judgeDraft(member, draft);
   const answer = await toAnswer(member, text, draft.files);
   signal.throwIfAborted();
+  // An answer must never be stored without its warnings.
   await postNote(member, { outcome });
-  await job.post([{ ...answer, ...draft.revision }]);
+  const posted = job.post([{ ...answer, ...draft.revision }]);
   const { asker, goalId = '' } = job.space.view();
   const { thread } = job.space.entries().find(({ id }) => id === goalId) ?? {};
   if (asker !== undefined && thread !== undefined)
     job.agent.send({ ...jobMessage(goalId, { finished: true }), to: asker, thread }).catch(job.onProblem);
+  await posted;
 }
 
 async function judgeDraft(member: Member, draft: Draft): Promise<{ text: string; outcome: TeamOutcome }> {

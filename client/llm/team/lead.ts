@@ -47,7 +47,7 @@ const silenceMs = 60_000;
 /** Leads until the job ends or `signal` aborts. On a failure it gives up, and the next bidder takes over. */
 export async function leadJob(member: Member, signal: AbortSignal): Promise<void> {
   const { job } = member;
-  const release = job.hold([teamAnswer.id]);
+  const release = job.heartbeat.begin(() => [teamAnswer.id]);
   try {
     if (findResult(member, teamAnswer.id) === undefined) await answerRequest(member, signal);
   } catch (error) {
@@ -60,7 +60,7 @@ export async function leadJob(member: Member, signal: AbortSignal): Promise<void
 }
 
 async function answerRequest(member: Member, signal: AbortSignal): Promise<void> {
-  await postNote(member, { isLead: true });
+  postNote(member, { isLead: true }).catch(member.job.onProblem);
   await untilPartsDone(member, signal);
   const unread = (await listUnreadable(member))
     .filter(({ isMinor }) => !isMinor)

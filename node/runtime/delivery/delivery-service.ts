@@ -12,7 +12,7 @@ import type { DeliveryEffect, DeliveryInput, Mail, NodeReceipt } from '../../../
 import { limits } from '../../../protocol/limits.ts';
 import type { Persist } from '../../../protocol/machine.ts';
 import type { Envelope } from '../../../protocol/messages.ts';
-import { isExpress } from '../../../protocol/own-marks.ts';
+import { isExpress, isJobTraffic } from '../../../protocol/own-marks.ts';
 import { type Receipts, recordDomains } from '../../../protocol/records.ts';
 import { signObject } from '../../../protocol/signing.ts';
 import type { PeerCore, TimerOwner } from '../core/index.ts';
@@ -253,11 +253,21 @@ export class DeliveryService implements TimerOwner {
     }
     if (!this.#isGathering) this.#waiting.clear();
     this.#senderReceipts.send(this.#parts.presence.local);
-    const nowMs = this.#core.clock.nowMs();
+    this.#gatherIfHeavy(this.#core.clock.nowMs());
+  }
+
+  #gatherIfHeavy(nowMs: number): void {
     if (this.#isGathering || !this.#pace.isHeavy(nowMs)) return;
     this.#isGathering = true;
     const timer = { type: 'set-timer', timer: 'gather', dueAtMs: nowMs + receiptsGatherMs } as const;
     this.#core.timers.apply('receipts', timer, () => this.endGathering());
+  }
+
+  #watchForJobs({ envelope }: SealedEnvelope, atMs: number): void {
+    if (!isJobTraffic(envelope)) return;
+    this.#pace.expectBurst(atMs);
+    // A due flush may have to send the last batch first, and then starts the next one itself.
+    if (!this.#isFlushDue) this.#gatherIfHeavy(atMs);
   }
 
   #sendMails(node: NodeId, mails: Waiting['mails'], introduced?: Set<Did>): void {
@@ -316,6 +326,7 @@ export class DeliveryService implements TimerOwner {
   /** Send a local agent's message to these receivers. */
   submit(message: SealedEnvelope, receivers: readonly Did[]): void {
     const atMs = this.#core.clock.nowMs();
+    this.#watchForJobs(message, atMs);
     for (const receiver of receivers) {
       const node = this.#parts.presence.registry.locate(receiver)?.node as NodeId | undefined;
       this.step({ type: 'submitted', mail: this.#toMail(message, receiver), node, atMs });
@@ -330,6 +341,7 @@ export class DeliveryService implements TimerOwner {
     { isKnown, facts }: Arrival,
   ): void {
     const atMs = this.#core.clock.nowMs();
+    this.#watchForJobs(message, atMs);
     if (senderNode !== this.#core.self) this.#pace.count('arrived', atMs);
     for (const receiver of receivers) {
       const mail = { ...this.#toMail(message, receiver), ...(facts === undefined ? {} : { facts }) };

@@ -31,6 +31,11 @@ export class TrafficMeter {
       this.#heavyUntilMs = atMs + spanMs;
   }
 
+  /** A job's messages come in bursts that are over before they could be counted. */
+  expectBurst(atMs: number): void {
+    this.#heavyUntilMs = atMs + spanMs;
+  }
+
   isHeavy(atMs: number): boolean {
     return atMs < this.#heavyUntilMs;
   }
