@@ -48,7 +48,7 @@ export const testedElsewhere: Readonly<Record<string, string>> = {
   'task-board': 'test/board/guide.system.test.ts',
   build: 'test/build/guide.system.test.ts',
   'write-agents': 'test/agents/dev.system.test.ts',
-  tour: 'extras/test/cli/readme.test.ts',
+  concepts: 'extras/test/cli/readme.test.ts',
   cluster: 'test/cluster/launch.system.test.ts',
 };
 
@@ -114,14 +114,16 @@ export const guides: Readonly<Record<string, Guide>> = {
   'private-folders': {
     files: { ...pay, 'handbook/parts.md': 'Order parts through the purchasing office.' },
     before: [
+      'ampmesh up --set port=$PORT',
       'ampmesh people add ida',
       'ampmesh people add sam && ampmesh group add it sam',
       'ampmesh share handbook',
     ],
     typed: {
-      'wss://mesh.example.com:7700': '$NODE_URL',
+      'wss://mesh.example.com:7700': 'http://127.0.0.1:$PORT',
       'ampmesh jobs delete': 'AMPMESH_TOKEN_FILE=dana.token ampmesh jobs delete',
     },
+    waits: { 'ampmesh search "What': 'ampmesh search "What does Ida earn?" --token-file dana.token' },
     shows: ['pay.md', '91,000', '#code=', 'purchasing office', 'dana.*pay.md'],
   },
   benchmarks: {
@@ -313,11 +315,13 @@ export const guides: Readonly<Record<string, Guide>> = {
       'contracts/acme.pdf': writePdf([contract]),
       'invoice.pdf': writePdf(['The total of this invoice is 731.40 EUR.']),
       'notes/acme.md': contract,
+      'Documents/leave.md': leave,
       'contracts/contracts/douro.pdf': writePdf([
         'The notice period of the supplier Douro Works is one month.',
       ]),
     },
-    before: ['touch -d 2026-01-15 contracts/contracts/douro.pdf'],
+    before: ['touch -d 2026-01-15 contracts/contracts/douro.pdf', 'ampmesh up'],
+    waits: { 'ampmesh search "When': 'ampmesh search "Acme cancel"' },
     typed: { 'http://gpu-box:11434': ollama },
     shows: [
       'acme.pdf, page 1',

@@ -14,7 +14,7 @@ import { startMesh, type TestMesh } from '../agents/mesh.ts';
 
 const root = fileURLToPath(new URL('../../..', import.meta.url));
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-readme-'));
-const readme = ['README.md', 'docs/tour.md', 'sim/README.md']
+const readme = ['README.md', 'docs/concepts.md', 'sim/README.md']
   .map((page) => readFileSync(join(root, page), 'utf8'))
   .join('\n');
 
@@ -46,9 +46,6 @@ const others: Readonly<Record<string, Expected>> = {
   'ampmesh demo latency': { says: /certificate verify/ },
   'ampmesh sim sweep': { says: /agreement-byzantine|my-swarm/ },
   'ampmesh sim calibrate': { says: /nodes/ },
-  'ampmesh queue add': { says: /\S+\n\S+/ },
-  'ampmesh queue serve': { says: /shout/, staysUp: true },
-  'ampmesh queue result': { says: /HELLO[\s\S]*WORLD/ },
   'ampmesh sim new': { says: /my-swarm/ },
   'ampmesh sim run': { says: /On real nodes, \d+ seeds:[\s\S]*simulated/ },
   'ampmesh agent run': { says: /my-swarm-3 joined/, staysUp: true },
@@ -60,11 +57,9 @@ const allBlocks = [...readme.matchAll(/^```sh\n([\s\S]*?)^```$/gm)].map(([, text
     .split('\n')
     .map((line) => line.replace(/\s+#\s.*$/, '').replace('npm ci && ', '')),
 );
-/** These need a git repository and a coding agent, so `test/board/guide.system.test.ts` runs them as part of the guide. */
-const boardBlock = allBlocks.find(([first]) => first?.startsWith('ampmesh task'))!;
 /** These need several machines, so `test/service/three-machines.system.test.ts` runs them. */
 const teamBlock = allBlocks.find(([first]) => first === 'ampmesh up');
-const blocks = allBlocks.filter((block) => block !== boardBlock && block !== teamBlock);
+const blocks = allBlocks.filter((block) => block !== teamBlock);
 const isFirst = (block: readonly string[]) => block.some((line) => expectedOf(line, firstMinutes));
 
 function expectedOf(line: string, rows: Readonly<Record<string, Expected>>): Expected | undefined {
@@ -129,8 +124,6 @@ beforeAll(() => {
 afterAll(() => rmSync(folder, { recursive: true, force: true, maxRetries: 3 }));
 
 test('each command of the README has a test', () => {
-  const guide = readFileSync(join(root, 'docs/task-board.md'), 'utf8').split('\n');
-  expect(guide).toEqual(expect.arrayContaining(boardBlock));
   // test/agents/examples.test.ts runs this file.
   expect(readme).toContain(readFileSync(join(root, 'examples/agents/first.ts'), 'utf8'));
   const known = [...Object.keys(firstMinutes), ...Object.keys(others)];
