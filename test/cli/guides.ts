@@ -36,7 +36,8 @@ const secondDid = (name: string) => `$(ampmesh status --node ${name} --json | jq
 const leave = 'Every employee has 30 vacation days.';
 const pay = { 'payroll/pay.md': 'Ida Berg earns 91,000 euros.' };
 const secondMachine = {
-  'ampmesh up "ampmesh:join#…"': 'HOME=$PWD/dana AMPMESH_HOME=$PWD/dana/home ampmesh up "$(cat link)"',
+  'ampmesh up "ampmesh:join#…"':
+    'HOME=$PWD/dana AMPMESH_HOME=$PWD/dana/home ampmesh up --name gpu "$(cat link)"',
 };
 
 /** The mock lists further models, which answer badly on purpose. */
@@ -114,7 +115,7 @@ export const guides: Readonly<Record<string, Guide>> = {
   'private-folders': {
     files: { ...pay, 'handbook/parts.md': 'Order parts through the purchasing office.' },
     before: [
-      'ampmesh up --set port=$PORT',
+      'ampmesh up --name gpu --set port=$PORT',
       'ampmesh people add ida',
       'ampmesh people add sam && ampmesh group add it sam',
       'ampmesh share handbook',
