@@ -104,7 +104,7 @@ test.each([
   ['kiln-costs.xlsx', 'sum(Amount)', '26220', /Row 122 is a total/],
   ['subtotal.xlsx', 'sum(Amount), (SELECT count(*) FROM totals)', '70 3', /3 rows are totals/],
   ['footer.csv', 'count(*), max(Date) + 1', '2 2026-01-04', /Closing balance/],
-  ['van-hire.xlsx', 'sum(Amount)', '8740', /80 rows of 120 left out/],
+  ['van-hire.xlsx', 'sum(Amount)', '8740', /80 rows of 120 left out.*clear the filter/],
   ['glaze-orders.xlsx', 'sum(Amount)', '1000', /^$/],
   ['merged-dates.xlsx', 'count(Day), max(Day)', '5 2026-03-03', /^$/],
   ['merged-ids.xlsx', `sum(Amount) FILTER ("Order" = 'PO-17')`, '60', /^$/],
@@ -154,6 +154,39 @@ test.each([
 ])('no row is lost or added in a file with %s', async (_, content, count) =>
   expect((await query('rows.csv', content, 'SELECT count(*), sum(n) FROM t')).rows).toEqual([[count, count]]),
 );
+
+test.each([
+  ['the last column', 'item,amount\nA,10\nB,1,450.00\nC,20\nD,40', 'row 3'],
+  ['a decimal comma', 'item,amount\nA,10\nB,14,50\nC,20\nD,40', 'row 3'],
+  ['a middle column', 'item,amount,by\nA,10,Al\nB,$1,450.00,Bo\nC,20,Cy\nD,40,Di', 'row 3'],
+  ['an empty last cell', 'item,amount,note\nA,10,\nB,1,450.00,\nC,20,late\nD,40,', 'row 3'],
+  ['a name', 'item;count;amount\nA;1;10\nB; C;2;5\nC;1;20\nD;3;40', 'row 3'],
+  ['a total below', 'item,amount\nA,10\nB,1,450.00\nC,20\nD,40\nTotal,1520', 'row 3'],
+  ['most rows', 'item,amount\nA,70\nB,1,450.00\nC,2,000.00\nD,7,100.50', 'rows 3, 4, 5'],
+  ['nearly all rows', `item,amount\nA,70\n${linesOf(30, (at) => `B${at},1,${450 + at}.00`)}`, 'rows 3, 4'],
+  [
+    'a large file',
+    `item,amount\nA,70\n${linesOf(90_000, () => `${'x'.repeat(99)},0`)}\nB,1,450.00`,
+    'row 90003',
+  ],
+])('a row that an unquoted delimiter splits is left out and named: %s', async (_, content, named) => {
+  const { rows, notices } = await query('split.csv', content, 'SELECT sum(amount)::INT FROM t');
+  expect([rows, notices?.join()]).toEqual([[['70']], expect.stringContaining(`left out (${named}`)]);
+});
+
+test.each([
+  ['a comma at the end of each row', 'item,count,amount\nA,1,100,\nB,5,200,\nC,2,400,'],
+  ['a comma at the end of one row', 'item,amount\nA,100\nB,200,\nC,400'],
+  ['row numbers without a name', 'amount,item\n1,100,A\n2,200,B\n3,400,C'],
+])('%s splits no value', async (_, content) =>
+  expect((await query('whole.csv', content, 'SELECT sum(amount) FROM t')).rows).toEqual([['700']]),
+);
+
+test('the notice of a doubtful total quotes its label', async () => {
+  const content = 'id,firm,n\nA,Ash,1\nB,Total,7\nC,Elm,2\nD,Oak,40';
+  const { notices } = await query('label.csv', content, 'SELECT sum(n) FROM t');
+  expect(notices?.join()).toContain('row 3 (“Total”)');
+});
 
 test('a product of three decimals is exact', async () => {
   const { rows } = await query(

@@ -81,7 +81,7 @@ export function openTable(name: string, bytes: Buffer, wanted: string | undefine
     ...layout.warnings.map((warning) => warning.replace('; save each as a file', '')),
     ...(hiddenCount > 0
       ? [
-          `${countOf(hiddenCount, 'row')} of ${hiddenCount + rows.records.length} left out: a filter or the author hides them.`,
+          `${countOf(hiddenCount, 'row')} of ${hiddenCount + rows.records.length} left out: a filter or the author hides them. To include them, clear the filter or unhide the rows, and save the file.`,
         ]
       : []),
     ...((mayBeCover && twins.length === 0) || guessed
@@ -181,6 +181,7 @@ function openLargeTable(given: Buffer): OpenTable {
         warnings,
         offset,
         isPart,
+        delimiter: dialect.delimiter,
       });
       warnings.push(
         ...parsed.notes.map((note) => note.replace(/(?<=in row )\d+/, (row) => String(offset + Number(row)))),

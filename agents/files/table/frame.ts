@@ -25,6 +25,8 @@ type Kind = 'number' | 'date' | 'text' | 'blank';
 /** The maximum number of lines searched for the header. Bank exports have about a dozen lines above it. */
 const aboveMax = 40;
 const sampleRecords = 500;
+export const rowNamesNote =
+  'The header has one name less than the rows have cells: the first column has none, as R writes it.';
 
 /** Find the table among the records. */
 export function findFrame(records: readonly Row[]): TableFrame {
@@ -49,9 +51,7 @@ export function findFrame(records: readonly Row[]): TableFrame {
   const names = records[start]!;
   if (!isShifted(names, records.slice(first, first + sampleRecords)))
     return { start, first, header: names, groups, units, kinds, notes };
-  notes.push(
-    'The header has one name less than the rows have cells: the first column has none, as R writes it.',
-  );
+  notes.push(rowNamesNote);
   return { start, first, header: ['', ...names], groups, units, kinds, notes };
 }
 

@@ -1,6 +1,7 @@
 /** Separates the rows of a table from blank lines, repeated headers, footnotes and further tables. */
 import { countOf } from '../../../protocol/count-of.ts';
 import { areNames, countFilled, hasLabelForDate, hasQuantity, type TableFrame } from './frame.ts';
+import { mayBeShifted } from './surplus-cells.ts';
 import { isMissing } from './values.ts';
 
 type Row = readonly string[];
@@ -11,6 +12,8 @@ export const rowsMax = 1_000_000;
 export interface RowsInit {
   readonly frame: TableFrame;
   readonly width: number;
+  /** Set for a text file. */
+  readonly delimiter?: string | undefined;
   /** Receives a sentence for everything that is left out. */
   readonly notes: string[];
   /** Receives those of the sentences that concern values. */
@@ -32,7 +35,7 @@ export interface Rows {
 }
 
 export function keepRows(records: readonly Row[], init: RowsInit): Rows {
-  const { frame, width, notes, warnings, offset = 0, hidden } = init;
+  const { frame, width, notes, warnings, offset = 0, hidden, delimiter } = init;
   const warn = (note: string) => [notes, warnings].map((list) => list.push(note));
   const kept: Row[] = [];
   const numbers: number[] = [];
@@ -41,6 +44,9 @@ export function keepRows(records: readonly Row[], init: RowsInit): Rows {
   const end = init.isPart ? records.length : endOfRows(records, init);
   let nextAt: number | undefined;
   let firstLong = '';
+  const shifted: number[] = [];
+  // `width` lacks the columns beyond the limit.
+  const cellsMax = Math.max(width, frame.header?.length ?? 0, frame.kinds.length);
   for (let index = frame.first; index < end && kept.length < rowsMax; index += 1) {
     const record = records[index]!;
     if (hidden?.has(index)) continue;
@@ -65,6 +71,10 @@ export function keepRows(records: readonly Row[], init: RowsInit): Rows {
       odd.again += 1;
       continue;
     }
+    if (delimiter && record.length > cellsMax && mayBeShifted(record, cellsMax, frame, delimiter)) {
+      shifted.push(offset + index + 1);
+      continue;
+    }
     if (record.length < width) odd.short += 1;
     if (record.length > width && countFilled(record.slice(width)) > 0 && ++odd.long === 1)
       firstLong = `row ${offset + index + 1}, which ends with “${record
@@ -83,6 +93,12 @@ export function keepRows(records: readonly Row[], init: RowsInit): Rows {
     warn(
       `${countOf(odd.long, 'row')} longer than the header: the surplus cells were left out, so a sum may be wrong. Check ${firstLong}.`,
     );
+  if (shifted.length > 0) {
+    const example = records[shifted[0]! - offset - 1]!.join(delimiter).slice(0, 100);
+    warn(
+      `${countOf(shifted.length, 'row')} with too many cells left out (${listRows(shifted)}), so sums and counts are incomplete. Row ${shifted[0]} is “${example}”. Put quotation marks around each value that contains ${JSON.stringify(delimiter)}.`,
+    );
+  }
   return { records: kept, numbers, nextAt };
 }
 
@@ -145,6 +161,10 @@ function endOfRows(
     );
   return start;
 }
+
+/** Names the first few of these rows. */
+export const listRows = (numbers: readonly number[]) =>
+  `${numbers.length === 1 ? 'row' : 'rows'} ${numbers.slice(0, 8).join(', ')}${numbers.length > 8 ? ', …' : ''}`;
 
 /** The first cell that has text. */
 export const labelOf = (record: Row) => (record.find((cell) => cell.trim() !== '') ?? '').slice(0, 60);

@@ -12,7 +12,8 @@ import { countFilled, findFrame, hasQuantity, type TableFrame } from './frame.ts
 import { readJsonRecords } from './json-records.ts';
 import { nameColumns } from './names.ts';
 import type { DecimalMark } from './numbers.ts';
-import { keepRows, labelOf, type Rows, rowsMax } from './rows.ts';
+import { keepRows, labelOf, listRows, type Rows, rowsMax } from './rows.ts';
+import { narrowFrame } from './surplus-cells.ts';
 import { findTotals, isTotalLabel } from './totals.ts';
 import { unpack } from './unpack.ts';
 import { isMissing } from './values.ts';
@@ -143,17 +144,30 @@ export interface Layout {
 
 /** Finds the table among the records, and what its columns hold. Returns `undefined` if all cells are empty. */
 export function layOutTable(read: Records): Layout | undefined {
-  const { records, hidden, offset = 0 } = read;
+  const { records, hidden, delimiter, offset = 0 } = read;
   const [notes, warnings] = [[...read.notes], [...(read.warnings ?? [])]];
-  const frame: TableFrame =
+  const found: TableFrame =
     read.isNamed === true || read.told?.isNamed === true
       ? { start: 0, first: 1, header: records[0]!, groups: null, units: null, kinds: [], notes: [] }
       : findFrame(records);
+  const narrowed = delimiter === ',' ? narrowFrame(records, found) : undefined;
+  const frame = narrowed ?? found;
   notes.push(...frame.notes);
-  const names = nameColumns(records, frame, { notes, warnings, columnsMax: read.columnsMax ?? columnsMax });
+  const names = nameColumns(records, frame, {
+    notes,
+    warnings,
+    columnsMax: read.columnsMax ?? columnsMax,
+  }).slice(0, narrowed?.kinds.length);
   if (names.length === 0) return undefined;
   warnings.push(...doubtFrame(records, frame, offset));
-  const all = keepRows(records, { frame, width: names.length, notes, warnings, hidden, offset });
+  const all = keepRows(records, { frame, width: names.length, notes, warnings, hidden, offset, delimiter });
+  const namedCount = delimiter === ',' && frame.first > frame.start ? records[frame.start]!.length : Infinity;
+  const mayBeSplit = (record: readonly string[]) =>
+    countFilled(record.slice(namedCount)) > 0 && /\d,\d\d/.test(record.join());
+  if (names.length > namedCount && all.records.some(mayBeSplit))
+    warnings.push(
+      'Most rows have more cells than the header has names. If values contain commas without quotation marks, the columns are misread.',
+    );
   const choose = (isChosen: (row: number) => boolean): Rows => ({
     ...all,
     records: all.records.filter((_, row) => isChosen(row)),
@@ -168,14 +182,14 @@ export function layOutTable(read: Records): Layout | undefined {
   const hasParts = left.size > 1 || (hidden?.size ?? 0) > 0 || totals.numbers[0]! < rows.numbers.at(-1)!;
   const mayBeSubtotal = (record: readonly string[]) =>
     hasParts || countFilled(record) < countFilled(rows.records[0]!);
-  const doubtful = rows.records.findIndex((record) =>
-    record.some(
+  const findLabel = (record: readonly string[]) =>
+    record.find(
       (cell) => cell.length < 30 && isTotalLabel(cell) && (isTotalLabel(cell, true) || mayBeSubtotal(record)),
-    ),
-  );
+    );
+  const doubtful = rows.records.findIndex(findLabel);
   if (doubtful >= 0)
     warnings.push(
-      `Rows that are labelled as totals, such as row ${rows.numbers[doubtful]}, were counted like others.`,
+      `Rows that are labelled as totals, such as row ${rows.numbers[doubtful]} (“${findLabel(rows.records[doubtful]!)}”), were counted like others.`,
     );
   const final = left.size === 0 ? typed : typeColumns(names, rows.records, read);
   // A separator at the end of each line, or a table that begins in column B, makes no column.
@@ -201,8 +215,9 @@ export function layOutTable(read: Records): Layout | undefined {
 export function describeTotals({ records, numbers }: Rows): readonly string[] {
   if (numbers.length === 1)
     return [`Row ${numbers[0]} is a total (“${labelOf(records[0]!)}”) and was left out.`];
-  const named = `${numbers.slice(0, 8).join(', ')}${numbers.length > 8 ? ', …' : ''}`;
-  return numbers.length === 0 ? [] : [`${numbers.length} rows are totals (rows ${named}) and were left out.`];
+  return numbers.length === 0
+    ? []
+    : [`${numbers.length} rows are totals (${listRows(numbers)}) and were left out.`];
 }
 
 /** A wrong guess about the header loses rows, or counts the header as one. */
