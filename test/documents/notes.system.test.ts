@@ -130,7 +130,7 @@ test('a correction of an outdated answer is refused, and one of a deleted file i
   await until(async () => (await listNotes(asker, 'correction', [agent])).notes.length === 0);
   await expect(
     correctAnswer(asker, { question: who, sources: anchors, privateOwners: [] }, 'No.'),
-  ).rejects.toThrow(/has changed/);
+  ).rejects.toThrow(`"${who}" was not saved: buying: parts.txt has changed`);
 });
 
 test('an answer without sources can be corrected, and its question published', async () => {

@@ -47,7 +47,7 @@ export async function correctAnswer(agent: Agent, basis: AnswerBasis, text: stri
   const reasons = result.unanswered.map(({ name, reason }) => `${name}: ${reason.replace(/\.$/, '')}`);
   throw new AmpError(
     'AMP-1521',
-    `The correction was not saved: ${reasons.join('; ') || 'no shared folder can keep it'}.`,
+    `The correction of the answer to "${oneLine(question, 200)}" was not saved: ${reasons.join('; ') || 'no shared folder can keep it'}.`,
   );
 }
 
@@ -55,7 +55,7 @@ async function chooseOwners(agent: Agent, { question, sources, privateOwners }: 
   if (privateOwners.length > 1)
     throw new AmpError(
       'AMP-1502',
-      'This answer comes from several private folders, so a correction could show the content of one to the readers of another. Ask about one of them, and correct that answer.',
+      `The answer to "${oneLine(question, 200)}" comes from several private folders, so a correction could show the content of one to the readers of another. Ask about one of them, and correct that answer.`,
     );
   if (privateOwners.length === 1) return privateOwners;
   if (sources.length > 0) return [...new Set(sources.map(({ owner }) => owner))];

@@ -94,7 +94,12 @@ export function keepNotes({ owner, store, files, onNote, onWarning = onNote }: N
       const own = note.anchors.filter(({ version }) => !version?.startsWith(correctionPrefix));
       note = { ...note, anchors: [...own, ...inherited].slice(0, 8) };
     }
-    if (!holds(note)) throw new Error('the cited file has changed since that answer. Ask again');
+    if (!holds(note)) {
+      const changed = note.type === 'correction' ? note.anchors.find((one) => !stillExists(one)) : undefined;
+      throw new Error(
+        `${changed?.path.slice(-120) ?? 'a cited file'} has changed since that answer. Ask again`,
+      );
+    }
     const others = notes.filter((one) => one.type === note.type && !replaced.includes(one));
     if (others.length >= notesMax && note.type !== 'finding')
       throw new Error(`it keeps at most ${notesMax} ${note.type}s`);
