@@ -4,6 +4,7 @@ import { followAddress, type NodeAccess } from '../../node/local/local-nodes.ts'
 import { durationUnitsMs } from '../../protocol/duration.ts';
 import { type AgentHome, isRunningElsewhere, keepKey, openAgentHome } from './agent-home.ts';
 import type { AgentKind, AgentSeat } from './agent-kind.ts';
+import { closeWhenDown } from './close-when-down.ts';
 
 export interface RunKindInit {
   readonly kind: AgentKind;
@@ -18,7 +19,7 @@ export interface RunKindInit {
   readonly count: number;
   /** Ends the agents at once. */
   readonly signal: AbortSignal;
-  /** Ends the agents when their running work is finished. */
+  /** Ends the agents when their running work is finished, or when they have no node to deliver it to. */
   readonly drain?: AbortSignal;
   /** Receives one line for each thing that an agent does. */
   readonly note?: (name: string, line: string) => void;
@@ -61,11 +62,11 @@ export async function runKind(init: RunKindInit): Promise<readonly RanAgent[]> {
   init.signal.addEventListener('abort', stop);
   const drains: (() => Promise<unknown>)[] = [];
   const drain = () => void Promise.all(drains.map((one) => one())).then(stop, ended.reject);
-  const isStopping = () => init.signal.aborted || init.drain?.aborted === true;
+  const stopping = AbortSignal.any([init.signal, init.drain ?? init.signal]);
   const homes = openHomes(init);
   try {
     const nodes = (await kind.place?.(init.nodes)) ?? init.nodes;
-    for (let at = 0; at < init.count && !isStopping(); at += 1) {
+    for (let at = 0; at < init.count && !stopping.aborted; at += 1) {
       const home = homes.next().value;
       const { name, folder } = home;
       endings.push(() => home.store.close());
@@ -101,6 +102,11 @@ export async function runKind(init: RunKindInit): Promise<readonly RanAgent[]> {
         onConnection(name, `lost the connection to its node; retrying for an hour: ${names}`),
       );
       agent.on('up', () => onConnection(name, 'has a node again'));
+      const abandoned = Promise.withResolvers<void>();
+      closeWhenDown(agent, stopping, () => {
+        warn('stops without finishing its work, because it has no node.');
+        abandoned.resolve();
+      });
       endings.push(
         kind.serve({
           agent,
@@ -111,7 +117,7 @@ export async function runKind(init: RunKindInit): Promise<readonly RanAgent[]> {
           progress,
           onHealth: init.onHealth,
           onExpiry: (expire) => void endings.push(expireHourly(home, init.keepDays, expire, warn)),
-          onDrain: (one) => void drains.push(one),
+          onDrain: (one) => void drains.push(() => Promise.race([one(), abandoned.promise])),
         }),
       );
     }

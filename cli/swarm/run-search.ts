@@ -4,6 +4,7 @@ import { join, resolve } from 'node:path';
 import { findBoard } from '../../agents/board/board.ts';
 import { listWeakenedTests } from '../../agents/build/guard-tests.ts';
 import { findGitFolder, tryGit } from '../../agents/git/index.ts';
+import { closeWhenDown } from '../../agents/host/close-when-down.ts';
 import {
   joinRepositorySearches,
   openRepositorySearch,
@@ -50,6 +51,7 @@ export async function runSearch(
   const clone = flags.join === true ? undefined : (await findBoard('.')).repository;
   await ensureNode(flags);
   const agent = await connectWorker(flags, { isLasting: clone === undefined });
+  closeWhenDown(agent, terminal.signal);
   const ended = new AbortController();
   const signal = AbortSignal.any([terminal.signal, ended.signal]);
   let machine: Machine | undefined;
