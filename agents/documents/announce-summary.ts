@@ -28,12 +28,14 @@ export interface SummaryInit {
   readonly epoch?: number;
   /** The embedding space of the index; `undefined` while many passages are not embedded yet. */
   readonly space: string | undefined;
+  /** Every search then asks this owner, and the answers of that time are not reused afterwards. */
+  readonly isEmbedding?: boolean;
 }
 
 /** The owner's own record first, then one for each topic. */
 export async function describeDocuments(
   index: PassageIndex,
-  { kind, audience, epoch = 0, space }: SummaryInit,
+  { kind, audience, epoch = 0, space, isEmbedding }: SummaryInit,
 ): Promise<readonly CapabilityAnnouncement[]> {
   const sample =
     kind === 'none' || audience !== undefined || (kind === 'vectors' && space === undefined)
@@ -46,7 +48,11 @@ export async function describeDocuments(
       .map(({ text, vector }) => ({ text, vector: words?.embed(text.slice(0, wordVectorChars)) ?? vector! })),
   );
   return [
-    describeOwner({ audience, epoch }, index.version(), topics.length > 0),
+    describeOwner(
+      { audience, epoch },
+      `${index.version()}${isEmbedding ? '-partial' : ''}`,
+      topics.length > 0 && !isEmbedding,
+    ),
     ...topics.map((topic, at) => ({
       capability: `${documentsCapability.capability}-${at}`,
       text: (kind === 'words' && topic.words) || 'documents',

@@ -82,7 +82,7 @@ export class FolderIndex {
   /** False while the index may hold text that must not be served any more. */
   #isChecked = false;
   #absence: string | undefined;
-  /** Files that are listed and not searchable yet. */
+  /** New and edited files whose text is not searchable yet. */
   pendingCount = 0;
   /** True once the embedding model has failed to open or to answer. */
   hasEmbedderFailed = false;
@@ -100,6 +100,13 @@ export class FolderIndex {
   get space(): string | undefined {
     const { usable, total } = this.#init.index.vectors.count();
     return usable >= 0.95 * total ? this.#embedder?.space : undefined;
+  }
+
+  /** Whether some passages can be found only by keywords for now. False without a model, because waiting would not help. */
+  get isEmbedding(): boolean {
+    const { index, openEmbedder } = this.#init;
+    if (this.#embedder !== undefined) return index.unembedded(1).length > 0;
+    return openEmbedder !== undefined && !this.hasEmbedderFailed && index.size > 0;
   }
 
   /** While a large folder is read for the first time, it searches the files that are done. See `pendingCount`. */
@@ -186,7 +193,7 @@ export class FolderIndex {
         (a, b) => isUpgrade(a) - isUpgrade(b) || isImage(a) - isImage(b) || b.modifiedAtMs - a.modifiedAtMs,
       );
     for (const file of removed) index.remove(file);
-    this.pendingCount = changed.filter(({ file }) => !stamps.has(file)).length;
+    this.pendingCount = changed.filter((listed) => !isUpgrade(listed)).length;
     this.#isReading = changed.length > 0;
     const read = (listed: ListedFile | undefined) =>
       listed &&
@@ -203,7 +210,7 @@ export class FolderIndex {
       // A file that has vanished, perhaps with its drive, is left to the next scan.
       if (extracted.excerpts.length === 0 && !existsSync(listed.path)) return false;
       index.put(listed.file, `${version} ${listed.stamp}`, extracted, listed);
-      if (!stamps.has(listed.file)) this.pendingCount -= 1;
+      if (!isUpgrade(listed)) this.pendingCount -= 1;
       onProgress('reading', at + 1, changed.length);
       if (at < changed.length - 1) this.#wakeEmbedder.resolve();
     }

@@ -2,6 +2,7 @@
 import {
   citePassage,
   type DocumentSource,
+  describeLimits,
   isOpenSource,
   passagesPart,
   quotePassage,
@@ -23,6 +24,8 @@ export function createPassageExpert({ did, name }: Agent, source: DocumentSource
     },
     async contribute({ view, mine }) {
       if (mine.length > 0) return [];
+      const owner = { agent: did, name, count: source.pendingCount?.() ?? 0 };
+      const pendingBy = owner.count > 0 || source.isEmbedding?.() ? [owner] : [];
       const found = await find(view.goal);
       recordAccess(
         source,
@@ -31,9 +34,9 @@ export function createPassageExpert({ did, name }: Agent, source: DocumentSource
         found,
       );
       const quoted = found.map((passage) => quotePassage(passage.text, citePassage({ ...passage, name })));
-      return [
-        { type: 'proposal', content: quoted.join('\n\n') || 'Nothing relevant was found.', meets: [part.id] },
-      ];
+      const limits = describeLimits({ unanswered: [], unreadBy: [], pendingBy });
+      const content = [quoted.join('\n\n') || 'Nothing relevant was found.', ...limits].join('\n\n');
+      return [{ type: 'proposal', content, meets: [part.id] }];
     },
   };
 }

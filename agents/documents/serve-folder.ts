@@ -87,7 +87,7 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
   async function announce(): Promise<void> {
     isQueued = false;
     if (isStopped) return;
-    const { space, unread, hasEmbedderFailed, hasRead } = folderIndex;
+    const { space, unread, hasEmbedderFailed, hasRead, isEmbedding } = folderIndex;
     // Another folder may have taken the place of the first.
     rememberPlace(seat.folder, knowledge.folder);
     forgetRemovedText();
@@ -103,6 +103,7 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
         audience: rule().audience,
         epoch: audience.epoch(),
         space,
+        isEmbedding,
       }),
     );
     if (!hasRead) return;
@@ -188,6 +189,7 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
     files,
     notes,
     pendingCount: () => folderIndex.pendingCount,
+    isEmbedding: () => folderIndex.isEmbedding,
     version: () => version,
     // The notices of a file that was read in part travel with its passages.
     unreadCount: () => folderIndex.unread.filter((notice) => !('isPartial' in notice)).length,

@@ -30,6 +30,8 @@ export interface AddFlags extends FolderFlags {
 
 /** A command with a wrong flag ends within this time, even on a busy machine. */
 const trialMs = 4_000;
+/** A folder announces itself when it is read, or else after a second. Until then, a question would miss it silently. */
+const announcedMs = 2_000;
 
 export async function add(target: string | undefined, given: AddFlags): Promise<void> {
   const flags = { ...given, readers: await resolveMachines(given.readers) };
@@ -57,6 +59,8 @@ export async function add(target: string | undefined, given: AddFlags): Promise<
   const options = await readFolderFlags(flags);
   if (options.embeddings !== undefined) await saveSecretsNamedIn('"env:AMPMESH_EMBEDDER_KEY"');
   const added = await addFolder(target, { name: flags.name, force: flags.force, ...options });
+  const isRead = ({ name, summary }: PartStatus) => name === added.name && summary !== undefined;
+  if (added.state === 'running') await awaitService((now) => now?.parts.some(isRead) ?? true, announcedMs);
   if (added.movedFrom !== undefined && flags.json !== true)
     print(
       `${added.name} has moved from ${added.movedFrom}. It keeps its name, its audience and the corrections of unchanged passages.`,

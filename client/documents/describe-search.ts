@@ -60,9 +60,10 @@ export function describeLimits({
       ({ name, reason }) => `${oneLine(name, 64)} was not searched: ${oneLine(reason, 200)}.`,
     ),
     ...unreadBy.map(({ name, count }) => `${oneLine(name, 64)} could not read ${count} of its files.`),
-    ...pendingBy.map(
-      ({ name, count }) =>
-        `${oneLine(name, 64)} is still indexing: ${countOf(count, 'file')} could not be searched yet.`,
+    ...pendingBy.map(({ name, count }) =>
+      count === 0
+        ? `${oneLine(name, 64)} is still indexing: some files were searched only by keywords, so a passage in other words may be missing. Ask again later.`
+        : `${oneLine(name, 64)} is still indexing: ${countOf(count, 'file')} could not be searched yet.`,
     ),
   ];
 }

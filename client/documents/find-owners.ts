@@ -10,7 +10,7 @@ export interface Owner {
   readonly agent: Did;
   /** The similarity between the query and the nearest topic of the owner's summary, from 0 to 1. */
   readonly similarity: number;
-  /** False if the owner announces no summary, so only a search can reveal its contents. */
+  /** False if the owner announces no summary or a provisional one, so only a search can reveal its contents. */
   readonly hasSummary: boolean;
   /** The folder is private, and only its owner knows whether this agent may use it. */
   readonly isRestricted?: boolean;
@@ -50,7 +50,7 @@ export async function findOwners(
       capability !== documentsCapability.capability &&
       factors.similarity > (owners.get(did)?.similarity ?? 0)
     )
-      owners.set(did, { ...owners.get(did), agent: did, similarity: factors.similarity, hasSummary: true });
+      owners.set(did, { hasSummary: true, ...owners.get(did), agent: did, similarity: factors.similarity });
   return [...owners.values()]
     .filter((owner) => delegation?.folders?.includes(owner.agent) ?? true)
     .sort((a, b) => b.similarity - a.similarity);

@@ -68,6 +68,8 @@ const replySchema = z.object({
   /** Includes `pendingCount`, which requesters of release 0.3.0 do not know. */
   unreadCount: z.int().min(0).optional(),
   pendingCount: z.int().min(0).optional(),
+  /** The search could find some passages only by keywords. */
+  isEmbedding: z.boolean().optional(),
   /** Whether the owner has an audience. Owners of release 0.3.0 do not say. */
   isRestricted: z.boolean().optional(),
   /** Set with `isRestricted`. */
@@ -191,7 +193,9 @@ export async function answerRequest(
   const state = { isRestricted, pendingCount, unreadCount: (source.unreadCount?.() ?? 0) + pendingCount };
   if (wantsLinks) return { passages: [], score: 0, links: source.links?.(text, init.limit), ...state };
   if (aboutFiles !== undefined) return { ...aboutFiles, ...state };
+  const wasEmbedding = source.isEmbedding?.();
   const found = await source.search(text, init);
+  const isEmbedding = wasEmbedding || source.isEmbedding?.();
   const { files, notes } = source;
   const own = found.map((one) => ({
     ...one,
@@ -202,7 +206,13 @@ export async function answerRequest(
   const passages = notes?.annotate(own, isNarrowed ? undefined : text).slice(0, init.limit) ?? own;
   const isFiltered = found.length === 0 && (init.path ?? init.since ?? init.until) !== undefined;
   const matchCount = isFiltered ? files?.list(init).length : undefined;
-  return { passages, score: passages[0]?.score ?? 0, matchCount, ...state };
+  return {
+    passages,
+    score: passages[0]?.score ?? 0,
+    matchCount,
+    ...state,
+    ...(isEmbedding && { isEmbedding }),
+  };
 }
 
 export interface AskOwnerInit {

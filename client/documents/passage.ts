@@ -132,6 +132,8 @@ export interface DocumentSource {
   unreadCount?(): number;
   /** Files that wait to be indexed, and so are not searched yet. */
   pendingCount?(): number;
+  /** Whether some passages wait for their embeddings, so that only keywords find them. */
+  isEmbedding?(): boolean;
   /** The links between names and documents: around the names that contain `text`, or else the strongest ones. */
   links?(text: string, limit: number): LinkGraph;
   /** Without it, the documents can only be searched. */

@@ -61,7 +61,7 @@ export interface SearchResult {
   readonly unreadFiles: number;
   /** The owners of those files, each with its number of unread files. */
   readonly unreadBy: readonly { readonly agent: Did; readonly name: string; readonly count: number }[];
-  /** Owners that are still indexing, each with its number of files that were not searched. */
+  /** Owners that are still indexing, each with its number of files that were not searched: 0 if only embeddings are missing. */
   readonly pendingBy?: SearchResult['unreadBy'];
   /** The search's filter, if no file of any owner that replied matches it. */
   readonly unmatchedFilter?: DocumentFilter;
@@ -251,11 +251,13 @@ export async function listGaps(agent: Agent, replies: ReadonlyMap<Did, OwnerRepl
     typeof reason === 'string' ? [{ owner, reason }] : [],
   );
   const known = failed.length === 0 ? [] : await agent.listAgents(failed.map(({ owner }) => owner));
-  const countBy = (countOf: (reply: OwnerReply) => number) =>
-    answered
-      .map((reply) => ({ agent: reply.owner, name: reply.name, count: countOf(reply) }))
-      .filter(({ count }) => count > 0);
-  const unreadBy = countBy(({ unreadCount = 0, pendingCount = 0 }) => unreadCount - pendingCount);
+  const unreadBy = answered
+    .map(({ owner, name, unreadCount = 0, pendingCount = 0 }) => ({
+      agent: owner,
+      name,
+      count: unreadCount - pendingCount,
+    }))
+    .filter(({ count }) => count > 0);
   return {
     unanswered: failed.map(({ owner, reason }) => ({
       agent: owner,
@@ -267,6 +269,8 @@ export async function listGaps(agent: Agent, replies: ReadonlyMap<Did, OwnerRepl
       .map(({ owner, name, score }) => ({ agent: owner, name, score })),
     unreadFiles: unreadBy.reduce((sum, { count }) => sum + count, 0),
     unreadBy,
-    pendingBy: countBy(({ pendingCount = 0 }) => pendingCount),
+    pendingBy: answered
+      .filter((reply) => reply.pendingCount || reply.isEmbedding)
+      .map(({ owner, name, pendingCount = 0 }) => ({ agent: owner, name, count: pendingCount })),
   };
 }

@@ -60,6 +60,7 @@ export function openOwnDocuments(agent: Agent, source: DocumentSource, job: JobR
     version: () => source.version(),
     unreadCount: () => source.unreadCount?.() ?? 0,
     pendingCount: () => source.pendingCount?.() ?? 0,
+    isEmbedding: () => source.isEmbedding?.() ?? false,
     async search(query, init) {
       const { asker = agent.did, delegation } = job.read();
       if (delegation !== undefined && delegation.requester.agent !== asker) return [];

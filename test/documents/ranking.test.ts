@@ -246,6 +246,20 @@ test('a folder answers from the files that are read, and counts the others', asy
   expect(shared.pendingCount).toBe(0);
 });
 
+test('an edited file counts as pending until it is read again', async () => {
+  const folder = makeFolder({ 'rule.txt': 'The limit is 110.' });
+  let isEdited = false;
+  const { extract, resume } = pauseReading(() => isEdited);
+  const { shared, untilRead } = open(folder, undefined, extract);
+  onTestFinished(() => resume());
+  await untilRead();
+  isEdited = true;
+  writeFiles(folder, { 'rule.txt': 'The limit is now 145.' });
+  await expect.poll(() => shared.pendingCount, { timeout: 30_000 }).toBe(1);
+  resume();
+  await expect.poll(() => shared.pendingCount, { timeout: 30_000 }).toBe(0);
+});
+
 test('an index of release 0.3.0 answers by words and by vectors while its files are read again', async () => {
   const folder = makeFolder({ 'van.txt': 'The van needs diesel.', 'edited.txt': 'Nothing.' });
   const earlier = new DatabaseSync(join(folder, '.earlier.db'));
