@@ -16,7 +16,8 @@ import { type Converters, extractionLimits } from './extract/extracted.ts';
 import { findAbsence } from './folder-presence.ts';
 import { type ListedFile, type Listing, listFolder } from './list-folder.ts';
 import type { PassageIndex } from './passage-index.ts';
-import { searchPassages } from './search/search-passages.ts';
+import { RecentSearches } from './search/recent-searches.ts';
+import { type Scored, searchPassages } from './search/search-passages.ts';
 import { importEarlierIndex, isStillValid } from './upgrade-index.ts';
 
 export interface PassageEmbedder {
@@ -71,6 +72,7 @@ export class FolderIndex {
   readonly #stopped = new AbortController();
   readonly #watchers = new Map<string, FSWatcher>();
   readonly #running: Promise<unknown>;
+  readonly #recent = new RecentSearches<readonly Scored[]>();
   readonly #reported = new Set<string>();
   readonly #firstRead = Promise.withResolvers<void>();
   readonly #startMs = performance.now();
@@ -119,14 +121,15 @@ export class FolderIndex {
     )
       await Promise.race([this.#firstRead.promise, sleep(queryMs, undefined, { ref: false })]);
     this.#assertChecked();
-    return searchPassages(this.#init.index, query, init, async (text) => {
+    const embed = async (text: string) => {
       const embedded = this.#embedder
         ?.embedAll([text])
         .catch((error: unknown) => this.#reportEmbedder(error));
       const [vector] =
         (embedded && (await Promise.race([embedded, sleep(queryMs, undefined, { ref: false })]))) ?? [];
       return vector && quantizeDense(vector);
-    });
+    };
+    return searchPassages(this.#init.index, query, init, embed, this.isEmbedding ? undefined : this.#recent);
   }
 
   /** The index, for reading. It throws until files that were deleted or changed since the last run are removed. */

@@ -9,6 +9,7 @@ import {
   type Passage,
   recallFindings,
   relevantScoreMin,
+  type SearchInit,
   type SearchResult,
   tableName,
   toEvidence,
@@ -123,18 +124,16 @@ function listLater({ result: { passages } }: FirstSearch): readonly Passage[] {
 /** The passages that may amend the best matches. A failure leaves the answer to the matches alone. */
 export async function findChanges(
   agent: Agent,
-  init: AskInit,
+  init: SearchInit & { readonly onProblem: AskInit['onProblem'] },
   text: string,
   found: readonly Passage[],
 ): Promise<readonly Passage[]> {
   const matches = found.filter(({ score }) => score >= weakScoreMin);
   const anchors = (matches[0]?.score ?? 0) < relevantScoreMin ? matches.slice(0, 1) : matches;
-  return findReferences(agent, text, anchors, { owners: init.folders, signal: init.signal }).catch(
-    (problem: unknown) => {
-      init.onProblem?.(problem);
-      return [];
-    },
-  );
+  return findReferences(agent, text, anchors, init).catch((problem: unknown) => {
+    init.onProblem?.(problem);
+    return [];
+  });
 }
 
 /** Even an LLM that gets only a few passages must see a likely change of the best one. */

@@ -54,7 +54,8 @@ async function findPassages(
   init: AskInit,
   text: string,
 ): Promise<Retrieved & { search?: FirstSearch }> {
-  const limits = { ...candidatePassages, owners: init.folders, signal: init.signal };
+  const scope = { owners: init.folders, signal: init.signal, directory: {} };
+  const limits = { ...candidatePassages, ...scope };
   const result = await searchDocuments(agent, text, limits).catch((problem: unknown) => {
     init.onProblem?.(problem);
     return undefined;
@@ -69,7 +70,9 @@ async function findPassages(
   const isWithheld = result.answersOnly.some(({ score }) => score >= relevantScoreMin);
   const gaps = isAboutDocuments && !isWithheld ? describeGaps(result) : [];
   const best = selectEvidence(hasRelevantPassage(result) ? allowed : [], text);
-  const references = await findChanges(agent, init, text, allowed).then((all) => all.filter(isAllowed));
+  const references = await findChanges(agent, { ...scope, onProblem: init.onProblem }, text, allowed).then(
+    (all) => all.filter(isAllowed),
+  );
   const used = withLikelyChanges(best, references);
   const answersOnly = result.answersOnly.filter(isAllowed);
   return {

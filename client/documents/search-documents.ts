@@ -46,6 +46,8 @@ export interface SearchInit extends DocumentFilter {
   /** How long to wait for each owner. @default 5,000 */
   readonly timeoutMs?: number | undefined;
   readonly signal?: AbortSignal | undefined;
+  /** Searches for one request can pass the same empty object, so that the owners are looked up only once. */
+  readonly directory?: { listed?: readonly [readonly Owner[], SearchResult['unanswered']] } | undefined;
 }
 
 export interface SearchResult {
@@ -183,9 +185,13 @@ export async function searchDocuments(
 export async function listOwners(
   agent: Agent,
   text: string,
-  init: Pick<SearchInit, 'owners' | 'own' | 'delegation'>,
+  init: Pick<SearchInit, 'owners' | 'own' | 'delegation' | 'directory'>,
 ) {
-  const [others, away] = await Promise.all([findOwners(agent, text, init), listOfflineOwners(agent)]);
+  const { directory = {} } = init;
+  const [others, away] =
+    directory.listed ?? (await Promise.all([findOwners(agent, text, init), listOfflineOwners(agent)]));
+  // Among more owners, each text needs its own ranking.
+  if (others.length <= askedMax) directory.listed = [others, away];
   const offline = away.filter((owner) => init.delegation?.folders?.includes(owner.agent) ?? true);
   const owners: readonly Owner[] = [
     ...others,

@@ -13,6 +13,7 @@ import { chooseDocuments } from './choose-documents.ts';
 import { findByVector, findByWords, matchRarest, type Scope, scopeOf } from './find-candidates.ts';
 import { findLead, linkCandidatesMax, weighNames } from './name-links.ts';
 import { type Term, weighTerms } from './query-terms.ts';
+import type { RecentSearches } from './recent-searches.ts';
 import { type Candidate, type EmbedQuery, loadCandidates, scoreMatch } from './score-candidates.ts';
 import { searchReferences } from './search-references.ts';
 import { dropWords } from './words.ts';
@@ -24,7 +25,7 @@ const leadsMax = 3;
 const chosen = { factor: 1.15, headingBonus: 0.1 };
 const samePageFactor = 0.85;
 
-interface Scored {
+export interface Scored {
   readonly candidate: Candidate;
   readonly score: number;
   readonly link?: string;
@@ -37,6 +38,7 @@ export async function searchPassages(
   query: string,
   init: SourceSearchInit = {},
   embed: EmbedQuery = async () => undefined,
+  recent?: RecentSearches<readonly Scored[]>,
 ): Promise<readonly ScoredExcerpt[]> {
   const [scope, limit] = [scopeOf(index, init), init.limit ?? 10];
   function withOpening(passage: ScoredExcerpt): ScoredExcerpt {
@@ -49,7 +51,9 @@ export async function searchPassages(
     return (await searchReferences(index, init.about, { scope, embed })).slice(0, limit).map(withOpening);
   const terms = weighTerms(index, query);
   const search = { index, query, terms, scope, embed };
-  const scored = await (init.names === undefined ? searchDirectly(search) : searchNames(search, init.names));
+  const scoreAll = () =>
+    init.names === undefined ? searchDirectly(search) : searchNames(search, init.names);
+  const scored = await (recent?.reuse(index.db, [query, scope, init.names], scoreAll) ?? scoreAll());
   const stems = new Map(scored.map(({ candidate }) => [candidate.excerpt.text, candidate.stems]));
   const merged = mergeCopies(
     spreadOverPages(scored).map(({ candidate, score, ...rest }) => ({
