@@ -346,7 +346,20 @@ describe('a broken frame gets a close code', () => {
 });
 
 describe('abuse is bounded', () => {
-  caseCount += 8;
+  caseCount += 9;
+  it('a batch has at most 64 messages, and a bad one does not affect the others', async () => {
+    const agent = await joinAgent(node, 'batcher');
+    const pings = Array.from({ length: 70 }, (_, at) => JSON.stringify({ type: 'ping', nonce: `${at}` }));
+    const last = agent.next(({ nonce }) => nonce === 'last');
+    agent.say(pings.with(1, '{').join('\x1e'));
+    agent.say({ type: 'ping', nonce: 'last' });
+    await last;
+    const replies = agent.received.flatMap(({ nonce, code }) => nonce ?? code ?? []);
+    const served = Array.from({ length: 63 }, (_, at) => `${at}`).with(1, 'AMP-1001');
+    expect(replies).toEqual([...served, 'AMP-1001', 'last']);
+    agent.socket.close();
+  });
+
   it('more than 50 bad messages in 10 s: AMP-1203 and close code 1008', async () => {
     const agent = await joinAgent(node, 'chatter');
     for (let at = 0; at < 60; at += 1) agent.say(`nonsense ${at}`);

@@ -85,3 +85,24 @@ test('a node that does not know an award passes its result on without a warning'
   expect(ann.of('result')).toHaveLength(1);
   expect(ben.of('error')).toEqual([]);
 });
+
+test('the messages of a job share their receipts, and each is still stored before it is passed on', () => {
+  const [task, job] = [1, 0].map((fencing) => {
+    const { mesh, ann, ben } = talk(0, () => ({}));
+    const ids = Array.from({ length: 6 }, () => {
+      const { id: task } = mesh.sign(0, ann.did, {});
+      const message = mesh.sign(0, ann.did, { type: 'progress', to: ben.did, task, fencing });
+      const commitsBefore = mesh.disks[0]!.commitCount;
+      ann.send(message);
+      mesh.run(10);
+      expect(acceptedBy(ann)).toContain(message.id);
+      expect(mesh.disks[0]!.commitCount).toBeGreaterThan(commitsBefore);
+      return message.id;
+    });
+    mesh.run(400);
+    const receipts = ann.of('receipt').filter(({ level }) => level === 'delivered');
+    expect([idsHeardBy(ben), receipts.flatMap((one) => one.ids)]).toEqual([ids, ids]);
+    return receipts.length;
+  });
+  expect([task, job]).toEqual([6, 1]);
+});
