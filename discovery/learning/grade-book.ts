@@ -85,6 +85,7 @@ export class GradeBook {
       const id = model === undefined ? agent : modelId(model);
       const grades = this.#grades.get(id) ?? [];
       this.#grades.set(id, grades);
+      if (grades.length === gradesMax && job.at < grades[0]!.job.at) continue;
       // Before release 0.5.0, the members shared the team's score.
       const grade = {
         job,

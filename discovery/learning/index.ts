@@ -27,6 +27,7 @@ export {
   type TeamRecord,
   type TeamRecordContext,
   type TeamRecordDraft,
+  teamRecordAgeMaxMs,
 } from './team-record.ts';
 export { baselineCount, createDriftWatch, type DriftEffect } from './watch-drift.ts';
 export {

@@ -15,6 +15,7 @@ export {
   decodeOutcome,
   type OutcomeContext,
   type OutcomeDraft,
+  outcomeAgeMaxMs,
   type SealedOutcome,
   sealOutcome,
 } from './outcome-record.ts';

@@ -184,9 +184,6 @@ export class EvidenceSync implements TimerOwner {
   }
 
   start(): void {
-    for (const [name, bucket] of Object.entries(evidenceBuckets))
-      for (const { key } of this.#core.store.scan(bucket, '', '', Number.MAX_SAFE_INTEGER))
-        this.noted(name, key, true);
     this.#setTimer();
   }
 }

@@ -21,6 +21,7 @@ import {
   type TeamRecordContext,
   type TeamRecordDraft,
   type TrackRecord,
+  teamRecordAgeMaxMs,
   teamRecordBucket,
 } from '../../../discovery/learning/index.ts';
 import { findSigner } from '../../../discovery/record-authority.ts';
@@ -403,7 +404,7 @@ export function createLearningService(components: LearningServiceComponents): Le
   }
 
   function start(): void {
-    for (const play of loadRecords(core, teamRecordBucket, (bytes) => decodeTeamRecord(bytes, context())))
+    for (const play of loadRecords<TeamRecord>(components, teamRecordBucket, teamRecordAgeMaxMs))
       step({ type: 'play-loaded', atMs: core.clock.nowMs(), play });
     prune();
   }

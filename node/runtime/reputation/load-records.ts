@@ -1,22 +1,33 @@
 /** Reads a node's stored reputation records when it starts. */
-import type { Checked } from '../../../protocol/errors.ts';
+import type { SealedBytes } from '../../../discovery/sealed.ts';
+import { readUtf8, toHex } from '../../../protocol/bytes.ts';
+import { limits } from '../../../protocol/limits.ts';
+import type { Verified } from '../../../protocol/signing.ts';
+import { walkRows } from '../../../protocol/walk-rows.ts';
 import type { PeerCore } from '../core/index.ts';
 
-/** Returns the valid records of a bucket, and deletes those that have expired while the node was stopped. */
-export function loadRecords<Item>(
-  core: PeerCore,
+/**
+ * Yields the valid records of a bucket, and deletes those that have expired while the node was stopped. A record was
+ * verified before it was stored under its hash, so an equal hash stands for its signatures.
+ */
+export function* loadRecords<Body extends { readonly mesh: string; readonly at: number }>(
+  { core, onHeld }: { readonly core: PeerCore; readonly onHeld: (id: string, isHeld: boolean) => void },
   bucket: string,
-  decode: (bytes: Uint8Array) => Checked<Item>,
-): Item[] {
+  ageMaxMs: number,
+): Generator<Verified<SealedBytes<Body>>> {
+  const nowMs = core.clock.nowMs();
   const expired: string[] = [];
-  const records = core.store.scan(bucket, '', '', Number.MAX_SAFE_INTEGER).flatMap(({ key, value }) => {
-    const read = decode(value as Uint8Array);
-    if (read.ok) return [read.value];
-    if (read.refusal.code === 'AMP-1602') expired.push(key);
-    else core.countIgnored(bucket, read.refusal.code);
-    return [];
-  });
-  // At once, because the exchange with other nodes reads the bucket next.
+  for (const { key: id, value } of walkRows(core.store, bucket)) {
+    const bytes = value as Uint8Array;
+    const body = toHex(core.keys.hash(bytes)) === id ? (JSON.parse(readUtf8(bytes)!) as Body) : undefined;
+    if (body === undefined) core.countIgnored(bucket, 'AMP-1601');
+    else if (body.mesh !== core.mesh) core.countIgnored(bucket, 'AMP-1105');
+    else if (body.at > nowMs + limits.clockSkewMs) core.countIgnored(bucket, 'AMP-1012');
+    else if (body.at + ageMaxMs <= nowMs) expired.push(id);
+    else {
+      onHeld(id, true);
+      yield { id, bytes, body } as Verified<SealedBytes<Body>>;
+    }
+  }
   if (expired.length > 0) core.store.commit(expired.map((key) => ({ bucket, key, value: null })));
-  return records;
 }

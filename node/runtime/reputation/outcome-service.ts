@@ -10,6 +10,7 @@ import {
   decodeOutcome,
   type OutcomeContext,
   type OutcomeDraft,
+  outcomeAgeMaxMs,
   outcomeBucket,
   type ReputationInput,
   ReputationTable,
@@ -336,7 +337,7 @@ export function createOutcomeService(components: OutcomeServiceComponents): Outc
   }
 
   function start(): void {
-    const outcomes = loadRecords(core, outcomeBucket, (bytes) => decodeOutcome(bytes, context()));
+    const outcomes = [...loadRecords<SealedOutcome['body']>(components, outcomeBucket, outcomeAgeMaxMs)];
     const atMs = core.clock.nowMs();
     for (const { body } of outcomes)
       if (agents.get(body.rater as Did) !== undefined) trusted.add(body.rater as Did);
