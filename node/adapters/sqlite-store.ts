@@ -30,6 +30,8 @@ const schemaVersion = 1;
 const walBytesMax = 64 * 1024 * 1024;
 /** Rewriting this much takes a second or two. A larger file reuses its free pages until `ampmesh compact`. */
 const quickCompactionBytesMax = 128 * 1024 * 1024;
+/** Checking a file of this size takes no noticeable time. */
+const alwaysCheckedBytesMax = 16 * 1024 * 1024;
 /** SQLITE_BUSY and SQLITE_LOCKED: another process has the file open. */
 const busyCodes = new Set([5, 6]);
 /** SQLITE_FULL. Unlike after an I/O error, the file is known to be unchanged. */
@@ -46,7 +48,10 @@ const openStores = new Map<string, SqliteStore>();
 export interface SqliteStoreInit {
   /** Path of the database; its folder is made when missing. */
   readonly file: string;
-  /** Read the whole file once at open and refuse a damaged one. Default true; about 1 s per GB. */
+  /**
+   * Read the whole file once at open and refuse a damaged one; about 1 s per GB. By default, only a large file that is
+   * unchanged since it was closed without an error is not checked.
+   */
   readonly checkOnOpen?: boolean;
   /** Accept commits again after a full disk has refused one. Only for callers that handle each failed commit. */
   readonly survivesFullDisk?: boolean;
@@ -81,6 +86,16 @@ export function openSqliteStore(init: SqliteStoreInit): SqliteStore {
   let isOpen = true;
   /** After a failed commit the file's state is unknown: nothing more is written by this process. */
   let failure: AmpError | undefined;
+  let hasReadFailed = false;
+
+  function reading<T>(read: () => T): T {
+    try {
+      return read();
+    } catch (cause) {
+      hasReadFailed = true;
+      throw storeFailed(init.file, cause);
+    }
+  }
 
   function commit(writes: readonly Write[]): void {
     assert(isOpen, 'the store is closed');
@@ -114,7 +129,7 @@ export function openSqliteStore(init: SqliteStoreInit): SqliteStore {
         throw storeFailed(file, cause);
       }
     },
-    compact: () => reading(init.file, () => database.exec('VACUUM; PRAGMA wal_checkpoint(TRUNCATE)')),
+    compact: () => reading(() => database.exec('VACUUM; PRAGMA wal_checkpoint(TRUNCATE)')),
     compactIfSparse() {
       const read = (name: string) => Number(database.prepare(`PRAGMA ${name}`).get()?.[name]);
       const usedBytes = (read('page_count') - read('freelist_count')) * read('page_size');
@@ -122,12 +137,12 @@ export function openSqliteStore(init: SqliteStoreInit): SqliteStore {
     },
     get(bucket, key) {
       assert(isOpen, 'the store is closed');
-      const row = reading(init.file, () => statements.get.get(bucket, key));
+      const row = reading(() => statements.get.get(bucket, key));
       return row === undefined ? undefined : (row.value as StoreValue);
     },
     scan(bucket, fromKey, toKey, limit) {
       assert(isOpen, 'the store is closed');
-      const rows = reading(init.file, () =>
+      const rows = reading(() =>
         toKey === ''
           ? statements.scanToEnd.all(bucket, fromKey, limit)
           : statements.scan.all(bucket, fromKey, toKey, limit),
@@ -139,6 +154,7 @@ export function openSqliteStore(init: SqliteStoreInit): SqliteStore {
       isOpen = false;
       openStores.delete(realPath);
       database.close();
+      if (failure === undefined && !hasReadFailed && init.checkOnOpen !== false) markClosed(init.file);
     },
   };
   try {
@@ -188,7 +204,8 @@ function openDatabase(init: SqliteStoreInit): DatabaseSync {
     // On macOS, plain fsync leaves data in the drive's cache. Other systems ignore these two settings.
     database.exec('PRAGMA fullfsync = ON; PRAGMA checkpoint_fullfsync = ON');
     database.exec(`PRAGMA journal_size_limit = ${walBytesMax}; BEGIN IMMEDIATE; COMMIT`);
-    if (init.checkOnOpen ?? true) checkIntegrity(database, init.file);
+    const isUnchanged = takeClosedMark(init.file);
+    if (init.checkOnOpen ?? !isUnchanged) checkIntegrity(database, init.file);
     createSchema(database, init.file);
     writeOwner(init.file);
     syncFolder(init.file);
@@ -207,6 +224,28 @@ function createPrivateFile(file: string): void {
   } catch (cause) {
     throw storeFailed(file, cause);
   }
+}
+
+function markClosed(file: string): void {
+  try {
+    if (statSync(file).size > alwaysCheckedBytesMax)
+      writeFileSync(`${file}.closed`, describeFile(file), { mode: 0o600 });
+  } catch {
+    // Without the mark, as on a full disk, the next open checks the file.
+  }
+}
+
+/** Whether the file is as it was closed. Removes the mark, so that the open after a crash finds none. */
+function takeClosedMark(file: string): boolean {
+  const mark = `${file}.closed`;
+  const isUnchanged = existsSync(mark) && readFileSync(mark, 'utf8') === describeFile(file);
+  rmSync(mark, { force: true });
+  return isUnchanged;
+}
+
+function describeFile(file: string): string {
+  const { ino, size, mtimeMs } = statSync(file);
+  return `${ino} ${size} ${mtimeMs}`;
 }
 
 function checkIntegrity(database: DatabaseSync, file: string): void {
@@ -319,14 +358,6 @@ function checkWrite({ bucket, key, value }: Write): void {
       bucket: bucket.toWellFormed(),
       key: key.toWellFormed(),
     });
-}
-
-function reading<T>(file: string, read: () => T): T {
-  try {
-    return read();
-  } catch (cause) {
-    throw storeFailed(file, cause);
-  }
 }
 
 function rollBack(database: DatabaseSync): void {

@@ -135,6 +135,24 @@ describe('SqliteStore', () => {
     store.close();
   });
 
+  it('checks a large file only if it has changed since it was closed', () => {
+    const file = join(folder, 'large.sqlite');
+    const store = openSqliteStore({ file });
+    store.commit([{ bucket: 'b', key: 'k', value: new Uint8Array(17 * 2 ** 20) }]);
+    store.close();
+    const prepare = vi.spyOn(DatabaseSync.prototype, 'prepare');
+    onTestFinished(() => prepare.mockRestore());
+    const reopened = openSqliteStore({ file });
+    expect(prepare).not.toHaveBeenCalledWith(expect.stringContaining('quick_check'));
+    // A crash now would leave no mark.
+    expect(fs.existsSync(`${file}.closed`)).toBe(false);
+    reopened.close();
+
+    writeFileSync(file, fs.readFileSync(file).fill(0xff, 2 ** 20, 2 ** 21));
+    expect(() => openSqliteStore({ file })).toThrow(/AMP-1303/);
+    expect(prepare).toHaveBeenCalledWith(expect.stringContaining('quick_check'));
+  });
+
   it("refuses a damaged file, a stranger's database and one of a later version", () => {
     const damaged = join(folder, 'damaged.sqlite');
     const store = openSqliteStore({ file: damaged });
