@@ -48,7 +48,7 @@ export function createNodeMetrics(): NodeMetrics {
       gauge('outbox_bytes', 'Their size.', () => mail().outboxBytes);
       gauge('mailbox_messages', 'Messages waiting for agents of this node.', () => mail().mailboxCount);
       gauge('dead_letters', 'Messages that could not be delivered.', () => mail().deadCount);
-      gauge('spaces', 'Spaces kept for agents of this node.', () => peer.spaces.machine.spaces().length);
+      gauge('spaces', 'Spaces kept for agents of this node.', () => peer.spaces.count);
       gauge(
         'capability_records',
         'Capability records in the index.',

@@ -1,6 +1,7 @@
 /** Lets the operator list and moderate local agents' spaces, on behalf of a space owner attached to this node. */
 import * as z from 'zod';
 import type { Did, SpaceId } from '../../protocol/brand.ts';
+import { compareText } from '../../protocol/bytes.ts';
 import { accept, type Checked, refuse } from '../../protocol/errors.ts';
 import type { Members } from '../../protocol/records.ts';
 import { type Moderated, type Quarantined, removedIn } from '../../protocol/space/moderation.ts';
@@ -74,10 +75,7 @@ export function createSpaceAdmin(peer: MeshPeer, mesh: Pick<MembershipAdmin, 'na
 
   return {
     list: (): readonly ShownSpace[] =>
-      machine
-        .spaces()
-        .flatMap((id) => machine.members(id) ?? [])
-        .map(describe),
+      Array.from(peer.spaces.records(), describe).sort((a, b) => compareText(a.id, b.id)),
     show(id: string): Checked<ShownSpace> {
       const found = find(id);
       return found.ok

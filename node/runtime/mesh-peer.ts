@@ -217,6 +217,7 @@ export class MeshPeer implements TimerOwner {
     core.turn.flush();
     this.#isStopped = true;
     core.timers.cancelAll();
+    this.spaces.stop();
     core.turn.flush();
   }
 

@@ -34,7 +34,7 @@ export function createNodeViews(peer: MeshPeer, init: NodeViewInit, surroundings
         peerCount: new Set(connections.map((one) => one.node)).size,
         agentCount: peer.local.list().length,
         onlineAgentCount: online.length,
-        spaceCount: peer.spaces.machine.spaces().length,
+        spaceCount: peer.spaces.count,
         mail: peer.delivery.machine.gauges,
         index: { ...peer.capabilities.index.sizes(), mode: peer.capabilities.mode },
         blobBytes,

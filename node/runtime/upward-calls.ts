@@ -64,7 +64,9 @@ export class UpwardCalls
     if (hasLeft) delivery.deadLetters.forwardPending();
     memory.made?.located(agent);
     capabilities.audienceMoved(agent);
-    for (const space of spaces.service.spacesOf(agent)) spaces.service.greet(space, node);
+    // Archived spaces follow an agent only from the node that it has left.
+    const shared = hasLeft ? spaces.service.list(agent) : spaces.service.machine.spacesOf(agent);
+    for (const space of shared) spaces.service.greet(space, node);
   }
 
   /** Sends a message on behalf of a local agent, with the same checks as the agent's own messages. */

@@ -2,7 +2,9 @@
 import type { Did, NodeId, SpaceId } from '../brand.ts';
 import { compareText } from '../bytes.ts';
 import { CompactMap } from '../compact-map.ts';
+import { readPrivateOwners } from '../privacy/index.ts';
 import type { Members } from '../records.ts';
+import type { Verified } from '../signing.ts';
 
 /** A signed message in a space, with the fields that the state machine needs. */
 export interface SpaceEntry {
@@ -39,6 +41,29 @@ export interface SpaceContent {
   xorLow: number;
   idleRounds: number;
   nextSyncAtMs: number;
+}
+
+export interface SavedMembers {
+  readonly record: Verified<Members>;
+  readonly hash: string;
+  readonly isErased?: boolean | undefined;
+}
+
+/** The stored spaces that are not in memory. */
+export interface SpaceArchive {
+  members(id: SpaceId): SavedMembers | undefined;
+  /** Returns the entries of a space that goes back into memory. */
+  take(id: SpaceId): readonly SpaceEntry[];
+  /** Notes that a space has left memory. Its last change was several rounds of anti-entropy ago. */
+  put(id: SpaceId): void;
+}
+
+/** Closed spaces that stay in memory and are compared with a node that connects. Heuristic: about 6 MB of lookups. */
+export const idleSpacesMax = 256;
+
+/** A private space stays in memory, because the node must redact its messages and erase it when its folder changes. */
+export function mayArchive({ space, closed, policy }: Members, isErased = false): boolean {
+  return closed === true && space !== 'commons' && !isErased && readPrivateOwners(policy).length === 0;
 }
 
 export function openSpace(id: SpaceId): SpaceContent {

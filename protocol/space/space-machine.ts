@@ -23,9 +23,13 @@ import {
   addEntry,
   digestOf,
   entryKeyOf,
+  idleSpacesMax,
   inOrder,
+  mayArchive,
   openSpace,
   page,
+  type SavedMembers,
+  type SpaceArchive,
   type SpaceContent,
   type SpaceDigest,
   type SpaceEntry,
@@ -47,12 +51,6 @@ export type SpacePacket =
     }
   | { readonly kind: 'members'; readonly records: readonly Members[] }
   | { readonly kind: 'entries'; readonly texts: readonly string[] };
-
-export interface SavedMembers {
-  readonly record: Verified<Members>;
-  readonly hash: string;
-  readonly isErased?: boolean | undefined;
-}
 
 export type SpaceInput =
   /** A member record, its own signature checked, and its hash (hexadecimal SHA-256). */
@@ -105,6 +103,8 @@ export interface SpaceInit {
   readonly entriesMax?: number;
   /** All entries of one space, in bytes. @default 32 MiB */
   readonly bytesMax?: number;
+  /** @default none: all spaces stay in memory */
+  readonly archive?: SpaceArchive;
 }
 
 export class SpaceMachine implements Machine<SpaceInput, SpaceEffect> {
@@ -113,10 +113,14 @@ export class SpaceMachine implements Machine<SpaceInput, SpaceEffect> {
   readonly #spaces = new CompactMap<SpaceId, SpaceContent>();
   /** The spaces whose anti-entropy has not ended. Old jobs are not among them, so they cost no time. */
   readonly #syncing = new CompactMap<SpaceId, SpaceContent>();
+  /** The spaces in memory that may be archived, oldest first. */
+  readonly #idle = new CompactMap<SpaceId, true>();
+  readonly #archive: SpaceArchive | undefined;
   /** When the timer fires, which is when the earliest anti-entropy round is due. */
   #timerDueAtMs = Number.POSITIVE_INFINITY;
 
   constructor(init: SpaceInit = {}) {
+    this.#archive = init.archive;
     this.#entriesMax = init.entriesMax ?? 10_000;
     this.#bytesMax = init.bytesMax ?? 32 * 1024 * 1024;
   }
@@ -148,9 +152,19 @@ export class SpaceMachine implements Machine<SpaceInput, SpaceEffect> {
     return space;
   }
 
+  /** Returns a space, and loads it if it is archived. */
+  #find(id: SpaceId): SpaceContent | undefined {
+    const known = this.#spaces.get(id);
+    const saved = known === undefined ? this.#archive?.members(id) : undefined;
+    if (saved === undefined) return known;
+    const space = this.#restore(saved, this.#archive!.take(id));
+    this.#endSync(space);
+    return space;
+  }
+
   #seeMembers(record: Verified<Members>, hash: string, atMs: number): readonly SpaceEffect[] {
     const id = record.space as SpaceId;
-    const known = this.#spaces.get(id);
+    const known = this.#find(id);
     const refusal = judgeMembers(known, record, hash);
     if (refusal !== undefined) return ignore(refusal);
     const space = known ?? this.#open(id);
@@ -179,10 +193,11 @@ export class SpaceMachine implements Machine<SpaceInput, SpaceEffect> {
   }
 
   #erase(id: SpaceId): readonly SpaceEffect[] {
-    const known = this.#spaces.get(id);
+    const known = this.#find(id);
     if (known?.members === undefined) return ignore('unknown-space');
     const { members, membersHash, authors, entries } = known;
     this.#syncing.delete(id);
+    this.#idle.delete(id);
     this.#spaces.set(id, { ...openSpace(id), members, membersHash, authors, isErased: true });
     const saved = JSON.stringify({ record: members, hash: membersHash, isErased: true });
     return [
@@ -206,7 +221,7 @@ export class SpaceMachine implements Machine<SpaceInput, SpaceEffect> {
   }
 
   #seeEntry(entry: SpaceEntry, atMs: number): readonly SpaceEffect[] {
-    const space = this.#spaces.get(entry.space);
+    const space = this.#find(entry.space);
     if (space?.members === undefined) return ignore('unknown-space');
     if (space.isErased) return ignore('erased-space');
     if (space.entries.has(entryKeyOf(entry))) return ignore('known-entry');
@@ -235,7 +250,7 @@ export class SpaceMachine implements Machine<SpaceInput, SpaceEffect> {
   #answerPacket(node: NodeId, packet: SpacePacket, isHolder: boolean, atMs: number): readonly SpaceEffect[] {
     if (packet.kind === 'digest') return packet.digests.flatMap((digest) => this.#compare(node, digest));
     if (packet.kind !== 'pull') return ignore('handled-as-members-or-entries');
-    const space = this.#spaces.get(packet.space);
+    const space = this.#find(packet.space);
     if (space?.members === undefined) return ignore('unknown-space');
     // Only a member's node may receive the space's entries.
     if (!isHolder) return ignore('not-a-holder');
@@ -248,7 +263,7 @@ export class SpaceMachine implements Machine<SpaceInput, SpaceEffect> {
   }
 
   #compare(node: NodeId, digest: SpaceDigest): readonly SpaceEffect[] {
-    const space = this.#spaces.get(digest.space);
+    const space = this.#find(digest.space);
     // The sender considers this node a holder, so a member has moved here or the membership record was lost in transit.
     if (space?.members === undefined)
       return [
@@ -286,7 +301,7 @@ export class SpaceMachine implements Machine<SpaceInput, SpaceEffect> {
   }
 
   #greet(id: SpaceId, nodes: readonly NodeId[], all?: readonly NodeId[]): readonly SpaceEffect[] {
-    const space = this.#spaces.get(id);
+    const space = this.#find(id);
     if (space?.members === undefined) return ignore('unknown-space');
     const mayEnd = space.members.closed === true && space.idleRounds >= closedRoundsMin;
     if (mayEnd && all?.every((node) => space.inStep?.has(node))) this.#endSync(space);
@@ -314,11 +329,18 @@ export class SpaceMachine implements Machine<SpaceInput, SpaceEffect> {
     space.nextSyncAtMs = Number.POSITIVE_INFINITY;
     space.inStep = undefined;
     this.#syncing.delete(space.id);
+    if (this.#archive === undefined || !mayArchive(space.members!, space.isErased)) return;
+    if (this.#idle.set(space.id, true).size <= idleSpacesMax) return;
+    const oldest = this.#idle.keys().next().value!;
+    this.#idle.delete(oldest);
+    this.#spaces.delete(oldest);
+    this.#archive.put(oldest);
   }
 
   /** Resets the anti-entropy backoff after a change. It never postpones a round, so busy spaces still sync. */
   #wake(space: SpaceContent, atMs: number): readonly SpaceEffect[] {
     if (!space.isErased) this.#syncing.set(space.id, space);
+    this.#idle.delete(space.id);
     space.idleRounds = 0;
     space.inStep?.clear();
     space.nextSyncAtMs = Math.min(space.nextSyncAtMs, atMs + syncFirstMs);
@@ -343,26 +365,34 @@ export class SpaceMachine implements Machine<SpaceInput, SpaceEffect> {
     entries: readonly SpaceEntry[],
     atMs: number,
   ): readonly SpaceEffect[] {
-    for (const { record, hash, isErased } of members) {
-      const space = this.#open(record.space as SpaceId);
-      if (isErased) space.isErased = true;
-      else this.#syncing.set(space.id, space);
-      space.members = record;
-      space.membersHash = hash;
-      addAuthors(space, record);
+    const bySpace = Map.groupBy(entries, ({ space }): string => space);
+    for (const saved of members) {
+      const space = this.#restore(saved, bySpace.get(saved.record.space) ?? []);
+      if (!space.isErased) this.#syncing.set(space.id, space);
       space.nextSyncAtMs = atMs + syncFirstMs;
-    }
-    for (const entry of entries) {
-      const space = this.#spaces.get(entry.space);
-      if (space === undefined) continue;
-      space.authors.add(entry.from);
-      addEntry(space, entry);
     }
     return this.#armForAll();
   }
 
+  #restore({ record, hash, isErased }: SavedMembers, entries: readonly SpaceEntry[]): SpaceContent {
+    const space = this.#open(record.space as SpaceId);
+    if (isErased) space.isErased = true;
+    space.members = record;
+    space.membersHash = hash;
+    addAuthors(space, record);
+    for (const entry of entries) {
+      space.authors.add(entry.from);
+      addEntry(space, entry);
+    }
+    return space;
+  }
+
   members(id: SpaceId): Members | undefined {
-    return this.#spaces.get(id)?.members;
+    return this.#spaces.get(id)?.members ?? this.#archive?.members(id)?.record;
+  }
+
+  isLoaded(id: SpaceId): boolean {
+    return this.#spaces.has(id);
   }
 
   isErased(id: SpaceId): boolean {
@@ -375,19 +405,20 @@ export class SpaceMachine implements Machine<SpaceInput, SpaceEffect> {
 
   /** Whether the agent is a member, or ever was. */
   isAuthor(id: SpaceId, agent: Did): boolean {
-    return this.#spaces.get(id)?.authors.has(agent) === true;
+    return this.#find(id)?.authors.has(agent) === true;
   }
 
   /** Returns the entries sorted by (timestamp, author, id), which is the same order on every node. */
   entries(id: SpaceId): readonly SpaceEntry[] {
-    const space = this.#spaces.get(id);
+    const space = this.#find(id);
     return space === undefined ? [] : inOrder(space);
   }
 
   entry(id: SpaceId, entryId: string): SpaceEntry | undefined {
-    return this.#spaces.get(id)?.entriesById.get(entryId)?.[0];
+    return this.#find(id)?.entriesById.get(entryId)?.[0];
   }
 
+  /** Returns the agent's spaces that are in memory. */
   spacesOf(agent: Did): readonly SpaceId[] {
     const own = [...this.#spaces.values()].filter(
       ({ id, authors }) => authors.has(agent) && this.isMember(id, agent),
@@ -395,6 +426,7 @@ export class SpaceMachine implements Machine<SpaceInput, SpaceEffect> {
     return own.map(({ id }) => id).sort(compareText);
   }
 
+  /** Returns the spaces in memory: all but the archived ones. */
   spaces(): readonly SpaceId[] {
     return [...this.#spaces.keys()].sort(compareText);
   }

@@ -24,8 +24,8 @@ const searchedMax = 30;
 const relationsMax = 100_000;
 
 export function listMemories({ peer, journal }: Observability, viewer: PageViewer) {
-  const spaces = peer.spaces.machine
-    .spaces()
+  const spaces = peer.spaces
+    .list()
     .filter((id) => authorize(viewer.access, 'POST /memory').ok || viewer.isMember(id));
   return spaces
     .toSorted()

@@ -52,7 +52,7 @@ export class GraphModule {
       },
       this.#init,
     );
-    this.#made.start();
+    this.#made.start(spaces.machine.spaces());
     return this.#made;
   }
 

@@ -30,7 +30,7 @@ import type { DecisionOutcome } from '../decisions/index.ts';
 import type { LocalAgent, PresenceModule, Speaker } from '../presence/index.ts';
 import { readCertified } from './memory-certificates.ts';
 import { createMemoryExchange } from './memory-exchange.ts';
-import { listStoredAuthors, listStoredSpaces } from './memory-history.ts';
+import { listStoredAuthors } from './memory-history.ts';
 import { createMemoryInspector, type MemoryInspector } from './memory-inspector.ts';
 import type { ChangeMembers } from './memory-scopes.ts';
 import type { SemanticSearchComponents } from './memory-semantic-search.ts';
@@ -80,7 +80,8 @@ export interface MemoryService extends MemoryInspector {
   deleteSpace(space: SpaceId): void;
   /** Deletes the attachment records that expired before this time and that no stored frame needs. */
   dropVouchers(beforeMs: number): void;
-  start(): void;
+  /** Opens the stored graphs of the commons and of these spaces, unless they are dissolved. */
+  start(ids: readonly SpaceId[]): void;
   stop(): void;
 }
 
@@ -125,6 +126,16 @@ export function createMemoryService(
     for (const space of spaces.values()) space.tellGraph({ type: 'owners-known', owners });
   }
 
+  /** Every past requester is a known author, so a graph gets only the owners of those that can have written to it. */
+  function loadOwners(space: MemorySpace): void {
+    const { members = [], removed = [] } = membersOf(space.id) ?? {};
+    const attachments =
+      space.id === 'commons'
+        ? vouchers.list()
+        : [...members, ...removed].flatMap(({ agent }) => vouchers.list(agent as Did));
+    space.tellGraph({ type: 'owners-known', owners: readOwners(attachments, ownerOf) });
+  }
+
   function open(id: SpaceId): MemorySpace {
     closeLater(id);
     const known = spaces.get(id);
@@ -147,7 +158,7 @@ export function createMemoryService(
     spaces.set(id, space);
     space.setPolicy(policyOf(id));
     space.setScopes(scopesOf(id));
-    space.tellGraph({ type: 'owners-known', owners: readOwners(vouchers.list(), ownerOf) });
+    loadOwners(space);
     space.tellGraph({ type: 'claims-certified', claims: certified.get(id) ?? [] });
     space.give({ type: 'start' });
     return space;
@@ -162,14 +173,22 @@ export function createMemoryService(
    */
   function closeLater(id: SpaceId): void {
     if (!isOver(id)) return;
-    core.timers.apply(
-      'memory',
-      { type: 'set-timer', timer: id, dueAtMs: core.clock.nowMs() + overMs },
-      () => {
-        spaces.get(id)?.close();
-        spaces.delete(id);
-      },
+    core.timers.apply('memory', { type: 'set-timer', timer: id, dueAtMs: core.clock.nowMs() + overMs }, () =>
+      close(id),
     );
+  }
+
+  function close(id: SpaceId): void {
+    spaces.get(id)?.close();
+    spaces.delete(id);
+  }
+
+  /** Returns whether the space can be opened. At the limit, the oldest dissolved space is closed for it. */
+  function reserve(id: SpaceId): boolean {
+    if (spaces.has(id) || spaces.size < spacesMax) return true;
+    const over = spaces.keys().find(isOver);
+    if (over !== undefined) close(over);
+    return over !== undefined;
   }
 
   function scopesOf(id: SpaceId): Scopes {
@@ -197,8 +216,8 @@ export function createMemoryService(
     const id = body.space as SpaceId;
     if (!isOurs(id)) return core.countIgnored('memory', 'no-member-here');
     if (!holders(id).includes(from)) return core.countIgnored('memory', 'not-a-holder');
-    if (!spaces.has(id) && spaces.size >= spacesMax) return core.countIgnored('memory', 'too-many-spaces');
     if (!spaces.has(id) && isOver(id)) return core.countIgnored('memory', 'space-is-over');
+    if (!reserve(id)) return core.countIgnored('memory', 'too-many-spaces');
     const space = spaces.get(id) ?? open(id);
     space.isHeard = true;
     const done = exchange.applyBody(space, from, body);
@@ -209,7 +228,7 @@ export function createMemoryService(
   function enter(agent: LocalAgent, id: SpaceId): Checked<MemorySpace> {
     if (!isMember(id, agent.did))
       return refuse('AMP-1401', 'Only members can read and write the knowledge graph of a space.', 'space');
-    if (!spaces.has(id) && spaces.size >= spacesMax)
+    if (!reserve(id))
       return refuse(
         'AMP-1707',
         `A node stores the knowledge graphs of at most ${spacesMax} spaces.`,
@@ -230,8 +249,10 @@ export function createMemoryService(
     space.openWriter(agent.did, key, String(membersOf(space.id)?.version ?? 0));
   }
 
-  function start(): void {
-    for (const id of listStoredSpaces(core.store)) if (isOurs(id) && !isOver(id)) open(id);
+  function start(ids: readonly SpaceId[]): void {
+    for (const id of [...ids, 'commons' as SpaceId].sort())
+      if (isOurs(id) && !isOver(id) && core.store.scan(frameBucket, ...spaceRange(id), 1).length > 0)
+        open(id);
   }
 
   return {
@@ -245,6 +266,7 @@ export function createMemoryService(
       const space = spaces.get(id);
       if (space === undefined) return;
       closeLater(id);
+      loadOwners(space);
       space.setPolicy(policyOf(id));
       space.setScopes(scopesOf(id));
       for (const agent of exchange.followers(id)) if (!mayFollow(agent, space)) exchange.unfollow(agent, id);

@@ -71,12 +71,9 @@ export function answerQuery(
     case 'quarantine':
       return accept({ items: components.spaces.quarantined(query.filter?.space as SpaceId).slice(0, limit) });
     case 'spaces': {
-      const { machine } = components.spaces;
-      return accept({
-        items: (query.text === undefined ? machine.spaces() : [query.text as SpaceId]).filter((id) =>
-          machine.isMember(id, agent.did),
-        ),
-      });
+      const { spaces } = components;
+      if (query.text === undefined) return accept({ items: spaces.list(agent.did) });
+      return accept({ items: spaces.machine.isMember(query.text as SpaceId, agent.did) ? [query.text] : [] });
     }
     case 'mail':
       return accept({ items: components.delivery.mail.machine.list(agent.did).slice(0, limit) });

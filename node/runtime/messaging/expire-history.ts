@@ -11,10 +11,13 @@ export function expireHistory(parts: MessagingComponents, beforeMs: number): num
   const { core, spaces, deciding, memory, delivery } = parts;
   spaces.expiredBeforeMs = beforeMs;
   const isQuiet = (space: SpaceId) => (spaces.machine.entries(space).at(-1)?.at ?? 0) < beforeMs;
-  const expired = spaces.machine
-    .spaces()
-    .filter((space) => spaces.isExpired(spaces.machine.members(space)) && isQuiet(space))
-    .slice(0, spacesPerCallMax);
+  const expired = spaces
+    .records()
+    .filter((record) => spaces.isExpired(record))
+    .map(({ space }) => space as SpaceId)
+    .filter(isQuiet)
+    .take(spacesPerCallMax)
+    .toArray();
   for (const space of expired) {
     deciding.decisions.erase(space);
     memory.made?.deleteSpace(space);

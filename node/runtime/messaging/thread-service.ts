@@ -97,7 +97,7 @@ export class ThreadService {
   find(id: string, space: string | undefined, viewer?: Viewer): Envelope | undefined {
     const known = this.memory.find(id);
     if (known !== undefined) return viewer === undefined || this.#isFor(viewer, known) ? known : undefined;
-    for (const one of space === undefined ? this.#spaces.machine.spaces() : [space as SpaceId]) {
+    for (const one of space === undefined ? this.#spaces.candidatesFor(id) : [space as SpaceId]) {
       if (viewer !== undefined && !viewer.isMember(one)) continue;
       const entry = this.#spaces.machine.entry(one, id);
       if (entry !== undefined) return JSON.parse(entry.text) as Envelope;

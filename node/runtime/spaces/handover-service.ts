@@ -227,7 +227,7 @@ export class HandoverService {
     // At this point this node has released the agent and no longer signs for it.
     if (attachment.node !== from || this.#parts.presence.local.get(did) !== undefined)
       return this.#core.countIgnored('handover', 'not-there');
-    const known = this.#spaces.spacesOf(did).slice(0, spacesMax);
+    const known = this.#spaces.machine.spacesOf(did).slice(0, spacesMax);
     for (const space of known) this.#spaces.sendMembers(from, space);
     const spaces = known.map((space) => ({
       space,

@@ -21,9 +21,6 @@ import { checkSignature, hashObject, signObject, type Verified } from '../../../
 import { type Quarantined, removedIn, whyQuarantined } from '../../../protocol/space/moderation.ts';
 import type { SpaceEntry } from '../../../protocol/space/space-content.ts';
 import {
-  entryBucket,
-  membersBucket,
-  type SavedMembers,
   type SpaceEffect,
   type SpaceInput,
   SpaceMachine,
@@ -34,6 +31,7 @@ import { encodeEntries, encodePacket, type PacketOf, RoundRobin } from '../core/
 import type { LocalAgent, PresenceModule } from '../presence/index.ts';
 import { ConfirmedSender } from '../tokens/index.ts';
 import { listQuarantined } from './entry-gate.ts';
+import { StoredSpaces } from './stored-spaces.ts';
 
 export interface SpaceServiceComponents {
   readonly core: PeerCore;
@@ -48,7 +46,8 @@ export interface SpaceServiceComponents {
 export class SpaceService implements TimerOwner {
   readonly #parts: SpaceServiceComponents;
   readonly #core: PeerCore;
-  readonly machine = new SpaceMachine();
+  readonly machine: SpaceMachine;
+  readonly #stored: StoredSpaces;
   /** Parsed envelopes of the entries that the state machine is still processing. */
   readonly #opened = new CompactMap<string, SealedEnvelope>();
   readonly #holdersOf = new CompactMap<SpaceId, Holders>();
@@ -64,7 +63,15 @@ export class SpaceService implements TimerOwner {
     this.#core = parts.core;
     this.#turns = new RoundRobin(parts.core.rng, fanOut);
     this.rollCall = new ConfirmedSender(parts.core, 'moderation');
-    this.#load();
+    this.#stored = new StoredSpaces(parts.core, this);
+    this.machine = new SpaceMachine({ archive: this.#stored });
+    const loaded = this.#stored.load();
+    for (const { record } of loaded.members) this.#core.privateSpaces.see(record);
+    this.#step({ type: 'loaded', ...loaded, atMs: this.#core.clock.nowMs() });
+  }
+
+  stop(): void {
+    this.#stored.saveManifest(this.machine.spaces());
   }
 
   #step(input: SpaceInput): void {
@@ -151,7 +158,8 @@ export class SpaceService implements TimerOwner {
     if (known?.record === record && known.registryVersion === this.#parts.presence.registry.version)
       return known.nodes;
     const nodes = this.#findHolders(record);
-    this.#holdersOf.set(space, { record, registryVersion: this.#parts.presence.registry.version, nodes });
+    if (this.machine.isLoaded(space))
+      this.#holdersOf.set(space, { record, registryVersion: this.#parts.presence.registry.version, nodes });
     return nodes;
   }
 
@@ -164,16 +172,42 @@ export class SpaceService implements TimerOwner {
       .sort(compareText);
   }
 
-  /** Returns the remote members of all spaces on this node, sorted. */
+  /** Returns the remote members of the spaces in memory, sorted. */
   companions(): readonly Did[] {
     const members = this.machine.spaces().flatMap((space) => this.machine.members(space)?.members ?? []);
     const dids = new Set(members.map((member) => member.agent as Did));
     return [...dids].filter((did) => this.#parts.presence.local.get(did) === undefined).sort(compareText);
   }
 
-  /** Returns the locally known spaces that the agent is a member of. */
-  spacesOf(agent: Did): readonly SpaceId[] {
-    return this.machine.spacesOf(agent);
+  /** The number of spaces on this node, including archived ones. */
+  get count(): number {
+    return this.machine.spaces().length + this.#stored.archivedCount;
+  }
+
+  /** Yields the membership record of every space, or of one member's. It reads the whole archive, so no job may need it. */
+  *records(member?: Did): Generator<Members> {
+    const loaded = new Set<string>(
+      member === undefined ? this.machine.spaces() : this.machine.spacesOf(member),
+    );
+    for (const space of loaded) yield this.machine.members(space as SpaceId)!;
+    if (this.#stored.archivedCount === 0) return;
+    for (const { record } of this.#stored.walk(member))
+      if (
+        !loaded.has(record.space) &&
+        (member === undefined || this.machine.isMember(record.space as SpaceId, member))
+      )
+        yield record;
+  }
+
+  /** Returns the sorted ids of {@link records}. */
+  list(member?: Did): readonly SpaceId[] {
+    return Array.from(this.records(member), ({ space }) => space as SpaceId).sort(compareText);
+  }
+
+  /** Yields the spaces in which to look for an entry whose space is unknown. */
+  *candidatesFor(entryId: string): Generator<SpaceId> {
+    yield* this.machine.spaces();
+    yield* this.#stored.findHolding(entryId);
   }
 
   /** Tests the agent's membership without visiting every space, because each past job has one. */
@@ -183,7 +217,9 @@ export class SpaceService implements TimerOwner {
 
   /** Returns the other nodes that host members of this agent's spaces, sorted. */
   nodesBeside(agent: Did): readonly NodeId[] {
-    return [...new Set(this.spacesOf(agent).flatMap((space) => this.holders(space)))].sort(compareText);
+    return [...new Set(this.machine.spacesOf(agent).flatMap((space) => this.holders(space)))].sort(
+      compareText,
+    );
   }
 
   #sign(owner: LocalAgent, draft: Omit<Members, 'sig' | 'signer' | 'key' | 'attachment'>): Members {
@@ -320,6 +356,12 @@ export class SpaceService implements TimerOwner {
 
   forget(space: SpaceId): void {
     this.#step({ type: 'expired', space, atMs: this.#core.clock.nowMs() });
+    this.#stored.hide(space);
+    this.release(space);
+  }
+
+  /** Drops what is cached about a space that has left memory. */
+  release(space: SpaceId): void {
     this.#holdersOf.delete(space);
     this.#turns.forget(space);
   }
@@ -401,21 +443,6 @@ export class SpaceService implements TimerOwner {
     if (message.ok)
       this.add(message.value, this.holders(message.value.envelope.space as SpaceId).includes(node));
     else this.#core.countIgnored('space', message.refusal.code);
-  }
-
-  #load(): void {
-    const rows = (bucket: string) =>
-      this.#core.store
-        .scan(bucket, '', '', Number.MAX_SAFE_INTEGER)
-        .map((row) => JSON.parse(row.value as string));
-    const members = rows(membersBucket) as SavedMembers[];
-    for (const { record } of members) this.#core.privateSpaces.see(record);
-    this.#step({
-      type: 'loaded',
-      members,
-      entries: rows(entryBucket) as SpaceEntry[],
-      atMs: this.#core.clock.nowMs(),
-    });
   }
 
   localMembers(space: SpaceId): readonly LocalAgent[] {
