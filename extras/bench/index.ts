@@ -47,6 +47,14 @@ export const benches: Readonly<Record<string, Bench>> = {
         ...ifTiny(flags, { lookupCount: 2, warmUpCount: 1 }),
       }),
   },
+  history: {
+    about: 'start-up, memory and CPU time per question after 50,000 questions, against the same after 500',
+    run: async (flags) =>
+      (await import('./history.ts')).runHistoryBench({
+        ...flags,
+        ...ifTiny(flags, { askedCount: 4, factor: 3, measuredCount: 1, roundCount: 1, settleMs: 0 }),
+      }),
+  },
   models: {
     about: 'overhead of a shared model against direct calls and LiteLLM, and scheduling over three servers',
     run: async (flags) => (await import('./sharing/models.ts')).runModelsBench(flags),

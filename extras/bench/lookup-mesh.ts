@@ -57,6 +57,7 @@ export async function startMesh(
   const agentFile = { can: 'Answers questions about the office', model: { url: llmUrl, name: 'lookup' } };
   writeFileSync(join(folder, 'clerk.yaml'), JSON.stringify(agentFile));
   const nodes: NodeProcess[] = [];
+  const startCpuMs: number[] = [];
   for (const name of ['requester', 'llm', 'documents']) {
     const bootstrap = nodes.flatMap((node) => node.addresses);
     const node = await spawnNode({
@@ -68,6 +69,7 @@ export async function startMesh(
       execArgv,
     });
     nodes.push(node);
+    startCpuMs.push(readCpuMs([node.pid]));
     endings.push(node.kill);
   }
   const pids = [process.pid, ...nodes.map(({ pid }) => pid)];
@@ -92,7 +94,8 @@ export async function startMesh(
   });
   endings.push(agent.close);
   async function isReady(): Promise<boolean> {
-    if (!(await agent.listAgents()).some(({ name }) => name.startsWith('clerk'))) return false;
+    if (!(await agent.listAgents()).some(({ name, isOnline }) => isOnline && name.startsWith('clerk')))
+      return false;
     // A folder answers while it is still being read.
     const { passages, pendingBy = [] } = await client.searchDocuments(agent, questionOf(lockerCount - 1));
     return pendingBy.length === 0 && passages.some(({ text }) => text.includes(codeOf(lockerCount - 1)));
@@ -112,5 +115,5 @@ export async function startMesh(
       throw new Error(`A lookup ended as "${result.end}" with a wrong answer: ${text}`);
     return { timeMs, cpuMs, result };
   }
-  return { lookUp, agent, nodes, pids };
+  return { lookUp, agent, nodes, pids, startCpuMs };
 }
