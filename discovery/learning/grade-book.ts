@@ -94,7 +94,7 @@ export class GradeBook {
         edition,
         version,
       };
-      grades.splice(grades.findLastIndex((other) => other.job.at <= job.at) + 1, 0, grade);
+      grades.splice(countUntil(grades, job.at), 0, grade);
       if (grades.length > gradesMax) grades.shift();
     }
   }
@@ -110,6 +110,11 @@ export class GradeBook {
 
   has(id: string): boolean {
     return this.#grades.has(id);
+  }
+
+  /** The jobs that still have a grade here. */
+  listJobs(): ReadonlySet<GradedJob> {
+    return new Set([...this.#grades.values()].flat().map(({ job }) => job));
   }
 
   listIds(): readonly string[] {
@@ -192,6 +197,17 @@ export class GradeBook {
   #weighAll(grades: readonly Grade[], { edition, version }: Edition, nowMs: number): readonly Weighed[] {
     return weighGrades(grades, { edition: edition ?? grades.at(-1)?.edition, version }, nowMs, this.#weights);
   }
+}
+
+/** The number of grades that are not later than `at`, by binary search. */
+function countUntil(grades: readonly Grade[], at: number): number {
+  let [low, high] = [0, grades.length];
+  while (low < high) {
+    const middle = (low + high) >> 1;
+    if (grades[middle]!.job.at <= at) low = middle + 1;
+    else high = middle;
+  }
+  return low;
 }
 
 /** Only known answers and ratings count: corrections and checks are not a fair sample of all questions. */

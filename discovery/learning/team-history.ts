@@ -50,7 +50,9 @@ export interface Expectation {
 export interface TeamHistory extends Machine<TeamHistoryInput, TeamHistoryEffect> {
   /** Returns the kinds of task that have any history. */
   kinds(): readonly string[];
-  playOf(asker: Did, coalition: string): TeamRecordFacts | undefined;
+  playOf(asker: Did, coalition: string): (TeamRecordFacts & { readonly id: string }) | undefined;
+  /** Lists the ids of the records that an estimate uses, and the few facts that matter of the others. */
+  summarize(): { readonly used: readonly string[]; readonly unused: readonly UnusedRecord[] };
   /** Number of stored team records. */
   readonly playCount: number;
   /** Returns an agent's expected score at a kind of task, given its self-reported quality (0 to 1). */
@@ -65,6 +67,8 @@ export interface TeamHistory extends Machine<TeamHistoryInput, TeamHistoryEffect
     nowMs: number,
   ): { readonly talk?: TeamRecord['talk']; readonly proposals?: TeamRecord['proposals'] };
 }
+
+type UnusedRecord = readonly [id: string, asker: string, coalition: string, at: number, isGraded: boolean];
 
 type TeamRecordFacts = Pick<
   TeamRecord,
@@ -110,12 +114,26 @@ export function createTeamHistory(init: TeamHistoryInit = {}): TeamHistory {
     grades,
     synergy,
     bestForm,
-    playOf: (asker, coalition) => seen.get(`${asker} ${coalition}`)?.play,
+    summarize,
+    playOf(asker, coalition) {
+      const stored = seen.get(`${asker} ${coalition}`);
+      return stored && { ...stored.play, id: stored.id };
+    },
     kinds: () => [...kindCounts.keys()].filter((kind) => kind !== questionKind),
     get playCount() {
       return seen.size;
     },
   };
+
+  function summarize() {
+    const jobs = grades.listJobs();
+    const used: string[] = [];
+    const unused: UnusedRecord[] = [];
+    for (const [key, { id, play, job }] of seen)
+      if (play.kind !== questionKind || (job !== undefined && jobs.has(job))) used.push(id);
+      else unused.push([id, ...(key.split(' ') as [string, string]), play.at, job !== undefined]);
+    return { used, unused };
+  }
 
   function countKind(kind: string, change: number): void {
     const count = (kindCounts.get(kind) ?? 0) + change;

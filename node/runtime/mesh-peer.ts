@@ -217,7 +217,8 @@ export class MeshPeer implements TimerOwner {
     core.turn.flush();
     this.#isStopped = true;
     core.timers.cancelAll();
-    this.spaces.stop();
+    this.spaces.saveManifest();
+    experience.saveManifest();
     core.turn.flush();
   }
 

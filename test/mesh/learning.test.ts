@@ -1,6 +1,8 @@
 /** What a mesh learns beyond single outcomes, on the virtual shell: plays, late joiners, drift. */
-import { describe, expect, test } from 'vitest';
+import { describe, expect, test, vi } from 'vitest';
+import { sealTeamRecord, type TeamRecordDraft, teamRecordBucket } from '../../discovery/learning/index.ts';
 import { createMessageId } from '../../protocol/message-id.ts';
+import type { Store } from '../../protocol/ports.ts';
 import { createSimMesh, type TestAgent } from './sim-mesh.ts';
 
 type Mesh = ReturnType<typeof createSimMesh>;
@@ -110,6 +112,38 @@ describe('plays', () => {
     expect(mesh.peers[3]!.learning.experience(goal, [good.did]).agents[0]!.expectation.mean).toBeGreaterThan(
       0.7,
     );
+  });
+
+  test('a start reads only the records that estimates use, and the others can still be rated and fetched', () => {
+    const { mesh, asker, good } = startMesh();
+    const peer = mesh.peers[0]!;
+    const jobs = Array.from({ length: 1_200 }, nextId);
+    for (const [at, coalition] of jobs.entries()) {
+      const draft: TeamRecordDraft = {
+        ...{ record: 'play', mesh: peer.local.get(asker.did)!.attachment.mesh, asker: asker.did, coalition },
+        ...{ kind: 'question', talk: 'direct', proposals: 'shared', source: 'check', score: 1, cost: 0 },
+        members: [{ agent: good.did, skills: [], score: Number(at % 3 > 0) }],
+        at: peer.nowMs() - jobs.length + at,
+      };
+      peer.learning.admitRecord(sealTeamRecord(draft, mesh.componentsOf(0).keys).bytes);
+    }
+    const before = peer.learning.trackRecordOf(good.did);
+    peer.stop();
+    mesh.crash(0);
+    const disk = mesh.disks[0] as unknown as Store;
+    const [get, scan] = [vi.spyOn(disk, 'get'), vi.spyOn(disk, 'scan')];
+    const { learning, local } = mesh.restart(0);
+    expect(get.mock.calls.filter(([bucket]) => bucket === teamRecordBucket)).toHaveLength(1_000);
+    expect(scan.mock.calls.filter(([bucket, , , limit]) => bucket === teamRecordBucket && limit > 1)).toEqual(
+      [],
+    );
+    expect(learning.trackRecordOf(good.did)).toEqual(before);
+
+    learning.rated(local.get(asker.did)!, jobs[0]!, { score: 1 });
+    expect(learning.trackRecordOf(good.did)!.sources).toEqual({ check: 999, rating: 1 });
+    mesh.crash(2);
+    mesh.run(10_000);
+    expect([learning.book.playCount, mesh.peers[1]!.learning.book.playCount]).toEqual([1_200, 1_200]);
   });
 
   test('a node deletes the records that expired while it was stopped', () => {

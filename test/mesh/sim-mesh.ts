@@ -92,6 +92,7 @@ export function createSimMesh(
     peers,
     disks: world.places.map(({ disk }) => disk),
     join,
+    componentsOf: (at: number) => made[at]![0],
     /** The message as an agent of that peer would hand it in if it held its own key. */
     sign(at: number, from: Did, draft: object) {
       const [{ keys, rng, clock }, { mesh }] = made[at]!;

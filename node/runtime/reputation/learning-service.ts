@@ -21,8 +21,6 @@ import {
   type TeamRecordContext,
   type TeamRecordDraft,
   type TrackRecord,
-  teamRecordAgeMaxMs,
-  teamRecordBucket,
 } from '../../../discovery/learning/index.ts';
 import { findSigner } from '../../../discovery/record-authority.ts';
 import { cosine } from '../../../discovery/vector-index.ts';
@@ -48,7 +46,7 @@ import { encodePacket } from '../core/index.ts';
 import type { LocalAgent } from '../presence/index.ts';
 import { gradeJob, type Judgement, regrade } from './grade-job.ts';
 import type { AppliedRules } from './learning-rules.ts';
-import { loadRecords } from './load-records.ts';
+import { openStoredTeamRecords, type TeamManifest } from './stored-team-records.ts';
 import {
   contentText,
   type ObservedTeamRecord,
@@ -87,7 +85,8 @@ export interface LearningService {
   listTrackRecords(): readonly (TrackRecord & { readonly agent?: string; readonly model?: string })[];
   judgePublished(body: JsonObject): GossipVerdict;
   admitRecord(bytes: Uint8Array): Checked<unknown>;
-  start(): void;
+  start(manifest?: TeamManifest): void;
+  saveManifest(): void;
 }
 
 /** The bids of the agents, in their order, if the requester wants a choice among them. */
@@ -140,6 +139,7 @@ export function createLearningService(components: LearningServiceComponents): Le
         : Int8Array.from(bytes);
     },
   });
+  const stored = openStoredTeamRecords(components, book);
   /** The edition in each graded agent's latest bid. */
   const editions = new Map<string, string>();
   const { answered, rankFactorOf } = watchDrift(components);
@@ -220,7 +220,7 @@ export function createLearningService(components: LearningServiceComponents): Le
   }
 
   function rated(by: LocalAgent, space: string, judgement: Judgement): void {
-    const play = book.playOf(by.did, space);
+    const play = stored.find(by.did, space);
     if (play === undefined) return;
     const { score, subject = play.subject } = judgement;
     const { kind, talk, proposals, topic, at } = play;
@@ -403,15 +403,14 @@ export function createLearningService(components: LearningServiceComponents): Le
     core.timers.apply('playbook', { type: 'set-timer', timer: 'prune', dueAtMs }, prune);
   }
 
-  function start(): void {
-    for (const play of loadRecords<TeamRecord>(components, teamRecordBucket, teamRecordAgeMaxMs))
-      step({ type: 'play-loaded', atMs: core.clock.nowMs(), play });
+  function start(manifest?: TeamManifest): void {
+    for (const play of stored.load(manifest)) step({ type: 'play-loaded', atMs: core.clock.nowMs(), play });
     prune();
   }
 
   return {
     ...{ book, rated, dissolved, answered, rankFactorOf, experience, judgePublished, admitRecord, start },
-    ...{ judgedQualityOf, trackRecordOf, listTrackRecords },
+    ...{ judgedQualityOf, trackRecordOf, listTrackRecords, saveManifest: stored.save },
   };
 }
 

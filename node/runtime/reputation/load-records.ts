@@ -2,22 +2,29 @@
 import type { SealedBytes } from '../../../discovery/sealed.ts';
 import { readUtf8, toHex } from '../../../protocol/bytes.ts';
 import { limits } from '../../../protocol/limits.ts';
+import type { StoredRow } from '../../../protocol/ports.ts';
 import type { Verified } from '../../../protocol/signing.ts';
 import { walkRows } from '../../../protocol/walk-rows.ts';
 import type { PeerCore } from '../core/index.ts';
+
+export interface LoadComponents {
+  readonly core: PeerCore;
+  readonly onHeld: (id: string, isHeld: boolean) => void;
+}
 
 /**
  * Yields the valid records of a bucket, and deletes those that have expired while the node was stopped. A record was
  * verified before it was stored under its hash, so an equal hash stands for its signatures.
  */
 export function* loadRecords<Body extends { readonly mesh: string; readonly at: number }>(
-  { core, onHeld }: { readonly core: PeerCore; readonly onHeld: (id: string, isHeld: boolean) => void },
+  { core, onHeld }: LoadComponents,
   bucket: string,
   ageMaxMs: number,
+  rows: Iterable<StoredRow> = walkRows(core.store, bucket),
 ): Generator<Verified<SealedBytes<Body>>> {
   const nowMs = core.clock.nowMs();
   const expired: string[] = [];
-  for (const { key: id, value } of walkRows(core.store, bucket)) {
+  for (const { key: id, value } of rows) {
     const bytes = value as Uint8Array;
     const body = toHex(core.keys.hash(bytes)) === id ? (JSON.parse(readUtf8(bytes)!) as Body) : undefined;
     if (body === undefined) core.countIgnored(bucket, 'AMP-1601');

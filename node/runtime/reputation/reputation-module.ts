@@ -20,6 +20,7 @@ import type { AppliedRules } from './learning-rules.ts';
 import { createLearningService, type LearningService } from './learning-service.ts';
 import { LoadService } from './load-service.ts';
 import { createOutcomeService, type OutcomeService } from './outcome-service.ts';
+import { takeTeamManifest, type TeamManifest } from './stored-team-records.ts';
 
 export interface ReputationComponents {
   readonly core: PeerCore;
@@ -41,9 +42,11 @@ export class ReputationModule implements EvidenceStore {
   readonly evidence: EvidenceSync;
   #outcomes: OutcomeService | undefined;
   #learning: LearningService | undefined;
+  #manifest: TeamManifest | undefined;
 
   constructor(parts: ReputationComponents) {
     this.#parts = parts;
+    this.#manifest = takeTeamManifest(parts.core);
     this.load = new LoadService(parts);
     this.evidence = new EvidenceSync(parts.core);
   }
@@ -79,7 +82,8 @@ export class ReputationModule implements EvidenceStore {
       entriesOf: (space) => spaces.envelopes(space),
       onHeld: (id, isHeld) => this.evidence.noted('play', id, isHeld),
     });
-    this.#learning.start();
+    this.#learning.start(this.#manifest);
+    this.#manifest = undefined;
     return this.#learning;
   }
 
@@ -116,6 +120,10 @@ export class ReputationModule implements EvidenceStore {
     if (hasRows(store, teamRecordBucket)) void this.learning;
     this.evidence.start();
     this.load.update();
+  }
+
+  saveManifest(): void {
+    this.#learning?.saveManifest();
   }
 
   stop(): void {

@@ -2,5 +2,6 @@
 
 export { mayHandOver } from './entry-gate.ts';
 export { type HandoverService, invitesBucket } from './handover-service.ts';
+export { saveManifest, takeManifest } from './manifest.ts';
 export type { SpaceService, SpaceServiceComponents } from './space-service.ts';
 export { SpacesModule } from './spaces-module.ts';

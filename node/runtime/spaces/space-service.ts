@@ -70,7 +70,7 @@ export class SpaceService implements TimerOwner {
     this.#step({ type: 'loaded', ...loaded, atMs: this.#core.clock.nowMs() });
   }
 
-  stop(): void {
+  saveManifest(): void {
     this.#stored.saveManifest(this.machine.spaces());
   }
 

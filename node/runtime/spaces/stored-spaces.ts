@@ -15,6 +15,7 @@ import {
 import { entryBucket, membersBucket } from '../../../protocol/space/space-machine.ts';
 import { walkRows } from '../../../protocol/walk-rows.ts';
 import type { PeerCore } from '../core/index.ts';
+import { saveManifest, takeManifest } from './manifest.ts';
 
 /** The spaces that a node loads when it starts. */
 interface Manifest {
@@ -22,7 +23,6 @@ interface Manifest {
   readonly archivedCount: number;
 }
 
-const manifestRow = ['loaded-spaces-1', 'manifest'] as const;
 /** Heuristic: more jobs than start on a node while one runs. Searching them takes a few milliseconds. */
 const searchedMax = 500;
 
@@ -40,7 +40,8 @@ export class StoredSpaces implements SpaceArchive {
 
   /** Reads the spaces that belong in memory, and counts the others. */
   load(): { readonly members: readonly SavedMembers[]; readonly entries: readonly SpaceEntry[] } {
-    const { loaded, archivedCount } = this.#readManifest() ?? this.#buildManifest();
+    const { loaded, archivedCount } =
+      takeManifest<Manifest>(this.#core, membersBucket) ?? this.#buildManifest();
     this.archivedCount = archivedCount;
     return {
       members: loaded.flatMap((space) => this.#readMembers(space) ?? []),
@@ -48,18 +49,9 @@ export class StoredSpaces implements SpaceArchive {
     };
   }
 
-  /** Saves the next start from reading every membership record. Call it after the last change and the last event. */
   saveManifest(loaded: readonly SpaceId[]): void {
     const { archivedCount } = this;
-    const { turn, events } = this.#core;
-    if (archivedCount > 0)
-      turn.persist(...manifestRow, JSON.stringify({ loaded, archivedCount, eventSeq: events.lastSeq }));
-  }
-
-  /** Every release logs an event when it starts, so a crash or a run of an older release makes the manifest invalid. */
-  #readManifest(): Manifest | undefined {
-    const saved = JSON.parse(String(this.#core.store.get(...manifestRow) ?? '{}'));
-    return saved.eventSeq === this.#core.events.lastSeq ? saved : undefined;
+    if (archivedCount > 0) saveManifest(this.#core, membersBucket, { loaded, archivedCount });
   }
 
   #buildManifest(): Manifest {
