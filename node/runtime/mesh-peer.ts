@@ -217,6 +217,8 @@ export class MeshPeer implements TimerOwner {
     core.turn.flush();
     this.#isStopped = true;
     core.timers.cancelAll();
+    this.spaces.saveManifest();
+    experience.saveManifest();
     core.turn.flush();
   }
 
