@@ -76,11 +76,17 @@ export const builtinSettings: BuiltinSettings = {
   trigram: 0.1,
 };
 
+let shared: BuiltinEmbedder | undefined;
+
 /**
- * Creates the embedder. Share one instance: it takes about 10 MB and 100 ms to build. Its word cache affects only
- * speed, never the vectors.
+ * Creates the embedder. Calls without `init` share the tables, which take about 10 MB and 100 ms to build. The word
+ * cache affects only speed, never the vectors.
  */
-export function createBuiltinEmbedder(init: BuiltinInit = {}): BuiltinEmbedder {
+export function createBuiltinEmbedder(init?: BuiltinInit): BuiltinEmbedder {
+  if (init === undefined) {
+    shared ??= createBuiltinEmbedder({});
+    return { ...shared };
+  }
   const settings = { ...builtinSettings, ...init.settings };
   const concepts = init.concepts ?? readLexicon(lexiconSources);
   const dimensions = settings.conceptDimensions;

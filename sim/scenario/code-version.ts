@@ -12,6 +12,8 @@ import { expandGrid } from './sweep.ts';
 
 /** The source folders whose code runs in a simulation. */
 const folders = ['protocol', 'analysis', 'crdt', 'discovery', 'node/runtime', 'sim', 'extras/sim/models'];
+/** Read once, because a process keeps running the code that it has loaded. */
+let sourcesHash: string | undefined;
 
 /**
  * Returns a 16-digit hexadecimal fingerprint of an experiment's code. A published package is identified by its version
@@ -22,13 +24,11 @@ export function fingerprintCode(file: ScenarioFile, grid: ScenarioFile['sweep'])
   const own = fileURLToPath(import.meta.url);
   const { root, version, dependencies, devDependencies } = readPackageInfo();
   hash.update(JSON.stringify({ version, dependencies, devDependencies }));
-  if (own.endsWith('.ts'))
-    hash.update(
-      hashSources(
-        root,
-        folders.filter((one) => existsSync(join(root, one))),
-      ),
-    );
+  if (own.endsWith('.ts')) {
+    const present = folders.filter((one) => existsSync(join(root, one)));
+    sourcesHash ??= hashSources(root, present);
+    hash.update(sourcesHash);
+  }
   const programs = expandGrid(grid).flatMap(
     (point) => file.model.program?.(resolveScenario(file, point)) ?? [],
   );
