@@ -3,6 +3,7 @@
  * a node's first thousands of messages would run unoptimized while the single helper thread is busy with the most
  * expensive compiler.
  */
+import { flushCompileCache } from 'node:module';
 import { setFlagsFromString } from 'node:v8';
 
 /**
@@ -21,6 +22,8 @@ const compilerFlags = [
  * compiler flags.
  */
 export function tuneCompiler(): void {
+  // Node.js writes the cache at exit, which a killed node never reaches.
+  flushCompileCache();
   const hasMaglev = Boolean(Reflect.get(process.config.variables, 'v8_enable_maglev'));
   const isSet = process.execArgv.some((flag) => /^--.*(maglev|turbofan)/.test(flag));
   if (process.versions.v8.startsWith('13.') && hasMaglev && !isSet)
