@@ -14,11 +14,23 @@ const hasTier = process.env.AMPMESH_TEST_TIER !== undefined;
 const { include, exclude } = filesOf[hasTier ? tier : 'long'];
 
 /**
- * These unit tests open no sockets and change no globals. In the quick tier they share a process and its loaded modules,
- * which saves about 0.4 s of CPU time for each file.
+ * The quick tier's files share a few processes, which load and optimise the code only once. These files need a fresh one.
  */
-const pureFolders = '{protocol,crdt,discovery,analysis}';
-const hasPure = hasTier && tier === 'quick';
+const isolated = [
+  // They need libraries and caches that nothing has used yet.
+  'node/adapters/libp2p-patches/upstream.test.ts',
+  'test/documents/faithful-reading.test.ts',
+  // They run the command in their own process, and it installs handlers.
+  'test/cli/screen.test.ts',
+  'test/graph/memory-cli.test.ts',
+  'test/work/command-output.test.ts',
+  // It measures the heap.
+  'test/crdt/mutants.test.ts',
+];
+const sharesProcesses = hasTier && tier === 'quick';
+
+/** Only a test that hangs should reach this limit, even on a busy machine. */
+const timeoutMs = { quick: 180_000, system: 300_000, long: 3_600_000 }[hasTier ? tier : 'system'];
 
 /** Vitest starts large files first. The benchmarks' file is small but runs longest, and would end alone. */
 class BenchmarksFirst extends BaseSequencer {
@@ -30,8 +42,9 @@ class BenchmarksFirst extends BaseSequencer {
 }
 const shared = {
   exclude: ['**/node_modules/**', 'dist/**', '.scratch/**', ...exclude],
-  testTimeout: { quick: 30_000, system: 180_000, long: 3_600_000 }[hasTier ? tier : 'system'],
-  hookTimeout: 30_000,
+  testTimeout: timeoutMs,
+  hookTimeout: timeoutMs,
+  expect: { poll: { timeout: 90_000 } },
   // While one file waits for sockets and processes, two others keep two cores busy.
   maxWorkers: tier === 'long' ? 1 : 3,
   // Node loads the files itself, as it does for users, and what it compiled serves all tests and their processes.
@@ -53,15 +66,19 @@ export default defineConfig({
     include,
     globalSetup: hasTier ? ['test/harness/build-once.ts'] : [],
     sequence: { sequencer: BenchmarksFirst },
-    ...(hasPure && {
+    ...(sharesProcesses && {
       projects: [
+        { extends: false, test: { ...shared, name: 'isolated', include: isolated } },
         {
           extends: false,
-          test: { ...shared, name: 'isolated', include, exclude: [...shared.exclude, `${pureFolders}/**`] },
-        },
-        {
-          extends: false,
-          test: { ...shared, name: 'pure', include: [`${pureFolders}/**/*.test.ts`], isolate: false },
+          test: {
+            ...shared,
+            name: 'shared',
+            include,
+            exclude: [...shared.exclude, ...isolated],
+            isolate: false,
+            setupFiles: ['test/harness/restore-process.ts'],
+          },
         },
       ],
     }),

@@ -1,6 +1,5 @@
-import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
-import { nodesInProcess } from '../harness/nodes.ts';
+import { nodesInProcess, until } from '../harness/nodes.ts';
 
 test('a node whose address is taken says so, and leaves nothing running', async () => {
   const mesh = nodesInProcess();
@@ -9,6 +8,6 @@ test('a node whose address is taken says so, and leaves nothing running', async 
   const sockets = () => process.getActiveResourcesInfo().filter((kind) => kind === 'TCPServerWrap').length;
   const before = sockets();
   await expect(mesh.start({ listen: [taken] })).rejects.toMatchObject({ code: 'AMP-1311' });
-  await sleep(100);
+  await until(() => sockets() <= before);
   expect(sockets()).toBe(before);
 }, 60_000);

@@ -1,7 +1,7 @@
 /** What a contract needs from the shell it runs over: a way to let time pass until something is true. */
 
-/** Real shells answer within a second here; a busy machine gets ten times that before a claim fails. */
-const timeoutMs = 15_000;
+/** Real shells answer within a second here. The limit only names the condition that never holds. */
+const timeoutMs = 90_000;
 
 export type Until = (what: string, condition: () => boolean) => Promise<void>;
 

@@ -23,7 +23,7 @@ test.each([
       { callContext, key: 'call' },
     );
   void startAndCall();
-  await vi.waitFor(() => expect(run).toHaveBeenCalled());
+  await expect.poll(() => run).toHaveBeenCalled();
   expect((await startAndCall()).text).toContain(told);
   expect(run).toHaveBeenCalledOnce();
 });

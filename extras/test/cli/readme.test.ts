@@ -8,6 +8,7 @@ import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { bin } from '../../../test/harness/command.ts';
 import { isLong } from '../../../test/tiers.ts';
 import { teams } from '../../agents/catalog.ts';
 import { startMesh, type TestMesh } from '../agents/mesh.ts';
@@ -57,7 +58,7 @@ const allBlocks = [...readme.matchAll(/^```sh\n([\s\S]*?)^```$/gm)].map(([, text
     .split('\n')
     .map((line) => line.replace(/\s+#\s.*$/, '').replace('npm ci && ', '')),
 );
-/** These need several machines, so `test/service/three-machines.system.test.ts` runs them. */
+/** These need several machines, so `test/package/readme.ts` runs them. */
 const teamBlock = allBlocks.find(([first]) => first === 'ampmesh up');
 const blocks = allBlocks.filter((block) => block !== teamBlock);
 const isFirst = (block: readonly string[]) => block.some((line) => expectedOf(line, firstMinutes));
@@ -116,7 +117,7 @@ function interrupt({ child }: Running): Promise<void> {
 
 beforeAll(() => {
   const command = join(folder, 'ampmesh');
-  writeFileSync(command, `#!/bin/sh\nexec "${process.execPath}" "${join(root, 'cli/ampmesh.js')}" "$@"\n`);
+  writeFileSync(command, `#!/bin/sh\nexec "${process.execPath}" "${bin}" "$@"\n`);
   chmodSync(command, 0o755);
   for (const name of ['agents', 'examples', 'package.json', 'cli'])
     symlinkSync(join(root, name), join(folder, name));
