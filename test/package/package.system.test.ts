@@ -18,6 +18,8 @@ import { basename, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { DuckDBConnection } from '@duckdb/node-api';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { expectReadmeWorks } from './readme.ts';
+import { whyNoHosts } from '../cluster/hosts/network.ts';
 import { isLong } from '../tiers.ts';
 import { expectOnDemandFeatures } from './on-demand.ts';
 
@@ -108,6 +110,12 @@ test('the README and all pages that it leads to are packed', () => {
   }
   expect(pages.size).toBeGreaterThan(10);
 });
+
+test.skipIf(whyNoHosts() !== undefined)(
+  'every command and code sample of the README works in the installed package',
+  () => expectReadmeWorks(join(modules, 'ampmesh')),
+  1_200_000,
+);
 
 /** One node, the agents of the data job as programs of their own, and a question about a file. */
 async function expectJob(where: string): Promise<void> {
