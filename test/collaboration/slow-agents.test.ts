@@ -1,30 +1,35 @@
 /** Agents whose words come from a model: slow to judge, failing, never content, or with nothing but excuses. */
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { expect, test } from 'vitest';
 import {
   type Agent,
   type AskInit,
   ask,
   composeAnswer,
+  connectAgent,
+  createAgentKey,
   type Expert,
   type ExpertInit,
   runExpert,
 } from '../../client/index.ts';
-import { type NodesAsProcesses, nodesAsProcesses, untilKnown } from '../harness/nodes.ts';
+import { listFeatures } from '../../node/gateway/features.ts';
+import { addressOfPlace } from '../../sim/programs/virtual-network.ts';
+import { untilKnown } from '../harness/nodes.ts';
+import { inFlowWorld, pass } from '../workflows/flow-world.ts';
 
-let mesh: NodesAsProcesses;
 let asker: Agent;
-const ends: (() => void)[] = [];
 
-beforeAll(async () => {
-  mesh = await nodesAsProcesses().startSome(1);
-  asker = await mesh.attach(0, 'asker');
-}, 40_000);
-afterAll(() => {
-  for (const end of ends) end();
-  return mesh.stop();
-}, 20_000);
-
-const pause = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms));
+/** Runs a test in virtual time, so that the machine's load cannot make an agent miss the offer window. */
+function testVirtually(name: string, run: () => Promise<void>): void {
+  test(name, () =>
+    inFlowWorld(
+      ({ owner }) => {
+        asker = owner;
+        return run();
+      },
+      { features: listFeatures(), carriesFlows: false },
+    ),
+  );
+}
 
 interface Played {
   readonly agent: Agent;
@@ -33,9 +38,15 @@ interface Played {
   readonly callCount: number;
 }
 
-/** An agent for one test. It matches only requests with the test's subject, because all tests run concurrently. */
+/** An agent for one test. It matches only requests with the test's subject. */
 async function play(subject: string, name: string, expert: Expert, init: ExpertInit = {}): Promise<Played> {
-  const agent = await mesh.attach(0, name, [{ text: `writes a text about ${subject}` }]);
+  const capabilities = [{ text: `writes a text about ${subject}` }];
+  const agent = await connectAgent({
+    nodes: [addressOfPlace(0)],
+    name,
+    key: await createAgentKey(),
+    capabilities,
+  });
   await untilKnown(asker, [agent]);
   const problems: string[] = [];
   const played = { agent, problems, callCount: 0 };
@@ -53,7 +64,7 @@ async function play(subject: string, name: string, expert: Expert, init: ExpertI
     ...(expert.resolve === undefined ? {} : { resolve: count(expert.resolve) }),
     ...(expert.review === undefined ? {} : { review: count(expert.review) }),
   };
-  ends.push(runExpert(agent, counted, { onProblem: (one) => problems.push(one), ...init }));
+  runExpert(agent, counted, { onProblem: (one) => problems.push(one), ...init });
   return played;
 }
 
@@ -80,11 +91,11 @@ const critic: Expert = {
 const askFor = (query: string, rest: Partial<AskInit> = {}) =>
   ask(asker, { query, offerWindowMs: 100, firstOfferMs: 1_500, quietMs: 200, ...rest });
 
-test.concurrent('an agent that is still evaluating the request is named and waited for', async () => {
+testVirtually('an agent that is still evaluating the request is named and waited for', async () => {
   await play('rivers', 'writer', {
     ...writer,
     async judge(intent) {
-      await pause(intent.query.includes('first') ? 2_500 : 0);
+      await pass(intent.query.includes('first') ? 2_500 : 0);
       return writer.judge(intent);
     },
   });
@@ -95,27 +106,27 @@ test.concurrent('an agent that is still evaluating the request is named and wait
   expect([alone.end, alone.offers.length, judging]).toEqual(['complete', 1, ['writer']]);
   await play('rivers', 'critic', {
     async judge() {
-      await pause(2_500);
+      await pass(2_500);
       return { confidence: 0.5, offer: 'a title', provides: [{ id: 'title', text: 'a title' }] };
     },
     contribute: ({ mine }) => (mine.length > 0 ? [] : [{ type: 'proposal', content: 'T', meets: ['title'] }]),
   });
   const both = await askFor('write a second text about rivers');
   expect(both.contributions.map((one) => one.meets[0])).toEqual(['text', 'title']);
-}, 30_000);
+});
 
-test.concurrent('an agent found mid-job that is still evaluating delays completion', async () => {
+testVirtually('an agent found mid-job that is still evaluating delays completion', async () => {
   await play('islands', 'writer', {
     ...writer,
     async contribute(now) {
-      await pause(3_000);
+      await pass(3_000);
       return writer.contribute(now);
     },
   });
   await play('islands', 'critic', { ...critic, review: () => ({ verdict: 'accept' }) });
   const titler: Expert = {
     async judge() {
-      await pause(3_000);
+      await pass(3_000);
       return { confidence: 0.5, offer: 'a title', provides: [{ id: 'title', text: 'a title' }] };
     },
     contribute: ({ mine }) => (mine.length > 0 ? [] : [{ type: 'proposal', content: 'T', meets: ['title'] }]),
@@ -124,14 +135,14 @@ test.concurrent('an agent found mid-job that is still evaluating delays completi
     onSpace: () => void play('islands', 'titler', titler),
   });
   expect(result.contributions.map((one) => one.meets[0])).toEqual(['text', 'title']);
-}, 30_000);
+});
 
-test.concurrent('a requested change reaches the author with its reason, and is handled', async () => {
+testVirtually('a requested change reaches the author with its reason, and is handled', async () => {
   await play('forests', 'writer', writer);
   await play('forests', 'critic', {
     ...critic,
     async review({ content }) {
-      await pause(700);
+      await pass(700);
       return String(content).includes('a rhyme')
         ? { verdict: 'accept' }
         : { verdict: 'change', why: 'a rhyme' };
@@ -142,37 +153,43 @@ test.concurrent('a requested change reaches the author with its reason, and is h
     'complete',
     ['text, now with a rhyme'],
   ]);
-}, 30_000);
+});
 
-test.concurrent('a critic that never accepts costs only a few calls, and the requester sees its objection', async () => {
-  const written = await play('clouds', 'writer', writer);
-  const criticised = await play('clouds', 'critic', {
-    ...critic,
-    review: () => ({ verdict: 'change', why: 'more feeling' }),
-  });
-  const result = await askFor('write a text for a critic that is never content about clouds');
-  expect([result.end, result.unmet[0]?.id]).toEqual(['incomplete', 'text']);
-  expect(result.unmet[0]?.reason).toContain('critic wants a change: more feeling');
-  expect(result.contributions).toHaveLength(1);
-  expect(Math.max(written.callCount, criticised.callCount)).toBeLessThanOrEqual(6);
-  expect(written.problems.join()).toContain('same critic');
-}, 30_000);
+testVirtually(
+  'a critic that never accepts costs only a few calls, and the requester sees its objection',
+  async () => {
+    const written = await play('clouds', 'writer', writer);
+    const criticised = await play('clouds', 'critic', {
+      ...critic,
+      review: () => ({ verdict: 'change', why: 'more feeling' }),
+    });
+    const result = await askFor('write a text for a critic that is never content about clouds');
+    expect([result.end, result.unmet[0]?.id]).toEqual(['incomplete', 'text']);
+    expect(result.unmet[0]?.reason).toContain('critic wants a change: more feeling');
+    expect(result.contributions).toHaveLength(1);
+    expect(Math.max(written.callCount, criticised.callCount)).toBeLessThanOrEqual(6);
+    expect(written.problems.join()).toContain('same critic');
+  },
+);
 
-test.concurrent('a failing model is retried, then its part is reported as missing, with the cause sent to its author', async () => {
-  const calls = await play('engines', 'writer', {
-    ...writer,
-    contribute() {
-      throw new Error('the model server says 500');
-    },
-  });
-  const result = await askFor('write a text with a failing model about engines');
-  expect(result.end).toBe('incomplete');
-  expect(result.unmet).toEqual([{ ...text, why: 'missing', reason: 'writer: the model server says 500' }]);
-  expect(calls.callCount).toBeLessThanOrEqual(6);
-  expect(calls.problems.filter((one) => one === 'the model server says 500')).toHaveLength(1);
-}, 40_000);
+testVirtually(
+  'a failing model is retried, then its part is reported as missing, with the cause sent to its author',
+  async () => {
+    const calls = await play('engines', 'writer', {
+      ...writer,
+      contribute() {
+        throw new Error('the model server says 500');
+      },
+    });
+    const result = await askFor('write a text with a failing model about engines');
+    expect(result.end).toBe('incomplete');
+    expect(result.unmet).toEqual([{ ...text, why: 'missing', reason: 'writer: the model server says 500' }]);
+    expect(calls.callCount).toBeLessThanOrEqual(6);
+    expect(calls.problems.filter((one) => one === 'the model server says 500')).toHaveLength(1);
+  },
+);
 
-test.concurrent('an agent whose model was unavailable is named beside the others’ answer', async () => {
+testVirtually('an agent whose model was unavailable is named beside the others’ answer', async () => {
   await play('deserts', 'writer', writer);
   await play('deserts', 'critic', {
     ...critic,
@@ -185,14 +202,14 @@ test.concurrent('an agent whose model was unavailable is named beside the others
     'incomplete',
     ['Could not help: critic: the model server says 500'],
   ]);
-}, 30_000);
+});
 
-test.concurrent('a model that hangs leaves the others the time to answer, and is named', async () => {
+testVirtually('a model that hangs leaves the others the time to answer, and is named', async () => {
   await play('valleys', 'writer', writer);
   await play('valleys', 'critic', {
     ...critic,
     async judge() {
-      await pause(12_000);
+      await pass(12_000);
       return undefined;
     },
   });
@@ -201,9 +218,9 @@ test.concurrent('a model that hangs leaves the others the time to answer, and is
     'incomplete',
     ['Could not help: critic: did not report in time whether it can help.'],
   ]);
-}, 30_000);
+});
 
-test.concurrent('refusals that accept each other are not an answer', async () => {
+testVirtually('refusals that accept each other are not an answer', async () => {
   const excuse = 'As a language model I cannot help with that.';
   await play('excuses', 'writer', {
     ...writer,
@@ -215,9 +232,9 @@ test.concurrent('refusals that accept each other are not an answer', async () =>
   await play('excuses', 'critic', { ...critic, review: () => ({ verdict: 'accept' }) });
   const result = await askFor('write a text about excuses');
   expect([result.end, result.unmet[0]?.id]).toEqual(['incomplete', 'text']);
-}, 40_000);
+});
 
-test.concurrent('a required review happens, or its absence is reported', async () => {
+testVirtually('a required review happens, or its absence is reported', async () => {
   await play('castles', 'writer', writer);
   const alone = await askFor('write a text that is to be reviewed about castles', {
     review: true,
@@ -227,9 +244,9 @@ test.concurrent('a required review happens, or its absence is reported', async (
   await play('castles', 'critic', { ...critic, review: () => ({ verdict: 'accept' }) });
   const both = await askFor('write another text that is to be reviewed about castles', { review: true });
   expect(both.end).toBe('complete');
-}, 30_000);
+});
 
-test.concurrent('a concurrency limit of one holds across all jobs', async () => {
+testVirtually('a concurrency limit of one holds across all jobs', async () => {
   let atOnce = 0;
   let most = 0;
   await play(
@@ -240,7 +257,7 @@ test.concurrent('a concurrency limit of one holds across all jobs', async () => 
       async contribute(situation) {
         atOnce += 1;
         most = Math.max(most, atOnce);
-        await pause(100);
+        await pass(100);
         atOnce -= 1;
         return writer.contribute(situation);
       },
@@ -250,9 +267,9 @@ test.concurrent('a concurrency limit of one holds across all jobs', async () => 
   const results = await Promise.all([1, 2, 3, 4, 5].map((at) => askFor(`write text ${at} about numbers`)));
   expect(results.map((one) => one.end)).toEqual(Array(5).fill('complete'));
   expect(most).toBe(1);
-}, 40_000);
+});
 
-test.concurrent('the team shares one budget, and an agent that finds it exhausted reports that', async () => {
+testVirtually('the team shares one budget, and an agent that finds it exhausted reports that', async () => {
   const paid: Expert = {
     ...writer,
     judge: (intent) => {
@@ -287,4 +304,4 @@ test.concurrent('the team shares one budget, and an agent that finds it exhauste
   ]);
   expect(short.spent?.tokens).toBe(110);
   expect(short.contributions.map((one) => one.content)).toEqual(['text 0']);
-}, 40_000);
+});
