@@ -20,10 +20,9 @@ const isolated = [
   // They need libraries and caches that nothing has used yet.
   'node/adapters/libp2p-patches/upstream.test.ts',
   'test/documents/faithful-reading.test.ts',
-  // They run the command in their own process, and it installs handlers.
+  // They run commands inside the test's process.
   'test/cli/screen.test.ts',
   'test/graph/memory-cli.test.ts',
-  'test/work/command-output.test.ts',
   // It measures the heap.
   'test/crdt/mutants.test.ts',
 ];

@@ -3,8 +3,11 @@
  * each number after its commit has returned.
  */
 import { writeSync } from 'node:fs';
+import { flushCompileCache } from 'node:module';
 import { openSqliteStore } from '../../node/adapters/sqlite-store.ts';
 
+// A killed process does not save what it has compiled.
+flushCompileCache();
 // Where the size of a file is limited, a write then fails instead of ending the process.
 process.on('SIGXFSZ', () => undefined);
 const [file, first] = process.argv.slice(2);

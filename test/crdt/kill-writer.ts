@@ -4,12 +4,15 @@
  */
 import { randomBytes } from 'node:crypto';
 import { writeSync } from 'node:fs';
+import { flushCompileCache } from 'node:module';
 import { DatabaseSync } from 'node:sqlite';
 import { createReplica, type ReplicaEffect, type ReplicaInput } from '../../crdt/index.ts';
 import { toHex } from '../../protocol/bytes.ts';
 import type { StoredRow } from '../../protocol/ports.ts';
 import { didOf, everyoneMayWrite, hash, members, mesh, signFrame, space } from './harness.ts';
 
+// A killed process does not save what it has compiled.
+flushCompileCache();
 const [, , file, claimCount] = process.argv;
 const author = didOf('killed');
 const database = new DatabaseSync(file!);
