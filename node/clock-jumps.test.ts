@@ -37,25 +37,21 @@ async function attach(node: RunningNode, name: string) {
 it.each([
   ['slept, or was behind', -5 * hourMs],
   ['was ahead', 5 * hourMs],
-])(
-  'messages flow both ways within seconds after a machine that %s is set right',
-  async (_what, wrongMs) => {
-    let isWrong = true;
-    const right = await start('right', [], () => 0);
-    const other = await start('other', right.transport.addresses(), () => (isWrong ? wrongMs : 0));
-    const [one, two] = [await attach(right, 'one'), await attach(other, 'two')];
-    await until(
-      'they are connected',
-      () => right.transport.peers().length > 0 && other.transport.peers().length > 0,
-    );
-    isWrong = false;
-    const say = (from: typeof one, to: typeof one, content: string) =>
-      from.agent.send({ type: 'question', to: to.agent.did, content });
-    await until('the node took the time', () => Math.abs(other.peer.nowMs() - Date.now()) < 5_000);
-    await until('its agent is back', () => two.agent.isUp);
-    await Promise.all([say(one, two, 'to'), say(two, one, 'fro')]);
-    await until('both were heard', () => one.heard.length + two.heard.length === 2);
-    expect([two.heard, one.heard]).toEqual([['to'], ['fro']]);
-  },
-  60_000,
-);
+])('messages flow both ways within seconds after a machine that %s is set right', async (_what, wrongMs) => {
+  let isWrong = true;
+  const right = await start('right', [], () => 0);
+  const other = await start('other', right.transport.addresses(), () => (isWrong ? wrongMs : 0));
+  const [one, two] = [await attach(right, 'one'), await attach(other, 'two')];
+  await until(
+    'they are connected',
+    () => right.transport.peers().length > 0 && other.transport.peers().length > 0,
+  );
+  isWrong = false;
+  const say = (from: typeof one, to: typeof one, content: string) =>
+    from.agent.send({ type: 'question', to: to.agent.did, content });
+  await until('the node took the time', () => Math.abs(other.peer.nowMs() - Date.now()) < 5_000);
+  await until('its agent is back', () => two.agent.isUp);
+  await Promise.all([say(one, two, 'to'), say(two, one, 'fro')]);
+  await until('both were heard', () => one.heard.length + two.heard.length === 2);
+  expect([two.heard, one.heard]).toEqual([['to'], ['fro']]);
+});

@@ -77,7 +77,7 @@ test.each([
   ['MALFORMED_FUNCTION_CALL', 'google', geminiEnding({ finishReason: 'MALFORMED_FUNCTION_CALL' })],
   ['insufficient_system_resource', 'openai', chatEnding('insufficient_system_resource')],
   ['an unknown finish reason', 'openai', chatEnding('something_new')],
-] as const)('%s is a failure that can be retried', { timeout: 60_000 }, async (_, provider, events) => {
+] as const)('%s is a failure that can be retried', async (_, provider, events) => {
   const model = await openModel({ ...(await serveEvents(events)).choice, provider }, 'own-key');
   const error = await model(question).catch((thrown) => thrown);
   expect(error).toMatchObject({ code: 'AMP-1507' });
@@ -101,7 +101,6 @@ test.each([
   ['google', 'x-goog-api-key'],
 ] as const)(
   'a model of %s gets its API key, calls a tool, and receives the result with the call’s id',
-  { timeout: 60_000 },
   async (provider, header) => {
     const { choice, requests } = await serveEvents(streams[provider]);
     const model = await openModel({ ...choice, provider }, 'own-key');
@@ -175,7 +174,6 @@ test.each([
     const { tool_calls: _calls, ...message } = JSON.parse(requests[1]!.body).messages[1];
     expect(message).toEqual({ role: 'assistant', content: null, ...expected });
   },
-  60_000,
 );
 
 const structured = { ...question, schema: { type: 'object', required: ['tea'] } };
@@ -228,7 +226,7 @@ test("Gemini's rate limit gives its delay in the body", async () => {
     'key',
   );
   await expect(model(question)).rejects.toMatchObject({ facts: { retryAfterMs: 37_000 } });
-}, 60_000);
+});
 
 const reasoningItem = { type: 'reasoning', id: 'rs_1', summary: [] };
 const callItem = { type: 'function_call', id: 'fc_1', call_id: 'c', name: 'look' };
@@ -274,10 +272,10 @@ test('a model that refuses tools on chat completions is called through the Respo
       { type: 'function_call_output', call_id: 'c', output: 'green' },
     ],
   });
-}, 60_000);
+});
 
 test('a Responses stream that closes early is a failure', async () => {
   const { choice } = await serveEvents(responseEvents.slice(0, -1));
   const model = await openModel({ ...choice, api: 'responses' }, 'own-key');
   await expect(model(question)).rejects.toMatchObject({ code: 'AMP-1507' });
-}, 60_000);
+});

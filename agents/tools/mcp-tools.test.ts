@@ -28,9 +28,7 @@ server.registerTool('working', {}, async ({ mcpReq }) => {
 });
 await server.connect(new StdioServerTransport());`;
 
-test('progress extends the timeout, and an unanswered call has an unknown outcome', {
-  timeout: 60_000,
-}, async () => {
+test('progress extends the timeout, and an unanswered call has an unknown outcome', async () => {
   const entry = { mcp: [process.execPath, '--input-type=module', '-e', server], timeout: '2s' };
   const file = agentFields.parse({ can: 'x', model: { provider: 'openai', name: 'q' }, tools: entry });
   const { tools, close } = await openMcpTools(file.tools![0]!, import.meta.dirname, openSecrets('a.yaml'));
@@ -60,7 +58,7 @@ serveStdio(() => {
   return server;
 }, { legacy: 'reject' });`;
 
-test('a server that speaks only revision 2026-07-28 can be used', { timeout: 60_000 }, async () => {
+test('a server that speaks only revision 2026-07-28 can be used', async () => {
   const entry = { mcp: [process.execPath, '--input-type=module', '-e', modernServer] };
   const file = agentFields.parse({ can: 'x', model: { provider: 'openai', name: 'q' }, tools: entry });
   const { tools, close } = await openMcpTools(file.tools![0]!, import.meta.dirname, openSecrets('a.yaml'));
@@ -106,7 +104,6 @@ serveStdio(() => {
 
 test.each(['serve', 'reject'])(
   'tools follow list_changed, and a new tool that writes needs approval (legacy: %s)',
-  { timeout: 60_000 },
   async (legacy) => {
     const entry = { mcp: [process.execPath, '--input-type=module', '-e', changingServer(legacy)] };
     const file = agentFields.parse({ can: 'x', model: { provider: 'openai', name: 'q' }, tools: entry });
@@ -114,9 +111,7 @@ test.each(['serve', 'reject'])(
     const tools = await openFileTools(file.tools!, init);
     onTestFinished(tools.close);
     await tools.own[0]!.run({}, { callContext: { signal: new AbortController().signal } } as never);
-    await expect
-      .poll(() => tools.own, { timeout: 20_000 })
-      .toMatchObject([{ name: 'pay', needsApproval: true }]);
+    await expect.poll(() => tools.own).toMatchObject([{ name: 'pay', needsApproval: true }]);
   },
 );
 

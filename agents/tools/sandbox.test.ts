@@ -8,7 +8,6 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { runInSandbox, sandboxLimits } from './sandbox.ts';
 
-vi.setConfig({ testTimeout: 60_000 });
 const run = (code: string, limits = {}) =>
   runInSandbox(
     {

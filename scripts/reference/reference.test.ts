@@ -12,7 +12,7 @@ test('the reference pages match the source; run "npm run schema" after a change'
   // The folder also holds pages that are not generated.
   const generated = stored.filter(([, text]) => text!.startsWith('<!-- Generated'));
   expect(Object.fromEntries(generated)).toEqual(await renderReference());
-}, 60_000);
+});
 
 test('a field table shows defaults, choices and nested fields', () => {
   const schema = z.object({

@@ -28,7 +28,7 @@ async function runUntil(command: readonly string[], text: string, env = {}) {
   return ended;
 }
 
-beforeAll(() => mesh.start(), 60_000);
+beforeAll(() => mesh.start());
 
 test('the first program runs with one command, outside a project and without a node', {
   timeout: 120_000,

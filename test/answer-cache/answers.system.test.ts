@@ -60,7 +60,7 @@ beforeAll(async () => {
   await startExpert('sailor', 'Knows sailing boats, races and knots');
   await startExpert('boaster', 'Tunes pianos', 0.95);
   await startExpert('master', 'Tunes pianos', 0.8);
-}, 90_000);
+});
 afterAll(async () => {
   for (const stop of stops) stop();
   await mesh.stop();
@@ -108,7 +108,7 @@ test.concurrent('a repeated question is answered from the cache until the claim 
     'solution result',
   ]);
   await expect(openMemory(bob, first.space).query()).rejects.toThrow('AMP-1401');
-}, 90_000);
+});
 
 test.concurrent('another user gets a cached answer only after it is shared, and not after a bad rating', async () => {
   const query = 'Which knots hold a sailing boat?';
@@ -122,7 +122,7 @@ test.concurrent('another user gets a cached answer only after it is shared, and 
   expect(composeAnswer(shared)).toMatchObject({ text: composeAnswer(first).text, open: [] });
   await rateAnswer(bob, shared, 0, { query });
   expect((await ask(await mesh.attach(0, 'ann'), query, { answers })).remembered).toBeUndefined();
-}, 90_000);
+});
 
 test.concurrent('other files, another context, another order of names and `isFresh` each make a new job', async () => {
   const query = 'Does Ann win more sailing races than Bob?';
@@ -138,7 +138,7 @@ test.concurrent('other files, another context, another order of names and `isFre
   ];
   const results = await Promise.all(others.map((other) => ask(bob, query, { ...same, ...other })));
   expect(results.map((one) => one.remembered !== undefined)).toEqual([true, false, false, false, false]);
-}, 90_000);
+});
 
 test.concurrent('an edited agent is asked again, and the result says why', async ({ expect }) => {
   const text = 'Knows lawyers, attorneys and courts';
@@ -147,11 +147,9 @@ test.concurrent('an edited agent is asked again, and the result says why', async
   const whyNot = async (query: string) => (await ask(ann, query, own)).notRemembered;
   await ask(ann, 'How do I choose an attorney?', own);
   clerk.announce({ text, version: { name: '2', trafficShare: 1 } });
-  await expect
-    .poll(() => ann.listAgents([clerk.did]), { timeout: 30_000 })
-    .toMatchObject([{ versions: ['2'] }]);
+  await expect.poll(() => ann.listAgents([clerk.did])).toMatchObject([{ versions: ['2'] }]);
   expect(await whyNot('How do I choose an attorney?')).toContain('clerk has been edited');
-}, 90_000);
+});
 
 test.concurrent('a worker without space support gets the known claims with its task', async () => {
   const worker = await mesh.attach(0, 'keeper', [{ text: 'Keeps bees and harvests honey' }]);
@@ -161,14 +159,14 @@ test.concurrent('a worker without space support gets the known claims with its t
   );
   await openMemory(bob, 'commons').claim({ type: 'fact', text: 'The bees gave 40 jars of honey' });
   expect(composeAnswer(await ask(ann, 'How much honey did the bees give?')).text).toContain('40 jars');
-}, 90_000);
+});
 
 test('repeating a request right after a quick job gets offers again', async () => {
   for (let n = 0; n < 3; n++)
     expect((await ask(bob, 'Which sailing boats race today?', { firstOfferMs: 10_000 })).end).toBe(
       'complete',
     );
-}, 60_000);
+});
 
 const run = (...words: string[]) => runCommand(mesh.nodes[0]!, ...words);
 
@@ -184,7 +182,7 @@ test.concurrent('the CLI shows a cached answer with its source, and picks anothe
     expect((await run('ask', 'Piano sounds off', '--out', out, ...flags)).text).toContain('Remembered from');
   expect((await run('rate', 'bad')).text).toContain('removed from the cache');
   expect((await run('ask', 'How do I tune a piano?', '--out', out)).text).toContain('master knows');
-}, 90_000);
+});
 
 test('a trial gives both agents the same job, and no verdict on few cases', async () => {
   const cases = join(mesh.folder, 'cases.yaml');
@@ -194,7 +192,7 @@ test('a trial gives both agents the same job, and no verdict on few cases', asyn
   const judge = (first: number, second: number) =>
     judgeTrial([...Array(first).fill([1, 0]), ...Array(second).fill([0, 1])]).better;
   expect([judge(0, 5), judge(0, 6), judge(7, 13), judge(15, 5)]).toEqual([undefined, 1, undefined, 0]);
-}, 90_000);
+});
 
 test('rating a detached job affects its agent, and the rating key is not shown', async () => {
   const potter = await startExpert('potter', 'Fires clay pots in a kiln');
@@ -216,7 +214,7 @@ test('rating a detached job affects its agent, and the rating key is not shown',
   await expect.poll(expected).toBeGreaterThan(0.5);
   await run('rate', 'bad');
   await expect.poll(expected).toBeLessThan(0.5);
-}, 90_000);
+});
 
 test('a script that is edited while it serves is asked again', async () => {
   const script = join(mesh.folder, 'smith.sh');
@@ -237,8 +235,8 @@ test('a script that is edited while it serves is asked again', async () => {
   const answer = async () => composeAnswer(await ask(ann, 'What are horseshoes forged of?', own)).text;
   expect(await answer()).toContain('iron');
   writeFileSync(script, 'echo steel');
-  await expect.poll(answer, { timeout: 20_000, interval: 300 }).toContain('steel');
-}, 90_000);
+  await expect.poll(answer, { interval: 300 }).toContain('steel');
+});
 
 test('a rewording is asked again and shown the earlier answer; an age needs its unit', async () => {
   const say = async (...words: string[]) =>
@@ -250,4 +248,4 @@ test('a rewording is asked again and shown the earlier answer; an age needs its 
   expect(reworded).not.toContain('Remembered from');
   expect(await say(first, '--max-age', '1w')).toContain('Remembered from');
   expect(await say(first, '--max-age', '7')).toContain('needs a unit');
-}, 90_000);
+});

@@ -21,7 +21,7 @@ beforeAll(async () => {
   vi.stubEnv('AMPMESH_HOME', join(mesh.folder, 'home'));
   await mesh.start();
   [ann, bob, eve] = [await mesh.attach(0, 'ann'), await mesh.attach(0, 'bob'), await mesh.attach(0, 'eve')];
-}, 90_000);
+});
 afterAll(() => mesh.stop());
 
 const commonsOf = (agent: Agent) => openMemory(agent, 'commons');
@@ -80,7 +80,7 @@ test('rounds end when no belief changes, or after five, and report who influence
   await expect(runBeliefRounds(bob, { claim: 'It leaks', among: [ann.did, mute.did] })).rejects.toThrow(
     'AMP-2403',
   );
-}, 90_000);
+});
 
 test('the graph of a dissolved space is closed on all nodes, and reopened on demand', () => {
   const sim = createSimMesh(2);

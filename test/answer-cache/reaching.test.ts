@@ -36,7 +36,7 @@ beforeAll(async () => {
   farrier = await startScript('farrier', 'Shoes horses', 'echo Tuesday');
   await startScript('shy', 'Prunes apple trees', 'exit 77');
   await startScript('gardener', 'Garden work: lawns, hedges, weeds and fruit', 'echo winter');
-}, 60_000);
+});
 afterAll(async () => {
   for (const stop of stops) stop();
   await mesh.stop();
@@ -48,7 +48,7 @@ const ask = (query: string, more: Partial<RecallInit> = {}) =>
 test.concurrent.for([
   'When do I prune apple trees?',
   'When do I prune fruit trees and hedges in the garden?',
-])('a script that declines leaves the answer to another: %s', { timeout: 60_000 }, async (query) => {
+])('a script that declines leaves the answer to another: %s', async (query) => {
   const result = await ask(query);
   expect(result.end).toBe('complete');
   expect(composeAnswer(result)).toMatchObject({ text: 'winter', open: [] });
@@ -65,7 +65,7 @@ test.concurrent('a script is asked by name, then for a similar question; its ans
   expect((await recall({ ageMsMax: 1 })).similar?.[0]).toMatchObject({ question: query });
   const id = await openMemory(asker, 'commons').claim({ type: 'fact', text: 'We are shut each Tuesday' });
   expect((await recall()).earlier?.remembered?.claimedSince).toMatchObject([{ id }]);
-}, 60_000);
+});
 
 test.concurrent('below its threshold the nearest agent takes a question but not a command', async () => {
   const cooper = await mesh.attach(0, 'cooper', [{ text: 'Repairs oak barrels and casks' }]);
@@ -76,8 +76,8 @@ test.concurrent('below its threshold the nearest agent takes a question but not 
   const ids = [makeId(), makeId()] as const;
   await asker.broadcast('Repair a barrel', { id: ids[0] });
   await asker.broadcast('Who can repair a barrel?', { id: ids[1] });
-  await expect.poll(() => offeredFor, { timeout: 20_000 }).toEqual([ids[1]]);
-}, 60_000);
+  await expect.poll(() => offeredFor).toEqual([ids[1]]);
+});
 
 test('a different fresh answer invalidates the answers to similar questions', async () => {
   const only = [(await startScript('cook', 'Serves breakfast', 'echo $$')).did];
@@ -86,4 +86,4 @@ test('a different fresh answer invalidates the answers to similar questions', as
   await Promise.all([first, query].map((one) => ask(one, { ...own, only })));
   await ask(first, { ...own, only, isFresh: true });
   expect(await recallAnswer(asker, { query, ...own })).toMatchObject({ similar: [{ question: first }] });
-}, 60_000);
+});

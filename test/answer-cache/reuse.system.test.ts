@@ -21,7 +21,7 @@ let asker: Agent;
 
 beforeAll(async () => {
   asker = await mesh.attach(await mesh.start(), 'asker');
-}, 60_000);
+});
 
 /** Model-written. Questions, orders and requests about today or the asker: the wording must make no difference. */
 const requests = [

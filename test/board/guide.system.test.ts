@@ -40,7 +40,7 @@ beforeAll(async () => {
     writeFileSync(join(bin, name), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
   writeFileSync(join(mesh.folder, '.gitconfig'), '[user]\nname = Ada\nemail = ada@example.org\n');
   env = { ...envFor(await mesh.start()), PATH: `${bin}:${process.env.PATH}`, PYTHONPATH: fromRoot('python') };
-}, 60_000);
+});
 
 test('five commands land a commit, and the installed hook mentions the waiting work once', async () => {
   expect([first!.length, untested]).toEqual([5, []]);

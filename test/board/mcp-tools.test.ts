@@ -16,4 +16,4 @@ test('all tool descriptions with their input schemas stay under 2,500 tokens', a
   );
   expect(getEncoding('o200k_base').encode(JSON.stringify(shown)).length).toBeLessThan(2_500);
   expect(await call('tasks')).toMatch(/^FAILED .*git repository/);
-}, 60_000);
+});

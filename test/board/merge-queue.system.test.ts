@@ -10,12 +10,11 @@ import { TaskLease } from '../../agents/board/task-lease.ts';
 import { nodesInProcess } from '../harness/nodes.ts';
 import { cloneRepository, commitFiles, createRepository, runGit } from './repositories.ts';
 
-vi.setConfig({ testTimeout: 60_000 });
 const mesh = nodesInProcess();
 beforeAll(async () => {
   vi.stubEnv('GIT_CONFIG_GLOBAL', join(mesh.folder, 'no-config'));
   await mesh.start();
-}, 60_000);
+});
 afterAll(() => mesh.stop());
 
 async function openSession(folder: string) {

@@ -32,7 +32,7 @@ beforeAll(async () => {
   vi.stubEnv('GIT_CONFIG_NOSYSTEM', '1');
   vi.stubEnv('AMPMESH_HOME', join(mesh.folder, 'home'));
   await mesh.start();
-}, 60_000);
+});
 
 async function openScene(home: string, ...ids: string[]) {
   const agent = await mesh.attach(0, 'coder');

@@ -108,7 +108,7 @@ describe('ampmesh', () => {
       expect(code, command).toBe(0);
       expect(stdout.startsWith('Examples:'), command).toBe(true);
     }
-  }, 60_000);
+  });
 
   test('the bash completion script completes commands, subcommands and flags', async () => {
     const { stdout: script } = await run(['completion', 'bash']);
@@ -120,7 +120,7 @@ describe('ampmesh', () => {
     expect(complete('que')).toBe('queue');
     expect(complete('mesh', 'operators', 'rec')).toBe('recover');
     expect(complete('ask', 'what is it?', '--att')).toBe('--attach');
-  }, 60_000);
+  });
 
   test('init writes a private configuration that config show reads, and never shows the swarm key', async () => {
     const dir = join(folder, 'lab');

@@ -75,7 +75,7 @@ test('a team outcome verifies offline and shows who did what, the cost and the s
     encoding: 'utf8',
   });
   expect(JSON.parse(json)).toMatchObject({ ok: true, type: 'team-outcome', asker, kind: 'result' });
-}, 60_000);
+});
 
 test('a modified, wrongly signed or malformed outcome is rejected with the reason', () => {
   const changed = verify({ ...outcome, kind: 'failure' });
@@ -83,4 +83,4 @@ test('a modified, wrongly signed or malformed outcome is rejected with the reaso
   expect(verify({ ...outcome, asker: worker }).stderr).toContain('AMP-1101');
   const { goal: _, ...rest } = outcome;
   expect(verify(rest).stderr).toContain('AMP-1005');
-}, 60_000);
+});

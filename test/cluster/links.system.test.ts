@@ -104,11 +104,10 @@ test('a DHT request connects to none of the nodes that it returns, and returns n
     (await askForCloser(asker!.libp2p, hub!.libp2p.peerId, rng.bytes(32), AbortSignal.timeout(10_000))).map(
       String,
     );
-  for (let round = 0; round < 10; round++)
-    await expect.poll(ask, { timeout: 10_000 }).toEqual([String(named!.libp2p.peerId)]);
+  for (let round = 0; round < 10; round++) await expect.poll(ask).toEqual([String(named!.libp2p.peerId)]);
   expect(asker!.peers()).toEqual([hub!.self]);
   await named!.stop();
-  await expect.poll(ask, { timeout: 10_000 }).toEqual([]);
+  await expect.poll(ask).toEqual([]);
 });
 
 test('the DHT still returns a node that has been connected for hours', async () => {
@@ -116,7 +115,7 @@ test('the DHT still returns a node that has been connected for hours', async () 
   for (const node of [named!, asker!]) await node.dial(hub!.at(hub!.port));
   const ask = () =>
     askForCloser(asker!.libp2p, hub!.libp2p.peerId, rng.bytes(32), AbortSignal.timeout(10_000));
-  await expect.poll(ask, { timeout: 10_000 }).toHaveLength(1);
+  await expect.poll(ask).toHaveLength(1);
   const now = Date.now;
   const spy = vi.spyOn(Date, 'now').mockImplementation(() => now() + 2 * 3_600_000);
   onTestFinished(() => spy.mockRestore());
@@ -175,20 +174,16 @@ test('a dial in progress uses an address learned from a neighbour', async () => 
   await meet(a, await run({ bootstrap, listen: [], dialTimeoutMs: 600_000, isDhtServer: false }));
 });
 
-test.runIf(isLong)(
-  'a message that takes 25 real seconds arrives',
-  async () => {
-    const a = await run({ connectionsWanted: 0 }, 1);
-    const wire = await startSlowWire(a.port, 10_000);
-    const b = await run({ listen: [], connectionsWanted: 0 }, 1);
-    await b.dial(a.at(wire.port));
-    await meet(a, b);
-    b.send(a.self, new Uint8Array(250_000));
-    await until(() => a.count('direct') + b.count('peer-down') > 0);
-    expect([a.count('direct'), b.count('peer-down')]).toEqual([1, 0]);
-  },
-  90_000,
-);
+test.runIf(isLong)('a message that takes 25 real seconds arrives', async () => {
+  const a = await run({ connectionsWanted: 0 }, 1);
+  const wire = await startSlowWire(a.port, 10_000);
+  const b = await run({ listen: [], connectionsWanted: 0 }, 1);
+  await b.dial(a.at(wire.port));
+  await meet(a, b);
+  b.send(a.self, new Uint8Array(250_000));
+  await until(() => a.count('direct') + b.count('peer-down') > 0);
+  expect([a.count('direct'), b.count('peer-down')]).toEqual([1, 0]);
+});
 
 test('a slow link stays while bytes come, and a silent one ends', async () => {
   const a = await run({ connectionsWanted: 0 });
@@ -291,7 +286,7 @@ test('a long list of message ids is read whole, and sent in parts that the first
     control: { ihave: [offer] },
   });
   inside(b).pushGossip(String(a.libp2p.peerId), offer);
-  await expect.poll(() => lengths, { timeout: 10_000 }).toEqual([450, 200, 200, 50]);
+  await expect.poll(() => lengths).toEqual([450, 200, 200, 50]);
 });
 
 test('a full node frees a connection for a newcomer', async () => {
@@ -325,7 +320,7 @@ test('a node that reaches nobody says why', async () => {
   await Promise.all(
     cases.map(async ([init, words]) => {
       const { said } = await run({ bootstrap: a.addresses(), ...init }, 8);
-      await expect.poll(said, { timeout: 20_000 }).toMatch(words);
+      await expect.poll(said).toMatch(words);
     }),
   );
 });

@@ -76,7 +76,7 @@ test('compact frees disk space, removes old files and superseded history, and ke
   await node.stop();
   const known = await openMemory(await mesh.attach(await mesh.restart(0), 'ben'), 'commons').query();
   expect(known.map(({ body }) => body.text).sort()).toEqual(['once', 'round 10']);
-}, 60_000);
+});
 
 test('mail lists 10,000 dead letters in pages, and reports how many were evicted', async () => {
   const node = await mesh.start({ keepDeadLetters: 10_000 });
@@ -95,7 +95,7 @@ test('mail lists 10,000 dead letters in pages, and reports how many were evicted
   expect((await runCommand(node, 'mail', '--page', '50')).text).toMatch(
     /message-10002.*Page 50 of 50, 10000 messages.*dropped 3 older dead letters/s,
   );
-}, 60_000);
+});
 
 test('forget frees the name of an absent agent only', async () => {
   const node = await mesh.start();

@@ -25,7 +25,6 @@ const claim = (agent: Agent, id: string, text = id) =>
   openMemory(agent, 'commons').claim({ type: 'hypothesis', id, text });
 const claims = async (agent: Agent) =>
   (await openMemory(agent, 'commons').query()).map(({ body }) => body.text).sort();
-const patiently = { timeout: 20_000 };
 
 async function attach(
   { agentUrl: url, token }: Pick<RunningNode, 'agentUrl' | 'token'>,
@@ -63,7 +62,7 @@ test.each([
   await attach(right, { key });
   for (const { peer } of [right, repaired])
     await expect
-      .poll(() => [peer.nodeOf(key.did), peer.capabilities.capabilitiesOf(key.did)[0]?.node], patiently)
+      .poll(() => [peer.nodeOf(key.did), peer.capabilities.capabilitiesOf(key.did)[0]?.node])
       .toEqual([right.did, right.did]);
 });
 
@@ -82,9 +81,9 @@ test.each(isLong ? ['hosted', 'with its own key'] : ['hosted'])(
     await mesh.restart(0, { time: undefined });
     const back = await attachAnn(early.resume);
     const reader = await attach(await mesh.start());
-    await expect.poll(() => claims(reader), patiently).toEqual(['old', 'stays']);
+    await expect.poll(() => claims(reader)).toEqual(['old', 'stays']);
     await claim(back, 'changes', 'new');
-    await expect.poll(() => claims(reader), patiently).toEqual(['new', 'stays']);
+    await expect.poll(() => claims(reader)).toEqual(['new', 'stays']);
   },
 );
 
@@ -92,7 +91,7 @@ test("a neighbour's wrong clock is named in status, events and metrics", async (
   const right = await mesh.start();
   await mesh.start({ name: 'hasty', time: ahead });
   for (const path of ['/status', '/events'])
-    await expect.poll(() => view(right, path), patiently).toMatch(/clock of \\"hasty.* is 3 days ahead/);
+    await expect.poll(() => view(right, path)).toMatch(/clock of \\"hasty.* is 3 days ahead/);
   expect(await view(right, '/metrics')).toContain('ampmesh_problems{kind="clock"} 1');
 });
 
@@ -105,7 +104,7 @@ test('a node on an old copy of its data loses no claim, though its agent writes 
     const ann = await mesh.host(0, 'ann', [], resume);
     resume = ann.resume;
     await claim(ann, text);
-    if (isSynced) await expect.poll(() => claims(reader), patiently).toContain(text);
+    if (isSynced) await expect.poll(() => claims(reader)).toContain(text);
     ann.close();
     await mesh.nodes[0]!.stop();
   }
@@ -119,8 +118,8 @@ test('a node on an old copy of its data loses no claim, though its agent writes 
   await mesh.restart(0);
   await write('c', false);
   for (const agent of [await attach(await mesh.restart(0)), await attach(await mesh.restart(1))])
-    await expect.poll(() => claims(agent), patiently).toEqual(['a', 'b', 'c']);
-}, 60_000);
+    await expect.poll(() => claims(agent)).toEqual(['a', 'b', 'c']);
+});
 
 test.each([
   { bucket: 'formats', key: 'mail', value: '2' },
@@ -138,7 +137,7 @@ test('a message to an absent agent of the same node expires', async () => {
   ben.close();
   await until(() => node.peer.local.get(ben.did)?.link === undefined);
   await ann.propose('anybody?', { to: ben.did, ttlMs: 1_500 });
-  await expect.poll(() => view(node, '/mail'), patiently).toContain('expired');
+  await expect.poll(() => view(node, '/mail')).toContain('expired');
 });
 
 test('a node answers at the address that it was told to listen on', async () => {
@@ -163,7 +162,7 @@ test('agent and node each notice that the other fell silent, and not before', as
   wire.isSilent = true;
   vi.advanceTimersByTime(90_000);
   await expect
-    .poll(() => [mover.node, first.peer.local.get(idle.did)?.link], patiently)
+    .poll(() => [mover.node, first.peer.local.get(idle.did)?.link])
     .toEqual([second.did, undefined]);
 });
 

@@ -10,4 +10,4 @@ test('a node whose address is taken says so, and leaves nothing running', async 
   await expect(mesh.start({ listen: [taken] })).rejects.toMatchObject({ code: 'AMP-1311' });
   await until(() => sockets() <= before);
   expect(sockets()).toBe(before);
-}, 60_000);
+});

@@ -127,7 +127,7 @@ describe.skipIf(whyNot !== undefined)('three hosts', { timeout: 300_000 }, () =>
     for (const one of [left, right, without])
       await one.start('--join', link, ...(one === without ? [] : stun));
     const expectWebRtc = (one: Machine) =>
-      expect.poll(() => one.agent('get', '/peers'), { timeout: 30_000, interval: 500 }).toContain('/webrtc');
+      expect.poll(() => one.agent('get', '/peers'), { interval: 500 }).toContain('/webrtc');
     await expectWebRtc(left);
     await untilAllMeet([left, right, without]);
     const { out } = await left.run('doctor');

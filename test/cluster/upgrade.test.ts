@@ -148,8 +148,8 @@ test.runIf(hasHistory && isLong)(
       }
     isOver = true;
     await Promise.all(lanes);
-    await expect.poll(() => [...load.unheard], { timeout: 60_000 }).toEqual([]);
-    await expect.poll(load.isMemoryWhole, { timeout: 60_000 }).toBe(true);
+    await expect.poll(() => [...load.unheard]).toEqual([]);
+    await expect.poll(load.isMemoryWhole).toBe(true);
     console.log(`${stepCount} messages and as many tasks through 6 changes of release`);
     expect([...failures, ...load.refusals]).toEqual([]);
   },

@@ -23,8 +23,8 @@ beforeAll(async () => {
   neighbour = await mesh.attach(1, 'neighbour');
   await untilKnown(left, [right, neighbour]);
   await untilKnown(right, [left]);
-}, 60_000);
-afterAll(() => mesh.stop(), 20_000);
+});
+afterAll(() => mesh.stop());
 
 /** Open a channel and get both ends. */
 async function openBoth(
@@ -66,7 +66,7 @@ test('two agents at two nodes talk both ways, in order, until one closes', async
   expect(echoed).toEqual(Array.from({ length: 200 }, (_, at) => `word ${at} ${'y'.repeat(at)}`));
   expect(here.status).toEqual({ state: 'ended', path: 'direct', relay: undefined, reason: 'enough' });
   await expect(here.send('too late')).rejects.toMatchObject({ code: 'AMP-1410' });
-}, 30_000);
+});
 
 test('two agents at one node talk without the network', async () => {
   const { here, there } = await openBoth(left, neighbour);
@@ -74,7 +74,7 @@ test('two agents at one node talk without the network', async () => {
   here.close();
   expect(await readAll(there)).toEqual(['hello']);
   expect(here.status.path).toBe('local');
-}, 20_000);
+});
 
 test('a channel closes with its agent, and its reader is notified', async () => {
   const brief = await mesh.attach(1, 'brief');
@@ -84,7 +84,7 @@ test('a channel closes with its agent, and its reader is notified', async () => 
   brief.close();
   await expect(heard).rejects.toMatchObject({ code: 'AMP-1410' });
   await expect(here.send('too late')).rejects.toMatchObject({ code: 'AMP-1410' });
-}, 20_000);
+});
 
 test('a reader that does not read stops the writer at its window, and nothing is lost', async () => {
   const { here, there } = await openBoth(left, right, 128 * 1024);
@@ -105,7 +105,7 @@ test('a reader that does not read stops the writer at its window, and nothing is
   second.here.close();
   expect((await readAll(there)).length).toBe(40);
   await sending;
-}, 30_000);
+});
 
 test('an unknown agent, one that takes no channels, and too large a content are refused by name', async () => {
   const stranger = `did:key:z6MkhaXgBZDvotDkL5257faiztiGiC2QtKLGpbnnEGta2doK` as Did;
@@ -120,7 +120,7 @@ test('an unknown agent, one that takes no channels, and too large a content are 
   const { here } = await openBoth(left, right);
   await expect(here.send('x'.repeat(64 * 1024 + 1))).rejects.toMatchObject({ code: 'AMP-1412' });
   here.close();
-}, 20_000);
+});
 
 test('when the other agent goes away the channel ends, with the reason, and reading it throws', async () => {
   const leaver = await mesh.attach(2, 'leaver');
@@ -129,7 +129,7 @@ test('when the other agent goes away the channel ends, with the reason, and read
   const reading = readAll(here);
   leaver.close();
   await expect(reading).rejects.toMatchObject({ code: 'AMP-1410', facts: { reason: 'agent-gone' } });
-}, 20_000);
+});
 
 /** A way to a node that can be cut: the socket drops, and the next one goes through again. */
 async function startCut(node: { readonly agentUrl: string }) {
@@ -196,7 +196,7 @@ test('a channel survives dropped sockets on both sides: every message once, in o
   expect([here.status.state, there.status.state]).toEqual(['open', 'open']);
   here.close();
   for (const end of [...cuts.map(({ stop }) => stop), one!.close, two!.close]) end();
-}, 60_000);
+});
 
 test('an open channel goes on when every other node is killed', async () => {
   const more = await nodesAsProcesses().startSome(5);
@@ -219,19 +219,15 @@ test('an open channel goes on when every other node is killed', async () => {
   } finally {
     await more.stop();
   }
-}, 60_000);
+});
 
-test.runIf(isLong)(
-  'throughput of one channel with 32 KiB messages',
-  async () => {
-    const { here, there } = await openBoth(left, right);
-    const heard = readAll(there);
-    const startedAtMs = performance.now();
-    for (let at = 0; at < 1_000; at += 1) await here.send('z'.repeat(32 * 1024));
-    here.close();
-    expect((await heard).length).toBe(1_000);
-    const seconds = (performance.now() - startedAtMs) / 1_000;
-    process.stdout.write(`channel: ${(31.25 / seconds).toFixed(1)} MiB/s\n`);
-  },
-  60_000,
-);
+test.runIf(isLong)('throughput of one channel with 32 KiB messages', async () => {
+  const { here, there } = await openBoth(left, right);
+  const heard = readAll(there);
+  const startedAtMs = performance.now();
+  for (let at = 0; at < 1_000; at += 1) await here.send('z'.repeat(32 * 1024));
+  here.close();
+  expect((await heard).length).toBe(1_000);
+  const seconds = (performance.now() - startedAtMs) / 1_000;
+  process.stdout.write(`channel: ${(31.25 / seconds).toFixed(1)} MiB/s\n`);
+});

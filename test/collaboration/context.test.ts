@@ -48,11 +48,11 @@ beforeAll(async () => {
   }));
   await until(() => seen?.view().goalId !== undefined && seen.members().length === 3);
   goal = seen.view().goalId!;
-}, 60_000);
+});
 afterAll(async () => {
   hosted.close();
   await mesh.stop();
-}, 20_000);
+});
 
 const digestOf = (id: string) =>
   space.entries().find((entry) => entry.id === id)?.context?.digest as ContextDigest | undefined;
@@ -110,7 +110,7 @@ test('`why` prints the chain that led to a message, across nodes, and `events --
   expect((await ask('why', revision))[1]).toMatch(/^└ concern: asker concern .*no scale$/);
   const timeline = (await ask('events', '--job', space.id)).join('\n');
   expect(timeline).toMatch(/states the goal[\s\S]*proposes[\s\S]*raises a concern[\s\S]*revises/);
-}, 30_000);
+});
 
 test('a newcomer gets a summary of the job before any entry, and acts only after reading all of them', async () => {
   const concern = await space.post({ type: 'concern', content: 'no legend', references: [goal] });
@@ -148,4 +148,4 @@ test('a newcomer gets a summary of the job before any entry, and acts only after
   const entries = heard.filter((id) => space.entries().some((entry) => entry.id === id));
   expect(entries.length).toBeGreaterThan(3);
   expect(heard.indexOf(entries[0]!)).toBeGreaterThan(0);
-}, 30_000);
+});

@@ -43,11 +43,11 @@ beforeAll(async () => {
   end = () => {
     for (const one of ends) one();
   };
-}, 40_000);
+});
 afterAll(async () => {
   end();
   await mesh.stop();
-}, 20_000);
+});
 
 test('identical concurrent requests share one job, and a different request does not', async () => {
   const init = { query: 'draw me a city map', offerWindowMs: 300, quietMs: 200, deadlineMs: 15_000 };
@@ -63,7 +63,7 @@ test('identical concurrent requests share one job, and a different request does 
   // Not in flight any more: asked again, it is done again.
   const again = await ask(asker, init);
   expect([again.end, again.id === first.id, judgedCount]).toEqual(['complete', false, 3]);
-}, 30_000);
+});
 
 const init = { offerWindowMs: 300, quietMs: 200, deadlineMs: 15_000 };
 
@@ -99,7 +99,7 @@ test('identical requests of three agents on two nodes share one job and answer, 
     expect(same.joined?.asker).toBe(asker.did);
     await until(() => receipts.get(same.joined!.request)?.has('delivered') === true);
   }
-}, 40_000);
+});
 
 test('of two identical simultaneous requests on two nodes, the later one joins the other', async () => {
   const before = judgedCount;
@@ -109,7 +109,7 @@ test('of two identical simultaneous requests on two nodes, the later one joins t
   expect(both[0].space).toBe(both[1].space);
   expect(both.filter((one) => one.joined !== undefined).length).toBe(1);
   expect(judgedCount - before).toBeLessThanOrEqual(2);
-}, 40_000);
+});
 
 test('a private ask neither joins nor is joined, and a reader cannot write', async () => {
   const query = 'draw me a city map of Cairo';
@@ -131,7 +131,7 @@ test('a private ask neither joins nor is joined, and a reader cannot write', asy
   const ended = await Promise.all([open.result, hidden.result, reading.result]);
   expect(ended.map((one) => one.end)).toEqual(['complete', 'complete', 'complete']);
   expect(ended[1].joined).toBeUndefined();
-}, 40_000);
+});
 
 test('a joining requester keeps its own deadline, and continues alone if the first gives up', async () => {
   const query = 'draw me a city map of Oslo';
@@ -150,7 +150,7 @@ test('a joining requester keeps its own deadline, and continues alone if the fir
   expect((await first.result).end).toBe('asker');
   const own = await patient.result;
   expect([own.end, own.joined, own.space === space.id]).toEqual(['complete', undefined, false]);
-}, 40_000);
+});
 
 test('closing the agent ends the wait, for both the first and the joining requester', async () => {
   const query = 'draw me a city map of Kyiv';

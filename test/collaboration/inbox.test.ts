@@ -36,8 +36,8 @@ beforeAll(async () => {
   await until(() => seen.members().length === 2);
   mine = await seen.post({ type: 'proposal', content: 'soup' });
   await until(() => space.entries().some((entry) => entry.id === mine));
-}, 60_000);
-afterAll(() => mesh.stop(), 20_000);
+});
+afterAll(() => mesh.stop());
 
 test('of 400 changes the 32 most relevant are kept, the rest are counted, and direct messages are never dropped', async () => {
   inbox.take();
@@ -72,7 +72,7 @@ test('of 400 changes the 32 most relevant are kept, the rest are counted, and di
       .sort(),
   ).toEqual([...relevant].sort());
   expect(inbox.size).toBe(0);
-}, 40_000);
+});
 
 test('knowledge graph claims use the same queue', async () => {
   const inbox = openInbox(cook, { capacity: 8 });
@@ -84,4 +84,4 @@ test('knowledge graph claims use the same queue', async () => {
   expect([change?.kind, change?.space]).toEqual(['claim', space.id]);
   expect(change?.relevance).toBeGreaterThan(0);
   inbox.stop();
-}, 20_000);
+});

@@ -48,11 +48,11 @@ beforeAll(async () => {
   [author, integrator].forEach((expert, at) => {
     ends.push(runExpert(agents[at]!, expert, { reviewGraceMs: 50, onNote: (note) => notes.push(note) }));
   });
-}, 40_000);
+});
 afterAll(async () => {
   for (const end of ends) end();
   await mesh.stop();
-}, 20_000);
+});
 
 const init = {
   query: 'write a server for an application and put it together',
@@ -75,11 +75,11 @@ test('a review that fails and is retried after the quiet period still reaches th
   expect([result.end, result.outdated]).toEqual(['complete', []]);
   expect(contentOf(result, 'server')).toEqual(['server 2']);
   expect(contentOf(result, 'whole')).toEqual(['whole of server 2']);
-}, 30_000);
+});
 
 test('a part that its author leaves unchanged does not block the job', async () => {
   whenRevised = () => [];
   const result = await ask(asker, init);
   expect([result.end, result.outdated]).toEqual(['complete', []]);
   expect(contentOf(result, 'whole')).toEqual(['whole of server 1']);
-}, 30_000);
+});

@@ -9,8 +9,8 @@ let asker: Agent;
 beforeAll(async () => {
   mesh = await nodesAsProcesses().startSome(1);
   asker = await mesh.attach(0, 'asker');
-}, 40_000);
-afterAll(() => mesh.stop(), 20_000);
+});
+afterAll(() => mesh.stop());
 
 /** What a program of fifteen lines does, in any language. */
 function behave(agent: Agent, work: (award: Extract<Delivered, { type: 'award' }>) => Promise<object>): void {
@@ -64,7 +64,7 @@ test('it gets its part as a task, and its result stands in the job with its name
   expect(new TextDecoder().decode(await asker.blobs.get(counted.attachments[0]!, counted.author))).toBe('4');
   expect(counted.acceptedBy.length).toBeGreaterThan(0);
   expect(result.contributions.map((one) => one.authorName).sort()).toEqual(['counter', 'poet']);
-}, 30_000);
+});
 
 test('an agent that restarts mid-job gets its task again, and its result counts once', async () => {
   for (let at = 0; at < 100; at += 1) await mesh.host(0, `other-${at}`, []);
@@ -83,7 +83,7 @@ test('an agent that restarts mid-job gets its task again, and its result counts 
   const result = await asked;
   second.close();
   expect([result.end, result.contributions.map((one) => one.content)]).toEqual(['complete', ['three words']]);
-}, 40_000);
+});
 
 test('an agent that fails or only refuses is named with its reason', async () => {
   const agent = await mesh.attach(0, 'excuse', [{ text: 'Counts the words of an excuse' }]);
@@ -95,4 +95,4 @@ test('an agent that fails or only refuses is named with its reason', async () =>
     'incomplete',
     expect.stringContaining('declines instead of answering'),
   ]);
-}, 40_000);
+});

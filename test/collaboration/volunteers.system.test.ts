@@ -106,7 +106,7 @@ test('when a volunteer goes silent, another takes over after its reservation exp
   await until(() => space.said.some((entry) => entry.type === 'proposal'));
   for (const end of ends) end();
   space.stop();
-}, 20_000);
+});
 
 test('an expert handles the most relevant items first, and is told how many it missed', async () => {
   const space = createFakeSpace({ agents: 1, seed: 10, latencyMsMax: 5 });

@@ -18,8 +18,8 @@ beforeAll(async () => {
   await untilKnown(asker, [worker, helper]);
   await untilKnown(worker, [asker, helper]);
   await untilKnown(helper, [asker, worker]);
-}, 60_000);
-afterAll(() => mesh.stop(), 20_000);
+});
+afterAll(() => mesh.stop());
 
 function access(...at: number[]): readonly NodeAccess[] {
   return at.map((one) => mesh.nodes[one]!);
@@ -63,7 +63,7 @@ test('a result leads back over its progress to the award, and over a task given 
   ]);
   helping.stop();
   working.stop();
-}, 30_000);
+});
 
 test('a concern about an award, an answer to it and the award lie on three nodes; a dead one is named', async () => {
   const award = await asker.send({
@@ -87,7 +87,7 @@ test('a concern about an award, an answer to it and the award lie on three nodes
   await mesh.restart(1);
   // What a node wrote down outlives it.
   expect(await chainOf(concern, 1)).toEqual(['0 asked concern worker', '1 parent award asker']);
-}, 40_000);
+});
 
 test('a contract leads back from its result over award, bid and call', async () => {
   const task = makeId();
@@ -112,7 +112,7 @@ test('a contract leads back from its result over award, bid and call', async () 
     '2 after bid helper',
     '3 after cfp asker',
   ]);
-}, 20_000);
+});
 
 test('a channel is found by its id: who opened it to whom', async () => {
   await untilKnown(asker, [helper]);
@@ -125,4 +125,4 @@ test('a channel is found by its id: who opened it to whom', async () => {
     ]);
   }
   channel.close();
-}, 20_000);
+});

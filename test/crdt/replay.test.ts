@@ -93,7 +93,7 @@ describe('replay', () => {
     }
     expect(forkCount).toBeGreaterThan(100);
     expect(cutOffCount).toBeGreaterThan(20);
-  }, 30_000);
+  });
 
   test('a version from before a checkpoint shows what stood then', () => {
     const draw = RandomStream.fromSeed(7);

@@ -37,13 +37,13 @@ beforeAll(async () => {
   plumber = await mesh.attach(mesh.nodes[0]!, 'plumber', [{ text: 'unplug drains and pipes' }]);
   await mesh.attach(mesh.nodes[0]!, 'poet', [{ text: 'write poems for birthdays' }]);
   seeker = await mesh.attach(mesh.nodes[1]!, 'seeker');
-}, 30_000);
+});
 
 afterAll(async () => {
   await mesh.stop();
   service.closeAllConnections();
   service.close();
-}, 30_000);
+});
 
 test("a query is compared in the model's space with vectors that the announcing node signed", async () => {
   const index = () => mesh.nodes[1]!.peer.capabilities.index;
@@ -52,7 +52,7 @@ test("a query is compared in the model's space with vectors that the announcing 
   expect(explain.space).toBe('remote:fake/3');
   expect(hits.map((hit) => hit.agent)).toEqual([plumber.did]);
   expect(hits[0]!.factors.similarity).toBeGreaterThan(0.99);
-}, 20_000);
+});
 
 test('when the model fails the built-in space answers and says why', async () => {
   isBroken = true;
@@ -63,7 +63,7 @@ test('when the model fails the built-in space answers and says why', async () =>
   expect(hits[0]!.agent).toBe(plumber.did);
   const events = mesh.nodes[1]!.peer.events.since(-1, 10_000).map((event) => event.kind);
   expect(events).toContain('embedder-failed');
-}, 20_000);
+});
 
 test('a model that cannot be loaded is reported, and the node still starts', async () => {
   const lone = nodesInProcess({
@@ -78,4 +78,4 @@ test('a model that cannot be loaded is reported, and the node still starts', asy
   } finally {
     await lone.stop();
   }
-}, 30_000);
+});

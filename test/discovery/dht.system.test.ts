@@ -34,7 +34,7 @@ beforeAll(async () => {
   await until(() => heldCount() >= agents.length * 3);
 }, 120_000);
 
-afterAll(() => mesh.stop(), 30_000);
+afterAll(() => mesh.stop());
 
 function heldCount(): number {
   return mesh.nodes.reduce((sum, { peer }) => sum + peer.capabilities.dhtSizes().heldCount, 0);
@@ -80,7 +80,7 @@ test('twelve real nodes: the DHT finds at least 0.9 of what exhaustive search fi
   );
   expect(found / wanted).toBeGreaterThanOrEqual(0.9);
   expect(sorted.at(-1)).toBeLessThanOrEqual(200);
-}, 60_000);
+});
 
 test('a withdrawn record leaves the DHT, and a node without a DHT says so', async () => {
   const { agent, text } = agents[7]!;
@@ -92,4 +92,4 @@ test('a withdrawn record leaves the DHT, and a node without a DHT says so', asyn
   await until(async () => !(await isFound()));
   const { explain } = await discover(seeker, text, { via: 'gossip' });
   expect(explain.reasons).toContain('only-own-records-here');
-}, 30_000);
+});

@@ -13,7 +13,7 @@ const agents: Agent[] = [];
 afterAll(async () => {
   for (const agent of agents) agent.close();
   await mesh.stop();
-}, 30_000);
+});
 
 async function host(node: RunningNode, name: string): Promise<Agent> {
   const agent = await connectAgent({ nodes: [{ url: node.agentUrl, token: node.token }], name });
@@ -41,4 +41,4 @@ test('five real nodes: a message reaches an agent that its sender’s node has n
   await until(() => heard.length > 0);
   expect(heard).toEqual(['Are you there?']);
   expect(near.peer.nodeOf(stranger.did)).toBe(far.peer.self);
-}, 60_000);
+});

@@ -26,13 +26,13 @@ beforeAll(async () => {
     capabilities: [{ text: 'repair broken window glass' }],
   });
   await until(() => mesh.nodes.every((node) => node.peer.peers().length === 4));
-}, 60_000);
+});
 
 afterAll(async () => {
   inChild?.close();
   await child?.kill();
   await mesh.stop();
-}, 30_000);
+});
 
 async function isFoundBy(seeker: Agent, text: string, agent: string): Promise<boolean> {
   const { hits } = await discover(seeker, text, { similarityMin: 0.3 });
@@ -42,9 +42,7 @@ async function isFoundBy(seeker: Agent, text: string, agent: string): Promise<bo
 /** Waits until every seeker finds the agent, or until none does. */
 async function untilAll(state: 'found' | 'gone', text: string, { did }: Agent): Promise<void> {
   const holds = async (seeker: Agent) => ((await isFoundBy(seeker, text, did)) ? 'found' : 'gone');
-  await Promise.all(
-    seekers.map((seeker) => expect.poll(() => holds(seeker), { timeout: 25_000 }).toBe(state)),
-  );
+  await Promise.all(seekers.map((seeker) => expect.poll(() => holds(seeker)).toBe(state)));
 }
 
 test('an agent announced on one node is found from every other, until it disconnects', async () => {

@@ -179,7 +179,7 @@ test('the commands show links and apply filters', async () => {
   const flags = ['--owner', 'safety,parts', '--path', 'visit*', '--since', '2001', '--json'];
   const found = await launch([...ampmesh, 'search', 'visitors', ...flags]).ended;
   expect(JSON.parse(found.stdout)).toMatchObject({ passages: [{ file: 'visit.txt' }], asked: 2 });
-}, 90_000);
+});
 
 test('an owner that names an embeddings server gets its vectors there', async () => {
   const received: string[] = [];

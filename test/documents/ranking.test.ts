@@ -36,7 +36,7 @@ function open(folder: string, embedder?: PassageEmbedder, extract?: FolderIndexI
   let stopping: Promise<void> | undefined;
   const stop = () => (stopping ??= shared.stop().then(() => index.close()));
   onTestFinished(stop);
-  const untilRead = () => expect.poll(() => shared.hasRead, { timeout: 30_000 }).toBe(true);
+  const untilRead = () => expect.poll(() => shared.hasRead).toBe(true);
   return { shared, index, stop, untilRead };
 }
 
@@ -226,11 +226,11 @@ test('embedding resumes after a restart, and a long backlog runs in the backgrou
   const model = { space: 'test', dimensions: 4, embedAll: oneVector };
   const failOnSecond = vi.fn(record).mockImplementationOnce(record).mockRejectedValue(new Error('stopped'));
   const first = open(folder, { ...model, embedInBackground: failOnSecond });
-  await expect.poll(() => first.shared.hasEmbedderFailed, { timeout: 30_000 }).toBe(true);
+  await expect.poll(() => first.shared.hasEmbedderFailed).toBe(true);
   await first.stop();
   expect(embedded.length).toBeGreaterThan(0);
   const second = open(folder, { ...model, embedInBackground: record });
-  await expect.poll(() => second.index.vectors.count().waiting, { timeout: 30_000 }).toBe(0);
+  await expect.poll(() => second.index.vectors.count().waiting).toBe(0);
   expect(embedded).toHaveLength(400);
 });
 
@@ -255,9 +255,9 @@ test('an edited file counts as pending until it is read again', async () => {
   await untilRead();
   isEdited = true;
   writeFiles(folder, { 'rule.txt': 'The limit is now 145.' });
-  await expect.poll(() => shared.pendingCount, { timeout: 30_000 }).toBe(1);
+  await expect.poll(() => shared.pendingCount).toBe(1);
   resume();
-  await expect.poll(() => shared.pendingCount, { timeout: 30_000 }).toBe(0);
+  await expect.poll(() => shared.pendingCount).toBe(0);
 });
 
 test('an index of release 0.3.0 answers by words and by vectors while its files are read again', async () => {

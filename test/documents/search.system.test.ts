@@ -72,9 +72,7 @@ test('a question reaches only the owner who can answer it, and cites file and pa
 
 test('summaries are in the DHT too, and never appear as skills', async () => {
   const owners = () => asker.discover(question, { via: 'dht', needs: { tags: ['amp/documents'] } });
-  await expect
-    .poll(async () => (await owners())[0]!.hits[0]?.agent, { timeout: 20_000 })
-    .toBe(legal.agent.did);
+  await expect.poll(async () => (await owners())[0]!.hits[0]?.agent).toBe(legal.agent.did);
   expect((await asker.discover(question))[0]!.hits).toEqual([]);
   expect((await asker.listAgents([legal.agent.did]))[0]!.capabilities).toHaveLength(1);
 });
@@ -97,9 +95,7 @@ test('edits, new folders and deletions are noticed, and a restart reads only wha
   writeFiles(owner.folder, { 'a.txt': 'The van needs hydrogen.', 'new/c.txt': 'The barge needs methanol.' });
   rmSync(join(owner.folder, 'b.txt'));
   const texts = async () => (await owner.source.search('needs')).map(({ text }) => text).sort();
-  await expect
-    .poll(texts, { timeout: 20_000 })
-    .toEqual(['The barge needs methanol.', 'The van needs hydrogen.']);
+  await expect.poll(texts).toEqual(['The barge needs methanol.', 'The van needs hydrogen.']);
   await untilRankedFirst(asker, 'barge methanol', owner.agent);
   expect(owner.source.version()).not.toBe(version);
 
@@ -115,7 +111,7 @@ test('edits, new folders and deletions are noticed, and a restart reads only wha
   expect(again.read).toEqual([1]);
   // The earlier summary is withdrawn, and the owner is asked in any case.
   await expect
-    .poll(() => findOwners(asker, 'barge methanol'), { timeout: 20_000 })
+    .poll(() => findOwners(asker, 'barge methanol'))
     .toContainEqual({ agent: owner.agent.did, similarity: 0, hasSummary: false });
   expect(await best('van petrol')).toMatchObject({ text: 'The van needs petrol.' });
 });
@@ -157,7 +153,7 @@ test('an owner that shares answers only sends no word of a passage', async () =>
     { share: 'answers' },
   );
   await expect
-    .poll(() => searchDocuments(asker, 'salary of the director'), { timeout: 20_000 })
+    .poll(() => searchDocuments(asker, 'salary of the director'))
     .toMatchObject({ passages: [], answersOnly: [{ agent: owner.agent.did, score: 0.9 }] });
   const traffic = sent.mock.calls.join('\n');
   expect(traffic).toContain('isWithheld');
@@ -172,7 +168,7 @@ test('an owner with an audience is hidden from others, and refuses them', async 
     { with: [friend.did] },
   );
   await expect
-    .poll(async () => (await searchDocuments(friend, 'Globex merger')).passages[0]?.file, { timeout: 20_000 })
+    .poll(async () => (await searchDocuments(friend, 'Globex merger')).passages[0]?.file)
     .toBe('plan.txt');
   expect(await searchDocuments(asker, 'Globex merger', { all: true })).toMatchObject({
     passages: [],
@@ -192,7 +188,7 @@ test('an owner with an audience is hidden from others, and refuses them', async 
   owner.agent.close();
   const listMissing = async (by: Agent) =>
     (await searchDocuments(by, 'Globex merger', { timeoutMs: 300 })).unanswered.map(({ name }) => name);
-  await expect.poll(() => listMissing(friend), { timeout: 20_000 }).toContain('board');
+  await expect.poll(() => listMissing(friend)).toContain('board');
   expect(await listMissing(asker)).not.toContain('board');
 });
 
@@ -204,9 +200,7 @@ test('an owner that does not reply is named', async () => {
   expect(unanswered).toContainEqual({ agent: owner.agent.did, name: 'archive', reason: expect.any(String) });
   owner.agent.close();
   await expect
-    .poll(async () => (await searchDocuments(asker, 'lighthouse keeper', { timeoutMs: 300 })).unanswered, {
-      timeout: 20_000,
-    })
+    .poll(async () => (await searchDocuments(asker, 'lighthouse keeper', { timeoutMs: 300 })).unanswered)
     .toContainEqual({ agent: owner.agent.did, name: 'archive', reason: 'it is offline' });
 });
 
@@ -249,7 +243,7 @@ test('`ampmesh share` serves until Ctrl-C, and the command, MCP and Python find 
   }
   owner.child.kill('SIGINT');
   expect((await owner.ended).code).toBe(130);
-}, 90_000);
+});
 
 test('a quotation must occur in a source', () => {
   const answer =

@@ -153,7 +153,7 @@ test('a service that is silent at the start does not hold it up, and is used onc
   const { embedder } = await openLoudly({ url, timeoutMs: 60_000 });
   expect(embedder.openFailure).toContain('not answered yet');
   held.resolve();
-  await expect.poll(() => embedder.space, { timeout: 20_000 }).toBe('remote:m/3');
+  await expect.poll(() => embedder.space).toBe('remote:m/3');
 });
 
 test('a Retry-After given as a date is waited for', async () => {

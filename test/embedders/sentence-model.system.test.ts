@@ -51,7 +51,7 @@ test.skipIf(!isSentenceModelInstalled())(
         ...(items as { hits: { agent: string }[] }[]).map(({ hits }) => hits[0]?.agent),
       ];
     };
-    const patient = { timeout: 40_000, interval: 200 };
+    const patient = { interval: 200 };
     for (const via of ['gossip', 'dht']) {
       await expect.poll(() => find(asker, via), patient).toEqual(['minilm-1', ratter.did, tailor.did]);
       await expect.poll(() => find(tailor, via), patient).toEqual(['words-2', ratter.did, tailor.did]);

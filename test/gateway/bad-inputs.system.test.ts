@@ -227,7 +227,7 @@ describe('a first message that is wrong gets an error and close code 1008', () =
   it('no message at all within 5 s: AMP-1204', async () => {
     const { error, closeCode } = await waiting.silent;
     expect([error?.code, closeCode]).toEqual(['AMP-1204', 1008]);
-  }, 15_000);
+  });
 
   const did = 'did:key:z6MkhaXgBZDvotDkL5257faiztiGiC2QtKLGpbnnEGta2doK';
   const asSovereign = async (answer: (request: Message) => object) => {
@@ -371,7 +371,7 @@ describe('abuse is bounded', () => {
     await last;
     expect(agent.received.filter((one) => one.type === 'pong')).toHaveLength(6_001);
     expect(agent.received.filter((one) => one.code === 'AMP-1203')).toHaveLength(1);
-  }, 20_000);
+  });
 
   it('a repeated id is accepted once, and rejected with different content', async () => {
     const agent = await joinAgent(node, 'replay');
@@ -413,7 +413,7 @@ describe('abuse is bounded', () => {
     const back = await joinAgent(node, 'slow', { resume });
     let count = 0;
     await back.next((message) => message.type === 'proposal' && ++count === 200);
-  }, 20_000);
+  });
 
   it('80 sockets that never join take no place from one that does', async () => {
     const open = await Promise.all(Array.from({ length: 80 }, () => openSocket(node)));
@@ -464,13 +464,13 @@ describe('after all that', () => {
     await round('grow');
     expect((node.residentBytes() - before) / 2 ** 20).toBeLessThan(24);
     expect(readdirSync(join(folder, 'node', 'blobs'))).toEqual(files);
-  }, 60_000);
+  });
 
   it('handshakes that stop halfway hold up nobody, and are turned away', async () => {
     // Headers have 10 s; all of the above was served meanwhile.
     const answers = await waiting.trickles;
     expect(new Set(answers.map(({ status }) => status))).toEqual(new Set([408]));
-  }, 25_000);
+  });
 });
 
 /** Returns the server's last error and its close code. */

@@ -24,7 +24,7 @@ beforeAll(async () => {
     { capability: 'translate', text: 'translates German' },
   ];
   helper = await joinAgent(node, 'helper', { capabilities });
-}, 30_000);
+});
 afterAll(async () => {
   for (const agent of [asker, helper]) agent.close();
   await mesh.stop();
@@ -105,7 +105,7 @@ test('messages without a success reply are accepted and take effect', async () =
     const isShown = async () => (await look(what)).includes(sign);
     expect(await isShown(), type).toBe(type === 'withdraw');
     say(speaker, type);
-    await expect.poll(isShown, { message: type, timeout: 10_000 }).toBe(type !== 'withdraw');
+    await expect.poll(isShown, { message: type }).toBe(type !== 'withdraw');
   }
   for (const type of ['records', 'pong', 'receipt'] as const) say(helper, type);
   await expectHeard(helper, 'ping', 'pong');

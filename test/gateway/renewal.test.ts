@@ -13,7 +13,7 @@ beforeAll(async () => {
   const node = await mesh.start();
   agent = await mesh.attach(node, 'own key');
   other = await connectAgent({ nodes: [{ url: node.agentUrl, token: node.token }], name: 'hosted' });
-}, 20_000);
+});
 afterAll(async () => {
   other.close();
   await mesh.stop();
@@ -38,4 +38,4 @@ test('its attachment is signed again before it ends, on the same connection, and
   await agent.send({ type: 'question', to: other.did, content: 'Am I still here?' });
   expect(await heard.promise).toBe(agent.did);
   expect(downCount).toBe(0);
-}, 20_000);
+});

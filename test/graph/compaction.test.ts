@@ -29,9 +29,7 @@ const headsOf = (mesh: ReturnType<typeof createTeam>['mesh'], at: number, author
     .replica.heads()
     .filter((head) => head.author === author);
 
-test('a large log of mostly superseded entries is compacted everywhere, and a newcomer gets the rest', {
-  timeout: 30_000,
-}, () => {
+test('a large log of mostly superseded entries is compacted everywhere, and a newcomer gets the rest', () => {
   const { mesh, team, first, last } = createTalkativeTeam();
   const [ann, ben] = team;
   for (const agent of [ann, ben]) {
@@ -72,9 +70,7 @@ test('a large log of mostly superseded entries is compacted everywhere, and a ne
   expect(`${replica.viewText()}\n${graph.viewText()}`).toBe(live);
 });
 
-test('a crash after it, and a checkpoint that is lost, change nothing of what is live', {
-  timeout: 30_000,
-}, () => {
+test('a crash after it, and a checkpoint that is lost, change nothing of what is live', () => {
   const { mesh, team, last } = createTalkativeTeam();
   const [ann] = team;
   mesh.crash(0);

@@ -42,12 +42,10 @@ beforeAll(async () => {
       () => false,
     ),
   );
-}, 60_000);
-afterAll(() => mesh.stop(), 60_000);
+});
+afterAll(() => mesh.stop());
 
-test('a local copy answers like its node, also while the node is down, and later sends its writes once', {
-  timeout: 60_000,
-}, async () => {
+test('a local copy answers like its node, also while the node is down, and later sends its writes once', async () => {
   const first = await mine.claim({ type: 'hypothesis', text: 'The pump on deck 2 leaks', subject: 'pump' });
   await until(async () => (await theirs.query({ ids: [first] })).length === 1);
   await theirs.attest(first, 'support');
@@ -131,9 +129,7 @@ async function startAttacker(target: string, change: (message: Record<string, un
   };
 }
 
-test('a node that changes what others wrote is found out, and the copy keeps what they signed', {
-  timeout: 30_000,
-}, async () => {
+test('a node that changes what others wrote is found out, and the copy keeps what they signed', async () => {
   let isLying = true;
   const { agentUrl, token } = mesh.nodes[1]!;
   const attacker = await startAttacker(agentUrl, (message) => {

@@ -54,8 +54,8 @@ beforeAll(async () => {
   claims.push(await memory.claim({ type: 'solution', text: 'Line one\nline two' }));
   await memory.relate('answers', claims[1]!, claims[0]!);
   await memory.deposit({ location: 'tasks/1', kind: 'done', amount: 3, halfLifeMs: 3_600_000 });
-}, 60_000);
-afterAll(() => mesh.stop(), 60_000);
+});
+afterAll(() => mesh.stop());
 
 const atNode = () => [
   '--space',
@@ -66,7 +66,7 @@ const atNode = () => [
   mesh.nodes[0]!.token,
 ];
 
-describe('the knowledge graph on the command line', { timeout: 60_000 }, () => {
+describe('the knowledge graph on the command line', () => {
   test('query, show, history and traces tell what the agents wrote', async () => {
     const found = await run('graph', 'query', '--status', 'closed', ...atNode(), '--json');
     expect(JSON.parse(found.out).items).toMatchObject([{ id: claims[0], status: 'closed' }]);

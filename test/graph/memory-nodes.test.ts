@@ -14,12 +14,10 @@ beforeAll(async () => {
   ann = await mesh.attach(0, 'ann');
   ben = await mesh.attach(1, 'ben');
   await Promise.all([untilKnown(ann, [ben]), untilKnown(ben, [ann])]);
-}, 60_000);
-afterAll(() => mesh.stop(), 60_000);
+});
+afterAll(() => mesh.stop());
 
-test('what one agent claims the other knows, attests and hears change; a killed node keeps what it acknowledged', {
-  timeout: 60_000,
-}, async () => {
+test('what one agent claims the other knows, attests and hears change; a killed node keeps what it acknowledged', async () => {
   ben.on('message', (message) => {
     if (message.type !== 'invite') return;
     void ben.send({ type: 'accept', space: message.space!, invitation: message.id, to: message.from });

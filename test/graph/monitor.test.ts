@@ -42,12 +42,10 @@ beforeAll(async () => {
         () => false,
       ),
     );
-}, 60_000);
-afterAll(() => mesh.stop(), 60_000);
+});
+afterAll(() => mesh.stop());
 
-test('only one of two capable agents answers, irrelevant claims are ignored, and the budget ends the watch', {
-  timeout: 60_000,
-}, async () => {
+test('only one of two capable agents answers, irrelevant claims are ignored, and the budget ends the watch', async () => {
   const problems: unknown[] = [];
   let worked = 0;
   const monitors = [1, 2].map((at) =>

@@ -28,12 +28,10 @@ beforeAll(async () => {
       () => false,
     ),
   );
-}, 60_000);
-afterAll(() => mesh.stop(), 60_000);
+});
+afterAll(() => mesh.stop());
 
-test('a need asks the mesh for help by itself, and the contribution that meets it closes it on every node', {
-  timeout: 30_000,
-}, async () => {
+test('a need asks the mesh for help by itself, and the contribution that meets it closes it on every node', async () => {
   const helper = await mesh.attach(1, 'helper', [{ text: 'Translates Finnish contracts into English' }]);
   const asked: Delivered[] = [];
   helper.on('message', (message) => asked.push(message));
@@ -65,9 +63,7 @@ test('a need asks the mesh for help by itself, and the contribution that meets i
   expect(asked).toHaveLength(1);
 });
 
-test('both count, set and collect at once, and both nodes come to the same values', {
-  timeout: 30_000,
-}, async () => {
+test('both count, set and collect at once, and both nodes come to the same values', async () => {
   const counters = [mine.counter('pages'), theirs.counter('pages')] as const;
   await Promise.all([
     ...Array.from({ length: 10 }, () => counters[0].add(2)),
@@ -84,9 +80,7 @@ test('both count, set and collect at once, and both nodes come to the same value
   await until(async () => (await theirs.set('seen', 'last-writer').values()).length === 1);
 });
 
-test('a lease has one holder, and the next holder gets a higher fencing token', {
-  timeout: 30_000,
-}, async () => {
+test('a lease has one holder, and the next holder gets a higher fencing token', async () => {
   const [first, second] = [mine.lease('press'), theirs.lease('press')];
   const held = await first.claim(60_000);
   expect(held.holder).toBe(ann.did);
@@ -100,9 +94,7 @@ test('a lease has one holder, and the next holder gets a higher fencing token', 
   expect(next.fence).toBeGreaterThan(held.fence);
 });
 
-test('two editors bind to one document: texts, maps and a paste of 100 kB come together, through a killed node', {
-  timeout: 60_000,
-}, async () => {
+test('two editors bind to one document: texts, maps and a paste of 100 kB come together, through a killed node', async () => {
   const before = new Y.Doc();
   before.getText('body').insert(0, 'Written before it was bound. ');
   const left = mine.document('report', { doc: before });

@@ -66,7 +66,7 @@ beforeAll(async () => {
 afterAll(async () => {
   await llms?.stop();
   await scene?.stop();
-}, 60_000);
+});
 
 test('a planted flaw is repaired on unseen cases, saved only on request, and restored', {
   timeout,

@@ -82,7 +82,7 @@ beforeAll(async () => {
     await tailor.send({ type: 'partial', ...head, index: 0, content: 'Cut' });
     return tailor.send({ type: 'result', ...head, content: { sewn: content }, attachments });
   });
-}, 60_000);
+});
 
 test('cards show what agents announce now', async () => {
   const skills = async (at: string) => (await call(`${at}/.well-known/agent-card.json`)).body.skills;

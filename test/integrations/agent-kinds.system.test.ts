@@ -228,7 +228,7 @@ beforeAll(async () => {
   started = await startKinds(world, observer);
 }, 120_000);
 
-describe.each(Object.entries(rows))('%s', { timeout: 70_000 }, (_, { gaps = {}, check }) => {
+describe.each(Object.entries(rows))('%s', (_, { gaps = {}, check }) => {
   test.concurrent.each(names.filter((name) => gaps[name] === undefined))('%s', (name) =>
     check(started.kinds[name], name),
   );

@@ -95,7 +95,7 @@ test('the command shows the change for each detected assistant, and writes only 
     .ampmesh;
   expect([command, args[0]]).toEqual(ampmesh);
   expect(existsSync(join(home, '.gemini'))).toBe(false);
-}, 60_000);
+});
 
 test("hooks go beside the user's own, into the folders that variables name, and are removed again", async () => {
   const home = mkdtempSync(join(mesh.folder, "it's home-"));
@@ -140,4 +140,4 @@ test("hooks go beside the user's own, into the folders that variables name, and 
   expect(locateSettings(assistantSettings.codex!, home, { CODEX_HOME: '' }).file).toBe(
     join(home, '.codex/config.toml'),
   );
-}, 60_000);
+});

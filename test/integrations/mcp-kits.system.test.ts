@@ -44,7 +44,7 @@ async function readRequest(request: IncomingMessage) {
 
 beforeAll(async () => {
   await mesh.attach(await mesh.start(), 'baker', [{ text: 'Bakes bread' }]);
-}, 60_000);
+});
 
 /** The suite cannot send a token. This adds one. */
 const withToken: RequestListener = async (request, response) => {

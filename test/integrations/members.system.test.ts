@@ -63,7 +63,7 @@ beforeAll(async () => {
   running = startScript();
   coder = (await untilAble(asker, 'shop-coder-0')).did;
   shell = (await untilAble(asker, 'script-0')).did;
-}, 90_000);
+});
 
 test('with equal bids the better record wins, and the lead changes when the record does', async () => {
   /** On a busy machine a bid may be late: that is no contest, and the next one gets more time. */
@@ -114,17 +114,13 @@ test('a coding agent works in a copy, asks a person, and returns a patch that ap
   );
 });
 
-test.runIf(isLong)(
-  'a script answers `ampmesh ask -`, with files both ways',
-  async () => {
-    writeFileSync(join(mesh.folder, 'poem.txt'), 'quiet words');
-    const { child, ended } = launch([...ampmesh, 'ask', '-', '--attach', 'poem.txt']);
-    child.stdin.end('Turn this poem into capitals');
-    expect(await ended).toMatchObject({ code: 0, stdout: expect.stringContaining('in capitals now') });
-    expect(readFileSync(join(mesh.folder, 'ampmesh-out/loud.txt'), 'utf8')).toBe('QUIET WORDS');
-  },
-  60_000,
-);
+test.runIf(isLong)('a script answers `ampmesh ask -`, with files both ways', async () => {
+  writeFileSync(join(mesh.folder, 'poem.txt'), 'quiet words');
+  const { child, ended } = launch([...ampmesh, 'ask', '-', '--attach', 'poem.txt']);
+  child.stdin.end('Turn this poem into capitals');
+  expect(await ended).toMatchObject({ code: 0, stdout: expect.stringContaining('in capitals now') });
+  expect(readFileSync(join(mesh.folder, 'ampmesh-out/loud.txt'), 'utf8')).toBe('QUIET WORDS');
+});
 
 test('cancelling a job stops its coding agent and withdraws its approval', async () => {
   carryJobs();
@@ -136,7 +132,7 @@ test('cancelling a job stops its coding agent and withdraws its approval', async
   await jobs.cancel(id);
   const mark = join(mesh.folder, 'session-cancelled');
   await until(() => countOpen() === 0 && read(mark) !== '' && !existsSync(`/proc/${read(mark)}/cwd`));
-}, 60_000);
+});
 
 test('a task stays text, a failure has its reason, and a cancelled script ends with what it started', async () => {
   const text = '$(touch made) `touch made` ü';
@@ -159,7 +155,7 @@ test('a task waits for a script that is not running', async () => {
   const asked = requestTask(asker, shell, 'Later');
   startScript();
   expect((await asked).content).toMatchObject({ text: 'Later' });
-}, 60_000);
+});
 
 test.each([
   [{}, ['cat'], '--can'],

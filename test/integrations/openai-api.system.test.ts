@@ -25,7 +25,7 @@ beforeAll(async () => {
       return `${file?.name}: ${Buffer.from(await agent.blobs.get(file!))}`;
     },
   });
-}, 60_000);
+});
 
 test.concurrent('a client streams a team answer and continues the conversation', async () => {
   const messages = [user('Which train and which hotel for Lisbon?')];

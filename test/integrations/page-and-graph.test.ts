@@ -29,7 +29,7 @@ const servePage: RequestListener = async ({ url }, response) => {
 beforeAll(async () => {
   origin = await serve(servePage);
   asker = await mesh.attach(await mesh.start({ origins: [origin] }), 'asker');
-}, 60_000);
+});
 
 test('a graph does a task, and shows its steps', async () => {
   // A developer's own settings would send each run to a tracing service.
@@ -42,7 +42,7 @@ test('a graph does a task, and shows its steps', async () => {
   const { content } = await requestTask(asker, did, query, { onPartial: (step) => steps.push(step) });
   expect(content).toBe('Harbour bridge opens again on Monday');
   expect(steps).toContain('Harbour bridge opens again on Monday after two long');
-}, 60_000);
+});
 
 test.runIf(isLong && existsSync(executablePath))(
   'a page needs the token, works, sends files, and is the same after a reload',

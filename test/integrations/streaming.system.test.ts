@@ -29,7 +29,7 @@ beforeEach(() => void Object.assign(scene.script, { tokenMs: 0, reply: undefined
 afterAll(async () => {
   await stopRunner?.();
   await scene?.stop();
-}, 60_000);
+});
 
 test.each(['library', 'openai', 'mcp', 'a2a', ...(hasPython ? ['python' as const] : [])] as const)(
   '%s shows text before the model has finished, and ends with the outcome',
@@ -45,7 +45,6 @@ test.each(['library', 'openai', 'mcp', 'a2a', ...(hasPython ? ['python' as const
       text: expect.stringMatching(/13,500[\s\S]*Sources: \[1\] legal: lease.pdf/),
     });
   },
-  90_000,
 );
 
 test('a question names its steps, and can be limited to some folders', async () => {
@@ -68,7 +67,7 @@ test('a question names its steps, and can be limited to some folders', async () 
   await expect(ask(scene.watcher, { query: deposit, folders: ['nobody'] })).rejects.toMatchObject({
     code: 'AMP-1502',
   });
-}, 90_000);
+});
 
 test('only an owner with share: files sends an original, whole and logged once', async () => {
   const folder = writeFiles(join(scene.mesh.folder, 'large'), {
@@ -111,7 +110,7 @@ test('a stream appends a correction, which the next request does not pass on', a
     messages: [user(deposit), { role: 'assistant', content }, user('Who fixes the roof?')],
   });
   expect(scene.models.calls.at(-1)!.prompt.text).not.toContain('99,999');
-}, 90_000);
+});
 
 test('a stopped draft from a private folder stays private when the client sends it back', async () => {
   const folder = writeFiles(join(scene.mesh.folder, 'payroll'), {
@@ -137,7 +136,7 @@ test('a stopped draft from a private folder stays private when the client sends 
   });
   await expect(title).rejects.toMatchObject({ status: 400 });
   await until(() => scene.models.calls.at(-1)!.isAbandoned);
-}, 90_000);
+});
 
 test('a retry after a timeout attaches to the first job, and asking again runs a new one', async () => {
   let answerCount = 0;
@@ -160,7 +159,7 @@ test('a retry after a timeout attaches to the first job, and asking again runs a
   expect([requestCount, answerCount]).toEqual([2, 1]);
   await client.chat.completions.create(request);
   expect(answerCount).toBe(2);
-}, 90_000);
+});
 
 test('the retries of the AI SDK do not run a failing program again', async () => {
   const clerk = await scene.mesh.attach(0, 'clerk', [{ text: 'Stamps passports' }]);
@@ -176,7 +175,7 @@ test('the retries of the AI SDK do not run a failing program again', async () =>
   );
   expect([requestCount, runCount]).toEqual([3, 1]);
   clerk.close();
-}, 90_000);
+});
 
 test('a question that the documents do not answer ends with "length", as in release 0.3.0', async () => {
   scene.script.reply = ({ text }) =>

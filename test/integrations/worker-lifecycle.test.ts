@@ -2,13 +2,12 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
-import { beforeAll, expect, test, vi } from 'vitest';
+import { beforeAll, expect, test } from 'vitest';
 import { runInFolder } from '../../agents/adapters/queue-command.ts';
 import { type Agent, requestTask } from '../../client/index.ts';
 import { until } from '../harness/nodes.ts';
 import { ampmesh, untilAble, useIntegrationMesh } from './integration-mesh.ts';
 
-vi.setConfig({ testTimeout: 90_000 });
 const { mesh, launch } = useIntegrationMesh();
 const read = (path: string) => (existsSync(path) ? readFileSync(path, 'utf8').trim() : '');
 const readOwn = (name: string) => read(join(mesh.folder, name));
@@ -16,7 +15,7 @@ let asker: Agent;
 
 beforeAll(async () => {
   asker = await mesh.attach(await mesh.start(), 'asker');
-}, 60_000);
+});
 
 test('SIGTERM lets a running task finish once, and leaves a later task to the next start', async () => {
   const script = `grep -o 'pay-[a-z]*' | head -1 >> payments; until [ -f go ]; do sleep 0.05; done; echo '{"order": 4820117365509923417}'`;

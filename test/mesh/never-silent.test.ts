@@ -28,7 +28,7 @@ beforeAll(async () => {
   ]);
   asker.on('event', (_, { kind, about }) => kind === 'unheard' && unheard.add(about));
   await until(async () => (await asker.discover('count pages'))[0]?.hits.length === 1);
-}, 60_000);
+});
 afterAll(() => mesh.stop());
 
 async function isUnheard(saying: Saying): Promise<boolean> {

@@ -1,7 +1,7 @@
 /** An agent from a file at one node, asked from another: its models, budgets and memory, and its place in a team. */
 import { rmSync, writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { afterAll, afterEach, beforeAll, describe, expect, test, vi } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { folderOfAgent, pauseFileOf } from '../../agents/host/agent-home.ts';
 import { makeId } from '../../client/connection/index.ts';
 import {
@@ -20,7 +20,6 @@ import { callLine, obey } from './obedient-model.ts';
 import { answerPlausibly } from './plausible-model.ts';
 import { asOperator, auditOf, isLongRun, openWorkshop, type Workshop } from './workshop.ts';
 
-vi.setConfig({ testTimeout: 90_000, hookTimeout: 90_000 });
 let shop: Workshop;
 beforeAll(async () => {
   shop = await openWorkshop([{}, { has: ['gpu-memory=24GB', 'tool=ffmpeg'] }], {

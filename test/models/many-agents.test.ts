@@ -86,7 +86,7 @@ test('shares are fair, urgent comes before idle, no call is lost, and the server
   expect(busy).toBeGreaterThanOrEqual(0.95);
 });
 
-test('a call that waits is made after its node was restarted', { timeout: 90_000 }, async () => {
+test('a call that waits is made after its node was restarted', async () => {
   const { shop, untilWaiting } = await openScarceModel();
   const done = (await shop.start('patient', { model: shop.model('steady') })).task('Work');
   await untilWaiting(1);

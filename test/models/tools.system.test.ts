@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { NodeStreamableHTTPServerTransport } from '@modelcontextprotocol/node';
 import { McpServer } from '@modelcontextprotocol/server';
-import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { auditFileOf, readAuditLog } from '../../agents/host/audit-log.ts';
 import { createCheckingKeys } from '../../cli/commands/certificate.ts';
 import { ask, borrowTools, type Space } from '../../client/index.ts';
@@ -25,7 +25,6 @@ import {
   type Workshop,
 } from './workshop.ts';
 
-vi.setConfig({ testTimeout: 90_000, hookTimeout: 90_000 });
 const secret = 'key-of-a-test-0123456789';
 let shop: Workshop;
 let files: Awaited<ReturnType<Workshop['start']>>;

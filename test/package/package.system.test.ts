@@ -18,10 +18,10 @@ import { basename, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { DuckDBConnection } from '@duckdb/node-api';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { expectReadmeWorks } from './readme.ts';
 import { whyNoHosts } from '../cluster/hosts/network.ts';
 import { isLong } from '../tiers.ts';
 import { expectOnDemandFeatures } from './on-demand.ts';
+import { expectReadmeWorks } from './readme.ts';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-package-'));
@@ -78,7 +78,7 @@ test('table queries and Parquet files need no further installation', async () =>
   await runInstalled('up', '--detach', ...settings.flatMap((one) => ['--set', one]));
   try {
     await runInstalled('add', 'sales');
-    await expect.poll(() => runInstalled('status'), { timeout: 60_000, interval: 500 }).toContain('1 file');
+    await expect.poll(() => runInstalled('status'), { interval: 500 }).toContain('1 file');
     const { httpUrl } = JSON.parse(await runInstalled('status', '--json')).service.node;
     const token = readFileSync(join(home, 'node/agent-token'), 'utf8').trim();
     const node = JSON.stringify({ url: `${httpUrl.replace('http', 'ws')}/amp/mesh`, token });
@@ -93,7 +93,7 @@ test('table queries and Parquet files need no further installation', async () =>
     const outliers = spawn(process.execPath, [agents, ...flags, 'outliers'], { stdio: 'ignore' });
     onTestFinished(() => void outliers.kill('SIGKILL'));
     const find = (file: string) => runInstalled('ask', 'Find the outliers', '--attach', file, '--fresh');
-    await expect.poll(() => find('orders.parquet'), { timeout: 90_000, interval: 1_000 }).toContain('987');
+    await expect.poll(() => find('orders.parquet'), { interval: 1_000 }).toContain('987');
     await expect(find('cut.parquet')).rejects.toThrow(/\n.*cut\.parquet/);
   } finally {
     await runInstalled('down');

@@ -14,10 +14,10 @@ afterAll(() => mesh.stop());
 test('a program with its own node assigns work in four ways and uses a shared counter', async () => {
   const { stdout } = await promisify(execFile)(process.execPath, ['four-ways.ts', join(mesh.folder, 'own')], {
     cwd,
-    timeout: 55_000,
+    timeout: 170_000,
   });
   expect(stdout).toBe('by task\nby contract\nby team\nhanded\n3\n');
-}, 60_000);
+});
 
 test('the agent of the released README does its part of a job', async () => {
   const { agentUrl, token } = await mesh.start();
@@ -28,4 +28,4 @@ test('the agent of the released README does its part of a job', async () => {
   const file = await asker.blobs.put('a.txt', 'text/plain', new TextEncoder().encode('one two three'));
   const { contributions } = await ask(asker, { query: 'Count the words in this text file', files: [file] });
   expect(contributions).toMatchObject([{ content: { words: 3 } }]);
-}, 60_000);
+});

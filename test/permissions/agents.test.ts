@@ -15,7 +15,7 @@ let node: NodeProcess;
 beforeAll(async () => {
   const flags = ['--gates', 'delete-all'];
   node = await spawnNode({ name: 'node', data: folder, mesh: `agents-${process.pid}`, flags });
-}, 30_000);
+});
 afterAll(async () => {
   await node.stop();
   rmSync(folder, { recursive: true, force: true, maxRetries: 3 });

@@ -55,7 +55,7 @@ beforeAll(async () => {
     .set('guest', JSON.parse(made.text).token)
     .set('agent', node.agentToken)
     .set('operator', node.token);
-}, 60_000);
+});
 afterAll(() => {
   process.chdir(startedIn);
   return mesh.stop();
@@ -89,5 +89,4 @@ test.each(talking)(
         .toContain(/No agent (was found|called)/.test(text) ? exitCodes.failure : code);
     }
   },
-  40_000,
 );

@@ -1,14 +1,13 @@
 /** An operator removes and invites real nodes of a closed mesh, by command. */
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
-import { afterEach, expect, test, vi } from 'vitest';
+import { afterEach, expect, test } from 'vitest';
 import type { RunningNode } from '../../node/start-node.ts';
 import { createRepository } from '../board/repositories.ts';
 import { bin } from '../harness/command.ts';
 import { type NodesInProcess, nodesInProcess, until } from '../harness/nodes.ts';
 import { runCommand } from './scene.ts';
 
-vi.setConfig({ testTimeout: 60_000 });
 let mesh: NodesInProcess;
 afterEach(() => mesh.stop());
 

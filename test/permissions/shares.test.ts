@@ -3,21 +3,20 @@
  * operator.
  */
 import { randomBytes } from 'node:crypto';
-import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type Agent, connectAgent, createAgentKey } from '../../client/index.ts';
 import { FairShare } from '../../protocol/fair-share.ts';
 import { joinAgent } from '../gateway/agent-socket.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';
 import { runCommand } from './scene.ts';
 
-vi.setConfig({ testTimeout: 40_000 });
 const mesh = nodesInProcess({ blobStoreBytesMax: 4_000_000 });
 const agents: Agent[] = [];
 let token: string;
 beforeAll(async () => {
   const create = 'token create --name batch --may join --until 1h --json'.split(' ');
   ({ token } = JSON.parse((await runCommand(await mesh.start(), ...create)).text));
-}, 60_000);
+});
 afterAll(() => {
   for (const agent of agents) agent.close();
   return mesh.stop();

@@ -4,9 +4,8 @@ import { inviteTo, moderateSpace } from '../../client/index.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';
 import { acceptInvitation, meetInSpace, proposalsIn, runCommand, startConnected } from './scene.ts';
 
-vi.setConfig({ testTimeout: 40_000 });
 const mesh = nodesInProcess();
-beforeAll(() => startConnected(mesh, 3), 60_000);
+beforeAll(() => startConnected(mesh, 3));
 afterEach(() => vi.restoreAllMocks());
 afterAll(() => mesh.stop());
 

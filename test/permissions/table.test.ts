@@ -57,7 +57,7 @@ beforeAll(async () => {
   const isMember = member.next((message) => String(message.subscription).startsWith('space:'));
   member.say({ type: 'accept', to: owner.did, space, invitation: (await invited).id });
   await isMember;
-}, 60_000);
+});
 afterAll(async () => {
   for (const agent of agents.values()) agent.close();
   await node.stop();
@@ -134,7 +134,7 @@ test('a message is taken from those whom the table names, and from nobody else',
     }
   }
   expect(wrong).toEqual([]);
-}, 30_000);
+});
 
 test('without a token nothing is taken on the socket', async () => {
   for (const operation of rest) {
@@ -147,7 +147,7 @@ test('without a token nothing is taken on the socket', async () => {
     expect((await answer).code, operation).toMatch(/AMP-12|AMP-1009/);
     socket.terminate();
   }
-}, 30_000);
+});
 
 test('each command is in the table', () => {
   const listed = new Set(Object.keys(commands).map((name) => name.split(' ')[0]));

@@ -1,6 +1,6 @@
 /** A node's guards against neighbours and agents that break the rules, on real nodes that each test starts on loopback. */
 import { randomBytes } from 'node:crypto';
-import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { afterEach, beforeEach, expect, test } from 'vitest';
 import { type Agent, connectAgent, createAgentKey, type Delivered } from '../../client/index.ts';
 import { serveRecordRequest } from '../../node/adapters/record-protocol.ts';
 import { encodePacket, topicsOf } from '../../node/runtime/core/index.ts';
@@ -12,7 +12,6 @@ import { joinAgent } from '../gateway/agent-socket.ts';
 import { type NodesInProcess, nodesInProcess, until } from '../harness/nodes.ts';
 import { meetInSpace, runCommand, startConnected } from './scene.ts';
 
-vi.setConfig({ testTimeout: 60_000 });
 let mesh: NodesInProcess;
 beforeEach(() => {
   mesh = nodesInProcess();

@@ -22,7 +22,7 @@ beforeAll(async () => {
     ...{ name: 'there', data: join(folder, 'there'), mesh, bootstrap: here.addresses },
     flags: ['--operators', here.did],
   });
-}, 60_000);
+});
 afterAll(async () => {
   await Promise.all([here, there].map((node) => node.stop()));
   rmSync(folder, { recursive: true, force: true, maxRetries: 3 });
@@ -61,7 +61,7 @@ test('a revoked token closes its connections on every node', async () => {
   expect([await statusOf(here, token), await statusOf(there, token)]).toEqual([401, 401]);
   expect(resident.socket.readyState).toBe(resident.socket.OPEN);
   resident.close();
-}, 30_000);
+});
 
 test('a command that needs another token says which, and where it is', async () => {
   const refused = ampmesh(['approvals'], { AMPMESH_TOKEN: here.agentToken });
@@ -70,7 +70,7 @@ test('a command that needs another token says which, and where it is', async () 
     stderr: expect.stringMatching(/AMP-1212.*permission "approve".*here\/token/),
   });
   expect(await ampmesh(['agents', '--json'], { AMPMESH_TOKEN: here.agentToken })).toMatch(/^\[/);
-}, 30_000);
+});
 
 test('only the holder of the node’s key acts as its operator', async () => {
   await expect(joinAgent(here, 'operator')).rejects.toThrow('AMP-1212');

@@ -121,7 +121,7 @@ test('a person has one name on every node, and nobody else can take it', async (
   expect(JSON.stringify(await searchDocuments(impostor, question))).not.toContain(secret);
   const own = { name: 'other', may: ['join'], expiresAt: Date.now() + 60_000, person: 'dana' };
   expect((await call(mesh.nodes[1]!.token, 'POST /tokens', own, 1)).text).toContain('AMP-1220');
-}, 60_000);
+});
 
 test('a chat client’s follow-up stays private, although it sends the earlier answer as plain text', async () => {
   const answer = JSON.parse((await chat('dana', question)).text).choices[0].message.content;
@@ -167,7 +167,7 @@ test('a user deletes a job on every node', async () => {
   expect(countEntries()).not.toContain(0);
   expect(await moderateSpace(dana, space).erase()).toMatchObject({ unheard: [] });
   expect(countEntries()).toEqual([0, 0]);
-}, 60_000);
+});
 
 test('changes of a group and of the audience apply to the next search, and the log has every request', async () => {
   expect(await search('erik')).toContain(secret);
@@ -180,7 +180,7 @@ test('changes of a group and of the audience apply to the next search, and the l
   expect(entries.at(-1)).toMatchObject({ refusal: 'not in the audience', files: [] });
   writeAudienceFile(payrollHome, { audience: ['finance'] }, { audience: ['finance', 'erik'] });
   expect(await search('erik')).toContain(secret);
-}, 60_000);
+});
 
 test.runIf(hasChromium)(
   'the web UI shows the access log to the operator',
@@ -205,4 +205,4 @@ test('one purge on the operator node cleans every node', async () => {
   const files = globSync('n?/*.sqlite*', { cwd: mesh.folder });
   expect(files).toContain(join('n1', 'doors.sqlite'));
   expect(files.filter((name) => readFileSync(join(mesh.folder, name)).includes(secret))).toEqual([]);
-}, 60_000);
+});

@@ -19,9 +19,9 @@ let asker: Agent;
 beforeAll(async () => {
   asker = await mesh.attach(await mesh.start(), 'asker');
   carryJobs();
-}, 60_000);
+});
 
-describe.skipIf(!hasPython)('in Python', { timeout: 90_000 }, () => {
+describe.skipIf(!hasPython)('in Python', () => {
   test.concurrent('an agent of ten lines joins, works, and is the same after kill -9', async () => {
     const source = readFileSync(counter, 'utf8');
     expect(source.trim().split('\n')).toHaveLength(10);

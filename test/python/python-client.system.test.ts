@@ -77,14 +77,14 @@ describe.skipIf(missing !== undefined)('a plain Python client', () => {
     agent = startAgent(`${node.agentToken}\n`);
     expect(await askCommand('Count the words of: one two')).toBe('- words: 6');
     expect(await joined(asker, 'python-counter')).toBe(before);
-  }, 60_000);
+  });
 
   it('counts an attached file, also when that is one of many things that are asked for', async () => {
     writeFileSync(join(folder, 'notes.txt'), 'Brakes first,\nthen tyres.\n');
     const query =
       'Write requirements, privacy risks and a test plan for our bike repair booking site, and count the words of my notes';
     expect(await askCommand(query, '--attach', 'notes.txt')).toBe('- words: 4');
-  }, 60_000);
+  });
 
   /** What the command prints. */
   async function askCommand(...args: readonly string[]): Promise<string> {

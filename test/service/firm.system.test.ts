@@ -120,7 +120,7 @@ describe.skipIf(whyNoHosts() !== undefined)('a firm', () => {
     await gpu.untilOutput(/91000/, 'search', 'What does Olga earn?');
     rmSync(at('vault/pay'), { recursive: true });
     await office.untilOutput(/wages, which has the files of the missing private folder/, 'logs');
-    await expect.poll(search, { timeout: 60_000 }).not.toContain('91000');
+    await expect.poll(search).not.toContain('91000');
     renameSync(at('vault'), at('safe'));
     expect(await office.try('add', 'other/contracts/wages', '--name', 'vault')).toMatchObject({
       code: 2,
@@ -149,7 +149,7 @@ describe.skipIf(whyNoHosts() !== undefined)('a firm', () => {
     process.kill(pid, 'SIGSTOP');
     process.kill(node.pid!, 'SIGTERM');
     await expect
-      .poll(() => readFileSync(`/proc/${node.pid}/status`, 'utf8'), { timeout: 30_000 })
+      .poll(() => readFileSync(`/proc/${node.pid}/status`, 'utf8'))
       .toMatch(/State:\s+Z[\s\S]*Threads:\s+1\n/);
     laptopHost.sh(`mkdir -p ${laptop.home}/notes; cat /dev/zero > ${laptop.home}/film 2>/dev/null || true`);
     process.kill(pid, 'SIGCONT');

@@ -23,7 +23,7 @@ let childCountBefore: number;
 beforeAll(async () => {
   childCountBefore = countChildProcesses();
   run = await runLiveGossip(plan, { workerCount: 2, lookups: { count: 4, closest: 3 } });
-}, 60_000);
+});
 
 describe('gossip among real nodes', () => {
   test('every message reaches every other node once', () => {

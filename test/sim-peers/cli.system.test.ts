@@ -12,9 +12,7 @@ function sim(...args: readonly string[]) {
   return spawnSync(process.execPath, [bin, 'sim', ...args], { cwd: folder, encoding: 'utf8' });
 }
 
-test('a swarm written by `sim new` is well formed, runs, and its behaviour is under 40 lines', {
-  timeout: 60_000,
-}, () => {
+test('a swarm written by `sim new` is well formed, runs, and its behaviour is under 40 lines', () => {
   expect(sim('new', 'rumour').status).toBe(0);
   for (const file of ['rumour.yaml', 'rumour.ts']) {
     const lines = readFileSync(join(folder, file), 'utf8').trimEnd().split('\n');
@@ -78,9 +76,7 @@ test('a finished run is not repeated until its behaviour changes', () => {
   expect(merged.stderr).toContain('other was produced by different code than sim-out/gossips');
 });
 
-test('a failed threshold exits with 99 and prints the command that replays the seed', {
-  timeout: 60_000,
-}, () => {
+test('a failed threshold exits with 99 and prints the command that replays the seed', () => {
   const strict = `name: strict
 question: Does agreement bear too many malicious peers?
 model: agreement

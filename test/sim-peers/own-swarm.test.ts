@@ -79,9 +79,7 @@ function kindsOf(lines: readonly string[]): readonly string[] {
   ].sort();
 }
 
-test('the `sim new` template exchanges the same messages on two real nodes as in simulation', {
-  timeout: 30_000,
-}, async () => {
+test('the `sim new` template exchanges the same messages on two real nodes as in simulation', async () => {
   const { lines, reached } = simulate();
   const simulated = kindsOf(lines);
   expect(simulated).toEqual(

@@ -9,7 +9,7 @@ import { runExperiment } from '../../sim/scenario/experiment.ts';
 import { scenarioOf } from './hunt.ts';
 
 describe('full peers on virtual time', () => {
-  test('the same seed twice gives the same events, word for word', { timeout: 60_000 }, () => {
+  test('the same seed twice gives the same events, word for word', () => {
     const told = scenarioOf('peers-faults', { peers: 6, settleMs: 20_000 });
     const scenario = { ...told, phases: { ...told.phases, runMs: 8_000 } };
     const outcome = compareRuns((log) => {
@@ -18,9 +18,7 @@ describe('full peers on virtual time', () => {
     expect(outcome).toMatchObject({ isEqual: true });
   });
 
-  test('peers that share a decoder and peers that each read the wire have one digest', {
-    timeout: 60_000,
-  }, () => {
+  test('peers that share a decoder and peers that each read the wire have one digest', () => {
     const scenario = scenarioOf('peers-faults', { peers: 5, settleMs: 30_000 });
     const phases = { ...scenario.phases, runMs: 10_000 };
     const [shared, wire] = [false, true].map((isWire) => {
@@ -32,9 +30,7 @@ describe('full peers on virtual time', () => {
     expect(shared!.eventCount).toBeGreaterThan(10_000);
   });
 
-  test('the same holds where the directory and neighbours alone are told of agents', {
-    timeout: 60_000,
-  }, () => {
+  test('the same holds where the directory and neighbours alone are told of agents', () => {
     const scenario = scenarioOf('peers-faults', { peers: 30, settleMs: 20_000 });
     const phases = { ...scenario.phases, runMs: 10_000 };
     const [shared, wire] = [false, true].map((isWire) => {

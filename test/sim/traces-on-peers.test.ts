@@ -75,7 +75,7 @@ function run(seed: number, withTraces: boolean): { readonly double: number; read
   return { double: world.figures.get('begun')! / taskCount - 1, makespanMs: world.nowMs - startMs };
 }
 
-test('traces also avoid duplicate work on full peers', { timeout: 60_000 }, () => {
+test('traces also avoid duplicate work on full peers', () => {
   const seeds = [1, 2, 3, 4];
   const [marked, bare] = [true, false].map((withTraces) => seeds.map((seed) => run(seed, withTraces)));
   if (isLong) console.log({ marked, bare });

@@ -40,7 +40,7 @@ test('the job completes, and no finished subtask is done again', { timeout: 240_
   const dids = await Promise.all([...processes].map(([name, one]) => one.joined(`${name}-0`)));
   const countAble = async () =>
     (await shop.asker.listAgents(dids)).filter((one) => one.capabilities.length > 0).length;
-  await expect.poll(countAble, { timeout: 60_000 }).toBe(roles.length);
+  await expect.poll(countAble).toBe(roles.length);
 
   const question = 'What does the company handbook say on vacation days?';
   const names = roles.flatMap(([name]) => ['--agent', name]);

@@ -127,7 +127,7 @@ test('eight members work off 200 items by traces, with one slow and one killed',
       expect(durationMs / idealMs).toBeLessThan(1.3);
     },
   );
-}, 60_000);
+});
 
 test('a long attachment is read in sections, all of them', () =>
   inTeamWorld(

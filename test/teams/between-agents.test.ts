@@ -28,8 +28,8 @@ beforeAll(async () => {
   await world.startSome(3);
   for (const [at, name] of ['ann', 'bob', 'cid'].entries())
     agents.push(await world.attach(world.nodes[at]!, name));
-}, 60_000);
-afterAll(() => world?.stop(), 20_000);
+});
+afterAll(() => world?.stop());
 
 const makeId = (): MessageId =>
   createMessageId(Date.now(), { bytes: (count) => crypto.getRandomValues(new Uint8Array(count)) });
@@ -55,9 +55,7 @@ describe('a team', () => {
       });
       return { items: items as { expectation: { mean: number; evidence: number } }[], explain };
     };
-    await expect
-      .poll(async () => (await known()).items[0]!.expectation.evidence, { timeout: 10_000 })
-      .toBeGreaterThan(2.9);
+    await expect.poll(async () => (await known()).items[0]!.expectation.evidence).toBeGreaterThan(2.9);
     const { items, explain } = await known();
     expect(explain).toMatchObject({ kind: goal, form: {} });
     expect(items[0]!.expectation.mean).toBeGreaterThan(0.65);
@@ -115,7 +113,7 @@ describe('a contract', () => {
     expect(begun.map((task) => task.fencing)).toEqual([1]);
     expect(workCount, 'what was reported is reported again, not done again').toBe(1);
     expect(stores.asker.keys('contract-call')).toEqual([]);
-  }, 30_000);
+  });
 });
 
 describe('a handoff', () => {
@@ -173,7 +171,7 @@ describe('a handoff', () => {
     await until(() => ann.returned.length > 0);
     expect(ann.returned).toEqual(['too hard']);
     for (const { service } of [ann, bob, cid]) service.stop();
-  }, 20_000);
+  });
 
   test('nobody answers: the sender works on', async () => {
     const ann = hold(agents[0]!);
@@ -205,5 +203,5 @@ describe('a handoff', () => {
     expect(await refused).toBe('repeated-sequence');
     expect(bob.got).toEqual([]);
     for (const { service } of [ann, bob]) service.stop();
-  }, 20_000);
+  });
 });

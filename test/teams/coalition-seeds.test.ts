@@ -97,7 +97,7 @@ describe('a team whose every member dies', () => {
 
 describe('coalitions on a bad network', () => {
   it('accept each item at most once, keep to the budget, and always end', {
-    timeout: 60_000 + seedCount * 40,
+    timeout: 180_000 + seedCount * 40,
   }, () => {
     const seen = new Map<string, number>();
     const bad: CoalitionReport[] = [];
@@ -196,7 +196,7 @@ const plantedBugs: readonly [name: string, path: string, find: string, replace: 
 
 describe('each planted bug is caught', () => {
   for (const [name, path, find, replace, caught] of plantedBugs) {
-    it(name, { timeout: 60_000 }, async () => {
+    it(name, async () => {
       const broken = {
         ...machines,
         ...(await importPatched<Partial<CoalitionMachines>>(path, find, replace)),

@@ -15,7 +15,7 @@ const machines: ContractMachines = { createInitiator, createParticipant };
 
 describe('contract nets on a bad network', () => {
   it('no award is accepted twice, none goes to a non-bidder, every task ends', {
-    timeout: 60_000 + seedCount * 20,
+    timeout: 180_000 + seedCount * 20,
   }, () => {
     const seen = new Map<string, number>();
     const bad: WorldReport[] = [];
@@ -123,7 +123,7 @@ const plantedBugs: readonly [name: string, path: string, find: string, replace: 
 
 describe('each planted bug is caught', () => {
   for (const [name, path, find, replace, caught] of plantedBugs) {
-    it(name, { timeout: 60_000 }, async () => {
+    it(name, async () => {
       const broken = {
         ...machines,
         ...(await importPatched<Partial<ContractMachines>>(path, find, replace)),

@@ -18,12 +18,10 @@ import { type NodesAsProcesses, nodesAsProcesses, until, untilKnown } from '../h
 let mesh: NodesAsProcesses;
 beforeAll(async () => {
   mesh = await nodesAsProcesses().startSome(2);
-}, 60_000);
-afterAll(() => mesh.stop(), 60_000);
+});
+afterAll(() => mesh.stop());
 
-test('the asker and its node are killed after the proposals: nobody proposes twice, and it converges', {
-  timeout: 90_000,
-}, async () => {
+test('the asker and its node are killed after the proposals: nobody proposes twice, and it converges', async () => {
   const file = join(mesh.folder, 'asker.sqlite');
   const key = await createAgentKey();
   const secret = await key.export();

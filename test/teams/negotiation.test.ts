@@ -42,8 +42,8 @@ beforeAll(async () => {
   });
   expect(capacity.accepted.length).toBe(2);
   space = capacity.space.id;
-}, 60_000);
-afterAll(() => world?.stop(), 20_000);
+});
+afterAll(() => world?.stop());
 
 describe('a resource', () => {
   test('goes to the highest-valuing agent, its lease expires, and no agent starves', async () => {
@@ -68,7 +68,7 @@ describe('a resource', () => {
     await Promise.all(waiting);
     expect(order).toEqual(['dan', 'bob']);
     end();
-  }, 20_000);
+  });
 
   test('clashes are predicted from what members announce in the knowledge graph', async () => {
     const nowMs = Date.now();
@@ -80,7 +80,7 @@ describe('a resource', () => {
     await until(async () => (await expectClashes(ann!)).length > 0);
     expect(await expectClashes(ann!)).toMatchObject([{ resource: 'table sales' }]);
     expect(await expectClashes(ann!, nowMs + 120_000), 'an announcement is a lease').toEqual([]);
-  }, 20_000);
+  });
 });
 
 describe('a conflict', () => {
@@ -119,7 +119,7 @@ describe('a conflict', () => {
     expect(deal).toMatchObject({ kind: 'deal', deal: { price: 'low', date: 'late' } });
     expect(await over.promise).toMatchObject({ kind: 'deal', deal: { price: 'low', date: 'late' } });
     end();
-  }, 20_000);
+  });
 
   test('is settled by its rule where that is sure enough, and by a person where it is not', async () => {
     const [ann] = agents;
@@ -136,7 +136,7 @@ describe('a conflict', () => {
     expect([...waiting!.options].sort()).toEqual(['down', 'up']);
     approvals.answer(waiting!.id, { verdict: 'approve', option: 'down' });
     expect(await asked).toEqual({ option: 'down', by: 'person', confidence: 1 });
-  }, 20_000);
+  });
 });
 
 describe('a long thread', () => {
@@ -157,5 +157,5 @@ describe('a long thread', () => {
     const derived = await memory.query({ relation: { kind: 'derived-from', from: summary.entity } });
     expect(derived.map((one) => one.body.type)).toContain('thread');
     end();
-  }, 20_000);
+  });
 });

@@ -21,11 +21,11 @@ beforeAll(async () => {
   world = nodesInProcess();
   await world.startSome(2);
   asker = await world.attach(world.nodes[0]!, 'asker');
-}, 60_000);
+});
 afterAll(() => {
   for (const socket of sockets) socket.close();
   return world?.stop();
-}, 20_000);
+});
 
 interface Heard {
   readonly [field: string]: unknown;
@@ -96,7 +96,7 @@ test('it handles an award, a call for proposals, a team and a handoff without he
   expect(results.get('sort')).toMatchObject({ from: worker.did, ...result('four') });
   const errors = worker.heard.filter(({ type }) => type === 'error');
   expect(errors).toEqual([]);
-}, 40_000);
+});
 
 test('it works in a team with members that use the full protocol', async () => {
   const worker = await startPlainWorker('beside', () => 'plain');
@@ -114,7 +114,7 @@ test('it works in a team with members that use the full protocol', async () => {
   expect(results.get('count words')).toMatchObject({ from: worker.did, content: 'plain' });
   expect(results.get('draw charts')?.content).toMatch(/full|plain/);
   service.stop();
-}, 40_000);
+});
 
 test('it is given its part again by an asker that restarts', async () => {
   const worker = await startPlainWorker('patient', (content) => content);
@@ -132,7 +132,7 @@ test('it is given its part again by an asker that restarts', async () => {
   expect(awards()).toBe(2);
   for (const bucket of ['coalition-call', 'coalition-asker', 'coalition-member'])
     expect(store.keys(bucket), bucket).toEqual([]);
-}, 40_000);
+});
 
 test('a losing bidder is told that the call is over, and does no work', async () => {
   const [one, other] = await Promise.all(['one', 'other'].map((name) => startPlainWorker(name, () => name)));
@@ -141,7 +141,7 @@ test('a losing bidder is told that the call is over, and does no work', async ()
   const loser = end.kind === 'result' && end.winner === one!.did ? other! : one!;
   await until(() => loser.heard.some(({ type }) => type === 'cancel'));
   expect(loser.heard.filter(({ type }) => type === 'award')).toEqual([]);
-}, 40_000);
+});
 
 test('it gives work too: a call, an award and a handoff in plain messages', async () => {
   const boss = await startPlainWorker('boss', () => undefined);
@@ -166,4 +166,4 @@ test('it gives work too: a call, an award and a handoff in plain messages', asyn
   expect(await next('handoff_response', handed)).toMatchObject({ accepted: true });
   expect(await next('result', handed)).toMatchObject({ content: 'did count words (2)' });
   service.stop();
-}, 40_000);
+});

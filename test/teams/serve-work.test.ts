@@ -26,8 +26,8 @@ beforeAll(async () => {
   world = nodesInProcess();
   await world.startSome(2);
   asker = await world.attach(world.nodes[0]!, 'asker');
-}, 60_000);
-afterAll(() => world?.stop(), 20_000);
+});
+afterAll(() => world?.stop());
 
 async function attach(name: string, text = 'Adds up numbers of any kind'): Promise<Agent> {
   const agent = await world.attach(world.nodes[1]!, name, [{ text }]);
@@ -92,7 +92,7 @@ describe('a worker with nothing but `serveWork`', () => {
     for (const result of heard) expect(result, 'content travels once').not.toHaveProperty('terms');
     expect(heard.length).toBeGreaterThanOrEqual(4);
     service.stop();
-  }, 30_000);
+  });
 
   test('offers only what it announced, and nothing when it is full', async () => {
     const worker = await attach('baker', 'Bakes bread');
@@ -126,7 +126,7 @@ describe('a worker with nothing but `serveWork`', () => {
     busy.resolve('bread');
     expect((await first).content).toBe('bread');
     service.stop();
-  }, 30_000);
+  });
 
   test('hands work off, the result reaches the requester, and a refusal is an error', async () => {
     const [middle, last] = await Promise.all([attach('middle'), attach('last')]);
@@ -159,7 +159,7 @@ describe('a worker with nothing but `serveWork`', () => {
       { code: 'AMP-1407', facts: { reason: 'nothing that I announced' } },
     ]);
     for (const service of services) service.stop();
-  }, 30_000);
+  });
 
   test('resumes its work after a restart', async () => {
     const worker = await attach('forgetful');
@@ -182,5 +182,5 @@ describe('a worker with nothing but `serveWork`', () => {
     expect((await asked).content).toEqual({ isResumed: true });
     expect(store.keys('task-award')).toEqual([]);
     second.stop();
-  }, 30_000);
+  });
 });

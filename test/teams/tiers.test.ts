@@ -34,8 +34,8 @@ beforeAll(async () => {
     ),
   );
   for (const [at, agent] of agents.entries()) vote(agent, minds[at]!);
-}, 60_000);
-afterAll(() => world?.stop(), 20_000);
+});
+afterAll(() => world?.stop());
 
 function vote(agent: Agent, { opinion, yields }: (typeof minds)[number]): void {
   agent.on('message', (message) => {
@@ -78,7 +78,7 @@ describe('a decision', () => {
     const result = await decideTier(agents[0]!, space, { ...init, ballotMs: 5_000 });
     expect(result).toMatchObject({ outcome: 'yes', by: 'ballot' });
     expect(result.steps.map((step) => step.kind)).toEqual(['ballot']);
-  }, 20_000);
+  });
 
   test('tactical: without two thirds a debate, in which some are convinced', async () => {
     const voters = agents.map((agent) => agent.did);
@@ -91,7 +91,7 @@ describe('a decision', () => {
     const said = debated?.kind === 'debate' ? debated.end.arguments : [];
     expect(said.filter((one) => one.phase === 'propose').length).toBe(4);
     expect(said.filter((one) => one.phase === 'revise' && one.option === 'yes').length).toBe(4);
-  }, 20_000);
+  });
 
   test('strategic: five rounds, then a person with all that was said before it', async () => {
     const voters = agents.map((agent) => agent.did);
@@ -106,12 +106,12 @@ describe('a decision', () => {
     const { why, opinions } = asked.opinions as { why: string; opinions: Record<string, unknown[]> };
     expect(why).toMatch(/did not converge/);
     expect(Object.keys(opinions).sort()).toEqual(['no', 'yes']);
-  }, 30_000);
+  });
 
   test('from the command line, by a group found by semantic search', async () => {
     const end = await askGroup('--tier', 'tactical', '--ballot-seconds', '1.5');
     expect(end).toMatchObject({ outcome: 'yes', by: 'debate', tier: 'tactical', voters: 4 });
-  }, 30_000);
+  });
 });
 
 /** What `ampmesh decisions ask --json` prints, asked of those who release software. */
@@ -164,7 +164,7 @@ describe('a node’s approval rule', () => {
     await arrived;
     expect(heard).toEqual([first]);
     end();
-  }, 20_000);
+  });
 });
 
 test('a group of which too few join decides nothing', async () => {
@@ -174,4 +174,4 @@ test('a group of which too few join decides nothing', async () => {
     voters: 4,
     steps: ['ballot'],
   });
-}, 30_000);
+});

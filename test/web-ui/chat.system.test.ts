@@ -86,7 +86,7 @@ describe.runIf(hasChromium)('the chat', { timeout: 180_000 }, () => {
   afterAll(async () => {
     await browser?.close();
     await scene?.stop();
-  }, 60_000);
+  });
 
   test('is the first page, and by keyboard alone answers, opens a citation, follows up and deletes', async () => {
     await page.getByText('3 shared folders').waitFor();

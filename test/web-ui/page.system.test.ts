@@ -82,7 +82,7 @@ describe.runIf(hasChromium)('the web UI', { timeout: 180_000 }, () => {
     await browser?.close();
     await scene?.stop();
     collector.close();
-  }, 60_000);
+  });
 
   test('takes a question with a file, an approval, and shows the answer with what it rests on', async () => {
     const faults = watchFaults(page, scene.node.httpUrl);
@@ -101,9 +101,7 @@ describe.runIf(hasChromium)('the web UI', { timeout: 180_000 }, () => {
 
     await region('Approval wanted').waitFor();
     job = page.url().split('/').at(-1)!;
-    await expect
-      .poll(() => region('Held up by').locator('.big').allInnerTexts(), { timeout: 60_000 })
-      .toEqual(['forecaster']);
+    await expect.poll(() => region('Held up by').locator('.big').allInnerTexts()).toEqual(['forecaster']);
     expect(await region('Who was chosen, and why').textContent()).toMatch(
       /trend-guesser[\s\S]*below 20\s%[\s\S]*piano-tuner[\s\S]*not notified/,
     );
@@ -147,13 +145,11 @@ describe.runIf(hasChromium)('the web UI', { timeout: 180_000 }, () => {
     const named = (start: string) => spans.filter(({ name }) => name.startsWith(start));
     const { calls } = scene.models;
     await expect
-      .poll(() => [named('ask').length, named('verify claim').length, named('chat').length], {
-        timeout: 30_000,
-      })
+      .poll(() => [named('ask').length, named('verify claim').length, named('chat').length])
       .toEqual([1, 1, calls.length]);
     const roots = () =>
       spans.filter(({ parentSpanId }) => !spans.some(({ spanId }) => spanId === parentSpanId));
-    await expect.poll(roots, { timeout: 30_000 }).toEqual(named('ask'));
+    await expect.poll(roots).toEqual(named('ask'));
     expect(new Set(spans.map(({ traceId }) => traceId))).toEqual(new Set([job.replaceAll('-', '')]));
     expect(new Set(spans.map(({ spanId }) => spanId)).size).toBe(spans.length);
     expect(new Set(spans.map((span) => attributeOf(span, 'service.instance.id'))).size).toBe(3);
@@ -177,9 +173,7 @@ describe.runIf(hasChromium)('the web UI', { timeout: 180_000 }, () => {
     const mail = join(scene.mesh.folder, 'mail');
     // The shell creates the file before `cat` writes to it.
     await until(() => existsSync(mail));
-    await expect
-      .poll(() => readFileSync(mail, 'utf8'), { timeout: 30_000 })
-      .toContain('{"region":"North","euros":40}');
+    await expect.poll(() => readFileSync(mail, 'utf8')).toContain('{"region":"North","euros":40}');
   });
 
   test('a deliverable runs in place, and cannot approve', async () => {

@@ -13,15 +13,11 @@ const deployed = (name: string) => fileURLToPath(new URL(`../../deploy/${name}`,
 const isThere = existsSync('/usr/bin/promtool');
 if (!isThere) reportMissing('alert rules and dashboard: no prometheus');
 
-test.runIf(isThere)(
-  'promtool passes the alert rules',
-  () => {
-    expect(String(execFileSync('/usr/bin/promtool', ['check', 'rules', deployed('alerts.yaml')]))).toContain(
-      'SUCCESS',
-    );
-  },
-  60_000,
-);
+test.runIf(isThere)('promtool passes the alert rules', () => {
+  expect(String(execFileSync('/usr/bin/promtool', ['check', 'rules', deployed('alerts.yaml')]))).toContain(
+    'SUCCESS',
+  );
+});
 
 test.runIf(isThere && isLong)(
   'each query of the dashboard has a series, and each rule its metrics',
@@ -68,8 +64,7 @@ test.runIf(isThere && isLong)(
       ).json();
       return data.result.map(({ value }: { value: [number, string] }) => Number(value[1]));
     }
-    const soon = (query: string) =>
-      expect.poll(() => valuesOf(query), { timeout: 60_000, interval: 500, message: query });
+    const soon = (query: string) => expect.poll(() => valuesOf(query), { interval: 500, message: query });
     await soon('sum(up)').toEqual([3]);
 
     const asker = await mesh.attach(node, 'asker');
@@ -94,7 +89,7 @@ test.runIf(isThere && isLong)(
       await soon(query).toSatisfy((values: number[]) => values.some(Number.isFinite));
     console.log(`${queries.length} queries of ${panels.length} panels have a series with a number`);
     const attention = async () => (await callRoute(node, '/page/now')).text();
-    await expect.poll(attention, { timeout: 60_000, interval: 1_000 }).toContain('Queue invoices is behind');
+    await expect.poll(attention, { interval: 1_000 }).toContain('Queue invoices is behind');
   },
   400_000,
 );

@@ -45,7 +45,7 @@ describe.runIf(hasChromium)('a person at the web UI', { timeout: 180_000 }, () =
   afterAll(async () => {
     await browser?.close();
     await scene?.stop();
-  }, 60_000);
+  });
 
   test('signs in with a token, says what they can do, is notified, bids and delivers', async () => {
     await page.getByLabel('Your name').fill('Ada L');
@@ -216,7 +216,7 @@ describe.runIf(hasChromium)('a person at the web UI', { timeout: 180_000 }, () =
     await press('Stop');
     const running = async () =>
       (await asker.listAgents()).filter(({ name, isOnline }) => isOnline && name.startsWith('reader'));
-    await expect.poll(running, { timeout: 30_000 }).toEqual([]);
+    await expect.poll(running).toEqual([]);
     for (const [name, before] of [['..%2Fout.yaml'], ['reader.yaml'], ['reader.yaml', text]])
       expect((await callRoute(scene.node, `/page/files/${name}`, { do: 'save', text, before })).status).toBe(
         400,

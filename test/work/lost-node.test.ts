@@ -66,7 +66,6 @@ test.runIf(isLong)(
       expect(shown).toMatchObject([{ detached: id, isAskedHere: true, end: { how } }]);
     }
   },
-  90_000,
 );
 
 test("an old copy of the team's space does not set a job back, and a newer one stands", async () => {

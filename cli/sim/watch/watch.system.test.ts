@@ -52,7 +52,7 @@ function film(name: string, grid = {}) {
   return parts;
 }
 
-test('a model without full peers is animated from its events', { timeout: 60_000 }, () => {
+test('a model without full peers is animated from its events', () => {
   const { events } = readFilm(film('gossip-loss', { peers: [50] }));
   expect(events.filter(({ from, to }) => from !== undefined && to !== undefined).length).toBeGreaterThan(40);
 });

@@ -27,4 +27,4 @@ test('10 MB with quoted line breaks is read whole, exactly, in bounded time and 
   expect(told.sum).toBe(told.sumWritten);
   expect(told.peakBytes).toBeLessThan(peakBytesMax);
   for (const [name, ms] of Object.entries(told.figures)) expect(ms, name).toBeLessThan(workMsMax);
-}, 90_000);
+});

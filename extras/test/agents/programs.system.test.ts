@@ -82,7 +82,7 @@ test('programs started by hand do the job, and end cleanly when told to', async 
   } finally {
     expect(await Promise.all(programs.map(({ child }) => end(child)))).toEqual([0, 0]);
   }
-}, 60_000);
+});
 
 test('a program without a node, or with an unknown agent, prints advice', async () => {
   await expect(startProgram(['statistics.ts'])).rejects.toThrow(/AMP-1502|No node is named/);
@@ -100,4 +100,4 @@ test('the watcher is a program: invited into a group it joins, watches, and ends
   expect(capacity.accepted).toEqual([watcher.told.did]);
   asker.close();
   expect(await end(watcher.child)).toBe(0);
-}, 60_000);
+});

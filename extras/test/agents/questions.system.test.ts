@@ -31,45 +31,33 @@ const others = [...catalog.keys()].filter((name) => !(teams.data as readonly str
 let mesh: TestMesh;
 beforeAll(async () => {
   mesh = await startMesh({ nodes: 3, agents: [...catalog.keys()] });
-}, 60_000);
+});
 afterAll(() => mesh.stop());
 
-test.each(asked)(
-  '$id',
-  async (question) => {
-    const heard = mesh.notes.length;
-    const out = join(mesh.folder, question.id);
-    const [node] = mesh.addresses;
-    const { stdout } = await promisify(execFile)(
-      process.execPath,
-      [
-        bin,
-        'ask',
-        question.ask,
-        '--out',
-        out,
-        '--attach',
-        ...question.attach.map((file) => join(root, file)),
-      ],
-      {
-        env: {
-          ...process.env,
-          AMPMESH_HOME: mesh.folder,
-          AMPMESH_NODE: node!.url,
-          AMPMESH_TOKEN: node!.token,
-        },
-        maxBuffer: 64 * 1024 ** 2,
+test.each(asked)('$id', async (question) => {
+  const heard = mesh.notes.length;
+  const out = join(mesh.folder, question.id);
+  const [node] = mesh.addresses;
+  const { stdout } = await promisify(execFile)(
+    process.execPath,
+    [bin, 'ask', question.ask, '--out', out, '--attach', ...question.attach.map((file) => join(root, file))],
+    {
+      env: {
+        ...process.env,
+        AMPMESH_HOME: mesh.folder,
+        AMPMESH_NODE: node!.url,
+        AMPMESH_TOKEN: node!.token,
       },
-    );
-    const answer = [stdout, ...filesIn(out)].join('\n');
-    expect(question.expect.filter((one) => !isPresent(one, answer))).toEqual([]);
-    if (question.maxWords !== undefined)
-      expect(stdout.split(/\s+/).length).toBeLessThanOrEqual(question.maxWords);
-    const offers = mesh.notes.slice(heard).filter((note) => note.includes(': offers: '));
-    expect(offers.filter((note) => others.some((name) => note.startsWith(`${name}:`)))).toEqual([]);
-  },
-  90_000,
-);
+      maxBuffer: 64 * 1024 ** 2,
+    },
+  );
+  const answer = [stdout, ...filesIn(out)].join('\n');
+  expect(question.expect.filter((one) => !isPresent(one, answer))).toEqual([]);
+  if (question.maxWords !== undefined)
+    expect(stdout.split(/\s+/).length).toBeLessThanOrEqual(question.maxWords);
+  const offers = mesh.notes.slice(heard).filter((note) => note.includes(': offers: '));
+  expect(offers.filter((note) => others.some((name) => note.startsWith(`${name}:`)))).toEqual([]);
+});
 
 /** What came beside the answer, as far as it is text. */
 function filesIn(folder: string): readonly string[] {

@@ -87,5 +87,4 @@ test.skipIf(!hasChromium)(
       await app.stop();
     }
   },
-  60_000,
 );

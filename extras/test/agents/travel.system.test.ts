@@ -20,7 +20,7 @@ const takenMs = 2_000;
 let mesh: TestMesh;
 beforeAll(async () => {
   mesh = await startMesh({ nodes: 3, agents: teams.travel, pace: 0, inputTimeoutMs: 1_000 });
-}, 60_000);
+});
 afterAll(() => mesh.stop());
 
 /** Names of those who ever held the lease to coordinate, in order, without repetitions. */
@@ -53,7 +53,7 @@ test('of fifteen agents three form the team by semantic search, and the guide co
   for (const event of await readView<MeshEvent[]>(node, '/events?since=-1&limit=20000'))
     timeline.showEvent(event);
   expect(lines.findLast((line) => line.includes('has the most context'))).toMatch(/guide +coordinates/);
-}, 30_000);
+});
 
 /** Each text is of one trade or of several; none of the agents knows it. */
 const gaps = [
@@ -201,7 +201,7 @@ test('eight equally fit agents that all claim at the same moment: one takes each
   }
   for (const end of ends) end();
   expect(mostClaimants).toBeGreaterThan(1);
-}, 60_000);
+});
 
 function spread(values: readonly number[]): string {
   const sorted = [...values].sort((a, b) => a - b);

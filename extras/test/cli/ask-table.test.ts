@@ -11,8 +11,8 @@ let mesh: TestMesh;
 beforeAll(async () => {
   const agents = ['answer', 'statistics', 'csv-profile', 'trends', 'groups', 'report-writer'];
   mesh = await startMesh({ nodes: 1, agents });
-}, 60_000);
-afterAll(() => mesh.stop(), 20_000);
+});
+afterAll(() => mesh.stop());
 
 test.concurrent.each([
   {
@@ -20,7 +20,7 @@ test.concurrent.each([
     first: '**Ines** has the largest total amount: **40.5**.',
   },
   { question: 'how many orders came from Porto?', first: '**2** orders where city is Porto.' },
-])('$question', { timeout: 60_000 }, async ({ question, first }) => {
+])('$question', async ({ question, first }) => {
   const [{ url, token }] = mesh.addresses as [{ url: string; token: string }];
   const table = join(mesh.folder, `orders-${first.length}.csv`);
   writeFileSync(table, 'customer,city,amount\nIness,Faro,12\nRui,Porto,31\nInes,Porto,20\nInes,Faro,20.5\n');

@@ -14,8 +14,8 @@ beforeAll(async () => {
   mesh = await startMesh({ nodes: 1, agents: ['statistics', 'outliers'] });
   table = join(mesh.folder, 's.csv');
   writeFileSync(table, 'region,amount\nnorth,10\nsouth,20.5\nwest,31\neast,12.25\nnorth,99\n');
-}, 60_000);
-afterAll(() => mesh.stop(), 20_000);
+});
+afterAll(() => mesh.stop());
 
 /** Run it to its end; `interruptAt`: a word on stderr after which Ctrl-C is pressed. */
 async function runAsk(args: readonly string[], { input = '', interruptAt = '' } = {}) {
@@ -56,7 +56,7 @@ test('the figures that were asked for stand first on the terminal, in the folder
   expect(contributions.find((one: { by: string }) => one.by === 'statistics').content.markdown).toContain(
     '34.55',
   );
-}, 60_000);
+});
 
 test('a question about a file that is not attached gets advice on attaching it', async () => {
   for (const forgotten of [[], ['sales.csv'], ['--file', 'sales.csv']]) {
@@ -64,7 +64,7 @@ test('a question about a file that is not attached gets advice on attaching it',
     expect(asked.code).not.toBe(0);
     expect(asked.stderr).toContain('attach your file with --attach FILE');
   }
-}, 60_000);
+});
 
 test('Ctrl-C delivers partial results and exits 130, and unsendable input is reported before the start', async () => {
   const stopped = await runAsk([question, '--attach', table, '--out', 'three', '--fresh'], {
@@ -75,4 +75,4 @@ test('Ctrl-C delivers partial results and exits 130, and unsendable input is rep
   const refused = await runAsk([question, '--attach', 'nowhere.csv', '/dev/null']);
   expect(refused.code).toBe(2);
   expect(refused.stderr).toContain('nowhere.csv does not exist; /dev/null is not a file');
-}, 60_000);
+});

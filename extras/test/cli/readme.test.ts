@@ -139,10 +139,10 @@ describe('the first five minutes', () => {
   let mesh: TestMesh;
   beforeAll(async () => {
     mesh = await startMesh({ nodes: 1, agents: [...new Set([...teams.data, ...teams.saas])] });
-  }, 60_000);
+  });
   afterAll(() => mesh.stop());
 
-  test.concurrent.each(blocks.filter(isFirst).flat())('%s', { timeout: 60_000 }, async (line) => {
+  test.concurrent.each(blocks.filter(isFirst).flat())('%s', async (line) => {
     // As on one's own machine, where commands find the operator's key.
     const { agentUrl, token } = mesh.nodes[0]!;
     const running = await run(line, expectedOf(line, firstMinutes)!, {
@@ -158,7 +158,7 @@ describe.runIf(isLong)('the other commands', () => {
   const running: Running[] = [];
   // Both pages create the same experiment, which can be done only once.
   const done = new Set<string>();
-  afterAll(() => Promise.all(running.map(interrupt)), 60_000);
+  afterAll(() => Promise.all(running.map(interrupt)));
 
   test.each(blocks.filter((block) => !isFirst(block)))('%s', { timeout: 900_000 }, async (...block) => {
     for (const line of block.filter((one) => !done.has(one))) {

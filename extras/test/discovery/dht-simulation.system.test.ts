@@ -15,9 +15,7 @@ test(`${nodeCount} nodes, a tenth replaced a minute, a tenth lying: the DHT find
   expect(figures[`n${nodeCount}.deadShare`]).toBeLessThan(0.05);
 });
 
-test('with nearly every holder lying little is found, and what they forge is refused', {
-  timeout: 60_000,
-}, async () => {
+test('with nearly every holder lying little is found, and what they forge is refused', async () => {
   const { figures } = await runDhtBench({
     nodeCounts: [40],
     queryCount: 15,

@@ -40,7 +40,7 @@ test('"profile this table" matches table profilers and no web developers', async
   // What the node sent them comes before its answer.
   await Promise.all(agents.map((agent) => agent.listPeers()));
   expect(woken).toEqual(['csv-profile']);
-}, 90_000);
+});
 
 test('a holder of the last release finds its own space and buckets in a query with all layers', () => {
   const vector = embedLayers(

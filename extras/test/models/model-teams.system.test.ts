@@ -40,7 +40,7 @@ beforeAll(async () => {
     silence: isLong ? 30 : 2,
     teams: Object.fromEntries(domains.filter(([, manner]) => isAsked(manner))),
   });
-}, 60_000);
+});
 afterAll(() => teams.stop());
 
 /** Checks that the requester receives the team's complete output, in every format. */

@@ -6,7 +6,7 @@ import { startMesh, type TestMesh } from '../agents/mesh.ts';
 let mesh: TestMesh;
 beforeAll(async () => {
   mesh = await startMesh({ nodes: 1, agents: ['statistics'] });
-}, 60_000);
+});
 afterAll(() => mesh.stop());
 
 async function makeToken(name: string): Promise<string> {
@@ -68,4 +68,4 @@ test('a guest has a job done by a team, and offers nothing itself', async () => 
   // Only its announcement was rejected.
   expect(errors).toEqual(['AMP-1212']);
   guest.close();
-}, 60_000);
+});

@@ -22,8 +22,8 @@ let asker: Agent;
 beforeAll(async () => {
   world = await startTeamProcesses();
   asker = await world.attach(1, 'asker');
-}, 60_000);
-afterAll(() => world?.stop(), 20_000);
+});
+afterAll(() => world?.stop());
 
 const skills = ['parse tables', 'draw charts', 'write reports'] as const;
 
@@ -132,7 +132,7 @@ describe('a coalition on five nodes', () => {
     expect(checkSignature(realKeys(), outcomeSignature({ ...record, kind: 'failure' }))).toBe(false);
     expect(await eve.until('ended')).toMatchObject({ coalition: coalition.id, kind: 'result' });
     expect(coalition.space.isClosed).toBe(true);
-  }, 60_000);
+  });
 
   test('members leave and join, form nested teams and stay within their grants, and a restarted requester accepts nothing twice', async () => {
     const wanted = ['measure walls', 'summarise diaries', 'count words'] as const;
@@ -193,5 +193,5 @@ describe('a coalition on five nodes', () => {
     // Fay vanished with its grant. No other member was charged more than it reported.
     expect(outcome.spent.tokens).toBe(50 + 10 + 20 + 24);
     expect(store.keys('coalition-asker')).toEqual([]);
-  }, 60_000);
+  });
 });

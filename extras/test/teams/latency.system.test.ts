@@ -13,11 +13,11 @@ let job: LatencyJob;
 
 beforeAll(async () => {
   job = await startLatencyJob({ folder, say: (line) => process.env.TEAMS_SAY && console.log(line) });
-}, 60_000);
+});
 afterAll(async () => {
   await job?.stop();
   rmSync(folder, { recursive: true, force: true });
-}, 20_000);
+});
 
 function verify(report: LatencyReport): Record<string, unknown> {
   const file = join(folder, 'certificate.json');
@@ -57,7 +57,7 @@ describe('API latency increased tenfold', () => {
       outcome: { type: 'decided', option: 'cache ttl too short' },
     });
     expectReAward(report);
-  }, 60_000);
+  });
 
   // `test/consensus/undecided.test.ts` covers this outcome in the quick tier.
   test.runIf(isLong)(

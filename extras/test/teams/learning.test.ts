@@ -3,9 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { runLearningBench } from '../../bench/learning.ts';
 
 describe('learning', () => {
-  it('pays: more success than no memory, cheaper, drifts found, better first teams', {
-    timeout: 60_000,
-  }, async () => {
+  it('pays: more success than no memory, cheaper, drifts found, better first teams', async () => {
     const { figures } = await runLearningBench({ worldCount: 40 });
     expect(figures.successOverMemorylessLow).toBeGreaterThan(0);
     expect(figures.successRiseLow).toBeGreaterThan(0);
