@@ -76,6 +76,8 @@ export default defineConfig({
             include,
             exclude: [...shared.exclude, ...isolated],
             isolate: false,
+            // Otherwise V8 collects the whole heap whenever a test waits.
+            execArgv: ['--no-memory-reducer'],
             setupFiles: ['test/harness/restore-process.ts'],
           },
         },
