@@ -2,6 +2,9 @@
 import { setFlagsFromString } from 'node:v8';
 import { afterAll, vi } from 'vitest';
 
+// No hook runs after a file whose tests are all skipped.
+vi.unstubAllEnvs();
+
 const env = { ...process.env };
 const folder = process.cwd();
 const original = { setTimeout, setInterval };
