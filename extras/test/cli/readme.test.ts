@@ -8,6 +8,7 @@ import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { bin } from '../../../test/harness/command.ts';
 import { isLong } from '../../../test/tiers.ts';
 import { teams } from '../../agents/catalog.ts';
 import { startMesh, type TestMesh } from '../agents/mesh.ts';
@@ -57,7 +58,7 @@ const allBlocks = [...readme.matchAll(/^```sh\n([\s\S]*?)^```$/gm)].map(([, text
     .split('\n')
     .map((line) => line.replace(/\s+#\s.*$/, '').replace('npm ci && ', '')),
 );
-/** These need several machines, so `test/service/three-machines.system.test.ts` runs them. */
+/** These need several machines, so `test/package/readme.ts` runs them. */
 const teamBlock = allBlocks.find(([first]) => first === 'ampmesh up');
 const blocks = allBlocks.filter((block) => block !== teamBlock);
 const isFirst = (block: readonly string[]) => block.some((line) => expectedOf(line, firstMinutes));
@@ -116,7 +117,7 @@ function interrupt({ child }: Running): Promise<void> {
 
 beforeAll(() => {
   const command = join(folder, 'ampmesh');
-  writeFileSync(command, `#!/bin/sh\nexec "${process.execPath}" "${join(root, 'cli/ampmesh.js')}" "$@"\n`);
+  writeFileSync(command, `#!/bin/sh\nexec "${process.execPath}" "${bin}" "$@"\n`);
   chmodSync(command, 0o755);
   for (const name of ['agents', 'examples', 'package.json', 'cli'])
     symlinkSync(join(root, name), join(folder, name));
@@ -138,10 +139,10 @@ describe('the first five minutes', () => {
   let mesh: TestMesh;
   beforeAll(async () => {
     mesh = await startMesh({ nodes: 1, agents: [...new Set([...teams.data, ...teams.saas])] });
-  }, 60_000);
+  });
   afterAll(() => mesh.stop());
 
-  test.concurrent.each(blocks.filter(isFirst).flat())('%s', { timeout: 60_000 }, async (line) => {
+  test.concurrent.each(blocks.filter(isFirst).flat())('%s', async (line) => {
     // As on one's own machine, where commands find the operator's key.
     const { agentUrl, token } = mesh.nodes[0]!;
     const running = await run(line, expectedOf(line, firstMinutes)!, {
@@ -157,7 +158,7 @@ describe.runIf(isLong)('the other commands', () => {
   const running: Running[] = [];
   // Both pages create the same experiment, which can be done only once.
   const done = new Set<string>();
-  afterAll(() => Promise.all(running.map(interrupt)), 60_000);
+  afterAll(() => Promise.all(running.map(interrupt)));
 
   test.each(blocks.filter((block) => !isFirst(block)))('%s', { timeout: 900_000 }, async (...block) => {
     for (const line of block.filter((one) => !done.has(one))) {
