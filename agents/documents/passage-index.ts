@@ -8,6 +8,8 @@ import {
   openingCharsMax,
   type UnreadFile,
 } from '../../client/documents/index.ts';
+import { countOf } from '../../protocol/count-of.ts';
+import type { HiddenNotice } from './extract/extracted.ts';
 import { Database } from './search/database.ts';
 import { findFurniture } from './search/find-furniture.ts';
 import { NameIndex } from './search/name-index.ts';
@@ -175,11 +177,7 @@ export class PassageIndex {
       const digest = hash('sha256', JSON.stringify(excerpts));
       const insert = 'INSERT INTO files VALUES (?, ?, ?, ?, ?)';
       this.db.run(insert, source, stamp, digest, JSON.stringify(unread), facts.bytes ?? 0);
-      // Only the owner learns that a file has hidden content.
-      const notices = Map.groupBy(
-        unread.filter((one) => !('isHidden' in one)),
-        ({ file }) => file,
-      );
+      const notices = Map.groupBy(unread.flatMap(toReaderNotice), ({ file }) => file);
       for (let from = 0, to = 0; from < excerpts.length; from = to) {
         const { file, title, date } = excerpts[from]!;
         const isSame = (one?: Excerpt) => one?.file === file && one.title === title && one.date === date;
@@ -324,6 +322,14 @@ function readCover(excerpts: readonly Excerpt[]): string {
 /** In the owner's time zone. */
 function toDay(ms: number): string {
   return new Date(ms - new Date(ms).getTimezoneOffset() * 60_000).toISOString().slice(0, 10);
+}
+
+/** Only the owner learns that a file has hidden content, except for the number of a sheet's hidden rows. */
+function toReaderNotice(notice: UnreadFile | HiddenNotice): readonly UnreadFile[] {
+  if (!('isHidden' in notice)) return [notice];
+  const { file, rowCount = 0 } = notice;
+  const reason = `was read without ${countOf(rowCount, 'row')} that a filter or the author hides, so its totals and counts may be incomplete`;
+  return rowCount === 0 ? [] : [{ file, reason }];
 }
 
 function toStored({ id, document, vector, sectionVector, ...row }: Row): StoredPassage {

@@ -20,6 +20,7 @@ const passagesMax = 12;
 const laterMax = 3;
 /** What the lead gets if no passage is relevant. */
 const [weakMax, weakScoreMin] = [3, 0.2];
+const [runnersUpMax, runnerUpScoreMin] = [4, 0.1];
 /** A passage with less than this share of the best score is rarely needed. */
 const shareOfBestMin = 0.6;
 
@@ -78,12 +79,20 @@ export async function prepareResearch(
     relevant.length > 0
       ? []
       : searches[0]!.result.passages.filter(({ score }) => score >= weakScoreMin).slice(0, weakMax);
+  // A rule may be changed in passing, in other words and without a reference. Free places go to the next best files.
+  const runnersUp = relevant.flatMap(({ result: { passages } }) =>
+    passages
+      .filter(isFirstOfFile)
+      .filter((one) => !best.includes(one) && one.score >= runnerUpScoreMin && !tableName.test(one.file))
+      .slice(0, runnersUpMax),
+  );
   const found = [
     ...weak,
     ...references.filter(isFirstOfFile),
     ...later.flat(),
     ...references,
     ...best.sort((a, b) => b.score - a.score),
+    ...runnersUp,
   ].filter(mayShow);
   const all = [...used.map(toBriefed), ...recalled, ...found.map(toBriefed)];
   const further = all.filter(

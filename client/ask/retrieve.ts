@@ -4,6 +4,7 @@ import { mergeOwners } from '../../protocol/privacy/index.ts';
 import { type Agent, readRequesterIdentity } from '../connection/index.ts';
 import {
   describeGaps,
+  describeLimits,
   describeNotices,
   hasRelevantPassage,
   listPrivateOwners,
@@ -68,7 +69,7 @@ async function findPassages(
   // Owners that share answers only are asked as members. A request with files is about those files.
   const isAboutDocuments = result.owners + result.unanswered.length > 0 && (init.files ?? []).length === 0;
   const isWithheld = result.answersOnly.some(({ score }) => score >= relevantScoreMin);
-  const gaps = isAboutDocuments && !isWithheld ? describeGaps(result) : [];
+  const gaps = isAboutDocuments ? (isWithheld ? describeLimits : describeGaps)(result) : [];
   const best = selectEvidence(hasRelevantPassage(result) ? allowed : [], text);
   const references = await findChanges(agent, { ...scope, onProblem: init.onProblem }, text, allowed).then(
     (all) => all.filter(isAllowed),

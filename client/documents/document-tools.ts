@@ -228,9 +228,13 @@ export function toEvidence(passage: Passage): Evidence {
   const { opening, refersTo, reference } = passage;
   const also = copies.length === 0 ? '' : `; the same text is in ${copies.map(citePassage).join('; ')}`;
   const notices = describeNotices([passage]);
+  // An LLM may add up a table's passage, so it must know of missing rows.
+  const lacks = tableName.test(file)
+    ? (passage.notices ?? []).map((one) => `; this file ${one}`).join('')
+    : '';
   return {
     ...{ by: name, place: citePassage({ ...passage, name: undefined }), text, owner, file },
-    context: oneLine(`${describeContext(passage)}${also}`, 1_000),
+    context: oneLine(`${describeContext(passage)}${lacks}${also}`, 1_000),
     ...(page && { page }),
     ...(line && { line }),
     ...(passageCount && { passageCount }),

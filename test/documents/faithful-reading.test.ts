@@ -525,3 +525,11 @@ describe('a converter', () => {
     expect(() => checkConverters([['rst', 'pandoc']])).toThrow(expect.objectContaining({ code: 'AMP-1502' }));
   });
 });
+
+test('a line with a label and a value above a table is not its header', async () => {
+  const rows = Array.from({ length: 300 }, (_, at) => `01/01/2026,Shop,${at}.50`);
+  const text = ['Account,Birch current', '', 'Date,Payee,Amount', ...rows].join('\n');
+  const { excerpts } = await extractDocument('bank.csv', Buffer.from(text));
+  expect(excerpts[0]!.text).toContain('Birch current');
+  expect(excerpts.at(-1)!.text).toMatch(/^Date,Payee,Amount/);
+});

@@ -7,6 +7,8 @@ import { attachmentReader } from '../../agents/documents/attachment-reader.ts';
 import { FolderIndex } from '../../agents/documents/folder-index.ts';
 import { listFolder } from '../../agents/documents/list-folder.ts';
 import { PassageIndex } from '../../agents/documents/passage-index.ts';
+import { toEvidence } from '../../client/documents/index.ts';
+import type { Did } from '../../protocol/brand.ts';
 import { writeZip } from './sample-files.ts';
 
 /** Shares one file. With `oldText`, the index already holds that text for the file, as an earlier version stored it. */
@@ -53,6 +55,12 @@ test.each(['xlsx', 'xlsb', 'xls'] as const)('hidden parts of %s are named and no
   const { passages, warnings } = await share(`a.${type}`, writeBook(type));
   expect(passages).toMatchObject([{ heading: 'Orders', line: 2, text: 'public | end' }]);
   expect(warnings).toEqual([expect.stringMatching(/columns of “Orders”, sheet “Salaries”, sheet “Keys”/)]);
+  // Readers and their LLM learn only that rows are missing.
+  const { notices = [], context } = toEvidence({ ...passages[0]!, agent: 'did' as Did, name: 'office' });
+  for (const text of [notices.join(), context]) {
+    expect(text?.includes('without 1 row')).toBe(type !== 'xls');
+    expect(text).not.toContain('Salaries');
+  }
 });
 
 test('a formatted empty cell in the last row adds no rows', async () => {

@@ -284,3 +284,25 @@ test('a bank statement whose amounts all end in a minus has a sum', async () => 
   const content = 'Payee;Amount\nAna;1.882,56-\nBo;462,25-\nCy;34,58-\n';
   expect((await query('bank.csv', content, 'SELECT sum(Amount) FROM t')).rows).toEqual([['-2379.39']]);
 });
+
+test('a label in the first row of its group applies down to the subtotal, and gets a notice without one', async () => {
+  const lines = [
+    'team,item,cost',
+    'Admin,a,10',
+    ',b,21',
+    ',c,35',
+    'Admin total,,66',
+    'Shop,d,7',
+    ',e,8',
+    ',f,2',
+    'Shop total,,17',
+  ];
+  const sql = "SELECT sum(cost) FROM t WHERE team = 'Admin'";
+  expect(String((await query('groups.csv', lines.join('\n'), sql)).rows)).toBe('66');
+  const { notices } = await query(
+    'gaps.csv',
+    lines.filter((line) => !line.includes('total')).join('\n'),
+    sql,
+  );
+  expect(notices).toEqual([expect.stringContaining('“team” is empty in 4 of 6 rows')]);
+});

@@ -337,3 +337,16 @@ test.each([
     { size: 3e9 },
   ),
 );
+
+test('a file that matches only weakly gets a free place in the first prompt', () =>
+  research(
+    (call) => `For 24 months ${cite(call, '24')}.`,
+    async ({ ask, calls }) => {
+      await share('legal', {
+        'lease.pdf': ['The warehouse lease runs for 24 months.'],
+        'minutes.pdf': ['The van needs tyres. We move out two months early.'],
+      });
+      await ask('How many months: the warehouse lease?');
+      expect(calls[0]!.prompt).toContain('We move out');
+    },
+  ));

@@ -40,6 +40,8 @@ export interface Entry {
 export interface Reading {
   /** Collects the names of the hidden parts that the reader skips. Without it, the reader also reads those parts. */
   readonly skipped: Set<string> | undefined;
+  /** The rows of sheets among them. */
+  skippedRowCount?: number;
   /** Collects the kinds of visible content that the reader could not read, such as `embedded objects`. */
   readonly missed: Set<string>;
   /** The same for pictures beside the text, most of which contain no words. */
@@ -64,6 +66,8 @@ export type Converters = Readonly<Record<string, string>>;
 /** Tells the owner of a file what was skipped on purpose. Unlike other unread content, that is not a failure. */
 export interface HiddenNotice extends UnreadFile {
   readonly isHidden: true;
+  /** Readers learn this number, because a total of the other rows would mislead them. */
+  readonly rowCount?: number | undefined;
 }
 
 export interface ExtractRequest {
@@ -75,7 +79,7 @@ export interface ExtractRequest {
 }
 
 /** Increase it when stored indexes must read their files again. */
-export const extractionVersion = 6;
+export const extractionVersion = 7;
 
 const mebibyte = 2 ** 20;
 export const extractionLimits = {

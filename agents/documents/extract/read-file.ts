@@ -119,7 +119,7 @@ export async function readFile(request: ExtractRequest, runTool: RunTool): Promi
 
 function describeGaps(
   file: string,
-  { skipped, missed, pictures }: Reading,
+  { skipped, skippedRowCount, missed, pictures }: Reading,
   hasText: boolean,
 ): (UnreadFile | HiddenNotice)[] {
   const gaps = [...missed, ...pictures];
@@ -133,6 +133,7 @@ function describeGaps(
             file,
             reason: `has hidden content that is not shared: ${listSome([...skipped])}`,
             isHidden: true as const,
+            rowCount: skippedRowCount,
           },
         ]
       : []),

@@ -104,7 +104,10 @@ export function arrangeRows(all: readonly GridRow[]): Block[] {
     const section = sections.at(-1)!;
     if (countFilled(row) === 0) continue;
     const isAfterGap =
-      section.length > 1 && countFilled(all[at - 1]!) === 0 && countFilled(section.at(-1)!) > 1;
+      // One narrow row, such as "Account, Birch", is no header of the wider rows after a gap.
+      (section.length > 1 || (section.length === 1 && countFilled(section[0]!) < countFilled(row))) &&
+      countFilled(all[at - 1]!) === 0 &&
+      countFilled(section.at(-1)!) > 1;
     const [next, below] = isAfterGap ? all.slice(at, at + 6).filter((one) => countFilled(one) > 1) : [];
     const hasNewNames =
       next !== undefined && !next.cells.some(isAmount) && below?.cells.some(isNumeric) === true;

@@ -4,6 +4,7 @@
  */
 
 import { readSheets, type Sheet } from '../spreadsheet.ts';
+import { fillBlockLabels } from './block-labels.ts';
 import { type Column, surveyColumn, typeColumn, weighEvidence } from './column.ts';
 import type { Corrections } from './corrections.ts';
 import { decodeText, nameBinary } from './decode.ts';
@@ -163,7 +164,8 @@ export function layOutTable(read: Records): Layout | undefined {
   const all = keepRows(records, { frame, width: names.length, notes, warnings, hidden, offset, delimiter });
   const namedCount = delimiter === ',' && frame.first > frame.start ? records[frame.start]!.length : Infinity;
   const mayBeSplit = (record: readonly string[]) =>
-    countFilled(record.slice(namedCount)) > 0 && /\d,\d\d/.test(record.join());
+    countFilled(record.slice(namedCount)) > 0 &&
+    /(?:^|,)[^,\d]*\d+(?:\.\d{3})*,\d{2,3}(?!\d)/.test(record.join());
   if (names.length > namedCount && all.records.some(mayBeSplit))
     warnings.push(
       'Most rows have more cells than the header has names. If values contain commas without quotation marks, the columns are misread.',
@@ -176,8 +178,9 @@ export function layOutTable(read: Records): Layout | undefined {
   const typed = typeColumns(names, all.records, read);
   const summing = all.numbers.flatMap((number, row) => (read.summing?.has(number - offset - 1) ? row : []));
   const left = new Set([...findTotals(typed.columns), ...summing]);
-  const [rows, totals] = [choose((row) => !left.has(row)), choose((row) => left.has(row))];
-  for (const list of [notes, warnings]) list.push(...describeTotals(totals));
+  const [data, totals] = [choose((row) => !left.has(row)), choose((row) => left.has(row))];
+  const { rows, warning } = fillBlockLabels(data, read.isSample ? [] : totals.numbers, typed.columns);
+  for (const list of [notes, warnings]) list.push(...describeTotals(totals), ...(warning ? [warning] : []));
   // A subtotal such as "Feb total" need not add up: it may be outdated, or include hidden rows.
   const hasParts = left.size > 1 || (hidden?.size ?? 0) > 0 || totals.numbers[0]! < rows.numbers.at(-1)!;
   const mayBeSubtotal = (record: readonly string[]) =>

@@ -27,6 +27,7 @@ import { findUsedModels, listUsedModels, modelServersMax, toServerReaders } from
 /** No team may read the passages, so the requester gets them as they are. */
 export interface PassagesOnly {
   readonly passages: Retrieved['passages'];
+  readonly notes: Retrieved['notes'];
   readonly owners: readonly PrivateOwner[];
   /** Why each LLM agent that bid was left out. */
   readonly reasons: readonly string[];
@@ -54,17 +55,17 @@ export async function chooseReaders(
   const needsPassages = open?.brief !== undefined || (open?.offers ?? []).every(isPassages);
   if (!needsPassages && inherited.length === 0) return open;
 
-  const { passages, privateOwners = [], privateScores } = await job.retrieve();
+  const { passages, notes, privateOwners = [], privateScores } = await job.retrieve();
   const owners = mergeOwners([...inherited, ...privateOwners]);
   if (owners.length === 0 && open !== undefined) return delegate(agent, init, open, { ...job, owners });
   if (owners.length === 0) {
     // A folder makes no offer to a guest.
     const isGuest = (await readRequesterIdentity(agent))?.identity.limits !== undefined;
-    return isGuest && passages.length > 0 ? { passages, owners, reasons: [] } : undefined;
+    return isGuest && passages.length > 0 ? { passages, notes, owners, reasons: [] } : undefined;
   }
 
   const { admitted, reasons, models, wantedReader } = await admitBidders(agent, owners, made);
-  if (admitted.length === 0) return { passages, owners, reasons, wantedReader };
+  if (admitted.length === 0) return { passages, notes, owners, reasons, wantedReader };
   if (init.isByzantine === true)
     throw new AmpError('AMP-1502', 'A Byzantine vote cannot be erased, so it cannot use a private folder.');
   if (admitted.length < countNeededBids(init))
@@ -167,7 +168,7 @@ async function delegate(
 export async function answerWithPassages(
   agent: Agent,
   init: AskInit,
-  { passages, owners, reasons, wantedReader }: PassagesOnly,
+  { passages, notes, owners, reasons, wantedReader }: PassagesOnly,
   { id, startedAtMs }: { readonly id: string; readonly startedAtMs: number },
 ): Promise<JobResult> {
   const folder = passages.find(({ owner }) => owners.some((one) => one.agent === owner))?.by ?? 'FOLDER';
@@ -188,7 +189,8 @@ export async function answerWithPassages(
   });
   try {
     init.onSpace?.(space);
-    const content = passages.map(({ by, place, text }) => quotePassage(text, `${by}: ${place}`)).join('\n\n');
+    const quoted = passages.map(({ by, place, text }) => quotePassage(text, `${by}: ${place}`));
+    const content = [...quoted, ...notes.map((note) => note.replaceAll(/[\\[\]<*]/g, '\\$&'))].join('\n\n');
     await space.post({ type: 'proposal', content, meets: [part.id] });
     const end = reasons.length === 0 ? 'complete' : 'incomplete';
     await space.dissolve(end);

@@ -215,7 +215,7 @@ async function formTeam(
     resumed === undefined || offers.length === 0
       ? await chooseReaders(agent, init, offers, { id, deadlineAtMs, retrieve })
       : await chooseTeam(agent, init, offers, { retrieve, running: resumed.space.view() });
-  if (team === undefined) throw await nobodyOffered(agent, init, bidding, troubles);
+  if (team === undefined) throw await nobodyOffered(agent, init, bidding, troubles, (await retrieve()).notes);
   // The owners may admit a shared model although they admit none of the bidders.
   if ('passages' in team) return mayRecruit ? withOwnLead() : team;
   for (const offer of team.offers) if (offer.bid !== undefined) init.onOffer?.(offer);

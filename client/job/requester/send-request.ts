@@ -5,7 +5,7 @@ import type { Bidding } from '../../../protocol/job/bidding.ts';
 import { declineMark } from '../../../protocol/job/messages.ts';
 import { baseCommitMark, detachedMark, needing } from '../../../protocol/own-marks.ts';
 import type { Agent, FoundAgent } from '../../connection/index.ts';
-import { describeLimits, findOwners, listOfflineOwners, notFound } from '../../documents/index.ts';
+import { findOwners, notFound } from '../../documents/index.ts';
 import type { Space } from '../../space/index.ts';
 import type { Audience } from '../shortlist.ts';
 import { type AskInit, askDeadlineMs, earlierRequests } from './ask-types.ts';
@@ -60,7 +60,8 @@ export async function nobodyOffered(
   agent: Agent,
   { query, files = [], needs }: AskInit,
   bidding: Bidding,
-  otherTroubles: readonly string[] = [],
+  otherTroubles: readonly string[],
+  searchNotes: readonly string[],
 ): Promise<AmpError> {
   const { startable } = bidding;
   const troubles = [...bidding.listTroubles(Date.now()), ...otherTroubles.map((one) => `No LLM: ${one}`)];
@@ -71,10 +72,9 @@ export async function nobodyOffered(
   const hits = found.items.flatMap((part) => (part as { hits?: { record: { text: string } }[] }).hits ?? []);
   const nearest = hits.map((hit) => hit.record.text.slice(0, 80));
   const hasOwners = files.length === 0 && (await findOwners(agent, query).catch(() => [])).length > 0;
-  const offline = files.length === 0 ? await listOfflineOwners(agent).catch(() => []) : [];
   const searched = [
     ...(hasOwners ? [`${notFound} \`ampmesh search\` shows the nearest passages.`] : []),
-    ...describeLimits({ unanswered: offline.slice(0, 8), unreadBy: [] }),
+    ...searchNotes.filter((note) => note !== notFound),
   ];
   const unread =
     files.length === 0 || troubles.length > 0

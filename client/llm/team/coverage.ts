@@ -22,10 +22,11 @@ export function measureCoverage(member: Member, seen: readonly Evidence[], used:
     .filter((key) => passages.has(key) && !whole.has(key))
     .map((key) => passages.get(key)!);
   const partly = files
-    .filter((own) => own.length < own[0]!.passageCount!)
+    .filter((own) => own.length < own[0]!.passageCount! || own[0]!.notices !== undefined)
     .map(({ length, 0: first }) => {
       const share = `${length} of ${first!.passageCount} passages`;
       const name = oneLine(first!.file!, 100);
+      if (length >= first!.passageCount!) return `${name}, apart from what is noted`;
       return tableName.test(name) ? `only some rows of ${name} (${share})` : `${share} of ${name}`;
     });
   const batches = teamOf(member).batches.map((batch) => ({ ...batch, ...measureBatch(member, batch) }));

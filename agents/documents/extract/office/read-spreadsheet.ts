@@ -58,8 +58,9 @@ function readCells(sheet: WorkSheet, name: string, book: WorkBook, reading: Read
   const rows = records.map((texts, row): GridRow => {
     const cells: string[] = [];
     const spanned = new Set<number>();
+    const isRowHidden = sheet['!rows']?.[row]?.hidden;
+    if (isRowHidden && texts.some(Boolean)) reading.skippedRowCount = (reading.skippedRowCount ?? 0) + 1;
     for (const [column, text] of texts.entries()) {
-      const isRowHidden = sheet['!rows']?.[row]?.hidden;
       if (reading.skipped !== undefined && (isRowHidden || sheet['!cols']?.[column]?.hidden)) {
         if (text !== '') skipHidden(reading, `${isRowHidden ? 'rows' : 'columns'} of “${name}”`);
         continue;
