@@ -206,7 +206,7 @@ export const errorTable = {
   },
   'AMP-1504': {
     name: 'bad-join-link',
-    todo: 'Copy the whole link that `ampmesh init` or the other node printed.',
+    todo: 'Copy the whole link that `ampmesh invite` printed on the other machine.',
   },
   'AMP-1505': { name: 'timed-out', todo: 'Try again with a longer --timeout, or check `ampmesh status`.' },
   'AMP-1506': {
