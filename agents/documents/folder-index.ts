@@ -16,7 +16,8 @@ import { type Converters, extractionLimits } from './extract/extracted.ts';
 import { findAbsence } from './folder-presence.ts';
 import { type ListedFile, type Listing, listFolder } from './list-folder.ts';
 import type { PassageIndex } from './passage-index.ts';
-import { searchPassages } from './search/search-passages.ts';
+import { RecentSearches } from './search/recent-searches.ts';
+import { type Scored, searchPassages } from './search/search-passages.ts';
 import { importEarlierIndex, isStillValid } from './upgrade-index.ts';
 
 export interface PassageEmbedder {
@@ -71,6 +72,7 @@ export class FolderIndex {
   readonly #stopped = new AbortController();
   readonly #watchers = new Map<string, FSWatcher>();
   readonly #running: Promise<unknown>;
+  readonly #recent = new RecentSearches<readonly Scored[]>();
   readonly #reported = new Set<string>();
   readonly #firstRead = Promise.withResolvers<void>();
   readonly #startMs = performance.now();
@@ -82,7 +84,7 @@ export class FolderIndex {
   /** False while the index may hold text that must not be served any more. */
   #isChecked = false;
   #absence: string | undefined;
-  /** Files that are listed and not searchable yet. */
+  /** New and edited files whose text is not searchable yet. */
   pendingCount = 0;
   /** True once the embedding model has failed to open or to answer. */
   hasEmbedderFailed = false;
@@ -102,6 +104,13 @@ export class FolderIndex {
     return usable >= 0.95 * total ? this.#embedder?.space : undefined;
   }
 
+  /** Whether some passages can be found only by keywords for now. False without a model, because waiting would not help. */
+  get isEmbedding(): boolean {
+    const { index, openEmbedder } = this.#init;
+    if (this.#embedder !== undefined) return index.unembedded(1).length > 0;
+    return openEmbedder !== undefined && !this.hasEmbedderFailed && index.size > 0;
+  }
+
   /** While a large folder is read for the first time, it searches the files that are done. See `pendingCount`. */
   async search(query: string, init: SourceSearchInit = {}): Promise<readonly ScoredExcerpt[]> {
     if (
@@ -112,14 +121,15 @@ export class FolderIndex {
     )
       await Promise.race([this.#firstRead.promise, sleep(queryMs, undefined, { ref: false })]);
     this.#assertChecked();
-    return searchPassages(this.#init.index, query, init, async (text) => {
+    const embed = async (text: string) => {
       const embedded = this.#embedder
         ?.embedAll([text])
         .catch((error: unknown) => this.#reportEmbedder(error));
       const [vector] =
         (embedded && (await Promise.race([embedded, sleep(queryMs, undefined, { ref: false })]))) ?? [];
       return vector && quantizeDense(vector);
-    });
+    };
+    return searchPassages(this.#init.index, query, init, embed, this.isEmbedding ? undefined : this.#recent);
   }
 
   /** The index, for reading. It throws until files that were deleted or changed since the last run are removed. */
@@ -186,7 +196,7 @@ export class FolderIndex {
         (a, b) => isUpgrade(a) - isUpgrade(b) || isImage(a) - isImage(b) || b.modifiedAtMs - a.modifiedAtMs,
       );
     for (const file of removed) index.remove(file);
-    this.pendingCount = changed.filter(({ file }) => !stamps.has(file)).length;
+    this.pendingCount = changed.filter((listed) => !isUpgrade(listed)).length;
     this.#isReading = changed.length > 0;
     const read = (listed: ListedFile | undefined) =>
       listed &&
@@ -203,7 +213,7 @@ export class FolderIndex {
       // A file that has vanished, perhaps with its drive, is left to the next scan.
       if (extracted.excerpts.length === 0 && !existsSync(listed.path)) return false;
       index.put(listed.file, `${version} ${listed.stamp}`, extracted, listed);
-      if (!stamps.has(listed.file)) this.pendingCount -= 1;
+      if (!isUpgrade(listed)) this.pendingCount -= 1;
       onProgress('reading', at + 1, changed.length);
       if (at < changed.length - 1) this.#wakeEmbedder.resolve();
     }
