@@ -81,7 +81,8 @@ export async function runHistoryBench({
     for (const count of [askedCount - watchedCount - 1, watchedCount]) {
       await askMany(mesh, count);
       await sleep(settleMs);
-      llm.calls.length = 0;
+      // The mock shares the heap of the requester.
+      Reflect.set(llm.calls, 'length', 0);
       heaps.push(await Promise.all(mesh.pids.map((pid) => readHeapBytes(folder, pid))));
     }
     return { first, growth: heaps[1]!.map((bytes, at) => (bytes - heaps[0]![at]!) / watchedCount) };

@@ -28,6 +28,8 @@ export function openStoredTeamRecords(parts: LoadComponents, book: TeamHistory) 
   const { core } = parts;
   /** Stored records that were not admitted, as when the clock is wrong. The next start tries them again. */
   const skipped: string[] = [];
+  /** After a failed start, a manifest would hide the records that were not read. */
+  let isLoaded = false;
   const decode = (rows: Iterable<StoredRow>) =>
     loadRecords<TeamRecord>(parts, teamRecordBucket, teamRecordAgeMaxMs, rows);
 
@@ -44,6 +46,7 @@ export function openStoredTeamRecords(parts: LoadComponents, book: TeamHistory) 
       yield row;
       if (book.playCount === playCount) skipped.push(row.key);
     }
+    isLoaded = true;
   }
 
   return {
@@ -75,7 +78,7 @@ export function openStoredTeamRecords(parts: LoadComponents, book: TeamHistory) 
     },
     save(): void {
       const { used, unused } = book.summarize();
-      if (unused.length >= stubsMin)
+      if (isLoaded && unused.length >= stubsMin)
         saveManifest(core, teamRecordBucket, { used: [...new Set([...used, ...skipped])], unused });
     },
   };
