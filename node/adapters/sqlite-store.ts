@@ -21,6 +21,7 @@ import { dirname } from 'node:path';
 import { DatabaseSync, type StatementSync } from 'node:sqlite';
 import { AmpError } from '../../protocol/errors.ts';
 import type { Store, StoredRow, StoreValue, Write } from '../../protocol/ports.ts';
+import { readPackageInfo } from '../package-info.ts';
 import { migrateStore } from './store-formats.ts';
 
 /** SQLite application id ("ampm"), which prevents writing to another program's database. */
@@ -59,6 +60,8 @@ export interface SqliteStoreInit {
 
 export interface SqliteStore extends Store {
   readonly file: string;
+  /** Runs a check of all rows, unless a large file has passed it and only this release has written to it since. */
+  checkOnce(name: string, check: () => void): void;
   /** Returns the size on disk, including the write-ahead log. */
   bytes(): number;
   /** Writes a consistent copy of all committed data to a new file. */
@@ -80,7 +83,7 @@ export function openSqliteStore(init: SqliteStoreInit): SqliteStore {
       file: init.file,
       pid: process.pid,
     });
-  const database = openDatabase(init);
+  const { database, passed } = openDatabase(init);
   const realPath = realpathSync(init.file);
   const statements = prepareStatements(database);
   let isOpen = true;
@@ -118,6 +121,10 @@ export function openSqliteStore(init: SqliteStoreInit): SqliteStore {
   const store: SqliteStore = {
     file: init.file,
     commit,
+    checkOnce(name, check) {
+      if (!passed.has(name)) check();
+      passed.add(name);
+    },
     bytes: () =>
       statSync(init.file).size + (statSync(`${init.file}-wal`, { throwIfNoEntry: false })?.size ?? 0),
     copyTo(file) {
@@ -154,7 +161,7 @@ export function openSqliteStore(init: SqliteStoreInit): SqliteStore {
       isOpen = false;
       openStores.delete(realPath);
       database.close();
-      if (failure === undefined && !hasReadFailed && init.checkOnOpen !== false) markClosed(init.file);
+      if (failure === undefined && !hasReadFailed) markClosed(init.file, passed);
     },
   };
   try {
@@ -194,7 +201,7 @@ function findOpenStore(file: string): SqliteStore | undefined {
   return existsSync(file) ? openStores.get(realpathSync(file)) : undefined;
 }
 
-function openDatabase(init: SqliteStoreInit): DatabaseSync {
+function openDatabase(init: SqliteStoreInit): { database: DatabaseSync; passed: Set<string> } {
   createPrivateFile(init.file);
   let database: DatabaseSync | undefined;
   try {
@@ -204,12 +211,15 @@ function openDatabase(init: SqliteStoreInit): DatabaseSync {
     // On macOS, plain fsync leaves data in the drive's cache. Other systems ignore these two settings.
     database.exec('PRAGMA fullfsync = ON; PRAGMA checkpoint_fullfsync = ON');
     database.exec(`PRAGMA journal_size_limit = ${walBytesMax}; BEGIN IMMEDIATE; COMMIT`);
-    const isUnchanged = takeClosedMark(init.file);
-    if (init.checkOnOpen ?? !isUnchanged) checkIntegrity(database, init.file);
+    const passed = takeClosedMark(init.file);
+    if (init.checkOnOpen ?? !passed.has('integrity')) {
+      checkIntegrity(database, init.file);
+      passed.add('integrity');
+    }
     createSchema(database, init.file);
     writeOwner(init.file);
     syncFolder(init.file);
-    return database;
+    return { database, passed };
   } catch (cause) {
     database?.close();
     throw explainOpenFailure(init.file, cause);
@@ -226,26 +236,26 @@ function createPrivateFile(file: string): void {
   }
 }
 
-function markClosed(file: string): void {
+function markClosed(file: string, passed: ReadonlySet<string>): void {
   try {
     if (statSync(file).size > alwaysCheckedBytesMax)
-      writeFileSync(`${file}.closed`, describeFile(file), { mode: 0o600 });
+      writeFileSync(`${file}.closed`, [describeFile(file), ...passed].join('\n'), { mode: 0o600 });
   } catch {
     // Without the mark, as on a full disk, the next open checks the file.
   }
 }
 
-/** Whether the file is as it was closed. Removes the mark, so that the open after a crash finds none. */
-function takeClosedMark(file: string): boolean {
+/** Returns the checks that the file has passed, if it is as it was closed. The open after a crash finds no mark. */
+function takeClosedMark(file: string): Set<string> {
   const mark = `${file}.closed`;
-  const isUnchanged = existsSync(mark) && readFileSync(mark, 'utf8') === describeFile(file);
+  const [described, ...passed] = existsSync(mark) ? readFileSync(mark, 'utf8').split('\n') : [];
   rmSync(mark, { force: true });
-  return isUnchanged;
+  return new Set(passed.length > 0 && described === describeFile(file) ? passed : []);
 }
 
 function describeFile(file: string): string {
   const { ino, size, mtimeMs } = statSync(file);
-  return `${ino} ${size} ${mtimeMs}`;
+  return `${readPackageInfo().version} ${ino} ${size} ${mtimeMs}`;
 }
 
 function checkIntegrity(database: DatabaseSync, file: string): void {

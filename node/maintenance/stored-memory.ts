@@ -24,9 +24,11 @@ const asideBucket = 'frames-aside-1';
  * @throws AmpError AMP-2301 for frames of a newer release, which a replica would delete as corrupt.
  */
 export function prepareMemory(store: SqliteStore): void {
-  for (const page of pagesOf(store, frameBucket))
-    for (const format of page.map(newerFormatOf))
-      if (format !== undefined) throw newerFormat(store.file, frameBucket, format);
+  store.checkOnce('frame-formats', () => {
+    for (const page of pagesOf(store, frameBucket))
+      for (const format of page.map(newerFormatOf))
+        if (format !== undefined) throw newerFormat(store.file, frameBucket, format);
+  });
   deleteRows(store, writerBucket);
 }
 

@@ -139,11 +139,17 @@ describe('SqliteStore', () => {
     const file = join(folder, 'large.sqlite');
     const store = openSqliteStore({ file });
     store.commit([{ bucket: 'b', key: 'k', value: new Uint8Array(17 * 2 ** 20) }]);
+    const [passing, failing] = [vi.fn(), () => expect.unreachable('refused')];
+    store.checkOnce('passing', passing);
+    expect(() => store.checkOnce('failing', failing)).toThrow('refused');
     store.close();
     const prepare = vi.spyOn(DatabaseSync.prototype, 'prepare');
     onTestFinished(() => prepare.mockRestore());
     const reopened = openSqliteStore({ file });
     expect(prepare).not.toHaveBeenCalledWith(expect.stringContaining('quick_check'));
+    reopened.checkOnce('passing', passing);
+    expect(passing).toHaveBeenCalledOnce();
+    expect(() => reopened.checkOnce('failing', failing)).toThrow('refused');
     // A crash now would leave no mark.
     expect(fs.existsSync(`${file}.closed`)).toBe(false);
     reopened.close();
