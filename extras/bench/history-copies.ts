@@ -4,9 +4,13 @@
  */
 import { hash } from 'node:crypto';
 import { DatabaseSync } from 'node:sqlite';
+import { sealFrame } from '../../crdt/frames/index.ts';
+import { frameBucket, persistFrame, readRow } from '../../crdt/replica/index.ts';
 import type { StoredRow, StoreValue } from '../../protocol/ports.ts';
 
 export interface CopiesInit {
+  /** The id of the mesh. */
+  readonly mesh: string;
   readonly factor: number;
   /** Each copy of the history is this much older than the one before. */
   readonly stepMs: number;
@@ -40,7 +44,9 @@ export function multiplyHistory(file: string, init: CopiesInit): void {
       bucket: string;
     })[];
     for (const [bucket, rows] of Map.groupBy(all, (row) => row.bucket))
-      if (!fullBuckets.has(bucket)) for (const row of copyRows(rows, init)) insert.run(bucket, ...row);
+      if (!fullBuckets.has(bucket))
+        for (const row of (bucket === frameBucket ? copyFrames : copyRows)(rows, init))
+          insert.run(bucket, ...row);
     database.exec('COMMIT');
   } finally {
     database.close();
@@ -71,6 +77,23 @@ function* copyRows(
       yield [key.replace(/\d+/g, advance), textOf(value).replace(/(?<=\{"seq":)\d+/g, advance)];
     }
   }
+}
+
+/** A frame's checksum covers its space, and a node sets frames with a wrong one aside. */
+function* copyFrames(
+  rows: readonly StoredRow[],
+  { mesh, factor, stepMs }: CopiesInit,
+): Generator<[string, StoreValue]> {
+  const sha256 = (bytes: Uint8Array) => hash('sha256', bytes, 'buffer');
+  const frames = rows
+    .map((row) => readRow(row, mesh, row.key.split('/')[0]!, sha256)!)
+    .filter(({ space }) => space !== 'commons');
+  for (let copy = 1; copy < factor; copy++)
+    for (const frame of frames) {
+      const content = { ...frame, space: backdate(frame.space, copy * stepMs) };
+      const { key, value } = persistFrame(sealFrame(content, frame.sig, sha256), sha256);
+      yield [key, value!];
+    }
 }
 
 function textOf(value: StoreValue): string {

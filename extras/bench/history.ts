@@ -85,17 +85,21 @@ export async function runHistoryBench({
       Reflect.set(llm.calls, 'length', 0);
       heaps.push(await Promise.all(mesh.pids.map((pid) => readHeapBytes(folder, pid))));
     }
-    return { first, growth: heaps[1]!.map((bytes, at) => (bytes - heaps[0]![at]!) / watchedCount) };
+    return {
+      first,
+      meshId: mesh.agent.mesh,
+      growth: heaps[1]!.map((bytes, at) => (bytes - heaps[0]![at]!) / watchedCount),
+    };
   }
 
   try {
     progress?.(`asking ${askedCount} questions`);
-    const { first, growth } = await withMesh('short', askAll, heapProbeFlags(folder));
+    const { first, meshId, growth } = await withMesh('short', askAll, heapProbeFlags(folder));
     progress?.(`multiplying them to ${askedCount * factor}`);
     cpSync(join(folder, 'short'), join(folder, 'long'), { recursive: true, preserveTimestamps: true });
     const stepMs = askedCount * questionEveryMs;
     const stores = globSync('long/**/{*.sqlite,agent.db}', { cwd: folder }).map((file) => join(folder, file));
-    for (const file of stores) multiplyHistory(file, { factor, stepMs });
+    for (const file of stores) multiplyHistory(file, { mesh: meshId, factor, stepMs });
     // The stores were changed from outside, so this start checks them as after a crash.
     const recoveryCpuMs = await withMesh('long', async ({ agent, startCpuMs }) => {
       for (const space of [first.space, backdate(first.space, (factor - 1) * stepMs)])
