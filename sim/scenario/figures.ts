@@ -311,8 +311,14 @@ function drawSeries(
   const isSigned = runs.some(({ result }) =>
     result.series?.some(({ metric, value }) => metric === name && value < 0),
   );
+  const zeros = runs
+    .map(({ result }) => (result.series ?? []).filter(({ metric }) => metric === name))
+    .reduce((best, curve) => (curve.length > best.length ? curve : best))
+    .map((sample) => ({ ...sample, value: 0 }));
   const lines = groups.flatMap((group): (PlotLine & { shortName: string })[] => {
-    const curves = group.map(({ result }) => (result.series ?? []).filter(({ metric }) => metric === name));
+    const sampled = group.map(({ result }) => (result.series ?? []).filter(({ metric }) => metric === name));
+    // A group that never counted, such as a control group, is a line at zero.
+    const curves = isCounted && sampled.flat().length === 0 ? group.map(() => zeros) : sampled;
     const longest = curves.reduce((best, curve) => (curve.length > best.length ? curve : best));
     if (longest.length === 0) return [];
     const isShared = isOwn || curves.every((curve) => curve.every(({ at }, i) => at === longest[i]!.at));

@@ -142,8 +142,8 @@ export function figureOf(
   measured: ReadonlySet<string>,
 ): number | undefined {
   if (result.agentFigures === undefined) return readAliased(result.metrics, metric);
-  if (measured.has(metric)) return result.metrics[metric];
-  return (metric === 'deliveredShare' ? readAliased(result.metrics, metric) : result.metrics[metric]) ?? 0;
+  const value = metric === 'deliveredShare' ? readAliased(result.metrics, metric) : result.metrics[metric];
+  return measured.has(metric) ? value : (value ?? 0);
 }
 
 export function countCensored(runs: readonly FinishedRun[], metric: string): number {
