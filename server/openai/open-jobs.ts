@@ -65,7 +65,11 @@ export function openChatJobs() {
     const { key, isStream, closed, listeners } = request;
     for (const [old, { atMs }] of ended)
       if (atMs + keepMs < Date.now() || ended.size > endedMax) ended.delete(old);
-    const answer = await (ended.get(key)?.answer ?? follow());
+    const answer = await (ended.get(key)?.answer ?? follow()).catch((error: unknown) => {
+      // No team has worked, and the user may have started an agent before asking again.
+      if (error instanceof AmpError && error.code === 'AMP-1406') ended.delete(key);
+      throw error;
+    });
     // Asking again after an answer is a wish for a new one.
     if (!closed.aborted) ended.delete(key);
     return answer;

@@ -306,3 +306,17 @@ test('a label in the first row of its group applies down to the subtotal, and ge
   );
   expect(notices).toEqual([expect.stringContaining('“team” is empty in 4 of 6 rows')]);
 });
+
+test.each([
+  ['two groups', 'a,900 b,50 Staff,950 c,120 d,40 Overheads,160 Total,1110', '1110', false],
+  ['one group beside a repeated amount', 'a,900 b,50 Staff,950 c,70 d,70 Total,1090', '1090', false],
+  ['a chance sum', 'a,900 b,50 c,950 d,70 Total,1970', '1970', false],
+  ['an outdated subtotal', 'a,900 b,50 Staff,940 c,70 Total,1010', '1960', true],
+])('rows are reconciled with the file’s own total: %s', async (_, lines, sum, isWarned) => {
+  const { rows, notices } = await query(
+    'own.csv',
+    `item,cost ${lines}`.replaceAll(' ', '\n'),
+    'SELECT sum(cost) FROM t',
+  );
+  expect([String(rows), String(notices).includes('do not add up')]).toEqual([sum, isWarned]);
+});

@@ -15,7 +15,7 @@ import { nameColumns } from './names.ts';
 import type { DecimalMark } from './numbers.ts';
 import { keepRows, labelOf, listRows, type Rows, rowsMax } from './rows.ts';
 import { narrowFrame } from './surplus-cells.ts';
-import { findTotals, isTotalLabel } from './totals.ts';
+import { contradictsTotal, findTotals, isTotalLabel } from './totals.ts';
 import { unpack } from './unpack.ts';
 import { isMissing } from './values.ts';
 
@@ -181,6 +181,17 @@ export function layOutTable(read: Records): Layout | undefined {
   const [data, totals] = [choose((row) => !left.has(row)), choose((row) => left.has(row))];
   const { rows, warning } = fillBlockLabels(data, read.isSample ? [] : totals.numbers, typed.columns);
   for (const list of [notes, warnings]) list.push(...describeTotals(totals), ...(warning ? [warning] : []));
+  if (
+    !read.isSample &&
+    left.has(all.records.length - 1) &&
+    contradictsTotal(
+      typed.columns,
+      [...left].sort((a, b) => a - b),
+    )
+  )
+    warnings.push(
+      `The rows do not add up to the file’s own total in row ${all.numbers.at(-1)}. Some may be subtotals, rounded or missing.`,
+    );
   // A subtotal such as "Feb total" need not add up: it may be outdated, or include hidden rows.
   const hasParts = left.size > 1 || (hidden?.size ?? 0) > 0 || totals.numbers[0]! < rows.numbers.at(-1)!;
   const mayBeSubtotal = (record: readonly string[]) =>

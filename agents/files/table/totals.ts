@@ -85,7 +85,46 @@ export function findTotals(columns: readonly Column[]): readonly number[] {
   if (found.length === 0 && isTotalOfRest(numbers, all)) return [0, ...summary];
   // A single matching sum in the middle of a table may be a coincidence. Several, or one at the end, are not.
   const isLikely = found.every((one) => one.isSure) || (found.length > 1 && found.length <= rowCount / 3);
-  return [...found.filter((one) => isLikely || one.isSure).map((one) => one.row), ...summary];
+  const likely = found.filter((one) => isLikely || one.isSure).map((one) => one.row);
+  const proven =
+    summary.length === 0 && contradictsTotal(columns, likely) ? reconcile(numbers, rowCount - 1) : undefined;
+  return [...(proven ?? likely), ...summary];
+}
+
+/** Whether the last row is called a total, and is the sum neither of the rows outside `totals` nor of their last group. */
+export function contradictsTotal(columns: readonly Column[], totals: readonly number[]): boolean {
+  const last = (columns[0]?.cells.length ?? 0) - 1;
+  if (last < 2 || !columns.some(({ cells }) => isTotalLabel(cells[last]!))) return false;
+  const others = totals.filter((row) => row !== last);
+  const left = new Set(others);
+  const sumFrom = (values: Float64Array, first: number) =>
+    values.reduce(
+      (sum, value, row) => (row < first || row === last || left.has(row) ? sum : sum + (value || 0)),
+      0,
+    );
+  const stated = columns.flatMap(({ type, values }) => (type === 'number' && values?.[last] ? [values] : []));
+  const agrees = (values: Float64Array) =>
+    [0, others.at(-1) ?? 0].some((first) => isNear(values[last]!, sumFrom(values, first), last));
+  return stated.length > 0 && !stated.some(agrees);
+}
+
+/** Subtotals with ordinary labels, at any depth, and the total. They count only if the other rows then add up to that total. */
+function reconcile(numbers: readonly Counted[], last: number): readonly number[] | undefined {
+  // A row that equals the one above may be the subtotal of a single row, but is more often a repeated amount.
+  for (const rows of last > outlineRowsMax ? [] : [2, 1]) {
+    const [open, totals]: [number[], number[]] = [[], []];
+    for (let row = 0; row <= last; row += 1) {
+      const part = { sums: new Float64Array(numbers.length), count: 0 };
+      const first = open.findLastIndex((above) => {
+        addRow(part, numbers, above);
+        return holds(numbers, row, part, { rows, digits: 1 });
+      });
+      if (row === last && first === 0 && open.length > 1) return [...totals, last];
+      if (first >= 0) totals.push(row);
+      open.splice(first < 0 ? open.length : first, open.length, row);
+    }
+  }
+  return undefined;
 }
 
 /** Whether a cell has a word for "total". With `isAlone`, it must have nothing else. */

@@ -71,7 +71,8 @@ export async function nobodyOffered(
     .catch(() => ({ items: [] }));
   const hits = found.items.flatMap((part) => (part as { hits?: { record: { text: string } }[] }).hits ?? []);
   const nearest = hits.map((hit) => hit.record.text.slice(0, 80));
-  const hasOwners = files.length === 0 && (await findOwners(agent, query).catch(() => [])).length > 0;
+  const hasOwners =
+    searchNotes.includes(notFound) && (await findOwners(agent, query).catch(() => [])).length > 0;
   const searched = [
     ...(hasOwners ? [`${notFound} \`ampmesh search\` shows the nearest passages.`] : []),
     ...searchNotes.filter((note) => note !== notFound),
