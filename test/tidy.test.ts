@@ -233,6 +233,7 @@ describe('untrusted text is escaped', () => {
     'extras/bench/swarm-run.ts',
     'extras/bench/ws-driver.ts',
     'extras/bench/ws-relay.ts',
+    'extras/bench/baseline/langgraph-server.ts',
     'extras/demo/byzantine-node.ts',
     'node/adapters/measure-transport.ts',
   ];

@@ -179,7 +179,11 @@ export function debate(agent: Agent, space: string, init: DebateInit): Promise<D
   }
 
   // Also listen to `sent`, because the leader does not receive its own messages.
-  const endings = [agent.on('message', receive), agent.on('sent', (message) => receive(message))];
+  const endings = [
+    agent.on('message', receive),
+    agent.on('sent', (message) => receive(message)),
+    agent.on('over', cancelTimers),
+  ];
   const keys = store === undefined ? [] : keysOf(store, id);
   if (keys.length > 0) resume(keys);
   else step({ type: 'start', atMs: Date.now() });
