@@ -20,7 +20,7 @@ import type { AppliedRules } from './learning-rules.ts';
 import { createLearningService, type LearningService } from './learning-service.ts';
 import { LoadService } from './load-service.ts';
 import { createOutcomeService, type OutcomeService } from './outcome-service.ts';
-import { takeTeamManifest, type TeamManifest } from './stored-team-records.ts';
+import { type TeamManifest, takeTeamManifest } from './stored-team-records.ts';
 
 export interface ReputationComponents {
   readonly core: PeerCore;
