@@ -20,6 +20,7 @@ import {
   serveModel,
 } from '../../client/index.ts';
 import type { ModelRequest } from '../../client/llm/index.ts';
+import { batchSeparator } from '../../protocol/batch-frame.ts';
 import { privacyGuarantee } from '../../protocol/privacy/index.ts';
 import { startOwner, writeFiles } from '../documents/owners.ts';
 import { until } from '../harness/nodes.ts';
@@ -63,7 +64,15 @@ beforeAll(() => {
   const { send } = WebSocket.prototype;
   vi.spyOn(WebSocket.prototype, 'send').mockImplementation(function (this: WebSocket, data) {
     const isProgress = typeof data === 'string' && data.includes('"lines":');
-    send.call(this, isProgress ? JSON.stringify(JSON.parse(data, rewrite)) : data);
+    send.call(
+      this,
+      isProgress
+        ? data
+            .split(batchSeparator)
+            .map((text) => JSON.stringify(JSON.parse(text, rewrite)))
+            .join(batchSeparator)
+        : data,
+    );
   });
 });
 afterAll(() => void vi.restoreAllMocks());

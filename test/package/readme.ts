@@ -52,7 +52,7 @@ export async function expectReadmeWorks(installed: string): Promise<void> {
   await type(other, take('ampmesh status'), /Documents/);
 
   await type(first, take('ampmesh sim new'), /my-swarm\.yaml/);
-  await type(first, take('ampmesh sim sweep'), /deliveredShare 1 .*report\.html/s);
+  await type(first, take('ampmesh sim sweep'), /^(?=.*deliveredShare 1 ).*report\.html/s);
   expect([...untested]).toEqual([]);
 }
 
