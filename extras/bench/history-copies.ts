@@ -18,7 +18,7 @@ export interface CopiesInit {
 
 /** The default limit of events, of messages in the trail and of team records. */
 const loggedMax = 20_000;
-/** A node with the maximum of team records stores and publishes no further one, which would make a question cheaper. */
+/** The copies stay below a node's limit of team records. A full node skips new records, and would seem faster. */
 const recordsMax = loggedMax - 500;
 /** The journal keeps fewer jobs than the benchmark really asks. */
 const fullBuckets = new Set(['job-heads', 'job-notes']);

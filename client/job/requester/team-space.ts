@@ -49,6 +49,7 @@ export async function openSpace(
       briefed = brief && briefTeam(space, brief);
       // The brief travels with the goal. A private job waits, because its team must never start without the brief.
       if (isPrivateJob({ team: brief })) await briefed;
+      // Avoids an unhandled rejection. The `await` below throws the error.
       else briefed?.catch(() => undefined);
     },
     isReviewRequired: init.review === true,

@@ -126,7 +126,7 @@ export function createMemoryService(
     for (const space of spaces.values()) space.tellGraph({ type: 'owners-known', owners });
   }
 
-  /** Every past requester is a known author, so a graph gets only the owners of those that can have written to it. */
+  /** Tells a graph who owns its possible authors. Passing all known authors would cost more with each past requester. */
   function loadOwners(space: MemorySpace): void {
     const { members = [], removed = [] } = membersOf(space.id) ?? {};
     const attachments =
