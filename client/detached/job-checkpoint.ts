@@ -5,6 +5,7 @@
 import type { Contribution } from '../../protocol/job/job-view.ts';
 import { jobMessage } from '../../protocol/job/messages.ts';
 import { listCurrent } from '../../protocol/job/roles.ts';
+import { teamAnswer } from '../../protocol/job/team.ts';
 import type { JsonObject } from '../../protocol/json.ts';
 import { asSigned, longReferenceOf } from '../../protocol/long-content/index.ts';
 import type { Envelope, Requirement } from '../../protocol/messages.ts';
@@ -104,10 +105,14 @@ function restateGoals(asker: Agent, { goals = [], parts }: JobCheckpoint): void 
   for (const goal of goals) asker.tellNode(goal);
 }
 
-/** Copies the finished parts into a new space, each attributed to its author. */
+/**
+ * Copies the finished parts into a new space, each attributed to its author. The new lead writes the answer again,
+ * because the text alone lacks its sources, its vote and the list of what is missing.
+ */
 export async function bringAlong(space: Space, from: JobCheckpoint): Promise<void> {
   const newIds = new Map<string, string>();
   for (const { id, author, authorName, content, meets, references, attachments, confidence } of from.parts) {
+    if (meets.includes(teamAnswer.id)) continue;
     const said = { content, confidence, meets: [...meets], attachments: [...attachments] };
     const ext = { for: { agent: author, name: authorName ?? author.slice(-8) } };
     const known = references.flatMap((one) => newIds.get(one) ?? []);

@@ -21,6 +21,8 @@ export interface BiddingInit {
   readonly expected?: readonly Did[] | undefined;
   /** The requester has a lead of its own, so it waits for a first offer only until the expected agents have replied. */
   readonly hasOwnLead?: boolean | undefined;
+  /** Whether these offers lack an LLM, such as bare passages. Expected agents then get longer to reply. */
+  readonly needsLead?: ((offers: readonly JobOffer[]) => boolean) | undefined;
   /** The first-offer time is also the time for this many bids to arrive. */
   readonly vote?: number | undefined;
   readonly files?: readonly FileReference[] | undefined;
@@ -34,6 +36,8 @@ const judgingMsMax = 60_000;
 const evaluationMs = 30_000;
 /** The maximum share of the remaining time spent waiting for further offers, so that the team has time to work. */
 const waitShare = 0.25;
+/** A lead cannot join later, and a busy machine or a process that has just started can miss the usual window. */
+const leadWindowMs = 3_000;
 const troublesMax = 8;
 
 export class Bidding {
@@ -141,7 +145,9 @@ export class Bidding {
       );
     if (only?.every((agent) => this.offers.has(agent))) return 0;
     const isShort = this.offers.size < Math.max(vote, only?.length ?? 0);
-    const offeredAtMs = this.#firstOfferAtMs + (isShort ? firstOfferMs : isAnswered ? 0 : offerWindowMs);
+    const mayMissLead = isAnswered === false && this.#init.needsLead?.([...this.offers.values()]) === true;
+    const windowMs = isAnswered ? 0 : Math.max(offerWindowMs, mayMissLead ? leadWindowMs : 0);
+    const offeredAtMs = this.#firstOfferAtMs + (isShort ? firstOfferMs : windowMs);
     const isUnreadable =
       files.length > 0 && listUnread(files, [...this.offers.values()]).length === files.length;
     return Math.max(offeredAtMs, isUnreadable ? this.judgedAtMs() : this.awaitedUntilMs(nowMs));

@@ -152,6 +152,7 @@ function startRun(
     deadlineAtMs,
     expected,
     hasOwnLead,
+    needsLead: (offers) => !hasOwnLead && needsLead(offers, init),
     known: hooks.resumed?.offers,
     shortlistBidsMin: shortlist && countNeededBids(init),
   });

@@ -1,0 +1,53 @@
+/** A team that takes over a detached job from its checkpoint, and a lead that bids late. */
+import { expect, test, vi } from 'vitest';
+import { retrieve } from '../../client/ask/index.ts';
+import { bringAlong, type JobCheckpoint } from '../../client/detached/job-checkpoint.ts';
+import { passagesPart } from '../../client/documents/index.ts';
+import { connectAgent, createAgentKey, reportTeam } from '../../client/index.ts';
+import { runJob } from '../../client/job/index.ts';
+import { addressOfPlace } from '../../sim/programs/virtual-network.ts';
+import { pass } from '../workflows/flow-world.ts';
+import { copiesOf, inTeamWorld } from './team-world.ts';
+
+const delayMs = () => 2_000;
+
+test('a partial answer in a checkpoint keeps its gap and its vote with a new team', () =>
+  inTeamWorld(
+    { roles: copiesOf(3), delayMs, reply: () => 'It runs for two years.\nMISSING: the notice period' },
+    async ({ ask, owner }) => {
+      const request = { query: 'Answer these questions about the lease', vote: 3 };
+      const first = await ask(request.query, request);
+      expect(first.end).toBe('incomplete');
+      const from: Partial<JobCheckpoint> = { parts: first.contributions, saved: [] };
+      const second = await runJob(owner, request, {
+        retrieve: retrieve(owner, request),
+        inherited: { owed: () => [], bring: (space) => bringAlong(space, from as JobCheckpoint) },
+      });
+      expect(second).toMatchObject({ end: 'incomplete', unmet: first.unmet });
+      expect(reportTeam(second!.view)!.vote).toBeDefined();
+    },
+  ));
+
+test('an offer of bare passages does not shut out an LLM that bids two seconds later', () =>
+  inTeamWorld({ roles: copiesOf(1), delayMs, reply: () => 'Paris.' }, async ({ ask, agents }) => {
+    const folder = await connectAgent({
+      nodes: [addressOfPlace(0)],
+      name: 'folder',
+      key: await createAgentKey(),
+      capabilities: [{ text: 'Answers questions' }],
+      threshold: 0,
+    });
+    const provides = [{ id: `${passagesPart}1`, text: 'Passages' }];
+    folder.on('message', ({ type, id, from, space }) => {
+      const offer = { to: from, parent: id, thread: id, confidence: 1, offer: 'Passages', provides };
+      if (type === 'broadcast' && space === undefined) void folder.send({ type: 'capability_match', ...offer });
+    });
+    const lead = agents.get('member-0')!;
+    const send = lead.send.bind(lead);
+    vi.spyOn(lead, 'send').mockImplementation(async (message, ...rest) => {
+      if (message.space === undefined) await pass(2_000);
+      return send(message, ...rest);
+    });
+    await pass(3_000);
+    expect((await ask('What is the capital of France?')).text).toContain('Paris');
+  }));
