@@ -248,7 +248,7 @@ function isWorse(a: Scored, b: Scored): boolean {
   return a.score !== b.score ? a.score < b.score : a.key > b.key;
 }
 
-function lengthOf(vector: Int8Array): number {
+export function lengthOf(vector: Int8Array): number {
   let sum = 0;
   for (let i = 0; i < vector.length; i++) sum += vector[i]! * vector[i]!;
   return Math.sqrt(sum);

@@ -5,7 +5,7 @@ import {
   type JudgedQuestion,
   type Quality,
 } from '../../protocol/selection/index.ts';
-import { cosine } from '../vector-index.ts';
+import { cosine, lengthOf } from '../vector-index.ts';
 import {
   type Edition,
   type EvidenceWeights,
@@ -123,24 +123,9 @@ export class GradeBook {
 
   /** Each agent's quality on requests near `topic`, and the judged questions that any of them answered. */
   assess(agents: readonly Assessed[], topic: Int8Array | undefined, nowMs: number) {
-    const nearness = new Map<Int8Array, number>();
-    function nearnessOf(job: GradedJob): number {
-      const other = topic && job.topic();
-      if (topic === undefined || other === undefined) return 0;
-      // Nodes with other embedders share the first layers of a vector.
-      if (!nearness.has(other))
-        nearness.set(
-          other,
-          other.length === topic.length
-            ? cosine(other, topic)
-            : cosine(other.subarray(0, topic.length), topic.subarray(0, other.length)),
-        );
-      return nearness.get(other)!;
-    }
+    const nearnessOf = topic && measureNearness(topic);
     const weighed = agents.map((agent) => this.#weigh(agent, nowMs));
-    const qualities: readonly Quality[] = weighed.map((own) =>
-      this.#estimate(own, nowMs, topic && nearnessOf),
-    );
+    const qualities: readonly Quality[] = weighed.map((own) => this.#estimate(own, nowMs, nearnessOf));
     return {
       qualities,
       listJudged: (positions: readonly number[]) => listJudged(positions.map((at) => weighed[at]!)),
@@ -197,6 +182,29 @@ export class GradeBook {
   #weighAll(grades: readonly Grade[], { edition, version }: Edition, nowMs: number): readonly Weighed[] {
     return weighGrades(grades, { edition: edition ?? grades.at(-1)?.edition, version }, nowMs, this.#weights);
   }
+}
+
+const topicLengths = new WeakMap<Int8Array, number>();
+
+/** Returns the cosine similarity of a job's request and `topic`. Every request is compared with thousands of jobs. */
+function measureNearness(topic: Int8Array): (job: GradedJob) => number {
+  const length = lengthOf(topic);
+  const nonZero = Uint16Array.from(topic.keys()).filter((at) => topic[at] !== 0);
+  const known = new Map<Int8Array, number>();
+  function compare(other: Int8Array): number {
+    // Nodes with other embedders share the first layers of a vector.
+    if (other.length !== topic.length)
+      return cosine(other.subarray(0, topic.length), topic.subarray(0, other.length));
+    let dot = 0;
+    for (let at = 0; at < nonZero.length; at++) dot += topic[nonZero[at]!]! * other[nonZero[at]!]!;
+    if (!topicLengths.has(other)) topicLengths.set(other, lengthOf(other));
+    return dot === 0 ? 0 : dot / (topicLengths.get(other)! * length);
+  }
+  return (job) => {
+    const other = job.topic();
+    if (other === undefined) return 0;
+    return known.get(other) ?? known.set(other, compare(other)).get(other)!;
+  };
 }
 
 /** The number of grades that are not later than `at`, by binary search. */

@@ -17,6 +17,7 @@ import {
   type TeamRecord,
   teamRecordHalfLifeMs,
 } from './index.ts';
+import { teamRecordsMax } from './team-history.ts';
 
 const [ann, bob, cid] = ['did:ann' as Did, 'did:bob' as Did, 'did:cid' as Did];
 
@@ -71,6 +72,21 @@ describe('the playbook', () => {
     const own = createTeamHistory({ isOwn: (asker) => asker === 'did:attacker' });
     for (const one of many) own.step({ type: 'play-received', atMs: 0, play: one });
     expect(own.expect('k', ann, 0.5, 0).evidence).toBe(500);
+  });
+  it('a full history goes on learning, and a flood from elsewhere spares its own records', () => {
+    const book = createTeamHistory({ isOwn: (asker) => asker === 'did:own' });
+    const add = (change: Partial<TeamRecord>) =>
+      book.step({ type: 'play-received', atMs: teamRecordsMax, play: play(change) });
+    const own = { asker: 'did:own' as Did, members: [{ agent: bob, skills: [] }] };
+    add({ ...own, coalition: 'first' });
+    // As after a restart, the records do not arrive oldest first.
+    for (let at = teamRecordsMax - 1; at > 0; at--) add({ at, coalition: `flood-${at}` });
+    const effects = add({ ...own, at: teamRecordsMax });
+    expect(book.expect('k', bob, 0.5, teamRecordsMax).evidence).toBeCloseTo(2);
+    expect(book.playOf('did:x' as Did, 'flood-1')).toBeUndefined();
+    expect(book.playOf('did:x' as Did, `flood-${teamRecordsMax - 1}`)).toBeDefined();
+    const deleted = effects.filter((effect) => effect.type === 'persist' && effect.value === null);
+    expect(book.playCount + deleted.length).toBe(teamRecordsMax + 1);
   });
   it('outdated records stop being recommended and are finally pruned', () => {
     const book = read(Array.from({ length: 20 }, () => play({})));

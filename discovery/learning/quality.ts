@@ -90,7 +90,8 @@ export function weighGrades(
   const isOutdated = ({ grade }: Weighed) =>
     differs(grade.edition, current.edition) || differs(grade.version, current.version);
   lapse(all.filter(isOutdated));
-  const bySource = (source: EvidenceSource) => all.filter(({ grade }) => grade.job.source === source);
+  const sources = Map.groupBy(all, ({ grade }) => grade.job.source);
+  const bySource = (source: EvidenceSource) => sources.get(source) ?? [];
   // Only wrong answers are corrected, so their number alone would punish the busiest agent.
   const corrected = bySource('correction');
   const unjudged = bySource('finished').filter(({ grade }) => grade.score === undefined);
@@ -112,7 +113,8 @@ export function estimateQuality(
 ): Quality {
   const all = tally(weighed);
   const overall = (all.good + priorStrength / 2) / (all.count + priorStrength);
-  const near = nearnessOf === undefined ? { good: 0, count: 0 } : tallyNear(weighed, nearnessOf);
+  const near =
+    nearnessOf === undefined || all.count === 0 ? { good: 0, count: 0 } : tallyNear(weighed, nearnessOf);
   return {
     mean: (near.good + overall * topics.strength) / (near.count + topics.strength),
     evidence: all.count,

@@ -25,6 +25,8 @@ export const strangerStrength = 2;
 /** Maximum total weight of one requester's records. Heuristic: about two weeks of one busy requester. */
 export const askerWeightMax = 40;
 export const teamRecordsMax = 20_000;
+/** A full history evicts this many records at once, because choosing them sorts all records. */
+const evictedCount = 500;
 /** Estimates with less evidence than this are pruned. */
 export const evidenceMin = 0.05;
 /** The largest magnitude of a pair's synergy, in either direction. */
@@ -68,7 +70,7 @@ export interface TeamHistory extends Machine<TeamHistoryInput, TeamHistoryEffect
   ): { readonly talk?: TeamRecord['talk']; readonly proposals?: TeamRecord['proposals'] };
 }
 
-type UnusedRecord = readonly [id: string, asker: string, coalition: string, at: number, isGraded: boolean];
+type UnusedRecord = readonly [id: string, asker: string, coalition: string, at: number];
 
 type TeamRecordFacts = Pick<
   TeamRecord,
@@ -102,8 +104,6 @@ export interface TeamHistoryInit {
 
 export function createTeamHistory(init: TeamHistoryInit = {}): TeamHistory {
   const seen = new Map<string, Stored>();
-  /** The keys of the records that wait for a rating, oldest first. */
-  const ungraded = new Set<string>();
   const grades = new GradeBook(init.evidenceWeights, init.reputation);
   const tallies = new Map<string, Tally>();
   const askers = new Map<string, Tally>();
@@ -129,10 +129,18 @@ export function createTeamHistory(init: TeamHistoryInit = {}): TeamHistory {
     const jobs = grades.listJobs();
     const used: string[] = [];
     const unused: UnusedRecord[] = [];
-    for (const [key, { id, play, job }] of seen)
-      if (play.kind !== questionKind || (job !== undefined && jobs.has(job))) used.push(id);
-      else unused.push([id, ...(key.split(' ') as [string, string]), play.at, job !== undefined]);
+    for (const [key, stored] of seen)
+      if (isUsed(stored, jobs)) used.push(stored.id);
+      else unused.push([stored.id, ...(key.split(' ') as [string, string]), stored.play.at]);
     return { used, unused };
+  }
+
+  function evict(): readonly Persist[] {
+    return chooseEvicted(seen, grades.listJobs()).map(([key, { play, weight }]) => {
+      // A neighbour may send the record again, which must not count twice.
+      countPlay(play, weight, -1);
+      return forget(key);
+    });
   }
 
   function countKind(kind: string, change: number): void {
@@ -162,16 +170,10 @@ export function createTeamHistory(init: TeamHistoryInit = {}): TeamHistory {
     if (play.at > atMs) return ignore('from-the-future');
     if (play.at + teamRecordAgeMaxMs <= atMs) return ignore('old');
     const job = readGradedJob(play);
-    const isFull = earlier === undefined && seen.size >= teamRecordsMax;
-    // Every question leaves a record, so unrated ones must make way for evidence.
-    const [evicted] = isFull ? ungraded : [];
-    if (isFull && evicted === undefined) return ignore('book-full');
     const weight = earlier?.weight ?? weighAsker(play.asker as Did, play.at, atMs);
     // The requester has rated the work since, so its later record replaces the earlier one.
     if (earlier !== undefined) countPlay(earlier.play, weight, -1);
-    const gone = [...(earlier === undefined ? [] : [key]), ...(evicted === undefined ? [] : [evicted])].map(
-      forget,
-    );
+    const gone = earlier !== undefined ? [forget(key)] : seen.size >= teamRecordsMax ? evict() : [];
     const { kind, members, talk, proposals, score, at, source, topic, subject } = play;
     seen.set(key, {
       id,
@@ -181,8 +183,7 @@ export function createTeamHistory(init: TeamHistoryInit = {}): TeamHistory {
     });
     countKind(kind, 1);
     countPlay(play, weight, 1);
-    if (job === undefined) ungraded.add(key);
-    else grades.add(job, play);
+    if (job !== undefined) grades.add(job, play);
     return [...gone, { type: 'persist', bucket: teamRecordBucket, key: id, value: bytes }];
   }
 
@@ -202,7 +203,6 @@ export function createTeamHistory(init: TeamHistoryInit = {}): TeamHistory {
   function forget(key: string): Persist {
     const { id, play, job } = seen.get(key)!;
     seen.delete(key);
-    ungraded.delete(key);
     countKind(play.kind, -1);
     if (job !== undefined) grades.remove(job, play);
     return { type: 'persist', bucket: teamRecordBucket, key: id, value: null };
@@ -279,6 +279,18 @@ export function createTeamHistory(init: TeamHistoryInit = {}): TeamHistory {
 }
 
 export const teamRecordBucket = 'discovery/playbook';
+
+function isUsed({ play, job }: Stored, graded: ReadonlySet<GradedJob>): boolean {
+  return play.kind !== questionKind || (job !== undefined && graded.has(job));
+}
+
+/** Oldest first: records that no estimate uses, then those of other nodes, so that a flood spares this node's own. */
+function chooseEvicted(records: ReadonlyMap<string, Stored>, graded: ReadonlySet<GradedJob>) {
+  const rankOf = (one: Stored) => (!isUsed(one, graded) ? 0 : one.job?.node === ownNode ? 2 : 1);
+  return [...records]
+    .sort(([, a], [, b]) => rankOf(a) - rankOf(b) || a.play.at - b.play.at)
+    .slice(0, evictedCount);
+}
 
 function listKeys(play: TeamRecordFacts): readonly string[] {
   const agents = play.members.map((member) => member.agent as Did);

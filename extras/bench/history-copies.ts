@@ -18,8 +18,6 @@ export interface CopiesInit {
 
 /** The default limit of events, of messages in the trail and of team records. */
 const loggedMax = 20_000;
-/** The copies stay below a node's limit of team records. A full node skips new records, and would seem faster. */
-const recordsMax = loggedMax - 500;
 /** The journal keeps fewer jobs than the benchmark really asks. */
 const fullBuckets = new Set(['job-heads', 'job-notes']);
 /** The time in a UUID of version 7, or Unix ms as a JSON value. */
@@ -67,7 +65,7 @@ function* copyRows(
     const byMs = copy * stepMs;
     for (const { key, value } of ofJobs)
       yield [backdate(key, byMs), typeof value === 'string' ? backdate(value, byMs) : value];
-    for (const { value } of records.slice(0, Math.max(0, recordsMax - copy * records.length))) {
+    for (const { value } of records.slice(0, Math.max(0, loggedMax - copy * records.length))) {
       const bytes = Buffer.from(backdate(textOf(value), byMs));
       yield [hash('sha256', bytes), bytes];
     }

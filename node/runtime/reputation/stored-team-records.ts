@@ -54,15 +54,15 @@ export function openStoredTeamRecords(parts: LoadComponents, book: TeamHistory) 
     *load(manifest: TeamManifest | undefined): Generator<Verified<SealedTeamRecord>> {
       if (manifest === undefined) return yield* decode(noteSkipped(walkRows(core.store, teamRecordBucket)));
       const ids = [...manifest.used];
-      for (const [id, asker, coalition, at, isGraded] of manifest.unused) {
-        // Without members, a record grades nobody. With a source, it also makes way for others in a full book.
+      for (const [id, asker, coalition, at] of manifest.unused) {
+        // Without members, a record grades nobody.
         const body: Partial<TeamRecord> = {
           asker,
           coalition,
           at,
           kind: questionKind,
           members: [],
-          source: isGraded ? undefined : 'finished',
+          source: 'finished',
         };
         const { playCount } = book;
         yield { id, body } as Verified<SealedTeamRecord>;
