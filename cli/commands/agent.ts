@@ -19,6 +19,7 @@ import { exitCodes } from '../exit.ts';
 import { findNodes, type NodeChoice } from '../find-nodes.ts';
 import { json, note, noteService, print, progressBar } from '../screen.ts';
 import { collect, onePoint } from '../sim/grid-flags.ts';
+import { tuneCompiler } from '../tune-compiler.ts';
 
 interface RunFlags {
   readonly node?: string;
@@ -261,6 +262,7 @@ export async function runAgentsOf(
       stopNode = await startOwnNode(abort.signal);
     const nodes = findNodes(flags, 'agent');
     noteService();
+    tuneCompiler();
     runs = kinds.map((kind) =>
       runKind({
         kind,

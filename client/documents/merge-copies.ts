@@ -61,7 +61,7 @@ const haveSameAudience = (a: Partial<Passage>, b: Partial<Passage>) =>
 interface Wording {
   readonly words: string;
   readonly numbers: string;
-  readonly pairs: ReadonlySet<string>;
+  pairs?: ReadonlySet<string>;
 }
 
 /** Headings count: "It lasts 2 years" under two products is two facts. Signs and symbols count too. */
@@ -77,12 +77,22 @@ function wordingOf({ parentHeadings = [], heading = '', title, text }: ScoredExc
   return {
     words: words.join(' '),
     numbers: words.filter((word) => /\p{N}/u.test(word)).join(' '),
-    pairs: new Set(words.slice(1).map((word, at) => `${words[at]} ${word}`)),
   };
 }
 
 function isNearlySame(a: Wording, b: Wording): boolean {
   if (a.numbers !== b.numbers) return false;
-  const sharedCount = [...a.pairs].filter((pair) => b.pairs.has(pair)).length;
-  return sharedCount > 0 && sharedCount >= overlapMin * Math.max(a.pairs.size, b.pairs.size);
+  const [own, other] = [pairsOf(a), pairsOf(b)];
+  const sharedCount = [...own].filter((pair) => other.has(pair)).length;
+  return sharedCount > 0 && sharedCount >= overlapMin * Math.max(own.size, other.size);
+}
+
+function pairsOf(wording: Wording): ReadonlySet<string> {
+  wording.pairs ??= new Set(
+    wording.words
+      .split(' ')
+      .map((word, at, all) => `${all[at - 1]} ${word}`)
+      .slice(1),
+  );
+  return wording.pairs;
 }

@@ -24,15 +24,17 @@ export interface VectorNeed {
 
 export class PassageVectors {
   readonly #db: Database;
+  #space: string | undefined;
   #loaded: FlatVectorIndex<number> | undefined;
 
   constructor(db: Database) {
     this.#db = db;
     db.exec(schema);
+    [this.#space] = db.column<string>("SELECT value FROM settings WHERE name = 'space'");
   }
 
   get space(): string | undefined {
-    return this.#db.column<string>("SELECT value FROM settings WHERE name = 'space'")[0];
+    return this.#space;
   }
 
   /** Chooses the embedding model. Vectors of another model are discarded. */
@@ -43,6 +45,7 @@ export class PassageVectors {
       this.#db.run('UPDATE vectors SET bytes = NULL, priority = coalesce(priority, 0)');
       this.#db.run("REPLACE INTO settings VALUES ('space', ?)", space);
     });
+    this.#space = space;
   }
 
   /** Loads the vectors into memory, which `findNear` needs. */

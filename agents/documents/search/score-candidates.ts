@@ -11,10 +11,20 @@ export interface Candidate extends StoredPassage {
   readonly stems: Stemmed;
 }
 
+const loadedMax = 500;
+/** The searches for one question load mostly the same passages. A passage never changes, and no id is used twice. */
+const loadedByIndex = new WeakMap<PassageIndex, Map<number, Candidate>>();
+
+/** `ids` must be passages that the index holds now. */
 export function loadCandidates(index: PassageIndex, ids: readonly number[]): readonly Candidate[] {
-  const passages = index.get([...new Set(ids)]);
+  const loaded = loadedByIndex.get(index) ?? new Map<number, Candidate>();
+  loadedByIndex.set(index, loaded);
+  if (loaded.size > loadedMax) loaded.clear();
+  const wanted = [...new Set(ids)];
+  const passages = index.get(wanted.filter((id) => !loaded.has(id)));
   const stems = stemPassages(passages.map(({ excerpt }) => excerpt));
-  return passages.map((passage, at) => ({ ...passage, stems: stems[at]! }));
+  for (const [at, passage] of passages.entries()) loaded.set(passage.id, { ...passage, stems: stems[at]! });
+  return wanted.flatMap((id) => loaded.get(id) ?? []);
 }
 
 export function scoreMatch(

@@ -58,7 +58,7 @@ export async function searchReferences(
   const both = [ofKeys, ofTitle].flatMap((match) =>
     match && ofSubject ? `(${match}) AND (${ofSubject})` : [],
   );
-  const nominated = [ofKeys, ofTitle!, ofSubject!, ...both].flatMap((match) =>
+  const nominated = [...new Set([ofKeys, ofTitle!, ofSubject!, ...both])].flatMap((match) =>
     findByWords(index, match, scope, candidatesMax),
   );
   const found = loadCandidates(index, [
@@ -68,24 +68,25 @@ export async function searchReferences(
   const others = found.filter(({ excerpt }) => excerpt.file !== about.file || excerpt.title !== about.title);
   const figures = findFacts(about.subject);
 
-  const files = [...Map.groupBy(others, ({ document }) => document)].map(([document, nominees]) => {
-    const passages = withStart(index, document, nominees);
-    const has = (stem: string) => passages.some(({ stems }) => hasTerm(stems, { stem }));
-    // Each contract has its own "Amendment 1".
-    const isNamesake = (key: string) =>
-      key === serial &&
-      passages.some(({ excerpt }) => [excerpt.title, excerpt.text].some((one) => readSerial(one) === key));
-    const byKey = Math.max(
-      0,
-      ...keys.filter(({ text, stem }) => has(stem) && !isNamesake(text)).map(({ certainty }) => certainty),
-    );
-    const byTitle = Math.max(...titles.map((title) => measureTitle(title, passages)));
-    const matches = passages.map((candidate) => ({
-      candidate,
-      topic: scoreMatch(index, candidate, terms, vector),
-    }));
-    return { byTitle, byKey, matches };
-  });
+  const files = [...Map.groupBy(withStarts(index, others), ({ document }) => document).values()].map(
+    (passages) => {
+      const has = (stem: string) => passages.some(({ stems }) => hasTerm(stems, { stem }));
+      // Each contract has its own "Amendment 1".
+      const isNamesake = (key: string) =>
+        key === serial &&
+        passages.some(({ excerpt }) => [excerpt.title, excerpt.text].some((one) => readSerial(one) === key));
+      const byKey = Math.max(
+        0,
+        ...keys.filter(({ text, stem }) => has(stem) && !isNamesake(text)).map(({ certainty }) => certainty),
+      );
+      const byTitle = Math.max(...titles.map((title) => measureTitle(title, passages)));
+      const matches = passages.map((candidate) => ({
+        candidate,
+        topic: scoreMatch(index, candidate, terms, vector),
+      }));
+      return { byTitle, byKey, matches };
+    },
+  );
   // A title such as "Service agreement" fits many documents.
   const titledCount = files.filter(({ byTitle }) => byTitle > 0.95).length;
   const ranked = files.map(({ byTitle, byKey, matches }) => {
@@ -155,15 +156,11 @@ function measureTitle(title: readonly Term[], passages: readonly Candidate[]): n
 }
 
 /** A document names its subject at its start, and may state the change in a passage that shares no word with it. */
-function withStart(
-  index: PassageIndex,
-  document: number,
-  nominees: readonly Candidate[],
-): readonly Candidate[] {
+function withStarts(index: PassageIndex, nominees: readonly Candidate[]): readonly Candidate[] {
   const ids = index.db.column<number>(
-    'SELECT id FROM passages WHERE document = ? AND id < (SELECT firstId + 4 FROM documents WHERE id = ?)',
-    document,
-    document,
+    `SELECT passages.id FROM documents CROSS JOIN passages ON passages.id BETWEEN firstId AND min(firstId + 3, lastId)
+     WHERE documents.id IN (SELECT value FROM json_each(?))`,
+    JSON.stringify(nominees.map(({ document }) => document)),
   );
   const further = ids.filter((id) => !nominees.some((one) => one.id === id));
   return further.length === 0 ? nominees : [...nominees, ...loadCandidates(index, further)];

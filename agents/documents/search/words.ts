@@ -9,7 +9,7 @@ const word = /[\p{L}\p{N}\p{M}]+/gu;
 
 /** SQLite's tokeniser splits at spaces only, so scripts without spaces are indexed character by character. */
 export function toIndexText(text: string): string {
-  return text.normalize('NFKC').replaceAll(unspaced, ' $& ');
+  return /^[\t-~]*$/.test(text) ? text : text.normalize('NFKC').replaceAll(unspaced, ' $& ');
 }
 
 /** The distinct content words of a text, with their weight in English. Scripts without spaces give pairs of characters. */

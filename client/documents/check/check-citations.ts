@@ -113,9 +113,12 @@ export function checkCitations(
 
 /** Returns the facts of a source, and finds them once. A table's scale may be declared in another passage. */
 export function cacheFacts(sources: readonly string[]): (text: string) => readonly Fact[] {
-  const init = { isSource: true, tableScales: [...new Set(sources.flatMap(findDeclaredScales))] };
+  let tableScales: readonly number[] | undefined;
   const facts = new Map<string, readonly Fact[]>();
-  return (text) => facts.get(text) ?? facts.set(text, findFacts(text, init)).get(text)!;
+  return (text) => {
+    tableScales ??= [...new Set(sources.flatMap(findDeclaredScales))];
+    return facts.get(text) ?? facts.set(text, findFacts(text, { isSource: true, tableScales })).get(text)!;
+  };
 }
 
 /** Where only the scale, unit or sign differs, the digits alone would not show the fault. */

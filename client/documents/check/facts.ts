@@ -226,6 +226,7 @@ export function findDeclaredScales(text: string): readonly number[] {
       /(?<![\d\p{L}][*_]*|\d[*_]*[ -])\p{L}{5,}|(?<=\p{Sc}['’ ]?|\b[A-Z]{3} )\p{L}{1,3}(?![\p{L}\d])/gu,
     ),
   ]
+    .filter(([word]) => findScale(word) !== undefined)
     .filter(({ index }) =>
       findSpelled(fold(/\p{L}*[ -]$/u.exec(text.slice(Math.max(0, index - 20), index))?.[0] ?? '')).every(
         ({ locale }) => locale !== 'en',

@@ -27,6 +27,7 @@ import { calculate, calculationAuthor } from './calculate.ts';
 import { askOwnersFor, passageTokens } from './document-access.ts';
 import { isSameSource, type Notebook } from './notebook.ts';
 
+const calculationShape = { expression: z.string().max(4_000) };
 /** The shares of the context window, or of the budget, for the first passages and for one tool result. */
 const shares = { firstPassages: 0.25, toolResult: 0.3 } as const;
 /** More first passages cost every later call, and rarely save a search. */
@@ -162,7 +163,7 @@ export async function createResearchTools(
     ...(depth === 0 && { ask_each: createAskEach(member) }),
     calculate: {
       description: 'Calculate, as in "(120.50 + 80) * 1.19" or "2026-03-31 - 45 days".',
-      shape: { expression: z.string().max(4_000) },
+      shape: calculationShape,
       async run({ expression }) {
         const line = `${expression} = ${calculate(String(expression))}`;
         return { sources: [{ by: calculationAuthor, place: oneLine(line, 300), text: line }], notes: [] };

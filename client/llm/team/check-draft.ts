@@ -98,15 +98,11 @@ export async function checkDraft(member: Member, draft: string, material: Materi
     ...(toolUse?.quotable ?? []),
     ...texts.filter((_, at) => sources[at]!.context === undefined && sources[at]!.place !== undefined),
   ];
-  const remarks: string[] = [];
-  const faults: readonly CitationFault[] = isFromDocuments
-    ? checkCitations(text, {
-        sources: texts,
-        background: [...known, today],
-        needsCitations,
-        quotable,
-        onRemark: (one) => remarks.push(one),
-      })
+  const checked = isFromDocuments
+    ? checkOnce(member, text, { sources: texts, background: [...known, today], needsCitations, quotable })
+    : undefined;
+  const faults: readonly CitationFault[] = checked
+    ? checked.faults
     : (hasTexts && !isGeneral
         ? findFalseQuotations(
             text,
@@ -140,12 +136,28 @@ export async function checkDraft(member: Member, draft: string, material: Materi
     isGeneral,
     unsourcedOperands,
     faults,
-    remarks,
+    remarks: checked?.remarks ?? [],
     uncitedCount,
     cited,
     isFromDocuments,
     isUngrounded,
   };
+}
+
+const lastChecks = new WeakMap<
+  Member,
+  { key: string; faults: readonly CitationFault[]; remarks: readonly string[] }
+>();
+
+/** A draft is checked for a repair, and again as the answer. */
+function checkOnce(member: Member, ...[text, init]: Parameters<typeof checkCitations>) {
+  const key = JSON.stringify([text, init]);
+  if (lastChecks.get(member)?.key !== key) {
+    const remarks: string[] = [];
+    const faults = checkCitations(text, { ...init, onRemark: (one) => remarks.push(one) });
+    lastChecks.set(member, { key, faults, remarks });
+  }
+  return lastChecks.get(member)!;
 }
 
 /** Whether a fault concerns a number, a date or the number of a source. */

@@ -45,24 +45,33 @@ export interface ToolResult {
   readonly isUnknown?: boolean | undefined;
 }
 
+/** Every job defines its tools anew, mostly with the same shapes. */
+const compiledShapes = new WeakMap<z.ZodRawShape, { schema: z.ZodObject; input: AgentTool['input'] }>();
+
+function compileShape(shape: z.ZodRawShape) {
+  const schema = z.object(shape);
+  // llama.cpp turns a schema into a grammar, and drops the whole grammar if a text may be long.
+  const override = ({ jsonSchema }: { jsonSchema: { maxLength?: number } }) =>
+    void delete jsonSchema.maxLength;
+  const { $schema: _, ...input } = z.toJSONSchema(schema, { io: 'input', override });
+  compiledShapes.set(shape, { schema, input });
+  return { schema, input };
+}
+
 /** A tool of the agent itself, with checked arguments. */
 export function defineTool<Shape extends z.ZodRawShape>(
   head: Pick<AgentTool, 'name' | 'description' | 'isWrite' | 'isConfined'>,
   shape: Shape,
   run: (input: z.infer<z.ZodObject<Shape>>, use: ToolUse) => string | Promise<string>,
 ): AgentTool {
-  const schema = z.object(shape);
-  // llama.cpp turns a schema into a grammar, and drops the whole grammar if a text may be long.
-  const override = ({ jsonSchema }: { jsonSchema: { maxLength?: number } }) =>
-    void delete jsonSchema.maxLength;
-  const { $schema: _, ...input } = z.toJSONSchema(schema, { io: 'input', override });
+  const { schema, input } = compiledShapes.get(shape) ?? compileShape(shape);
   return {
     ...head,
     input,
     async run(given, use) {
       const read = schema.safeParse(given);
       if (!read.success) throw new Error(z.prettifyError(read.error));
-      return { text: await run(read.data, use) };
+      return { text: await run(read.data as z.infer<z.ZodObject<Shape>>, use) };
     },
   };
 }
