@@ -2,8 +2,9 @@
 import { createRequire } from 'node:module';
 import type { CellObject, WorkBook, WorkSheet } from '@e965/xlsx';
 import { isCurrency } from './currency.ts';
+import { findStruckCells, type StruckCells } from './struck-cells.ts';
 import { joinHeaderRows } from './table/header-rows.ts';
-import { inflateZipEntry, listZipEntries } from './zip.ts';
+import { openParts } from './zip.ts';
 
 export interface Sheet {
   readonly sheet: string;
@@ -16,6 +17,8 @@ export interface Sheet {
   readonly summing: ReadonlySet<number>;
   /** With `isShared`, the hidden rows that have values. Their records are empty. */
   readonly hidden: ReadonlySet<number>;
+  /** The rows with a struck-out value. */
+  readonly struck: ReadonlySet<number>;
   readonly hasHiddenColumns: boolean;
 }
 
@@ -63,24 +66,25 @@ export function readSheets(
       refused: `is an office document without a sheet that can be read (${String(cause).slice(0, 120)})`,
     };
   }
-  const hidden =
-    isShared && magic.startsWith('504b') ? markHiddenSheets(readOdsContent(file as Uint8Array)) : [];
+  const readPart = openParts(isText ? new Uint8Array() : file);
+  const [hidden, struck] = [markHiddenSheets(readPart('content.xml')), findStruckCells(readPart)];
   const sheets = book.SheetNames.flatMap((name, at) =>
-    isShared && (book.Workbook?.Sheets?.[at]?.Hidden || hidden[at]) ? [] : readSheet(name, book, isShared),
+    isShared && (book.Workbook?.Sheets?.[at]?.Hidden || hidden[at])
+      ? []
+      : readSheet(name, book, isShared, struck[at]),
   ).filter(({ records }) => records.some((row) => row.some(Boolean)));
   return sheets.length === 0 ? { refused: 'is a spreadsheet without cells' } : sheets;
-}
-
-function readOdsContent(file: Uint8Array): string {
-  const buffer = Buffer.from(file.buffer, file.byteOffset, file.length);
-  const entry = listZipEntries(buffer).find(({ name }) => name === 'content.xml');
-  return entry === undefined ? '' : inflateZipEntry(buffer, entry, 2 ** 28).toString();
 }
 
 const summingFormula =
   /^\+?(?:ROUND\()?(?:SUM|SUBTOTAL|AGGREGATE|AVERAGE)\((?:\d+[,;])*(?:\$?([A-Z]+)\$?(\d+):\$?\1\$?(\d+)|(?<=\d[,;])[\w.]*\[[^\]]+\])\)(?:,\d\))?$/i;
 
-function readSheet(name: string, book: WorkBook, isShared: boolean): Sheet {
+function readSheet(
+  name: string,
+  book: WorkBook,
+  isShared: boolean,
+  struckCells: StruckCells = new Map(),
+): Sheet {
   const sheet = book.Sheets[name] ?? {};
   const data: (CellObject | undefined)[][] = sheet['!data'] ?? [];
   // Formatted empty cells may reach the last row and column of the sheet.
@@ -126,7 +130,10 @@ function readSheet(name: string, book: WorkBook, isShared: boolean): Sheet {
       else hasHiddenColumns = true;
     }
   if (isShared) joinHeaderRows(records, sheet['!merges'] ?? []);
-  return { sheet: name, records, stored, summing, hidden, hasHiddenColumns };
+  const struck = new Set(
+    [...struckCells].flatMap(([row, columns]) => (columns.some((at) => records[row]?.[at]) ? row : [])),
+  );
+  return { sheet: name, records, stored, summing, hidden, struck, hasHiddenColumns };
 }
 
 /** The unit that a format such as `0%` or `0 "kg"` shows. After a comma, the format has divided the number. */

@@ -44,3 +44,13 @@ export function inflateZipEntry(buffer: Buffer, entry: ZipEntry, bytesMax: numbe
   if (method !== 8) throw new Error(`compression method ${method}`);
   return inflateRawSync(packed, { maxOutputLength: Math.max(1, bytesMax) });
 }
+
+/** Returns a reader of the parts of a zipped file. A missing part, or a file of another kind, reads as empty. */
+export function openParts(file: Uint8Array): (name: string) => string {
+  const buffer = Buffer.from(file.buffer, file.byteOffset, file.length);
+  const entries = buffer.toString('latin1', 0, 2) === 'PK' ? listZipEntries(buffer) : [];
+  return (name) => {
+    const entry = entries.find((one) => one.name === name);
+    return entry === undefined ? '' : inflateZipEntry(buffer, entry, 2 ** 28).toString();
+  };
+}

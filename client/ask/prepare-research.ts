@@ -21,6 +21,8 @@ const laterMax = 3;
 /** What the lead gets if no passage is relevant. */
 const [weakMax, weakScoreMin] = [3, 0.2];
 const [runnersUpMax, runnerUpScoreMin] = [4, 0.1];
+/** A memo of this length costs few tokens, so it is a runner-up with any score. */
+const shortChars = 400;
 /** A passage with less than this share of the best score is rarely needed. */
 const shareOfBestMin = 0.6;
 
@@ -83,7 +85,8 @@ export async function prepareResearch(
   const runnersUp = relevant.flatMap(({ result: { passages } }) =>
     passages
       .filter(isFirstOfFile)
-      .filter((one) => !best.includes(one) && one.score >= runnerUpScoreMin && !tableName.test(one.file))
+      .filter((one) => !best.includes(one) && !tableName.test(one.file))
+      .filter(({ score, text }) => score >= runnerUpScoreMin || text.length <= shortChars)
       .slice(0, runnersUpMax),
   );
   const found = [

@@ -1,9 +1,10 @@
 /** SQL over a table at its owner, with real files and the real engine. */
-import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import iconv from 'iconv-lite';
-import { afterAll, expect, test } from 'vitest';
+import { afterAll, expect, test, vi } from 'vitest';
+import { readFile } from '../../agents/documents/extract/read-file.ts';
 import { queryFile } from '../../agents/documents/tables/query-file.ts';
 import { sheetLibrary } from '../../agents/files/spreadsheet.ts';
 
@@ -320,3 +321,30 @@ test.each([
   );
   expect([String(rows), String(notices).includes('do not add up')]).toEqual([sum, isWarned]);
 });
+
+test.each([
+  ['without order numbers', ',Spent,406 ,Budget,500 ,Left,94', '406', '3 rows are totals'],
+  ['with labels in every column', 'Spent,a,406 Budget,b,500', '1312', '“Spent”, “Budget”) may be a summary'],
+  ['without a sum', ',Budget,500', '906', 'Row 6 (“Budget”) may be a summary'],
+])('figures below a table are left out or named: %s', async (_, footer, sum, notice) => {
+  const lines = `order,item,cost P1,ink,100 P2,ink,101 P3,pen,102 P4,pen,103 ${footer}`;
+  const { rows, notices } = await query('budget.csv', lines.replaceAll(' ', '\n'), 'SELECT sum(cost) FROM t');
+  expect([String(rows), String(notices)]).toEqual([sum, expect.stringContaining(notice)]);
+});
+
+test.each(['party.xlsx', 'party.ods'])(
+  'struck-out cells of %s show in a query and in its text',
+  async (file) => {
+    const bytes = readFileSync(new URL(`tables/${file}`, import.meta.url));
+    const sql = 'SELECT sum(Seats), sum(Seats) FILTER (is_struck_out = 0) FROM t';
+    const { rows, notices } = await query(file, bytes, sql);
+    expect([String(rows), String(notices)]).toEqual([
+      '9,6',
+      expect.stringContaining('(“Bob”) has struck-out'),
+    ]);
+    expect(JSON.stringify(await readFile({ name: file, bytes }, vi.fn())).match(/~~\w+~~/g)).toEqual([
+      '~~Bob~~',
+      '~~3~~',
+    ]);
+  },
+);

@@ -79,7 +79,7 @@ export interface ExtractRequest {
 }
 
 /** Increase it when stored indexes must read their files again. */
-export const extractionVersion = 7;
+export const extractionVersion = 8;
 
 const mebibyte = 2 ** 20;
 export const extractionLimits = {

@@ -105,7 +105,7 @@ export function createConverter(column: Column): ColumnConverter {
         .slice(0, 1)
         .map(
           ([a, b]) =>
-            `“${name}” has both “${a}” and “${b}”. A query tells them apart unless it matches loosely.`,
+            `“${name}” has both “${a}” and “${b}”. An exact comparison counts them as different values.`,
         ),
       ...(oddCount > 0
         ? [

@@ -12,6 +12,7 @@ import {
   layOutTable,
   type Records,
   readRecords,
+  typeColumns,
 } from '../../files/table/table.ts';
 import { isTotalLabel, watchTotals } from '../../files/table/totals.ts';
 import { unpack } from '../../files/table/unpack.ts';
@@ -106,12 +107,27 @@ export function openTable(name: string, bytes: Buffer, wanted: string | undefine
   const facts = { isSheet: read.kind === 'sheet', hasHeader: frame.header !== null };
   return {
     ...facts,
-    columns: layout.columns,
-    pieces: [rows.records],
+    ...withStruckColumn(read, layout),
     totals: layout.totals.records,
     notes,
     warnings,
   };
+}
+
+/** A struck-out row may be cancelled or merely done, so the query decides whether it counts. */
+function withStruckColumn(
+  read: Records,
+  { columns, rows, width }: Layout,
+): Pick<OpenTable, 'columns' | 'pieces'> {
+  const marks = rows.numbers.map((number) => (read.struck?.has(number - (read.offset ?? 0) - 1) ? '1' : '0'));
+  if (!marks.includes('1')) return { columns, pieces: [rows.records] };
+  const [column] = typeColumns(
+    ['is_struck_out'],
+    marks.map((mark) => [mark]),
+    read,
+  ).columns;
+  const records = rows.records.map((record, row) => Object.assign([...record], { [width]: marks[row] }));
+  return { columns: [...columns, { at: width, column: column! }], pieces: [records] };
 }
 
 /** A title or an upper header row may state the unit, or what the columns mean. */
@@ -130,6 +146,7 @@ function skipRecords(read: Records, count: number): Records {
     offset,
     hidden: shift(read.hidden),
     summing: shift(read.summing),
+    struck: shift(read.struck),
   };
 }
 

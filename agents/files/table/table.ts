@@ -9,6 +9,7 @@ import { type Column, surveyColumn, typeColumn, weighEvidence } from './column.t
 import type { Corrections } from './corrections.ts';
 import { decodeText, nameBinary } from './decode.ts';
 import { parseRecords, sniffDialect } from './dialect.ts';
+import { findFooter } from './footer.ts';
 import { countFilled, findFrame, hasQuantity, type TableFrame } from './frame.ts';
 import { readJsonRecords } from './json-records.ts';
 import { nameColumns } from './names.ts';
@@ -178,11 +179,27 @@ export function layOutTable(read: Records): Layout | undefined {
   const typed = typeColumns(names, all.records, read);
   const summing = all.numbers.flatMap((number, row) => (read.summing?.has(number - offset - 1) ? row : []));
   const left = new Set([...findTotals(typed.columns), ...summing]);
+  const footer = findFooter(read.isSample ? [] : typed.columns, left);
+  for (const row of footer.isSure ? footer.rows : []) left.add(row);
   const [data, totals] = [choose((row) => !left.has(row)), choose((row) => left.has(row))];
   const { rows, warning } = fillBlockLabels(data, read.isSample ? [] : totals.numbers, typed.columns);
-  for (const list of [notes, warnings]) list.push(...describeTotals(totals), ...(warning ? [warning] : []));
+  const isStruck = (row: number) => read.struck?.has(all.numbers[row]! - offset - 1) === true;
+  const remarks = [
+    ...describeTotals(totals),
+    ...(warning ? [warning] : []),
+    ...describeKept(
+      'may be a summary, not data',
+      choose((row) => !left.has(row) && footer.rows.includes(row)),
+    ),
+    ...describeKept(
+      'has struck-out values',
+      choose((row) => !left.has(row) && isStruck(row)),
+    ),
+  ];
+  for (const list of [notes, warnings]) list.push(...remarks);
   if (
     !read.isSample &&
+    !footer.isSure &&
     left.has(all.records.length - 1) &&
     contradictsTotal(
       typed.columns,
@@ -232,6 +249,20 @@ export function describeTotals({ records, numbers }: Rows): readonly string[] {
   return numbers.length === 0
     ? []
     : [`${numbers.length} rows are totals (${listRows(numbers)}) and were left out.`];
+}
+
+/** One sentence about doubtful rows that stay in the table, if there are any. */
+function describeKept(doubt: string, { records, numbers }: Rows): readonly string[] {
+  if (numbers.length === 0) return [];
+  const labels = records
+    .slice(0, 5)
+    .map((record) => `“${labelOf(record)}”`)
+    .join(', ');
+  const subject =
+    numbers.length === 1
+      ? `Row ${numbers[0]} (${labels})`
+      : `Each of ${numbers.length} rows (${listRows(numbers)}: ${labels})`;
+  return [`${subject} ${doubt}, but is still in the table.`];
 }
 
 /** A wrong guess about the header loses rows, or counts the header as one. */
@@ -293,7 +324,7 @@ function gatherNotes(columns: readonly Column[]): string[] {
 }
 
 /** Infers the type of each column, using the format evidence from all columns. */
-function typeColumns(
+export function typeColumns(
   names: readonly string[],
   rows: readonly (readonly string[])[],
   { delimiter, told = {}, stored }: Records,

@@ -294,7 +294,7 @@ function holds(numbers: readonly Counted[], row: number, { sums, count }: Sums, 
 }
 
 /** Printed numbers are rounded, each by half a cent at most. */
-function isNear(value: number, sum: number, count: number): boolean {
+export function isNear(value: number, sum: number, count: number): boolean {
   const rounded =
     Number.isInteger(value) && Number.isInteger(sum) ? 0 : Math.min(0.005 * count, Math.abs(sum) / 1e4);
   return Math.abs(value - sum) <= rounded + Math.abs(sum) * 1e-9;

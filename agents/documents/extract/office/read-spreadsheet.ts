@@ -2,6 +2,7 @@
 
 import type { CellObject, WorkBook, WorkSheet } from '@e965/xlsx';
 import { markHiddenSheets, recordsOf, sheetLibrary } from '../../../files/spreadsheet.ts';
+import { findStruckCells, type StruckCells } from '../../../files/struck-cells.ts';
 import { type Block, type Content, type Reading, skipHidden } from '../extracted.ts';
 import { labelled, linesOf } from '../flow.ts';
 import { findAll, parseMarkup, textOf } from '../markup.ts';
@@ -21,7 +22,7 @@ export function readSpreadsheet(bytes: Uint8Array, reading: Reading, parts?: Pac
   const book = sheetLibrary().read(bytes, {
     dense: true,
     cellFormula: false,
-    cellHTML: [...texts.values()].some((part) => part.includes('<vertAlign')),
+    cellHTML: [...texts.values()].some((part) => part.includes('<vertAlign') || part.includes('<strike')),
     cellNF: true,
     // The library reports hidden rows and columns only together with the styles.
     cellStyles: reading.skipped !== undefined,
@@ -29,6 +30,7 @@ export function readSpreadsheet(bytes: Uint8Array, reading: Reading, parts?: Pac
   const content = texts.get('content.xml')?.toString() ?? '';
   if (/<draw:(frame|custom-shape)/.test(content)) reading.pictures.add('drawings');
   const hidden = markHiddenSheets(content);
+  const struck = findStruckCells((name) => texts.get(name)?.toString() ?? '');
   const paths = listSheetPaths(texts.has('xl/workbook.xml') ? parts : undefined);
   const blocks = book.SheetNames.flatMap((name, at): Block[] => {
     if ((book.Workbook?.Sheets?.[at]?.Hidden || hidden[at]) && skipHidden(reading, `sheet “${name}”`))
@@ -38,7 +40,9 @@ export function readSpreadsheet(bytes: Uint8Array, reading: Reading, parts?: Pac
       parts === undefined ? [] : readAroundCells(texts.get(path)?.toString() ?? '', path, parts, reading);
     const sheet = book.Sheets[name];
     const cells =
-      sheet === undefined || sheet['!type'] === 'chart' ? [] : readCells(sheet, name, book, reading);
+      sheet === undefined || sheet['!type'] === 'chart'
+        ? []
+        : readCells(sheet, name, book, reading, struck[at]);
     return [{ text: name, level: 1, isLabel: true }, ...cells, ...around];
   });
   const metadata = parts?.metadata() ?? {
@@ -47,7 +51,13 @@ export function readSpreadsheet(bytes: Uint8Array, reading: Reading, parts?: Pac
   return { ...metadata, blocks };
 }
 
-function readCells(sheet: WorkSheet, name: string, book: WorkBook, reading: Reading): Block[] {
+function readCells(
+  sheet: WorkSheet,
+  name: string,
+  book: WorkBook,
+  reading: Reading,
+  struck?: StruckCells,
+): Block[] {
   // With the styles, the library also returns formatted empty cells, which may reach the last row of the sheet.
   const data = sheet['!data'] ?? [];
   data.length = data.findLastIndex((cells) => cells?.some((cell) => cell?.v !== undefined || cell?.c)) + 1;
@@ -73,7 +83,10 @@ function readCells(sheet: WorkSheet, name: string, book: WorkBook, reading: Read
           line: row + 1,
           text: `Comment on ${sheetLibrary().utils.encode_cell({ r: row, c: column })}: ${t}`,
         });
-      cells.push(writeCell(cell, text, reading));
+      const written = writeCell(cell, text, reading);
+      // A cell with several fonts has its marks already.
+      const isStruck = written !== '' && !written.includes('~~') && struck?.get(row)?.includes(column);
+      cells.push(isStruck ? `~~${written}~~` : written);
     }
     return { cells: cells.slice(0, cells.findLastIndex((cell) => cell !== '') + 1), spanned, line: row + 1 };
   });
@@ -82,7 +95,7 @@ function readCells(sheet: WorkSheet, name: string, book: WorkBook, reading: Read
 
 /** A number keeps its stored digits, unless its format changes its meaning: `15%`, `12 kg`, `007-123`. */
 function writeCell(cell: CellObject | undefined, text: string, reading: Reading): string {
-  if (cell?.t === 's' && /<su[bp]>/.test(cell.h ?? ''))
+  if (cell?.t === 's' && /<s(u[bp])?>/.test(cell.h ?? ''))
     return linesOf(readHtml(cell.h!, reading).blocks).join(' ');
   if (cell?.t !== 'n' || !text.startsWith(String(cell.v))) return text;
   const shown = cell.w?.trim() ?? '';
