@@ -18,6 +18,13 @@ export function readUtf8(bytes: Uint8Array): string | undefined {
 
 const hasBuffer = typeof Buffer !== 'undefined';
 
+/** Like {@link utf8}, without an allocation of its own. The result may share a larger buffer, so do not keep it. */
+export function pooledUtf8(text: string): Uint8Array {
+  if (!hasBuffer) return utf8(text);
+  const { buffer, byteOffset, length } = Buffer.from(text);
+  return new Uint8Array(buffer, byteOffset, length);
+}
+
 export function utf8Length(text: string): number {
   return hasBuffer ? Buffer.byteLength(text) : utf8(text).length;
 }
@@ -36,6 +43,8 @@ export function utf8Lines(lines: readonly string[]): Uint8Array {
 
 /** Base64url without padding (RFC 4648 §5). */
 export function toBase64Url(bytes: Uint8Array): string {
+  // V8 keeps up to 64 bytes on its heap, and reading `buffer` would move them out.
+  if (hasBuffer && bytes.length <= 64) return Buffer.from(bytes).toString('base64url');
   if (hasBuffer) return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString('base64url');
   let binary = '';
   for (const byte of bytes) binary += String.fromCharCode(byte);

@@ -3,7 +3,7 @@
  * tag, so that a signature over one kind can never be shown as a signature over another.
  */
 import canonicalize from 'canonicalize';
-import { utf8 } from './bytes.ts';
+import { pooledUtf8 } from './bytes.ts';
 
 /** The domain-separation tag that precedes the canonical JSON in signed bytes. */
 export type SignatureDomain = `amp/1/${string}`;
@@ -24,7 +24,7 @@ export function toCanonicalJson(value: unknown): string {
 /** The bytes to sign: the domain tag, a line feed, the canonical JSON of the object without its `sig`. */
 export function signingBytes(domain: SignatureDomain, object: Readonly<Record<string, unknown>>): Uint8Array {
   const { sig: _, ...unsigned } = object;
-  return utf8(`${domain}\n${toCanonicalJson(unsigned)}`);
+  return pooledUtf8(`${domain}\n${toCanonicalJson(unsigned)}`);
 }
 
 const unusual = Symbol('unusual');

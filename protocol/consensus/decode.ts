@@ -14,14 +14,11 @@ import {
   consensusMessageSchema,
   type Vote,
   valueLengthMax,
-  voteMessageSchema,
 } from './records.ts';
 
 /** Validates a message's schema and sizes. `readJsonObject` has already checked depth, key count and numbers. */
 export function decodeConsensusMessage(input: unknown): Checked<ConsensusMessage> {
-  // Most messages are votes. The whole schema cannot be compiled, because a proposed value is recursive.
-  const schema = Object(input).type === 'vote' ? compileIfHot(voteMessageSchema) : consensusMessageSchema;
-  const parsed = schema.safeParse(input);
+  const parsed = compileIfHot(consensusMessageSchema).safeParse(input);
   if (!parsed.success) {
     const issue = parsed.error.issues[0]!;
     return refuse('AMP-1005', `The consensus message is malformed: ${issue.message}.`, issue.path.join('.'));
@@ -30,10 +27,21 @@ export function decodeConsensusMessage(input: unknown): Checked<ConsensusMessage
   if (message === undefined) return refuse('AMP-1005', 'A certificate contains a malformed vote.', 'votes');
   const value = message.type === 'proposal' ? message.value : undefined;
   const proposed = message.type === 'certificate' ? message.proposed?.value : value;
-  if (proposed !== undefined && toCanonicalJson(proposed).length > valueLengthMax) {
+  const length = proposed === undefined ? 0 : measureValue(proposed);
+  if (length === undefined) return refuse('AMP-1005', 'A proposed value is not valid JSON.', 'value');
+  if (length > valueLengthMax) {
     return refuse('AMP-1002', `A proposed value is longer than ${valueLengthMax} characters.`, 'value');
   }
   return accept(message);
+}
+
+/** Returns `undefined` for a value without a canonical form, such as the number 1e999. */
+function measureValue(value: unknown): number | undefined {
+  try {
+    return toCanonicalJson(value).length;
+  } catch {
+    return undefined;
+  }
 }
 
 /** Converts a message to its JSON wire form. */

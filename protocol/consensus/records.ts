@@ -130,14 +130,17 @@ export interface ProposedValue {
   readonly proposal: Proposal;
   readonly value: unknown;
 }
-const proposed = { proposal: proposalSchema, value: z.json() };
+/** The decoder checks the value, because the recursive `z.json()` would keep the schema from being compiled. */
+const proposed = {
+  proposal: proposalSchema,
+  value: z.custom<z.core.util.JSONType>((value) => value !== undefined),
+};
 const polkas = z.array(certificateSchema).max(polkasMax).optional();
-export const voteMessageSchema = z.strictObject({ type: z.literal('vote'), vote: voteSchema, polkas });
 
 /** The wire schema of consensus messages. `decode.ts` converts to and from {@link ConsensusMessage}. */
 export const consensusMessageSchema = z.discriminatedUnion('type', [
   z.strictObject({ type: z.literal('proposal'), ...proposed, polkas }),
-  voteMessageSchema,
+  z.strictObject({ type: z.literal('vote'), vote: voteSchema, polkas }),
   z.strictObject({
     type: z.literal('certificate'),
     certificate: certificateSchema,

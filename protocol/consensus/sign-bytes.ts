@@ -4,7 +4,7 @@
  * strings and integers.
  */
 import type { Did } from '../brand.ts';
-import { toBase64Url, utf8 } from '../bytes.ts';
+import { pooledUtf8, toBase64Url } from '../bytes.ts';
 import type { SignatureDomain } from '../canonical.ts';
 import type { Keys } from '../ports.ts';
 import type { UnsignedProposal, UnsignedUndecided, UnsignedVote } from './records.ts';
@@ -16,20 +16,20 @@ export const undecidedDomain: SignatureDomain = 'amp/1/undecided';
 export function voteBytes(vote: UnsignedVote): Uint8Array {
   const { instance, mesh, record, roster, round, space, type, validRound, value, voter } = vote;
   const sorted = { instance, mesh, record, roster, round, space, type, validRound, value, voter };
-  return utf8(`${voteDomain}\n${JSON.stringify(sorted)}`);
+  return pooledUtf8(`${voteDomain}\n${JSON.stringify(sorted)}`);
 }
 
 export function proposalBytes(proposal: UnsignedProposal): Uint8Array {
   const { instance, mesh, proposer, record, roster, round, space, validRound, value } = proposal;
   const sorted = { instance, mesh, proposer, record, roster, round, space, validRound, value };
-  return utf8(`${proposalDomain}\n${JSON.stringify(sorted)}`);
+  return pooledUtf8(`${proposalDomain}\n${JSON.stringify(sorted)}`);
 }
 
 export function undecidedBytes(undecided: UnsignedUndecided): Uint8Array {
   const { instance, lockedRound, lockedValue, member, mesh, reason, record, roster, round, space } =
     undecided;
   const sorted = { instance, lockedRound, lockedValue, member, mesh, reason, record, roster, round, space };
-  return utf8(`${undecidedDomain}\n${JSON.stringify(sorted)}`);
+  return pooledUtf8(`${undecidedDomain}\n${JSON.stringify(sorted)}`);
 }
 
 type Unsigned = UnsignedVote | UnsignedProposal | UnsignedUndecided;

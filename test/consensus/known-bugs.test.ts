@@ -160,6 +160,8 @@ test('oversized proposal: a value above the limit is invalid', () => {
   const decode = (length: number) =>
     decodeConsensusMessage({ type: 'proposal', proposal, value: 'x'.repeat(length) });
   expect(decode(1_000).ok).toBe(true);
+  for (const value of [undefined, [Infinity], '\ud800'])
+    expect(decodeConsensusMessage({ type: 'proposal', proposal, value }).ok).toBe(false);
   expect(decode(64 * 1024)).toMatchObject({ ok: false, refusal: { code: 'AMP-1002' } });
 });
 

@@ -1,7 +1,7 @@
 /** Turns drafts into signed envelopes, and validates envelopes from other nodes. */
 import type { AttachmentRegistry } from '../../../protocol/attachment/registry.ts';
 import type { Did } from '../../../protocol/brand.ts';
-import { toBase64Url, utf8 } from '../../../protocol/bytes.ts';
+import { pooledUtf8, toBase64Url } from '../../../protocol/bytes.ts';
 import { toCanonicalJson } from '../../../protocol/canonical.ts';
 import { envelopeDomain, protocolVersion } from '../../../protocol/decode.ts';
 import { AmpError, accept, type Checked, refuse } from '../../../protocol/errors.ts';
@@ -89,7 +89,7 @@ export class EnvelopeService {
     delete unsigned.sig;
     const canonical = toCanonicalJson(unsigned);
     const { keys } = this.#parts;
-    const bytes = utf8(`${envelopeDomain}\n${canonical}`);
+    const bytes = pooledUtf8(`${envelopeDomain}\n${canonical}`);
     const signed = (isAhead && keys.signAhead?.(signer.key, bytes)) || keys.sign(signer.key, bytes);
     return () => {
       unsigned.sig = toBase64Url(typeof signed === 'function' ? signed() : signed);
