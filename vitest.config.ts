@@ -19,6 +19,7 @@ const { include, exclude } = filesOf[hasTier ? tier : 'long'];
 const isolated = [
   // They need libraries and caches that nothing has used yet.
   'node/adapters/libp2p-patches/upstream.test.ts',
+  'node/adapters/libp2p-transport.test.ts',
   'test/documents/faithful-reading.test.ts',
   // They run commands inside the test's process.
   'test/cli/screen.test.ts',

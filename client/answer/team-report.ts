@@ -109,9 +109,12 @@ function reportVote(team: TeamView) {
 export function describeGrounds(team: TeamView | undefined, certificateLink?: string): readonly string[] {
   if (team === undefined) return [];
   const plain = (text: string) => oneLine(text, 300).replaceAll(/[\\[\]<*]/g, '\\$&');
-  const sources = (team.outcome?.sources ?? []).map(
-    ({ by, place }, at) => `[${at + 1}] ${plain(place === undefined ? by : `${by}: ${place}`)}`,
-  );
+  const sources = (team.outcome?.sources ?? []).map(({ by, place }, at) => {
+    const whole = place === undefined ? by : `${by}: ${place}`;
+    // As code, a query needs no backslashes, and can be copied from a terminal. No other backtick may end that code.
+    const [, head = whole, sql] = /^(.*?, query:) ([^`]+)$/.exec(oneLine(whole, 1_000)) ?? [];
+    return `[${at + 1}] ${plain(head).replaceAll('`', '\\`')}${sql === undefined ? '' : ` \`${sql}\``}`;
+  });
   const vote = reportVote(team);
   const counts = vote?.options.map(({ option, statedBy, voters }) => {
     const weight = voters.reduce((sum, name) => sum + (vote.weights?.[name] ?? 0), 0);

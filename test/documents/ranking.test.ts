@@ -324,3 +324,23 @@ test('a file without a date of its own takes the one in its name', () => {
   ).toEqual(['2026-03-14', '2026-12-27']);
   index.close();
 });
+
+test('the weakly matching rows of a large table leave room for other files', async () => {
+  const index = indexOf({
+    'policy.md': [{ title: 'Policy', text: 'The hotel limit is 110 pounds.' }],
+    'sales.csv': Array.from({ length: 30 }, (_, at) => ({
+      title: 'Sales',
+      text: `Hotel Adler | Hotel Post | ${at}`,
+    })),
+    'minutes.md': [{ title: 'Minutes', text: `A hotel may now cost 135. ${'Other business. '.repeat(30)}` }],
+  });
+  const filesOf = async (query: string) =>
+    (await searchPassages(index, query, { limit: 8 })).map(({ file }) => file);
+  expect(await filesOf('What is the hotel limit?')).toEqual([
+    'policy.md',
+    'sales.csv',
+    'sales.csv',
+    'minutes.md',
+  ]);
+  expect(await filesOf('Hotel Adler')).toEqual(Array(8).fill('sales.csv'));
+});

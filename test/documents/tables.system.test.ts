@@ -348,3 +348,12 @@ test.each(['party.xlsx', 'party.ods'])(
     ]);
   },
 );
+
+test('repeated rows get a notice only if they share an id', async () => {
+  const noticesOf = async (idOf: (at: number) => string) => {
+    const rows = Array.from({ length: 30 }, (_, at) => `${idOf(at)},${41 + (at % 7)}`);
+    return (await query('fuel.csv', ['ref,cost', ...rows, ...rows.slice(-2)].join('\n'), 'FROM t')).notices;
+  };
+  expect(await noticesOf((at) => `TX${at}`)).toEqual([expect.stringContaining('2 exact repeats')]);
+  expect(await noticesOf((at) => `Van ${at % 3}`)).toBeUndefined();
+});

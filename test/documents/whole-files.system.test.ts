@@ -71,7 +71,7 @@ test('an LLM with tools counts and adds all rows of a table', async () => {
   expect([outcome, text]).toEqual([
     'answered',
     expect.stringMatching(
-      /^100 are overdue, and all add up to 44880\.0 \[1\]\.\n\nSources: \[1\] office: invoices.csv, query: SELECT[^\n]*$/,
+      /^100 are overdue, and all add up to 44880\.0 \[1\]\.\n\nSources: \[1\] office: invoices.csv, query: `SELECT[^\n\\]*`$/,
     ),
   ]);
 });

@@ -6,6 +6,7 @@ import {
   relevantScoreMin,
   type ScoredExcerpt,
   type SourceSearchInit,
+  tableName,
   titleBonus,
 } from '../../../client/documents/index.ts';
 import type { PassageIndex } from '../passage-index.ts';
@@ -24,6 +25,7 @@ const leadsMax = 3;
 /** In a chosen document, the factor makes up for the matching words that were taken out of the query. */
 const chosen = { factor: 1.15, headingBonus: 0.1 };
 const samePageFactor = 0.85;
+const weakRowsMax = 2;
 
 export interface Scored {
   readonly candidate: Candidate;
@@ -56,7 +58,7 @@ export async function searchPassages(
   const scored = await (recent?.reuse(index.db, [query, scope, init.names], scoreAll) ?? scoreAll());
   const stems = new Map(scored.map(({ candidate }) => [candidate.excerpt.text, candidate.stems]));
   const merged = mergeCopies(
-    spreadOverPages(scored).map(({ candidate, score, ...rest }) => ({
+    limitWeakRows(spreadOverPages(scored)).map(({ candidate, score, ...rest }) => ({
       ...candidate.excerpt,
       ...rest,
       score: Math.round(Math.max(0, Math.min(1, score)) * 1_000) / 1_000,
@@ -154,4 +156,15 @@ function spreadOverPages(scored: readonly Scored[]): readonly Scored[] {
       seen.add(page);
       return isFurther ? { ...one, score: one.score * samePageFactor } : one;
     });
+}
+
+/** All parts of a large table match weakly alike, and would push every other file out of the results. The best come first. */
+function limitWeakRows(scored: readonly Scored[]): readonly Scored[] {
+  const counts = new Map<string, number>();
+  const weakMax = Math.min(relevantScoreMin, (scored[0]?.score ?? 0) / 2);
+  return scored.filter(({ candidate: { excerpt }, score }) => {
+    if (score >= weakMax || !tableName.test(excerpt.file)) return true;
+    counts.set(excerpt.file, (counts.get(excerpt.file) ?? 0) + 1);
+    return counts.get(excerpt.file)! <= weakRowsMax;
+  });
 }

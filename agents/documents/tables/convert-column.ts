@@ -109,7 +109,7 @@ export function createConverter(column: Column): ColumnConverter {
         ),
       ...(oddCount > 0
         ? [
-            `“${name}” is text because of ${countOf(oddCount, 'cell')} such as “${odd}”. A calculation leaves those out.`,
+            `“${name}” is text because of ${countOf(oddCount, 'cell')} such as “${odd}”. A calculation leaves those out, unless the query converts them.`,
           ]
         : []),
       ...(blankCount > 0
@@ -163,7 +163,9 @@ function explainText(
   const odd = filled.find((cell) => !isNumber(cell));
   return odd === undefined
     ? []
-    : [`“${name}” is text because of cells such as “${odd.slice(0, 40)}”. A calculation leaves those out.`];
+    : [
+        `“${name}” is text because of cells such as “${odd.slice(0, 40)}”. A calculation leaves those out, unless the query converts them.`,
+      ];
 }
 
 function readDecimal(cell: string, mark: DecimalMark, unit: string): string | undefined {

@@ -1,8 +1,10 @@
 /** Loads a CSV file or a sheet into DuckDB as the table `t`. The table reader decides what is data; DuckDB guesses nothing. */
+
 import { appendFileSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { DuckDBConnection } from '@duckdb/node-api';
 import { tableName } from '../../../client/documents/index.ts';
+import { countOf } from '../../../protocol/count-of.ts';
 import { createConverter } from './convert-column.ts';
 import { type OpenTable, openTable } from './open-table.ts';
 import type { TableQuery } from './query-file.ts';
@@ -83,6 +85,7 @@ export async function loadTable(
   const all = [
     ...new Set([
       ...table.warnings,
+      ...(await describeRepeats(db, names, rowCount)),
       ...columns.flatMap(({ doubts, warnings }, at) =>
         isNamed(names[at]!) || isNamed(`#${at + 1}`) ? [...doubts, ...warnings] : usesAll ? doubts : [],
       ),
@@ -96,6 +99,30 @@ export async function loadTable(
     schema: schema.join(' ').slice(0, 8_000),
     notices: notices.map((notice) => notice.slice(0, 1_000)),
   };
+}
+
+/** In fewer rows, a column's values differ by chance. */
+const keyedRowsMin = 10;
+/** An id stands among a table's first columns. */
+const keyColumnsMax = 3;
+
+/** Equal rows may be equal purchases. They are suspect if they also share an id, as in two overlapping exports. */
+async function describeRepeats(
+  db: DuckDBConnection,
+  names: readonly string[],
+  rowCount: number,
+): Promise<readonly string[]> {
+  if (names.length < 2) return [];
+  const count = async (what: string) =>
+    Number((await db.runAndReadAll(`SELECT count(DISTINCT ${what}) FROM t_rows`)).getRows()[0]![0]);
+  const distinctCount = await count('hash(t_rows)');
+  if (distinctCount === rowCount || distinctCount < keyedRowsMin) return [];
+  for (const [at, name] of names.slice(0, keyColumnsMax).entries())
+    if ((await count(`c${at + 1}`)) === distinctCount)
+      return [
+        `The table includes ${countOf(rowCount - distinctCount, 'exact repeat')} of other rows, with the same “${name}”.`,
+      ];
+  return [];
 }
 
 /** SQL's names ignore case. Columns without a name are numbered as in earlier releases. */

@@ -54,7 +54,7 @@ async function run(query: TableQuery): Promise<TableResult> {
     };
   } catch (error) {
     throw new Error(
-      `${(error as Error).message.split('\n')[0]!.slice(0, 300)}. ${[...notices, schema].join(' ')}`,
+      `${(error as Error).message.split('\n')[0]!.slice(0, 300).replace(/[.!]$/, '')}. ${[...notices, schema].join(' ')}`,
     );
   }
 }
