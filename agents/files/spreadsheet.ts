@@ -19,6 +19,8 @@ export interface Sheet {
   readonly hidden: ReadonlySet<number>;
   /** The rows with a struck-out value. */
   readonly struck: ReadonlySet<number>;
+  /** The comments on the visible cells of each row. */
+  readonly comments: ReadonlyMap<number, string>;
   readonly hasHiddenColumns: boolean;
 }
 
@@ -133,7 +135,26 @@ function readSheet(
   const struck = new Set(
     [...struckCells].flatMap(([row, columns]) => (columns.some((at) => records[row]?.[at]) ? row : [])),
   );
-  return { sheet: name, records, stored, summing, hidden, struck, hasHiddenColumns };
+  return {
+    sheet: name,
+    records,
+    stored,
+    summing,
+    hidden,
+    struck,
+    comments: readComments(sheet),
+    hasHiddenColumns,
+  };
+}
+
+function readComments(sheet: WorkSheet): ReadonlyMap<number, string> {
+  const comments = new Map<number, string>();
+  for (const [row, cells = []] of (sheet['!data'] ?? []).entries()) {
+    const shown = cells.filter((cell, column) => cell?.c && !sheet['!cols']?.[column]?.hidden);
+    if (shown.length > 0 && !sheet['!rows']?.[row]?.hidden)
+      comments.set(row, shown.flatMap((cell) => cell.c!.map(({ t }) => t)).join('; '));
+  }
+  return comments;
 }
 
 /** The unit that a format such as `0%` or `0 "kg"` shows. After a comma, the format has divided the number. */

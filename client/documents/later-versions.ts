@@ -83,9 +83,13 @@ function readTitle({ context = '', file = '', text, opening = text }: Evidence) 
 function isSameSubject(a: readonly string[], b: readonly string[]): boolean {
   const contains = (whole: readonly string[], part: readonly string[]) =>
     part.length > 0 && part.every((word) => whole.some((one) => one.toLowerCase() === word.toLowerCase()));
-  const sharesName = a.slice(1).some((word) => /^\p{Lu}.{2}/u.test(word) && b.indexOf(word) > 0);
+  const sharesName = a
+    .slice(1)
+    .some((word) => /^\p{Lu}.{2}/u.test(word) && b.indexOf(word) > 0 && !isMonth(word));
   return contains(a, b) || contains(b, a) || (a[0] !== b[0] && sharesName);
 }
+
+const isMonth = (word: string) => findFacts(`in ${word}`).some(({ kind }) => kind === 'date');
 
 /** The file names of two editions differ only in a year. */
 function isEdition({ file: a = '' }: Evidence, { file: b = '' }: Evidence): boolean {

@@ -357,3 +357,25 @@ test('repeated rows get a notice only if they share an id', async () => {
   expect(await noticesOf((at) => `TX${at}`)).toEqual([expect.stringContaining('2 exact repeats')]);
   expect(await noticesOf((at) => `Van ${at % 3}`)).toBeUndefined();
 });
+
+test('headings, ditto marks and the comments on visible cells reach a query', async () => {
+  const { utils, write } = sheetLibrary();
+  const rows = [
+    ['name', 'role', 'hours', 'pay'],
+    ['Ann', 'Driver', 1, 9],
+    ['Bo', '"', 20, 9],
+    ['Cy', '"', 300, 9],
+    [],
+    ['LEFT'],
+    ['Di', 'Driver', 4_000, 9],
+  ];
+  const sheet = utils.aoa_to_sheet(rows);
+  [sheet.C4.c, sheet.D2.c] = [[{ t: 'Withdrawn' }], [{ t: 'Secret' }]];
+  sheet['!cols'] = [{}, {}, {}, { hidden: true }];
+  const file = write(utils.book_new(sheet), { type: 'buffer', bookType: 'xlsx' });
+  const sql =
+    "SELECT sum(hours) FROM t WHERE role = 'Driver' AND section_heading IS NULL AND cell_comment IS NULL";
+  const result = await query('volunteers.xlsx', file, sql);
+  expect(result.rows).toEqual([['21']]);
+  expect(String(result.notices)).toMatch(/“LEFT”.*comments: “Withdrawn”\..*2 ditto marks/);
+});

@@ -12,10 +12,10 @@ import {
   layOutTable,
   type Records,
   readRecords,
-  typeColumns,
 } from '../../files/table/table.ts';
 import { isTotalLabel, watchTotals } from '../../files/table/totals.ts';
 import { unpack } from '../../files/table/unpack.ts';
+import { addRowContext } from './row-context.ts';
 
 type Row = readonly string[];
 
@@ -78,7 +78,9 @@ export function openTable(name: string, bytes: Buffer, wanted: string | undefine
       ? found.filter((other) => other.sheet !== own && other.records.slice(0, 50).some(isAlike))
       : [];
   const mayBeCover = wanted === undefined && found.length > 1 && layout.columns.length === 1;
+  const context = addRowContext(read, layout);
   const warnings = [
+    ...context.warnings,
     ...layout.warnings.map((warning) => warning.replace('; save each as a file', '')),
     ...(hiddenCount > 0
       ? [
@@ -107,27 +109,12 @@ export function openTable(name: string, bytes: Buffer, wanted: string | undefine
   const facts = { isSheet: read.kind === 'sheet', hasHeader: frame.header !== null };
   return {
     ...facts,
-    ...withStruckColumn(read, layout),
+    columns: context.columns,
+    pieces: [context.records],
     totals: layout.totals.records,
     notes,
     warnings,
   };
-}
-
-/** A struck-out row may be cancelled or merely done, so the query decides whether it counts. */
-function withStruckColumn(
-  read: Records,
-  { columns, rows, width }: Layout,
-): Pick<OpenTable, 'columns' | 'pieces'> {
-  const marks = rows.numbers.map((number) => (read.struck?.has(number - (read.offset ?? 0) - 1) ? '1' : '0'));
-  if (!marks.includes('1')) return { columns, pieces: [rows.records] };
-  const [column] = typeColumns(
-    ['is_struck_out'],
-    marks.map((mark) => [mark]),
-    read,
-  ).columns;
-  const records = rows.records.map((record, row) => Object.assign([...record], { [width]: marks[row] }));
-  return { columns: [...columns, { at: width, column: column! }], pieces: [records] };
 }
 
 /** A title or an upper header row may state the unit, or what the columns mean. */
@@ -147,6 +134,7 @@ function skipRecords(read: Records, count: number): Records {
     hidden: shift(read.hidden),
     summing: shift(read.summing),
     struck: shift(read.struck),
+    comments: new Map([...(read.comments ?? [])].map(([at, text]) => [at - count, text])),
   };
 }
 

@@ -255,14 +255,14 @@ export function describeTotals({ records, numbers }: Rows): readonly string[] {
 function describeKept(doubt: string, { records, numbers }: Rows): readonly string[] {
   if (numbers.length === 0) return [];
   const labels = records
-    .slice(0, 5)
+    .slice(0, 8)
     .map((record) => `“${labelOf(record)}”`)
     .join(', ');
   const subject =
     numbers.length === 1
       ? `Row ${numbers[0]} (${labels})`
       : `Each of ${numbers.length} rows (${listRows(numbers)}: ${labels})`;
-  return [`${subject} ${doubt}, but is still in the table.`];
+  return [`${subject} ${doubt}. It counts unless a query leaves it out.`];
 }
 
 /** A wrong guess about the header loses rows, or counts the header as one. */
