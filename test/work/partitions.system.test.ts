@@ -7,6 +7,7 @@ import type { Agent, Queue } from '../../client/index.ts';
 import { type NatsCluster, spawnNats } from '../../node/local/spawn-nats.ts';
 import { findKeeperProblems } from '../../node/maintenance/keeper-problems.ts';
 import type { RunningNode } from '../../node/start-node.ts';
+import { partitionOf } from '../../protocol/queue/partitions/index.ts';
 import { type NodesInProcess, nodesInProcess, until } from '../harness/nodes.ts';
 import { runCommand } from '../permissions/scene.ts';
 import { listStores, untilBalanced, untilRedundant } from './stores.ts';
@@ -123,9 +124,13 @@ describe.runIf(hasNats)('a queue with partitions', () => {
 
   test('lets users take turns, wakes a waiting worker, fences an old attempt and runs its schedules', async () => {
     const queue = await open('fair');
-    await queue.addAll(Array(400).fill('many'));
-    await worker.queue('fair').addAll(Array(40).fill('few'));
-    expect((await drain(worker.queue('fair'), 440)).lastIndexOf('few')).toBeLessThan(200);
+    const values = numbers(440);
+    const many = await queue.addAll(values.slice(0, 400));
+    const ids = [...many, ...(await worker.queue('fair').addAll(values.slice(400)))];
+    const started = (await drain(worker.queue('fair'), 440)).map(Number);
+    // The order across partitions depends on how many tasks the worker finishes during one visit.
+    for (const order of Map.groupBy(started, (at) => partitionOf({ id: ids[at]! }, 4)).values())
+      expect(order.map((at) => (at < many.length ? 'm' : 'f')).join('')).toMatch(/^f?(mf)*m+$/);
 
     const id = await queue.add('stale', { key: 'customer' });
     const ask = async (verb: string, said: object) =>
