@@ -160,7 +160,7 @@ function describeFlaw({
   if (troubles.length > 0) return 'an agent failed';
   return isCacheable === true
     ? undefined
-    : 'it may depend on documents, tools, private context or a command without --pure';
+    : 'it may depend on documents, tools, private context or the output of a command';
 }
 
 async function save(agent: Agent, init: RecallInit, kept: CachedAnswer): Promise<void> {

@@ -186,7 +186,7 @@ test.each([
 test('the notice of a doubtful total quotes its label', async () => {
   const content = 'id,firm,n\nA,Ash,1\nB,Total,7\nC,Elm,2\nD,Oak,40';
   const { notices } = await query('label.csv', content, 'SELECT sum(n) FROM t');
-  expect(notices?.join()).toContain('row 3 (“Total”)');
+  expect(notices?.join()).toContain('Row 3 (“Total”)');
 });
 
 test('a product of three decimals is exact', async () => {
@@ -278,7 +278,7 @@ test('a subtotal that does not add up is left out or reported', async () => {
   const sum = (lines: readonly string[]) =>
     query('supplies.csv', `Item,By,Amount\n${lines.join('\n')}\n`, 'SELECT sum(Amount) FROM t');
   expect((await sum(rows)).rows).toEqual([['222']]);
-  expect((await sum(rows.slice(3))).notices?.join()).toContain('row 4');
+  expect((await sum(rows.slice(3))).notices?.join()).toContain('Row 4');
 });
 
 test('a bank statement whose amounts all end in a minus has a sum', async () => {
@@ -378,4 +378,20 @@ test('headings, ditto marks and the comments on visible cells reach a query', as
   const result = await query('volunteers.xlsx', file, sql);
   expect(result.rows).toEqual([['21']]);
   expect(String(result.notices)).toMatch(/“LEFT”.*comments: “Withdrawn”\..*2 ditto marks/);
+});
+
+test('a merchant whose name suggests a total is counted, and named', async () => {
+  const rows = [
+    'shop,cost',
+    'Post,7',
+    'Total fuel station,50',
+    'Cafe,4',
+    'Subtotal,61',
+    'Inn,90',
+    'Bus,3',
+    'Subtotal,93',
+  ];
+  const result = await query('merchants.csv', rows.join('\n'), 'SELECT sum(cost) FROM t');
+  expect(result.rows).toEqual([['154']]);
+  expect(String(result.notices)).toContain('Row 3 (“Total fuel station”) and any like it were counted');
 });

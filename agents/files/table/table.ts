@@ -220,7 +220,7 @@ export function layOutTable(read: Records): Layout | undefined {
   const doubtful = rows.records.findIndex(findLabel);
   if (doubtful >= 0)
     warnings.push(
-      `Rows that are labelled as totals, such as row ${rows.numbers[doubtful]} (“${findLabel(rows.records[doubtful]!)}”), were counted like others.`,
+      `Row ${rows.numbers[doubtful]} (“${findLabel(rows.records[doubtful]!)}”) and any like it were counted as data, although the label suggests a total.`,
     );
   const final = left.size === 0 ? typed : typeColumns(names, rows.records, read);
   // A separator at the end of each line, or a table that begins in column B, makes no column.
