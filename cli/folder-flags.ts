@@ -1,7 +1,7 @@
 /** The options of a shared folder, for `ampmesh share` and `ampmesh add`. */
 import { type Command, Option } from 'commander';
-import type { SummaryKind } from '../agents/documents/announce-summary.ts';
-import type { Converters } from '../agents/documents/extract/extracted.ts';
+import type { SummaryKind } from '../apps/documents/host/announce-summary.ts';
+import type { Converters } from '../apps/documents/host/extract/extracted.ts';
 import { AmpError } from '../protocol/errors.ts';
 
 export interface FolderFlags {
@@ -25,7 +25,7 @@ export const createConvertOption = () =>
   ).argParser((value: string, before: readonly string[] = []) => [...before, value]);
 
 export async function readConverters(given: readonly string[] = []): Promise<Converters> {
-  const { checkConverters } = await import('../agents/documents/extract/run-tool.ts');
+  const { checkConverters } = await import('../apps/documents/host/extract/run-tool.ts');
   return checkConverters(given.map((one) => [one.replace(/=.*/s, ''), one.replace(/^[^=]*=?/, '')]));
 }
 
@@ -71,7 +71,7 @@ export function addFolderFlags(command: Command): Command {
 
 /** Options that were not given are `undefined`. @throws AmpError AMP-1502 */
 export async function readFolderFlags(flags: FolderFlags) {
-  const { readAudienceFlag } = await import('../agents/documents/audience-file.ts');
+  const { readAudienceFlag } = await import('../apps/documents/host/audience-file.ts');
   const keepLogDays = flags.keepLog === undefined ? undefined : Number(flags.keepLog);
   if (
     keepLogDays !== undefined &&

@@ -1,6 +1,6 @@
 /** Runs `ampmesh ask`: uploads the attachments, shows a timeline, and writes the answer and its files to a folder. */
 
-import { type AttachedFile, checkAttachments, upload } from '../agents/files/attachments.ts';
+import { type AttachedFile, checkAttachments, upload } from '../apps/documents/files/attachments.ts';
 import {
   type Agent,
   type AskInit,

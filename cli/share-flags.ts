@@ -2,7 +2,7 @@
 
 import { type Command, Option } from 'commander';
 import type * as z from 'zod';
-import type { ModelShareSettings } from '../agents/sharing/share-settings.ts';
+import type { ModelShareSettings } from '../apps/llm/sharing/share-settings.ts';
 import { AmpError } from '../protocol/errors.ts';
 
 export type ShareFlags = Readonly<
@@ -82,7 +82,7 @@ const numberOf = (text: string | undefined) => (text === undefined ? undefined :
 
 /** Returns the settings, and a default name for the share. @throws AmpError AMP-1502 */
 export async function readModelShare(target: string, flags: ShareFlags) {
-  const { modelShareSchema } = await import('../agents/sharing/share-settings.ts');
+  const { modelShareSchema } = await import('../apps/llm/sharing/share-settings.ts');
   const { parseBudget } = await import('./ask/budget.ts');
   const ollama =
     target === 'ollama' && process.env.OLLAMA_HOST ? readOllamaHost(process.env.OLLAMA_HOST) : undefined;
@@ -114,7 +114,7 @@ function readOllamaHost(value: string): string | undefined {
 
 /** Returns the settings, and a default name: `tickets` for `npx @acme/tickets-mcp`. @throws AmpError AMP-1502 */
 export async function readToolShare(mcp: string, flags: ShareFlags) {
-  const { toolShareSchema } = await import('../agents/sharing/share-settings.ts');
+  const { toolShareSchema } = await import('../apps/llm/sharing/share-settings.ts');
   const { approve, env = [] } = flags;
   const variables = env.map((one) => [
     one.split('=')[0],
@@ -139,7 +139,7 @@ export async function readToolShare(mcp: string, flags: ShareFlags) {
 }
 
 async function readCommon(flags: ShareFlags) {
-  const { readAudienceFlag } = await import('../agents/documents/audience-file.ts');
+  const { readAudienceFlag } = await import('../apps/documents/host/audience-file.ts');
   const { resolve } = await import('node:path');
   const key = flags.key?.replace(/(?<=^file:).+/, (path) => resolve(path));
   return { key, only: listOf(flags.only), with: readAudienceFlag('--with', flags.with) };

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { findAppArmorAdvice } from '../agents/sandbox/apparmor.ts';
+import { findAppArmorAdvice } from '../apps/build/sandbox/apparmor.ts';
 import { findLanBlock } from './system-blocks.ts';
 
 test.each([

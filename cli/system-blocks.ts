@@ -2,8 +2,8 @@
 import { once } from 'node:events';
 import { connect } from 'node:net';
 import { release } from 'node:os';
-import { findAppArmorAdvice } from '../agents/sandbox/apparmor.ts';
-import { openSandbox } from '../agents/sandbox/open-sandbox.ts';
+import { findAppArmorAdvice } from '../apps/build/sandbox/apparmor.ts';
+import { openSandbox } from '../apps/build/sandbox/open-sandbox.ts';
 import type { Problem } from '../node/adapters/peers/index.ts';
 import { isPrivateAddress } from '../node/local/private-address.ts';
 

@@ -9,6 +9,141 @@
  *
  * @module ampmesh/client
  */
+
+export {
+  type AnswerBasis,
+  citePassage,
+  correctAnswer,
+  type DocumentFilter,
+  type DocumentSource,
+  downloadDocument,
+  findLinks,
+  type LinksResult,
+  type ListResult,
+  listDocuments,
+  listNotes,
+  type Note,
+  type NotesResult,
+  type Passage,
+  publishGap,
+  queryTable,
+  readAnswerBasis,
+  readDocument,
+  removeNote,
+  type SearchInit,
+  type SearchResult,
+  searchDocuments,
+  serveDocuments,
+  type TableResult,
+} from '../apps/documents/client/index.ts';
+export {
+  type AnswerPart,
+  type ComposeInit,
+  composeAnswer,
+  continueConversation,
+  type JobAnswer,
+  type JobFacts,
+  type OfferFacts,
+  type RankedPart,
+  rankParts,
+  readableText,
+  readableTitle,
+  reportTeam,
+  type TeamReport,
+} from '../apps/jobs/answer/index.ts';
+export { ask, askOrRecall, type JobHandle, startJob } from '../apps/jobs/ask/index.ts';
+export {
+  type AnswerStore,
+  type BeliefInit,
+  type BeliefResult,
+  type GivenClaim,
+  type Opinion,
+  type RatedJob,
+  type RecalledResult,
+  type RecallInit,
+  type Remembered,
+  rateAnswer,
+  runBeliefRounds,
+  type SimilarAnswer,
+} from '../apps/jobs/cache/index.ts';
+export {
+  type CarryJobsInit,
+  carryJobs,
+  type JobEvent,
+  type JobLine,
+  type Jobs,
+  openJobs,
+  type StartJobInit,
+} from '../apps/jobs/detached/index.ts';
+export type {
+  AskInit,
+  JobOffer,
+  JobResult,
+  JobSpending,
+  JoinedJob,
+  OpenWork,
+  Spending,
+  VolunteerInit,
+} from '../apps/jobs/job/index.ts';
+export {
+  type Action,
+  type Expert,
+  type ExpertInit,
+  type Intent,
+  type Offer,
+  runExpert,
+  type Situation,
+  type Verdict,
+  withCheckpoints,
+} from '../apps/jobs/job/index.ts';
+export {
+  type AgentTool,
+  borrowTools,
+  createModelExpert,
+  type Model,
+  type ModelAgentInit,
+  type ModelExpertInit,
+  type ModelOption,
+  serveModel,
+} from '../apps/llm/agent/index.ts';
+export {
+  type Attempt,
+  type AttemptContext,
+  antWorker,
+  chooseParent,
+  joinSwarms,
+  listSwarms,
+  type ParentOption,
+  type ParentRule,
+  particleWorker,
+  runSwarm,
+  Swarm,
+  type SwarmInit,
+  type SwarmProblem,
+  type SwarmResult,
+  type SwarmWorker,
+  shortestTour,
+  startSwarm,
+} from '../apps/swarm/client/index.ts';
+export {
+  carryFlows,
+  checkFlow,
+  type FlowReport,
+  type FlowShown,
+  type Flows,
+  openFlows,
+  readMeshRules,
+  runConcurrent,
+  runFlow,
+  runGroupChat,
+  runHandoff,
+  runSequence,
+  runSupervisor,
+  type StepReport,
+  setMeshRules,
+  type WrittenFlow,
+  type WrittenStep,
+} from '../apps/workflows/index.ts';
 export {
   type Behaviour,
   type BehaviourContext,
@@ -41,36 +176,6 @@ export type {
   StepEnvironmentContext,
   StepObserverContext,
 } from '../protocol/study.ts';
-export {
-  type AnswerPart,
-  type ComposeInit,
-  composeAnswer,
-  continueConversation,
-  type JobAnswer,
-  type JobFacts,
-  type OfferFacts,
-  type RankedPart,
-  rankParts,
-  readableText,
-  readableTitle,
-  reportTeam,
-  type TeamReport,
-} from './answer/index.ts';
-export {
-  type AnswerStore,
-  type BeliefInit,
-  type BeliefResult,
-  type GivenClaim,
-  type Opinion,
-  type RatedJob,
-  type RecalledResult,
-  type RecallInit,
-  type Remembered,
-  rateAnswer,
-  runBeliefRounds,
-  type SimilarAnswer,
-} from './answer-cache/index.ts';
-export { ask, askOrRecall, type JobHandle, startJob } from './ask/index.ts';
 export type { BlobClient, NodeAddress } from './connection/index.ts';
 export {
   type Agent,
@@ -142,41 +247,6 @@ export {
   type VoteResult,
 } from './define/index.ts';
 export {
-  type CarryJobsInit,
-  carryJobs,
-  type JobEvent,
-  type JobLine,
-  type Jobs,
-  openJobs,
-  type StartJobInit,
-} from './detached/index.ts';
-export {
-  type AnswerBasis,
-  citePassage,
-  correctAnswer,
-  type DocumentFilter,
-  type DocumentSource,
-  downloadDocument,
-  findLinks,
-  type LinksResult,
-  type ListResult,
-  listDocuments,
-  listNotes,
-  type Note,
-  type NotesResult,
-  type Passage,
-  publishGap,
-  queryTable,
-  readAnswerBasis,
-  readDocument,
-  removeNote,
-  type SearchInit,
-  type SearchResult,
-  searchDocuments,
-  serveDocuments,
-  type TableResult,
-} from './documents/index.ts';
-export {
   type Attestation,
   type Awareness,
   type BindInit,
@@ -210,37 +280,6 @@ export {
   type SharedSet,
   type Shown,
 } from './graph/index.ts';
-export type {
-  AskInit,
-  JobOffer,
-  JobResult,
-  JobSpending,
-  JoinedJob,
-  OpenWork,
-  Spending,
-  VolunteerInit,
-} from './job/index.ts';
-export {
-  type Action,
-  type Expert,
-  type ExpertInit,
-  type Intent,
-  type Offer,
-  runExpert,
-  type Situation,
-  type Verdict,
-  withCheckpoints,
-} from './job/index.ts';
-export {
-  type AgentTool,
-  borrowTools,
-  createModelExpert,
-  type Model,
-  type ModelAgentInit,
-  type ModelExpertInit,
-  type ModelOption,
-  serveModel,
-} from './llm/index.ts';
 export { listModels, openAiAccessOf, type SharedModel } from './models/index.ts';
 export type {
   AddTaskInit,
@@ -271,25 +310,6 @@ export {
   type Taken,
   type ThreadSummary,
 } from './space/index.ts';
-export {
-  type Attempt,
-  type AttemptContext,
-  antWorker,
-  chooseParent,
-  joinSwarms,
-  listSwarms,
-  type ParentOption,
-  type ParentRule,
-  particleWorker,
-  runSwarm,
-  Swarm,
-  type SwarmInit,
-  type SwarmProblem,
-  type SwarmResult,
-  type SwarmWorker,
-  shortestTour,
-  startSwarm,
-} from './swarm/index.ts';
 export { callTool, listTools, type SharedTool, type SharedToolResult, searchTools } from './tools/index.ts';
 export type {
   Coalition,
@@ -382,22 +402,3 @@ export {
   type WorkHandler,
   type WorkService,
 } from './work/index.ts';
-export {
-  carryFlows,
-  checkFlow,
-  type FlowReport,
-  type FlowShown,
-  type Flows,
-  openFlows,
-  readMeshRules,
-  runConcurrent,
-  runFlow,
-  runGroupChat,
-  runHandoff,
-  runSequence,
-  runSupervisor,
-  type StepReport,
-  setMeshRules,
-  type WrittenFlow,
-  type WrittenStep,
-} from './workflow/index.ts';

@@ -31,11 +31,11 @@ function startRunner(node: RunningNode, { what, name, onProblem }: RunnerInit): 
     const [{ actOnlyForOthers, connectAgent, createAgentKey }, { carryJobs }, { followJob }] =
       await Promise.all([
         import('../client/connection/index.ts'),
-        import('../client/detached/index.ts'),
+        import('../apps/jobs/detached/index.ts'),
         import('./job-timeline.ts'),
       ]);
     const serve: typeof carryJobs =
-      what === 'Jobs' ? carryJobs : (await import('../client/workflow/index.ts')).carryFlows;
+      what === 'Jobs' ? carryJobs : (await import('../apps/workflows/index.ts')).carryFlows;
     const by = (token: string) => [{ url: node.agentUrl, token }];
     const runner = await connectAgent({
       nodes: by(node.token),

@@ -1,6 +1,6 @@
 /** The progress timeline of a running job: who joined, what they posted, and what is still open when it goes quiet. */
 
-import { firstParagraph } from '../client/answer/index.ts';
+import { firstParagraph } from '../apps/jobs/answer/index.ts';
 import { printableLine, readableText, readableTitle, type Space } from '../client/index.ts';
 import { speakerOf } from '../protocol/job/job-signals.ts';
 import { readJobMessage } from '../protocol/job/messages.ts';

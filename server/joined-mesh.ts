@@ -5,7 +5,7 @@ import { type AddressInfo, createServer } from 'node:net';
 import { hostname, networkInterfaces } from 'node:os';
 import { join, resolve } from 'node:path';
 import * as z from 'zod';
-import { readSavedText } from '../agents/files/settings-file.ts';
+import { readSavedText } from '../apps/host/settings-file.ts';
 import { writePrivateFile } from '../node/local/private-file.ts';
 import { AmpError } from '../protocol/errors.ts';
 import { type JoinFacts, readJoinLink } from './join-link.ts';

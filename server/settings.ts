@@ -6,7 +6,7 @@ import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { multiaddr } from '@multiformats/multiaddr';
-import { type FileValue, readSavedText, readSettingsFile } from '../agents/files/settings-file.ts';
+import { type FileValue, readSavedText, readSettingsFile } from '../apps/host/settings-file.ts';
 import { hostFolder } from '../node/local/home-folder.ts';
 import type { NodeInit } from '../node/node-init.ts';
 import { durationUnitsMs, parseDurationMs } from '../protocol/duration.ts';

@@ -13,7 +13,7 @@ const allFolders = [
   'node',
   'sim',
   'client',
-  'agents',
+  'apps',
   'server',
   'testing',
   'web',
@@ -60,10 +60,10 @@ const mayImport: Record<string, readonly string[]> = {
   client: ['protocol', 'crdt'],
   node: ['protocol', 'crdt', 'discovery'],
   sim: ['protocol', 'analysis', 'crdt', 'discovery', 'node/runtime'],
-  agents: ['protocol', 'analysis', 'discovery', 'client', 'node'],
-  server: ['protocol', 'crdt', 'client', 'node', 'agents'],
+  apps: ['protocol', 'analysis', 'crdt', 'discovery', 'client', 'node'],
+  server: ['protocol', 'crdt', 'client', 'node', 'apps'],
   'server/web-api/browser': ['protocol'],
-  web: ['protocol', 'analysis', 'client', 'server/web-api/browser'],
+  web: ['protocol', 'analysis', 'client', 'apps', 'server/web-api/browser'],
   testing: ['protocol', 'client', 'node', 'sim'],
   examples: ['protocol', 'client', 'discovery'],
 };
@@ -140,8 +140,9 @@ describe('imports point one way', () => {
 /** The live mode runs real nodes, and simulated teams read real agent files. */
 function isException(from: string, target: string): boolean {
   const shared = ['node/package-info.ts', 'node/load-extra.ts', 'node/local/private-file.ts'];
+  if (from === 'client/index.ts') return target.startsWith('apps/');
   if (from.startsWith('sim/') && shared.includes(target)) return true;
-  if (from.startsWith('sim/teams/') && target.startsWith('agents/yaml/')) return true;
+  if (from.startsWith('sim/teams/') && target.startsWith('apps/llm/agent-file/')) return true;
   return from.startsWith('sim/live/') && target.startsWith('node/');
 }
 
@@ -163,26 +164,7 @@ const modules: Record<string, readonly string[]> = {
     'replication',
     'messaging',
   ],
-  client: [
-    'queue',
-    'connection',
-    'models',
-    'documents',
-    'graph',
-    'space',
-    'decisions',
-    'work',
-    'tools',
-    'define',
-    'answer',
-    'job',
-    'swarm',
-    'answer-cache',
-    'ask',
-    'detached',
-    'workflow',
-    'llm',
-  ],
+  client: ['queue', 'connection', 'models', 'graph', 'space', 'decisions', 'work', 'tools', 'define'],
 };
 
 describe('modules', () => {

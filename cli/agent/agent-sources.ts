@@ -1,7 +1,7 @@
 /** Reads the files of `ampmesh agent run`. A CrewAI or Claude Code file becomes one agent file for each agent in it. */
 import { stringify } from 'yaml';
-import { importAgents } from '../../agents/yaml/import-agents.ts';
-import { readSaved } from '../../agents/yaml/read-agent-file.ts';
+import { importAgents } from '../../apps/llm/agent-file/import-agents.ts';
+import { readSaved } from '../../apps/llm/agent-file/read-agent-file.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { note } from '../screen.ts';
 import { readSetFlags } from '../workflows/read-flow-file.ts';

@@ -1,10 +1,16 @@
 /** `ampmesh agent check`: tests each model of an agent file, and says what to change. */
-import { checkModel, type Finding } from '../../agents/providers/check-model.ts';
-import { checkToolLoop } from '../../agents/providers/check-tool-loop.ts';
-import { resolveModel, toDirectChoice } from '../../agents/yaml/local-model.ts';
-import { openChoice, readCredentials } from '../../agents/yaml/open-llm.ts';
-import { listModels, openSecrets, readAgentFile, readSaved } from '../../agents/yaml/read-agent-file.ts';
-import { windowTokensDefault } from '../../client/llm/index.ts';
+
+import { windowTokensDefault } from '../../apps/llm/agent/index.ts';
+import { resolveModel, toDirectChoice } from '../../apps/llm/agent-file/local-model.ts';
+import { openChoice, readCredentials } from '../../apps/llm/agent-file/open-llm.ts';
+import {
+  listModels,
+  openSecrets,
+  readAgentFile,
+  readSaved,
+} from '../../apps/llm/agent-file/read-agent-file.ts';
+import { checkModel, type Finding } from '../../apps/llm/providers/check-model.ts';
+import { checkToolLoop } from '../../apps/llm/providers/check-tool-loop.ts';
 import { exitCodes } from '../exit.ts';
 import { json, note, print } from '../screen.ts';
 

@@ -1,8 +1,8 @@
 /** Resolves a name given on the command line to a local agent. */
 import { existsSync, readdirSync } from 'node:fs';
-import { folderOfAgent, folderOfAgents, lastFileOf } from '../../agents/host/agent-home.ts';
-import { auditFileOf } from '../../agents/host/audit-log.ts';
-import { readAgentFile } from '../../agents/yaml/read-agent-file.ts';
+import { folderOfAgent, folderOfAgents, lastFileOf } from '../../apps/host/agent-home.ts';
+import { auditFileOf } from '../../apps/llm/agent-file/audit-log.ts';
+import { readAgentFile } from '../../apps/llm/agent-file/read-agent-file.ts';
 import { AmpError } from '../../protocol/errors.ts';
 
 /**

@@ -1,7 +1,7 @@
 /** The subcommands for LLM agents: create, improve, pause, audit, export and import. Each is loaded on demand. */
 import { rmSync, writeFileSync } from 'node:fs';
 import { type Command, Option } from 'commander';
-import { pauseFileOf } from '../../agents/host/agent-home.ts';
+import { pauseFileOf } from '../../apps/host/agent-home.ts';
 import { addNodeFlags } from '../node-flags.ts';
 import { print } from '../screen.ts';
 import { collect } from '../sim/grid-flags.ts';

@@ -2,9 +2,9 @@
 import { existsSync, writeFileSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { stringify } from 'yaml';
-import { listServedModels } from '../../agents/providers/open-model.ts';
-import { agentNameForm } from '../../agents/yaml/agent-fields.ts';
-import { readAgentFile, readModelKey } from '../../agents/yaml/read-agent-file.ts';
+import { agentNameForm } from '../../apps/llm/agent-file/agent-fields.ts';
+import { readAgentFile, readModelKey } from '../../apps/llm/agent-file/read-agent-file.ts';
+import { listServedModels } from '../../apps/llm/providers/open-model.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { command, note, print } from '../screen.ts';
 

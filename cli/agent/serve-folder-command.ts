@@ -17,7 +17,7 @@ export function addServeFolderCommand(agent: Command): void {
     .action(async (folder: string, flags: NodeChoice) => {
       const stop = new AbortController();
       for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => stop.abort());
-      const { runAutoscaler } = await import('../../agents/autoscaler/run-autoscaler.ts');
+      const { runAutoscaler } = await import('../../apps/launch/autoscaler/run-autoscaler.ts');
       await runAutoscaler({ folder, nodes: findNodes(flags, 'agent'), signal: stop.signal, note });
     });
 }

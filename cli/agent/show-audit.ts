@@ -5,7 +5,7 @@
 
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type AuditLine, readAuditLog } from '../../agents/host/audit-log.ts';
+import { type AuditLine, readAuditLog } from '../../apps/llm/agent-file/audit-log.ts';
 import { readAgentKey } from '../../client/connection/index.ts';
 import { countOf } from '../../protocol/count-of.ts';
 import { createCheckingKeys } from '../commands/certificate.ts';

@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { closeSync, existsSync, mkdirSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { folderOfAgents } from '../../agents/host/agent-home.ts';
+import { folderOfAgents } from '../../apps/host/agent-home.ts';
 import { homeFolder } from '../../node/local/home-folder.ts';
 import { listLocalNodes } from '../../node/local/local-nodes.ts';
 import { findLastNode, readMachineMesh } from '../../node/local/machine-mesh.ts';

@@ -7,8 +7,8 @@ import {
   type RecalledResult,
   readMeshState,
   recallAnswer,
-} from '../../client/answer-cache/index.ts';
-import { type Jobs, type StartJobInit, storeJobResult } from '../../client/detached/index.ts';
+} from '../../apps/jobs/cache/index.ts';
+import { type Jobs, type StartJobInit, storeJobResult } from '../../apps/jobs/detached/index.ts';
 import { type Agent, type AskInit, createAgentKey } from '../../client/index.ts';
 import { note } from '../screen.ts';
 import { describeRemembered, noteAsked, openOwnAnswers, type RecallChoice } from './cached-ask.ts';

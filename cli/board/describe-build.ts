@@ -1,14 +1,14 @@
 /** A build's plan and report as text. */
 
+import type { Sandbox } from '../../apps/build/sandbox/index.ts';
 import {
   type BuildReport,
   type BuildTerms,
   describeProtected,
   listUnguarded,
   type Plan,
-} from '../../agents/build/index.ts';
-import type { Sandbox } from '../../agents/sandbox/index.ts';
-import type { Spending } from '../../client/job/index.ts';
+} from '../../apps/build/team/index.ts';
+import type { Spending } from '../../apps/jobs/job/index.ts';
 import { countOf } from '../../protocol/count-of.ts';
 import { oneLine } from '../../protocol/fence.ts';
 import { describeAmounts } from '../ask/budget.ts';

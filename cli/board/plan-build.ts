@@ -3,9 +3,10 @@ import { randomBytes } from 'node:crypto';
 import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { parse, stringify } from 'yaml';
-import { findBoard, readPath } from '../../agents/board/board.ts';
-import { openLocalBranch } from '../../agents/board/local-branch.ts';
-import { withWorkingCopy } from '../../agents/board/with-working-copy.ts';
+import { findBoard, readPath } from '../../apps/build/board/board.ts';
+import { openLocalBranch } from '../../apps/build/board/local-branch.ts';
+import { withWorkingCopy } from '../../apps/build/board/with-working-copy.ts';
+import { findGitFolder, findRepository, git, readIdentity, tryGit } from '../../apps/build/git/index.ts';
 import {
   type Build,
   type Builder,
@@ -15,11 +16,10 @@ import {
   runChecksAt,
   startBuild,
   writePlan,
-} from '../../agents/build/index.ts';
-import { findGitFolder, findRepository, git, readIdentity, tryGit } from '../../agents/git/index.ts';
-import { readSaved } from '../../agents/yaml/read-agent-file.ts';
+} from '../../apps/build/team/index.ts';
+import { addSpending, type Spending } from '../../apps/jobs/job/index.ts';
+import { readSaved } from '../../apps/llm/agent-file/read-agent-file.ts';
 import { type Agent, reasonOf } from '../../client/connection/index.ts';
-import { addSpending, type Spending } from '../../client/job/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { oneLine } from '../../protocol/fence.ts';
 import { parseBudget } from '../ask/budget.ts';

@@ -1,8 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import { findBoard } from '../../agents/board/board.ts';
-import { fetchBranch, readBranch, refOfBoard } from '../../agents/board/branch.ts';
-import { openLocalBranch } from '../../agents/board/local-branch.ts';
-import { listBoardTasks } from '../../agents/board/task-states.ts';
+import { findBoard } from '../../apps/build/board/board.ts';
+import { fetchBranch, readBranch, refOfBoard } from '../../apps/build/board/branch.ts';
+import { openLocalBranch } from '../../apps/build/board/local-branch.ts';
+import { listBoardTasks } from '../../apps/build/board/task-states.ts';
+import { findRepository } from '../../apps/build/git/index.ts';
 import {
   Build,
   type Builder,
@@ -11,9 +12,8 @@ import {
   checkMayBuild,
   listBuilds,
   serveBuild,
-} from '../../agents/build/index.ts';
-import { findRepository } from '../../agents/git/index.ts';
-import { openBuilder, openWorkspace, readBuilderFile } from '../../agents/yaml/open-builder.ts';
+} from '../../apps/build/team/index.ts';
+import { openBuilder, openWorkspace, readBuilderFile } from '../../apps/launch/yaml/open-builder.ts';
 import type { Agent } from '../../client/connection/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { oneLine } from '../../protocol/fence.ts';

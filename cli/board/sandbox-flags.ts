@@ -1,6 +1,6 @@
 /** The flags with which the owner of a machine says what the code of agents may do there. */
 import { type Command, Option } from 'commander';
-import { networkChoices, type SandboxSettings } from '../../agents/sandbox/index.ts';
+import { networkChoices, type SandboxSettings } from '../../apps/build/sandbox/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { readWhole } from '../jobs/as-person.ts';
 

@@ -1,14 +1,14 @@
 /** `ampmesh queue serve BOARD`: a headless coding agent, or any program, works off a task board. */
 import { hostname } from 'node:os';
 import { isAbsolute, join, relative } from 'node:path';
-import { checkAcpCommand, runAcpSession } from '../../agents/adapters/acp-session.ts';
-import { checkStartable } from '../../agents/adapters/command-worker.ts';
-import { runCommand } from '../../agents/adapters/member-process.ts';
-import { type CodingTask, serveBoard } from '../../agents/board/board-worker.ts';
-import { findBranch } from '../../agents/board/branch.ts';
-import { Board, boardNamePattern, findBoard } from '../../agents/board/index.ts';
-import { workWithLlm } from '../../agents/build/index.ts';
-import { openBuilder, openWorkspace, readBuilderFile } from '../../agents/yaml/open-builder.ts';
+import { checkAcpCommand, runAcpSession } from '../../apps/build/acp-session.ts';
+import { type CodingTask, serveBoard } from '../../apps/build/board/board-worker.ts';
+import { findBranch } from '../../apps/build/board/branch.ts';
+import { Board, boardNamePattern, findBoard } from '../../apps/build/board/index.ts';
+import { workWithLlm } from '../../apps/build/team/index.ts';
+import { runCommand } from '../../apps/host/member-process.ts';
+import { checkStartable } from '../../apps/launch/adapters/command-worker.ts';
+import { openBuilder, openWorkspace, readBuilderFile } from '../../apps/launch/yaml/open-builder.ts';
 import { type Agent, reasonOf } from '../../client/connection/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { type PersonFlags, readSpanMs, readWhole } from '../jobs/as-person.ts';

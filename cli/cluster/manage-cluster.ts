@@ -1,7 +1,7 @@
 /** `ampmesh cluster up`, `status` and `down`, on the operator node that heads the cluster. */
 import { rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { readAgentFile } from '../../agents/yaml/read-agent-file.ts';
+import { readAgentFile } from '../../apps/llm/agent-file/read-agent-file.ts';
 import { machineName } from '../../node/local/home-folder.ts';
 import type { CreatedInvitation, MeshMembers, ShownInvitation } from '../../node/operator/index.ts';
 import { countOf } from '../../protocol/count-of.ts';

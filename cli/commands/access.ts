@@ -1,15 +1,15 @@
 /** `ampmesh access`: the access log of this machine's shared folders, and changes to their audience. */
 import { globSync } from 'node:fs';
 import { type Command, Option } from 'commander';
-import { listSharedFolders, readAccess } from '../../agents/documents/access-log.ts';
+import { accessColumns, describeAccess, describeRule } from '../../apps/documents/client/index.ts';
+import { listSharedFolders, readAccess } from '../../apps/documents/host/access-log.ts';
 import {
   readAudienceFile,
   readAudienceFlag,
   writeAudienceFile,
-} from '../../agents/documents/audience-file.ts';
-import { folderOfAgent } from '../../agents/host/agent-home.ts';
+} from '../../apps/documents/host/audience-file.ts';
+import { folderOfAgent } from '../../apps/host/agent-home.ts';
 import { reasonOf } from '../../client/connection/index.ts';
-import { accessColumns, describeAccess, describeRule } from '../../client/documents/index.ts';
 import { countOf } from '../../protocol/count-of.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { describeUnknownNames, resolveMachines } from '../check-names.ts';

@@ -2,10 +2,10 @@
 
 import { basename } from 'node:path';
 import type { Command } from 'commander';
-import { memberWay } from '../../agents/adapters/member-flags.ts';
-import type { AgentKind, AgentWay } from '../../agents/host/agent-kind.ts';
-import { type AgentsReport, runBehaviourAgents } from '../../agents/host/run-agents.ts';
-import { runKind } from '../../agents/host/run-kind.ts';
+import type { AgentKind, AgentWay } from '../../apps/host/agent-kind.ts';
+import { type AgentsReport, runBehaviourAgents } from '../../apps/host/run-agents.ts';
+import { runKind } from '../../apps/host/run-kind.ts';
+import { memberWay } from '../../apps/launch/adapters/member-flags.ts';
 import { listLocalNodes } from '../../node/local/local-nodes.ts';
 import type { Heard, Said } from '../../protocol/behaviour.ts';
 import { parseDurationMs } from '../../protocol/duration.ts';
@@ -215,7 +215,7 @@ async function openKinds(paths: readonly string[], flags: RunFlags): Promise<rea
       `${behaviour ?? '--name'} cannot be used with several files. Start them one at a time.`,
     );
   if (behaviour !== undefined) return [];
-  const { openModelKind } = await import('../../agents/yaml/llm-agent-kind.ts');
+  const { openModelKind } = await import('../../apps/launch/yaml/llm-agent-kind.ts');
   const sources = await (await import('../agent/agent-sources.ts')).readAgentSources(paths, flags);
   if (sources.length > 1 && flags.name !== undefined)
     throw new AmpError(

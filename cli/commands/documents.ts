@@ -32,8 +32,8 @@ export function addDocumentCommands(program: Command): void {
 }
 
 async function share(given: string, flags: FolderFlags & NodeChoice): Promise<void> {
-  const { checkFolder } = await import('../../agents/documents/serve-folder.ts');
-  const { createShareKind } = await import('../../agents/documents/share-kind.ts');
+  const { checkFolder } = await import('../../apps/documents/host/serve-folder.ts');
+  const { createShareKind } = await import('../../apps/launch/folder/share-kind.ts');
   const { runAgentsOf } = await import('./agent.ts');
   const folder = checkFolder(resolve(given));
   const name =

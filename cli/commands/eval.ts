@@ -3,9 +3,9 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Command } from 'commander';
-import { openModel } from '../../agents/providers/open-model.ts';
-import { resolveModel, toDirectChoice } from '../../agents/yaml/local-model.ts';
-import { listModels, readAgentFile, readModelKey } from '../../agents/yaml/read-agent-file.ts';
+import { resolveModel, toDirectChoice } from '../../apps/llm/agent-file/local-model.ts';
+import { listModels, readAgentFile, readModelKey } from '../../apps/llm/agent-file/read-agent-file.ts';
+import { openModel } from '../../apps/llm/providers/open-model.ts';
 import { countOf } from '../../protocol/count-of.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { oneLine } from '../../protocol/fence.ts';

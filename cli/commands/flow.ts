@@ -1,13 +1,13 @@
 /** `ampmesh flow`: runs workflows defined in YAML. */
 import type { Command } from 'commander';
-import type { Agent } from '../../client/connection/index.ts';
 import {
   describeFlowState,
   describeListedRun,
   type FlowShown,
   type Flows,
   openFlows,
-} from '../../client/workflow/index.ts';
+} from '../../apps/workflows/index.ts';
+import type { Agent } from '../../client/connection/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { TaskRecord } from '../../protocol/queue/task-record.ts';
 import { exitCodes } from '../exit.ts';

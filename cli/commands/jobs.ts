@@ -1,13 +1,13 @@
 /** `ampmesh jobs`: manages the jobs that were started with `--detach`, from any node. */
 import type { Command } from 'commander';
-import type { Agent } from '../../client/connection/index.ts';
 import {
   type DetachedProgress,
   deliveryMs,
   type JobOrder,
   type Jobs,
   openJobs,
-} from '../../client/detached/index.ts';
+} from '../../apps/jobs/detached/index.ts';
+import type { Agent } from '../../client/connection/index.ts';
 import type { TaskShown } from '../../protocol/queue/task-record.ts';
 import { fetchAndCache } from '../answer-cache/detached-answers.ts';
 import { describeAmounts } from '../ask/budget.ts';

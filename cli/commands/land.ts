@@ -1,11 +1,11 @@
 /** `ampmesh land`: the merge queue of a task board. */
 import type { Command } from 'commander';
-import { countTasks } from '../../agents/board/describe-board.ts';
-import { Board, findBoard } from '../../agents/board/index.ts';
-import { openLocalBranch } from '../../agents/board/local-branch.ts';
-import { type MergeQueueEvent, runMergeQueue } from '../../agents/board/merge-queue.ts';
-import { listBoardTasks } from '../../agents/board/task-states.ts';
-import { openSandbox } from '../../agents/sandbox/index.ts';
+import { countTasks } from '../../apps/build/board/describe-board.ts';
+import { Board, findBoard } from '../../apps/build/board/index.ts';
+import { openLocalBranch } from '../../apps/build/board/local-branch.ts';
+import { type MergeQueueEvent, runMergeQueue } from '../../apps/build/board/merge-queue.ts';
+import { listBoardTasks } from '../../apps/build/board/task-states.ts';
+import { openSandbox } from '../../apps/build/sandbox/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { oneLine } from '../../protocol/fence.ts';
 import { addSandboxFlags, readSandboxFlags, type SandboxFlags } from '../board/sandbox-flags.ts';

@@ -3,7 +3,7 @@
 import { cpSync, existsSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import type { Command } from 'commander';
-import { folderOfAgents } from '../../agents/host/agent-home.ts';
+import { folderOfAgents } from '../../apps/host/agent-home.ts';
 import type { Purged } from '../../node/maintenance/index.ts';
 import type { NamedMachine, PeopleChanged } from '../../node/operator/index.ts';
 import { countOf } from '../../protocol/count-of.ts';

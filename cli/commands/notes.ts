@@ -1,6 +1,6 @@
 /** `ampmesh correct`, `gaps` and `notes`: what the mesh learns from answers. */
 import { Argument, type Command } from 'commander';
-import { rateAnswer } from '../../client/answer-cache/index.ts';
+import { rateAnswer } from '../../apps/jobs/cache/index.ts';
 import { readAgentKey } from '../../client/connection/index.ts';
 import {
   correctAnswer,

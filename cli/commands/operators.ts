@@ -1,6 +1,6 @@
 /** `ampmesh mesh operators`: the nodes that may issue tokens, and invite and remove nodes. */
 import type { Command } from 'commander';
-import { readSavedText } from '../../agents/files/settings-file.ts';
+import { readSavedText } from '../../apps/host/settings-file.ts';
 import { readAgentKey } from '../../client/connection/index.ts';
 import type { MeshChanged, MeshMembers } from '../../node/operator/index.ts';
 import { toBase64Url } from '../../protocol/bytes.ts';

@@ -2,7 +2,7 @@
 import { readFile, stat } from 'node:fs/promises';
 import { basename } from 'node:path';
 import type { Command } from 'commander';
-import { citePassage, fileBytesMax, tooLargeReason } from '../../client/documents/index.ts';
+import { citePassage, fileBytesMax, tooLargeReason } from '../../apps/documents/client/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { exitCodes } from '../exit.ts';
 import { createConvertOption, readConverters } from '../folder-flags.ts';
@@ -31,7 +31,7 @@ export function addReadCommand(program: Command): void {
 
 async function read(path: string, flags: ReadFlags): Promise<void> {
   const converters = await readConverters(flags.convert);
-  const { extractDocument } = await import('../../agents/documents/extract/extract-document.ts');
+  const { extractDocument } = await import('../../apps/documents/host/extract/extract-document.ts');
   const bytes = await load(path);
   const { excerpts, unread } = await extractDocument(basename(path), bytes, {
     skipsHidden: flags.hidden !== true,
@@ -53,7 +53,7 @@ async function read(path: string, flags: ReadFlags): Promise<void> {
   if (excerpts.length + unread.length === 0) note(`${basename(path)} has no text.`);
   for (const { file, reason } of unread) note(`${file} ${reason}.`);
   if (unread.some(({ reason }) => reason.includes('Tesseract is not installed')))
-    note((await import('../../agents/documents/extract/run-tool.ts')).ocrAdvice);
+    note((await import('../../apps/documents/host/extract/run-tool.ts')).ocrAdvice);
 }
 
 async function load(path: string): Promise<Buffer> {

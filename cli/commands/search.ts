@@ -1,6 +1,6 @@
 /** `ampmesh search`: federated search over documents that stay on their owners' machines. */
 import type { Command } from 'commander';
-import type { DocumentFilter } from '../../client/documents/index.ts';
+import type { DocumentFilter } from '../../apps/documents/client/index.ts';
 import { readLocalView } from '../../node/local/node-client.ts';
 import { countOf } from '../../protocol/count-of.ts';
 import { askService } from '../../server/service/service-client.ts';
@@ -94,7 +94,7 @@ async function searchInService(text: string, flags: SearchFlags): Promise<ShownS
 async function searchAsAgent(text: string, flags: SearchFlags): Promise<ShownSearch> {
   const [{ checkFilter, searchDocuments }, { showSearch }, { asAgent }, { readSpanMs, readWhole }] =
     await Promise.all([
-      import('../../client/documents/index.ts'),
+      import('../../apps/documents/client/index.ts'),
       import('../../server/web-api/search.ts'),
       import('../as-agent.ts'),
       import('../jobs/as-person.ts'),

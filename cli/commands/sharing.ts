@@ -1,7 +1,7 @@
 /** `ampmesh models` and `ampmesh tools`: what the mesh shares, and sharing a server from a terminal. */
 
 import type { Command } from 'commander';
-import type { AgentKind } from '../../agents/host/agent-kind.ts';
+import type { AgentKind } from '../../apps/host/agent-kind.ts';
 import type { Agent } from '../../client/connection/index.ts';
 import { readView } from '../../node/local/node-client.ts';
 import { AmpError } from '../../protocol/errors.ts';
@@ -164,7 +164,7 @@ async function showUsage(flags: NodeChoice & { readonly since?: string }): Promi
 }
 
 async function shareModels(target: string, flags: ForegroundFlags): Promise<void> {
-  const { createModelShareKind, readModelServer } = await import('../../agents/sharing/model-share.ts');
+  const { createModelShareKind, readModelServer } = await import('../../apps/llm/sharing/model-share.ts');
   const { name: usual, settings } = await readModelShare(target, flags);
   const [name, secrets] = [flags.name ?? usual, await openOwnSecrets()];
   await readModelServer(name, settings, secrets);
@@ -172,14 +172,14 @@ async function shareModels(target: string, flags: ForegroundFlags): Promise<void
 }
 
 async function shareTools(mcp: string, flags: ForegroundFlags): Promise<void> {
-  const { openToolShareKind } = await import('../../agents/sharing/tool-share.ts');
+  const { openToolShareKind } = await import('../../apps/llm/sharing/tool-share.ts');
   const { name, settings } = await readToolShare(mcp, flags);
   const init = { folder: process.cwd(), secrets: await openOwnSecrets(), warn: note };
   await runInForeground(await openToolShareKind(flags.name ?? name, settings, init), flags);
 }
 
 const openOwnSecrets = async () =>
-  (await import('../../agents/yaml/read-agent-file.ts')).openSecrets('The command');
+  (await import('../../apps/llm/agent-file/read-agent-file.ts')).openSecrets('The command');
 
 async function runInForeground(kind: AgentKind, flags: ForegroundFlags) {
   await (await import('./agent.ts')).runAgentsOf([kind], flags, { first: 0, count: 1, seconds: undefined });

@@ -16,10 +16,10 @@ import {
   newTaskSchema,
   openBoardSession,
   showBoardTask,
-} from '../../agents/board/index.ts';
-import { parseTaskList } from '../../agents/board/task-list.ts';
-import { findGitFolder } from '../../agents/git/index.ts';
-import { keepKey } from '../../agents/host/agent-home.ts';
+} from '../../apps/build/board/index.ts';
+import { parseTaskList } from '../../apps/build/board/task-list.ts';
+import { findGitFolder } from '../../apps/build/git/index.ts';
+import { keepKey } from '../../apps/host/agent-home.ts';
 import {
   type Agent,
   type AgentKey,

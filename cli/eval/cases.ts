@@ -1,8 +1,8 @@
 /** The files beside the cases of `ampmesh eval` and `ampmesh trial`: attachments and document folders. */
 import { readdirSync, statSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
-import { checkAttachments } from '../../agents/files/attachments.ts';
 import { type EvalCase, parseCases } from '../../analysis/cases.ts';
+import { checkAttachments } from '../../apps/documents/files/attachments.ts';
 
 /** @throws AmpError AMP-1502 for invalid cases, or for a file that cannot be attached */
 export function readCases(path: string): readonly EvalCase[] {

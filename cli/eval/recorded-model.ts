@@ -1,7 +1,7 @@
 /** Wraps an LLM so that its calls are counted, recorded and replayed. */
 import { existsSync } from 'node:fs';
 import { idOf, type RecordedAnswer, readAnswers, recordAnswer } from '../../analysis/recording.ts';
-import type { Model } from '../../client/llm/index.ts';
+import type { Model } from '../../apps/llm/agent/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 
 export interface Recording {

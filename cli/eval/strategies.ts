@@ -1,10 +1,11 @@
 /** The ways of answering that `ampmesh eval` compares. Teams run on a real node that the evaluation starts for itself. */
 import { mkdirSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { attachmentReader } from '../../agents/documents/attachment-reader.ts';
-import { serveFolder } from '../../agents/documents/serve-folder.ts';
-import { checkAttachments, upload } from '../../agents/files/attachments.ts';
 import type { EvalCase } from '../../analysis/cases.ts';
+import { checkAttachments, upload } from '../../apps/documents/files/attachments.ts';
+import { attachmentReader } from '../../apps/documents/host/attachment-reader.ts';
+import { serveFolder } from '../../apps/documents/host/serve-folder.ts';
+import type { ModelOption } from '../../apps/llm/agent/index.ts';
 import {
   type AskInit,
   ask,
@@ -13,7 +14,6 @@ import {
   type ModelAgentInit,
   serveModel,
 } from '../../client/index.ts';
-import type { ModelOption } from '../../client/llm/index.ts';
 import { createWordSimilarity } from '../../node/adapters/embedders/open-words.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { decodeSavedText } from '../../protocol/text/index.ts';

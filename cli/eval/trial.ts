@@ -1,8 +1,9 @@
 /** `ampmesh trial`: gives the same jobs to two agents, such as two versions of one file, and compares their answers. */
-import { checkAttachments, upload } from '../../agents/files/attachments.ts';
+
 import { checkAnswer, type EvalCase } from '../../analysis/cases.ts';
 import { wilsonInterval } from '../../analysis/intervals.ts';
 import { meanOf } from '../../analysis/statistics.ts';
+import { checkAttachments, upload } from '../../apps/documents/files/attachments.ts';
 import { type Agent, type AskInit, ask, composeAnswer, rateAnswer } from '../../client/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 

@@ -1,11 +1,12 @@
 /** Gives one case to every agent that bids for it, scores their answers, and optionally records the scores. */
-import { checkAttachments, upload } from '../../agents/files/attachments.ts';
+
 import { checkAnswer, type EvalCase, scoreReply } from '../../analysis/cases.ts';
 import { meanOf } from '../../analysis/statistics.ts';
-import { readableText } from '../../client/answer/index.ts';
-import { passagesPart } from '../../client/documents/index.ts';
+import { passagesPart } from '../../apps/documents/client/index.ts';
+import { checkAttachments, upload } from '../../apps/documents/files/attachments.ts';
+import { readableText } from '../../apps/jobs/answer/index.ts';
+import type { JobOffer } from '../../apps/jobs/job/index.ts';
 import { type Agent, type AskInit, ask, composeAnswer, type JobResult } from '../../client/index.ts';
-import type { JobOffer } from '../../client/job/index.ts';
 import type { Did } from '../../protocol/brand.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { learningFeature } from '../../protocol/selection/index.ts';

@@ -2,7 +2,7 @@
 import { constants, copyFileSync, readdirSync, readFileSync } from 'node:fs';
 import { basename, dirname } from 'node:path';
 import { createTwoFilesPatch, FILE_HEADERS_ONLY } from 'diff';
-import { readAgentFile, readSaved } from '../../agents/yaml/read-agent-file.ts';
+import { readAgentFile, readSaved } from '../../apps/llm/agent-file/read-agent-file.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { confirm } from '../confirm.ts';
 import { replaceFile } from '../edit-file.ts';

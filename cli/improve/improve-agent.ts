@@ -1,7 +1,7 @@
 /** `ampmesh agent improve`: searches for better instructions, shows the evidence and the cost, and lets the user decide. */
 import { rmSync } from 'node:fs';
-import type { AgentFile } from '../../agents/yaml/agent-fields.ts';
-import { readAgentFile, readSaved } from '../../agents/yaml/read-agent-file.ts';
+import type { AgentFile } from '../../apps/llm/agent-file/agent-fields.ts';
+import { readAgentFile, readSaved } from '../../apps/llm/agent-file/read-agent-file.ts';
 import { countOf } from '../../protocol/count-of.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { oneLine } from '../../protocol/fence.ts';

@@ -1,14 +1,14 @@
 /** Runs the agent of a file on a node of its own, with any version of its instructions, and counts what the LLMs cost. */
 import { dirname, resolve } from 'node:path';
-import { findEnclosingRule } from '../../agents/documents/private-places.ts';
-import { checkFolder } from '../../agents/documents/serve-folder.ts';
-import type { AgentFile } from '../../agents/yaml/agent-fields.ts';
-import { resolveModel, toDirectChoice } from '../../agents/yaml/local-model.ts';
-import { openChoice } from '../../agents/yaml/open-llm.ts';
-import { listModels, openSecrets } from '../../agents/yaml/read-agent-file.ts';
 import type { EvalCase } from '../../analysis/cases.ts';
-import { errorTextOf } from '../../client/job/index.ts';
-import { countTokens, type Model, type ModelOption, priceOfCall } from '../../client/llm/index.ts';
+import { findEnclosingRule } from '../../apps/documents/host/private-places.ts';
+import { checkFolder } from '../../apps/documents/host/serve-folder.ts';
+import { errorTextOf } from '../../apps/jobs/job/index.ts';
+import { countTokens, type Model, type ModelOption, priceOfCall } from '../../apps/llm/agent/index.ts';
+import type { AgentFile } from '../../apps/llm/agent-file/agent-fields.ts';
+import { resolveModel, toDirectChoice } from '../../apps/llm/agent-file/local-model.ts';
+import { openChoice } from '../../apps/llm/agent-file/open-llm.ts';
+import { listModels, openSecrets } from '../../apps/llm/agent-file/read-agent-file.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { openRecording } from '../eval/recorded-model.ts';
 import { startTeam } from '../eval/strategies.ts';

@@ -1,14 +1,14 @@
 /** Has an LLM read an agent's mistakes and its users' feedback, and write new instructions. */
 import { basename } from 'node:path';
 import { type EvalCase, scoredChars } from '../../analysis/cases.ts';
-import { errorTextOf, withRetries } from '../../client/job/index.ts';
+import { errorTextOf, withRetries } from '../../apps/jobs/job/index.ts';
 import {
   type Block,
   fitWindow,
   type ModelAnswer,
   type ModelOption,
   readWindow,
-} from '../../client/llm/index.ts';
+} from '../../apps/llm/agent/index.ts';
 import { fenceRule, revealHidden } from '../../protocol/fence.ts';
 import type { Feedback } from '../answer-cache/own-feedback.ts';
 import type { Attempt, Reply } from './search-instructions.ts';

@@ -1,8 +1,8 @@
 /** `ampmesh ask --detach`: starts a job that the mesh runs without this process. */
 
-import { checkAttachments, upload } from '../../agents/files/attachments.ts';
-import { openJobs, type StartJobInit } from '../../client/detached/index.ts';
-import { hasOwnPermissions } from '../../client/documents/index.ts';
+import { hasOwnPermissions } from '../../apps/documents/client/index.ts';
+import { checkAttachments, upload } from '../../apps/documents/files/attachments.ts';
+import { openJobs, type StartJobInit } from '../../apps/jobs/detached/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { describeRedundancy } from '../../protocol/raft/redundancy.ts';
 import type { RecallChoice } from '../answer-cache/cached-ask.ts';

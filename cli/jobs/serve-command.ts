@@ -1,9 +1,9 @@
 /** `ampmesh queue serve`: any program as a worker, started once for each task, without a shell. */
 
-import { checkStartable } from '../../agents/adapters/command-worker.ts';
-import { runInFolder } from '../../agents/adapters/queue-command.ts';
-import { findBranch } from '../../agents/board/branch.ts';
-import { Board, boardNamePattern, findBoard } from '../../agents/board/index.ts';
+import { findBranch } from '../../apps/build/board/branch.ts';
+import { Board, boardNamePattern, findBoard } from '../../apps/build/board/index.ts';
+import { checkStartable } from '../../apps/launch/adapters/command-worker.ts';
+import { runInFolder } from '../../apps/launch/adapters/queue-command.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { ServeBoardFlags } from '../board/serve-board.ts';
 import { note } from '../screen.ts';

@@ -1,7 +1,11 @@
 /** Divides the attachments of `ask --each --vote` into units of work that are done, saved and resumed as a whole. */
 import { hash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import { type AttachedFile, checkAttachments, mediaTypeOfName } from '../../agents/files/attachments.ts';
+import {
+  type AttachedFile,
+  checkAttachments,
+  mediaTypeOfName,
+} from '../../apps/documents/files/attachments.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { ItemKind } from '../../protocol/job/messages.ts';
 import { isTableName, readRows } from './read-rows.ts';
@@ -73,8 +77,8 @@ async function listLines(
           );
     return rows.map((row, at) => [`row ${at + 2}`, describe(row), cellsOf(row)] as const);
   }
-  const { readAttachment } = await import('../../client/llm/index.ts');
-  const { attachmentReader } = await import('../../agents/documents/attachment-reader.ts');
+  const { readAttachment } = await import('../../apps/llm/agent/index.ts');
+  const { attachmentReader } = await import('../../apps/documents/host/attachment-reader.ts');
   const reference = {
     name,
     mediaType: mediaTypeOfName(name),

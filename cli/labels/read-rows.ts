@@ -1,5 +1,5 @@
 /** Reads a table of items or labels as text cells, however a spreadsheet has saved it. */
-import { readRecords, tableBytesMax } from '../../agents/files/table/table.ts';
+import { readRecords, tableBytesMax } from '../../apps/documents/files/table/table.ts';
 import { AmpError } from '../../protocol/errors.ts';
 
 export const isTableName = (name: string) => /\.(?:csv|tsv|xlsx|xls|ods)$/i.test(name);

@@ -2,7 +2,7 @@
 import { hash } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { createFileNames } from '../../agents/files/file-names.ts';
+import { createFileNames } from '../../apps/host/file-names.ts';
 import { connectAgent, createAgentKey, makeId } from '../../client/connection/index.ts';
 import { countOf } from '../../protocol/count-of.ts';
 import {

@@ -7,9 +7,9 @@ import { appendFileSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSyn
 import { dirname, join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import * as z from 'zod';
-import { Board, findBoard, findReadyTask } from '../../agents/board/index.ts';
-import { readWorkerName } from '../../agents/git/index.ts';
-import { folderOfAgents } from '../../agents/host/agent-home.ts';
+import { Board, findBoard, findReadyTask } from '../../apps/build/board/index.ts';
+import { readWorkerName } from '../../apps/build/git/index.ts';
+import { folderOfAgents } from '../../apps/host/agent-home.ts';
 import { connectAgent, createAgentKey } from '../../client/connection/index.ts';
 import { findNodes } from '../find-nodes.ts';
 import { json, print } from '../screen.ts';

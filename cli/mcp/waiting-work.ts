@@ -1,7 +1,7 @@
 /** What waits in an assistant's inbox, as a file for its hook. The hook cannot open the database, which the MCP server locks. */
 import { existsSync, readdirSync, readFileSync, realpathSync } from 'node:fs';
 import { join, sep } from 'node:path';
-import { folderOfAgents } from '../../agents/host/agent-home.ts';
+import { folderOfAgents } from '../../apps/host/agent-home.ts';
 import { writePrivateFile } from '../../node/local/private-file.ts';
 import type { Assistant } from '../../server/mcp/assistant.ts';
 

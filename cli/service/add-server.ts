@@ -1,7 +1,7 @@
 /** `ampmesh add ollama`, `add URL` and `add --mcp`. */
 
 import { existsSync } from 'node:fs';
-import type { ModelShareSettings, ToolShareSettings } from '../../agents/sharing/share-settings.ts';
+import type { ModelShareSettings, ToolShareSettings } from '../../apps/llm/sharing/share-settings.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { toPartName } from '../../server/service/index.ts';
 import { describeEntry, openPart } from '../../server/service/part-kinds.ts';
@@ -102,14 +102,14 @@ async function tryServer(name: string, entry: PartEntry): Promise<void> {
   // A key that was given earlier may be known only to the service.
   for (const [variable, value] of Object.entries(readServiceVariables()))
     if (JSON.stringify(entry).includes(`"env:${variable}"`)) process.env[variable] ??= value;
-  const { openSecrets } = await import('../../agents/yaml/read-agent-file.ts');
+  const { openSecrets } = await import('../../apps/llm/agent-file/read-agent-file.ts');
   const secrets = openSecrets('The command');
   const { models, cwd = '.', ...options } = (await openPart(entry)).settings as PartEntry;
   if (models !== undefined) {
-    const { readModelServer } = await import('../../agents/sharing/model-share.ts');
+    const { readModelServer } = await import('../../apps/llm/sharing/model-share.ts');
     return void (await readModelServer(name, { url: models, ...options } as ModelShareSettings, secrets));
   }
-  const { openToolShareKind } = await import('../../agents/sharing/tool-share.ts');
+  const { openToolShareKind } = await import('../../apps/llm/sharing/tool-share.ts');
   const init = { folder: resolveStatePath(String(cwd)), secrets, warn: note };
   await (await openToolShareKind(name, options as ToolShareSettings, init)).close?.();
 }

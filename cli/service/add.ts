@@ -2,10 +2,10 @@
 
 import { existsSync, statSync } from 'node:fs';
 import { basename, extname, resolve } from 'node:path';
-import { readAudienceFile } from '../../agents/documents/audience-file.ts';
-import { folderOfAgent } from '../../agents/host/agent-home.ts';
+import { describeRule } from '../../apps/documents/client/index.ts';
+import { readAudienceFile } from '../../apps/documents/host/audience-file.ts';
+import { folderOfAgent } from '../../apps/host/agent-home.ts';
 import { reasonOf } from '../../client/connection/index.ts';
-import { describeRule } from '../../client/documents/index.ts';
 import { fetchModels } from '../../client/models/index.ts';
 import { proxyVariable } from '../../node/adapters/proxy-fetch.ts';
 import { AmpError } from '../../protocol/errors.ts';
@@ -92,7 +92,7 @@ async function addAgentFile(path: string, flags: AddFlags): Promise<PartStatus> 
       'AMP-1502',
       'Those flags are for a folder. In an agent file, use the field `knowledge`.',
     );
-  const { readAgentFile } = await import('../../agents/yaml/read-agent-file.ts');
+  const { readAgentFile } = await import('../../apps/llm/agent-file/read-agent-file.ts');
   const file = readAgentFile(path);
   await saveSecretsNamedIn(JSON.stringify(file));
   return addPart(flags.name ?? toPartName(file.name), { agent: path });

@@ -1,11 +1,11 @@
 /** Makes the real LLM and tool calls of a simulation, in the same way as agents on real nodes. */
 import { dirname } from 'node:path';
-import { openModel } from '../../agents/providers/open-model.ts';
-import { openFileTools } from '../../agents/tools/file-tools.ts';
-import { listModels, openSecrets, readAgentFile } from '../../agents/yaml/read-agent-file.ts';
 import type { RecordedAnswer, RecordedQuestion } from '../../analysis/recording.ts';
-import { errorTextOf } from '../../client/job/index.ts';
-import type { Model } from '../../client/llm/index.ts';
+import { errorTextOf } from '../../apps/jobs/job/index.ts';
+import type { Model } from '../../apps/llm/agent/index.ts';
+import { listModels, openSecrets, readAgentFile } from '../../apps/llm/agent-file/read-agent-file.ts';
+import { openModel } from '../../apps/llm/providers/open-model.ts';
+import { openFileTools } from '../../apps/llm/tools/file-tools.ts';
 import { type CallModel, type SimModelSettings, toolsModel } from '../../sim/llm/index.ts';
 
 /** The same defaults as in an agent file. */

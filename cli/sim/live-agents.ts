@@ -1,6 +1,6 @@
 /** Runs a scenario with user-written agents on real local nodes, in real time and over real sockets. */
 
-import { runBehaviourAgents } from '../../agents/host/run-agents.ts';
+import { runBehaviourAgents } from '../../apps/host/run-agents.ts';
 import type { Behaviour, BehaviourContext, ThinkingContext } from '../../protocol/behaviour.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { RandomStream } from '../../sim/clock/random.ts';

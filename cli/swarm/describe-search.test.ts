@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { type Entry, type Swarm, type SwarmTerms, SwarmView } from '../../client/swarm/index.ts';
+import { type Entry, type Swarm, type SwarmTerms, SwarmView } from '../../apps/swarm/client/index.ts';
 import type { Did } from '../../protocol/brand.ts';
 import { describeSearch, listFailingWorkers, summariseSearch } from './describe-search.ts';
 

@@ -6,7 +6,7 @@ import {
   type Swarm,
   type SwarmResult,
   type SwarmView,
-} from '../../client/swarm/index.ts';
+} from '../../apps/swarm/client/index.ts';
 import { countOf } from '../../protocol/count-of.ts';
 import { oneLine } from '../../protocol/fence.ts';
 import { describeAmounts } from '../ask/budget.ts';

@@ -2,9 +2,9 @@
 import { existsSync, realpathSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, isAbsolute, sep } from 'node:path';
-import { checkAcpCommand } from '../../agents/adapters/acp-session.ts';
-import { type Editor, editWithAcp, editWithLlm, editWithProgram } from '../../agents/swarm/index.ts';
-import { openBuilder, openWorkspace, readBuilderFile } from '../../agents/yaml/open-builder.ts';
+import { checkAcpCommand } from '../../apps/build/acp-session.ts';
+import { openBuilder, openWorkspace, readBuilderFile } from '../../apps/launch/yaml/open-builder.ts';
+import { type Editor, editWithAcp, editWithLlm, editWithProgram } from '../../apps/swarm/host/index.ts';
 import type { Agent } from '../../client/connection/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { readCount } from '../board/plan-build.ts';

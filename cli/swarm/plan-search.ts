@@ -1,17 +1,17 @@
 /** The start of a search: it checks the repository, measures the last commit, and asks for approval. */
-import { readPath } from '../../agents/board/board.ts';
-import { openLocalBranch } from '../../agents/board/local-branch.ts';
-import { withWorkingCopy } from '../../agents/board/with-working-copy.ts';
-import { describeProtected, isProtected, listUnguarded, runChecksAt } from '../../agents/build/index.ts';
-import { git, tryGit } from '../../agents/git/index.ts';
+import { readPath } from '../../apps/build/board/board.ts';
+import { openLocalBranch } from '../../apps/build/board/local-branch.ts';
+import { withWorkingCopy } from '../../apps/build/board/with-working-copy.ts';
+import { git, tryGit } from '../../apps/build/git/index.ts';
+import { describeProtected, isProtected, listUnguarded, runChecksAt } from '../../apps/build/team/index.ts';
+import { measureStart, publishSwarm } from '../../apps/swarm/client/index.ts';
 import {
   listScorerFiles,
   openRepositorySearch,
   openSearchRepository,
   type RepositoryTerms,
-} from '../../agents/swarm/index.ts';
+} from '../../apps/swarm/host/index.ts';
 import { type Agent, reasonOf } from '../../client/connection/index.ts';
-import { measureStart, publishSwarm } from '../../client/swarm/index.ts';
 import { countOf } from '../../protocol/count-of.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { describeAmounts, parseBudget } from '../ask/budget.ts';

@@ -1,10 +1,11 @@
 /** `ampmesh build` as a swarm search: starts, resumes, cancels or joins one. */
 import { writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { findBoard } from '../../agents/board/board.ts';
-import { listWeakenedTests } from '../../agents/build/guard-tests.ts';
-import { findGitFolder, tryGit } from '../../agents/git/index.ts';
-import { closeWhenDown } from '../../agents/host/close-when-down.ts';
+import { findBoard } from '../../apps/build/board/board.ts';
+import { findGitFolder, tryGit } from '../../apps/build/git/index.ts';
+import { listWeakenedTests } from '../../apps/build/team/guard-tests.ts';
+import { closeWhenDown } from '../../apps/host/close-when-down.ts';
+import { measureStart, runSwarm, Swarm } from '../../apps/swarm/client/index.ts';
 import {
   joinRepositorySearches,
   openRepositorySearch,
@@ -12,9 +13,8 @@ import {
   type RepositorySearch,
   type Revision,
   repositoryTermsSchema,
-} from '../../agents/swarm/index.ts';
+} from '../../apps/swarm/host/index.ts';
 import type { Agent } from '../../client/connection/index.ts';
-import { measureStart, runSwarm, Swarm } from '../../client/swarm/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { oneLine } from '../../protocol/fence.ts';
 import type { Terminal } from '../board/plan-build.ts';

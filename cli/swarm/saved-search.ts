@@ -1,7 +1,7 @@
 /** What a repository keeps of its latest search. The holdout command is only here, so that no worker sees it. */
 import { existsSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { findGitFolder, findRepository } from '../../agents/git/index.ts';
+import { findGitFolder, findRepository } from '../../apps/build/git/index.ts';
 import { writePrivateFile } from '../../node/local/private-file.ts';
 import type { SearchReport } from './describe-search.ts';
 

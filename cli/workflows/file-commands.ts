@@ -3,8 +3,8 @@
 import { existsSync, writeFileSync } from 'node:fs';
 import { parse } from 'node:path';
 import { stringify } from 'yaml';
-import { checkAttachments, upload } from '../../agents/files/attachments.ts';
-import { findBaseCommit } from '../../agents/git/index.ts';
+import { findBaseCommit } from '../../apps/build/git/index.ts';
+import { checkAttachments, upload } from '../../apps/documents/files/attachments.ts';
 import {
   checkFlow,
   checkRules,
@@ -17,7 +17,7 @@ import {
   readMeshRules,
   setMeshRules,
   type WrittenRules,
-} from '../../client/workflow/index.ts';
+} from '../../apps/workflows/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { confirm } from '../confirm.ts';
 import { exitCodes } from '../exit.ts';

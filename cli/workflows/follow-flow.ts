@@ -5,16 +5,16 @@
 import { globSync, mkdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { saveFile } from '../../agents/files/fetch-file.ts';
-import { createFileNames } from '../../agents/files/file-names.ts';
-import type { Agent } from '../../client/connection/index.ts';
+import { saveFile } from '../../apps/host/fetch-file.ts';
+import { createFileNames } from '../../apps/host/file-names.ts';
 import {
   describeFlowState,
   type FlowShown,
   type Flows,
   listEffects,
   outputText,
-} from '../../client/workflow/index.ts';
+} from '../../apps/workflows/index.ts';
+import type { Agent } from '../../client/connection/index.ts';
 import { countOf } from '../../protocol/count-of.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { oneLine } from '../../protocol/fence.ts';

@@ -6,7 +6,7 @@
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
-import { checkFlow, type FlowShown, type FlowStep, type WrittenFlow } from '../../client/workflow/index.ts';
+import { checkFlow, type FlowShown, type FlowStep, type WrittenFlow } from '../../apps/workflows/index.ts';
 import { homeFolder } from '../../node/local/home-folder.ts';
 import { writePrivateFile } from '../../node/local/private-file.ts';
 import { readLine } from '../../protocol/raft/index.ts';

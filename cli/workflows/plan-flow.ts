@@ -4,7 +4,6 @@
  */
 
 import { stringify } from 'yaml';
-import type { Agent } from '../../client/connection/index.ts';
 import {
   type CheckFlowInit,
   checkFlow,
@@ -19,7 +18,8 @@ import {
   outputText,
   runFlow,
   type WrittenFlow,
-} from '../../client/workflow/index.ts';
+} from '../../apps/workflows/index.ts';
+import type { Agent } from '../../client/connection/index.ts';
 import { createSimilarity } from '../../discovery/embed/index.ts';
 import { countOf } from '../../protocol/count-of.ts';
 import { isDid } from '../../protocol/did.ts';

@@ -2,7 +2,7 @@ import { globSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { checkFlow } from '../../client/workflow/index.ts';
+import { checkFlow } from '../../apps/workflows/index.ts';
 import { checkSetNames, parseFlowText, readFlowFile } from './read-flow-file.ts';
 
 const check = (text: string) => parseFlowText(text, 'f.yaml').located(checkFlow);

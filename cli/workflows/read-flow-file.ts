@@ -1,8 +1,8 @@
 /** Reads a workflow or its rules from YAML. Each error is reported with file, line and column. */
 import { statSync } from 'node:fs';
 import { distance } from 'fastest-levenshtein';
-import { readSaved } from '../../agents/yaml/read-agent-file.ts';
-import { FlowMistakes, flowNameForm, type WrittenFlow } from '../../client/workflow/index.ts';
+import { readSaved } from '../../apps/llm/agent-file/read-agent-file.ts';
+import { FlowMistakes, flowNameForm, type WrittenFlow } from '../../apps/workflows/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { suggest } from '../../protocol/suggest.ts';
 import { describeYamlProblem, parseYamlFile, type YamlProblem } from '../../protocol/text/yaml-file.ts';

@@ -6,7 +6,7 @@ import {
   type FlowEntry,
   type FlowShown,
   outputText,
-} from '../../client/workflow/index.ts';
+} from '../../apps/workflows/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { printableLine } from '../../protocol/printable.ts';
 import { suggest } from '../../protocol/suggest.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { checkFlow } from '../../client/workflow/index.ts';
+import { checkFlow } from '../../apps/workflows/index.ts';
 import { suggestPattern } from './suggest-pattern.ts';
 
 test.each([

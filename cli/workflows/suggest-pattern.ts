@@ -1,5 +1,5 @@
 /** Suggests a workflow pattern for a goal, by keywords and semantic similarity. It calls no LLM. */
-import type { WrittenFlow } from '../../client/workflow/index.ts';
+import type { WrittenFlow } from '../../apps/workflows/index.ts';
 import { createSimilarity } from '../../discovery/embed/index.ts';
 import type { PastRun } from './past-runs.ts';
 

@@ -3,8 +3,8 @@
  * and fetches its inputs before working.
  */
 
-import { readCorrections } from '../../agents/files/table/corrections.ts';
-import { tableBytesMax } from '../../agents/files/table/table.ts';
+import { readCorrections } from '../../apps/documents/files/table/corrections.ts';
+import { tableBytesMax } from '../../apps/documents/files/table/table.ts';
 import { sleep } from '../../client/connection/index.ts';
 import type { Agent, Situation } from '../../client/index.ts';
 import { AmpError } from '../../protocol/errors.ts';

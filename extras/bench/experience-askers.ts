@@ -2,7 +2,7 @@
  * Two requesters for `bench experience`: one runs on a full peer, the other uses only the team history and is 100 times
  * faster.
  */
-import { keepProven } from '../../client/job/index.ts';
+import { keepProven } from '../../apps/jobs/job/index.ts';
 import { GradeBook } from '../../discovery/learning/grade-book.ts';
 import type { VectorSource } from '../../discovery/vector-source.ts';
 import { createMeshPeer } from '../../node/runtime/mesh-peer.ts';

@@ -2,14 +2,14 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { createShareKind } from '../../agents/documents/share-kind.ts';
-import { openModelKind } from '../../agents/yaml/llm-agent-kind.ts';
-import { addModelAdvice, findLocalAccess, findLocalModel } from '../../agents/yaml/local-model.ts';
+import { askDeadlineMs } from '../../apps/jobs/job/index.ts';
+import { createShareKind } from '../../apps/launch/folder/share-kind.ts';
+import { openModelKind } from '../../apps/launch/yaml/llm-agent-kind.ts';
+import { addModelAdvice, findLocalAccess, findLocalModel } from '../../apps/llm/agent-file/local-model.ts';
 import { summariseJob } from '../../cli/ask/job-summary.ts';
 import { showMarkdown } from '../../cli/ask/show-markdown.ts';
 import { runAsk } from '../../cli/run-ask.ts';
 import { block, json, print } from '../../cli/screen.ts';
-import { askDeadlineMs } from '../../client/job/index.ts';
 import { fetchModels } from '../../client/models/index.ts';
 import { readView } from '../../node/local/node-client.ts';
 import { rankChatModels } from '../../protocol/shared-models.ts';

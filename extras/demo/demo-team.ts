@@ -3,11 +3,11 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
-import { createShareKind } from '../../agents/documents/share-kind.ts';
-import type { AgentKind } from '../../agents/host/agent-kind.ts';
-import { openModelKind } from '../../agents/yaml/llm-agent-kind.ts';
-import { addModelAdvice, findLocalModel } from '../../agents/yaml/local-model.ts';
-import { findOwners } from '../../client/documents/index.ts';
+import { findOwners } from '../../apps/documents/client/index.ts';
+import type { AgentKind } from '../../apps/host/agent-kind.ts';
+import { createShareKind } from '../../apps/launch/folder/share-kind.ts';
+import { openModelKind } from '../../apps/launch/yaml/llm-agent-kind.ts';
+import { addModelAdvice, findLocalModel } from '../../apps/llm/agent-file/local-model.ts';
 import { type Agent, connectAgent, createAgentKey, createMemoryStore } from '../../client/index.ts';
 import type { NodeAccess } from '../../node/local/local-nodes.ts';
 

@@ -1,10 +1,6 @@
 /** Five nodes shorten one tour. Only the two faults are scripted: one agent reports false scores, and one node is killed. */
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { exitCodes } from '../../cli/exit.ts';
-import { json, type Line, print } from '../../cli/screen.ts';
-import { describeSearch, showProgress, summariseSearch } from '../../cli/swarm/describe-search.ts';
-import { type Agent, connectAgent, createAgentKey, sleep } from '../../client/connection/index.ts';
 import {
   antWorker,
   type Cities,
@@ -14,7 +10,11 @@ import {
   Swarm,
   shortestTour,
   startSwarm,
-} from '../../client/swarm/index.ts';
+} from '../../apps/swarm/client/index.ts';
+import { exitCodes } from '../../cli/exit.ts';
+import { json, type Line, print } from '../../cli/screen.ts';
+import { describeSearch, showProgress, summariseSearch } from '../../cli/swarm/describe-search.ts';
+import { type Agent, connectAgent, createAgentKey, sleep } from '../../client/connection/index.ts';
 import { readView } from '../../node/local/node-client.ts';
 import { findGreedyTour } from '../bench/swarm-search/problems.ts';
 import { type DemoMesh, startDemoMesh } from './demo-mesh.ts';

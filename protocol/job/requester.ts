@@ -1,6 +1,6 @@
 /**
  * The requester of one job, as a state machine: `bidding` until the offer window closes, `working` until the job is over,
- * then `ended`. `client/job/requester/run-job.ts` carries out its effects, and `testdata/` has transcripts.
+ * then `ended`. `apps/jobs/job/requester/run-job.ts` carries out its effects, and `testdata/` has transcripts.
  */
 import type { Did } from '../brand.ts';
 import type { Machine, MachineInput, SetTimer, TimerFired } from '../machine.ts';

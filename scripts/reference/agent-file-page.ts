@@ -1,5 +1,5 @@
 /** Generates the agent file reference page. */
-import { agentFields } from '../../agents/yaml/agent-fields.ts';
+import { agentFields } from '../../apps/llm/agent-file/agent-fields.ts';
 import { type Descriptions, renderFieldTable } from './field-table.ts';
 import { renderPage } from './markdown.ts';
 

@@ -1,5 +1,5 @@
 /** Generates the workflow file reference page. */
-import { flowForm, type StepKind, stepForms, stepKinds } from '../../client/workflow/index.ts';
+import { flowForm, type StepKind, stepForms, stepKinds } from '../../apps/workflows/index.ts';
 import { type Descriptions, renderFieldTable } from './field-table.ts';
 import { renderPage } from './markdown.ts';
 

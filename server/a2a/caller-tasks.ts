@@ -2,7 +2,7 @@
 import { Message, Part } from '@a2a-js/sdk';
 import { RequestMalformedError, UnsupportedOperationError } from '@a2a-js/sdk/errors';
 import * as z from 'zod';
-import { contentOfParts, partOfFile } from '../../agents/adapters/a2a-parts.ts';
+import { contentOfParts, partOfFile } from '../../apps/launch/adapters/a2a-parts.ts';
 import { type Agent, type Delivered, makeId, reasonOf } from '../../client/connection/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { askOptions } from '../../protocol/job/ask-options.ts';

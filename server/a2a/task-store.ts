@@ -1,7 +1,7 @@
 /** The A2A tasks of one caller, stored in the JSON of the specification. Each change goes to streams and webhooks. */
 import { EventEmitter } from 'node:events';
 import { TaskNotFoundError } from '@a2a-js/sdk/errors';
-import { partOfContent } from '../../agents/adapters/a2a-parts.ts';
+import { partOfContent } from '../../apps/launch/adapters/a2a-parts.ts';
 import type { TeamContent } from '../../client/connection/index.ts';
 import type { CallerAnswer } from '../callers/ask-for-caller.ts';
 import { openIntegrationRows } from '../callers/caller-records.ts';

@@ -1,12 +1,12 @@
 /** Translates between `client/ask` and the integrations: MCP, A2A and the OpenAI API. */
 
-import { composeAnswer, continueConversation, type JobAnswer } from '../../client/answer/index.ts';
-import type { RecalledResult } from '../../client/answer-cache/index.ts';
-import { askVia, attachedRunner, type RunnerEvent, streamAnswer } from '../../client/ask/index.ts';
+import { unsourcedReason } from '../../apps/documents/client/index.ts';
+import { composeAnswer, continueConversation, type JobAnswer } from '../../apps/jobs/answer/index.ts';
+import { askVia, attachedRunner, type RunnerEvent, streamAnswer } from '../../apps/jobs/ask/index.ts';
+import type { RecalledResult } from '../../apps/jobs/cache/index.ts';
+import { awaitDetached, createDetachedRunner } from '../../apps/jobs/detached/index.ts';
+import type { AskInit, JobResult } from '../../apps/jobs/job/index.ts';
 import { reasonOf } from '../../client/connection/index.ts';
-import { awaitDetached, createDetachedRunner } from '../../client/detached/index.ts';
-import { unsourcedReason } from '../../client/documents/index.ts';
-import type { AskInit, JobResult } from '../../client/job/index.ts';
 import type { AskOptions } from '../../protocol/job/ask-options.ts';
 import type { Evidence } from '../../protocol/job/messages.ts';
 import type { FileReference } from '../../protocol/messages.ts';

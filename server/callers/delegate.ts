@@ -1,6 +1,6 @@
 /** The agent that represents a caller of another protocol on the mesh. It outlives its connections. */
 
-import { type AnswerStore, pruneAnswers } from '../../client/answer-cache/index.ts';
+import { type AnswerStore, pruneAnswers } from '../../apps/jobs/cache/index.ts';
 import {
   type Agent,
   type AgentInit,

@@ -1,5 +1,5 @@
 /** The jobs that an assistant has started. They continue after the tool call returns, and their answers are stored. */
-import type { RunnerEvent } from '../../client/ask/index.ts';
+import type { RunnerEvent } from '../../apps/jobs/ask/index.ts';
 import { makeId, reasonOf } from '../../client/connection/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { oneLine } from '../../protocol/fence.ts';

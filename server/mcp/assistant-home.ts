@@ -8,7 +8,7 @@ import {
   folderOfAgents,
   isRunningElsewhere,
   openAgentHome,
-} from '../../agents/host/agent-home.ts';
+} from '../../apps/host/agent-home.ts';
 import { AmpError } from '../../protocol/errors.ts';
 
 /** Leaves space for a number within the 64 characters of a name. */

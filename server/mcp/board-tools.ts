@@ -9,7 +9,7 @@ import {
   describeUnseen,
   newTaskSchema,
   showBoardTask,
-} from '../../agents/board/index.ts';
+} from '../../apps/build/board/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { McpTool } from './mcp-call.ts';
 import { waitSecondsMax } from './tools.ts';

@@ -1,8 +1,9 @@
 /** An assistant's mail: what came and is unread, what it sent, and how far that got. */
-import { castVote, describeBallot, readVote, type TextBallot } from '../../agents/adapters/ballots.ts';
+
+import { isOwnerReply } from '../../apps/documents/client/index.ts';
+import { castVote, describeBallot, readVote, type TextBallot } from '../../apps/launch/adapters/ballots.ts';
 import type { Agent, AgentStore, Delivered, Receipt } from '../../client/connection/index.ts';
 import { makeId } from '../../client/connection/index.ts';
-import { isOwnerReply } from '../../client/documents/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { Draft, FileReference } from '../../protocol/messages.ts';
 import { openIntegrationRows } from '../callers/caller-records.ts';

@@ -1,8 +1,8 @@
 /** The MCP server of one assistant, for one connection or one HTTP request. */
 import { isUtf8 } from 'node:buffer';
 import { McpServer, ResourceTemplate, type ServerContext } from '@modelcontextprotocol/server';
-import type { BoardSession } from '../../agents/board/index.ts';
-import { readSmallFile } from '../../agents/files/fetch-file.ts';
+import type { BoardSession } from '../../apps/build/board/index.ts';
+import { readSmallFile } from '../../apps/host/fetch-file.ts';
 import type { Agent } from '../../client/connection/index.ts';
 import { readProjectVersion } from '../../node/package-info.ts';
 import { type Access, authorize } from '../../node/permissions/index.ts';

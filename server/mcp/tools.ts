@@ -1,9 +1,6 @@
 /** The MCP tools. Each needs a row in the permission table, or this file does not compile. */
 
 import * as z from 'zod';
-import { type DescribedOperation, meshOperations } from '../../agents/tools/mesh-operations.ts';
-import type { Agent } from '../../client/connection/index.ts';
-import { makeId } from '../../client/connection/index.ts';
 import {
   type DocumentTool,
   describeSearch,
@@ -13,7 +10,10 @@ import {
   searchDocuments,
   searchToolDescription,
   withFilter,
-} from '../../client/documents/index.ts';
+} from '../../apps/documents/client/index.ts';
+import { type DescribedOperation, meshOperations } from '../../apps/llm/tools/mesh-operations.ts';
+import type { Agent } from '../../client/connection/index.ts';
+import { makeId } from '../../client/connection/index.ts';
 import type { McpToolName } from '../../node/permissions/integration-operations.ts';
 import { isDid } from '../../protocol/did.ts';
 import { AmpError } from '../../protocol/errors.ts';

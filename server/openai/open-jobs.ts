@@ -3,7 +3,7 @@
  * An equal request therefore attaches to the first one's job, until somebody has received its answer.
  */
 import { EventEmitter } from 'node:events';
-import type { AskInit } from '../../client/job/index.ts';
+import type { AskInit } from '../../apps/jobs/job/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { CallerAnswer } from '../callers/ask-for-caller.ts';
 

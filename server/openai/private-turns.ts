@@ -1,7 +1,7 @@
 /** A chat client sends earlier answers back as plain text. This restores the labels of those from private folders. */
 import { hash } from 'node:crypto';
+import type { AskInit } from '../../apps/jobs/job/index.ts';
 import type { AgentStore } from '../../client/connection/index.ts';
-import type { AskInit } from '../../client/job/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { Turn } from '../../protocol/job/messages.ts';
 import {

@@ -2,7 +2,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { unwatchFile, watchFile } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
-import { runKind } from '../../agents/host/run-kind.ts';
+import { runKind } from '../../apps/host/run-kind.ts';
 import { stopMs } from '../../node/local/follow-supervisor.ts';
 import { type NodeAccess, relocateNode } from '../../node/local/local-nodes.ts';
 import { Backoff, crashLoopCount, describeFailure } from './backoff.ts';

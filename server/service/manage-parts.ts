@@ -3,15 +3,15 @@
 import { existsSync, realpathSync, statSync } from 'node:fs';
 import { basename, dirname, resolve, sep } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { changeAudienceFile, readAudienceFile } from '../../agents/documents/audience-file.ts';
-import { hasCommonName, hasSameFiles, markFileOf } from '../../agents/documents/folder-presence.ts';
-import { type Listing, listFolder } from '../../agents/documents/list-folder.ts';
+import { changeAudienceFile, readAudienceFile } from '../../apps/documents/host/audience-file.ts';
+import { hasCommonName, hasSameFiles, markFileOf } from '../../apps/documents/host/folder-presence.ts';
+import { type Listing, listFolder } from '../../apps/documents/host/list-folder.ts';
 import {
   findEnclosingRule,
   findMovedPrivate,
   openPrivatePlaces,
-} from '../../agents/documents/private-places.ts';
-import { folderOfAgent } from '../../agents/host/agent-home.ts';
+} from '../../apps/documents/host/private-places.ts';
+import { folderOfAgent } from '../../apps/host/agent-home.ts';
 import { machineName } from '../../node/local/home-folder.ts';
 import { accessOf, listLocalNodes } from '../../node/local/local-nodes.ts';
 import { readView } from '../../node/local/node-client.ts';

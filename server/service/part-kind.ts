@@ -1,7 +1,7 @@
 /** The interface of a kind of part that runs in the service's shared process. */
 import type { ZodType } from 'zod';
-import type { AgentKind } from '../../agents/host/agent-kind.ts';
-import type { RunKindInit } from '../../agents/host/run-kind.ts';
+import type { AgentKind } from '../../apps/host/agent-kind.ts';
+import type { RunKindInit } from '../../apps/host/run-kind.ts';
 import type { NodeAccess } from '../../node/local/local-nodes.ts';
 import type { PartHealth } from './service-client.ts';
 

@@ -2,9 +2,9 @@
 import { existsSync, mkdirSync, readdirSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import * as z from 'zod';
-import { KindPool } from '../../agents/autoscaler/agent-pool.ts';
-import { readScalingFile } from '../../agents/autoscaler/scaling-file.ts';
-import { readSaved } from '../../agents/yaml/read-agent-file.ts';
+import { KindPool } from '../../apps/launch/autoscaler/agent-pool.ts';
+import { readScalingFile } from '../../apps/launch/autoscaler/scaling-file.ts';
+import { readSaved } from '../../apps/llm/agent-file/read-agent-file.ts';
 import { reasonOf } from '../../client/connection/index.ts';
 import type { IntegrationHost } from '../../node/http/integrations.ts';
 import { writePrivateFile } from '../../node/local/private-file.ts';

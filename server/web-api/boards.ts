@@ -1,12 +1,12 @@
 /** Task boards for the web UI, read through the viewer's own agent. */
-import { findBranch } from '../../agents/board/branch.ts';
+import { findBranch } from '../../apps/build/board/branch.ts';
 import {
   Board,
   boardNamePattern,
   boardStates,
   listBoardTasks,
   showBoardTask,
-} from '../../agents/board/index.ts';
+} from '../../apps/build/board/index.ts';
 import { QueueLink } from '../../client/queue/index.ts';
 import type { Observability } from '../../node/observability/index.ts';
 import { AmpError } from '../../protocol/errors.ts';

@@ -1,12 +1,13 @@
 /** Lists and shows workflow runs through the viewer's own agent. The operator sees all runs. */
-import { reasonOf } from '../../client/connection/index.ts';
+
 import {
   describeFlowRun,
   describeFlowState,
   describeListedRun,
   openFlows,
   outputText,
-} from '../../client/workflow/index.ts';
+} from '../../apps/workflows/index.ts';
+import { reasonOf } from '../../client/connection/index.ts';
 import type { Observability } from '../../node/observability/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { PageViewer } from './person.ts';

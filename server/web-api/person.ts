@@ -1,6 +1,6 @@
 /** A web UI user as a mesh member: an agent with their name, key and token, and their inbox. */
 
-import { readableText } from '../../client/answer/index.ts';
+import { readableText } from '../../apps/jobs/answer/index.ts';
 import type { Delivered } from '../../client/connection/index.ts';
 import type { Observability } from '../../node/observability/index.ts';
 import type { Viewer } from '../../node/permissions/index.ts';

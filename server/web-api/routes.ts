@@ -5,7 +5,7 @@ import { resolve } from 'node:path';
 import { promisify } from 'node:util';
 import express, { type Request } from 'express';
 import type * as z from 'zod';
-import { listSharedFolders, readAccess } from '../../agents/documents/access-log.ts';
+import { listSharedFolders, readAccess } from '../../apps/documents/host/access-log.ts';
 import type { IntegrationHandler, IntegrationHost } from '../../node/http/integrations.ts';
 import { defaultPersonName } from '../../node/http/page-sessions.ts';
 import { hasRight } from '../../node/permissions/index.ts';

@@ -15,7 +15,7 @@ import {
   relevantScoreMin,
   type SearchResult,
   searchDocuments,
-} from '../../client/documents/index.ts';
+} from '../../apps/documents/client/index.ts';
 import type { PageViewer } from './person.ts';
 
 export const searchSchema = z.object({

@@ -1,6 +1,7 @@
 /** What the mesh shares with a viewer: folders and tools. `GET /shared-models` lists the models. */
+
+import { askOwner, listOwners } from '../../apps/documents/client/index.ts';
 import type { Agent } from '../../client/connection/index.ts';
-import { askOwner, listOwners } from '../../client/documents/index.ts';
 import { listTools } from '../../client/tools/index.ts';
 import type { Observability } from '../../node/observability/index.ts';
 import type { Did } from '../../protocol/brand.ts';

@@ -1,6 +1,5 @@
 /** Swarm searches for the web UI, read through the viewer's own agent. */
 import * as z from 'zod';
-import type { Agent } from '../../client/connection/index.ts';
 import {
   type Attempt,
   isRejected,
@@ -10,7 +9,8 @@ import {
   Swarm,
   type SwarmView,
   shortestTour,
-} from '../../client/swarm/index.ts';
+} from '../../apps/swarm/client/index.ts';
+import type { Agent } from '../../client/connection/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { PageViewer } from './person.ts';
 

@@ -3,9 +3,9 @@
  */
 
 import * as z from 'zod';
-import { castVote } from '../../agents/adapters/ballots.ts';
-import { mediaTypeOfName } from '../../agents/files/attachments.ts';
-import { askOrRecall, startJob } from '../../client/ask/index.ts';
+import { mediaTypeOfName } from '../../apps/documents/files/attachments.ts';
+import { askOrRecall, startJob } from '../../apps/jobs/ask/index.ts';
+import { castVote } from '../../apps/launch/adapters/ballots.ts';
 import { type Agent, reasonOf, type Saying } from '../../client/connection/index.ts';
 import { openMemory } from '../../client/graph/index.ts';
 import { moderateSpace } from '../../client/space/index.ts';

@@ -1,5 +1,5 @@
 /** The interface between the simulator and the team program. Data crosses it as JSON, because they are separate realms. */
-import type { AgentFile, ModelChoice } from '../../agents/yaml/agent-fields.ts';
+import type { AgentFile, ModelChoice } from '../../apps/llm/agent-file/agent-fields.ts';
 
 export interface TeamPlan {
   /** The agent files, by path. */

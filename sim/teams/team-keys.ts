@@ -2,8 +2,8 @@
 
 import { basename } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { type AgentFile, autoModel, secretForm } from '../../agents/yaml/agent-fields.ts';
-import { readAgentFile } from '../../agents/yaml/read-agent-file.ts';
+import { type AgentFile, autoModel, secretForm } from '../../apps/llm/agent-file/agent-fields.ts';
+import { readAgentFile } from '../../apps/llm/agent-file/read-agent-file.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { teamSizeMax } from '../../protocol/job/messages.ts';
 import { decodeSavedText } from '../../protocol/text/index.ts';

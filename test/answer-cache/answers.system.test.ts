@@ -2,9 +2,9 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
-import { memberWay } from '../../agents/adapters/member-flags.ts';
+import { recallAnswer } from '../../apps/jobs/cache/index.ts';
+import { memberWay } from '../../apps/launch/adapters/member-flags.ts';
 import { judgeTrial } from '../../cli/eval/trial.ts';
-import { recallAnswer } from '../../client/answer-cache/index.ts';
 import {
   type Agent,
   askOrRecall,

@@ -1,8 +1,8 @@
 /** Whether a question reaches the script that knows its answer. */
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { memberWay } from '../../agents/adapters/member-flags.ts';
-import { recallAnswer } from '../../client/answer-cache/index.ts';
+import { recallAnswer } from '../../apps/jobs/cache/index.ts';
+import { memberWay } from '../../apps/launch/adapters/member-flags.ts';
 import { makeId } from '../../client/connection/index.ts';
 import {
   type Agent,

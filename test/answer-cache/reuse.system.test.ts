@@ -1,7 +1,7 @@
 /** What the agents did decides whether an answer is reused: in every language, and through every interface. */
 import { beforeAll, expect, test, vi } from 'vitest';
-import { memberWay } from '../../agents/adapters/member-flags.ts';
-import { recallAnswer } from '../../client/answer-cache/index.ts';
+import { recallAnswer } from '../../apps/jobs/cache/index.ts';
+import { memberWay } from '../../apps/launch/adapters/member-flags.ts';
 import {
   type Agent,
   askOrRecall,

@@ -2,11 +2,11 @@
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { readBranch, uploadBundle } from '../../agents/board/branch.ts';
-import { findBoard, openBoardSession, showBoardTask } from '../../agents/board/index.ts';
-import { openLocalBranch } from '../../agents/board/local-branch.ts';
-import { type MergeQueueEvent, runMergeQueue } from '../../agents/board/merge-queue.ts';
-import { TaskLease } from '../../agents/board/task-lease.ts';
+import { readBranch, uploadBundle } from '../../apps/build/board/branch.ts';
+import { findBoard, openBoardSession, showBoardTask } from '../../apps/build/board/index.ts';
+import { openLocalBranch } from '../../apps/build/board/local-branch.ts';
+import { type MergeQueueEvent, runMergeQueue } from '../../apps/build/board/merge-queue.ts';
+import { TaskLease } from '../../apps/build/board/task-lease.ts';
 import { nodesInProcess } from '../harness/nodes.ts';
 import { cloneRepository, commitFiles, createRepository, runGit } from './repositories.ts';
 

@@ -4,12 +4,12 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'no
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { beforeAll, expect, onTestFinished, test, vi } from 'vitest';
-import { serveBoard } from '../../agents/board/board-worker.ts';
-import { uploadBundle } from '../../agents/board/branch.ts';
-import { findBoard, openBoardSession } from '../../agents/board/index.ts';
-import { openLocalBranch } from '../../agents/board/local-branch.ts';
-import { runMergeQueue } from '../../agents/board/merge-queue.ts';
-import { TaskLease } from '../../agents/board/task-lease.ts';
+import { serveBoard } from '../../apps/build/board/board-worker.ts';
+import { uploadBundle } from '../../apps/build/board/branch.ts';
+import { findBoard, openBoardSession } from '../../apps/build/board/index.ts';
+import { openLocalBranch } from '../../apps/build/board/local-branch.ts';
+import { runMergeQueue } from '../../apps/build/board/merge-queue.ts';
+import { TaskLease } from '../../apps/build/board/task-lease.ts';
 import { ampmesh, useIntegrationMesh } from '../integrations/integration-mesh.ts';
 import { cloneRepository, createRepository, runGit } from './repositories.ts';
 

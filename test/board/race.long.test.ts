@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
-import { findBoard } from '../../agents/board/index.ts';
+import { findBoard } from '../../apps/build/board/index.ts';
 import { connectAgent, createAgentKey } from '../../client/index.ts';
 import type { TaskRecord } from '../../protocol/queue/task-record.ts';
 import { buildCommand } from '../../scripts/build-command.ts';

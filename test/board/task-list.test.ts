@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { parseTaskList } from '../../agents/board/task-list.ts';
+import { parseTaskList } from '../../apps/build/board/task-list.ts';
 
 test.each([
   ['plain lines', 'a.txt', 'One\r\n\r\n#12 is slow\n{"text":"Two"}', ['One', '#12 is slow', 'Two']],

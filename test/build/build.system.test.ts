@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { text as readAll } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { beforeAll, expect, onTestFinished, test, vi } from 'vitest';
-import type { BuildReport } from '../../agents/build/index.ts';
+import type { BuildReport } from '../../apps/build/team/index.ts';
 import { openMemory } from '../../client/graph/index.ts';
 import { createRepository, runGit } from '../board/repositories.ts';
 import { until } from '../harness/nodes.ts';

@@ -2,8 +2,12 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
-import { findChangedCheck, listProtectedPaths, listWeakenedTests } from '../../agents/build/guard-tests.ts';
-import { findShortfall, readTestCounts } from '../../agents/build/test-counts.ts';
+import {
+  findChangedCheck,
+  listProtectedPaths,
+  listWeakenedTests,
+} from '../../apps/build/team/guard-tests.ts';
+import { findShortfall, readTestCounts } from '../../apps/build/team/test-counts.ts';
 import { commitFiles, createRepository, runGit } from '../board/repositories.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-guards-'));

@@ -2,16 +2,16 @@
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeAll, describe, expect, test, vi } from 'vitest';
-import { openBoardSession } from '../../agents/board/index.ts';
-import { withWorkingCopy } from '../../agents/board/with-working-copy.ts';
+import { openBoardSession } from '../../apps/build/board/index.ts';
+import { withWorkingCopy } from '../../apps/build/board/with-working-copy.ts';
 import {
   openSandbox,
   openScratchTools,
   readWorkspaceFile,
   runShell,
   type SandboxSettings,
-} from '../../agents/sandbox/index.ts';
-import { mayUseTool } from '../../client/llm/confine.ts';
+} from '../../apps/build/sandbox/index.ts';
+import { mayUseTool } from '../../apps/llm/agent/confine.ts';
 import { createRepository, runGit } from '../board/repositories.ts';
 import { until } from '../harness/nodes.ts';
 import { ampmesh, untilAble, useIntegrationMesh } from '../integrations/integration-mesh.ts';

@@ -6,7 +6,7 @@ import { spawnSync } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import type { BuildReport } from '../../agents/build/index.ts';
+import type { BuildReport } from '../../apps/build/team/index.ts';
 import { createRepository, runGit } from '../board/repositories.ts';
 import { ampmesh, useIntegrationMesh } from '../integrations/integration-mesh.ts';
 

@@ -3,9 +3,9 @@ import { mkdirSync, mkdtempSync, rmSync, utimesSync, writeFileSync } from 'node:
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { listFolder } from '../../agents/documents/list-folder.ts';
+import { listFolder } from '../../apps/documents/host/list-folder.ts';
+import type { ModelRequest } from '../../apps/llm/agent/index.ts';
 import { type Strategy, startTeam } from '../../cli/eval/strategies.ts';
-import type { ModelRequest } from '../../client/llm/index.ts';
 
 const current = {
   'fp.md': '# Finance Policy FP-2\n\nSupplier invoices above the threshold of £1,000 need director approval.',

@@ -3,12 +3,13 @@ import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { beforeAll, expect, onTestFinished, test, vi } from 'vitest';
-import { attachmentReader } from '../../agents/documents/attachment-reader.ts';
-import { createPassageExpert } from '../../agents/documents/passage-expert.ts';
-import type { Knowledge } from '../../agents/documents/serve-folder.ts';
-import { checkAttachments, mediaTypeOfName } from '../../agents/files/attachments.ts';
-import { openModel } from '../../agents/providers/open-model.ts';
-import { notFound } from '../../client/documents/index.ts';
+import { notFound } from '../../apps/documents/client/index.ts';
+import { checkAttachments, mediaTypeOfName } from '../../apps/documents/files/attachments.ts';
+import { attachmentReader } from '../../apps/documents/host/attachment-reader.ts';
+import type { Knowledge } from '../../apps/documents/host/serve-folder.ts';
+import { createPassageExpert } from '../../apps/launch/folder/passage-expert.ts';
+import type { ModelRequest } from '../../apps/llm/agent/index.ts';
+import { openModel } from '../../apps/llm/providers/open-model.ts';
 import {
   type Agent,
   ask,
@@ -20,7 +21,6 @@ import {
   runExpert,
   serveModel,
 } from '../../client/index.ts';
-import type { ModelRequest } from '../../client/llm/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { useIntegrationMesh } from '../integrations/integration-mesh.ts';
 import { startOwner, writeFiles } from './owners.ts';

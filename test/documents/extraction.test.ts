@@ -1,9 +1,9 @@
 import { utils, write } from '@e965/xlsx';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { extractDocument } from '../../agents/documents/extract/extract-document.ts';
-import { splitPassages } from '../../agents/documents/extract/split-passages.ts';
-import { citePassage } from '../../client/documents/index.ts';
+import { citePassage } from '../../apps/documents/client/index.ts';
+import { extractDocument } from '../../apps/documents/host/extract/extract-document.ts';
+import { splitPassages } from '../../apps/documents/host/extract/split-passages.ts';
 import { writePdf, writeZip } from './sample-files.ts';
 
 const read = (name: string, content: string | Buffer) => extractDocument(name, Buffer.from(content));

@@ -3,11 +3,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type BookType, CFB, utils, write } from '@e965/xlsx';
 import { expect, onTestFinished, test } from 'vitest';
-import { attachmentReader } from '../../agents/documents/attachment-reader.ts';
-import { FolderIndex } from '../../agents/documents/folder-index.ts';
-import { listFolder } from '../../agents/documents/list-folder.ts';
-import { PassageIndex } from '../../agents/documents/passage-index.ts';
-import { toEvidence } from '../../client/documents/index.ts';
+import { toEvidence } from '../../apps/documents/client/index.ts';
+import { attachmentReader } from '../../apps/documents/host/attachment-reader.ts';
+import { FolderIndex } from '../../apps/documents/host/folder-index.ts';
+import { listFolder } from '../../apps/documents/host/list-folder.ts';
+import { PassageIndex } from '../../apps/documents/host/passage-index.ts';
 import type { Did } from '../../protocol/brand.ts';
 import { writeZip } from './sample-files.ts';
 

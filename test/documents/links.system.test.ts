@@ -5,7 +5,7 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { beforeAll, expect, test, vi } from 'vitest';
-import { describeSearch, findLinks, findOwners } from '../../client/documents/index.ts';
+import { describeSearch, findLinks, findOwners } from '../../apps/documents/client/index.ts';
 import { type Agent, searchDocuments } from '../../client/index.ts';
 import { documentsCapability, noSummaryTag } from '../../protocol/own-marks.ts';
 import { until } from '../harness/nodes.ts';

@@ -2,7 +2,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { keepNotes } from '../../client/documents/index.ts';
+import { keepNotes } from '../../apps/documents/client/index.ts';
 import { fromStore } from '../../client/index.ts';
 import { openSqliteStore } from '../../node/adapters/sqlite-store.ts';
 

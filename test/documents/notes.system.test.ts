@@ -2,6 +2,7 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
+import type { ModelRequest } from '../../apps/llm/agent/index.ts';
 import {
   type Agent,
   askOrRecall,
@@ -15,7 +16,6 @@ import {
   searchDocuments,
   serveModel,
 } from '../../client/index.ts';
-import type { ModelRequest } from '../../client/llm/index.ts';
 import { until } from '../harness/nodes.ts';
 import { useIntegrationMesh } from '../integrations/integration-mesh.ts';
 import { startOwner, writeFiles } from './owners.ts';

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { afterAll, describe, expect, test } from 'vitest';
-import { extractDocument } from '../../agents/documents/extract/extract-document.ts';
+import { extractDocument } from '../../apps/documents/host/extract/extract-document.ts';
 import { reportMissing } from '../tiers.ts';
 import {
   agreementLines,

@@ -1,8 +1,8 @@
 /** Owners of folders on the nodes of a test mesh. */
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { type Knowledge, serveFolder } from '../../agents/documents/serve-folder.ts';
-import { findOwners } from '../../client/documents/index.ts';
+import { findOwners } from '../../apps/documents/client/index.ts';
+import { type Knowledge, serveFolder } from '../../apps/documents/host/serve-folder.ts';
 import { type Agent, createMemoryStore } from '../../client/index.ts';
 import { until } from '../harness/nodes.ts';
 

@@ -4,15 +4,15 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { expect, onTestFinished, test, vi } from 'vitest';
+import type { Excerpt } from '../../apps/documents/client/index.ts';
 import {
   FolderIndex,
   type FolderIndexInit,
   type PassageEmbedder,
-} from '../../agents/documents/folder-index.ts';
-import { listFolder } from '../../agents/documents/list-folder.ts';
-import { PassageIndex } from '../../agents/documents/passage-index.ts';
-import { searchPassages } from '../../agents/documents/search/search-passages.ts';
-import type { Excerpt } from '../../client/documents/index.ts';
+} from '../../apps/documents/host/folder-index.ts';
+import { listFolder } from '../../apps/documents/host/list-folder.ts';
+import { PassageIndex } from '../../apps/documents/host/passage-index.ts';
+import { searchPassages } from '../../apps/documents/host/search/search-passages.ts';
 import { writeFiles } from './owners.ts';
 
 function makeFolder(files: Record<string, string>): string {

@@ -2,8 +2,8 @@
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { expect, test, vi } from 'vitest';
-import { createShareKind } from '../../agents/documents/share-kind.ts';
-import { findOwners } from '../../client/documents/index.ts';
+import { findOwners } from '../../apps/documents/client/index.ts';
+import { createShareKind } from '../../apps/launch/folder/share-kind.ts';
 import {
   askOrRecall,
   composeAnswer,

@@ -4,9 +4,9 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import iconv from 'iconv-lite';
 import { afterAll, expect, test, vi } from 'vitest';
-import { readFile } from '../../agents/documents/extract/read-file.ts';
-import { queryFile } from '../../agents/documents/tables/query-file.ts';
-import { sheetLibrary } from '../../agents/files/spreadsheet.ts';
+import { sheetLibrary } from '../../apps/documents/files/spreadsheet.ts';
+import { readFile } from '../../apps/documents/host/extract/read-file.ts';
+import { queryFile } from '../../apps/documents/host/tables/query-file.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-tables-'));
 afterAll(() => rmSync(folder, { recursive: true }));

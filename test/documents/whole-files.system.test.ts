@@ -1,6 +1,7 @@
 /** Questions about a whole table or document, on a real node with real files. The LLMs are scripted. */
 import { join } from 'node:path';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
+import type { ModelRequest } from '../../apps/llm/agent/index.ts';
 import {
   type Agent,
   ask,
@@ -9,7 +10,6 @@ import {
   readDocument,
   serveModel,
 } from '../../client/index.ts';
-import type { ModelRequest } from '../../client/llm/index.ts';
 import { useIntegrationMesh } from '../integrations/integration-mesh.ts';
 import { startOwner, writeFiles } from './owners.ts';
 

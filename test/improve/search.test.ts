@@ -1,5 +1,6 @@
 /** The search and its verdict, with functions in place of the agent and the LLMs. */
 import { describe, expect, test } from 'vitest';
+import type { ModelAnswer } from '../../apps/llm/agent/index.ts';
 import { proposeInstructions } from '../../cli/improve/propose-instructions.ts';
 import {
   countAnswersMax,
@@ -7,7 +8,6 @@ import {
   searchInstructions,
 } from '../../cli/improve/search-instructions.ts';
 import { splitCases } from '../../cli/improve/split-cases.ts';
-import type { ModelAnswer } from '../../client/llm/index.ts';
 import { createSimRng } from '../../sim/shell/sim-rng.ts';
 import { flawedInstructions, listTickets, repairRules, route } from './router.ts';
 

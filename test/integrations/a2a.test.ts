@@ -8,8 +8,8 @@ import { AgentEvent, type AgentExecutor, DefaultRequestHandler, InMemoryTaskStor
 import { jsonRpcHandler, UserBuilder } from '@a2a-js/sdk/server/express';
 import express from 'express';
 import { beforeAll, expect, test, vi } from 'vitest';
-import { memberWay } from '../../agents/adapters/member-flags.ts';
-import { runKind } from '../../agents/host/run-kind.ts';
+import { runKind } from '../../apps/host/run-kind.ts';
+import { memberWay } from '../../apps/launch/adapters/member-flags.ts';
 import {
   type Agent,
   callForProposals,

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
-import { askOrRecall } from '../../client/ask/index.ts';
+import { askOrRecall } from '../../apps/jobs/ask/index.ts';
 import {
   type Agent,
   callForProposals,

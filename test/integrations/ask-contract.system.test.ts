@@ -6,8 +6,9 @@ import { spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
-import { memberWay } from '../../agents/adapters/member-flags.ts';
-import type { DetachedProgress } from '../../client/detached/index.ts';
+import type { DetachedProgress } from '../../apps/jobs/detached/index.ts';
+import { memberWay } from '../../apps/launch/adapters/member-flags.ts';
+import type { ModelRequest } from '../../apps/llm/agent/index.ts';
 import {
   type Agent,
   ask,
@@ -19,7 +20,6 @@ import {
   searchDocuments,
   serveModel,
 } from '../../client/index.ts';
-import type { ModelRequest } from '../../client/llm/index.ts';
 import { batchSeparator } from '../../protocol/batch-frame.ts';
 import { privacyGuarantee } from '../../protocol/privacy/index.ts';
 import { startOwner, writeFiles } from '../documents/owners.ts';

@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, expect, test, vi } from 'vitest';
-import { memberWay } from '../../agents/adapters/member-flags.ts';
+import { memberWay } from '../../apps/launch/adapters/member-flags.ts';
 import {
   type Agent,
   ask,

@@ -2,9 +2,9 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
-import { closeWhenDown } from '../../agents/host/close-when-down.ts';
+import { closeWhenDown } from '../../apps/host/close-when-down.ts';
+import { Swarm } from '../../apps/swarm/client/index.ts';
 import { ask } from '../../client/index.ts';
-import { Swarm } from '../../client/swarm/index.ts';
 import { until } from '../harness/nodes.ts';
 import { startModelServer } from '../models/model-server.ts';
 import { ampmesh, untilAble, useIntegrationMesh } from './integration-mesh.ts';

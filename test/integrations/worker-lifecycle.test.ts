@@ -3,7 +3,7 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { beforeAll, expect, test } from 'vitest';
-import { runInFolder } from '../../agents/adapters/queue-command.ts';
+import { runInFolder } from '../../apps/launch/adapters/queue-command.ts';
 import { type Agent, requestTask } from '../../client/index.ts';
 import { until } from '../harness/nodes.ts';
 import { ampmesh, untilAble, useIntegrationMesh } from './integration-mesh.ts';

@@ -1,10 +1,10 @@
 /** Only the operator of the node that queued a question can answer it, whichever caller waits for the answer. */
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { openJournal } from '../../apps/llm/agent/journal.ts';
+import { openToolApprovals } from '../../apps/llm/agent/tools/approvals.ts';
+import type { ToolUse } from '../../apps/llm/agent/tools/tool.ts';
 import { connectAgent, createAgentKey } from '../../client/connection/index.ts';
 import { type Agent, type AmpError, askPerson, createMemoryStore, runFlow } from '../../client/index.ts';
-import { openJournal } from '../../client/llm/journal.ts';
-import { openToolApprovals } from '../../client/llm/tools/approvals.ts';
-import type { ToolUse } from '../../client/llm/tools/tool.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';
 
 const mesh = nodesInProcess();

@@ -2,7 +2,7 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
-import { folderOfAgent, pauseFileOf } from '../../agents/host/agent-home.ts';
+import { folderOfAgent, pauseFileOf } from '../../apps/host/agent-home.ts';
 import { makeId } from '../../client/connection/index.ts';
 import {
   ask,

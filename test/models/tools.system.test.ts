@@ -9,7 +9,7 @@ import { Readable } from 'node:stream';
 import { NodeStreamableHTTPServerTransport } from '@modelcontextprotocol/node';
 import { McpServer } from '@modelcontextprotocol/server';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { auditFileOf, readAuditLog } from '../../agents/host/audit-log.ts';
+import { auditFileOf, readAuditLog } from '../../apps/llm/agent-file/audit-log.ts';
 import { createCheckingKeys } from '../../cli/commands/certificate.ts';
 import { ask, borrowTools, type Space } from '../../client/index.ts';
 import { until } from '../harness/nodes.ts';

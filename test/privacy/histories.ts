@@ -1,8 +1,13 @@
 /** Random histories of a company with private folders. No secret may reach a place outside its audience. */
 import { expect } from 'vitest';
-import { createPassageExpert } from '../../agents/documents/passage-expert.ts';
-import { createMeshTools } from '../../agents/tools/mesh-operations.ts';
-import { correctAnswer, publishGap, readAnswerBasis, searchDocuments } from '../../client/documents/index.ts';
+import {
+  correctAnswer,
+  publishGap,
+  readAnswerBasis,
+  searchDocuments,
+} from '../../apps/documents/client/index.ts';
+import { createPassageExpert } from '../../apps/launch/folder/passage-expert.ts';
+import { createMeshTools } from '../../apps/llm/tools/mesh-operations.ts';
 import {
   type Agent,
   type AskInit,

@@ -1,5 +1,5 @@
 /** A conversation through each HTTP interface, held as its clients hold one. */
-import { listTurns } from '../../client/answer/index.ts';
+import { listTurns } from '../../apps/jobs/answer/index.ts';
 import type { Turn } from '../../protocol/job/messages.ts';
 import type { JobStory } from '../../server/web-api/browser/api-types.ts';
 import { momentOf } from '../../web/ui/job/job-snapshot.ts';

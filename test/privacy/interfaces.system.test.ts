@@ -2,9 +2,10 @@
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, expect, test, vi } from 'vitest';
-import { readAccess } from '../../agents/documents/access-log.ts';
-import { writeAudienceFile } from '../../agents/documents/audience-file.ts';
-import { searchDocuments } from '../../client/documents/index.ts';
+import { searchDocuments } from '../../apps/documents/client/index.ts';
+import { readAccess } from '../../apps/documents/host/access-log.ts';
+import { writeAudienceFile } from '../../apps/documents/host/audience-file.ts';
+import type { ModelRequest } from '../../apps/llm/agent/index.ts';
 import {
   type Agent,
   ask,
@@ -15,7 +16,6 @@ import {
   requestTask,
   serveModel,
 } from '../../client/index.ts';
-import type { ModelRequest } from '../../client/llm/index.ts';
 import { privacyGuarantee } from '../../protocol/privacy/index.ts';
 import { startOwner, writeFiles } from '../documents/owners.ts';
 import { until } from '../harness/nodes.ts';

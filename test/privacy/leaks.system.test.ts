@@ -2,9 +2,10 @@
 import { globSync, readFileSync, rmSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
-import { createMeshTools } from '../../agents/tools/mesh-operations.ts';
+import { searchDocuments } from '../../apps/documents/client/index.ts';
+import type { ModelRequest } from '../../apps/llm/agent/index.ts';
+import { createMeshTools } from '../../apps/llm/tools/mesh-operations.ts';
 import { fromStore } from '../../client/connection/index.ts';
-import { searchDocuments } from '../../client/documents/index.ts';
 import {
   type Agent,
   askOrRecall,
@@ -15,7 +16,6 @@ import {
   openMemory,
   serveModel,
 } from '../../client/index.ts';
-import type { ModelRequest } from '../../client/llm/index.ts';
 import { openSqliteStore } from '../../node/adapters/sqlite-store.ts';
 import { startOwner, writeFiles } from '../documents/owners.ts';
 import { nodesInProcess, until, untilKnown } from '../harness/nodes.ts';

@@ -3,10 +3,10 @@
  * private folders, node 1 their audience, and node 2 only an outsider's agents.
  */
 
-import { describeOwner } from '../../agents/documents/announce-summary.ts';
-import { type DocumentSource, serveDocuments, watchAudience } from '../../client/documents/index.ts';
+import { type DocumentSource, serveDocuments, watchAudience } from '../../apps/documents/client/index.ts';
+import { describeOwner } from '../../apps/documents/host/announce-summary.ts';
+import type { ModelRequest } from '../../apps/llm/agent/index.ts';
 import { type Agent, type AgentStore, createMemoryStore } from '../../client/index.ts';
-import type { ModelRequest } from '../../client/llm/index.ts';
 import type { MeshPeer, MeshPeerComponents } from '../../node/runtime/mesh-peer.ts';
 import type { AudienceRule, GuestLimits } from '../../protocol/privacy/index.ts';
 

@@ -1,10 +1,10 @@
 /** Agents and `ask` with shared models, and which of those may read a private folder. */
 import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
-import { writeAudienceFile } from '../../agents/documents/audience-file.ts';
-import { createShareKind } from '../../agents/documents/share-kind.ts';
-import { folderOfAgent } from '../../agents/host/agent-home.ts';
-import { openModelKind } from '../../agents/yaml/llm-agent-kind.ts';
+import { writeAudienceFile } from '../../apps/documents/host/audience-file.ts';
+import { folderOfAgent } from '../../apps/host/agent-home.ts';
+import { createShareKind } from '../../apps/launch/folder/share-kind.ts';
+import { openModelKind } from '../../apps/launch/yaml/llm-agent-kind.ts';
 import { type Agent, ask, composeAnswer, searchDocuments } from '../../client/index.ts';
 import { startOwnLead } from '../../client/models/index.ts';
 import { writeFiles } from '../documents/owners.ts';

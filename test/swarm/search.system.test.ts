@@ -5,7 +5,7 @@ import { once } from 'node:events';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, expect, test, vi } from 'vitest';
-import { readScore } from '../../agents/swarm/read-score.ts';
+import { readScore } from '../../apps/swarm/host/read-score.ts';
 import type { SearchReport } from '../../cli/swarm/describe-search.ts';
 import { createRepository, runGit } from '../board/repositories.ts';
 import { hasSandbox } from '../build/sandbox-probe.ts';

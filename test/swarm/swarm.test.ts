@@ -1,5 +1,6 @@
 /** Swarm searches on simulated nodes. Time and randomness are virtual, so each run is the same. */
 import { expect, test, vi } from 'vitest';
+import { measureGain } from '../../apps/swarm/client/index.ts';
 import { sleep } from '../../client/connection/index.ts';
 import {
   type Agent,
@@ -15,7 +16,6 @@ import {
   shortestTour,
   startSwarm,
 } from '../../client/index.ts';
-import { measureGain } from '../../client/swarm/index.ts';
 import { type TestMesh, testMesh } from '../../testing/index.ts';
 
 vi.setConfig({ testTimeout: 400_000 });

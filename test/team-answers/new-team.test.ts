@@ -1,10 +1,10 @@
 /** A team that takes over a detached job from its checkpoint, and a lead that bids late. */
 import { expect, test, vi } from 'vitest';
-import { retrieve } from '../../client/ask/index.ts';
-import { bringAlong, type JobCheckpoint } from '../../client/detached/job-checkpoint.ts';
-import { passagesPart } from '../../client/documents/index.ts';
+import { passagesPart } from '../../apps/documents/client/index.ts';
+import { retrieve } from '../../apps/jobs/ask/index.ts';
+import { bringAlong, type JobCheckpoint } from '../../apps/jobs/detached/job-checkpoint.ts';
+import { runJob } from '../../apps/jobs/job/index.ts';
 import { connectAgent, createAgentKey, reportTeam } from '../../client/index.ts';
-import { runJob } from '../../client/job/index.ts';
 import { addressOfPlace } from '../../sim/programs/virtual-network.ts';
 import { pass } from '../workflows/flow-world.ts';
 import { copiesOf, inTeamWorld } from './team-world.ts';

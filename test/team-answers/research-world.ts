@@ -3,7 +3,7 @@ import {
   type Excerpt,
   matchesFilter,
   serveDocuments,
-} from '../../client/documents/index.ts';
+} from '../../apps/documents/client/index.ts';
 import { connectAgent, createAgentKey } from '../../client/index.ts';
 import { documentsCapability } from '../../protocol/own-marks.ts';
 import { addressOfPlace } from '../../sim/programs/virtual-network.ts';

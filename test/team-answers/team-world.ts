@@ -1,6 +1,7 @@
 /** LLM agents on three full peers in virtual time, so that each call can take as long as a slow model's: 2 to 90 s. */
 
 import { expect } from 'vitest';
+import type { ModelRequest } from '../../apps/llm/agent/index.ts';
 import {
   type Agent,
   type AskInit,
@@ -12,7 +13,6 @@ import {
   reportTeam,
   serveModel,
 } from '../../client/index.ts';
-import type { ModelRequest } from '../../client/llm/index.ts';
 import type { MeshPeerInit } from '../../node/runtime/mesh-peer.ts';
 import { findJobMessageFault } from '../../protocol/job/messages.ts';
 import { addressOfPlace } from '../../sim/programs/virtual-network.ts';

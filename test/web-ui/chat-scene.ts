@@ -1,10 +1,10 @@
 /** The example company on three nodes, with a scripted model that streams. The person asks on a node without the LLM. */
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import type { Knowledge } from '../../agents/documents/serve-folder.ts';
-import { openModel } from '../../agents/providers/open-model.ts';
-import { readAgentFile } from '../../agents/yaml/read-agent-file.ts';
-import { findOwners } from '../../client/documents/index.ts';
+import { findOwners } from '../../apps/documents/client/index.ts';
+import type { Knowledge } from '../../apps/documents/host/serve-folder.ts';
+import { readAgentFile } from '../../apps/llm/agent-file/read-agent-file.ts';
+import { openModel } from '../../apps/llm/providers/open-model.ts';
 import { connectAgent, createAgentKey, type ModelAgentInit, serveModel } from '../../client/index.ts';
 import type { NodeInit } from '../../node/node-init.ts';
 import { privacyGuarantee } from '../../protocol/privacy/index.ts';

@@ -1,7 +1,7 @@
 /** A small company's mesh on loopback, with scripted models: what the web UI's tests and `show.ts` look at. */
 import { join } from 'node:path';
-import { openModel } from '../../agents/providers/open-model.ts';
-import { readAgentFile } from '../../agents/yaml/read-agent-file.ts';
+import { readAgentFile } from '../../apps/llm/agent-file/read-agent-file.ts';
+import { openModel } from '../../apps/llm/providers/open-model.ts';
 import { type Agent, type ModelAgentInit, openMemory, runExpert, serveModel } from '../../client/index.ts';
 import type { NodeInit } from '../../node/node-init.ts';
 import type { RunningNode } from '../../node/start-node.ts';

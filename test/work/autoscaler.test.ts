@@ -2,10 +2,10 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { findCapacity, measureMachine } from '../../agents/autoscaler/host-capacity.ts';
-import { judgeVersion } from '../../agents/autoscaler/plan-scaling.ts';
-import { runAutoscaler } from '../../agents/autoscaler/run-autoscaler.ts';
-import { readScalingFile } from '../../agents/autoscaler/scaling-file.ts';
+import { findCapacity, measureMachine } from '../../apps/launch/autoscaler/host-capacity.ts';
+import { judgeVersion } from '../../apps/launch/autoscaler/plan-scaling.ts';
+import { runAutoscaler } from '../../apps/launch/autoscaler/run-autoscaler.ts';
+import { readScalingFile } from '../../apps/launch/autoscaler/scaling-file.ts';
 import { type Agent, ask, composeAnswer, getDone } from '../../client/index.ts';
 import { RandomStream } from '../../sim/clock/random.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';

@@ -1,7 +1,7 @@
 /** Agents that outlive their node keep their work and receive no spurious errors. */
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { readWorkOf, rejoinSpace } from '../../client/detached/job-checkpoint.ts';
+import { readWorkOf, rejoinSpace } from '../../apps/jobs/detached/job-checkpoint.ts';
 import { connectAgent, createAgentKey, openJobs, requestTask, runExpert } from '../../client/index.ts';
 import { connectSpace } from '../../client/space/index.ts';
 import { openSqliteStore } from '../../node/adapters/sqlite-store.ts';

@@ -2,7 +2,7 @@
 import { globSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { runInFolder } from '../../agents/adapters/queue-command.ts';
+import { runInFolder } from '../../apps/launch/adapters/queue-command.ts';
 import { type Agent, composeAnswer, createAgentKey, openJobs, runExpert } from '../../client/index.ts';
 import { openQueue } from '../../client/queue/index.ts';
 import { AmpError } from '../../protocol/errors.ts';

@@ -1,6 +1,6 @@
 /** A step behind an approval runs only after a yes. Runs in virtual time. */
 import { expect, test } from 'vitest';
-import { checkFlow, listApprovalWarnings, type WrittenStep } from '../../client/workflow/index.ts';
+import { checkFlow, listApprovalWarnings, type WrittenStep } from '../../apps/workflows/index.ts';
 import { type FlowWorld, inFlowWorld, pass } from './flow-world.ts';
 
 const who = 'Office clerk';

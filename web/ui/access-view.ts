@@ -4,7 +4,7 @@ import {
   describeAccess,
   describeRule,
   type SharedFolderAccess,
-} from '../../client/documents/index.ts';
+} from '../../apps/documents/client/index.ts';
 import { countOf } from '../../protocol/count-of.ts';
 import { usePolled } from './parts/node-calls.ts';
 import { card, h1, loading, para, rowsTable } from './parts/tags.ts';

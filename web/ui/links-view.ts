@@ -1,7 +1,7 @@
 /** The graph between names and the shared documents that mention them. */
 import { h } from 'preact';
 import { useState } from 'preact/hooks';
-import type { LinksResult } from '../../client/documents/index.ts';
+import type { LinksResult } from '../../apps/documents/client/index.ts';
 import { drawGraph } from './parts/draw-graph.ts';
 import { postToNode } from './parts/node-calls.ts';
 import { button, card, failure, labelled, para, rowsTable, tag } from './parts/tags.ts';

@@ -1,7 +1,7 @@
 /** Federated search over the documents that the mesh shares. */
 import { h } from 'preact';
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { toEvidence } from '../../client/documents/index.ts';
+import { toEvidence } from '../../apps/documents/client/index.ts';
 import type { Evidence } from '../../protocol/job/messages.ts';
 import type { ShownSearch } from '../../server/web-api/search.ts';
 import { SourcePanel } from './chat/source-panel.ts';

@@ -1,7 +1,7 @@
 /** What the mesh shares with the user: folders, models and tools, with their owners and their state. */
 import { h } from 'preact';
 import { useState } from 'preact/hooks';
-import type { ListResult } from '../../client/documents/index.ts';
+import type { ListResult } from '../../apps/documents/client/index.ts';
 import type { SharedModel } from '../../protocol/shared-models.ts';
 import type { ShownNow } from '../../server/web-api/browser/api-types.ts';
 import type { SharedFolder, ToolServers } from '../../server/web-api/shared.ts';

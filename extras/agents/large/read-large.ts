@@ -11,16 +11,16 @@ import { serialize } from 'node:v8';
 import { createGunzip, createZstdDecompress } from 'node:zlib';
 import type { DuckDBConnection } from '@duckdb/node-api';
 import iconv from 'iconv-lite';
-import type { Corrections } from '../../../agents/files/table/corrections.ts';
-import { decodeText, nameBinary } from '../../../agents/files/table/decode.ts';
-import { parseRecords, sniffDialect } from '../../../agents/files/table/dialect.ts';
-import { findFrame, usualWidth } from '../../../agents/files/table/frame.ts';
+import type { Corrections } from '../../../apps/documents/files/table/corrections.ts';
+import { decodeText, nameBinary } from '../../../apps/documents/files/table/decode.ts';
+import { parseRecords, sniffDialect } from '../../../apps/documents/files/table/dialect.ts';
+import { findFrame, usualWidth } from '../../../apps/documents/files/table/frame.ts';
 import {
   buildTable,
   readTable,
   type TableReading,
   tableBytesMax,
-} from '../../../agents/files/table/table.ts';
+} from '../../../apps/documents/files/table/table.ts';
 import { computeFigures } from './figures.ts';
 import { literal } from './sql-forms.ts';
 

@@ -3,7 +3,7 @@
  * region". It offers if it can map the question to the table, and states how it interpreted it.
  */
 
-import { readTable, type Table, tableBytesMax } from '../../../agents/files/table/table.ts';
+import { readTable, type Table, tableBytesMax } from '../../../apps/documents/files/table/table.ts';
 import { describeFarValue } from './answer/far-value.ts';
 import { type TableWords, wordsOfTable } from './answer/pieces.ts';
 import type { Understanding } from './answer/query.ts';

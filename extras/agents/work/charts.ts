@@ -4,7 +4,7 @@
  * itself.
  */
 
-import type { Table } from '../../../agents/files/table/table.ts';
+import type { Table } from '../../../apps/documents/files/table/table.ts';
 import { barsAskedFor } from './charts/asked-for.ts';
 import { barsByCategory, histogram, lineOverTime, scatter } from './charts/draw.ts';
 import { type Correlated, correlateColumns } from './correlations.ts';

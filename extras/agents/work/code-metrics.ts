@@ -3,7 +3,7 @@
  * by the language's branching words), nesting, long lines and marks of unfinished work. By words, not by a parser.
  */
 
-import { decodeText } from '../../../agents/files/table/decode.ts';
+import { decodeText } from '../../../apps/documents/files/table/decode.ts';
 import { factOf, isCode, judgeDomain } from './judge.ts';
 import { figure, plain, tableOf } from './markdown.ts';
 import { finding } from './table-work.ts';

@@ -1,6 +1,6 @@
 /** CSV to JSON and JSON to CSV, with the values typed: numbers as numbers, dates as ISO text, missing as null. */
 
-import type { Table } from '../../../agents/files/table/table.ts';
+import type { Table } from '../../../apps/documents/files/table/table.ts';
 import { countOf } from '../../../protocol/count-of.ts';
 import { stringifyCsv } from '../../../protocol/csv.ts';
 import { fileStem } from './charts.ts';

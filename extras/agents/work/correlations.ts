@@ -1,7 +1,7 @@
 /** Finds correlated numeric columns: Pearson and Spearman coefficients for every pair, with p-values. */
 
-import type { Table } from '../../../agents/files/table/table.ts';
 import { correlation, correlationP, rankCorrelation } from '../../../analysis/statistics.ts';
+import type { Table } from '../../../apps/documents/files/table/table.ts';
 import { isTabular, judgeDomain } from './judge.ts';
 import { figure, plain, tableOf } from './markdown.ts';
 import { comparedColumns, finding, type TablePart, workOnTables } from './table-work.ts';

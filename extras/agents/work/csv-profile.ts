@@ -1,7 +1,7 @@
 /** Profiles a table: the type, range, missing cells and examples of each column, and the file's format. */
 
-import { type Column, distinctMax } from '../../../agents/files/table/column.ts';
-import type { Table } from '../../../agents/files/table/table.ts';
+import { type Column, distinctMax } from '../../../apps/documents/files/table/column.ts';
+import type { Table } from '../../../apps/documents/files/table/table.ts';
 import { countOf } from '../../../protocol/count-of.ts';
 import { isTabular, judgeDomain } from './judge.ts';
 import { figure, percent, plain, tableOf } from './markdown.ts';

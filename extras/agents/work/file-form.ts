@@ -1,7 +1,7 @@
 /** Detects an attachment's file type from its name or, failing that, from its first lines. */
-import { decodeText } from '../../../agents/files/table/decode.ts';
-import { parseRecords, sniffDialect } from '../../../agents/files/table/dialect.ts';
-import { countFilled, usualWidth } from '../../../agents/files/table/frame.ts';
+import { decodeText } from '../../../apps/documents/files/table/decode.ts';
+import { parseRecords, sniffDialect } from '../../../apps/documents/files/table/dialect.ts';
+import { countFilled, usualWidth } from '../../../apps/documents/files/table/frame.ts';
 
 /** `other`: an image, a document, an archive: nothing that any agent here can read. */
 export type FileForm = 'table' | 'prose' | 'code' | 'other';

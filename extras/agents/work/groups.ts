@@ -1,8 +1,8 @@
 /** Whether categories differ: for each category and number column, how much of the spread the category explains. */
 
-import type { Column } from '../../../agents/files/table/column.ts';
-import type { Table } from '../../../agents/files/table/table.ts';
 import { groupDifference, meanOf, quantileOf, sortedOf, sum } from '../../../analysis/statistics.ts';
+import type { Column } from '../../../apps/documents/files/table/column.ts';
+import type { Table } from '../../../apps/documents/files/table/table.ts';
 import { findHinted, nameColumns } from './answer/columns.ts';
 import { money } from './answer/lexicon.ts';
 import { isTabular, judgeDomain } from './judge.ts';

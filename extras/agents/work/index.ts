@@ -26,7 +26,7 @@ import { summary } from './text/summary.ts';
 import { trends } from './trends.ts';
 import type { WorkModule } from './work.ts';
 
-export { readTable, type Table } from '../../../agents/files/table/table.ts';
+export { readTable, type Table } from '../../../apps/documents/files/table/table.ts';
 export type {
   AttachmentFact,
   Concern,

@@ -4,9 +4,9 @@
  * that must agree, so that a skewed but normal column does not fill the report.
  */
 
-import type { ColumnOutliers, Outlier } from '../../../agents/files/table/column-figures.ts';
-import type { Table } from '../../../agents/files/table/table.ts';
 import { meanOf, medianDeviation, quantileOf, sortedOf } from '../../../analysis/statistics.ts';
+import type { ColumnOutliers, Outlier } from '../../../apps/documents/files/table/column-figures.ts';
+import type { Table } from '../../../apps/documents/files/table/table.ts';
 import { countOf } from '../../../protocol/count-of.ts';
 import { isTabular, judgeDomain } from './judge.ts';
 import { figure, plain, tableOf } from './markdown.ts';

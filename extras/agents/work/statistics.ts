@@ -1,9 +1,9 @@
 /** Mean, spread, quantiles and shape of every number column. */
 
-import type { Column } from '../../../agents/files/table/column.ts';
-import type { ColumnStatistics } from '../../../agents/files/table/column-figures.ts';
-import type { Table } from '../../../agents/files/table/table.ts';
 import { deviationOf, meanOf, quantileOf, skewness, sortedOf, sum } from '../../../analysis/statistics.ts';
+import type { Column } from '../../../apps/documents/files/table/column.ts';
+import type { ColumnStatistics } from '../../../apps/documents/files/table/column-figures.ts';
+import type { Table } from '../../../apps/documents/files/table/table.ts';
 import { isTabular, judgeDomain } from './judge.ts';
 import { figure, plain, tableOf } from './markdown.ts';
 import { finding, numberColumns, type TablePart, workOnTables } from './table-work.ts';

@@ -1,9 +1,9 @@
 /** Shared logic of the data agents: run over each attached table, reject other files, and combine the results. */
 
 import { createHash } from 'node:crypto';
-import type { Column } from '../../../agents/files/table/column.ts';
-import { readCorrections } from '../../../agents/files/table/corrections.ts';
-import { readTable, type Table, type TableReading } from '../../../agents/files/table/table.ts';
+import type { Column } from '../../../apps/documents/files/table/column.ts';
+import { readCorrections } from '../../../apps/documents/files/table/corrections.ts';
+import { readTable, type Table, type TableReading } from '../../../apps/documents/files/table/table.ts';
 import { factOf, isTabular } from './judge.ts';
 import { plain } from './markdown.ts';
 import {

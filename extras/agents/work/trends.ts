@@ -1,7 +1,5 @@
 /** Finds trends of numeric columns over a date column: a robust trend line, its significance, and unusual periods. */
 
-import type { Column } from '../../../agents/files/table/column.ts';
-import type { Table } from '../../../agents/files/table/table.ts';
 import {
   meanOf,
   medianDeviation,
@@ -11,6 +9,8 @@ import {
   sum,
   trendP,
 } from '../../../analysis/statistics.ts';
+import type { Column } from '../../../apps/documents/files/table/column.ts';
+import type { Table } from '../../../apps/documents/files/table/table.ts';
 import { isTabular, judgeDomain } from './judge.ts';
 import { figure, plain, tableOf } from './markdown.ts';
 import { bucketLabel, bucketsOf, type Period } from './periods.ts';

@@ -3,7 +3,7 @@
  * that does the work. With no network, clock or randomness, equal input gives a byte-identical contribution.
  */
 
-import type { TableReading } from '../../../agents/files/table/table.ts';
+import type { TableReading } from '../../../apps/documents/files/table/table.ts';
 import type { FileForm } from './file-form.ts';
 
 export type JsonValue =

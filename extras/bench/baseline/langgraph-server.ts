@@ -8,9 +8,9 @@ import { join } from 'node:path';
 import { Annotation, START, StateGraph } from '@langchain/langgraph';
 import { ChatOpenAI } from '@langchain/openai';
 import express from 'express';
-import { PassageIndex } from '../../../agents/documents/passage-index.ts';
-import { searchPassages } from '../../../agents/documents/search/search-passages.ts';
-import { selectEvidence } from '../../../client/documents/index.ts';
+import { selectEvidence } from '../../../apps/documents/client/index.ts';
+import { PassageIndex } from '../../../apps/documents/host/passage-index.ts';
+import { searchPassages } from '../../../apps/documents/host/search/search-passages.ts';
 
 const [folder = '', baseURL = ''] = process.argv.slice(2);
 const index = new PassageIndex(':memory:');

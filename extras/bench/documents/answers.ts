@@ -5,9 +5,9 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { openModel } from '../../../agents/providers/open-model.ts';
-import { listModels, readAgentFile, readModelKey } from '../../../agents/yaml/read-agent-file.ts';
-import { findOwners, notFound } from '../../../client/documents/index.ts';
+import { findOwners, notFound } from '../../../apps/documents/client/index.ts';
+import { listModels, readAgentFile, readModelKey } from '../../../apps/llm/agent-file/read-agent-file.ts';
+import { openModel } from '../../../apps/llm/providers/open-model.ts';
 import { ask, composeAnswer, type Model, reportTeam, serveModel } from '../../../client/index.ts';
 import { atLeast, atMost, type BenchReport, describeMachine } from '../report.ts';
 import { type Question, readQuestions } from './federated-search.ts';

@@ -4,7 +4,7 @@
  * `calculated-answers.jsonl`, whose right answers need arithmetic. The answers and faults are model-written.
  */
 import { readFileSync } from 'node:fs';
-import { checkCitations, countUncited, listCitations } from '../../../client/documents/index.ts';
+import { checkCitations, countUncited, listCitations } from '../../../apps/documents/client/index.ts';
 import { atLeast, atMost, type BenchReport, describeMachine } from '../report.ts';
 
 interface CitedAnswer {

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as z from 'zod';
 import { meanOf, medianOf } from '../../../analysis/statistics.ts';
-import { type Excerpt, findOwners, searchDocuments } from '../../../client/documents/index.ts';
+import { type Excerpt, findOwners, searchDocuments } from '../../../apps/documents/client/index.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { atLeast, atMost, type BenchReport, describeMachine } from '../report.ts';
 import { startOwnerMesh } from './owner-mesh.ts';

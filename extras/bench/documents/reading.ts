@@ -1,7 +1,7 @@
 /** Compares the text that our readers find in a folder of documents with that of independent readers. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { extractDocument } from '../../../agents/documents/extract/extract-document.ts';
+import { extractDocument } from '../../../apps/documents/host/extract/extract-document.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { atLeast, atMost, type BenchReport, cpuSeconds, describeMachine, round } from '../report.ts';
 import { readReferences } from './reference-text.ts';

@@ -1,5 +1,6 @@
 /** A real node whose LLM agents replay recorded replies. */
 import type { EvalCase } from '../../../analysis/cases.ts';
+import type { ModelRequest } from '../../../apps/llm/agent/index.ts';
 import { startOwnNode } from '../../../cli/eval/own-node.ts';
 import { scoreReply, tryAgents } from '../../../cli/eval/try-agents.ts';
 import { labelUnits } from '../../../cli/labels/label-units.ts';
@@ -11,7 +12,6 @@ import {
   reportTeam,
   serveModel,
 } from '../../../client/index.ts';
-import type { ModelRequest } from '../../../client/llm/index.ts';
 import type { LearningRules } from '../../../node/runtime/reputation/index.ts';
 import type { LabelledItem } from '../../../protocol/job/labels.ts';
 import type { Selection } from '../../../protocol/selection/index.ts';

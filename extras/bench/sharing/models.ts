@@ -6,9 +6,9 @@ import { type AddressInfo, createServer } from 'node:net';
 import { loadavg } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { createModelShareKind } from '../../../agents/sharing/model-share.ts';
-import { openSecrets } from '../../../agents/yaml/read-agent-file.ts';
 import { medianOf, sum } from '../../../analysis/statistics.ts';
+import { openSecrets } from '../../../apps/llm/agent-file/read-agent-file.ts';
+import { createModelShareKind } from '../../../apps/llm/sharing/model-share.ts';
 import { fetchModels } from '../../../client/models/index.ts';
 import { readView } from '../../../node/local/node-client.ts';
 import {

@@ -1,16 +1,16 @@
 /** The CPU time of all processes for an attempt whose own work is next to nothing. It includes the verification. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { createMirror, git, readIdentity } from '../../../agents/git/index.ts';
-import { openSandbox } from '../../../agents/sandbox/index.ts';
+import { createMirror, git, readIdentity } from '../../../apps/build/git/index.ts';
+import { openSandbox } from '../../../apps/build/sandbox/index.ts';
+import { runSwarm, startSwarm } from '../../../apps/swarm/client/index.ts';
 import {
   type Editor,
   joinRepositorySearches,
   openRepositorySearch,
   openSearchRepository,
-} from '../../../agents/swarm/index.ts';
+} from '../../../apps/swarm/host/index.ts';
 import type { Agent } from '../../../client/connection/index.ts';
-import { runSwarm, startSwarm } from '../../../client/swarm/index.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { atMost, type BenchPart, readCpuMs, round } from '../report.ts';
 import type { Instance } from './problems.ts';

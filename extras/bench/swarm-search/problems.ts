@@ -10,7 +10,7 @@ import {
   type SwarmWorker,
   shortestTour,
   type Vector,
-} from '../../../client/swarm/index.ts';
+} from '../../../apps/swarm/client/index.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 
 export interface Instance {

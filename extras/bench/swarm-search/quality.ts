@@ -1,7 +1,7 @@
 /** Compares the swarm with other uses of the same number of attempts. */
 import { describe } from '../../../analysis/intervals.ts';
 import { meanOf } from '../../../analysis/statistics.ts';
-import { shortestTour, type WorkerPort } from '../../../client/swarm/index.ts';
+import { shortestTour, type WorkerPort } from '../../../apps/swarm/client/index.ts';
 import { atLeast, type BenchPart, round } from '../report.ts';
 import type { Instance } from './problems.ts';
 import { type BenchMesh, openPrivatePort, runWorker, searchOnMesh, withoutTraces } from './run-workers.ts';

@@ -1,6 +1,5 @@
 /** Runs workers for a fixed number of attempts each: on real nodes, or without a mesh. */
 
-import { type Agent, sleep } from '../../../client/connection/index.ts';
 import {
   halfLifeAttempts,
   helpWith,
@@ -13,7 +12,8 @@ import {
   SwarmView,
   startSwarm,
   type WorkerPort,
-} from '../../../client/swarm/index.ts';
+} from '../../../apps/swarm/client/index.ts';
+import { type Agent, sleep } from '../../../client/connection/index.ts';
 import type { NodeProcess } from '../../../node/local/spawn-node.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { createSimRng } from '../../../sim/shell/sim-rng.ts';

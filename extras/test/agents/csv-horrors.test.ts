@@ -3,7 +3,7 @@ import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import type { ColumnStatistics } from '../../../agents/files/table/column-figures.ts';
+import type { ColumnStatistics } from '../../../apps/documents/files/table/column-figures.ts';
 import { reportMissing } from '../../../test/tiers.ts';
 import { csvProfile, outliers, readTable, report, statistics } from '../../agents/work/index.ts';
 import { horrors } from './horrors.ts';

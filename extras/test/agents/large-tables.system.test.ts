@@ -7,7 +7,7 @@ import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { loadavg, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import type { Table } from '../../../agents/files/table/table.ts';
+import type { Table } from '../../../apps/documents/files/table/table.ts';
 import { isLong } from '../../../test/tiers.ts';
 import { readLargeTable } from '../../agents/large/large-tables.ts';
 import { statistics } from '../../agents/work/index.ts';

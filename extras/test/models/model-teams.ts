@@ -2,8 +2,8 @@
 import { execFile } from 'node:child_process';
 import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { runKind } from '../../../agents/host/run-kind.ts';
-import { openModelKind } from '../../../agents/yaml/llm-agent-kind.ts';
+import { runKind } from '../../../apps/host/run-kind.ts';
+import { openModelKind } from '../../../apps/launch/yaml/llm-agent-kind.ts';
 import type { NodeAccess } from '../../../node/local/local-nodes.ts';
 import { bin as command } from '../../../test/harness/command.ts';
 import {

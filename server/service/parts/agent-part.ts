@@ -1,6 +1,6 @@
 /** An agent file as a part of the service. */
 import * as z from 'zod';
-import { readAgentFile } from '../../../agents/yaml/read-agent-file.ts';
+import { readAgentFile } from '../../../apps/llm/agent-file/read-agent-file.ts';
 import type { PartKind } from '../part-kind.ts';
 import { resolveStatePath } from '../service-file.ts';
 
@@ -11,7 +11,7 @@ export const agentPart: PartKind<z.infer<typeof schema>> = {
   check: ({ agent }) => void readAgentFile(resolveStatePath(agent)),
   files: ({ agent }) => [resolveStatePath(agent)],
   async run({ agent, count = 1 }, context) {
-    const { openModelKind } = await import('../../../agents/yaml/llm-agent-kind.ts');
+    const { openModelKind } = await import('../../../apps/launch/yaml/llm-agent-kind.ts');
     await context.runAgents(await openModelKind(resolveStatePath(agent), context.warn), { count });
   },
 };

@@ -2,9 +2,9 @@
 import { globSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
-import { audienceListSchema } from '../../../agents/documents/audience-file.ts';
-import { checkConverters } from '../../../agents/documents/extract/run-tool.ts';
-import { folderOfAgent } from '../../../agents/host/agent-home.ts';
+import { audienceListSchema } from '../../../apps/documents/host/audience-file.ts';
+import { checkConverters } from '../../../apps/documents/host/extract/run-tool.ts';
+import { folderOfAgent } from '../../../apps/host/agent-home.ts';
 import { limits } from '../../../protocol/limits.ts';
 import type { PartKind } from '../part-kind.ts';
 import { resolveStatePath } from '../service-file.ts';
@@ -40,7 +40,7 @@ export const folderPart: PartKind<FolderSettings> = {
   schema,
   check: ({ converters = {} }) => void checkConverters(Object.entries(converters)),
   async run({ owner, folder, share = 'passages', converters = {}, ...settings }, context) {
-    const { createShareKind } = await import('../../../agents/documents/share-kind.ts');
+    const { createShareKind } = await import('../../../apps/launch/folder/share-kind.ts');
     const kind = createShareKind(context.name, {
       ...settings,
       folder: resolveStatePath(folder),

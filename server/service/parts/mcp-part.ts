@@ -1,7 +1,7 @@
 /** A shared MCP server as a part of the service. */
 import * as z from 'zod';
-import { toolShareSchema } from '../../../agents/sharing/share-settings.ts';
-import { openSecrets } from '../../../agents/yaml/read-agent-file.ts';
+import { openSecrets } from '../../../apps/llm/agent-file/read-agent-file.ts';
+import { toolShareSchema } from '../../../apps/llm/sharing/share-settings.ts';
 import type { PartKind } from '../part-kind.ts';
 import { resolveStatePath } from '../service-file.ts';
 
@@ -10,7 +10,7 @@ const schema = toolShareSchema.extend({ cwd: z.string().min(1).optional() });
 export const mcpPart: PartKind<z.infer<typeof schema>> = {
   schema,
   async run({ cwd = '.', ...settings }, { name, warn, runAgents }) {
-    const { openToolShareKind } = await import('../../../agents/sharing/tool-share.ts');
+    const { openToolShareKind } = await import('../../../apps/llm/sharing/tool-share.ts');
     const secrets = openSecrets(resolveStatePath('service.yaml'));
     const kind = await openToolShareKind(name, settings, { folder: resolveStatePath(cwd), secrets, warn });
     await runAgents(kind);

@@ -1,8 +1,8 @@
 /** A shared model server as a part of the service. */
 import * as z from 'zod';
-import { describeModelShare } from '../../../agents/sharing/describe-share.ts';
-import { modelShareSchema } from '../../../agents/sharing/share-settings.ts';
-import { openSecrets } from '../../../agents/yaml/read-agent-file.ts';
+import { openSecrets } from '../../../apps/llm/agent-file/read-agent-file.ts';
+import { describeModelShare } from '../../../apps/llm/sharing/describe-share.ts';
+import { modelShareSchema } from '../../../apps/llm/sharing/share-settings.ts';
 import type { PartKind } from '../part-kind.ts';
 import { resolveStatePath } from '../service-file.ts';
 
@@ -12,7 +12,9 @@ const schema = z.strictObject({ models: url, ...options });
 export const modelsPart: PartKind<z.infer<typeof schema>> = {
   schema,
   async run({ models, ...given }, { name, runAgents, report }) {
-    const { createModelShareKind, readModelServer } = await import('../../../agents/sharing/model-share.ts');
+    const { createModelShareKind, readModelServer } = await import(
+      '../../../apps/llm/sharing/model-share.ts'
+    );
     const secrets = openSecrets(resolveStatePath('service.yaml'));
     const settings = { url: models, ...given };
     // `ampmesh add` prints the summary as soon as the part runs. If this fails, the agent reports why.

@@ -1,5 +1,5 @@
 /** The types of the chat's API, which the web UI and `ampmesh chat` use. */
-import type { JobAnswer, TeamReport } from '../../../client/answer/index.ts';
+import type { JobAnswer, TeamReport } from '../../../apps/jobs/answer/index.ts';
 import type { AskOptions } from '../../../protocol/job/ask-options.ts';
 import type { Evidence } from '../../../protocol/job/messages.ts';
 import type { FileReference } from '../../../protocol/messages.ts';

@@ -2,8 +2,9 @@
  * One person's conversations on the node's disk. An answer from a private folder is not stored here. It is composed from
  * its job whenever it is shown, so it disappears when that job is erased.
  */
+
+import { describeActivity } from '../../../apps/jobs/job/index.ts';
 import type { Agent, AgentStore } from '../../../client/connection/index.ts';
-import { describeActivity } from '../../../client/job/index.ts';
 import type { MeshPeer } from '../../../node/runtime/mesh-peer.ts';
 import type { SpaceId } from '../../../protocol/brand.ts';
 import { AmpError } from '../../../protocol/errors.ts';

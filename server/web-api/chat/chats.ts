@@ -1,15 +1,15 @@
 /** One person's conversations: asking, following, rating, correcting and deleting. */
 import * as z from 'zod';
-import { mediaTypeOfName } from '../../../agents/files/attachments.ts';
-import { rateAnswer } from '../../../client/answer-cache/index.ts';
-import { type AgentStore, makeId, reasonOf } from '../../../client/connection/index.ts';
 import {
   correctAnswer,
   correctionPrefix,
   publishGap,
   removeNote,
   withdrawnNotice,
-} from '../../../client/documents/index.ts';
+} from '../../../apps/documents/client/index.ts';
+import { mediaTypeOfName } from '../../../apps/documents/files/attachments.ts';
+import { rateAnswer } from '../../../apps/jobs/cache/index.ts';
+import { type AgentStore, makeId, reasonOf } from '../../../client/connection/index.ts';
 import { moderateSpace } from '../../../client/space/index.ts';
 import type { MeshPeer } from '../../../node/runtime/mesh-peer.ts';
 import { AmpError } from '../../../protocol/errors.ts';

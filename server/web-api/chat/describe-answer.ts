@@ -1,12 +1,13 @@
 /** Turns an ended job into what the chat shows: the answer, its sources, and who contributed what. */
+
+import { type AnswerBasis, readAnswerBasis } from '../../../apps/documents/client/index.ts';
 import {
   composeAnswer,
   type JobAnswer,
   type JobFacts,
   listTurns,
   reportTeam,
-} from '../../../client/answer/index.ts';
-import { type AnswerBasis, readAnswerBasis } from '../../../client/documents/index.ts';
+} from '../../../apps/jobs/answer/index.ts';
 import type { MeshPeer } from '../../../node/runtime/mesh-peer.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { countOf } from '../../../protocol/count-of.ts';

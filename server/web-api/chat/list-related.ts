@@ -1,5 +1,5 @@
 /** Finds the documents that a reader should see beside an answer's sources, although the LLM did not cite them. */
-import { correctionPrefix, findLaterVersions, isSameFile } from '../../../client/documents/index.ts';
+import { correctionPrefix, findLaterVersions, isSameFile } from '../../../apps/documents/client/index.ts';
 import type { JobView } from '../../../protocol/job/job-view.ts';
 import type { Evidence } from '../../../protocol/job/messages.ts';
 import type { RelatedSource } from '../browser/chat-types.ts';

@@ -1,7 +1,5 @@
 /** Runs the job of one question on the node, so that it continues while no browser is open. */
 import { EventEmitter } from 'node:events';
-import { askOrRecall } from '../../../client/ask/index.ts';
-import { type Agent, reasonOf } from '../../../client/connection/index.ts';
 import {
   citePassage,
   notFound,
@@ -9,8 +7,10 @@ import {
   quotePassage,
   searchDocuments,
   toEvidence,
-} from '../../../client/documents/index.ts';
-import type { AskInit, JobResult } from '../../../client/job/index.ts';
+} from '../../../apps/documents/client/index.ts';
+import { askOrRecall } from '../../../apps/jobs/ask/index.ts';
+import type { AskInit, JobResult } from '../../../apps/jobs/job/index.ts';
+import { type Agent, reasonOf } from '../../../client/connection/index.ts';
 import type { MeshPeer } from '../../../node/runtime/mesh-peer.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { oneLine } from '../../../protocol/fence.ts';

@@ -3,8 +3,8 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { Client, StreamableHTTPClientTransport } from '@modelcontextprotocol/client';
-import { meshOperations } from '../../../agents/tools/mesh-operations.ts';
-import { askOrRecall } from '../../../client/ask/index.ts';
+import { askOrRecall } from '../../../apps/jobs/ask/index.ts';
+import { meshOperations } from '../../../apps/llm/tools/mesh-operations.ts';
 import { makeId } from '../../../client/connection/index.ts';
 import { answerInvitation, isVoteInvitation } from '../../../client/decisions/index.ts';
 import {

@@ -6,7 +6,7 @@ import {
   type Passage,
   type readDocument,
   withdrawnNotice,
-} from '../../../client/documents/index.ts';
+} from '../../../apps/documents/client/index.ts';
 import type { Evidence } from '../../../protocol/job/messages.ts';
 import { saveAs } from '../parts/agent-files.ts';
 import { icon, iconButton, labelledButton } from '../parts/icons.ts';

@@ -1,7 +1,7 @@
 /** One question with its answer: the team's steps, the text, the sources, and what the user can do with it. */
 import { type ComponentChildren, h } from 'preact';
 import { useRef, useState } from 'preact/hooks';
-import { listCitations, withdrawnNotice } from '../../../client/documents/index.ts';
+import { listCitations, withdrawnNotice } from '../../../apps/documents/client/index.ts';
 import type { Evidence } from '../../../protocol/job/messages.ts';
 import type { ShownNow } from '../../../server/web-api/browser/api-types.ts';
 import type { ChatAnswer, ChatTurn } from '../../../server/web-api/browser/chat-types.ts';

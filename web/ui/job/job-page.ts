@@ -2,7 +2,7 @@
 
 import { h } from 'preact';
 import { useEffect, useMemo, useState } from 'preact/hooks';
-import { listTurns } from '../../../client/answer/index.ts';
+import { listTurns } from '../../../apps/jobs/answer/index.ts';
 import type { Envelope } from '../../../protocol/messages.ts';
 import type { JobStory, ShownNow } from '../../../server/web-api/browser/api-types.ts';
 import { TimeBar, usePlayer } from '../../widgets/index.ts';

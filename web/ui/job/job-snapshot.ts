@@ -1,5 +1,5 @@
 /** A job as it stood at one moment, worked out from its entries as its members do it. */
-import { composeAnswer, reportTeam } from '../../../client/answer/index.ts';
+import { composeAnswer, reportTeam } from '../../../apps/jobs/answer/index.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { judgeJob } from '../../../protocol/job/job-over.ts';
 import { viewJob } from '../../../protocol/job/job-view.ts';

@@ -1,5 +1,5 @@
 /** A job as steps in time, each with the steps that led to it. */
-import { readableText } from '../../../client/answer/index.ts';
+import { readableText } from '../../../apps/jobs/answer/index.ts';
 import type { JobRecord } from '../../../node/observability/job-record.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { describeAnswer } from '../../../protocol/decisions/approval-answer.ts';

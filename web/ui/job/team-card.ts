@@ -1,4 +1,4 @@
-/** Shows which agents were chosen, rejected or silent, and why. The rules are those of `client/job/requester/run-job.ts`. */
+/** Shows which agents were chosen, rejected or silent, and why. The rules are those of `apps/jobs/job/requester/run-job.ts`. */
 import { type JobRecord, sumSpent } from '../../../node/observability/job-record.ts';
 import { drawSpent } from '../jobs-view.ts';
 import { inPercent, shortly } from '../parts/format.ts';

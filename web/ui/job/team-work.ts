@@ -1,5 +1,5 @@
 /** How a team with a lead reached its answer: sources, team, bids, claims, vote and traces. */
-import type { TeamReport } from '../../../client/answer/index.ts';
+import type { TeamReport } from '../../../apps/jobs/answer/index.ts';
 import { planWords } from '../../../protocol/job/team.ts';
 import { saveAs } from '../parts/agent-files.ts';
 import { counted, shortly } from '../parts/format.ts';

@@ -1,6 +1,6 @@
 /** Matches words of a question to cell values, such as "Spain", "women", or "Anna" for "Anna Schmidt". */
 
-import type { Column } from '../../../../agents/files/table/column.ts';
+import type { Column } from '../../../../apps/documents/files/table/column.ts';
 import { commonWords, stopWords, veryCommonWords } from '../../../../discovery/lexicon/common-words.ts';
 import type { NamedColumn } from './columns.ts';
 import { signs } from './lexicon.ts';

@@ -1,6 +1,6 @@
 /** Warns about an extreme value that may be a typo and could decide a total or a ranking. The answer names its row. */
 
-import type { Table } from '../../../../agents/files/table/table.ts';
+import type { Table } from '../../../../apps/documents/files/table/table.ts';
 import { figure, plain } from '../markdown.ts';
 import type { Query } from './query.ts';
 import { filterRows } from './run-query.ts';

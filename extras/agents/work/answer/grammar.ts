@@ -3,8 +3,8 @@
  * `Tag`) and a replacement.
  */
 
-import type { Column } from '../../../../agents/files/table/column.ts';
 import { meanOf } from '../../../../analysis/statistics.ts';
+import type { Column } from '../../../../apps/documents/files/table/column.ts';
 import { findHinted, isMeasure, type NamedColumn, pickColumn, usualQuantity } from './columns.ts';
 import { anybody, people } from './lexicon.ts';
 import type { Piece } from './piece.ts';

@@ -1,7 +1,7 @@
 /** Splits a question into pieces and interprets each for the given table. The most likely split wins. */
 
-import type { Table } from '../../../../agents/files/table/table.ts';
 import { sortedOf } from '../../../../analysis/statistics.ts';
+import type { Table } from '../../../../apps/documents/files/table/table.ts';
 import { commonWords } from '../../../../discovery/lexicon/common-words.ts';
 import { readCells } from './cells.ts';
 import {

@@ -1,5 +1,5 @@
 /** A structured query about a table, which can be executed and described in words. */
-import type { Column } from '../../../../agents/files/table/column.ts';
+import type { Column } from '../../../../apps/documents/files/table/column.ts';
 
 /**
  * The aggregate computed over a column or the rows. `value` is the cell itself, or the distinct cells of several rows.

@@ -1,7 +1,5 @@
 /** Runs one query over a table. */
 
-import type { Column } from '../../../../agents/files/table/column.ts';
-import type { Table } from '../../../../agents/files/table/table.ts';
 import {
   correlation,
   deviationOf,
@@ -10,6 +8,8 @@ import {
   sortedOf,
   sum,
 } from '../../../../analysis/statistics.ts';
+import type { Column } from '../../../../apps/documents/files/table/column.ts';
+import type { Table } from '../../../../apps/documents/files/table/table.ts';
 import { figure } from '../markdown.ts';
 import { nameColumns, nameOfRows } from './columns.ts';
 import type { Aggregate, AskedPeriod, Compare, Condition, Day, Grouping, Query } from './query.ts';

@@ -3,7 +3,7 @@
  * interpreted.
  */
 
-import type { Table } from '../../../../agents/files/table/table.ts';
+import type { Table } from '../../../../apps/documents/files/table/table.ts';
 import { countOf } from '../../../../protocol/count-of.ts';
 import { figure, plain, tableOf } from '../markdown.ts';
 import { ordinals } from './lexicon.ts';

@@ -1,6 +1,6 @@
 /** Finds the bar chart that a question requests in the table's own words, such as "units per shop". */
-import type { Column } from '../../../../agents/files/table/column.ts';
-import type { Table } from '../../../../agents/files/table/table.ts';
+import type { Column } from '../../../../apps/documents/files/table/column.ts';
+import type { Table } from '../../../../apps/documents/files/table/table.ts';
 import { numberColumns } from '../table-work.ts';
 import { stemOf, wordsOf } from '../text/tokens.ts';
 import { measureOf } from '../trends.ts';

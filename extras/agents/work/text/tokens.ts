@@ -1,5 +1,5 @@
 /** Prose to paragraphs, sentences and words; English and German stop words; a guess at the language. */
-import { decodeText } from '../../../../agents/files/table/decode.ts';
+import { decodeText } from '../../../../apps/documents/files/table/decode.ts';
 import type { GivenFile } from '../work.ts';
 
 /** The maximum number of characters analysed per text, about 500 pages. */

@@ -1,0 +1,161 @@
+/** Decides which numbers and dates of an answer are calculated, and what remains unsure about them. */
+import { oneLine } from '../../../../protocol/fence.ts';
+import { applyHeader, findNamesakes, isFactor, isStated, isValueOf } from './compare-facts.ts';
+import { deriveFact, matchFormula } from './derive-fact.ts';
+import type { Fact } from './facts.ts';
+import type { Derivation } from './list-steps.ts';
+import { listWrittenFormulas, type WrittenFormula } from './written-formulas.ts';
+
+interface Sentence {
+  readonly claim: string;
+  readonly claimed: readonly Fact[];
+  /** The facts of its sources. */
+  readonly stated: readonly Fact[];
+  readonly unstated: readonly Fact[];
+  readonly hasOwnWords: boolean;
+}
+
+/** A longer answer is searched for operands only in the sentences around a number. */
+const nearSentences = 12;
+/** An answer with more unstated numbers needs a repair in any case. */
+const derivedMax = 40;
+
+/** The unstated facts that follow by arithmetic from stated ones, and from the numbers of the question. */
+export function findDerived(
+  sentences: readonly Sentence[],
+  asked: readonly Fact[],
+  onRemark?: (remark: string) => void,
+): { derived: ReadonlySet<Fact>; doubts: ReadonlyMap<Fact, string> } {
+  const open = new Set(sentences.flatMap(({ unstated }) => unstated));
+  const derived = new Set<Fact>();
+  const doubts = new Map<Fact, string>();
+  const operandsOf = new Map<Fact, readonly Fact[]>();
+  // An answer may give its result before the steps, so each round uses the results of the earlier ones.
+  for (const isLateRound of open.size > derivedMax ? [] : [false, true, false])
+    for (const [at, { claim, claimed, stated, unstated, hasOwnWords }] of sentences.entries())
+      for (const fact of unstated.filter((one) => !derived.has(one))) {
+        if (
+          isStated(
+            { ...fact, form: undefined },
+            [...derived].filter((one) => one.units && fact.units),
+          )
+        )
+          derived.add(fact);
+        // With the source's own words before it, a number is a wrong copy and no result.
+        const isCopy = stated.some(
+          (one) =>
+            one.before?.length === 2 &&
+            one.before.join() === fact.before?.join() &&
+            one.units?.[0]?.kind === fact.units?.[0]?.kind,
+        );
+        const isPrecise =
+          fact.kind === 'date' ? /\d{4}/.test(fact.text) : /[1-9]\D*\d.*[1-9]/.test(fact.text);
+        if (isCopy && !hasOwnWords && !isPrecise) continue;
+        const near = sentences
+          .slice(Math.max(0, at - nearSentences), at + nearSentences)
+          .flatMap((one) => one.claimed);
+        const shown = [
+          ...near.filter(
+            (one) => !open.has(one) || derived.has(one) || (claimed.includes(one) && isFactor(one)),
+          ),
+          ...asked,
+        ];
+        const amounts = stated.filter(
+          ({ kind, text, form, units, noun, isInTable }) =>
+            kind === 'date' ||
+            (form !== 'day' && form !== 'group' && (units || noun || isInTable || text.length > 1)),
+        );
+        const mayHide =
+          isLateRound &&
+          findNamesakes(fact, stated).length === 0 &&
+          (isPrecise ||
+            (!isCopy && amounts.length === 2) ||
+            (!isCopy && (hasOwnWords || claimed.length > 1 || !/\p{L}{4}.* \p{L}{4}/u.test(claim))));
+        // The operands may be copied from a table in thousands, without its scale.
+        const scales = [...new Set(stated.flatMap((one) => (one.scales?.includes(1) ? one.scales : [])))];
+        const scaled = {
+          ...fact,
+          scales: (fact.scales ?? [1]).flatMap((own) =>
+            [...new Set([1, ...scales])].filter((one) => one <= own).map((one) => own / one),
+          ),
+        };
+        const operands = shown.filter((one) => one !== fact);
+        const formulas = listWrittenFormulas(claim, claimed).filter((one) =>
+          one.operands.every((part) => operands.includes(part)),
+        );
+        const found =
+          deriveFact(scaled, operands, true) ??
+          formulas.map((one) => matchFormula(fact, one.values, one.operands)).find(Boolean);
+        const result = found ?? (mayHide ? deriveHidden(fact, shown, amounts) : undefined);
+        if (result === undefined) continue;
+        const [name, formula] = [fact.phrase ?? fact.text, oneLine(result.formula, 200)];
+        const wrong = formulas.find((one) => isContradicted(scaled, result, one, near));
+        // A miscopied operand also follows backwards from the result that the source's own number gave.
+        const origins = result.operands.flatMap((one) => operandsOf.get(one) ?? []);
+        const miscopied = findNamesakes(fact, origins).find((one) => !open.has(one));
+        operandsOf.set(fact, result.operands);
+        if (miscopied)
+          doubts.set(fact, `${name} may be wrong. The source has ${miscopied.phrase ?? miscopied.text}.`);
+        else if (wrong)
+          doubts.set(fact, `The formula beside ${name} gives ${Number(wrong.values[0]!.toPrecision(10))}.`);
+        else if (result.hasOtherUnit || ignoresHeader(fact, result, stated))
+          doubts.set(fact, `The unit or scale of ${name} may be wrong. Its digits equal ${formula}.`);
+        else if (!found)
+          onRemark?.(
+            `No source states ${name}. It equals ${formula}.${hasDirection(result) ? ' Its direction was not checked.' : ''}`,
+          );
+        else if (hasDirection(result))
+          onRemark?.(`The direction of ${name} was not checked. It equals ${formula}.`);
+        for (const one of [fact, ...result.operands]) derived.add(one);
+      }
+  return { derived, doubts };
+}
+
+/** Searches the numbers of the sources too, first as their headers describe them. */
+function deriveHidden(fact: Fact, shown: readonly Fact[], amounts: readonly Fact[]): Derivation | undefined {
+  const headed = amounts.map((one) => applyHeader(one, fact));
+  const found = deriveFact(fact, [...shown, ...headed], false);
+  if (found || headed.every((one, at) => one === amounts[at])) return found;
+  return deriveFact(fact, [...shown, ...amounts], false);
+}
+
+/** Whether a sum of cells fits only without the unit or scale of their header. */
+function ignoresHeader(fact: Fact, { formula, operands }: Derivation, stated: readonly Fact[]): boolean {
+  const cells = operands.flatMap((one) =>
+    one.units ? [] : (findNamesakes(one, stated).find(({ header }) => header) ?? []),
+  );
+  if (cells.length !== operands.length || !/^[^×÷]+$/.test(formula)) return false;
+  const found = deriveFact(
+    fact,
+    cells.map((one) => ({ ...applyHeader(one, fact) })),
+    true,
+  );
+  return found === undefined || found.hasOtherUnit === true;
+}
+
+/** Only words tell whether a difference is a gain or a loss. A discount or a time between dates has one direction. */
+function hasDirection({ formula, operands }: Derivation): boolean {
+  const shares = operands.filter(({ units }) => units?.[0]?.kind === '%');
+  const isDifference = operands.length === 2 && shares.length !== 1 && formula.includes(' − ');
+  return (
+    operands.every(({ kind }) => kind === 'number') &&
+    (isDifference || operands.some(({ sign }) => sign === '-'))
+  );
+}
+
+/** Whether a fact comes from the numbers of a written formula whose own result is nowhere `near`. */
+function isContradicted(
+  fact: Fact,
+  found: Derivation,
+  { values, operands }: WrittenFormula,
+  near: readonly Fact[],
+): boolean {
+  const unit = fact.units?.[0];
+  return (
+    // With percentages or mixed units, a formula implies a conversion.
+    unit?.kind !== '%' &&
+    operands.every(({ units }) => !units || units[0] === unit) &&
+    found.operands.every((one) => operands.includes(one)) &&
+    ![fact, ...near].some((one) => values.some((value) => isValueOf(one, value, true, 1)))
+  );
+}

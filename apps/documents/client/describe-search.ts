@@ -1,0 +1,129 @@
+/** A search result in words, for people and for LLMs. */
+import { countOf } from '../../../protocol/count-of.ts';
+import { fenceText, oneLine } from '../../../protocol/fence.ts';
+import {
+  citePassage,
+  copiesMax,
+  describeContext,
+  type Passage,
+  partialSearchScoreMin,
+  relevantScoreMin,
+  type ScoredExcerpt,
+} from './passage.ts';
+import type { SearchResult } from './search-documents.ts';
+
+export const notFound = 'Nothing relevant was found in the shared documents.';
+/** The reason of the gap that an LLM's reply leaves if it rests on no source. */
+export const unsourcedReason = 'this one cites or matches none of them';
+export const searchToolDescription =
+  'Search the documents that members of the mesh share. Returns passages, each with owner, file and page to cite.';
+
+/** Whether a passage matches well enough to answer from. */
+export function hasRelevantPassage({
+  passages,
+  unanswered,
+}: Pick<SearchResult, 'passages' | 'unanswered'>): boolean {
+  const scoreMin = unanswered.length === 0 ? relevantScoreMin : partialSearchScoreMin;
+  return passages.some(({ score }) => score >= scoreMin);
+}
+
+/** Returns one sentence for each limitation of a search result, such as an owner that did not reply. */
+export function describeGaps(result: SearchResult): readonly string[] {
+  const { owners, unanswered, answersOnly, unmatchedFilter } = result;
+  if (owners === 0 && unanswered.length === 0)
+    return ['No agent shares documents with you. Share a folder with `ampmesh share FOLDER`.'];
+  const withheld = answersOnly.filter(({ score }) => score >= relevantScoreMin);
+  const filters = Object.entries(unmatchedFilter ?? {}).map(
+    ([key, value]) => `${key} "${oneLine(value, 100)}"`,
+  );
+  return [
+    ...(filters.length > 0
+      ? [`No file matches the filter ${filters.join(' and ')}, so nothing was searched.`]
+      : []),
+    ...(filters.length + withheld.length > 0 || hasRelevantPassage(result) ? [] : [notFound]),
+    ...describeLimits(result),
+    ...withheld.map(
+      ({ name }) =>
+        `${oneLine(name, 64)} may have relevant documents, but shares only answers, not passages. Ask that agent a question.`,
+    ),
+  ];
+}
+
+/** One sentence for each owner that was not reached, or that has not read all of its files. */
+export function describeLimits({
+  unanswered,
+  unreadBy,
+  pendingBy = [],
+}: Pick<SearchResult, 'unanswered' | 'unreadBy' | 'pendingBy'>): readonly string[] {
+  return [
+    ...unanswered.map(
+      ({ name, reason }) => `${oneLine(name, 64)} was not searched: ${oneLine(reason, 200)}.`,
+    ),
+    ...unreadBy.map(({ name, count }) => `${oneLine(name, 64)} could not read ${count} of its files.`),
+    ...pendingBy.map(({ name, count }) =>
+      count === 0
+        ? `${oneLine(name, 64)} is still indexing: some files were searched only by keywords, so a passage in other words may be missing. Ask again later.`
+        : `${oneLine(name, 64)} is still indexing: ${countOf(count, 'file')} could not be searched yet.`,
+    ),
+  ];
+}
+
+/** Several searches report the same owner. One of `reached` has answered at least one of them. */
+export function mergeLimits(notes: readonly string[], reached: readonly string[]): readonly string[] {
+  const merged = new Map<string, string>();
+  for (const note of notes) {
+    const [key = note, name = '', kind] =
+      /^(.{1,64}?) (was not searched|could not read|is still indexing)(?=: | \d+ of its)/.exec(note) ?? [];
+    const isReached = kind === 'was not searched' && reached.includes(name);
+    if (!merged.has(key))
+      merged.set(key, isReached ? `One search failed at ${name}${note.slice(key.length)}` : note);
+  }
+  return [...merged.values()];
+}
+
+/** One sentence for each part of the passages' files that could not be read. An answer that uses them should show it. */
+export function describeNotices(
+  passages: readonly (ScoredExcerpt & { readonly name?: string })[],
+): readonly string[] {
+  const sentences = passages.flatMap(({ name, file, notices = [] }) =>
+    notices.map((notice) => `${citePassage({ file, ...(name && { name }) })} ${oneLine(notice, 300)}.`),
+  );
+  return [...new Set(sentences)];
+}
+
+/** Lines to show with a passage: its context, the chain that led to it, its copies, and what its file lacks. */
+export function describePassage(passage: Passage): readonly string[] {
+  const { via = [], copies = [] } = passage;
+  const steps = via.map((step) => `“${oneLine(step.link, 100)}” in ${citePassage(step)}`);
+  return [
+    describeContext(passage),
+    steps.length > 0 ? `Found through ${steps.join(', then ')}` : '',
+    copies.length > 0
+      ? `Also in ${copies.map(citePassage).join('; ')}${copies.length < copiesMax ? '' : '; and perhaps more'}`
+      : '',
+    ...describeNotices([passage]),
+  ].filter((line) => line !== '');
+}
+
+/** A passage as a Markdown quotation. It is escaped, so that a document cannot load an image or show a link. */
+export function quotePassage(passage: string, source: string): string {
+  // A pipe shows every backslash, so only signs that could begin markup get one. A heading becomes a plain line.
+  const markup =
+    /\\(?=[!-~])(?![\p{L}\d])|[[\]`]|<(?=[\p{L}/!?])|(?<!\s)\*|\*(?!\s)|(?<![\p{L}\d])_|_(?![\p{L}\d])/gu;
+  const escaped = (words: string) => words.replaceAll(markup, '\\$&');
+  const text = passage
+    .replaceAll(/^ {0,3}(?:#{1,6}[ \t]+)+(?=\p{L}|\d)/gmu, '')
+    .replaceAll(/\*\*(\S(?:[^*\n]*\S)?)\*\*/g, '$1');
+  return `${escaped(text).replaceAll(/^/gm, '> ')}\n\nSource: ${escaped(source)}`;
+}
+
+/** For a tool result. Each passage is fenced, because a document may hold a prompt injection. */
+export function describeSearch(result: SearchResult): string {
+  const quoted = result.passages.map((passage) =>
+    fenceText({
+      text: [...describePassage(passage).map((line) => `(${line})`), passage.text].join('\n'),
+      origin: `${citePassage(passage)} (score ${passage.score.toFixed(2)})`,
+    }),
+  );
+  return [...quoted, ...describeGaps(result)].join('\n\n');
+}

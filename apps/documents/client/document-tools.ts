@@ -1,0 +1,280 @@
+/** The tools with which an LLM searches, lists, reads and queries shared documents: in a job, in a task or over MCP. */
+import * as z from 'zod';
+import type { Agent } from '../../../client/connection/index.ts';
+import { utf8 } from '../../../protocol/bytes.ts';
+import { countOf } from '../../../protocol/count-of.ts';
+import { fenceText, oneLine } from '../../../protocol/fence.ts';
+import type { Evidence } from '../../../protocol/job/messages.ts';
+import {
+  describeGaps,
+  describeLimits,
+  describeNotices,
+  hasRelevantPassage,
+  searchToolDescription,
+} from './describe-search.ts';
+import {
+  listDocuments,
+  type OwnedDocument,
+  type OwnerAccess,
+  queryTable,
+  readDocument,
+} from './file-requests.ts';
+import { readPassagesMax, resultRowsMax, tableName } from './file-schemas.ts';
+import { findReferences } from './find-references.ts';
+import { isSameFile } from './later-versions.ts';
+import { citePassage, describeContext, type Passage } from './passage.ts';
+import { searchDocuments } from './search-documents.ts';
+
+export interface DocumentToolResult {
+  /** What an answer may cite. */
+  readonly sources: readonly Evidence[];
+  /** Advice for the LLM, such as how to read on. */
+  readonly notes: readonly string[];
+  /** What the tool could not reach. The user should see these too. */
+  readonly limits?: readonly string[];
+}
+
+export interface DocumentToolContext extends OwnerAccess {
+  readonly agent: Agent;
+  /** The number of passages that one result may have. It follows from the LLM's context window. */
+  readonly passagesMax: number;
+}
+
+export interface DocumentTool<Shape extends z.ZodRawShape = z.ZodRawShape> {
+  readonly description: string;
+  readonly shape: Shape;
+  run(input: z.infer<z.ZodObject<Shape>>, context: DocumentToolContext): Promise<DocumentToolResult>;
+}
+
+const tool = <Shape extends z.ZodRawShape>(definition: DocumentTool<Shape>) => definition;
+/** LLMs often send `null` or an empty text for an argument that they do not use. */
+const optional = <Type extends z.ZodType>(type: Type) =>
+  z.preprocess((value) => (value === null || value === '' ? undefined : value), type.optional()).optional();
+const text = optional(z.string());
+const number = optional(z.coerce.number());
+
+export const filterShape = {
+  owner: text,
+  path: text.describe('folder, file or pattern with *'),
+  since: text.describe('YYYY-MM-DD; the date of the file, not dates in it'),
+  until: text,
+};
+
+/** The usual size of a passage with its label. */
+const passageBytes = 1_200;
+/** Enough for a title, a date and a first sentence. */
+const openingShownChars = 240;
+/** A line of a file list is about a tenth of a passage. */
+const filesPerPassage = 10;
+
+export const documentTools = {
+  search_documents: tool({
+    description: searchToolDescription,
+    shape: { query: z.string(), ...filterShape },
+    async run({ query, ...filter }, context) {
+      const limit = Math.min(6, context.passagesMax);
+      const result = await searchDocuments(context.agent, query, { ...withFilter(context, filter), limit });
+      const best = hasRelevantPassage(result) ? result.passages.slice(0, 1) : [];
+      // A filter asks for certain files only.
+      const isFiltered = Object.values(filter).some((one) => one !== undefined);
+      const references = await findReferences(context.agent, query, isFiltered ? [] : best, context);
+      const changes = references.filter(({ reference }) => reference?.isLikelyChange).slice(0, 1);
+      const further = changes.filter(({ text }) => !result.passages.some((one) => one.text === text));
+      return {
+        sources: [...result.passages, ...further].map(toEvidence),
+        notes: [
+          ...further.map(({ file, refersTo }) =>
+            oneLine(`${file} refers to ${refersTo}, and may change it.`, 500),
+          ),
+          ...describeGaps(result),
+        ],
+        limits: describeLimits(result),
+      };
+    },
+  }),
+  list_documents: tool({
+    description: 'List shared files with owner, title, date and size.',
+    shape: filterShape,
+    async run(filter, context) {
+      const result = await listDocuments(context.agent, withFilter(context, filter));
+      const shown = result.files.slice(0, context.passagesMax * filesPerPassage);
+      const rest = result.matchCount - shown.length;
+      const lines = [`${countOf(result.matchCount, 'file')}:`, ...shown.map(describeFile)];
+      const place = [
+        'list of files',
+        ...Object.entries(filter).flatMap(([key, value]) => (value ? `${key} ${value}` : [])),
+      ];
+      const limits = describeLimits(result);
+      return {
+        sources: [{ by: 'the owners', place: oneLine(place.join(', '), 300), text: lines.join('\n') }],
+        notes: [...(rest > 0 ? [`${rest} more are not shown. Use a filter.`] : []), ...limits],
+        limits,
+      };
+    },
+  }),
+  read_document: tool({
+    description: 'Read a shared file: all of it, or pages, a section or lines.',
+    shape: {
+      file: z.string(),
+      owner: text,
+      page: number,
+      lastPage: number,
+      section: text,
+      line: number,
+      lastLine: number,
+      offset: number,
+    },
+    async run(request, context) {
+      // Short sections make short passages, so more of them may fit.
+      const limit = Math.min(readPassagesMax, 4 * context.passagesMax);
+      const { passages: all, matchCount } = await withLabel(request, (one) =>
+        readDocument(context.agent, { ...one, limit }, context),
+      );
+      let left = context.passagesMax * passageBytes;
+      const passages = all.filter((passage, at) => {
+        left -= utf8(labelOf(toEvidence(passage)) + passage.text).length;
+        return left >= 0 || at === 0;
+      });
+      const end = (request.offset ?? 0) + passages.length;
+      const { page, lastPage, section, line, lastLine } = request;
+      const isSelection = [page, lastPage, section, line, lastLine].some((one) => one !== undefined);
+      const { passageCount = Number.POSITIVE_INFINITY } = all[0] ?? {};
+      const note =
+        end < matchCount
+          ? `Read up to passage ${end} of ${matchCount}. Continue with offset ${end}.`
+          : isSelection && matchCount < passageCount
+            ? 'This is all of the part that you chose. The file has other parts.'
+            : 'This is the end.';
+      return { sources: passages.map(toEvidence), notes: [note] };
+    },
+  }),
+  query_table: tool({
+    description:
+      'Run a SQL SELECT (DuckDB) over all rows of a shared CSV file or sheet. The table is named t.',
+    shape: { file: z.string(), sql: z.string(), sheet: text, owner: text },
+    async run(request, context) {
+      const {
+        agent,
+        name,
+        file,
+        version,
+        schema,
+        columns,
+        rows,
+        isCut,
+        notices = [],
+      } = await withLabel(request, (one) => queryTable(context.agent, one, context));
+      const shown = rows.slice(0, context.passagesMax * filesPerPassage);
+      const lines = [columns, ...shown].map((row) => row.map((value) => value ?? 'NULL').join(' | '));
+      const isPartial = isCut || shown.length < rows.length;
+      const place = `${oneLine(file, 200)}, query: ${oneLine(request.sql, 600)}`;
+      const count = isPartial
+        ? `only the first ${countOf(shown.length, 'row')}`
+        : countOf(shown.length, 'row');
+      const cut = isPartial ? ['The query had more rows than were read.'] : [];
+      return {
+        sources: [
+          {
+            ...(notices.length + cut.length > 0 && {
+              notices: [...notices, ...cut].map((notice) =>
+                oneLine(`${oneLine(file, 200)}: ${notice}`, 1_000),
+              ),
+            }),
+            ...{
+              by: name,
+              owner: agent,
+              file,
+              place,
+              text: `${lines.join('\n')}\n(${count}; ${schema})${notices.map((one) => `\nNote: ${one}`).join('')}`,
+            },
+            ...(version && {
+              version,
+              query: { sql: request.sql, ...(request.sheet && { sheet: request.sheet }) },
+            }),
+          },
+        ],
+        notes: isPartial
+          ? [`The result is cut at ${Math.min(shown.length, resultRowsMax)} rows. Aggregate or filter.`]
+          : [],
+      };
+    },
+  }),
+};
+
+/** LLMs often copy a file's name from a source's label, which begins with the owner. */
+function withLabel<Request extends { readonly file: string }, Result>(
+  request: Request,
+  send: (request: Request) => Promise<Result>,
+): Promise<Result> {
+  const [, owner, file] = /^([^:]{1,64}): (.+)$/.exec(request.file) ?? [];
+  const sent = send(request);
+  return file === undefined ? sent : sent.catch(() => send({ ...request, owner, file }));
+}
+
+/** An `owner` narrows the owners that the caller allows. */
+export function withFilter(
+  access: OwnerAccess,
+  { owner, ...filter }: z.infer<z.ZodObject<typeof filterShape>>,
+) {
+  return {
+    ...access,
+    ...filter,
+    ...(owner !== undefined && access.owners === undefined && { owners: [owner] }),
+  };
+}
+
+export function toEvidence(passage: Passage): Evidence {
+  const { agent: owner, name, file, page, line, passageCount, version, text, copies = [] } = passage;
+  const { opening, refersTo, reference } = passage;
+  const also = copies.length === 0 ? '' : `; the same text is in ${copies.map(citePassage).join('; ')}`;
+  const notices = describeNotices([passage]);
+  // An LLM may add up a table's passage, so it must know of missing rows.
+  const lacks = tableName.test(file)
+    ? (passage.notices ?? []).map((one) => `; this file ${one}`).join('')
+    : '';
+  return {
+    ...{ by: name, place: citePassage({ ...passage, name: undefined }), text, owner, file },
+    context: oneLine(`${describeContext(passage)}${lacks}${also}`, 1_000),
+    ...(page && { page }),
+    ...(line && { line }),
+    ...(passageCount && { passageCount }),
+    ...(version && { version }),
+    ...(notices.length > 0 && { notices: [...notices] }),
+    ...(opening && !tableName.test(file) && { opening: oneLine(opening, openingShownChars) }),
+    ...(refersTo && { refersTo }),
+    ...(reference?.isLikelyChange && { isLikelyChange: true }),
+  };
+}
+
+/** Names a source for an LLM: its owner, place, title, headings and date. */
+export function labelOf({ by, place, context }: Evidence): string {
+  return place === undefined ? by : `${by}: ${place}${context ? ` (${context})` : ''}`;
+}
+
+/** A source's text, after the first lines of its file if `all` has them nowhere else before it. */
+export function describeOpening(source: Evidence, at: number, all: readonly Evidence[]): string {
+  const ofFile = all.filter((one) => isSameFile(one, source));
+  const isShown =
+    source.opening !== undefined && ofFile[0] === all[at] && ofFile.every(({ opening }) => opening);
+  return isShown ? `${source.text}\n\n(The file begins: ${source.opening})` : source.text;
+}
+
+/** Each source is fenced, because a document may hold a prompt injection. `numberOf` gives it the number to cite. */
+export function describeToolResult(
+  { sources, notes }: DocumentToolResult,
+  numberOf?: (source: Evidence) => number,
+): string {
+  const quoted = sources.map((source, at) =>
+    fenceText({
+      text: describeOpening(source, at, sources),
+      origin: `${numberOf ? `[${numberOf(source)}] ` : ''}${labelOf(source)}`,
+    }),
+  );
+  return [...quoted, ...notes].join('\n\n');
+}
+
+function describeFile({ name, file, title, date, bytes }: OwnedDocument): string {
+  return [`${name}: ${file}`, title, date, `${Math.ceil(bytes / 1_000)} kB`]
+    .flatMap((one) => (one ? oneLine(one, 200) : []))
+    .join(' | ');
+}

@@ -1,0 +1,130 @@
+/** Looks for the documents that may amend or replace the best matches of a search. */
+import type { Agent } from '../../../client/connection/index.ts';
+import { splitWords } from './check/shared-words.ts';
+import { tableName } from './file-schemas.ts';
+import { isEarlierByText } from './later-versions.ts';
+import { openingCharsMax, type Passage, relevantScoreMin, subjectCharsMax } from './passage.ts';
+import { type SearchInit, searchDocuments } from './search-documents.ts';
+
+/** The number of referring files for the best document, the second and the third. */
+const fileCounts = [3, 2, 1];
+/** A further document is followed if it has this share of the best score. */
+const anchorShareMin = 0.8;
+/** A file needs this score. One that names the document also needs this share of the best file's. */
+const [scoreMin, shareOfBestMin] = [0.22, 0.6];
+const [mentionMin, alikeMax] = [0.4, 3];
+/** A chain of amendments is followed this far, and only by number or title: a shared name or date is too vague. */
+const [furtherHopsMax, furtherMentionMin] = [2, 0.9];
+
+/**
+ * Returns passages of files that refer to the best of `passages`, each with `refersTo`. For each of those documents, at
+ * most one file keeps `isLikelyChange`. Words of a restricted passage go only to its own owner.
+ */
+export async function findReferences(
+  agent: Agent,
+  question: string,
+  passages: readonly Passage[],
+  init: SearchInit,
+): Promise<readonly Passage[]> {
+  const direct = passages.filter(
+    ({ via, score }) => via === undefined && score >= anchorShareMin * passages[0]!.score,
+  );
+  const anchors = groupByFile(direct)
+    .map(([best]) => best!)
+    .filter(({ file }, at) => at === 0 || !tableName.test(file))
+    .slice(0, fileCounts.length);
+  const matches = passages.filter(
+    ({ score, via }) => !via && score >= Math.max(relevantScoreMin, 0.6 * passages[0]!.score),
+  );
+
+  async function follow(anchor: Passage, at: number): Promise<readonly Passage[]> {
+    const { file, title = '', text, opening = text } = anchor;
+    const about = {
+      file,
+      title,
+      opening: opening.slice(0, openingCharsMax).toWellFormed(),
+      subject: describeSubject(question, anchor),
+    };
+    const owners = anchor.isRestricted ? [anchor.agent] : init.owners;
+    // An owner of an earlier release ignores `about`, and searches for the title.
+    const result = await searchDocuments(agent, title.trim() || file.slice(-200), {
+      ...init,
+      about,
+      owners,
+      limit: 24,
+      followLinks: false,
+    });
+    const others = result.passages.filter((one) => one.agent !== anchor.agent || one.file !== file);
+    const good = groupByFile(others.filter(({ score }) => score >= scoreMin));
+    // A file that is merely alike may be a replacement in other words, unless the question's own words have found it.
+    const alike = good.filter(
+      ([best]) =>
+        !isNaming(best!) && !matches.some((one) => one.file === best!.file && one.agent === best!.agent),
+    );
+    const naming = good.filter(
+      ([best]) => isNaming(best!) && best!.score >= shareOfBestMin * others[0]!.score,
+    );
+    const files = [
+      ...naming.slice(0, fileCounts[at]),
+      ...alike.slice(0, naming.length > 0 || at > 0 ? 1 : alikeMax),
+    ];
+    const isOriginal = (one: Passage) => isEarlierByText(toHead(one), toHead(anchor));
+    const likely = files.findIndex(([best]) => best!.reference?.isLikelyChange && !isOriginal(best!));
+    return files.flatMap((own, rank) =>
+      own.slice(0, isNaming(own[0]!) && rank < 2 ? 2 : 1).map(({ reference, ...one }) => ({
+        ...one,
+        ...(reference && { reference: { ...reference, isLikelyChange: rank === likely } }),
+        ...(isNaming({ reference }) && { refersTo: file }),
+      })),
+    );
+  }
+
+  const found = (await Promise.all(anchors.map(follow))).flat();
+  // An amendment may itself be amended or withdrawn, by a file that names only that amendment.
+  const isIn = (list: readonly Passage[], one: Passage) =>
+    list.some(({ agent: owner, file }) => owner === one.agent && file === one.file);
+  const findChange = (list: readonly Passage[]) =>
+    list.find((one) => (one.reference?.isLikelyChange || isSurelyNaming(one)) && !isIn(anchors, one));
+  for (let hop = 0, change = findChange(found); change !== undefined && hop < furtherHopsMax; hop += 1) {
+    const further = (await follow(change, 0)).filter(
+      (one) => isSurelyNaming(one) && !isIn([...anchors, ...found], one),
+    );
+    found.push(...further);
+    change = findChange(further);
+  }
+  return found;
+}
+
+const isNaming = ({ reference }: Pick<Passage, 'reference'>) => (reference?.mention ?? 0) >= mentionMin;
+const isSurelyNaming = ({ reference }: Passage) => (reference?.mention ?? 0) >= furtherMentionMin;
+
+const toHead = ({ file, title = '', text, opening = text }: Passage) => ({ file, title, opening });
+
+const groupByFile = (passages: readonly Passage[]) => [
+  ...Map.groupBy(passages, ({ agent, file }) => `${agent} ${file}`).values(),
+];
+
+/** The question, and the part of the passage that answers it: its heading and its two best sentences. */
+function describeSubject(question: string, { heading = '', title, text }: Passage): string {
+  const asked = new Set(
+    splitWords(question)
+      .filter(({ length }) => length > 3)
+      .map((word) => word.slice(0, 5)),
+  );
+  const sentences = text
+    .split(/(?<=[.!?。])\s+|\n(?=[-*#|\d]|\n)|\n(?=.*\|)/)
+    .filter((one) => !one.startsWith('#'));
+  const rate = (sentence: string) =>
+    new Set(
+      splitWords(sentence)
+        .map((word) => word.slice(0, 5))
+        .filter((word) => asked.has(word)),
+    ).size + (/\d/.test(sentence) ? 0.5 : 0);
+  const best = sentences.toSorted((a, b) => rate(b) - rate(a)).slice(0, 2);
+  const parts = [
+    question.slice(0, 300).replaceAll(/[?？؟]/g, '.'),
+    heading === title ? '' : heading,
+    ...best,
+  ];
+  return parts.join('\n').slice(0, subjectCharsMax).toWellFormed();
+}

@@ -1,0 +1,134 @@
+/** The owner's gate: decides for whom a request is made and whether they may read, and records what leaves. */
+import * as z from 'zod';
+import { type Agent, hasIdentities, identify, readOwnIdentity } from '../../../client/connection/index.ts';
+import {
+  credentialSchema,
+  delegationSchema,
+  findReaderFault,
+  type Identity,
+  isInAudience,
+  isSamePerson,
+  type Reader,
+} from '../../../protocol/privacy/index.ts';
+import { type DocumentAccess, type DocumentSource, ruleOf } from './passage.ts';
+
+/** A requester sends its own credential. A member of its job sends its delegation. */
+export const proofSchema = z.object({
+  credential: credentialSchema.optional(),
+  delegation: delegationSchema.optional(),
+});
+export type Proof = z.infer<typeof proofSchema>;
+
+export interface GateVerdict {
+  readonly requester: Identity;
+  /** The job for which a member makes the request. */
+  readonly job?: string | undefined;
+  /** The members of a private job. */
+  readonly readers?: readonly Identity[] | undefined;
+  /** The requester may not use the folder, and is to treat it as absent. */
+  readonly isRefused?: boolean;
+  /** Why a requester that may use the folder cannot do so in this way. */
+  readonly problem?: string | undefined;
+}
+
+/** @throws AmpError AMP-1101 for an invalid or expired delegation */
+export async function passGate(
+  agent: Agent,
+  source: DocumentSource,
+  from: string,
+  { credential, delegation }: Proof,
+): Promise<GateVerdict> {
+  const unverified: Identity = { agent: delegation?.requester.agent ?? from, groups: [] };
+  const [sender = unverified, delegator, ...readers] = hasIdentities(agent)
+    ? await identify(agent, [{ agent: from, credential }], delegation)
+    : [];
+  const requester: Identity = delegator ?? sender;
+  const who = { requester, job: delegation?.job, readers };
+  const guestFolders = [sender.limits?.folders, requester.limits?.folders, delegation?.folders];
+  if (guestFolders.some((folders) => folders?.includes(agent.did) === false))
+    return { ...who, isRefused: true };
+  const rule = ruleOf(source);
+  if (rule.audience === undefined) return who;
+  if (!hasIdentities(agent)) return { ...who, problem: 'it is private, and its node must be upgraded' };
+  if (!isInAudience(rule, requester))
+    return rule.audience.includes(from) && delegation === undefined
+      ? { ...who, problem: 'it is private, so it needs a person’s request from release 0.4.0 or later' }
+      : { ...who, isRefused: true };
+  if (delegation === undefined) return who;
+
+  const isMember = readers.some((reader) => reader.agent === from);
+  if (!isMember || !delegation.owners.some((owner) => owner.agent === agent.did))
+    return { ...who, problem: 'it is private, and this team was not formed to read it' };
+  const hosted = readers.map((reader, at) => ({ ...reader, isHosted: delegation.readers[at]!.isHosted }));
+  const fault = (await findFaults(agent, source, requester, hosted)).find((one) => one !== null);
+  return { ...who, problem: fault && `it is private, and a member of the team ${fault}` };
+}
+
+/** For each LLM agent: why it may not read passages for `requester`, or `null` if it may. */
+export async function judgeReaders(
+  agent: Agent,
+  source: DocumentSource,
+  requester: Identity,
+  readers: readonly Reader[],
+): Promise<{ readonly faults: (string | null)[]; readonly admitted: readonly Identity[] }> {
+  const named = readers.map(({ credential }) => ({ agent: credential.agent, credential }));
+  const identities = named.length === 0 ? [] : await identify(agent, named);
+  const hosted = identities.map((reader, at) => ({ ...reader, isHosted: readers[at]!.isHosted }));
+  const faults = await findFaults(agent, source, requester, hosted);
+  return { faults, admitted: identities.filter((_, at) => faults[at] === null) };
+}
+
+async function findFaults(
+  agent: Agent,
+  source: DocumentSource,
+  requester: Identity,
+  readers: readonly (Identity & { readonly isHosted: boolean })[],
+): Promise<(string | null)[]> {
+  const rule = ruleOf(source);
+  if (rule.audience === undefined) return readers.map(() => null);
+  const owner = await identifyOwner(agent);
+  return readers.map((reader) => findReaderFault(rule, { owner, requester }, reader) ?? null);
+}
+
+/** The owner's name may have changed since its credential was signed. */
+async function identifyOwner(agent: Agent): Promise<Identity> {
+  const credential = (await readOwnIdentity(agent))?.credential;
+  return (await identify(agent, [{ agent: agent.did, credential }]))[0]!;
+}
+
+/** Whether `requester` is the person who runs the owner `agent`. */
+export async function isOwnerOf(agent: Agent, requester: Identity): Promise<boolean> {
+  return hasIdentities(agent) && isSamePerson(await identifyOwner(agent), requester);
+}
+
+/**
+ * Writes the access log. `sent` is searched for objects with a `file`, so that any kind of reply is covered.
+ * @throws Error if the log cannot be written. The reply must then not be sent.
+ */
+export function recordAccess(
+  source: DocumentSource,
+  { requester, job, readers = [], isRefused, problem }: GateVerdict,
+  facts: Pick<DocumentAccess, 'action' | 'by'>,
+  sent?: unknown,
+): void {
+  const pages = new Map<string, Set<number>>();
+  JSON.stringify(sent, (_key, value) => {
+    if (typeof value?.file !== 'string') return value;
+    const ofFile = pages.get(value.file) ?? new Set();
+    pages.set(value.file, typeof value.page === 'number' ? ofFile.add(value.page) : ofFile);
+    return value;
+  });
+  source.onAccess?.({
+    at: Date.now(),
+    person: requester.person,
+    requester: requester.agent,
+    requesterName: requester.agentName,
+    job,
+    ...facts,
+    ...(readers.length > 0 && {
+      readers: readers.map(({ agent, agentName, person }) => ({ agent, agentName, person })),
+    }),
+    ...((isRefused ?? problem) !== undefined && { refusal: problem ?? 'not in the audience' }),
+    files: [...pages].map(([file, ofFile]) => ({ file, pages: [...ofFile].sort((a, b) => a - b) })),
+  });
+}

@@ -1,0 +1,267 @@
+/** One search at one owner: a `question` whose content has the field `amp/1/search`, and its `answer`. */
+
+import * as z from 'zod';
+import {
+  type Agent,
+  type Delivered,
+  makeId,
+  readRequesterIdentity,
+  reasonOf,
+  sendOrReport,
+  waitFor,
+} from '../../../client/connection/index.ts';
+import type { Did } from '../../../protocol/brand.ts';
+import { expressMark } from '../../../protocol/own-marks.ts';
+import { type Delegation, privateMark, type Reader, readerSchema } from '../../../protocol/privacy/index.ts';
+import { answerFileRequest } from './answer-file-request.ts';
+import { fileReplyFields, fileRequestFields } from './file-schemas.ts';
+import { isOwnerOf, judgeReaders, passGate, proofSchema, recordAccess } from './gate.ts';
+import { findForeignWords, learnWords } from './known-words.ts';
+import { linkGraphSchema } from './link-graph.ts';
+import {
+  isNoteRequest,
+  listedNotesMax,
+  type NoteRequest,
+  noteRequestSchema,
+  noteSchema,
+} from './notes/note.ts';
+import {
+  type DocumentSource,
+  excerptSchema,
+  isOpenSource,
+  namesSchema,
+  passagesMax,
+  queryCharsMax,
+  referredSchema,
+} from './passage.ts';
+import { filterSchema } from './search-filter.ts';
+
+const mark = 'amp/1/search';
+/** Beside the request: for whom it is made. */
+const proofMark = 'amp/1/proof';
+/** LLM agents in one request for admission. */
+export const candidatesMax = 64;
+const admitMs = 5_000;
+/** Searches that an owner has accepted and not yet answered. */
+const waitingMax = 64;
+/** No requester waits longer for a reply, so the mailbox need not store it longer. */
+const replyTtlMs = 60_000;
+
+/** Owners of release 0.3.0 read only `text` and `limit`. */
+const requestSchema = filterSchema.extend({
+  text: z.string().max(queryCharsMax),
+  limit: z.int().min(1).max(passagesMax),
+  names: namesSchema.optional(),
+  about: referredSchema.optional(),
+  /** Asks for the link graph around `text` instead of passages. */
+  wantsLinks: z.boolean().optional(),
+  ...fileRequestFields,
+});
+export type OwnerRequest = z.infer<typeof requestSchema>;
+/** Asks which of these LLM agents may read passages for the sender. */
+const admitSchema = z.object({ kind: z.literal('admit'), readers: z.array(readerSchema).max(candidatesMax) });
+const replySchema = z.object({
+  name: z.string().max(64),
+  passages: z.array(excerptSchema).max(passagesMax),
+  /** The score of the best passage. An owner that shares answers only sends it too. */
+  score: z.number().min(0).max(1),
+  /** Includes `pendingCount`, which requesters of release 0.3.0 do not know. */
+  unreadCount: z.int().min(0).optional(),
+  pendingCount: z.int().min(0).optional(),
+  /** The search could find some passages only by keywords. */
+  isEmbedding: z.boolean().optional(),
+  /** Whether the owner has an audience. Owners of release 0.3.0 do not say. */
+  isRestricted: z.boolean().optional(),
+  /** Set with `isRestricted`. */
+  epoch: z.int().min(0).optional(),
+  /** The requester may not use the folder, and treats it as absent. */
+  isRefused: z.boolean().optional(),
+  /** For each reader of an `admit` request: why it may not read, or `null` if it may. */
+  faults: z.array(z.string().max(200).nullable()).max(candidatesMax).optional(),
+  links: linkGraphSchema.optional(),
+  notes: z.array(noteSchema).max(listedNotesMax).readonly().optional(),
+  ...fileReplyFields,
+  isWithheld: z.boolean().optional(),
+  problem: z.string().max(1_000).optional(),
+});
+export type OwnerReply = z.infer<typeof replySchema>;
+
+/** Whether a message is an owner's reply, which only `askOwner` should read. It may hold private passages. */
+export function isOwnerReply(message: Delivered): boolean {
+  return message.type === 'answer' && Object(message.content)[mark] !== undefined;
+}
+
+/** Answers other agents' searches from `source` until the returned function is called. */
+export function serveDocuments(agent: Agent, source: DocumentSource): () => void {
+  let waitingCount = 0;
+  /** The further chunks of one download are not logged again. */
+  let download = { key: '', atMs: 0 };
+
+  async function reply(
+    { from, name = from }: Delivered,
+    content: Readonly<Record<string, unknown>>,
+  ): Promise<Omit<OwnerReply, 'name'>> {
+    if (waitingCount > waitingMax) throw new Error('it is busy');
+    const request = content[mark];
+    const proof = proofSchema.parse(content[proofMark] ?? {});
+    // A change during the request must outdate its reply.
+    const epoch = source.epoch?.() ?? 0;
+    const verdict = await passGate(agent, source, from, proof);
+    const { isRefused, problem } = verdict;
+    const nothing = { passages: [], score: 0 };
+    const label = { isRestricted: !isOpenSource(source), ...(!isOpenSource(source) && { epoch }) };
+    const { kind = 'search' } = z.object({ kind: z.string().max(32).optional() }).parse(request);
+    const facts = { action: kind, by: name };
+    if ((isRefused ?? problem) !== undefined) {
+      if (kind !== 'admit') recordAccess(source, verdict, facts);
+      // A requester of release 0.3.0 would take a refusal for an empty result.
+      if (content[proofMark] === undefined)
+        return { ...nothing, problem: 'it is private, and needs release 0.4.0 or later' };
+      return isRefused ? { ...nothing, isRefused, isRestricted: true } : { ...nothing, problem };
+    }
+    if (kind === 'admit') {
+      const candidates = admitSchema.parse(request).readers;
+      const { faults, admitted } = await judgeReaders(agent, source, verdict.requester, candidates);
+      if (admitted.length > 0) recordAccess(source, { ...verdict, readers: admitted }, facts);
+      return { ...nothing, ...label, faults };
+    }
+    if (isNoteRequest(kind)) {
+      if (source.notes === undefined || source.share !== 'passages') throw new Error('it keeps no notes');
+      if (proof.delegation !== undefined) throw new Error('only people may use its notes');
+      const isOwner = await isOwnerOf(agent, verdict.requester);
+      const notes = source.notes.answer(noteRequestSchema.parse(request), verdict.requester, isOwner);
+      if (kind === 'list-notes') recordAccess(source, verdict, facts);
+      return { ...nothing, ...label, notes };
+    }
+    const asked = requestSchema.parse(request);
+    const answer = await answerRequest(source, asked).catch((error: unknown) => {
+      // The reason may name the file's headings or columns.
+      recordAccess(source, verdict, { ...facts, action: `failed ${kind}` }, asked);
+      throw error;
+    });
+    const key = `${from} ${verdict.requester.agent} ${answer.chunk?.file}`;
+    const isLogged =
+      asked.download?.offset && key === download.key && Date.now() - download.atMs < replyTtlMs;
+    if (!isLogged) recordAccess(source, verdict, facts, answer);
+    if (!isLogged && answer.chunk !== undefined) download = { key, atMs: Date.now() };
+    return { ...answer, ...label };
+  }
+
+  return agent.on('message', async (message) => {
+    if (message.type !== 'question' || message.to !== agent.did || typeof message.content !== 'object')
+      return;
+    if (message.content[mark] === undefined) return;
+    waitingCount += 1;
+    const found = await reply(message, message.content).catch((error: unknown) => ({
+      passages: [],
+      score: 0,
+      problem: reasonOf(error).slice(0, 1_000),
+      // The reason may name headings or columns.
+      ...(!isOpenSource(source) && { isRestricted: true }),
+    }));
+    waitingCount -= 1;
+    const content = { [mark]: { name: agent.name, ...found } };
+    const ext = {
+      [expressMark]: true,
+      ...('isRestricted' in found && found.isRestricted && { [privateMark]: true }),
+    };
+    await sendOrReport(agent, {
+      type: 'answer',
+      to: message.from,
+      parent: message.id,
+      content,
+      ttlMs: replyTtlMs,
+      ext,
+    });
+  });
+}
+
+/** The reply to a request whose sender may use the documents. */
+export async function answerRequest(
+  source: DocumentSource,
+  request: OwnerRequest,
+): Promise<Omit<OwnerReply, 'name'>> {
+  const { text, wantsLinks, ...init } = request;
+  const isRestricted = !isOpenSource(source);
+  const aboutFiles = await answerFileRequest(source, request);
+  if (source.share === 'answers') {
+    // An exact score would reveal, word by word, what a document contains. Filters would reveal names and dates.
+    const [best] = wantsLinks ? [] : await source.search(text, { limit: 1 });
+    return { passages: [], score: Math.round((best?.score ?? 0) * 10) / 10, isWithheld: true, isRestricted };
+  }
+  const pendingCount = source.pendingCount?.() ?? 0;
+  const state = { isRestricted, pendingCount, unreadCount: (source.unreadCount?.() ?? 0) + pendingCount };
+  if (wantsLinks) return { passages: [], score: 0, links: source.links?.(text, init.limit), ...state };
+  if (aboutFiles !== undefined) return { ...aboutFiles, ...state };
+  const wasEmbedding = source.isEmbedding?.();
+  const found = await source.search(text, init);
+  const isEmbedding = wasEmbedding || source.isEmbedding?.();
+  const { files, notes } = source;
+  const own = found.map((one) => ({
+    ...one,
+    passageCount: files?.count(one.file),
+    version: files?.version?.(one.file),
+  }));
+  const isNarrowed = (init.names ?? init.about ?? init.path ?? init.since ?? init.until) !== undefined;
+  const passages = notes?.annotate(own, isNarrowed ? undefined : text).slice(0, init.limit) ?? own;
+  const isFiltered = found.length === 0 && (init.path ?? init.since ?? init.until) !== undefined;
+  const matchCount = isFiltered ? files?.list(init).length : undefined;
+  return {
+    passages,
+    score: passages[0]?.score ?? 0,
+    matchCount,
+    ...state,
+    ...(isEmbedding && { isEmbedding }),
+  };
+}
+
+export interface AskOwnerInit {
+  readonly timeoutMs: number;
+  readonly signal?: AbortSignal | undefined;
+  /** Makes the request with the permissions of a job's requester. @default the agent's own, if it has any */
+  readonly delegation?: Delegation | undefined;
+}
+
+/** Returns the owner's reply, or the reason why there is none. Every request to an owner goes through here. */
+export async function askOwner(
+  agent: Agent,
+  owner: Did,
+  request: OwnerRequest | z.infer<typeof admitSchema> | (NoteRequest & Pick<OwnerRequest, 'text' | 'limit'>),
+  { timeoutMs, signal, delegation }: AskOwnerInit,
+): Promise<OwnerReply | string> {
+  // An owner of release 0.3.0 does not know a guest's limits.
+  if (delegation?.folders?.includes(owner) === false)
+    return { name: '', passages: [], score: 0, isRefused: true };
+  const refusal = delegation && findForeignWords(delegation, owner, request);
+  if (refusal !== undefined) return refusal;
+  const proof = delegation
+    ? { delegation }
+    : { credential: (await readRequesterIdentity(agent))?.credential };
+  const id = makeId();
+  const onTimeout = () => `no reply within ${timeoutMs / 1_000} s`;
+  const answer = await waitFor<OwnerReply | string>({ signal, timeoutMs, onTimeout }, (resolve) => {
+    const unlisten = agent.on('message', (message) => {
+      if (message.type !== 'answer' || message.parent !== id || message.from !== owner) return;
+      const reply = replySchema.safeParse(Object(message.content)[mark]);
+      resolve(reply.success ? (reply.data.problem ?? reply.data) : 'its reply is invalid');
+    });
+    // People search for the very words that are private.
+    const ext = { [expressMark]: true, [privateMark]: true };
+    const content = { [mark]: request, [proofMark]: proof };
+    agent
+      .send({ type: 'question', id, to: owner, content, ttlMs: timeoutMs, ext })
+      .catch((error: unknown) => resolve(reasonOf(error)));
+    return [unlisten];
+  });
+  if (delegation !== undefined && typeof answer !== 'string') learnWords(delegation, owner, answer);
+  return answer;
+}
+
+/** Asks whether this agent may use the folder, and which of `readers` may read its passages. */
+export function askToAdmit(
+  agent: Agent,
+  owner: Did,
+  readers: readonly Reader[],
+): Promise<OwnerReply | string> {
+  return askOwner(agent, owner, { kind: 'admit', readers: [...readers] }, { timeoutMs: admitMs });
+}

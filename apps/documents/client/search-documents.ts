@@ -1,0 +1,282 @@
+/** Federated search: asks the most promising owners first, and more of them while the results are weak. */
+
+import { type Agent, type AttachedAgent, reasonOf } from '../../../client/connection/index.ts';
+import type { Did } from '../../../protocol/brand.ts';
+import { AmpError } from '../../../protocol/errors.ts';
+import { oneLine } from '../../../protocol/fence.ts';
+import { documentsCapability } from '../../../protocol/own-marks.ts';
+import type { Delegation, PrivateOwner } from '../../../protocol/privacy/index.ts';
+import { compareChoices } from './compare-choices.ts';
+import { excludesRequester, findOwners, type Owner } from './find-owners.ts';
+import { type AskOwner, followLinks, listPassages } from './follow-links.ts';
+import { mergeCopies } from './merge-copies.ts';
+import { answerRequest, askOwner, type OwnerReply } from './owner-protocol.ts';
+import {
+  type DocumentSource,
+  goodScore,
+  type Passage,
+  passagesMax,
+  queryCharsMax,
+  type ReferredDocument,
+  relevantScoreMin,
+  titleBonus,
+} from './passage.ts';
+import { checkFilter, type DocumentFilter, isOwnerNamed, matchesFilter } from './search-filter.ts';
+import { findTitlesIn } from './select-evidence.ts';
+
+export interface SearchInit extends DocumentFilter {
+  /** Search only these owners. Each is a DID or a name; `legal` also matches `legal-0`. */
+  readonly owners?: readonly string[] | undefined;
+  /** Search again for the rare names in the best passages. @default true */
+  readonly followLinks?: boolean | undefined;
+  /** Looks for the documents that refer to this one. */
+  readonly about?: ReferredDocument | undefined;
+  /** The agent's own documents, to be searched like those of another owner. */
+  readonly own?: DocumentSource | undefined;
+  /** Searches with the permissions of a job's requester. */
+  readonly delegation?: Delegation | undefined;
+  /** Passages to return, at most 50. @default 10 */
+  readonly limit?: number | undefined;
+  /** Passages to request from each owner, at most 50. @default limit */
+  readonly ownerLimit?: number | undefined;
+  /** The search widens until a passage has this score. @default 0.48 */
+  readonly scoreWanted?: number | undefined;
+  /** Query every owner, regardless of its summary. @default false */
+  readonly all?: boolean | undefined;
+  /** How long to wait for each owner. @default 5,000 */
+  readonly timeoutMs?: number | undefined;
+  readonly signal?: AbortSignal | undefined;
+  /** Searches for one request can pass the same empty object, so that the owners are looked up only once. */
+  readonly directory?: { listed?: readonly [readonly Owner[], SearchResult['unanswered']] } | undefined;
+}
+
+export interface SearchResult {
+  /** The best first. */
+  readonly passages: readonly Passage[];
+  /** The number of owners that were contacted. */
+  readonly asked: number;
+  /** The number of owners that are online. */
+  readonly owners: number;
+  /** Owners that were contacted and gave no result, and owners that are offline. */
+  readonly unanswered: readonly { readonly agent: Did; readonly name: string; readonly reason: string }[];
+  /** The number of files that the contacted owners could not read. */
+  readonly unreadFiles: number;
+  /** The owners of those files, each with its number of unread files. */
+  readonly unreadBy: readonly { readonly agent: Did; readonly name: string; readonly count: number }[];
+  /** Owners that are still indexing, each with its number of files that were not searched: 0 if only embeddings are missing. */
+  readonly pendingBy?: SearchResult['unreadBy'];
+  /** The search's filter, if no file of any owner that replied matches it. */
+  readonly unmatchedFilter?: DocumentFilter;
+  /** The private folders that replied. */
+  readonly privateOwners?: readonly (PrivateOwner & { readonly name: string })[];
+  /** Owners that share answers only, with the score of their best passage. */
+  readonly answersOnly: readonly { readonly agent: Did; readonly name: string; readonly score: number }[];
+}
+
+// The thresholds were chosen with `bench documents` on XQuAD and HotpotQA.
+/** An owner is asked at once if its summary is so similar to the query, or nearly as similar as the best one. */
+const promising = { similarity: 0.28, shareOfBest: 0.8 };
+const firstRoundMax = 8;
+/** Maximum owners that one search contacts, unless `all` is set. */
+const askedMax = 64;
+
+/**
+ * Searches the documents of all other agents. No LLM is involved.
+ * @throws AmpError AMP-1502 for an empty or overlong query, an invalid filter or an unknown owner
+ */
+export async function searchDocuments(
+  agent: Agent,
+  text: string,
+  init: SearchInit = {},
+): Promise<SearchResult> {
+  const {
+    limit = 10,
+    ownerLimit = limit,
+    scoreWanted = goodScore,
+    timeoutMs = 5_000,
+    signal,
+    delegation,
+  } = init;
+  if (text.trim() === '' || text.length > queryCharsMax)
+    throw new AmpError('AMP-1502', `A search needs a text of 1 to ${queryCharsMax} characters.`);
+  if (![limit, ownerLimit].every((count) => Number.isInteger(count) && count >= 1 && count <= passagesMax))
+    throw new AmpError('AMP-1502', `A search returns 1 to ${passagesMax} passages.`);
+  const filter = checkFilter(init);
+  const { owners, offline } = await listOwners(agent, text, init);
+  const ask: AskOwner = async (owner, request) => {
+    const asked = { ...request, ...filter, ...(init.about && { about: init.about }) };
+    const reply =
+      owner === agent.did
+        ? await answerRequest(init.own!, asked).then((one) => ({ name: agent.name, ...one }), reasonOf)
+        : await askOwner(agent, owner, asked, { timeoutMs, signal, delegation });
+    if (typeof reply === 'string' || reply.isRestricted !== undefined || reply.isWithheld) return reply;
+    // The owner runs release 0.3.0, and has ignored the filter.
+    if ((filter.since ?? filter.until) !== undefined)
+      return 'it runs an earlier release, which knows no dates';
+    if (filter.path === undefined) return reply;
+    const all = await askOwner(
+      agent,
+      owner,
+      { ...asked, limit: passagesMax },
+      { timeoutMs, signal, delegation },
+    );
+    if (typeof all === 'string') return all;
+    const passages = all.passages.filter((one) => matchesFilter(one, filter)).slice(0, request.limit);
+    return { ...all, passages, score: passages[0]?.score ?? 0 };
+  };
+  const isAll =
+    init.all === true || (init.owners ?? init.about) !== undefined || Object.keys(filter).length > 0;
+  const candidates = init.all === true ? owners : owners.slice(0, askedMax);
+  const replies = new Map<Did, OwnerReply | string>();
+  const isNamed = findTitlesIn(text);
+  // A matching title shows that one subject was found, not that the question is answered.
+  const isGood = ({ score, passages: [best] }: OwnerReply) =>
+    score - (best !== undefined && isNamed(best) ? titleBonus : 0) >= scoreWanted;
+  let round = isAll ? candidates : chooseFirstRound(owners);
+  while (round.length > 0) {
+    const latest = await Promise.all(round.map((owner) => ask(owner.agent, { text, limit: ownerLimit })));
+    for (const [at, reply] of latest.entries()) replies.set(round[at]!.agent, reply);
+    const rest = candidates.filter((owner) => !replies.has(owner.agent));
+    round = shouldWiden([...replies.values()], latest, isGood) ? rest.slice(0, replies.size + 1) : [];
+  }
+  const refused: Did[] = [];
+  for (const owner of owners) {
+    const reply = replies.get(owner.agent);
+    if (typeof reply === 'string' ? await excludesRequester(agent, owner, delegation) : reply?.isRefused)
+      refused.push(owner.agent);
+  }
+  for (const owner of refused) replies.delete(owner);
+  const dids = candidates.map((owner) => owner.agent).filter((owner) => !refused.includes(owner));
+  const found =
+    init.followLinks === false
+      ? compareChoices(listPassages(replies))
+      : await followLinks(replies, dids, ask);
+  const gaps = await listGaps(agent, replies);
+  const searched = [...replies.values()].flatMap((reply) =>
+    typeof reply === 'string' || reply.isWithheld ? [] : reply,
+  );
+  const isUnmatched = searched.length > 0 && searched.every(({ matchCount }) => matchCount === 0);
+  // An owner of release 0.3.0 does not say that it is private, but its record has an audience.
+  const privateOwners = [...replies].flatMap(([did, reply]) =>
+    typeof reply !== 'string' &&
+    (reply.isRestricted ?? owners.some((one) => one.agent === did && one.isRestricted))
+      ? { agent: did, name: reply.name, epoch: reply.epoch ?? 0 }
+      : [],
+  );
+  const label = (did: Did) => privateOwners.some((one) => one.agent === did) && { isRestricted: true };
+  return {
+    passages: mergeCopies(found, limit).map(({ lead, link, ...passage }) => ({
+      ...passage,
+      ...label(passage.agent),
+    })),
+    ...(privateOwners.length > 0 && { privateOwners }),
+    ...(isUnmatched && { unmatchedFilter: filter }),
+    ...gaps,
+    unanswered: [...gaps.unanswered, ...offline.filter((owner) => !replies.has(owner.agent))],
+    asked: replies.size,
+    owners: owners.length - refused.length,
+  };
+}
+
+/**
+ * The owners that a search may contact, the most promising first, and those that are offline.
+ * @throws AmpError AMP-1502 if `init.owners` names an unknown owner
+ */
+export async function listOwners(
+  agent: Agent,
+  text: string,
+  init: Pick<SearchInit, 'owners' | 'own' | 'delegation' | 'directory'>,
+) {
+  const { directory = {} } = init;
+  const [others, away] =
+    directory.listed ?? (await Promise.all([findOwners(agent, text, init), listOfflineOwners(agent)]));
+  // Among more owners, each text needs its own ranking.
+  if (others.length <= askedMax) directory.listed = [others, away];
+  const offline = away.filter((owner) => init.delegation?.folders?.includes(owner.agent) ?? true);
+  const owners: readonly Owner[] = [
+    ...others,
+    ...(init.own ? [{ agent: agent.did, similarity: 0, hasSummary: false }] : []),
+  ];
+  if (init.owners === undefined) return { owners, offline };
+  const online = owners.length === 0 ? [] : await agent.listAgents(owners.map((owner) => owner.agent));
+  const known = [...online.map(({ did, name }) => ({ agent: did, name })), ...offline];
+  const chosen = init.owners.flatMap((wanted) => {
+    const named = known.filter((owner) => isOwnerNamed(owner, wanted));
+    if (named.length > 0) return named.map((owner) => owner.agent);
+    const names = known.slice(0, askedMax).map(({ name }) => oneLine(name, 64));
+    throw new AmpError(
+      'AMP-1502',
+      `No owner "${oneLine(wanted, 100)}" shares documents with you. Known owners: ${names.join(', ') || 'none'}.`,
+    );
+  });
+  const isChosen = (owner: { readonly agent: Did }) => chosen.includes(owner.agent);
+  return { owners: owners.filter(isChosen), offline: offline.filter(isChosen) };
+}
+
+/** Nodes remember an owner for a day after it left. */
+export async function listOfflineOwners(agent: Agent): Promise<SearchResult['unanswered']> {
+  const { items } = await agent.askNode({ type: 'query', what: 'agents', limit: 1_000 });
+  return (items as readonly AttachedAgent[])
+    .filter(({ isOnline, capabilities }) => !isOnline && capabilities.includes(documentsCapability.text))
+    .map(({ did, name }) => ({ agent: did, name, reason: 'it is offline' }));
+}
+
+function chooseFirstRound(owners: readonly Owner[]): readonly Owner[] {
+  const similarityMin = Math.min(promising.similarity, promising.shareOfBest * (owners[0]?.similarity ?? 0));
+  return [
+    ...owners
+      .filter((owner) => owner.hasSummary && owner.similarity >= similarityMin)
+      .slice(0, firstRoundMax),
+    ...owners.filter((owner) => !owner.hasSummary).slice(0, askedMax - firstRoundMax),
+  ];
+}
+
+/**
+ * The search goes on while nothing good is found. It also goes on while new owners keep adding relevant passages: the
+ * subject is then spread over the mesh, and a second fact may lie anywhere.
+ */
+function shouldWiden(
+  all: readonly (OwnerReply | string)[],
+  latest: typeof all,
+  isGood: (reply: OwnerReply) => boolean,
+): boolean {
+  const count = (replies: typeof all, scoreMin: number) =>
+    replies.filter((reply) => typeof reply !== 'string' && reply.score >= scoreMin).length;
+  return (
+    !all.some((reply) => typeof reply !== 'string' && isGood(reply)) ||
+    (count(all, relevantScoreMin) > 1 && count(latest, relevantScoreMin) > 0)
+  );
+}
+
+/** What the replies leave out. */
+export async function listGaps(agent: Agent, replies: ReadonlyMap<Did, OwnerReply | string>) {
+  const answered = [...replies].flatMap(([owner, reply]) =>
+    typeof reply === 'string' ? [] : [{ owner, ...reply }],
+  );
+  const failed = [...replies].flatMap(([owner, reason]) =>
+    typeof reason === 'string' ? [{ owner, reason }] : [],
+  );
+  const known = failed.length === 0 ? [] : await agent.listAgents(failed.map(({ owner }) => owner));
+  const unreadBy = answered
+    .map(({ owner, name, unreadCount = 0, pendingCount = 0 }) => ({
+      agent: owner,
+      name,
+      count: unreadCount - pendingCount,
+    }))
+    .filter(({ count }) => count > 0);
+  return {
+    unanswered: failed.map(({ owner, reason }) => ({
+      agent: owner,
+      name: known.find(({ did }) => did === owner)?.name ?? owner,
+      reason,
+    })),
+    answersOnly: answered
+      .filter((one) => one.isWithheld)
+      .map(({ owner, name, score }) => ({ agent: owner, name, score })),
+    unreadFiles: unreadBy.reduce((sum, { count }) => sum + count, 0),
+    unreadBy,
+    pendingBy: answered
+      .filter((reply) => reply.pendingCount || reply.isEmbedding)
+      .map(({ owner, name, pendingCount = 0 }) => ({ agent: owner, name, count: pendingCount })),
+  };
+}

@@ -1,0 +1,102 @@
+/** Announces an owner and the summary of its documents as capability records, which travel by gossip and in the DHT. */
+
+import type { Agent, AgentStore, CapabilityAnnouncement } from '../../../client/connection/index.ts';
+import { writeVector } from '../../../discovery/vector-annex.ts';
+import { openWordVectors } from '../../../node/adapters/embedders/open-words.ts';
+import {
+  documentsCapability,
+  documentsTag,
+  embedderFeature,
+  noSummaryTag,
+} from '../../../protocol/own-marks.ts';
+import { epochTag, privacyGuarantee, toAudienceTags } from '../../../protocol/privacy/index.ts';
+import type { PassageIndex } from './passage-index.ts';
+import { sampleSize, summarise } from './summarise.ts';
+
+export const summaryKinds = ['words', 'vectors', 'none'] as const;
+export type SummaryKind = (typeof summaryKinds)[number];
+
+/** Characters of a passage that are enough to identify its topic. */
+const wordVectorChars = 500;
+/** Names of the records that nodes hold. */
+const announcedBucket = 'documents-announced';
+
+export interface SummaryInit {
+  readonly kind: SummaryKind;
+  /** Set for a private folder, which announces no topics. */
+  readonly audience: readonly string[] | undefined;
+  readonly epoch?: number;
+  /** The embedding space of the index; `undefined` while many passages are not embedded yet. */
+  readonly space: string | undefined;
+  /** Every search then asks this owner, and the answers of that time are not reused afterwards. */
+  readonly isEmbedding?: boolean;
+}
+
+/** The owner's own record first, then one for each topic. */
+export async function describeDocuments(
+  index: PassageIndex,
+  { kind, audience, epoch = 0, space, isEmbedding }: SummaryInit,
+): Promise<readonly CapabilityAnnouncement[]> {
+  const sample =
+    kind === 'none' || audience !== undefined || (kind === 'vectors' && space === undefined)
+      ? []
+      : index.sample(sampleSize);
+  const words = space === undefined ? openWordVectors() : undefined;
+  const topics = await summarise(
+    sample
+      .filter(({ vector }) => vector ?? words)
+      .map(({ text, vector }) => ({ text, vector: words?.embed(text.slice(0, wordVectorChars)) ?? vector! })),
+  );
+  return [
+    describeOwner(
+      { audience, epoch },
+      `${index.version()}${isEmbedding ? '-partial' : ''}`,
+      topics.length > 0 && !isEmbedding,
+    ),
+    ...topics.map((topic, at) => ({
+      capability: `${documentsCapability.capability}-${at}`,
+      text: (kind === 'words' && topic.words) || 'documents',
+      tags: [documentsTag],
+      ...(space !== undefined && { embedding: { space, vector: writeVector(topic.vector) } }),
+    })),
+  ];
+}
+
+/** The record by which an owner is found. A private folder's record is public too, and tells nodes its epoch. */
+export function describeOwner(
+  { audience, epoch = 0 }: Pick<SummaryInit, 'audience' | 'epoch'>,
+  version: string,
+  hasTopics: boolean,
+): CapabilityAnnouncement {
+  const privacy = audience === undefined ? [] : [`${epochTag}${epoch}`, ...toAudienceTags(audience)];
+  return {
+    ...documentsCapability,
+    tags: [...documentsCapability.tags, ...(hasTopics ? [] : [noSummaryTag]), ...privacy],
+    guarantees: [privacyGuarantee],
+    // The answer cache drops an agent's answers when its version changes.
+    version: { name: version, trafficShare: 1 },
+  };
+}
+
+/** Announces the records that changed, and withdraws the topics that are gone, also those of an earlier run. */
+export function announceRecords(
+  agent: Agent,
+  store: AgentStore,
+  records: readonly CapabilityAnnouncement[],
+): void {
+  const before = new Map(agent.capabilities.map((one) => [one.capability, JSON.stringify(one)]));
+  // Nodes of earlier releases refuse the field.
+  const takesVectors = agent.nodeFeatures?.some((name) => name.startsWith(embedderFeature)) === true;
+  for (const { embedding, ...rest } of records) {
+    const record = takesVectors && embedding !== undefined ? { ...rest, embedding } : rest;
+    if (before.get(record.capability) !== JSON.stringify(record)) agent.announce(record);
+    if (store.load(announcedBucket, record.capability!) === undefined)
+      store.save(announcedBucket, record.capability!, '');
+  }
+  for (const name of store
+    .keys(announcedBucket)
+    .filter((one) => !records.some((record) => record.capability === one))) {
+    agent.withdraw(name);
+    store.save(announcedBucket, name, null);
+  }
+}

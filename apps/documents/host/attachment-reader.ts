@@ -1,0 +1,21 @@
+/** Gives LLM agents the extraction and the full-text search that shared folders use. */
+import type { AttachmentReader } from '../client/index.ts';
+import { extractDocument } from './extract/extract-document.ts';
+import { listOcrLanguages } from './extract/run-tool.ts';
+import { PassageIndex } from './passage-index.ts';
+import { searchPassages } from './search/search-passages.ts';
+
+/** It searches by words: embedding a long file would take longer than the question is worth. */
+export const attachmentReader: AttachmentReader = {
+  extract: extractDocument,
+  hasOcr: () => listOcrLanguages().length > 0,
+  async search(excerpts, query) {
+    const index = new PassageIndex(':memory:');
+    try {
+      index.put('', '', { excerpts, unread: [] });
+      return await searchPassages(index, query);
+    } finally {
+      index.close();
+    }
+  },
+};

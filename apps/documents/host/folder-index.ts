@@ -1,0 +1,386 @@
+/** Keeps the index of a folder current: reads what changed, embeds it in the background, and watches for edits. */
+import { constants, existsSync, type FSWatcher, watch } from 'node:fs';
+import { readFile } from 'node:fs/promises';
+import { setTimeout as sleep, setImmediate as yieldTurn } from 'node:timers/promises';
+import { reasonOf } from '../../../client/connection/index.ts';
+import { quantizeDense } from '../../../discovery/embed/index.ts';
+import {
+  type Extracted,
+  type ScoredExcerpt,
+  type SourceSearchInit,
+  tooLargeReason,
+  type UnreadFile,
+} from '../client/index.ts';
+import { extractDocument, readerStamp } from './extract/extract-document.ts';
+import { type Converters, extractionLimits } from './extract/extracted.ts';
+import { findAbsence } from './folder-presence.ts';
+import { type ListedFile, type Listing, listFolder } from './list-folder.ts';
+import type { PassageIndex } from './passage-index.ts';
+import { RecentSearches } from './search/recent-searches.ts';
+import { type Scored, searchPassages } from './search/search-passages.ts';
+import { importEarlierIndex, isStillValid } from './upgrade-index.ts';
+
+export interface PassageEmbedder {
+  readonly space: string;
+  readonly dimensions: number;
+  embedAll(texts: readonly string[]): Promise<readonly Float32Array[]>;
+  /** The same for a long backlog: it uses idle cores, and lets queries go first. */
+  embedInBackground(texts: readonly string[]): Promise<readonly Float32Array[]>;
+}
+
+export interface FolderIndexInit {
+  readonly folder: string;
+  readonly index: PassageIndex;
+  /** Where release 0.3.0 kept the index. If that file exists, it is imported and deleted. */
+  readonly earlierIndex?: string;
+  /** @default extractDocument */
+  readonly extract?: typeof extractDocument | undefined;
+  readonly converters?: Converters | undefined;
+  readonly exclude?: readonly string[] | undefined;
+  /** Without it, and until it resolves, search works by words. It is tried again after a failure. */
+  readonly openEmbedder?: ((signal: AbortSignal) => Promise<PassageEmbedder>) | undefined;
+  /** The index has caught up with the folder's text, or with its embeddings. */
+  readonly onChange: () => void;
+  readonly onProgress: (task: 'reading' | 'embedding', done: number, total: number) => void;
+  readonly onProblem: (problem: string) => void;
+  /** Subfolders with a rule of their own, which are left out. A change of them shows in the folder `watched`. */
+  readonly privateFolders?: {
+    open(): (path: string) => string | undefined;
+    /** Subfolders that have the files of a missing private folder, with the name of its share. */
+    findMoved?(listing: Listing): ReadonlyMap<string, string>;
+    readonly watched: string;
+  };
+  /** With this, a folder that is missing or not mounted keeps its index, and is not searched until it returns. */
+  readonly presence?: { readonly markFile: string; onAbsence(problem: string | undefined): void };
+}
+
+/** Lets an editor finish saving before the folder is listed. */
+const settleMs = 200;
+/** Network file systems send no change events, so the folder is also polled; more often when watching failed. */
+const pollMs = { watched: 60_000, unwatched: 3_000 };
+const embedderRetryMs = 60_000;
+/** A search waits this long for its query's embedding, and then uses words alone. */
+const queryMs = 3_000;
+const batchSize = 64;
+/** Fewer passages are not worth starting further processes. */
+const backlogMin = 256;
+/** Part of each file's stamp. Increase it when the index must derive its tables again. */
+const indexVersion = 2;
+
+export class FolderIndex {
+  readonly #init: FolderIndexInit;
+  readonly #stopped = new AbortController();
+  readonly #watchers = new Map<string, FSWatcher>();
+  readonly #running: Promise<unknown>;
+  readonly #recent = new RecentSearches<readonly Scored[]>();
+  readonly #reported = new Set<string>();
+  readonly #firstRead = Promise.withResolvers<void>();
+  readonly #startMs = performance.now();
+  #wakeReader = Promise.withResolvers<void>();
+  #wakeEmbedder = Promise.withResolvers<void>();
+  #embedder: PassageEmbedder | undefined;
+  #hasRead = false;
+  #isReading = true;
+  /** False while the index may hold text that must not be served any more. */
+  #isChecked = false;
+  #absence: string | undefined;
+  /** New and edited files whose text is not searchable yet. */
+  pendingCount = 0;
+  /** True once the embedding model has failed to open or to answer. */
+  hasEmbedderFailed = false;
+  /** The files that the last scan could not read. */
+  unread: readonly UnreadFile[] = [];
+  /** The private subfolders that the last scan met. */
+  leftOut: readonly string[] = [];
+
+  constructor(init: FolderIndexInit) {
+    this.#init = init;
+    this.#running = Promise.all([this.#keepReading(), this.#keepEmbedding()]);
+  }
+
+  /** The embedding space, once nearly every passage has a vector in it: an edit does not take it away. */
+  get space(): string | undefined {
+    const { usable, total } = this.#init.index.vectors.count();
+    return usable >= 0.95 * total ? this.#embedder?.space : undefined;
+  }
+
+  /** Whether some passages can be found only by keywords for now. False without a model, because waiting would not help. */
+  get isEmbedding(): boolean {
+    const { index, openEmbedder } = this.#init;
+    if (this.#embedder !== undefined) return index.unembedded(1).length > 0;
+    return openEmbedder !== undefined && !this.hasEmbedderFailed && index.size > 0;
+  }
+
+  /** While a large folder is read for the first time, it searches the files that are done. See `pendingCount`. */
+  async search(query: string, init: SourceSearchInit = {}): Promise<readonly ScoredExcerpt[]> {
+    if (
+      !this.#hasRead &&
+      this.#absence === undefined &&
+      (!this.#isChecked || this.pendingCount > 0) &&
+      performance.now() < this.#startMs + queryMs
+    )
+      await Promise.race([this.#firstRead.promise, sleep(queryMs, undefined, { ref: false })]);
+    this.#assertChecked();
+    const embed = async (text: string) => {
+      const embedded = this.#embedder
+        ?.embedAll([text])
+        .catch((error: unknown) => this.#reportEmbedder(error));
+      const [vector] =
+        (embedded && (await Promise.race([embedded, sleep(queryMs, undefined, { ref: false })]))) ?? [];
+      return vector && quantizeDense(vector);
+    };
+    return searchPassages(this.#init.index, query, init, embed, this.isEmbedding ? undefined : this.#recent);
+  }
+
+  /** The index, for reading. It throws until files that were deleted or changed since the last run are removed. */
+  get index(): PassageIndex {
+    this.#assertChecked();
+    return this.#init.index;
+  }
+
+  /** Afterwards the caller may close the index. */
+  async stop(): Promise<void> {
+    this.#stopped.abort();
+    this.#wakeReader.resolve();
+    this.#wakeEmbedder.resolve();
+    await this.#running;
+    for (const watcher of this.#watchers.values()) watcher.close();
+  }
+
+  #assertChecked(): void {
+    if (this.#absence !== undefined) throw new Error('its folder is not available');
+    if (!this.#isChecked) throw new Error('it is still reading its documents');
+  }
+
+  async #keepReading(): Promise<void> {
+    while (!this.#stopped.signal.aborted) {
+      this.#wakeReader = Promise.withResolvers();
+      const isWatched = await this.#scan().catch((error: unknown) =>
+        this.#report(`cannot update its index: ${reasonOf(error)}`),
+      );
+      const poll = setTimeout(this.#wakeReader.resolve, isWatched ? pollMs.watched : pollMs.unwatched);
+      await this.#wakeReader.promise;
+      clearTimeout(poll);
+      await this.#pause(settleMs);
+    }
+  }
+
+  /** Returns whether every folder is watched. */
+  async #scan(): Promise<boolean> {
+    const { index, onProgress, onChange } = this.#init;
+    // The constructor's caller must have this object before any callback runs.
+    await Promise.resolve();
+    const listing = this.#list();
+    if (this.#isAbsent(listing)) return this.#watch([]);
+    const { files, folders, unread, leftOut } = listing;
+    const isWatched = this.#watch([
+      ...folders,
+      ...[this.#init.privateFolders?.watched ?? ''].filter(existsSync),
+    ]);
+    this.leftOut = leftOut;
+    if (listing.excluded.length > 0)
+      this.#report(
+        `leaves out recycle bins, conflict copies and libraries: ${listing.excluded.slice(0, 5).join(', ')}${listing.excluded.length > 5 ? ' and more' : ''}. --exclude '!NAME' shares one.`,
+      );
+    if (!this.#isChecked) await this.#checkStored(files);
+    const { converters, extract = extractDocument } = this.#init;
+    const version = `${indexVersion}.${readerStamp(converters)}`;
+    const stamps = index.stamps();
+    const present = new Set(files.map(({ file }) => file));
+    const removed = [...stamps.keys()].filter((file) => !present.has(file));
+    // New and edited files come before those that only need a newer reader, and recent files before old ones.
+    const isUpgrade = (listed: ListedFile) => Number(isStillValid(stamps.get(listed.file), listed));
+    const changed = files
+      .filter(({ file, stamp }) => stamps.get(file) !== `${version} ${stamp}`)
+      .sort(
+        (a, b) => isUpgrade(a) - isUpgrade(b) || isImage(a) - isImage(b) || b.modifiedAtMs - a.modifiedAtMs,
+      );
+    for (const file of removed) index.remove(file);
+    this.pendingCount = changed.filter((listed) => !isUpgrade(listed)).length;
+    this.#isReading = changed.length > 0;
+    const read = (listed: ListedFile | undefined) =>
+      listed &&
+      extractListed(listed, (file, content) =>
+        extract(file, content, { skipsHidden: true, converters, signal: this.#stopped.signal }),
+      );
+    // Two files are read at once, and stored in order.
+    let next = read(changed[0]);
+    for (const [at, listed] of changed.entries()) {
+      const current = next!;
+      next = read(changed[at + 1]);
+      const extracted = await current;
+      if (this.#stopped.signal.aborted) return false;
+      // A file that has vanished, perhaps with its drive, is left to the next scan.
+      if (extracted.excerpts.length === 0 && !existsSync(listed.path)) return false;
+      index.put(listed.file, `${version} ${listed.stamp}`, extracted, listed);
+      if (!isUpgrade(listed)) this.pendingCount -= 1;
+      onProgress('reading', at + 1, changed.length);
+      if (at < changed.length - 1) this.#wakeEmbedder.resolve();
+    }
+    this.#isReading = false;
+    const notices = [...unread, ...index.unread()];
+    // Only the owner learns that a file has hidden content.
+    this.unread = notices.filter((notice) => !('isHidden' in notice));
+    for (const { file, reason } of notices) this.#report(`${file} ${reason}.`);
+    if (this.#hasRead && removed.length + changed.length === 0) return isWatched;
+    index.vectors.prune();
+    this.#hasRead = true;
+    this.#firstRead.resolve();
+    this.#wakeEmbedder.resolve();
+    onChange();
+    return isWatched;
+  }
+
+  /** Lists the folder without its private subfolders, and reports those. */
+  #list(): Listing {
+    const { folder, exclude, privateFolders } = this.#init;
+    const shareOf = privateFolders?.open();
+    const list = (moved?: ReadonlyMap<string, string>) =>
+      listFolder(folder, undefined, {
+        isSkipped: (path) => (moved?.get(path) ?? shareOf?.(path)) !== undefined,
+        exclude,
+      });
+    const whole = list();
+    const moved = privateFolders?.findMoved?.(whole);
+    const listing = moved?.size ? list(moved) : whole;
+    for (const path of listing.leftOut)
+      this.#report(
+        moved?.has(path)
+          ? `leaves out ${path}, which has the files of the missing private folder ${moved.get(path)}. If it has moved there, run \`ampmesh add\` with that path.`
+          : `leaves out ${path}, which is private as ${shareOf!(path)}. Only \`ampmesh access set --open\` ends that.`,
+      );
+    return listing;
+  }
+
+  #isAbsent(listing: Listing): boolean {
+    const { folder, presence } = this.#init;
+    const absence = presence && findAbsence(folder, listing, presence.markFile);
+    if (absence !== this.#absence) presence?.onAbsence(absence);
+    this.#absence = absence;
+    if (absence !== undefined) this.#isChecked = false;
+    return absence !== undefined;
+  }
+
+  /** The stored index may hold files that were deleted, changed or ignored since the last run. */
+  async #checkStored(files: readonly ListedFile[]): Promise<void> {
+    const { index, earlierIndex } = this.#init;
+    const listed = new Map(files.map((one) => [one.file, one]));
+    for (const [file, stamp] of index.stamps())
+      if (!isStillValid(stamp, listed.get(file))) index.remove(file);
+    this.#isChecked = true;
+    this.pendingCount = files.length - index.stamps().size;
+    try {
+      for (const _ of earlierIndex === undefined ? [] : importEarlierIndex(earlierIndex, index, listed)) {
+        this.pendingCount -= 1;
+        await yieldTurn();
+        if (this.#stopped.signal.aborted) return;
+      }
+    } catch (error) {
+      this.#report(
+        `cannot use the index of its earlier release, and reads all files again: ${reasonOf(error)}`,
+      );
+    }
+  }
+
+  /** Whether every listed file has been read at least once. */
+  get hasRead(): boolean {
+    return this.#hasRead;
+  }
+
+  #watch(folders: readonly string[]): boolean {
+    // A folder that was replaced keeps its name and loses its watcher, so all are opened again.
+    const before = [...this.#watchers.values()];
+    const isExtended = folders.some((folder) => !this.#watchers.has(folder));
+    const wake = () => this.#wakeReader.resolve();
+    this.#watchers.clear();
+    try {
+      for (const folder of folders) {
+        const onEvent = (_: unknown, name: string | null) =>
+          (!name?.startsWith('.') || name === '.gitignore') && wake();
+        this.#watchers.set(folder, watch(folder, onEvent).on('error', wake));
+      }
+      // A file that appeared between listing a new folder and watching it sends no event.
+      if (isExtended) wake();
+      return folders.length > 0;
+    } catch (error) {
+      this.#report(`cannot watch for changes (${(error as NodeJS.ErrnoException).code}), and polls instead.`);
+      return false;
+    } finally {
+      for (const watcher of before) watcher.close();
+    }
+  }
+
+  async #keepEmbedding(): Promise<void> {
+    const { index, openEmbedder } = this.#init;
+    const { signal } = this.#stopped;
+    while (openEmbedder !== undefined && !signal.aborted) {
+      this.#wakeEmbedder = Promise.withResolvers();
+      try {
+        if (this.#embedder === undefined) {
+          const opened = await openEmbedder(signal);
+          index.vectors.setSpace(opened.space);
+          index.vectors.load(opened.dimensions);
+          this.#embedder = opened;
+          if (this.#hasRead && this.space !== undefined) this.#init.onChange();
+        }
+        if (this.#isChecked) await this.#embedMissing(this.#embedder);
+        await this.#wakeEmbedder.promise;
+      } catch (error) {
+        this.#reportEmbedder(error);
+        const isNews = !this.hasEmbedderFailed && this.#hasRead;
+        this.hasEmbedderFailed = true;
+        if (isNews) this.#init.onChange();
+        // The node may be fetching the model from a peer just now.
+        await this.#pause(Math.min(embedderRetryMs, Math.max(5_000, performance.now() / 2)));
+      }
+    }
+  }
+
+  async #embedMissing(embedder: PassageEmbedder): Promise<void> {
+    const { index, onProgress, onChange } = this.#init;
+    let { waiting, total } = index.vectors.count();
+    if (waiting === 0) return;
+    let isBacklog = false;
+    for (let batch = index.unembedded(batchSize); batch.length > 0; batch = index.unembedded(batchSize)) {
+      // While a large folder is read, the backlog arrives one file at a time.
+      isBacklog ||= (this.pendingCount > 0 ? total : waiting) >= backlogMin;
+      const texts = batch.map(({ text }) => text);
+      const vectors = await (isBacklog ? embedder.embedInBackground(texts) : embedder.embedAll(texts));
+      if (this.#stopped.signal.aborted) return;
+      index.vectors.set(batch.map(({ id }, at) => [id, quantizeDense(vectors[at]!)]));
+      ({ waiting, total } = index.vectors.count());
+      if (!this.#isReading) onProgress('embedding', total - waiting, total);
+    }
+    if (this.#hasRead && !this.#isReading) onChange();
+  }
+
+  #reportEmbedder(error: unknown): undefined {
+    return this.#report(`uses only keyword search until its embedder works: ${reasonOf(error)}`);
+  }
+
+  #report(problem: string): undefined {
+    if (!this.#reported.has(problem) && !this.#stopped.signal.aborted) this.#init.onProblem(problem);
+    this.#reported.add(problem);
+  }
+
+  /** Ends early when the index is stopped. */
+  async #pause(ms: number): Promise<void> {
+    await Promise.allSettled([sleep(ms, undefined, { signal: this.#stopped.signal })]);
+  }
+}
+
+/** OCR is slow, so images are read last. */
+const isImage = ({ file }: ListedFile) => Number(/\.(png|jpe?g|tiff?|webp|gif|bmp)$/i.test(file));
+
+async function extractListed(
+  { file, path, bytes }: ListedFile,
+  extract: typeof extractDocument,
+): Promise<Extracted> {
+  const unreadable = (reason: string) => ({ excerpts: [], unread: [{ file, reason }] });
+  if (bytes > extractionLimits.fileBytesMax) return unreadable(tooLargeReason);
+  // The file may have been replaced by a link or a pipe since it was listed.
+  return readFile(path, { flag: constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK }).then(
+    (content) => extract(file, content),
+    (error: NodeJS.ErrnoException) => unreadable(`cannot be read (${error.code})`),
+  );
+}

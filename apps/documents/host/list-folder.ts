@@ -1,0 +1,192 @@
+/** Lists the files of a folder that may be shared: not hidden, not ignored by git, and not behind a link. */
+import { existsSync, lstatSync, readdirSync, readFileSync, realpathSync } from 'node:fs';
+import { dirname, isAbsolute, join, relative, sep } from 'node:path';
+import ignore, { type Ignore } from 'ignore';
+import { decodeSavedText } from '../../../protocol/text/index.ts';
+import type { UnreadFile } from '../client/index.ts';
+
+export interface ListedFile {
+  /** Relative to the folder, with `/` between folders. */
+  readonly file: string;
+  readonly path: string;
+  readonly bytes: number;
+  readonly modifiedAtMs: number;
+  /** Changes whenever the file does. */
+  readonly stamp: string;
+}
+
+export interface Listing {
+  readonly files: readonly ListedFile[];
+  /** Every folder that was entered, to be watched. */
+  readonly folders: readonly string[];
+  readonly unread: readonly UnreadFile[];
+  /** The subfolders that were skipped. */
+  readonly leftOut: readonly string[];
+  /** The files and subfolders that a share leaves out by default, relative to the folder. */
+  readonly excluded: readonly string[];
+}
+
+export interface ShareRules {
+  /** Gets the real path of each subfolder. */
+  readonly isSkipped: (path: string) => boolean;
+  /** Patterns as in `.gitignore`. They win over all other rules, so `!node_modules` shares that folder. */
+  readonly exclude?: readonly string[] | undefined;
+}
+
+/** Deleted files, snapshots, the losing copies of sync conflicts, and installed libraries. */
+const excludedByDefault = [
+  ...[
+    '\\#recycle',
+    '$RECYCLE.BIN',
+    'RECYCLER',
+    '@Recycle',
+    'Recycle Bin',
+    'Trash',
+    'Network Trash Folder',
+    'trashbox',
+  ].map((name) => `${name}/`),
+  ...[
+    '\\#snapshot',
+    '~snapshot',
+    '@Recently-Snapshot',
+    '@eaDir',
+    'lost+found',
+    'System Volume Information',
+    'FOUND.[0-9][0-9][0-9]',
+    '__MACOSX',
+  ].map((name) => `${name}/`),
+  ...['node_modules', 'bower_components', '__pycache__', 'site-packages'].map((name) => `${name}/`),
+  // Syncthing; Dropbox and Nextcloud; ownCloud; Synology Drive; Seafile; rclone
+  ...[
+    '*.sync-conflict-*',
+    '*(*conflicted copy*)*',
+    '*(case conflict*)*',
+    '*_conflict-[0-9]*',
+    '*_[0-9]*_*conflict.*',
+    '*(SFConflict *',
+    '*.conflict[0-9]',
+  ],
+];
+
+interface IgnoreFile {
+  readonly folder: string;
+  readonly rules: Ignore;
+}
+
+/**
+ * Never throws: a folder that cannot be listed is named in `unread`. Stops at one file more than `filesMax`.
+ * With the `rules` of a share, saved answers, recycle bins and the like are left out too.
+ */
+export function listFolder(given: string, filesMax = Number.POSITIVE_INFINITY, rules?: ShareRules): Listing {
+  const { isSkipped, exclude = [] } = rules ?? {};
+  const root = existsSync(given) ? realpathSync(given) : given;
+  const listing = {
+    files: [] as ListedFile[],
+    folders: [] as string[],
+    unread: [] as UnreadFile[],
+    leftOut: [] as string[],
+    excluded: [] as string[],
+  };
+  const [defaults, own] = [rules ? excludedByDefault : [], exclude].map((patterns) => ({
+    folder: root,
+    rules: ignore({ allowRelativePaths: true }).add(patterns),
+  }));
+
+  function visit(folder: string, inherited: readonly IgnoreFile[]): void {
+    const entries = readdirSync(folder, { withFileTypes: true });
+    const names = new Set(entries.map(({ name }) => name));
+    const ignores = names.has('.gitignore') ? [...inherited, readIgnoreFile(folder)] : inherited;
+    listing.folders.push(folder);
+    const answers = isSkipped === undefined ? [] : listSavedAnswers(folder, names);
+    for (const entry of entries) {
+      const path = join(folder, entry.name);
+      if (
+        entry.name.startsWith('.') ||
+        answers.includes(entry.name) ||
+        (!entry.isDirectory() && isEditorFile(entry.name, names)) ||
+        isIgnored(path, entry.isDirectory(), [...ignores, own!])
+      )
+        continue;
+      if (isIgnored(path, entry.isDirectory(), [{ ...defaults!, folder }, ...ignores, own!]))
+        listing.excluded.push(relativeName(root, path));
+      else attempt(path, () => add(path, ignores));
+    }
+  }
+
+  function add(path: string, ignores: readonly IgnoreFile[]): void {
+    const info = lstatSync(path);
+    const file = relativeName(root, path);
+    if (info.isDirectory() && isSkipped?.(path)) listing.leftOut.push(path);
+    else if (info.isDirectory()) visit(path, ignores);
+    else if (info.isFile())
+      listing.files.push({
+        file,
+        path,
+        bytes: info.size,
+        modifiedAtMs: info.mtimeMs,
+        stamp: `${info.size} ${info.ctimeMs}`,
+      });
+    else if (!info.isSymbolicLink()) listing.unread.push({ file, reason: 'is not a regular file' });
+    else {
+      // The target of a link inside the folder is listed under its own name.
+      const target = relative(root, realpathSync(path));
+      if (target.split(sep)[0] === '..' || isAbsolute(target))
+        listing.unread.push({ file, reason: 'is a link that leads out of the folder' });
+    }
+  }
+
+  function attempt(path: string, list: () => void): void {
+    try {
+      if (listing.files.length <= filesMax) list();
+    } catch (error) {
+      const { code, message } = error as NodeJS.ErrnoException;
+      listing.unread.push({
+        file: relativeName(root, path) || '.',
+        reason: `cannot be read (${code ?? message})`,
+      });
+    }
+  }
+
+  attempt(root, () => visit(root, readOuterIgnores(root)));
+  return listing;
+}
+
+/** Where commands save their results by default, and what `ask --out` has written for a private job. */
+function listSavedAnswers(folder: string, names: ReadonlySet<string>): readonly string[] {
+  const isAnswer = names.has('answer.md') && names.has('job.json');
+  const job = isAnswer ? readFileSync(join(folder, 'job.json'), 'utf8') : '';
+  return ['ampmesh-out', ...(job.includes('"privateOwners"') ? ['answer.md', 'job.json'] : [])];
+}
+
+/** Lock files and automatic backups. A file such as `plan.md.bak` counts only beside its original. */
+function isEditorFile(name: string, siblings: ReadonlySet<string>): boolean {
+  const original = /^(.+)\.(bak|orig|old|save|tmp)$/i.exec(name)?.[1];
+  return /^~\$|^~.*\.tmp$|~$|^#.*#$|\.(sw[op]|wbk|xlk|asd)$/i.test(name) || siblings.has(original ?? '');
+}
+
+const relativeName = (from: string, path: string) => relative(from, path).replaceAll(sep, '/');
+
+/** As in git, the deepest file with a matching rule decides. */
+function isIgnored(path: string, isFolder: boolean, ignores: readonly IgnoreFile[]): boolean {
+  for (const { folder, rules } of ignores.toReversed()) {
+    const { ignored, unignored } = rules.test(`${relativeName(folder, path)}${isFolder ? '/' : ''}`);
+    if (ignored || unignored) return ignored;
+  }
+  return false;
+}
+
+function readIgnoreFile(folder: string): IgnoreFile {
+  const text = decodeSavedText(readFileSync(join(folder, '.gitignore')));
+  return { folder, rules: ignore({ allowRelativePaths: true }).add(text) };
+}
+
+/** The `.gitignore` files between the repository's top and `root`, except those that ignore `root` itself. */
+function readOuterIgnores(root: string): readonly IgnoreFile[] {
+  const parents: string[] = [];
+  for (let folder = root; !existsSync(join(folder, '.git')); folder = dirname(folder)) {
+    if (dirname(folder) === folder) return [];
+    parents.unshift(dirname(folder));
+  }
+  const found = parents.filter((folder) => existsSync(join(folder, '.gitignore')));
+  return found.map(readIgnoreFile).filter((one) => !isIgnored(root, true, [one]));
+}

@@ -1,0 +1,228 @@
+/**
+ * Finds the documents that refer to another one. An amendment seldom has the words of the question, and its file date
+ * proves nothing. But it names what it changes: by a number, a title, a party or a date.
+ */
+import { basename, extname } from 'node:path';
+import { findFacts, hasRivalFigure, type ReferredDocument, type ScoredExcerpt } from '../../client/index.ts';
+import type { PassageIndex } from '../passage-index.ts';
+import { findByVector, findByWords, matchRarest, type Scope } from './find-candidates.ts';
+import { findNames } from './find-names.ts';
+import { hasTerm, type Term, weighTerms } from './query-terms.ts';
+import { type Candidate, type EmbedQuery, loadCandidates, scoreMatch } from './score-candidates.ts';
+import { stemAll, toPhrase } from './words.ts';
+
+/** How surely each way of naming a document means that one. */
+const certainties = { code: 1, title: 0.9, titleWords: 0.85, name: 0.75, date: 0.75 } as const;
+/** A code or a name in more documents than this is also on letterheads and invoices. */
+const rareDocumentsMax = 3;
+/** Two contracts with the same clause are very alike, and neither amends the other, so likeness counts only up to `topicMax`. */
+const weights = { mention: 0.5, topic: 0.7, topicMax: 0.5, rivalFigure: 0.1, mentionMin: 0.4 } as const;
+/** A file seems to change the document if it names it and has its topic. The topic may be vaguer with a code or a rival figure. */
+const likelyMentionMin = 0.7;
+const nearChars = 40;
+const [candidatesMax, filesMax, passagesPerFileMax, keysMax] = [20, 8, 2, 24];
+
+/** A phrase that identifies the document. */
+interface Key {
+  readonly text: string;
+  readonly match: string;
+  readonly stem: string;
+  readonly certainty: number;
+}
+
+/** The best passages of the files that most likely change what `about` says, the best file first. */
+export async function searchReferences(
+  index: PassageIndex,
+  about: ReferredDocument,
+  { scope, embed }: { readonly scope: Scope; readonly embed: EmbedQuery },
+): Promise<readonly ScoredExcerpt[]> {
+  const firstLine = about.opening.split('\n')[0]!;
+  const names = [
+    about.title,
+    basename(about.file, extname(about.file)),
+    ...(firstLine.length <= 100 ? [firstLine] : []),
+  ];
+  const titles = [...new Set(names)].map((title) =>
+    weighTerms(index, title).filter(({ word }) => !/^(?:\d|(?:19|20)\d\d)$/.test(word)),
+  );
+  const serial = readSerial(firstLine);
+  const keys = listKeys(index, about, serial);
+  const [terms, vector] = [weighTerms(index, about.subject), await embed(about.subject)];
+  const [ofSubject, ofTitle] = [terms, titles.flat()].map((some) => matchRarest(index, some, scope));
+  const ofKeys = keys.map(({ match }) => match).join(' OR ');
+  const both = [ofKeys, ofTitle].flatMap((match) =>
+    match && ofSubject ? `(${match}) AND (${ofSubject})` : [],
+  );
+  const nominated = [...new Set([ofKeys, ofTitle!, ofSubject!, ...both])].flatMap((match) =>
+    findByWords(index, match, scope, candidatesMax),
+  );
+  const found = loadCandidates(index, [
+    ...nominated,
+    ...findByVector(index, vector, scope).slice(0, candidatesMax),
+  ]);
+  const others = found.filter(({ excerpt }) => excerpt.file !== about.file || excerpt.title !== about.title);
+  const figures = findFacts(about.subject);
+
+  const files = [...Map.groupBy(withStarts(index, others), ({ document }) => document).values()].map(
+    (passages) => {
+      const has = (stem: string) => passages.some(({ stems }) => hasTerm(stems, { stem }));
+      // Each contract has its own "Amendment 1".
+      const isNamesake = (key: string) =>
+        key === serial &&
+        passages.some(({ excerpt }) => [excerpt.title, excerpt.text].some((one) => readSerial(one) === key));
+      const byKey = Math.max(
+        0,
+        ...keys.filter(({ text, stem }) => has(stem) && !isNamesake(text)).map(({ certainty }) => certainty),
+      );
+      const byTitle = Math.max(...titles.map((title) => measureTitle(title, passages)));
+      const matches = passages.map((candidate) => ({
+        candidate,
+        topic: scoreMatch(index, candidate, terms, vector),
+      }));
+      return { byTitle, byKey, matches };
+    },
+  );
+  // A title such as "Service agreement" fits many documents.
+  const titledCount = files.filter(({ byTitle }) => byTitle > 0.95).length;
+  const ranked = files.map(({ byTitle, byKey, matches }) => {
+    const mention = Math.max(byKey, certainties.titleWords * byTitle * rarityOf(titledCount) ** 1.5);
+    return { mention, byKey, matches, rank: rankOf(mention, Math.max(...matches.map(({ topic }) => topic))) };
+  });
+  // A replacement may name nothing, so files that are merely alike do not compete with those that do.
+  const groups = Map.groupBy(
+    ranked.sort((a, b) => b.rank - a.rank),
+    ({ mention }) => mention >= weights.mentionMin,
+  );
+  return [...groups.values()]
+    .flatMap((group) => group.slice(0, filesMax))
+    .flatMap(({ mention, byKey, matches }) => {
+      const best = matches
+        .sort((a, b) => b.topic - a.topic)
+        .slice(0, 2 * passagesPerFileMax)
+        .map((one) => ({ ...one, isRival: hasRivalFigure(figures, one.candidate.excerpt.text) }))
+        .map((one) => ({
+          ...one,
+          rank: rankOf(mention, one.topic) + (one.isRival ? weights.rivalFigure : 0),
+        }))
+        .sort((a, b) => b.rank - a.rank)
+        .slice(0, mention >= likelyMentionMin ? passagesPerFileMax : 1);
+      const { rank, topic, isRival } = best[0]!;
+      const isNamed = mention >= certainties.titleWords;
+      const topicMin = isRival
+        ? isNamed
+          ? 0.1
+          : 0.25
+        : byKey > certainties.title
+          ? 0.25
+          : isNamed
+            ? 0.4
+            : 1;
+      const isLikelyChange = mention >= likelyMentionMin && topic >= topicMin;
+      const score = Math.round(1_000 * Math.min(1, rank)) / 1_000;
+      return best.map(({ candidate }) => ({
+        ...candidate.excerpt,
+        score,
+        reference: { mention, isLikelyChange },
+      }));
+    })
+    .sort((a, b) => b.score - a.score);
+}
+
+const rankOf = (mention: number, topic: number) =>
+  weights.mention * (mention < weights.mentionMin ? 0 : mention) +
+  weights.topic * Math.min(weights.topicMax, topic) +
+  0.01 * topic;
+
+const rarityOf = (documentCount: number) => Math.min(1, Math.sqrt(rareDocumentsMax / documentCount));
+
+/** The largest weighted share of a title's words that stand close together in a passage. */
+function measureTitle(title: readonly Term[], passages: readonly Candidate[]): number {
+  const sum = (terms: readonly Term[]) => terms.reduce((all, { weight }) => all + weight, 0);
+  const texts = passages.flatMap(({ stems }) => [stems.name, stems.headings, stems.text]);
+  const shares = texts.flatMap((text) =>
+    title.map(({ stem }) => {
+      const at = text.indexOf(stem);
+      const near = text.slice(Math.max(0, at - nearChars), at + stem.length + nearChars);
+      return at < 0 ? 0 : sum(title.filter((one) => near.includes(one.stem))) / sum(title);
+    }),
+  );
+  // One word is seldom meant as a title.
+  return Math.max(0, ...shares) * (title.length > 1 ? 1 : 0.7);
+}
+
+/** A document names its subject at its start, and may state the change in a passage that shares no word with it. */
+function withStarts(index: PassageIndex, nominees: readonly Candidate[]): readonly Candidate[] {
+  const ids = index.db.column<number>(
+    `SELECT passages.id FROM documents CROSS JOIN passages ON passages.id BETWEEN firstId AND min(firstId + 3, lastId)
+     WHERE documents.id IN (SELECT value FROM json_each(?))`,
+    JSON.stringify(nominees.map(({ document }) => document)),
+  );
+  const further = ids.filter((id) => !nominees.some((one) => one.id === id));
+  return further.length === 0 ? nominees : [...nominees, ...loadCandidates(index, further)];
+}
+
+/** Titles and German nouns have capitals too. One word is a name if it is no month, and no passage has it in lower case. */
+function isProperName(db: PassageIndex['db'], name: string): boolean {
+  if (name.includes(' ')) return true;
+  const texts = db.column<string>(
+    'SELECT text FROM passages WHERE id IN (SELECT rowid FROM words WHERE words MATCH ? LIMIT 30)',
+    toPhrase(name),
+  );
+  const isWritten = (text: string) =>
+    text
+      .replaceAll(/\S*@\S*|www\.\S*/g, '')
+      .includes(name.toLowerCase().slice(0, Math.max(4, name.length - 2)));
+  return findFacts(`in ${name}`).length === 0 && !texts.some(isWritten);
+}
+
+/** A word and a small number that head a document, as in "Memo 7, 3 March 2026". */
+const readSerial = (text = '') => /^[# ]*(\p{Lu}\p{L}+ \d{1,3})(?=[,:\n]| [-–—(]|$)/u.exec(text)?.[1];
+
+function listKeys(
+  { db }: PassageIndex,
+  { file, title, opening, subject }: ReferredDocument,
+  serial: string | undefined,
+): readonly Key[] {
+  const start = `${title}\n${opening}`;
+  const dates = findFacts(start).filter(
+    ({ kind, readings }) => kind === 'date' && !readings[0]!.includes('*'),
+  );
+  const codes = (
+    `${start}\n${basename(file, extname(file))}\n${subject}`.match(
+      /(?:\b\p{Lu}{2,} )?[\p{L}\d]+(?:[-/][\p{L}\d]+)*/gu,
+    ) ?? []
+  ).filter(
+    (one) =>
+      /\p{Lu}.*\d|\d.*\p{Lu}|\d{5}|\d{2}\/\d{3}|\d{4}[-/]\d{2,4}$/u.test(one) &&
+      one.length >= 4 &&
+      !dates.some(({ text }) => text === one) &&
+      !/^(?:EUR|USD|GBP|CHF) /.test(one),
+  );
+  const phrases = [
+    ...codes.map((text) => ({ text, certainty: certainties.code })),
+    ...(title.trim().includes(' ') ? [{ text: title, certainty: certainties.title }] : []),
+    ...(serial && !dates.some(({ text }) => text.startsWith(serial))
+      ? [{ text: serial, certainty: certainties.title }]
+      : []),
+    ...dates.map(({ text }) => ({ text, certainty: certainties.date })),
+    ...findNames(start)
+      .filter((name) => isProperName(db, name))
+      .map((text) => ({ text, certainty: certainties.name })),
+  ]
+    .filter(({ text }, at, all) => at === all.findIndex((one) => one.text === text))
+    .slice(0, keysMax);
+  const stems = stemAll(phrases.map(({ text }) => text));
+  const countDocuments = `SELECT count(DISTINCT document) FROM passages WHERE id IN (SELECT rowid FROM words WHERE words MATCH ? LIMIT 500)`;
+  return phrases.flatMap(({ text, certainty }, at) => {
+    const match = toPhrase(text);
+    const count = db.count(countDocuments, match);
+    return count === 0
+      ? []
+      : {
+          text,
+          match,
+          stem: stems[at]!,
+          certainty: certainty * rarityOf(count) ** (certainty === certainties.code ? 0.5 : 1.5),
+        };
+  });
+}

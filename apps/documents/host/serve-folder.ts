@@ -1,0 +1,245 @@
+/** Makes an agent the owner of a folder: indexes it, announces its summary, and answers searches. */
+
+import { readFileSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { reasonOf } from '../../../client/connection/index.ts';
+import { type EmbedderChoice, openModelEmbedder } from '../../../node/adapters/embedders/index.ts';
+import { embedderChoice } from '../../../node/node-init.ts';
+import { AmpError } from '../../../protocol/errors.ts';
+import { embedderFeature } from '../../../protocol/own-marks.ts';
+import { folderOfAgents } from '../../host/agent-home.ts';
+import type { AgentSeat } from '../../host/agent-kind.ts';
+import { type DocumentSource, keepNotes, serveDocuments, watchAudience } from '../client/index.ts';
+import { openAccessLog } from './access-log.ts';
+import { announceRecords, describeDocuments, type SummaryKind } from './announce-summary.ts';
+import { openAudienceFile } from './audience-file.ts';
+import { describeShare } from './describe-share.ts';
+import type { Converters } from './extract/extracted.ts';
+import { FolderIndex } from './folder-index.ts';
+import { markFileOf } from './folder-presence.ts';
+import { PassageIndex } from './passage-index.ts';
+import { findEnclosingRule, findMovedPrivate, openPrivatePlaces, rememberPlace } from './private-places.ts';
+import { shareFiles } from './share-files.ts';
+
+export interface Knowledge {
+  readonly folder: string;
+  /** `files` is `passages`, and also lets readers open the original files. */
+  readonly share: DocumentSource['share'] | 'files';
+  /** The people, groups and DIDs that may use the documents. @default every agent that may ask */
+  readonly with?: readonly string[] | undefined;
+  /** Whose LLM agents may read a private folder, besides the owner's and the requester's. */
+  readonly readers?: readonly string[] | undefined;
+  /** Whether hosted models may read a private folder. @default true */
+  readonly hosted?: boolean | undefined;
+  /** How long the access log is kept. @default 90 */
+  readonly keepLogDays?: number | undefined;
+  /** @default 'words', or 'vectors' for an owner that shares answers only */
+  readonly summary?: SummaryKind | undefined;
+  /** Files that are not shared, as patterns of a `.gitignore` file. */
+  readonly exclude?: readonly string[] | undefined;
+  readonly converters?: Converters | undefined;
+  /** An OpenAI-compatible embeddings server, which then receives every passage and query. @default a local model */
+  readonly embeddings?: { readonly url: string; readonly model: string } | undefined;
+}
+
+export interface ServedFolder {
+  readonly source: DocumentSource;
+  /** Resolves when the folder is first read, embedded if there is a model, and announced. */
+  readonly ready: Promise<void>;
+  stop(): Promise<void>;
+}
+
+const earlyAnnouncementMs = 1_000;
+
+/** @throws AmpError AMP-1502 unless `folder` is one */
+export function checkFolder(folder: string): string {
+  const info = statSync(folder, { throwIfNoEntry: false });
+  if (info?.isDirectory() === true) return folder;
+  throw new AmpError(
+    'AMP-1502',
+    `${folder} ${info === undefined ? 'does not exist' : 'is a file: name its folder'}.`,
+  );
+}
+
+export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowledge): ServedFolder {
+  const { agent, store, note, warn, progress } = seat;
+  const { share, summary: kind = share === 'answers' ? 'vectors' : 'words' } = knowledge;
+  const given = { audience: knowledge.with, readers: knowledge.readers, allowsHosted: knowledge.hosted };
+  rememberPlace(seat.folder, knowledge.folder);
+  const rule = openAudienceFile(seat.folder, given, warn, findEnclosingRule(knowledge.folder));
+  const isPrivate = () => rule().audience !== undefined;
+  const log = openAccessLog(seat.folder, knowledge.keepLogDays);
+  const choice = chooseEmbedder(agent.nodeFeatures ?? [], knowledge.embeddings);
+  const index = openIndex(join(seat.folder, 'documents-2.db'), warn);
+  const ready = Promise.withResolvers<void>();
+  let version = index.version();
+  let stamps = index.stamps();
+  let announcing = Promise.resolve();
+  let isQueued = false;
+  let isStopped = false;
+  let leftOutBefore = '';
+
+  async function announce(): Promise<void> {
+    isQueued = false;
+    if (isStopped) return;
+    const { space, unread, hasEmbedderFailed, hasRead, isEmbedding } = folderIndex;
+    // Another folder may have taken the place of the first.
+    rememberPlace(seat.folder, knowledge.folder);
+    forgetRemovedText();
+    // The files of an empty folder may be on their way to another one. Text from a private folder is erased at once.
+    if (hasRead && folderIndex.pendingCount === 0 && (index.size > 0 || isPrivate())) notes.prune();
+    const hasPassages = index.size > 0;
+    const counts = describeShare(index.size, index.files(), unread);
+    announceRecords(
+      agent,
+      store,
+      await describeDocuments(index, {
+        kind: hasRead ? kind : 'none',
+        audience: rule().audience,
+        epoch: audience.epoch(),
+        space,
+        isEmbedding,
+      }),
+    );
+    if (!hasRead) return;
+    const readers = isPrivate()
+      ? `private: ${rule().audience!.join(', ') || 'nobody'}`
+      : 'open to the whole mesh';
+    seat.onHealth?.({ summary: `${counts}${space === undefined ? ', search by words' : ''}; ${readers}` });
+    note(`shares ${counts} (${space === undefined ? 'search by words' : `hybrid search, ${space}`})`);
+    if (choice.kind === 'builtin' || space !== undefined || hasEmbedderFailed || !hasPassages)
+      ready.resolve();
+  }
+
+  /** Deleted rows stay in the full-text tables and in free pages until these are rewritten. */
+  function forgetRemovedText(): void {
+    const before = stamps;
+    stamps = index.stamps();
+    const leftOut = folderIndex.leftOut.join('\n');
+    const hasPrivateText = isPrivate() || leftOut !== leftOutBefore;
+    if (folderIndex.hasRead) leftOutBefore = leftOut;
+    if (!hasPrivateText || [...before].every(([file, stamp]) => stamps.get(file) === stamp)) return;
+    if (isPrivate()) audience.raise();
+    for (const table of ['words', 'covers'])
+      index.db.exec(`INSERT INTO ${table}(${table}) VALUES('optimize')`);
+    index.db.exec('VACUUM; PRAGMA wal_checkpoint(TRUNCATE)');
+  }
+
+  function onChange(): void {
+    version = index.version();
+    if (!isQueued)
+      announcing = announcing
+        .then(announce)
+        .catch((error) => warn(`cannot announce its documents: ${reasonOf(error)}`));
+    isQueued = true;
+  }
+
+  // Requesters find an owner by its announcement, which must not wait for a long first read.
+  const early = setTimeout(() => folderIndex.hasRead || onChange(), earlyAnnouncementMs);
+  const folderIndex = new FolderIndex({
+    folder: knowledge.folder,
+    converters: knowledge.converters,
+    exclude: knowledge.exclude,
+    index,
+    earlierIndex: join(seat.folder, 'documents-1.db'),
+    openEmbedder:
+      choice.kind === 'builtin'
+        ? undefined
+        : (signal) =>
+            openModelEmbedder(choice, {
+              signal,
+              onProgress: ({ model, bytes, totalBytes }) =>
+                progress?.(`downloads ${model}`, bytes, totalBytes),
+            }),
+    onChange,
+    onProgress: (task, done, total) =>
+      progress?.(task === 'reading' ? 'reads files' : 'embeds passages', done, total),
+    onProblem: warn,
+    privateFolders: {
+      open: openPrivatePlaces,
+      findMoved: (listing) => findMovedPrivate(listing, seat.folder),
+      watched: folderOfAgents(),
+    },
+    presence: {
+      markFile: markFileOf(seat.folder),
+      onAbsence(problem) {
+        seat.onHealth?.({ problem });
+        // Other shares watch the agents' folders, and rescan now in case this folder has moved into theirs.
+        if (isPrivate()) utimesSync(seat.folder, new Date(), new Date());
+        if (problem === undefined) note('has its folder again');
+        else (seat.onHealth ? note : warn)(`keeps its index, but answers no search: ${problem}`);
+      },
+    },
+  });
+  const audience = watchAudience(agent, { store, rule, onChange, onProblem: warn });
+  const files = shareFiles(knowledge, folderIndex, () => version);
+  const notes = keepNotes({ owner: agent.did, store, files, onNote: note, onWarning: warn });
+  const source: DocumentSource = {
+    share: share === 'files' ? 'passages' : share,
+    rule,
+    epoch: audience.epoch,
+    onAccess: log.record,
+    search: (query, init) => folderIndex.search(query, init),
+    links: (text, limit) => folderIndex.index.names.graph(text, limit),
+    files,
+    notes,
+    pendingCount: () => folderIndex.pendingCount,
+    isEmbedding: () => folderIndex.isEmbedding,
+    version: () => version,
+    // The notices of a file that was read in part travel with its passages.
+    unreadCount: () => folderIndex.unread.filter((notice) => !('isPartial' in notice)).length,
+  };
+  const stopServing = serveDocuments(agent, source);
+  return {
+    source,
+    ready: ready.promise,
+    async stop() {
+      isStopped = true;
+      clearTimeout(early);
+      stopServing();
+      audience.stop();
+      log.close();
+      await folderIndex.stop();
+      await announcing;
+      index.close();
+    },
+  };
+}
+
+/** The index holds nothing that the folder does not, so a damaged one is built again. */
+function openIndex(file: string, warn: AgentSeat['warn']): PassageIndex {
+  const open = () => {
+    writeFileSync(file, '', { flag: 'a', mode: 0o600 });
+    return new PassageIndex(file);
+  };
+  try {
+    return open();
+  } catch (error) {
+    warn(`builds its index again: ${reasonOf(error)}`);
+    for (const ending of ['', '-wal', '-shm']) rmSync(`${file}${ending}`, { force: true });
+    return open();
+  }
+}
+
+/**
+ * The model of the agent's node, unless the owner's environment names one. Passages are embedded on the owner's machine,
+ * and go to a remote service only if the owner names one.
+ */
+function chooseEmbedder(nodeFeatures: readonly string[], server: Knowledge['embeddings']): EmbedderChoice {
+  const { env } = process;
+  const ofNode = (['builtin', 'multilingual'] as const).find((one) =>
+    nodeFeatures.includes(`${embedderFeature}${one}`),
+  );
+  const own = (['auto', 'builtin', 'multilingual', 'remote', 'transformers'] as const).find(
+    (one) => one === env.AMPMESH_EMBEDDER,
+  );
+  const keyFile = env.AMPMESH_EMBEDDER_KEY_FILE;
+  return embedderChoice({
+    embedder: (server && 'remote') ?? own ?? ofNode ?? 'auto',
+    embedderUrl: server?.url ?? env.AMPMESH_EMBEDDER_URL ?? 'http://127.0.0.1:11434',
+    embedderModel: server?.model ?? env.AMPMESH_EMBEDDER_MODEL ?? '',
+    embedderKey:
+      keyFile === undefined ? (env.AMPMESH_EMBEDDER_KEY ?? '') : readFileSync(keyFile, 'utf8').trim(),
+    embedderModelsFolder: env.AMPMESH_EMBEDDER_MODELS_FOLDER ?? '',
+  });
+}

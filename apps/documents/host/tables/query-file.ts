@@ -1,0 +1,54 @@
+/** Runs a query over one table in a process of its own, so that no query can block the owner or exhaust its memory. */
+import { fork } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { extname, join } from 'node:path';
+import type { QueryRequest, TableResult } from '../../client/index.ts';
+
+export interface TableQuery extends QueryRequest {
+  readonly path: string;
+  /** An empty folder, which is removed afterwards. */
+  readonly scratch: string;
+}
+
+export type TableReply = { readonly result: TableResult } | { readonly problem: string };
+
+const timeMsMax = 30_000;
+const waitingMax = 8;
+
+let queue: Promise<unknown> = Promise.resolve();
+let waitingCount = 0;
+
+/** Queries run one at a time. @throws Error whose message tells the caller what to change */
+export function queryFile(path: string, request: QueryRequest): Promise<TableResult> {
+  if (waitingCount >= waitingMax) return Promise.reject(new Error('it is busy with other queries'));
+  waitingCount += 1;
+  const result = queue.then(() => runProcess(path, request)).finally(() => waitingCount--);
+  queue = Promise.allSettled([result]);
+  return result;
+}
+
+async function runProcess(path: string, request: QueryRequest): Promise<TableResult> {
+  const scratch = await mkdtemp(join(tmpdir(), 'ampmesh-table-'));
+  const program = new URL(`./query-worker${extname(import.meta.url)}`, import.meta.url);
+  const child = fork(program, {
+    env: {},
+    execArgv: [],
+    stdio: 'ignore',
+    timeout: timeMsMax,
+    killSignal: 'SIGKILL',
+  });
+  let reply: TableReply | undefined;
+  child.once('message', (message: TableReply) => {
+    reply = message;
+    child.kill('SIGKILL');
+  });
+  child.send({ ...request, path, scratch } satisfies TableQuery);
+  await once(child, 'close').finally(() => rm(scratch, { recursive: true, force: true }));
+  if (reply === undefined)
+    throw new Error(`the query was stopped: it may take ${timeMsMax / 1_000} s and 1 GB`);
+  if ('problem' in reply)
+    throw new Error(reply.problem.replaceAll(path, request.file).replaceAll(scratch, ''));
+  return reply.result;
+}

@@ -1,0 +1,242 @@
+/**
+ * Composes one answer from a team's contributions. It uses the lead's answer if there is one, otherwise the integrating
+ * contribution, otherwise all parts in order of relevance. Texts are not shortened.
+ */
+
+import type { Did } from '../../../protocol/brand.ts';
+import type { Contribution, JobView } from '../../../protocol/job/job-view.ts';
+import type { Turn } from '../../../protocol/job/messages.ts';
+import { teamAnswer } from '../../../protocol/job/team.ts';
+import { isPrivateJob, privateOwnersOf } from '../../../protocol/privacy/index.ts';
+import { readableText, readableTitle } from './readable.ts';
+import { type OfferFacts, type RankedPart, rankParts } from './relevance.ts';
+import { describeGrounds, describeUnusedPassages } from './team-report.ts';
+
+/** The facts of a finished job, from which its answer is composed. */
+export interface JobFacts {
+  readonly view: JobView;
+  /** The final contributions, in order, without those that were revised or withdrawn. */
+  readonly contributions: readonly Contribution[];
+  readonly offers: readonly OfferFacts[];
+  readonly unmet: readonly {
+    readonly id: string;
+    readonly text: string;
+    readonly why: string;
+    /** Why the agent that promised it did not deliver. */
+    readonly reason?: string;
+  }[];
+  readonly openConcerns: readonly string[];
+  readonly outdated: readonly string[];
+  /** Attached files that no agent could read. */
+  readonly unread?: readonly { readonly name: string }[];
+  /** Why some agents could not offer, such as "writer: the model answered 500". */
+  readonly troubles?: readonly string[];
+  readonly names: ReadonlyMap<Did, string>;
+}
+
+export interface AnswerPart {
+  readonly contribution: Contribution;
+  /** The author's display name. */
+  readonly by: string;
+  readonly title: string;
+  /** The whole contribution as Markdown. */
+  readonly text: string;
+  /** Whether the answer includes this part. False if another part integrates it, or if it is off topic. */
+  readonly isInAnswer: boolean;
+}
+
+export interface JobAnswer {
+  /** `partial`: something in `open` is missing. `not-found`: nobody answered, or the documents do not hold the answer. */
+  readonly outcome: 'answered' | 'partial' | 'not-found';
+  /** Markdown. Empty if no agent contributed. */
+  readonly text: string;
+  /** The start of `text`, without the sources and notes that code adds. */
+  readonly body: string;
+  /** Every final contribution, the most relevant first. */
+  readonly parts: readonly AnswerPart[];
+  /** One line for each part that is missing, unreviewed, disputed or outdated, and for each agent that failed. */
+  readonly open: readonly string[];
+}
+
+export interface ComposeInit {
+  /** Where the reader finds the certificate of the team's vote. */
+  readonly certificateLink?: string | undefined;
+  /** Transforms a contribution's text, for example its links, before it goes into the answer. */
+  readonly rewrite?: (text: string, contribution: Contribution) => string;
+}
+
+/** A part is included in the answer if its relevance is at least this share of the best part's. */
+const fittingShare = 0.5;
+
+/** The answer of a job that ended, however it ended. */
+export function composeAnswer(result: JobFacts, init: ComposeInit = {}): JobAnswer {
+  const ranked = rankParts(result.view.goal, result.contributions, result.offers);
+  const lead = findIntegrator(ranked);
+  const fitting = listFitting(ranked);
+  const broughtTogether = new Set(lead?.references);
+  // A model builds on others without repeating them: its reader needs them all, in the order of writing.
+  const askedFor = result.contributions.filter((one) =>
+    ranked.some(({ part, isAskedFor }) => part === one && isAskedFor),
+  );
+  const speaker = lead === undefined || askedFor.includes(lead) ? [] : [lead];
+  const rest = fitting.filter((one) => speaker.length === 0 || !broughtTogether.has(one.id));
+  const written = findTeamAnswer(result);
+  const isRequired = (one: Contribution) => result.view.requirements.some(({ id }) => one.meets.includes(id));
+  // A promised part that came after the lead's answer must still reach the reader.
+  const late = result.contributions.filter(
+    (one) => one.type !== 'revise' && isRequired(one) && one.at > (written?.at ?? Infinity),
+  );
+  const chosen =
+    written === undefined ? [...new Set([...speaker, ...askedFor, ...rest])] : [written, ...late];
+  const texts = new Map(
+    ranked.map(({ part }) => {
+      const text = readableText(part.content);
+      return [part.id, init.rewrite?.(text, part) ?? text];
+    }),
+  );
+  const told = withoutRepeated(chosen, texts);
+  const parts = ranked.map(({ part }) => ({
+    contribution: part,
+    by: nameOf(result, part),
+    title: titleOf(result, part),
+    text: texts.get(part.id)!,
+    isInAnswer: told.includes(part),
+  }));
+  const inAnswer = told.map((one) => parts.find((part) => part.contribution === one)!);
+  const { team } = result.view;
+  const footer =
+    written === undefined ? describeUnusedPassages(team) : describeGrounds(team, init.certificateLink);
+  const body = join(inAnswer);
+  const text = [body, ...footer].filter((one) => one !== '').join('\n\n');
+  const open = listOpen(result);
+  const isNotFound = parts.length === 0 || team?.outcome?.isNotFound === true;
+  return {
+    outcome: isNotFound ? 'not-found' : open.length > 0 ? 'partial' : 'answered',
+    text,
+    body,
+    parts,
+    open,
+  };
+}
+
+/** The turns so far, this job's included: pass them as `conversation` to continue. */
+export function continueConversation(result: JobFacts): readonly Turn[] {
+  return listTurns(result.view, composeAnswer(result).text);
+}
+
+/** The turns of a job whose answer is `text`. The answer is labelled with the private folders that it was made from. */
+export function listTurns(view: JobView, text: string): readonly Turn[] {
+  const { team, goal } = view;
+  return [
+    ...(team?.conversation ?? []),
+    { role: 'user', text: goal },
+    { role: 'assistant', text, ...(isPrivateJob(view) && { privateOwners: privateOwnersOf(view) }) },
+  ];
+}
+
+/**
+ * Returns the contribution whose files are the job's result: the one that integrates the others, or else the most
+ * relevant.
+ */
+export function findDeliverable(
+  result: Pick<JobFacts, 'view' | 'contributions' | 'offers'>,
+): Contribution | undefined {
+  const written = findTeamAnswer(result);
+  // The files of rule-based agents, such as an app, stay the deliverable of a team with a lead.
+  const made = result.contributions.filter((one) => one !== written);
+  if (written !== undefined && !made.some((one) => one.attachments.length > 0)) return written;
+  const ranked = rankParts(result.view.goal, made, result.offers);
+  return findIntegrator(ranked) ?? ranked[0]?.part;
+}
+
+function findTeamAnswer({ contributions }: Pick<JobFacts, 'contributions'>): Contribution | undefined {
+  return contributions.find((one) => one.meets.includes(teamAnswer.id));
+}
+
+/**
+ * Finds the contribution that integrates the others: it refers to the best part and to most relevant parts, at least
+ * two. The latest wins.
+ */
+function findIntegrator(ranked: readonly RankedPart[]): Contribution | undefined {
+  const fitting = listFitting(ranked);
+  const covers = (one: Contribution): number =>
+    fitting.filter((part) => part === one || one.references.includes(part.id)).length;
+  return ranked
+    .map(({ part }) => part)
+    .filter((one) => countParts(one, ranked) >= 2 && covers(one) > fitting.length / 2)
+    .filter((one) => one === fitting[0] || one.references.includes(fitting[0]!.id))
+    .sort((a, b) => countParts(b, ranked) - countParts(a, ranked) || b.at - a.at)[0];
+}
+
+function countParts(one: Contribution, ranked: readonly RankedPart[]): number {
+  return ranked.filter(({ part }) => part.author !== one.author && one.references.includes(part.id)).length;
+}
+
+function listFitting(ranked: readonly RankedPart[]): readonly Contribution[] {
+  const best = ranked[0]?.score ?? 0;
+  return ranked.filter(({ score }) => score >= best * fittingShare).map(({ part }) => part);
+}
+
+/** Drops parts whose text another part already contains verbatim. */
+function withoutRepeated(
+  chosen: readonly Contribution[],
+  texts: ReadonlyMap<string, string>,
+): readonly Contribution[] {
+  const told: Contribution[] = [];
+  for (const one of chosen) {
+    const text = flat(texts.get(one.id)!);
+    if (text !== '' && !told.some((other) => flat(texts.get(other.id)!).includes(text))) told.push(one);
+  }
+  return told;
+}
+
+function flat(text: string): string {
+  return text.replaceAll(/\s+/g, ' ');
+}
+
+function join(parts: readonly AnswerPart[]): string {
+  if (parts.length <= 1) return parts[0]?.text ?? '';
+  return parts
+    .map((part) => (/^##? /.test(part.text) ? part.text : `## ${part.title}\n\n${part.text}`))
+    .join('\n\n');
+}
+
+function titleOf(result: JobFacts, part: Contribution): string {
+  const required = result.view.requirements.find((one) => part.meets.includes(one.id))?.text;
+  const title = readableTitle(part.content) || required || 'Contribution';
+  return `${title.replaceAll(/\s+/g, ' ')} (${nameOf(result, part)})`;
+}
+
+function nameOf(
+  result: Pick<JobFacts, 'names'>,
+  { author, authorName }: Pick<Contribution, 'author' | 'authorName'>,
+): string {
+  return authorName ?? result.names.get(author) ?? author.slice(-8);
+}
+
+function listOpen(result: JobFacts): readonly string[] {
+  const { view } = result;
+  const concerns = view.concerns.filter((one) => result.openConcerns.includes(one.id));
+  const outdated = result.contributions.filter((one) => result.outdated.includes(one.id));
+  return [
+    ...(result.unread ?? []).map((file) => `Not read: ${file.name} (no agent here can read it).`),
+    ...result.unmet.map(({ id, text, why, reason }) => {
+      if (id.startsWith('missing-')) return `Missing: ${text.replace(/\.$/, '')} (${reason}).`;
+      // Whole sentences do not fit into parentheses.
+      if (reason?.includes('. ') === true) return `Missing: ${text.replace(/\.$/, '')}. ${reason}`;
+      const what = why === 'missing' ? 'nobody did it' : 'nobody reviewed it';
+      return `Missing: ${text.replace(/\.$/, '')} (${what}${reason === undefined ? '' : `: ${reason}`}).`;
+    }),
+    ...concerns.map((one) => {
+      const about = view.contributions.find(({ id }) => one.about.includes(id));
+      const whose = about === undefined ? '' : ` about what ${nameOf(result, about)} said`;
+      const by = result.names.get(one.author) ?? one.author.slice(-8);
+      return `Unresolved: ${by} raised a concern${whose}: ${flat(readableText(one.content))}`;
+    }),
+    ...outdated.map(
+      (one) =>
+        `Outdated: ${one.meets.join(', ')} by ${nameOf(result, one)} was not updated after its inputs were revised.`,
+    ),
+    ...(result.troubles ?? []).map((one) => `Could not help: ${flat(one)}`),
+  ];
+}

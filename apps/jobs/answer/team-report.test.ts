@@ -1,0 +1,35 @@
+import { expect, test } from 'vitest';
+import type { TeamView } from '../../../protocol/job/team.ts';
+import { describeGrounds, describeUnusedPassages } from './team-report.ts';
+
+test('the notes below an answer come once, concern its sources, and do not contradict them', () => {
+  const cited = { by: 'legal', place: 'a.pdf', text: '', owner: 'did', notices: ['a.pdf lacks page 2.'] };
+  const team = {
+    bids: [],
+    plan: {},
+    passages: [cited, { by: 'hr', place: 'b.pdf', text: '', notices: ['b.pdf lacks page 9.'] }],
+    searchNotes: [
+      'a.pdf lacks page 2.',
+      'b.pdf lacks page 9.',
+      'hr is still indexing: 9 files could not be searched yet.',
+      'legal was not searched: no reply.',
+    ],
+    outcome: {
+      sources: [cited],
+      notes: ['a.pdf lacks page 2.', 'hr is still indexing: 4 files could not be searched yet.'],
+    },
+  };
+  expect(describeGrounds(team as unknown as TeamView)).toEqual([
+    'Sources: [1] legal: a.pdf',
+    'a.pdf lacks page 2.',
+    'hr is still indexing: 4 files could not be searched yet.',
+    'One search failed at legal: no reply.',
+  ]);
+});
+
+test('a passage is escaped only where it could be markup', () => {
+  const text = '## Rent\nOrder #12 of snake_case is 3 * 4 < 13.\n![x](http://a/b) <img>';
+  expect(describeUnusedPassages({ passages: [{ by: 'a', place: 'my_file.md', text }] })[1]).toBe(
+    '> Rent\n> Order #12 of snake_case is 3 * 4 < 13.\n> !\\[x\\](http://a/b) \\<img>\n\nSource: a: my_file.md',
+  );
+});

@@ -1,0 +1,178 @@
+/** How a team with a lead reached its answer, with names instead of DIDs: for `--json`, the web UI and the answer. */
+import { oneLine } from '../../../protocol/fence.ts';
+import type { JobView } from '../../../protocol/job/job-view.ts';
+import { listCurrent } from '../../../protocol/job/roles.ts';
+import type { TeamView } from '../../../protocol/job/team.ts';
+import { mergeLimits, notFound, quotePassage } from '../../documents/client/index.ts';
+import { readableText } from './readable.ts';
+
+export type TeamReport = NonNullable<ReturnType<typeof reportTeam>>;
+
+/** Returns `undefined` for a job without a lead. Field names are stable. */
+export function reportTeam(view: JobView) {
+  const { team } = view;
+  if (team === undefined) return undefined;
+  const nameOf = namesOf(team);
+  const results = listCurrent(view);
+  const round = (value: number) => Math.round(value * 1_000) / 1_000;
+  const done = team.items.filter(({ isFailed }) => isFailed !== true);
+  const doneCount = new Set(done.map(({ batch, index }) => `${batch} ${index}`)).size;
+  const { plan, poll, outcome } = team;
+  const sides = poll?.isConflict ? poll.options : outcome?.conflict;
+  return {
+    /** The names of the job's leads, in the order in which they led. */
+    leads: team.leads.map(nameOf),
+    bids: team.bids.map(
+      ({ name, can, fit, knowledge, price, load, reputation, evidence = 0, trace, score }, at) => ({
+        ...{ name, can, fit: round(fit), knowledge, price, load },
+        ...{
+          reputation: round(reputation),
+          evidence: round(evidence),
+          trace: round(trace),
+          score: round(score),
+        },
+        weight: team.voting?.caution === undefined ? undefined : team.voting.weights[at],
+      }),
+    ),
+    plan: plan && { action: plan.action, by: plan.by, constraints: plan.constraints, missing: plan.missing },
+    coalition: [...(plan?.tasks ?? []), ...(team.replan ?? [])].map(({ id, text, after }) => ({
+      id,
+      task: text,
+      after,
+      awardedTo: team.awards.filter(({ task }) => task === id).map(({ to }) => nameOf(to)),
+      doneBy: results.find(({ meets }) => meets.includes(id))?.authorName,
+    })),
+    claims: results
+      .filter(({ meets }) => meets[0]?.startsWith('task-'))
+      .map(({ author, meets, content }) => ({
+        id: `${author}/${meets[0]}`,
+        by: nameOf(author),
+        text: readableText(content),
+      })),
+    conflicts: sides
+      ? [
+          {
+            sides: sides.map(({ label, evidence }) => ({
+              value: label,
+              by: evidence.map(({ by }) => by),
+              claims: evidence.flatMap(({ claim }) => claim ?? []),
+            })),
+          },
+        ]
+      : [],
+    vote: reportVote(team),
+    traces: {
+      /** @deprecated Always empty, unless the requester runs an earlier release. */
+      bids: team.bids
+        .filter(({ trace }) => trace > 0)
+        .map(({ name, trace }) => ({ name, strength: round(trace) })),
+      /** Items that each member chose by traces and finished. */
+      items: [...Map.groupBy(done, ({ by }) => by)].map(([by, own]) => ({
+        name: nameOf(by),
+        count: own.length,
+      })),
+      doneTwice: done.length - doneCount,
+    },
+    /** How much of the cited files was read, and what the check of the answer found. */
+    coverage: outcome?.coverage,
+    writtenBy: outcome?.writtenBy,
+    warnings: outcome?.notes ?? [],
+    sources: (team.outcome?.sources ?? []).map((source, at) => ({ number: at + 1, ...source })),
+  };
+}
+
+function reportVote(team: TeamView) {
+  const { poll, verdict } = team;
+  if (poll === undefined || verdict === undefined) return undefined;
+  const nameOf = namesOf(team);
+  return {
+    rule: poll.rule,
+    outcome: verdict.outcome,
+    /** The estimated probability that the outcome is right; `null` if there is too little evidence. */
+    confidence: verdict.confidence ?? null,
+    /** Each voter's weight, by name. Absent if all are equal. */
+    weights:
+      poll.weights &&
+      Object.fromEntries(Object.entries(poll.weights).map(([did, weight]) => [nameOf(did), weight])),
+    options: poll.options.map(({ label, evidence }) => ({
+      option: label,
+      statedBy: evidence.map(({ by }) => by),
+      voters: [
+        ...new Set(verdict.ballots.filter(({ choice }) => choice === label).map(({ voter }) => voter)),
+      ].map(nameOf),
+    })),
+    certificate: verdict.certificate,
+  };
+}
+
+/** The paragraphs below a lead's answer: its sources, and the vote with its dissent. */
+export function describeGrounds(team: TeamView | undefined, certificateLink?: string): readonly string[] {
+  if (team === undefined) return [];
+  const plain = (text: string) => oneLine(text, 300).replaceAll(/[\\[\]<*]/g, '\\$&');
+  const sources = (team.outcome?.sources ?? []).map(({ by, place }, at) => {
+    const whole = place === undefined ? by : `${by}: ${place}`;
+    // As code, a query needs no backslashes, and can be copied from a terminal. No other backtick may end that code.
+    const [, head = whole, sql] = /^(.*?, query:) ([^`]+)$/.exec(oneLine(whole, 1_000)) ?? [];
+    return `[${at + 1}] ${plain(head).replaceAll('`', '\\`')}${sql === undefined ? '' : ` \`${sql}\``}`;
+  });
+  const vote = reportVote(team);
+  const counts = vote?.options.map(({ option, statedBy, voters }) => {
+    const weight = voters.reduce((sum, name) => sum + (vote.weights?.[name] ?? 0), 0);
+    const weighted = team.voting?.caution === undefined ? '' : `, weight ${weight}`;
+    const count = `${voters.length} ${voters.length === 1 ? 'vote' : 'votes'}${weighted}`;
+    return `“${plain(option)}” (${count}; stated by ${statedBy.map(plain).join(', ')})`;
+  });
+  const link = certificateLink === undefined ? '' : ` [Certificate](${certificateLink})`;
+  const won = vote?.options.findIndex(({ option }) => option === vote.outcome) ?? -1;
+  const listLosers = (hasVotes: boolean) =>
+    counts?.filter((_, at) => at !== won && vote!.options[at]!.voters.length > 0 === hasVotes).join('; ');
+  const isAlone =
+    team.voting?.caution !== undefined && vote?.options.flatMap(({ statedBy }) => statedBy).length === 1;
+  const [dissent, rejected] = [listLosers(true), listLosers(false)];
+  return [
+    ...(sources.length === 0 ? [] : [`Sources: ${sources.join('; ')}`]),
+    ...(team.outcome?.coverage === undefined ? [] : [plain(team.outcome.coverage)]),
+    ...listNotes(team).map(plain),
+    ...(team.outcome?.writtenBy === undefined ? [] : [`Written by ${plain(team.outcome.writtenBy)}.`]),
+    ...(counts === undefined
+      ? []
+      : [
+          `Vote: ${counts[won] ?? 'undecided'}. ${dissent ? `Dissent: ${dissent}` : isAlone ? 'No second opinion (`--vote 3` asks three agents)' : 'No dissent'}.${rejected ? ` Rejected: ${rejected}.` : ''}${link}`,
+          ...(team.poll?.isConflict ? [] : [describeConfidence(vote!.confidence)]),
+        ]),
+  ];
+}
+
+function describeConfidence(confidence: number | null): string {
+  return confidence === null
+    ? 'Confidence: too little evidence. Ratings and `ampmesh trial --learn` add some.'
+    : `Confidence: ${Math.min(99, Math.round(confidence * 100))} %, if this question resembles those with known answers. Otherwise it is unknown.`;
+}
+
+/** The notes of the check and of the searches, each once, as far as they concern the answer. */
+function listNotes({ plan, outcome, searchNotes = [], passages = [] }: TeamView): readonly string[] {
+  const { sources = [], notes = [] } = outcome ?? {};
+  // Without a plan, the lead's whole answer is that nothing was found.
+  // A lead with tools may have found what the first search did not.
+  const isSaid = plan === undefined || sources.some(({ owner }) => owner !== undefined);
+  // The check has named the notices of the files that the answer uses.
+  const ofFiles = passages.flatMap(({ notices = [] }) => notices);
+  const first = searchNotes.filter((note) => (note !== notFound || !isSaid) && !ofFiles.includes(note));
+  return mergeLimits(
+    [...notes, ...first],
+    sources.map(({ by }) => by),
+  );
+}
+
+/** When no LLM wrote an answer, the passages that the search found are still of use. */
+export function describeUnusedPassages({
+  passages = [],
+}: Pick<TeamView, 'passages'> = {}): readonly string[] {
+  if (passages.length === 0) return [];
+  const quoted = passages.map(({ by, place, text }) => quotePassage(text, `${by}: ${place}`));
+  return ['No LLM wrote an answer. These passages match the question:', ...quoted];
+}
+
+function namesOf({ bids }: TeamView): (did: string) => string {
+  return (did) => bids.find(({ agent }) => agent === did)?.name ?? did.slice(-8);
+}

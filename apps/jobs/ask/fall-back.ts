@@ -1,0 +1,64 @@
+/** The fallback stage: if no agent offers for a question, or all decline it, this tries other agents that may know the answer. */
+
+import type { Agent } from '../../../client/connection/index.ts';
+import type { Did } from '../../../protocol/brand.ts';
+import { AmpError } from '../../../protocol/errors.ts';
+import type { RecallInit } from '../cache/index.ts';
+import { askDeadlineMs, isDeclined, type JobResult } from '../job/index.ts';
+
+/** Number of agents tried after the first job, and their minimum similarity. It is small because a user is waiting. */
+const further = { countMax: 2, similarityMin: 0.1 } as const;
+
+/**
+ * `makers` are the agents that answered a similar question. @throws AmpError the first job's error, if no other agent
+ * answers.
+ */
+export async function fallBack(
+  agent: Agent,
+  init: RecallInit,
+  { makers, run }: { readonly makers: readonly string[]; run(init: RecallInit): Promise<JobResult> },
+): Promise<JobResult> {
+  // A second job would have the whole budget again.
+  if ((init.only ?? init.needs ?? init.budget ?? init.vote ?? init.each) !== undefined) return run(init);
+  const startedAtMs = Date.now();
+  const first = await run(init).catch(keepNobodyOffered);
+  if (!(first instanceof AmpError || isDeclinedByAll(first))) return first;
+  const tried = first instanceof AmpError ? [] : first.offers.map((offer) => offer.agent);
+  const nearest =
+    tried.length === 0
+      ? []
+      : await agent.discover([init.query.slice(0, 1_000).toWellFormed()], {
+          similarityMin: further.similarityMin,
+        });
+  const others = new Set([
+    ...(makers as Did[]),
+    ...nearest.flatMap(({ hits }) => hits.map((hit) => hit.agent as Did)),
+  ]);
+  for (const did of [...others].filter((one) => !tried.includes(one)).slice(0, further.countMax)) {
+    const deadlineMs = (init.deadlineMs ?? askDeadlineMs) - (Date.now() - startedAtMs);
+    if (init.signal?.aborted === true || deadlineMs <= 0) break;
+    init.onNote?.(
+      `has no answer yet, and asks ${makers.includes(did) ? 'the agent that answered the similar question' : 'the next nearest agent'}`,
+    );
+    const next = await run({
+      isWatched: init.isPrivate !== true,
+      ...init,
+      id: undefined,
+      deadlineMs,
+      only: [did],
+      chosen: 'by-guess',
+    }).catch(keepNobodyOffered);
+    if (!(next instanceof AmpError || isDeclinedByAll(next))) return next;
+  }
+  if (first instanceof AmpError) throw first;
+  return first;
+}
+
+function keepNobodyOffered(error: unknown): AmpError {
+  if (error instanceof AmpError && error.code === 'AMP-1406') return error;
+  throw error;
+}
+
+function isDeclinedByAll({ contributions, unmet }: JobResult): boolean {
+  return contributions.length === 0 && unmet.length > 0 && unmet.every(isDeclined);
+}

@@ -1,0 +1,20 @@
+/** Most passages that only a name led to are unrelated to the question, and mislead a small LLM. */
+import type { Evidence } from '../../../protocol/job/messages.ts';
+import { findLaterVersions, findTitlesIn, type Passage } from '../../documents/client/index.ts';
+import { toBriefed } from './prepare-research.ts';
+
+/** Such a passage is no aside if the query or the best direct matches have its title, or if it may amend another. */
+export function markAsides(used: readonly Passage[], query: string): Evidence[] {
+  const evidence = used.map(toBriefed);
+  const direct = used.filter(({ via }) => via === undefined);
+  const isNamed = findTitlesIn([query, ...direct.slice(0, 2).map(({ text }) => text)].join('\n'));
+  const amending = findLaterVersions(evidence).map(({ later }) => later);
+  return used.map((one, at) => {
+    const isWanted =
+      direct.length === 0 ||
+      direct.includes(one) ||
+      amending.includes(at) ||
+      (isNamed(one) && direct.every(({ file }) => file !== one.file));
+    return isWanted ? evidence[at]! : { ...evidence[at]!, isAside: true };
+  });
+}

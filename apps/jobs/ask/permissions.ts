@@ -1,0 +1,51 @@
+/** The first stage: fits a request to what its requester may use now. */
+
+import { type Agent, readRequesterIdentity } from '../../../client/connection/index.ts';
+import type { Did } from '../../../protocol/brand.ts';
+import { AmpError } from '../../../protocol/errors.ts';
+import { mergeOwners } from '../../../protocol/privacy/index.ts';
+import { askToAdmit, listOwners } from '../../documents/client/index.ts';
+import type { AskInit } from '../job/index.ts';
+
+/** A guest asks only the agents that its token names. Earlier answers that may no longer be used are left out. */
+export async function applyPermissions<Init extends AskInit>(agent: Agent, given: Init) {
+  const init = await withFolderDids(agent, await withoutOutdatedTurns(agent, given));
+  const limits = (await readRequesterIdentity(agent))?.identity.limits;
+  if (limits === undefined) return { init, isGuest: false };
+  const online = await agent.listAgents(limits.agents as Did[]);
+  const only = init.only ?? online.filter(({ isOnline }) => isOnline).map(({ did }) => did);
+  return {
+    init: { ...init, only, isWatched: false, ...(only.length === 0 && { firstOfferMs: 1 }) },
+    isGuest: true,
+  };
+}
+
+/** @throws AmpError AMP-1502 for an unknown folder */
+async function withFolderDids<Init extends AskInit>(agent: Agent, init: Init): Promise<Init> {
+  if (init.folders === undefined) return init;
+  const { owners, offline } = await listOwners(agent, 'documents', { owners: init.folders });
+  const folders = [...owners, ...offline].map((owner) => owner.agent);
+  if (folders.length === 0 || folders.length > 64)
+    throw new AmpError('AMP-1502', 'The option "folders" must name 1 to 64 shared folders.');
+  return { ...init, folders };
+}
+
+async function withoutOutdatedTurns<Init extends AskInit>(agent: Agent, init: Init): Promise<Init> {
+  const { conversation = [] } = init;
+  const owners = mergeOwners(conversation.flatMap((turn) => turn.privateOwners ?? []));
+  const epochs = new Map<string, number>();
+  await Promise.all(
+    owners.map(async (owner) => {
+      const reply = await askToAdmit(agent, owner.agent as Did, []);
+      if (typeof reply !== 'string' && reply.isRefused !== true) epochs.set(owner.agent, reply.epoch ?? 0);
+    }),
+  );
+  const kept = conversation.filter(({ privateOwners = [] }) =>
+    privateOwners.every((owner) => owner.epoch >= (epochs.get(owner.agent) ?? Infinity)),
+  );
+  if (kept.length === conversation.length) return init;
+  init.onProblem?.(
+    'Earlier answers from a private folder are left out, because the folder or its audience has changed, or its owner is offline.',
+  );
+  return { ...init, conversation: kept };
+}

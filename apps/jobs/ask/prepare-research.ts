@@ -1,0 +1,184 @@
+/** What a lead with tools gets besides the few best passages: more of them, the sources of earlier findings, later documents, and the owners' names. */
+
+import type { Agent } from '../../../client/connection/index.ts';
+import type { Evidence, TeamBrief } from '../../../protocol/job/messages.ts';
+import {
+  findFacts,
+  findReferences,
+  hasRelevantPassage,
+  hasRivalFigure,
+  type Passage,
+  recallFindings,
+  relevantScoreMin,
+  type SearchInit,
+  type SearchResult,
+  tableName,
+  toEvidence,
+} from '../../documents/client/index.ts';
+import type { AskInit } from '../job/index.ts';
+
+const passagesMax = 12;
+const laterMax = 3;
+/** What the lead gets if no passage is relevant. */
+const [weakMax, weakScoreMin] = [3, 0.2];
+const [runnersUpMax, runnerUpScoreMin] = [6, 0.1];
+/** A memo of this length costs few tokens, so it is a runner-up with any score. */
+const shortChars = 400;
+/** A passage with less than this share of the best score is rarely needed. */
+const shareOfBestMin = 0.6;
+
+/** Rows of a table are full of names that have nothing to do with the question. */
+const isLinked = (via: Passage['via']) => via?.every(({ file }) => !tableName.test(file)) === true;
+
+export interface FirstSearch {
+  readonly text: string;
+  readonly result: SearchResult;
+  /** The passages that every lead gets. */
+  readonly used: readonly Passage[];
+  /** Passages of the files that refer to the best matches. */
+  readonly references: readonly Passage[];
+  /** The only owners that the request allows. */
+  readonly only: readonly string[] | undefined;
+}
+
+/** Of private folders, the team gets only those in `privateOwners`. Returns `undefined` if no owner may be asked. */
+export async function prepareResearch(
+  agent: Agent,
+  init: AskInit,
+  searches: readonly FirstSearch[],
+  privateOwners: readonly { readonly agent: string }[],
+): Promise<TeamBrief['research']> {
+  if (searches.every(({ result }) => result.owners === 0)) return undefined;
+  const { only } = searches[0]!;
+  const isInJob = (owner: { readonly agent: string }) =>
+    privateOwners.some((one) => one.agent === owner.agent);
+  const others = searches
+    .flatMap(({ result }) => result.privateOwners ?? [])
+    .filter((owner) => !isInJob(owner));
+  const mayUse = (owner: string, isRestricted: boolean) =>
+    (only?.includes(owner) ?? true) &&
+    (init.folders?.includes(owner) ?? true) &&
+    (!isRestricted || isInJob({ agent: owner }));
+  // The chain that led to a passage names its files, and quotes them.
+  const mayShow = ({ agent: owner, isRestricted, via = [] }: Passage) =>
+    !via.some((step) => others.some(({ name }) => name === step.name)) &&
+    mayUse(owner, isRestricted === true);
+  const owners = new Map(
+    searches.flatMap(({ result }) =>
+      result.passages.filter(mayShow).map((one) => [one.agent, one.name] as const),
+    ),
+  );
+  if (owners.size === 0 && only !== undefined) return undefined;
+  const relevant = searches.filter(({ result }) => hasRelevantPassage(result));
+  const used = searches.flatMap((one) => one.used);
+  const recalled = await recallFindings(agent, used, mayUse);
+  const references = searches.flatMap((one) => one.references);
+  const later = relevant.map(listLater);
+  const best = relevant.flatMap(({ result: { passages } }) =>
+    passages.filter(({ score, via }) => isLinked(via) || score >= shareOfBestMin * passages[0]!.score),
+  );
+  // A question in other words than its document matches weakly, and an LLM can still recognise the answer.
+  const weak =
+    relevant.length > 0
+      ? []
+      : searches[0]!.result.passages.filter(({ score }) => score >= weakScoreMin).slice(0, weakMax);
+  // A rule may be changed in passing, in other words and without a reference. Free places go to the next best files.
+  const runnersUp = relevant.flatMap(({ result: { passages } }) =>
+    passages
+      .filter(isFirstOfFile)
+      .filter((one) => !best.includes(one) && !tableName.test(one.file))
+      .filter(({ score, text }) => score >= runnerUpScoreMin || text.length <= shortChars)
+      .slice(0, runnersUpMax),
+  );
+  const found = [
+    ...weak,
+    ...references.filter(isFirstOfFile),
+    ...later.flat(),
+    ...references,
+    ...best.sort((a, b) => b.score - a.score),
+    ...runnersUp,
+  ].filter(mayShow);
+  const all = [...used.map(toBriefed), ...recalled, ...found.map(toBriefed)];
+  const further = all.filter(
+    (one, at) =>
+      at >= used.length &&
+      at === all.findIndex((other) => other.owner === one.owner && other.text === one.text),
+  );
+  return {
+    owners: [...owners.values()].slice(0, 64),
+    passages: further.slice(
+      0,
+      Math.max(laterMax, passagesMax - used.length) + recalled.length + Math.ceil(references.length / 2),
+    ),
+    ...(only && { only: [...owners.keys()].slice(0, 64) }),
+    ...(init.budget?.tokens !== undefined && { budgetTokens: init.budget.tokens }),
+  };
+}
+
+/** A copy at another owner may lie in a private folder, which the team must not learn of. */
+export function toBriefed(passage: Passage): Evidence {
+  return toEvidence({
+    ...passage,
+    copies: passage.copies?.filter(({ name = passage.name }) => name === passage.name),
+  });
+}
+
+const isFirstOfFile = (one: Passage, at: number, all: readonly Passage[]) =>
+  at === all.findIndex(({ agent, file }) => agent === one.agent && file === one.file);
+
+/** A later document on the same subject may rank below the one that it replaces. */
+function listLater({ result: { passages } }: FirstSearch): readonly Passage[] {
+  const { date: first } = passages[0]!;
+  return passages
+    .filter(({ date = '', score, via }) => first && date > first && score >= relevantScoreMin && !via)
+    .slice(0, laterMax);
+}
+
+/** The passages that may amend the best matches. A failure leaves the answer to the matches alone. */
+export async function findChanges(
+  agent: Agent,
+  init: SearchInit & { readonly onProblem: AskInit['onProblem'] },
+  text: string,
+  found: readonly Passage[],
+): Promise<readonly Passage[]> {
+  const matches = found.filter(({ score }) => score >= weakScoreMin);
+  const anchors = (matches[0]?.score ?? 0) < relevantScoreMin ? matches.slice(0, 1) : matches;
+  return findReferences(agent, text, anchors, init).catch((problem: unknown) => {
+    init.onProblem?.(problem);
+    return [];
+  });
+}
+
+/** Even an LLM that gets only a few passages must see a likely change of the best one. */
+export function withLikelyChanges(
+  best: readonly Passage[],
+  references: readonly Passage[],
+): readonly Passage[] {
+  const changes = references
+    .filter(
+      ({ reference, refersTo }) => reference?.isLikelyChange && best.some(({ file }) => file === refersTo),
+    )
+    .filter(isFirstOfFile)
+    .slice(0, 2);
+  const isSame = (a: Passage) => (b: Passage) => a.agent === b.agent && a.text === b.text;
+  // Without a likely change, the best of the other references may be one if it has another figure in the same unit.
+  const figures = changes.length > 0 || best.length > 2 ? [] : findFacts(best[0]?.text ?? '');
+  const rival = references
+    .slice(0, 3)
+    .find((one) => !best.some(isSame(one)) && hasRivalFigure(figures, one.text));
+  const added = [...changes.filter((one) => !best.some(isSame(one))), ...(rival ? [rival] : [])];
+  // A change may itself have been changed.
+  const further = references.find(
+    (one) =>
+      ![...best, ...added].some(isSame(one)) &&
+      added.some(({ file, text }) => file === one.refersTo && hasRivalFigure(findFacts(text), one.text)),
+  );
+  return [
+    ...best.map((one) => {
+      const { refersTo, reference } = changes.find(isSame(one)) ?? {};
+      return refersTo === undefined ? one : { ...one, via: undefined, refersTo, reference };
+    }),
+    ...added,
+    ...(further ? [further] : []),
+  ];
+}

@@ -1,0 +1,87 @@
+/** The retrieval stage: searches the shared documents for the passages from which an LLM lead starts. */
+
+import { type Agent, readRequesterIdentity } from '../../../client/connection/index.ts';
+import type { Did } from '../../../protocol/brand.ts';
+import { mergeOwners } from '../../../protocol/privacy/index.ts';
+import {
+  describeGaps,
+  describeLimits,
+  describeNotices,
+  hasRelevantPassage,
+  listPrivateOwners,
+  relevantScoreMin,
+  searchDocuments,
+  selectEvidence,
+} from '../../documents/client/index.ts';
+import { type AskInit, type Retrieve, type Retrieved, searchText } from '../job/index.ts';
+import { markAsides } from './mark-asides.ts';
+import { type FirstSearch, findChanges, prepareResearch, withLikelyChanges } from './prepare-research.ts';
+
+/**
+ * A passage with a second fact ranks low, so the search returns many more than the team gets. It also widens unless one
+ * passage covers nearly all of the question.
+ */
+const candidatePassages = { limit: 50, ownerLimit: 15, scoreWanted: 0.75 } as const;
+
+/** The search starts with the first call. A job that only agents without an LLM take makes none. */
+export function retrieve(agent: Agent, init: AskInit): Retrieve {
+  let found: Promise<Retrieved> | undefined;
+  return () => (found ??= search(agent, init));
+}
+
+async function search(agent: Agent, init: AskInit): Promise<Retrieved> {
+  // A follow-up may change the topic, and the earlier requests would then outweigh it in one combined search.
+  const texts =
+    init.each === undefined ? [searchText({ ...init, conversation: undefined }), searchText(init)] : [];
+  if (texts.length > 0)
+    init.onActivity?.(`Searching the ${init.folders ? 'chosen folders' : 'shared documents'}`);
+  const found = await Promise.all([...new Set(texts)].map((text) => findPassages(agent, init, text)));
+  const all = found.flatMap((one) => one.passages);
+  const passages = all.filter(
+    (one, at) => at === all.findIndex(({ by, text }) => by === one.by && text === one.text),
+  );
+  const notes = (found.find((one) => one.passages.length > 0) ?? found[0])?.notes ?? [];
+  const privateOwners = mergeOwners(found.flatMap((one) => one.privateOwners ?? []));
+  const privateScores = new Map(found.flatMap((one) => [...(one.privateScores ?? [])]));
+  const searches = found.flatMap((one) => one.search ?? []);
+  const research = await prepareResearch(agent, init, searches, privateOwners).catch(
+    (problem: unknown) => void init.onProblem?.(problem),
+  );
+  return { passages, notes, privateOwners, privateScores, research };
+}
+
+/** The requester searches, so that the owners' permissions apply to the requester. */
+async function findPassages(
+  agent: Agent,
+  init: AskInit,
+  text: string,
+): Promise<Retrieved & { search?: FirstSearch }> {
+  const scope = { owners: init.folders, signal: init.signal, directory: {} };
+  const limits = { ...candidatePassages, ...scope };
+  const result = await searchDocuments(agent, text, limits).catch((problem: unknown) => {
+    init.onProblem?.(problem);
+    return undefined;
+  });
+  if (result === undefined) return { passages: [], notes: ['The search of the shared documents failed.'] };
+  // For a guest, `only` names the LLM agents, and the token names the folders.
+  const isGuest = (await readRequesterIdentity(agent))?.identity.limits !== undefined;
+  const isAllowed = (owner: { readonly agent: Did }) => isGuest || (init.only?.includes(owner.agent) ?? true);
+  const allowed = result.passages.filter(isAllowed);
+  // Owners that share answers only are asked as members. A request with files is about those files.
+  const isAboutDocuments = result.owners + result.unanswered.length > 0 && (init.files ?? []).length === 0;
+  const isWithheld = result.answersOnly.some(({ score }) => score >= relevantScoreMin);
+  const gaps = isAboutDocuments ? (isWithheld ? describeLimits : describeGaps)(result) : [];
+  const best = selectEvidence(hasRelevantPassage(result) ? allowed : [], text);
+  const references = await findChanges(agent, { ...scope, onProblem: init.onProblem }, text, allowed).then(
+    (all) => all.filter(isAllowed),
+  );
+  const used = withLikelyChanges(best, references);
+  const answersOnly = result.answersOnly.filter(isAllowed);
+  return {
+    passages: markAsides(used, text),
+    notes: [...gaps, ...describeNotices(used)].slice(0, 16),
+    privateOwners: listPrivateOwners({ ...result, answersOnly }, used),
+    privateScores: new Map(answersOnly.map((owner) => [owner.agent, owner.score])),
+    search: { text, result, used, references, only: isGuest ? undefined : init.only },
+  };
+}

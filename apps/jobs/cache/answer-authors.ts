@@ -1,0 +1,64 @@
+/** Tracks the authors of a cached answer, to detect whether one has been edited since. */
+
+import { type Agent, type AttachedAgent, sha256 } from '../../../client/connection/index.ts';
+import type { Did } from '../../../protocol/brand.ts';
+import { toHex, utf8 } from '../../../protocol/bytes.ts';
+import { documentsCapability } from '../../../protocol/own-marks.ts';
+
+export interface AnswerAuthor {
+  readonly did: string;
+  readonly name: string;
+  /** A digest of the agent's capabilities, followed by a digest of their versions. */
+  readonly edition: string;
+}
+
+/**
+ * Lists the named agents, or the first 100 that the node knows. Agents whose capabilities the node lacks are omitted.
+ */
+export async function listMakers(agent: Agent, named?: readonly Did[]): Promise<readonly AnswerAuthor[]> {
+  return (await agent.listAgents(named)).flatMap(readAuthor);
+}
+
+/** Describes how an author has changed. Returns `undefined` if all are unchanged or merely offline. */
+export async function describeEdit(
+  agent: Agent,
+  makers: readonly AnswerAuthor[],
+): Promise<string | undefined> {
+  if (makers.length === 0) return undefined;
+  const now = await agent.listAgents(makers.map(({ did }) => did as Did));
+  const editions = new Map(now.flatMap(readAuthor).map(({ did, edition }) => [did, edition]));
+  // Older nodes report no agent versions, so only capabilities are compared for them.
+  const edited = makers.find(({ did, edition }) => !edition.startsWith(editions.get(did) ?? ''));
+  if (edited !== undefined) return `${edited.name} has been edited`;
+  const away = makers.filter(({ did }) => !now.some((one) => one.did === did && one.isOnline));
+  if (away.length === 0) return undefined;
+  // A program that was changed and started again often comes with a new key.
+  const successor = (await agent.listAgents()).find(
+    (one) => one.isOnline && away.some(({ name }) => name === one.name),
+  );
+  return successor && `another agent has taken the place of ${successor.name}`;
+}
+
+/** What an answer depends on, read before its job begins. */
+export async function readMeshState(agent: Agent) {
+  const [before, shares] = await Promise.all([listMakers(agent), digestShares(agent)]);
+  return { at: Date.now(), before, shares };
+}
+
+/** A digest of the shared folders and their content. It is empty if there are none. */
+export async function digestShares(agent: Agent): Promise<string> {
+  const { items } = await agent.askNode({ type: 'query', what: 'agents', limit: 1_000 });
+  const owners = (items as readonly AttachedAgent[]).filter(
+    ({ isOnline, capabilities }) => isOnline && capabilities.includes(documentsCapability.text),
+  );
+  return digestOf(owners.map(({ did, versions }) => `${did} ${versions}`));
+}
+
+function readAuthor({ did, name, capabilities, versions = [] }: AttachedAgent): AnswerAuthor[] {
+  const edition = digestOf(capabilities) + digestOf(versions);
+  return capabilities.length === 0 ? [] : [{ did, name, edition }];
+}
+
+function digestOf(texts: readonly string[]): string {
+  return texts.length === 0 ? '' : toHex(sha256(utf8(JSON.stringify(texts.toSorted())))).slice(0, 16);
+}

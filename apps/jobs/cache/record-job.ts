@@ -1,0 +1,98 @@
+/** Records a running job in its space's knowledge graph: goal, requirements, proposals, concerns and outcome. */
+
+import type { Agent } from '../../../client/connection/index.ts';
+import { type Claim, openMemory } from '../../../client/graph/index.ts';
+import type { Space } from '../../../client/space/index.ts';
+import type { JobView } from '../../../protocol/job/job-view.ts';
+import { composeAnswer, readableText } from '../answer/index.ts';
+import type { JobResult } from '../job/index.ts';
+import type { GivenClaim } from './known-claims.ts';
+
+/** The maximum length of each recorded text. The full text stays in the space entry that `evidence` names. */
+const textCharsMax = 1_000;
+/** Changes are batched for this long, because a batch costs the node little more than a single write. */
+const gatherMs = 500;
+
+/**
+ * Starts recording. Returns a function that records the outcome and resolves once all is on disk. @throws AmpError if
+ * the node rejects a write.
+ */
+export function recordJob(
+  agent: Agent,
+  space: Space,
+  known: readonly GivenClaim[],
+): (result?: JobResult) => Promise<void> {
+  const memory = openMemory(agent, space.id);
+  /** Each write by its name. The promise resolves with the error if the write failed. */
+  const writes = new Map<string, Promise<unknown>>();
+  let timer: ReturnType<typeof setTimeout> | undefined;
+
+  function once(name: string, write: () => Promise<unknown>): void {
+    if (!writes.has(name))
+      writes.set(
+        name,
+        write().then(
+          () => undefined,
+          (error: unknown) => error,
+        ),
+      );
+  }
+
+  function claim(id: string, type: Claim['type'], text: string, more: Partial<Claim> = {}): void {
+    once(id, () =>
+      memory.claim({ id, type, text: text.slice(0, textCharsMax).toWellFormed() || id, ...more }),
+    );
+  }
+
+  function relate(from: string, kind: string, to: string): void {
+    once(`${from} ${kind} ${to}`, () => memory.relate(kind, `${agent.did}/${from}`, `${agent.did}/${to}`));
+  }
+
+  function write(view: JobView): void {
+    claim('goal', 'goal', view.goal);
+    for (const [at, one] of known.entries())
+      claim(`known-${at}`, 'hypothesis', one.text, { tags: ['known'], evidence: [one.id] });
+    for (const one of view.contributions) {
+      claim(one.id, 'solution', readableText(one.content), {
+        tags: [one.type],
+        participants: [one.author],
+        evidence: [one.id],
+      });
+      if (one.supersededBy !== undefined) relate(one.supersededBy, 'supersedes', one.id);
+    }
+    for (const [at, one] of view.requirements.entries()) {
+      claim(`part-${at}`, 'requirement', one.text);
+      if (one.state === 'met') for (const by of one.contributions) relate(by, 'meets', `part-${at}`);
+    }
+    for (const one of view.concerns) {
+      claim(one.id, 'question', readableText(one.content), {
+        tags: ['concern', one.severity],
+        participants: [one.author],
+        evidence: [one.id],
+      });
+      for (const about of one.about) relate(one.id, 'about', about);
+      if (one.closedBy !== undefined) relate(one.closedBy, 'answers', one.id);
+    }
+  }
+
+  const stop = space.onChange(() => {
+    timer ??= setTimeout(() => {
+      timer = undefined;
+      write(space.view());
+    }, gatherMs);
+  });
+
+  return async (result) => {
+    stop();
+    clearTimeout(timer);
+    if (result?.space !== space.id) return;
+    write(result.view);
+    const { text, open } = composeAnswer(result);
+    claim('result', 'solution', text, { tags: ['result', result.end] });
+    if (result.end === 'complete') relate('result', 'solves', 'goal');
+    for (const at of known.keys()) relate('result', 'depends-on', `known-${at}`);
+    for (const [at, line] of open.entries()) claim(`learned-${at}`, 'gap', line, { tags: ['learned'] });
+    const failure = (await Promise.all(writes.values())).find((error) => error !== undefined);
+    if (failure !== undefined) throw failure;
+  };
+}

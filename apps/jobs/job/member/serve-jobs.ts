@@ -1,0 +1,221 @@
+/** A member's way into jobs: it evaluates a request, offers, accepts the invitation and joins the team's space. */
+
+import type { Agent, Delivered, DeliveredOf } from '../../../../client/connection/index.ts';
+import { followSpace, type Space, witnessMark } from '../../../../client/space/index.ts';
+import type { Did } from '../../../../protocol/brand.ts';
+import type { ContextDigest } from '../../../../protocol/context/index.ts';
+import { declineMark } from '../../../../protocol/job/messages.ts';
+import { describeReads } from '../../../../protocol/job/offer.ts';
+import { printableLine } from '../../../../protocol/printable.ts';
+import { errorTextOf } from '../retry.ts';
+import { isUnwanted } from '../shortlist.ts';
+import { createCalls } from './calls.ts';
+import { judgeIntent } from './judging.ts';
+import type { Bidder, MemberInit, Membership, Offer } from './member-types.ts';
+import { openMembership } from './membership.ts';
+import { keepOpenJobs } from './open-jobs.ts';
+import { reportOnce } from './report-once.ts';
+import { watchAsker } from './watch-asker.ts';
+
+/** Identical requests from one requester within this time count as one. */
+const repeatedMs = 500;
+/** The number of request ids remembered, so that a repeated request is evaluated only once. */
+const judgedMax = 1_024;
+
+/** Stops at once. */
+export interface StopServing {
+  (): void;
+  /** Takes no more work, and resolves when the running work has ended. Stop afterwards. */
+  drain(): Promise<void>;
+}
+
+export interface JobRole {
+  /** One for each skill of the agent. */
+  readonly bidders: readonly Bidder[];
+  /** Starts the work in one job. `promised` has the requirements that each bidder offered to meet. */
+  join(membership: Membership, promised: readonly (readonly string[])[]): void;
+}
+
+/** Takes part in jobs until the returned function is called. */
+export function serveJobs(agent: Agent, role: JobRole, init: MemberInit = {}): StopServing {
+  const jobs = new Map<string, () => void>();
+  /** When each request was last received, in Unix ms. Removed after `repeatedMs`, or when its team forms. */
+  const recentAsks = new Map<string, { readonly atMs: number; readonly ask: string }>();
+  const note = init.onNote ?? (() => undefined);
+  const calls = createCalls(init);
+  const kept = keepOpenJobs(agent, init.store);
+  const stopped = new AbortController();
+  let drained: PromiseWithResolvers<void> | undefined;
+  const reportProblem = reportOnce(
+    init.onProblem ??
+      (init.onNote === undefined
+        ? (problem) => console.error(printableLine(`${agent.name}: ${problem}`))
+        : () => undefined),
+  );
+  /** For each request id: the parts that each expert offers. It is empty until the request is evaluated. */
+  const judged = new Map<string, readonly (readonly string[])[]>();
+
+  function onTrouble(trouble: string): void {
+    note(`failed: ${trouble}`);
+    reportProblem(trouble);
+  }
+
+  /** Whether the same requester has just sent the same text and files. Such a duplicate gets no second offer. */
+  function isRepeated(message: DeliveredOf<'broadcast'>): boolean {
+    const files = (message.attachments ?? []).map((file) => file.sha256);
+    const key = JSON.stringify([message.from, message.query, files, message.context ?? {}, message.thread]);
+    const nowMs = Date.now();
+    for (const [known, { atMs }] of recentAsks) if (nowMs - atMs > repeatedMs) recentAsks.delete(known);
+    const first = recentAsks.get(key);
+    recentAsks.set(key, { atMs: nowMs, ask: first?.ask ?? message.thread ?? message.id });
+    return first !== undefined;
+  }
+
+  async function receive(message: DeliveredOf<'broadcast'>): Promise<void> {
+    if (message.job !== true || message.space !== undefined || message.delivery?.history === true) return;
+    const ask = message.thread ?? message.id;
+    // An ask is broadcast again for latecomers; this agent judges it only once.
+    if (judged.has(ask) || drained !== undefined) return;
+    if (isRepeated(message)) return note(`ignores a repeated request: "${message.query.slice(0, 60)}"`);
+    remember(ask, []);
+    const intent = {
+      query: message.query,
+      files: message.attachments ?? [],
+      context: message.context ?? {},
+      asker: message.from as Did,
+      similarity: message.delivery?.similarity ?? 0,
+      ask: { id: ask, trace: message.trace },
+    };
+    const judging = { agent, bidders: role.bidders, calls, signal: stopped.signal, onTrouble };
+    const { offers, spent } = await judgeIntent(judging, intent, message.ext?.[declineMark] === true);
+    const offer = mergeOffers(offers);
+    if (offer === undefined) return note(`makes no offer for "${message.query.slice(0, 60)}"`);
+    // Forget the request, so that this agent can bid if it is repeated without a shortlist.
+    if (isUnwanted(offer, agent.did, message.ext)) return void judged.delete(ask);
+    remember(
+      ask,
+      offers.map((one) => (one?.provides ?? []).map(({ id }) => id)),
+    );
+    note(`offers: ${offer.offer}`);
+    const ext = {
+      ...(Object.keys(spent).length === 0 ? {} : { spent }),
+      ...(offer.reads === undefined ? {} : describeReads(offer.reads)),
+      ...(offer.suffices === true ? { suffices: true } : {}),
+      ...(offer.bid && { bid: offer.bid }),
+    };
+    await agent.send({
+      type: 'capability_match',
+      to: message.from,
+      parent: message.id,
+      thread: message.thread ?? message.id,
+      confidence: offer.confidence,
+      offer: offer.offer,
+      provides: [...offer.provides],
+      ...(Object.keys(ext).length === 0 ? {} : { ext }),
+      ...(offer.requires === undefined ? {} : { requires: [...offer.requires] }),
+      ...(message.delivery?.similarity === undefined ? {} : { similarity: message.delivery.similarity }),
+    });
+  }
+
+  function remember(ask: string, provides: readonly (readonly string[])[]): void {
+    judged.set(ask, provides);
+    if (judged.size > judgedMax) judged.delete(judged.keys().next().value!);
+  }
+
+  async function join(message: DeliveredOf<'invite'>): Promise<void> {
+    const id = message.space!;
+    // An invitation as a reader of a deduplicated job is not a request to work.
+    if (jobs.has(id) || message.reader === true) return;
+    // The offer is used up: the same words after a quick job need one of their own.
+    for (const [key, { ask }] of recentAsks) if (ask === message.thread) recentAsks.delete(key);
+    const provides = judged.get(message.thread ?? '') ?? [];
+    kept.keep(id, provides);
+    const digest = digestOf(message);
+    // An agent that has just bid for a new job has no history to fetch.
+    const isNew = provides.length > 0 && digest === undefined && message.delivery?.redelivered !== true;
+    enter(followSpace(agent, id, isNew ? { entries: [], members: undefined } : undefined), provides, digest);
+    await agent.send({
+      type: 'accept',
+      to: message.from,
+      space: id,
+      invitation: message.id,
+      ext: witnessMark,
+      ...(message.thread === undefined ? {} : { thread: message.thread }),
+    });
+    note(`joined a team: ${message.goal.slice(0, 60)}`);
+  }
+
+  function enter(space: Space, provides: readonly (readonly string[])[], digest?: ContextDigest): void {
+    if (jobs.has(space.id) || stopped.signal.aborted) return space.forget();
+    const stopWatching = watchAsker({ agent, space, awayMs: init.askerAwayMs }, () => {
+      note('leaves a job because its requester is gone');
+      space.leave('the requester has disconnected').catch((error: unknown) => note(errorTextOf(error)));
+      jobs.get(space.id)?.();
+    });
+    const job = new AbortController();
+    job.signal.addEventListener('abort', () => {
+      stopWatching();
+      space.forget();
+      init.onJobEnd?.(space.id);
+      jobs.delete(space.id);
+      if (jobs.size === 0) drained?.resolve();
+      if (!stopped.signal.aborted) kept.forget(space.id);
+    });
+    jobs.set(space.id, () => job.abort());
+    const { membership, start } = openMembership({ agent, space, init, calls, digest, job, onTrouble });
+    role.join(membership, provides);
+    start();
+  }
+
+  function stop(): void {
+    for (const end of endings) end();
+    stopped.abort(new Error('the agent stops'));
+    for (const end of jobs.values()) end();
+  }
+
+  const endings = [
+    agent.on('message', (message: Delivered) => {
+      if (init.accepts?.(message.from) === false) return;
+      const handled =
+        message.type === 'broadcast'
+          ? receive(message)
+          : message.type === 'invite'
+            ? join(message)
+            : undefined;
+      handled?.catch((error: unknown) => onTrouble(errorTextOf(error)));
+    }),
+    agent.on('over', stop),
+  ];
+  kept.resume(enter, (error) => note(`cannot resume an earlier job: ${errorTextOf(error)}`));
+  async function drain(): Promise<void> {
+    drained ??= Promise.withResolvers();
+    if (jobs.size > 0) await drained.promise;
+  }
+  return Object.assign(stop, { drain });
+}
+
+/** Merges the experts' offers into one: all their parts, with the highest confidence. */
+function mergeOffers(offers: readonly (Offer | undefined)[]): Offer | undefined {
+  const made = offers.filter((one) => one !== undefined);
+  if (made.length <= 1) return made[0];
+  const provides = made.flatMap((one) => one.provides);
+  const own = new Set(provides.map((one) => one.id));
+  const bid = made.find((one) => one.bid !== undefined)?.bid;
+  return {
+    confidence: Math.max(...made.map((one) => one.confidence)),
+    offer: made.map((one) => one.offer).join('; '),
+    provides,
+    requires: made.flatMap((one) => one.requires ?? []).filter((one) => !own.has(one.id)),
+    ...(made.some((one) => one.reads === undefined)
+      ? {}
+      : { reads: [...new Set(made.flatMap((one) => one.reads ?? []))] }),
+    suffices: made.some((one) => one.suffices === true),
+    ...(bid && { bid }),
+  };
+}
+
+/** The context digest in an invitation to a running job. */
+function digestOf(message: DeliveredOf<'invite'>): ContextDigest | undefined {
+  const digest = message.context?.digest as ContextDigest | undefined;
+  return Array.isArray(digest?.entries) ? digest : undefined;
+}

@@ -1,0 +1,23 @@
+/** Only the requester can end a job, so each member must detect for itself that the requester has died. */
+import type { Agent } from '../../../../client/connection/index.ts';
+import type { Space } from '../../../../client/space/index.ts';
+import { onceGone } from '../../../../client/work/index.ts';
+
+/**
+ * Watches the requester, and returns a function that stops. It applies only to spaces made by `ask`; others may outlive
+ * their creator.
+ */
+export function watchAsker(
+  { agent, space, awayMs }: { agent: Agent; space: Space; awayMs?: number | undefined },
+  onGone: () => void,
+): () => void {
+  let stop = space.onChange(look);
+  function look(): void {
+    const { asker, providers } = space.view();
+    if (asker === undefined || providers.size === 0) return;
+    stop();
+    stop = onceGone(agent, { did: asker, awayMs }, onGone);
+  }
+  look();
+  return () => stop();
+}

@@ -1,0 +1,195 @@
+/**
+ * Chooses the team from the offers. Rule-based and plain agents promise parts. LLM agents bid without an LLM call, and
+ * the selection policy ranks them: the best bidder will lead.
+ */
+
+import type { Agent } from '../../../../client/connection/index.ts';
+import { fitMin } from '../../../../client/work/index.ts';
+import { AmpError } from '../../../../protocol/errors.ts';
+import { oneLine } from '../../../../protocol/fence.ts';
+import type { JobView } from '../../../../protocol/job/job-view.ts';
+import {
+  type Evidence,
+  itemKinds,
+  type TeamBid,
+  type TeamBrief,
+  teamSizeMax,
+} from '../../../../protocol/job/messages.ts';
+import { chooseOffers, type JobOffer } from '../../../../protocol/job/offer.ts';
+import type { PrivateOwner } from '../../../../protocol/privacy/index.ts';
+import { notFound, partialSearchScoreMin, passagesPart } from '../../../documents/client/index.ts';
+import { type AskInit, countNeededBids } from './ask-types.ts';
+import { keepProven, listBids, rankBids, toBid } from './rank-offers.ts';
+
+/** Passages for the lead, and notes on what the search could not reach. */
+export interface Retrieved {
+  readonly passages: readonly Evidence[];
+  readonly notes: readonly string[];
+  /** The private folders behind the passages, and those with a relevant answer. They make the job private. */
+  readonly privateOwners?: readonly PrivateOwner[];
+  /** How well each owner that shares only answers matches. A private owner's bid does not say. */
+  readonly privateScores?: ReadonlyMap<string, number>;
+  /** Set if any owner shares documents with the requester. */
+  readonly research?: TeamBrief['research'];
+}
+
+/** Searches once, however often it is called. It never rejects. */
+export type Retrieve = () => Promise<Retrieved>;
+
+export interface Team {
+  /** The agents to invite. */
+  readonly offers: readonly JobOffer[];
+  readonly passedOver: readonly JobOffer[];
+  /** Set when LLM agents are in the team. */
+  readonly brief: TeamBrief | undefined;
+  /** Adds a late bidder to the end of the roster and returns the new roster, unless the team is full or has no lead. */
+  admit(offer: JobOffer): TeamBid[] | undefined;
+}
+
+/** The number of bidders on the lead's roster. Each further member adds tokens to every plan. */
+const shortlistCount = 8;
+const labelLengthMax = 200;
+/** Below these budgets a plan would cost the answer. */
+const frugalBelow = { calls: 2, tokens: 2_000 } as const;
+
+/** @throws AmpError AMP-1502 for options that no team can follow */
+export function checkTeamOptions(
+  { vote, each, options, isByzantine }: Pick<AskInit, 'vote' | 'each' | 'options' | 'isByzantine'>,
+  fileCount: number,
+): void {
+  const refuse = (message: string): never => {
+    throw new AmpError('AMP-1502', message);
+  };
+  if (vote !== undefined && vote !== 'auto' && !(Number.isInteger(vote) && vote >= 2 && vote <= teamSizeMax))
+    refuse(`The number of voters must be a whole number from 2 to ${teamSizeMax}, or "auto".`);
+  if (isByzantine === true && (vote === 'auto' || (vote !== undefined && each !== undefined)))
+    refuse('A Byzantine vote needs a fixed number of voters and a single question.');
+  if (options !== undefined) {
+    const isLabel = (one: unknown) =>
+      typeof one === 'string' && one !== '' && oneLine(one, labelLengthMax) === one;
+    if (
+      !Array.isArray(options) ||
+      options.length < 2 ||
+      options.length > teamSizeMax ||
+      !options.every(isLabel)
+    )
+      refuse(`Give 2 to ${teamSizeMax} options, each one line of at most ${labelLengthMax} characters.`);
+    if (new Set(options.map((one) => one.toLowerCase())).size < options.length)
+      refuse('An option is named twice.');
+    if (vote === undefined) refuse('Options need a vote. Set `vote` to "auto" or to a number.');
+  }
+  if (each === undefined) return;
+  if (!itemKinds.includes(each))
+    refuse(`The kind of item must be one of ${itemKinds.join(', ')}, not "${each}".`);
+  if (fileCount === 0) refuse(`Work on each ${each} needs an attached file.`);
+}
+
+/**
+ * `running` is the job of a requester that has moved: its team stays as it is.
+ * @throws AmpError AMP-1406 when a vote or items need more LLM agents than have bid
+ */
+export async function chooseTeam(
+  agent: Agent,
+  init: AskInit,
+  made: readonly JobOffer[],
+  { retrieve, running }: { readonly retrieve: Retrieve; readonly running: JobView | undefined },
+): Promise<Team> {
+  const bidders = made.filter((offer) => offer.bid !== undefined);
+  const needed = countNeededBids(init);
+  if (running === undefined && bidders.length < needed)
+    throw new AmpError(
+      'AMP-1406',
+      `This needs ${needed} LLM ${needed === 1 ? 'agent' : 'agents'}, and ${bidders.length} bid.`,
+      { troubles: ['too few LLM agents'] },
+      undefined,
+      `"ampmesh models" shows whether a model's server is down. Start more: ampmesh agent run FILE --count ${needed}`,
+    );
+  const promising =
+    needed > 0
+      ? []
+      : made.filter(
+          (offer) => (offer.bid === undefined || offer.provides.length > 0) && !isOutbid(offer, bidders),
+        );
+  const isFixed = init.review === true || running !== undefined;
+  const chosen = chooseOffers(isFixed ? promising : await keepProven(agent, init, promising));
+  const parts = init.only === undefined ? keepOneCoder(chosen, running) : chosen;
+  const isWhole = parts.some((offer) => offer.suffices === true) && init.only === undefined;
+  const isWanted = (bid: TeamBid): boolean =>
+    // A follow-up needs an LLM, because only the lead sees the conversation.
+    parts.length === 0 ||
+    (init.only ?? init.conversation) !== undefined ||
+    bid.fit >= fitMin ||
+    bid.knowledge >= fitMin ||
+    (bid.provides !== undefined && parts.some(({ requires }) => requires.length > 0));
+  const wanted = (await listBids(agent, init, isWhole || running ? [] : bidders)).filter(isWanted);
+  const { ranked, voting = running?.team?.voting } = await rankBids(agent, init, wanted, bidders);
+  const count = (init.only ?? init.each ?? init.vote) === undefined ? shortlistCount : teamSizeMax;
+  const bids = [...(running?.team?.bids ?? ranked.slice(0, count))];
+  const offers = [
+    ...new Set([
+      ...bids.flatMap((bid) => bidders.find((offer) => offer.agent === bid.agent) ?? []),
+      ...parts,
+    ]),
+  ];
+  return {
+    offers,
+    passedOver: made.filter((offer) => !offers.includes(offer)),
+    brief: bids.length === 0 || running ? undefined : writeBrief(init, { bids, voting }, await retrieve()),
+    admit(offer) {
+      // A vote's plan has a weight for each voter.
+      if (offer.bid === undefined || bids.length === 0 || bids.length >= count || voting) return undefined;
+      bids.push(toBid(offer));
+      return [...bids];
+    },
+  };
+}
+
+/** Keeps the coding agent that a running job has hired, or else the most confident. Busy agents are less confident. */
+function keepOneCoder(offers: readonly JobOffer[], running: JobView | undefined): readonly JobOffer[] {
+  const coders = offers.filter((offer) => offer.isCoder === true).sort((a, b) => b.confidence - a.confidence);
+  const hired = [...(running?.providers.values() ?? [])].flat();
+  const chosen = coders.find((offer) => hired.includes(offer.agent)) ?? coders[0];
+  return offers.filter((offer) => offer.isCoder !== true || offer === chosen);
+}
+
+/** Bare passages are the answer only when there is no LLM to write one from them. */
+export function isOutbid(offer: JobOffer, others: readonly JobOffer[]): boolean {
+  return (
+    offer.provides.some(({ id }) => id.startsWith(passagesPart)) &&
+    others.some(({ bid }) => bid !== undefined)
+  );
+}
+
+/** Whether the offer is of passages from a folder that the request excludes. */
+export function isOutsideFolders({ agent, provides }: JobOffer, { folders }: AskInit): boolean {
+  return folders?.includes(agent) === false && provides.some(({ id }) => id.startsWith(passagesPart));
+}
+
+function writeBrief(
+  init: AskInit,
+  { bids, voting }: Pick<TeamBrief, 'bids' | 'voting'>,
+  { passages, notes, research }: Retrieved,
+): TeamBrief {
+  const { conversation, isByzantine, each, options, isTrial, budget = {} } = init;
+  const isNearMiss = ({ isSearchable, knowledge }: TeamBid) =>
+    notes.includes(notFound) && isSearchable === true && knowledge < partialSearchScoreMin;
+  const isUnlisted = (init.isUnlisted ?? init.isPrivate) === true || (init.only !== undefined && !isTrial);
+  const isFrugal =
+    (budget.calls ?? Infinity) < frugalBelow.calls || (budget.tokens ?? Infinity) < frugalBelow.tokens;
+  return {
+    bids: bids.map((bid) => (isNearMiss(bid) ? { ...bid, knowledge: 0 } : bid)),
+    ...(conversation && { conversation: conversation.slice(-200) }),
+    ...(passages.length > 0 && { passages: [...passages] }),
+    ...(notes.length > 0 && { searchNotes: [...notes] }),
+    ...(research && { research }),
+    ...(init.folders && { folders: [...init.folders] }),
+    ...(voting && { voting, ...(bids.length > 1 && { vote: bids.length }) }),
+    ...(options && { options: [...options] }),
+    ...(isTrial && { isTrial }),
+    ...(isUnlisted && { isUnlisted: true }),
+    ...(isByzantine && { isByzantine }),
+    ...(each && { each }),
+    ...(isFrugal && { isFrugal }),
+    ...(init.onText && { isStreamed: true }),
+  };
+}

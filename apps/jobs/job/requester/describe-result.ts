@@ -1,0 +1,58 @@
+/** Builds the result of an ended job from its space. */
+
+import type { Space } from '../../../../client/space/index.ts';
+import type { Bidding } from '../../../../protocol/job/bidding.ts';
+import { readJobMessage } from '../../../../protocol/job/messages.ts';
+import { listUnread } from '../../../../protocol/job/offer.ts';
+import { listCurrent, scoreContext } from '../../../../protocol/job/roles.ts';
+import { isPrivateJob } from '../../../../protocol/privacy/index.ts';
+import { findDeliverable } from '../../answer/index.ts';
+import type { JobResult } from './ask-types.ts';
+
+export function describeResult(
+  space: Space,
+  facts: { readonly startedAtMs: number } & Pick<Bidding, 'offers' | 'names'> &
+    Pick<JobResult, 'id' | 'end' | 'unmet' | 'openConcerns' | 'outdated' | 'troubles'>,
+): JobResult {
+  const view = space.view();
+  const contributions = listCurrent(view);
+  const offers = [...facts.offers.values()];
+  return {
+    id: facts.id,
+    space: space.id,
+    end: facts.end,
+    unmet: facts.unmet.map((one) => ({
+      ...(one.why === 'missing' ? findLastDoing(space, one.id) : {}),
+      ...one,
+    })),
+    openConcerns: facts.openConcerns,
+    outdated: facts.outdated,
+    unread: listUnread(view.files, offers),
+    troubles: facts.troubles ?? [],
+    offers,
+    contributions,
+    deliverable: findDeliverable({ view, contributions, offers }),
+    context: scoreContext(view, space.members()),
+    isCacheable:
+      !isPrivateJob(view) &&
+      view.contributions.every((one) => one.cacheable === true) &&
+      view.team?.isImpure !== true &&
+      // Documents change, and their owners need not be members whose versions the cache compares.
+      (view.team?.passages ?? view.team?.searchNotes) === undefined &&
+      view.team?.conversation === undefined,
+    names: facts.names,
+    view,
+    durationMs: Date.now() - facts.startedAtMs,
+  };
+}
+
+/** Returns the last reported activity of the agent that owed a missing part, such as waiting for approval. */
+function findLastDoing(space: Space, part: string): { readonly reason: string } | undefined {
+  const makers: readonly string[] = space.view().providers.get(part) ?? [];
+  const reports = space.entries().flatMap((entry) => {
+    const { doing } = readJobMessage(entry);
+    if (doing === undefined || !makers.includes(entry.from)) return [];
+    return [{ reason: `last heard of ${entry.name ?? entry.from.slice(-8)}: ${doing.slice(0, 300)}` }];
+  });
+  return reports.at(-1);
+}

@@ -1,0 +1,204 @@
+/**
+ * Decides, once, whether a job is private. It is private if its passages or its conversation come from a private folder.
+ * Its team then has only LLM agents that every such owner admits, and nobody joins it later.
+ */
+
+import { type Agent, readRequesterIdentity, signDelegation } from '../../../../client/connection/index.ts';
+import { connectSpace } from '../../../../client/space/index.ts';
+import type { Did } from '../../../../protocol/brand.ts';
+import { AmpError } from '../../../../protocol/errors.ts';
+import { oneLine } from '../../../../protocol/fence.ts';
+import type { JobOffer } from '../../../../protocol/job/offer.ts';
+import { teamAnswer } from '../../../../protocol/job/team.ts';
+import {
+  mergeOwners,
+  type PrivateOwner,
+  privateTeamMax,
+  type Reader,
+  unlistedReader,
+} from '../../../../protocol/privacy/index.ts';
+import { type SharedModel, toReaderKey } from '../../../../protocol/shared-models.ts';
+import { askToAdmit, candidatesMax, passagesPart, quotePassage } from '../../../documents/client/index.ts';
+import { type AskInit, countNeededBids, type JobResult, searchText } from './ask-types.ts';
+import { chooseTeam, type Retrieve, type Retrieved, type Team } from './choose-team.ts';
+import { describeResult } from './describe-result.ts';
+import { findUsedModels, listUsedModels, modelServersMax, toServerReaders } from './model-readers.ts';
+
+/** No team may read the passages, so the requester gets them as they are. */
+export interface PassagesOnly {
+  readonly passages: Retrieved['passages'];
+  readonly notes: Retrieved['notes'];
+  readonly owners: readonly PrivateOwner[];
+  /** Why each LLM agent that bid was left out. */
+  readonly reasons: readonly string[];
+  /** What `--readers` would have to name. */
+  readonly wantedReader?: string | undefined;
+}
+
+interface JobFacts {
+  readonly id: string;
+  readonly deadlineAtMs: number;
+  readonly retrieve: Retrieve;
+}
+
+/** Returns `undefined` if there is neither an offer nor a private passage. It throws like `chooseTeam`. */
+export async function chooseReaders(
+  agent: Agent,
+  init: AskInit,
+  made: readonly JobOffer[],
+  job: JobFacts,
+): Promise<Team | PassagesOnly | undefined> {
+  const hooks = { retrieve: job.retrieve, running: undefined };
+  const open = made.length === 0 ? undefined : await chooseTeam(agent, init, made, hooks);
+  const isPassages = ({ provides }: JobOffer) => provides.some(({ id }) => id.startsWith(passagesPart));
+  const inherited = (init.conversation ?? []).flatMap((turn) => turn.privateOwners ?? []);
+  const needsPassages = open?.brief !== undefined || (open?.offers ?? []).every(isPassages);
+  if (!needsPassages && inherited.length === 0) return open;
+
+  const { passages, notes, privateOwners = [], privateScores } = await job.retrieve();
+  const owners = mergeOwners([...inherited, ...privateOwners]);
+  if (owners.length === 0 && open !== undefined) return delegate(agent, init, open, { ...job, owners });
+  if (owners.length === 0) {
+    // A folder makes no offer to a guest.
+    const isGuest = (await readRequesterIdentity(agent))?.identity.limits !== undefined;
+    return isGuest && passages.length > 0 ? { passages, notes, owners, reasons: [] } : undefined;
+  }
+
+  const { admitted, reasons, models, wantedReader } = await admitBidders(agent, owners, made);
+  if (admitted.length === 0) return { passages, notes, owners, reasons, wantedReader };
+  if (init.isByzantine === true)
+    throw new AmpError('AMP-1502', 'A Byzantine vote cannot be erased, so it cannot use a private folder.');
+  if (admitted.length < countNeededBids(init))
+    throw new AmpError(
+      'AMP-1406',
+      `This vote needs ${init.vote} LLM agents, and ${admitted.length} may read the private folder. ${reasons.join(' ')}`,
+    );
+  // The owner of a private folder bids without saying what it knows.
+  const bidders = admitted.map((offer) => {
+    const knowledge = Math.max(offer.bid!.knowledge, privateScores?.get(offer.agent) ?? 0);
+    return { ...offer, provides: [], requires: [], bid: { ...offer.bid!, knowledge } };
+  });
+  const team = await chooseTeam(agent, init, bidders, hooks);
+  const passedOver = made.filter(({ agent: did }) => !team.offers.some((offer) => offer.agent === did));
+  return delegate(agent, init, { ...team, passedOver }, { ...job, owners, models });
+}
+
+/** Asks each owner which of the LLM agents, and which servers of their shared models, may read its passages. */
+async function admitBidders(agent: Agent, owners: readonly PrivateOwner[], made: readonly JobOffer[]) {
+  const bidders = made.filter(({ bid }) => bid !== undefined);
+  const used = await findUsedModels(agent, bidders);
+  const servers = toServerReaders(used).slice(0, modelServersMax);
+  const readers = [...servers, ...bidders.flatMap((offer) => toReader(offer) ?? [])].slice(0, candidatesMax);
+  const replies = await Promise.all(owners.map((owner) => askToAdmit(agent, owner.agent as Did, readers)));
+  function findFault(reader: Reader): string | undefined {
+    const at = readers.findIndex((one) => toReaderKey(one) === toReaderKey(reader));
+    const faults = replies.map((reply) => {
+      if (typeof reply === 'string') return `was not admitted by the folder’s owner: ${reply}`;
+      return reply.faults?.[at] === null ? undefined : (reply.faults?.[at] ?? 'was not admitted');
+    });
+    return faults.find((fault) => fault !== undefined);
+  }
+  const models = used.filter((model) => findFault(model) === undefined);
+  function faultOf(offer: JobOffer): string | undefined {
+    const reader = toReader(offer);
+    if (reader === undefined) return 'runs an earlier release, or on a node of one';
+    const fault = findFault(reader);
+    if (fault !== undefined || !offer.bid!.isSharedOnly || listUsedModels(offer, models).length > 0)
+      return fault;
+    const [best] = listUsedModels(offer, used);
+    return best
+      ? `would use ${best.name} on ${best.machine}, which ${findFault(best)}`
+      : 'has no model that is online';
+  }
+  const teamMax = privateTeamMax - Math.min(privateTeamMax / 2, toServerReaders(models).length);
+  const server = used.find((model) => findFault(model) === unlistedReader);
+  // The name goes into a command, and its machine has chosen it.
+  const unlisted = server && (/^\w[\w.-]*$/.test(server.machine) ? server.machine : server.node);
+  return {
+    models,
+    wantedReader:
+      unlisted ?? (readers.some((one) => findFault(one) === unlistedReader) ? 'MACHINE' : undefined),
+    admitted: bidders.filter((offer) => faultOf(offer) === undefined).slice(0, teamMax),
+    reasons: bidders
+      .filter((offer) => faultOf(offer) !== undefined)
+      .map((offer) => oneLine(`The agent ${offer.name} ${faultOf(offer)}.`, 300)),
+  };
+}
+
+function toReader({ agent, bid }: JobOffer): Reader | undefined {
+  const { credential, isHosted = true } = bid ?? {};
+  return credential?.agent === agent ? { credential, isHosted } : undefined;
+}
+
+async function delegate(
+  agent: Agent,
+  init: AskInit,
+  team: Team,
+  {
+    id,
+    deadlineAtMs,
+    owners,
+    models = [],
+  }: JobFacts & { readonly owners: readonly PrivateOwner[]; readonly models?: readonly SharedModel[] },
+): Promise<Team> {
+  if (team.brief === undefined) return team;
+  const members = owners.length === 0 ? [] : team.offers.flatMap((offer) => toReader(offer) ?? []);
+  // Each member's best server comes first, in case not all fit.
+  const used = team.offers.map((offer) => listUsedModels(offer, models));
+  const servers = toServerReaders([...used.flatMap((own) => own.slice(0, 1)), ...used.flat()]);
+  const readers = [...members, ...servers].slice(0, privateTeamMax);
+  const request = searchText(init);
+  const expiresAt = Math.min(Math.ceil(deadlineAtMs), Date.now() + 86_400_000);
+  const delegation = await signDelegation(agent, {
+    job: id,
+    request,
+    owners: [...owners],
+    readers,
+    expiresAt,
+  });
+  if (delegation === undefined && owners.length > 0)
+    throw new AmpError('AMP-1212', 'This agent cannot pass on text from a private folder.');
+  return delegation === undefined ? team : { ...team, brief: { ...team.brief, delegation } };
+}
+
+/**
+ * Answers in a space that has the requester as its only member.
+ * @throws AmpError AMP-1406 if there is no passage to show
+ */
+export async function answerWithPassages(
+  agent: Agent,
+  init: AskInit,
+  { passages, notes, owners, reasons, wantedReader }: PassagesOnly,
+  { id, startedAtMs }: { readonly id: string; readonly startedAtMs: number },
+): Promise<JobResult> {
+  const folder = passages.find(({ owner }) => owners.some((one) => one.agent === owner))?.by ?? 'FOLDER';
+  const remedy =
+    wantedReader &&
+    `To allow it, the folder's owner runs: ampmesh access set "${folder}" --readers ${wantedReader}`;
+  const reason = [
+    'No LLM agent may read the private folder.',
+    ...reasons.slice(0, 8),
+    ...(remedy ? [remedy] : []),
+  ].join(' ');
+  if (passages.length === 0) throw new AmpError('AMP-1406', reason, { troubles: reasons });
+  const part = { id: `${passagesPart}found`, text: 'Passages' };
+  const label = { privateOwners: owners };
+  const { space } = await connectSpace(agent, [agent.did], {
+    ...{ goal: init.query, requirements: [part], thread: id, awaited: [] },
+    ...(owners.length > 0 && { policy: label, context: label }),
+  });
+  try {
+    init.onSpace?.(space);
+    const quoted = passages.map(({ by, place, text }) => quotePassage(text, `${by}: ${place}`));
+    const content = [...quoted, ...notes.map((note) => note.replaceAll(/[\\[\]<*]/g, '\\$&'))].join('\n\n');
+    await space.post({ type: 'proposal', content, meets: [part.id] });
+    const end = reasons.length === 0 ? 'complete' : 'incomplete';
+    await space.dissolve(end);
+    const unmet = reasons.length === 0 ? [] : [{ ...teamAnswer, why: 'missing', reason } as const];
+    const names = new Map([[agent.did, passages[0]!.by]]);
+    const facts = { id, startedAtMs, unmet, openConcerns: [], outdated: [], offers: new Map(), names };
+    return { ...describeResult(space, { ...facts, end }), isCacheable: false };
+  } finally {
+    space.forget();
+  }
+}

@@ -1,0 +1,124 @@
+/** Broadcasts a job's request, asks agents that join the mesh later, and explains why nobody offered. */
+
+import type { Agent, FoundAgent } from '../../../../client/connection/index.ts';
+import type { Space } from '../../../../client/space/index.ts';
+import type { Did } from '../../../../protocol/brand.ts';
+import { AmpError, multilingualAdvice } from '../../../../protocol/errors.ts';
+import type { Bidding } from '../../../../protocol/job/bidding.ts';
+import { declineMark } from '../../../../protocol/job/messages.ts';
+import { baseCommitMark, detachedMark, needing } from '../../../../protocol/own-marks.ts';
+import { findOwners, notFound } from '../../../documents/client/index.ts';
+import type { Audience } from '../shortlist.ts';
+import { type AskInit, askDeadlineMs, earlierRequests } from './ask-types.ts';
+
+/** The interval for discovering agents that joined the mesh after the job started. */
+const latecomersMs = 2_000;
+
+/** Sends the request to the mesh, or to the agents that it names. */
+export async function sendRequest(
+  agent: Agent,
+  init: AskInit,
+  {
+    id,
+    detached,
+    shortlist,
+    expected,
+  }: Audience & { readonly id: string; readonly detached: string | undefined },
+): Promise<void> {
+  const marks = { ...marksOf(init), ...(detached && { [detachedMark]: detached }) };
+  const rest = broadcastRest(init);
+  if (init.only === undefined) {
+    const ext = { ...marks, ...shortlist, ...(expected && { [declineMark]: true }) };
+    // The time to live tells other nodes how long the request is in flight.
+    const ttlMs = Math.max(1_000, init.deadlineMs ?? askDeadlineMs);
+    await agent.broadcast(init.query, { ...rest, ...(Object.keys(ext).length > 0 && { ext }), id, ttlMs });
+  }
+  const ext = { ...marks, chosen: init.chosen ?? 'by-name' };
+  for (const to of init.only ?? []) await agent.broadcast(init.query, { ...rest, to, thread: id, ext });
+}
+
+/** Repeats the request without a shortlist, also for an agent that was started for it and missed the broadcast. */
+export async function askAgain(agent: Agent, init: AskInit, id: string): Promise<void> {
+  await agent.broadcast(init.query, { ...broadcastRest(init), thread: id, private: true });
+}
+
+function marksOf({ needs, baseCommit }: AskInit) {
+  return { ...needing(needs).ext, ...(baseCommit !== undefined && { [baseCommitMark]: baseCommit }) };
+}
+
+function broadcastRest(init: AskInit) {
+  const earlier = init.conversation && { earlier: earlierRequests(init) };
+  return {
+    job: true,
+    ...((init.needs ?? init.baseCommit) !== undefined && { ext: marksOf(init) }),
+    ...(init.isPrivate === true ? { private: true } : {}),
+    ...((init.context ?? earlier) && { context: { ...init.context, ...earlier } }),
+    ...(init.files === undefined ? {} : { attachments: [...init.files] }),
+  };
+}
+
+export async function nobodyOffered(
+  agent: Agent,
+  { query, files = [], needs }: AskInit,
+  bidding: Bidding,
+  otherTroubles: readonly string[],
+  searchNotes: readonly string[],
+): Promise<AmpError> {
+  const { startable } = bidding;
+  const troubles = [...bidding.listTroubles(Date.now()), ...otherTroubles.map((one) => `No LLM: ${one}`)];
+  const having = needs === undefined ? '' : ` with ${JSON.stringify(needs)}`;
+  const found = await agent
+    .query('discover', query, { limit: 3, similarityMin: 0 })
+    .catch(() => ({ items: [] }));
+  const hits = found.items.flatMap((part) => (part as { hits?: { record: { text: string } }[] }).hits ?? []);
+  const nearest = hits.map((hit) => hit.record.text.slice(0, 80));
+  const hasOwners =
+    searchNotes.includes(notFound) && (await findOwners(agent, query).catch(() => [])).length > 0;
+  const searched = [
+    ...(hasOwners ? [`${notFound} \`ampmesh search\` shows the nearest passages.`] : []),
+    ...searchNotes.filter((note) => note !== notFound),
+  ];
+  const unread =
+    files.length === 0 || troubles.length > 0
+      ? ''
+      : `, or none can read ${files.map((file) => file.name).join(', ')}`;
+  return new AmpError(
+    'AMP-1406',
+    `No agent${having} offers to help with that${unread}. ${[...searched, ...troubles, ...startable].map((one) => `${one} `).join('')}Nearest capabilities: ${nearest.join('; ') || 'none at all'}.${nearest.length > 0 && troubles.length === 0 ? ' If one of them has only just started, ask again.' : ''}${nearest.length > 0 ? ` ${multilingualAdvice}` : ''}`,
+    { nearest, troubles, startable },
+  );
+}
+
+/** An expert that joins the mesh while the job runs is asked directly. */
+export function lookForLatecomers(
+  agent: Agent,
+  space: Space,
+  init: AskInit,
+  { id, asked, covered }: { id: string; asked: Set<Did>; covered: ReadonlySet<string> },
+): () => void {
+  async function look(): Promise<void> {
+    if (init.only !== undefined) return;
+    const open = space
+      .view()
+      .requirements.filter((one) => one.state !== 'met')
+      .map((one) => one.text);
+    const skills = [...new Set([init.query, ...open])].slice(0, 8);
+    const found = await agent.query('discover', undefined, {
+      skills,
+      limit: 10,
+      similarityMin: 0.25,
+      filter: init.needs,
+    });
+    const hits = found.items.flatMap((part) => (part as { hits: FoundAgent[] }).hits);
+    for (const { agent: did, record } of hits) {
+      if (asked.has(did) || did === agent.did || covered.has(record.text)) continue;
+      asked.add(did);
+      await agent.send({ type: 'broadcast', to: did, query: init.query, thread: id, ...broadcastRest(init) });
+    }
+  }
+  const timer = setInterval(
+    () => void look().catch((error: unknown) => init.onProblem?.(error)),
+    latecomersMs,
+  );
+  return () => clearInterval(timer);
+}

@@ -1,0 +1,64 @@
+/** Bounded retries with growing delays. */
+
+import { sleep } from '../../../client/connection/index.ts';
+import { AmpError } from '../../../protocol/errors.ts';
+import { BudgetUsedUp } from './member/member-budget.ts';
+
+export interface Tries {
+  /** Records a failure. Returns the delay before the next attempt in ms, or `undefined` if no attempts are left. */
+  failed(error: unknown, nowMs: number): number | undefined;
+  /** Records a success, which resets the backoff. */
+  worked(): void;
+}
+
+/** These attempts outlast a restart of the model server, and cost little if it never returns. */
+const triesMax = 4;
+const firstPauseMs = 1_000;
+/** The total time limit for retries. It applies when calls hang and so fail slowly. */
+const tryingMsMax = 180_000;
+
+/**
+ * Tracks retries. An `AmpError` may set the facts `retryAfterMs` (the delay that a server requested) and `isFinal` (do
+ * not retry).
+ */
+export function createTries(): Tries {
+  let count = 0;
+  let sinceMs = 0;
+  return {
+    failed(error, nowMs) {
+      if (count === 0) sinceMs = nowMs;
+      count += 1;
+      const { retryAfterMs, isFinal } = error instanceof AmpError ? error.facts : {};
+      if (isFinal === true || count >= triesMax || nowMs - sinceMs >= tryingMsMax) return undefined;
+      const told = typeof retryAfterMs === 'number' && retryAfterMs > 0 ? retryAfterMs : 0;
+      return Math.min(tryingMsMax, Math.max(told, firstPauseMs * 2 ** (count - 1)));
+    },
+    worked() {
+      count = 0;
+    },
+  };
+}
+
+/** Retries `attempt` by the rules of {@link createTries}. An exhausted budget is not retried. */
+export async function withRetries<T>(
+  signal: AbortSignal,
+  attempt: () => Promise<T>,
+  onFailure?: (error: unknown) => void,
+): Promise<T> {
+  const tries = createTries();
+  for (;;) {
+    try {
+      return await attempt();
+    } catch (error) {
+      const pauseMs = error instanceof BudgetUsedUp ? undefined : tries.failed(error, Date.now());
+      if (pauseMs === undefined || signal.aborted) throw error;
+      onFailure?.(error);
+      await sleep(pauseMs, signal);
+    }
+  }
+}
+
+/** Returns the message of an error or any other thrown value. */
+export function errorTextOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
+}

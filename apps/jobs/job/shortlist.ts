@@ -1,0 +1,68 @@
+/**
+ * Decides whose offers a requester waits for. In a small mesh it knows every agent. In a large mesh it limits the bids. Every LLM agent hears every request, and a thousand bids would flood the requester.
+ * The request therefore names the best matches of discovery. Other LLM agents bid only if their private knowledge fits.
+ */
+
+import type { Agent, AttachedAgent } from '../../../client/connection/index.ts';
+import { fitMin } from '../../../client/work/index.ts';
+import type { Did } from '../../../protocol/brand.ts';
+import { teamSizeMax } from '../../../protocol/job/messages.ts';
+import type { Offer } from './member/member-types.ts';
+import { type AskInit, countNeededBids, searchText } from './requester/ask-types.ts';
+
+const shortlistMark = 'amp/shortlist';
+/** By default a node lists at most this many agents, so a full list means a large mesh. */
+const largeMeshMin = 100;
+/** Enough for a team of eight if a few agents are absent. */
+const [candidatesMin, spareCount] = [8, 4];
+/** The end of a DID identifies an agent well enough: a collision only allows one more bid. */
+const suffixOf = (did: Did): string => did.slice(-10);
+
+/** With more agents, their replies would cost more than the shorter wait saves. */
+const expectedMax = 32;
+
+export interface Audience {
+  /** Fields for the request's `ext`. Without them, all agents may bid. */
+  readonly shortlist?: Record<string, string[]>;
+  /** Every agent that could offer. */
+  readonly expected?: readonly Did[];
+}
+
+export async function findAudience(agent: Agent, init: AskInit): Promise<Audience> {
+  try {
+    const { items, explain } = await agent.query('agents');
+    if (items.length < largeMeshMin) {
+      const able = (items as readonly AttachedAgent[]).filter(
+        ({ did, isOnline, capabilities }) => did !== agent.did && isOnline && capabilities.length > 0,
+      );
+      return explain?.knowsAll === true && able.length <= expectedMax
+        ? { expected: able.map(({ did }) => did) }
+        : {};
+    }
+    const limit =
+      ((init.each ?? init.isTrial) === undefined
+        ? Math.max(candidatesMin, countNeededBids(init))
+        : teamSizeMax) + spareCount;
+    const found = await agent.discover([searchText(init)], {
+      limit,
+      similarityMin: 0,
+      ...(init.needs && { needs: init.needs }),
+    });
+    const names = found.flatMap(({ hits }) => hits.map((hit) => suffixOf(hit.agent)));
+    return names.length === 0 ? {} : { shortlist: { [shortlistMark]: names } };
+  } catch (problem) {
+    init.onProblem?.(problem);
+    return {};
+  }
+}
+
+/** Whether the request's shortlist rules out this bid. Offers of specific parts are always welcome. */
+export function isUnwanted(
+  { bid, provides }: Offer,
+  self: Did,
+  ext: Readonly<Record<string, unknown>> = {},
+): boolean {
+  const names = ext[shortlistMark];
+  if (bid === undefined || !Array.isArray(names) || names.includes(suffixOf(self))) return false;
+  return bid.knowledge < fitMin && bid.provides === undefined && provides.length <= 1;
+}

@@ -1,0 +1,119 @@
+/**
+ * Common behaviour of external programs as workers: they offer for matching requests, and get a temporary folder for
+ * each task.
+ */
+import { reasonOf, sendOrReport, type TeamContent } from '../../../client/connection/index.ts';
+import {
+  findOwnSkills,
+  offerAsCoder,
+  offerForAsks,
+  plainConfidence,
+  repeatedTaskNotice,
+  serveWork,
+  unknownOutcomeReason,
+  type Work,
+  type WorkHandler,
+  wakeShare,
+} from '../../../client/work/index.ts';
+import { oneLine } from '../../../protocol/fence.ts';
+import { limits } from '../../../protocol/limits.ts';
+import { atLeastOnceVersion } from '../../../protocol/own-marks.ts';
+import type { AgentKind, AgentSeat } from '../../host/agent-kind.ts';
+import { notifyRequester, recordStart } from './interrupted-tasks.ts';
+import { serveVotes } from './member-votes.ts';
+import { withTaskFolder } from './task-folder.ts';
+import type { OutsideTask, OutsideWorker } from './worker-types.ts';
+
+export type { OutsideTask, OutsideWorker };
+
+export interface MemberInit {
+  /** The least similarity of a request for an offer. */
+  readonly threshold: number;
+  /** The same task always has the same result and no side effect, so askers may cache it. */
+  readonly isPure?: boolean | undefined;
+  /** The program never offers for `ask`, and does not repeat a task that a restart interrupted. */
+  readonly hasSideEffects?: boolean | undefined;
+  /** Ballots run the program too. */
+  readonly isVoter?: boolean | undefined;
+}
+
+export function kindOfMember(
+  worker: OutsideWorker,
+  can: readonly string[],
+  { threshold, isPure = false, isVoter = false, hasSideEffects = false }: MemberInit,
+): AgentKind {
+  const { findObstacle } = worker;
+  // Removing --pure changes the version, so answers that were cached until then are not reused.
+  const version = {
+    name: isPure ? 'pure' : hasSideEffects ? 'at-most-once' : atLeastOnceVersion,
+    trafficShare: 1,
+  };
+  return {
+    name: worker.name.replaceAll(/[^\p{L}\p{N}_]+/gu, '-').slice(0, 48) || 'member',
+    capabilities: can.map((text, at) => ({ capability: `can-${at}`, text, version })),
+    // A follow-up such as "Use euros" resembles no capability, so a coding agent receives all requests.
+    threshold: findObstacle === undefined ? threshold * wakeShare : 0,
+    serve(seat) {
+      const { agent, store, warn } = seat;
+      const handler: WorkHandler = {
+        async consider({ skills: called }) {
+          const skills = await findOwnSkills(agent, called, threshold);
+          if (skills.length === 0 && called.length > 0) return { refuse: 'nothing that I announced' };
+          return { skills, confidence: plainConfidence, quality: plainConfidence };
+        },
+        work(work) {
+          if (recordStart(seat, work)) {
+            if (hasSideEffects) throw new Error(unknownOutcomeReason);
+            notifyRequester(agent, work, repeatedTaskNotice);
+          }
+          return doTask(worker, work, seat);
+        },
+      };
+      const service = serveWork(agent, handler, { store, concurrencyMax: worker.concurrencyMax });
+      const stopOffering = hasSideEffects
+        ? () => undefined
+        : findObstacle === undefined
+          ? offerForAsks(agent, threshold, isPure)
+          : offerAsCoder(agent, threshold, { findObstacle, isBusy: () => service.runningCount > 0 });
+      const votes = serveVotes(worker, seat, isVoter);
+      seat.onDrain(async () => {
+        stopOffering();
+        await Promise.all([votes.drain(), service.drain()]);
+      });
+      agent.on('error', (error) => error.code === 'AMP-1403' || warn(error.message));
+      agent.on('message', ({ type, to, from, id: parent }) => {
+        const content =
+          'This agent accepts tasks, not messages. Send an award, or use send_message with as_task.';
+        if (type === 'question' && to === agent.did)
+          void sendOrReport(agent, { type: 'answer', to: from, parent, content });
+      });
+      return () => {
+        stopOffering();
+        votes.stop();
+        service.stop();
+      };
+    },
+  };
+}
+
+async function doTask(worker: OutsideWorker, work: Work, seat: AgentSeat): Promise<TeamContent> {
+  const text = typeof work.content === 'string' ? work.content : JSON.stringify(work.content);
+  seat.note(`works on: ${oneLine(text, 80)}`);
+  try {
+    const input = { files: work.attachments, from: work.from, outputCountMax: limits.attachmentsMax };
+    const { value: content, attachments } = await withTaskFolder(seat.agent, input, (place) =>
+      worker.work({ work, text, ...place }, seat),
+    );
+    if (content === '' && attachments.length === 0) throw new Error('it printed nothing and wrote no file');
+    seat.note('is done');
+    if (attachments.length === 0) return content;
+    work.note({ attachments });
+    const said = content || `Made ${attachments.map(({ name }) => name).join(', ')}.`;
+    // The result of a contract-net task has no attachments field, so the files go into its content.
+    if (work.skills.length === 0) return said;
+    return { ...(typeof said === 'string' ? { text: said } : said), files: attachments };
+  } catch (error) {
+    seat.warn(work.signal.aborted ? 'was stopped during its task' : `failed: ${reasonOf(error)}`);
+    throw error;
+  }
+}

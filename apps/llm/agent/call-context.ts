@@ -1,0 +1,73 @@
+/** The context of LLM and tool calls: the work that they serve, and how they are charged. */
+
+import type { FileReference } from '../../../protocol/messages.ts';
+import type { Delegation, GuestLimits } from '../../../protocol/privacy/index.ts';
+import { toReaderKey } from '../../../protocol/shared-models.ts';
+import type { Spending } from '../../jobs/job/index.ts';
+
+/** The job, task or ballot on whose behalf LLM and tool calls are made. */
+export interface CallContext {
+  /** The space of a job; the id of a task, an ask or a decision. */
+  readonly id: string;
+  readonly asker: string;
+  /** The name of the person for whom a shared tool runs. */
+  readonly caller?: string | undefined;
+  /** The text of the request. */
+  readonly request: string;
+  readonly space?: string | undefined;
+  readonly trace?: string | undefined;
+  readonly signal: AbortSignal;
+  /** Returns the requester's remaining budget. */
+  left?(): Spending;
+  /** Charges usage to the requester. */
+  spend?(used: Spending): void;
+  /** Tells the requester that a call is running, until the returned function is called. */
+  readonly beginCall?: ((atLeast: Spending) => () => void) | undefined;
+  /** True if charges reach the requester only with the result. They are then charged again after a restart. */
+  readonly isBilledAtEnd?: boolean;
+  /** Reports the agent's current activity to the caller, in one line. */
+  onDoing?(line: string): void;
+  /** Reports the shared model that answered a call, and its machine. */
+  onSharedModel?(writtenBy: string): void;
+  /** Saves a finished step, so that the work can resume after a crash. */
+  onStep?(text: string): Promise<void>;
+  /** The result depends on a tool or on private memory, so it must not be cached. */
+  onImpure?(): Promise<void>;
+  /** Proves the requester's permissions to the owners of documents. */
+  readonly delegation?: Delegation | undefined;
+  /** The job reads a private folder, so nothing from it may be stored or sent outside the job. */
+  readonly isPrivate?: boolean;
+  /** Set if the requester is a guest. */
+  readonly guest?: GuestLimits;
+  /** The document or tool whose untrusted text the LLM has read, if any. */
+  readonly origin?: string | undefined;
+  /** Set only when the call is for a part of a job. */
+  readonly job?: { readonly files: readonly FileReference[] };
+}
+
+/** A model call for the audit log, without prompt and answer. */
+export interface AuditedCall {
+  readonly kind: 'model' | 'tool';
+  readonly name: string;
+  /** `unknown`: the agent was stopped while the call ran. */
+  readonly outcome: 'done' | 'failed' | 'refused' | 'denied' | 'unknown';
+  readonly tookMs: number;
+  readonly cost: number;
+  readonly tokens?: number;
+  /** SHA-256 of a tool's arguments as canonical JSON. */
+  readonly digest?: string;
+  readonly resultBytes?: number;
+  /** The id under which a person was asked. */
+  readonly approval?: string | undefined;
+}
+
+/** Resolves once the call is written down; never rejects. */
+export type Audit = (
+  call: AuditedCall,
+  callContext: Pick<CallContext, 'id' | 'asker' | 'trace' | 'request'>,
+) => Promise<void>;
+
+/** In a private job, the agents and model servers that the folders' owners have admitted. Otherwise `undefined`. */
+export function listReaders({ isPrivate, delegation }: Pick<CallContext, 'isPrivate' | 'delegation'>) {
+  return isPrivate === true ? (delegation?.readers.map(toReaderKey) ?? []) : undefined;
+}

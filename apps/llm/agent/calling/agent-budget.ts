@@ -1,0 +1,78 @@
+/** An agent's own spending limit. Usage is persisted, so a restart does not reset it. */
+import { AmpError } from '../../../../protocol/errors.ts';
+import { addSpending, type Spending } from '../../../jobs/job/index.ts';
+import type { CallContext } from '../call-context.ts';
+import type { Rows } from '../journal.ts';
+
+export interface AgentBudget {
+  readonly tokens?: number | undefined;
+  readonly cost?: number | undefined;
+  /** When the budget resets: at midnight UTC, for each job or task, or never. @default 'day' */
+  readonly per?: 'day' | 'job' | 'ever';
+  /** Calls to models at a time. @default 1 */
+  readonly callsAtOnce?: number;
+  /** Calls to a model for one answer. @default 25 */
+  readonly steps?: number;
+}
+
+export interface BudgetAccount {
+  /**
+   * Reserves budget for a call, so that concurrent calls cannot overspend.
+   * @throws AmpError AMP-2102 if the agent's or the requester's budget is too small
+   */
+  reserve(callContext: CallContext, needed: Spending): Reservation;
+}
+
+interface Reservation {
+  /** The budget that remains beyond this reservation. */
+  readonly spare: { readonly tokens: number; readonly cost: number };
+  /** Replaces the reservation with the actual usage, in the agent's budget and the requester's. Call it once. */
+  settle(used?: Spending): void;
+}
+
+export function openBudgetAccount(budget: AgentBudget, kept: { usage: Rows; journal: Rows }): BudgetAccount {
+  const { per = 'day' } = budget;
+  const rows = per === 'job' ? kept.journal : kept.usage;
+  const reserved = new Set<{ readonly key: string; readonly needed: Spending }>();
+
+  return {
+    reserve(callContext, needed) {
+      const key = `spent ${{ day: new Date().toISOString().slice(0, 10), job: callContext.id, ever: 'ever' }[per]}`;
+      const spent = (): Spending => rows.load(key) ?? {};
+      const gone = [...reserved]
+        .filter((one) => one.key === key)
+        .map((one) => one.needed)
+        .reduce(addSpending, spent());
+      const spareOf = (kind: keyof Spending): number => {
+        const own = ((kind === 'calls' ? undefined : budget[kind]) ?? Infinity) - (gone[kind] ?? 0);
+        const askers = callContext.left?.()[kind] ?? Infinity;
+        const left = Math.max(0, Math.min(own, askers));
+        const need = needed[kind] ?? 0;
+        if (need <= left + 1e-9) return left - need;
+        const whose =
+          own <= askers
+            ? `The agent’s budget${per === 'ever' ? '' : ` for the ${per}`}`
+            : 'The asker’s budget';
+        const figures = `${kind}: ${Number(left.toFixed(6))} left, ${Number(need.toFixed(6))} needed`;
+        throw new AmpError('AMP-2102', `${whose} is used up (${figures}).`, {
+          isFinal: true,
+          figures,
+          isAskers: askers < own,
+        });
+      };
+      spareOf('calls');
+      const spare = { tokens: spareOf('tokens'), cost: spareOf('cost') };
+      const reservation = { key, needed };
+      reserved.add(reservation);
+      return {
+        spare,
+        settle(used) {
+          reserved.delete(reservation);
+          if (used === undefined) return;
+          if ((budget.tokens ?? budget.cost) !== undefined) rows.save(key, addSpending(spent(), used));
+          callContext.spend?.(used);
+        },
+      };
+    },
+  };
+}

@@ -1,0 +1,267 @@
+/**
+ * Makes one LLM call: chooses a model, fits the prompt, reserves budget, waits for a server slot, and records the
+ * usage.
+ */
+import { AmpError } from '../../../../protocol/errors.ts';
+import { oneLine } from '../../../../protocol/fence.ts';
+import type { CallPriority } from '../../../../protocol/model-slots.ts';
+import { createCalls, errorTextOf } from '../../../jobs/job/index.ts';
+import { type AnswerForm, readAnswer } from '../answers.ts';
+import { type Audit, type CallContext, listReaders } from '../call-context.ts';
+import type { Rows } from '../journal.ts';
+import type { ModelAnswer, ModelRequest } from '../model.ts';
+import { countTokens, listImages } from '../prompt.ts';
+import type { BudgetAccount } from './agent-budget.ts';
+import { type ModelOption, noRecord, priceOfCall, rankModels, type TrackRecord } from './choose-model.ts';
+import {
+  chooseWindow,
+  fitWindow,
+  measureContext,
+  type PromptContent,
+  promptShare,
+  windowTokensDefault,
+} from './fit-context-window.ts';
+import type { WaitForSlot } from './slots.ts';
+
+interface ModelCallsComponents {
+  readonly models: readonly ModelOption[];
+  readonly budget: BudgetAccount;
+  /** Where the models' records are kept. */
+  readonly usage: Rows;
+  readonly waitForSlot: WaitForSlot;
+  readonly audit: Audit;
+  readonly callsAtOnce: number;
+  readonly onProblem: (problem: string) => void;
+}
+
+export interface WantedCall extends PromptContent {
+  readonly complexity: number;
+  readonly priority: CallPriority;
+  /** An answer in another form is a failure of the model. */
+  readonly form?: AnswerForm<unknown> | undefined;
+  /** Overrides the model's sampling settings, for example to get independent samples. */
+  readonly sampling?: Pick<ModelRequest, 'temperature' | 'seed'> | undefined;
+  /** A limit on the answer for this call, besides that of the budget. */
+  readonly answerTokensMax?: number | undefined;
+  readonly onText?: ((piece: string) => void) | undefined;
+  /** Called before each attempt, with this model or another. */
+  readonly onStart?: (() => void) | undefined;
+}
+
+export interface ModelCalls {
+  /**
+   * Calls a model. In the result, `record` identifies the model and kind of work for `judge`, and `canGoOn` is true if
+   * no budget limited the output.
+   */
+  call(
+    wanted: WantedCall,
+    callContext: CallContext,
+  ): Promise<ModelAnswer & { readonly record: string; readonly canGoOn: boolean }>;
+  /** Records a review score, from 0 to 1, for the work that a call produced. */
+  judge(record: string, score: number): void;
+}
+
+/** A call may wait long for a slot or an approval. It ends with its context's signal, or after a day. */
+export const waitingMsMax = 24 * 3_600_000;
+/** After a model fails, other models are preferred for this long. It covers a server restart. */
+const restMs = 30_000;
+/** The budget counts as used up if it leaves fewer tokens than this for the answer. */
+const answerTokensMin = 50;
+/** The smallest window in use is 2,048 tokens, so a shorter prompt needs no request for the server's window. */
+const alwaysFittingTokens = 1_024;
+/** Three reductions cover a tokenizer that counts four times the estimate, as with digits. */
+const [fitAttemptsMax, shrinkFactor] = [4, 0.6];
+/** Some hosted models refuse a higher limit for the answer. */
+const limitTokensMax = 16_384;
+/** The half-life of a model's track record, so that a model that did badly gets another chance. */
+const halfLifeMs = 7 * 24 * 3_600_000;
+
+export function createModelCalls(parts: ModelCallsComponents): ModelCalls {
+  const atOnce = createCalls({ callsAtOnce: parts.callsAtOnce, callMs: waitingMsMax });
+  const restsUntilMs = new Map<string, number>();
+  const keyOf = ({ name, endpoint }: ModelOption) => `${endpoint} ${name}`;
+
+  async function callBest(wanted: WantedCall, callContext: CallContext) {
+    const { complexity } = wanted;
+    const recordName = (model: ModelOption) => `record ${model.name} ${Math.ceil(complexity / 2)}`;
+    const able = parts.models.filter(
+      (model) => model.images === true || listImages(wanted.blocks).length === 0,
+    );
+    const ranked = rankModels(able, {
+      complexity,
+      tokenCount: measureContext(wanted).whole,
+      recordOf: (model) => readRecord(recordName(model)),
+      isResting: (model) => Date.now() < (restsUntilMs.get(keyOf(model)) ?? 0),
+    });
+    const errors: unknown[] = [];
+    for (const model of ranked) {
+      if (errors.length > 0) parts.onProblem(`falls back to ${model.name}: ${errorTextOf(errors.at(-1))}`);
+      try {
+        return { ...(await callFitted(model, wanted, callContext)), record: recordName(model) };
+      } catch (error) {
+        callContext.signal.throwIfAborted();
+        errors.push(error);
+      }
+    }
+    // If any model failed with a temporary error, throw that one, so that the caller retries.
+    throw errors.find((error) => !(error instanceof AmpError && error.facts.isFinal)) ?? errors[0];
+  }
+
+  /** Fits the prompt to the server's real window, and shortens it further if the server still cuts it. */
+  async function callFitted(model: ModelOption, wanted: WantedCall, callContext: CallContext) {
+    const { whole } = measureContext(wanted);
+    let { window } = model;
+    for (let attempt = 1; ; attempt++) {
+      const served =
+        whole > alwaysFittingTokens ? await model.call.readWindow?.(listReaders(callContext)) : undefined;
+      window = chooseWindow(window, served);
+      if (window === served && whole > window * promptShare)
+        parts.onProblem(
+          `shortens a prompt of about ${whole} tokens: the server runs ${model.name} with a context window of ${window}.`,
+        );
+      try {
+        const answer = await callOne({ ...model, window }, wanted, callContext);
+        return attempt === 1 ? answer : { ...answer, isShortened: true };
+      } catch (error) {
+        if (!(error instanceof AmpError && error.facts.isPromptCut) || attempt === fitAttemptsMax)
+          throw error;
+        parts.onProblem(`sends a shorter prompt: ${error.what}`);
+        window = Math.floor(Math.min(window, whole / promptShare) * shrinkFactor);
+      }
+    }
+  }
+
+  async function callOne(model: ModelOption, wanted: WantedCall, callContext: CallContext) {
+    const { name, endpoint, window = windowTokensDefault } = model;
+    const { system, tools = [], form } = wanted;
+    const images = listImages(wanted.blocks);
+    const { signal, id: work, trace } = callContext;
+    const readers = listReaders(callContext);
+    const isBackground =
+      wanted.priority === 'idle' || (wanted.priority === 'normal' && callContext.job === undefined);
+    const { tokenCount: readCount, ...fitted } = fitWindow(wanted, window);
+    const { spare, settle } = parts.budget.reserve(callContext, {
+      tokens: readCount + answerTokensMin,
+      cost: priceOfCall(model, readCount, answerTokensMin),
+      calls: 1,
+    });
+    const limit = limitAnswer(model, readCount, spare, wanted.answerTokensMax);
+    const slot = endpoint === undefined ? undefined : parts.waitForSlot(endpoint, wanted.priority, signal);
+    const endSlot = await slot?.catch((error: unknown) => {
+      settle();
+      throw error;
+    });
+    const startedAtMs = Date.now();
+    const endCall = callContext.beginCall?.({
+      tokens: readCount,
+      ...(model.price && { cost: priceOfCall(model, readCount, 0) }),
+    });
+    let streamed = '';
+    let answer: ModelAnswer | undefined;
+    let isFailed = true;
+    try {
+      wanted.onStart?.();
+      answer = await model.call({
+        system,
+        tools,
+        signal,
+        ...fitted,
+        ...(images.length > 0 && { images }),
+        ...(form === undefined ? {} : { schema: form.schema }),
+        ...limit,
+        // Another model's URL may be a node's `/v1`, so it gets a list without any server.
+        ...(readers && { readers: model.shared === undefined ? [] : readers }),
+        ...(model.shared !== undefined && { isBackground }),
+        ...wanted.sampling,
+        onText(piece) {
+          streamed += piece;
+          wanted.onText?.(piece);
+        },
+      });
+      checkAnswer(answer, wanted);
+      isFailed = false;
+      if (answer.writtenBy !== undefined) callContext.onSharedModel?.(answer.writtenBy);
+      return { ...answer, canGoOn: (limit.answerTokensMax ?? model.maxTokens) === undefined };
+    } catch (error) {
+      if (!signal.aborted) restsUntilMs.set(keyOf(model), Date.now() + restMs);
+      throw error;
+    } finally {
+      // A call that this side ended has been read, and is billed.
+      const tokenCount = signal.aborted ? readCount + countTokens(streamed) : 0;
+      const { written, ...used } = measureUse(model, readCount, answer ?? { text: streamed, tokenCount });
+      endSlot?.({ model: name, ...used, written, isFailed, work, trace });
+      const outcome = isFailed ? 'failed' : 'done';
+      void parts.audit(
+        { kind: 'model', name, outcome, tookMs: Date.now() - startedAtMs, ...used },
+        callContext,
+      );
+      endCall?.();
+      settle(
+        used.tokens === 0
+          ? undefined
+          : { calls: 1, ...(model.price === undefined ? { tokens: used.tokens } : used) },
+      );
+    }
+  }
+
+  function readRecord(name: string): TrackRecord {
+    const kept = parts.usage.load<TrackRecord & { atMs: number }>(name);
+    if (kept === undefined) return noRecord;
+    const weight = 0.5 ** (Math.max(0, Date.now() - kept.atMs) / halfLifeMs);
+    return { good: kept.good * weight, bad: kept.bad * weight };
+  }
+
+  return {
+    call: (wanted, callContext) =>
+      atOnce.run(callContext.signal, (signal) => callBest(wanted, { ...callContext, signal })),
+    judge(record, score) {
+      const { good, bad } = readRecord(record);
+      parts.usage.save(record, { good: good + score, bad: bad + 1 - score, atMs: Date.now() });
+    },
+  };
+}
+
+/**
+ * Sets an output token limit if the budget allows less than the model could write. Servers reject a limit beyond their
+ * context window.
+ */
+function limitAnswer(
+  model: ModelOption,
+  readCount: number,
+  spare: { tokens: number; cost: number },
+  wantedMax = Infinity,
+) {
+  const { window = windowTokensDefault } = model;
+  const tokenPrice = priceOfCall(model, 0, 1);
+  const paid = Math.min(
+    wantedMax,
+    answerTokensMin + Math.min(spare.tokens, tokenPrice === 0 ? Infinity : spare.cost / tokenPrice),
+  );
+  const capacity = Math.max(window * (1 - promptShare), window - readCount / promptShare);
+  return paid > limitTokensMax ? {} : { answerTokensMax: Math.floor(Math.min(paid, capacity)) };
+}
+
+function checkAnswer({ text, calls = [] }: ModelAnswer, { form, tools = [] }: WantedCall): void {
+  if (calls.length > 0 && tools.length > 0) return;
+  if (text.trim() === '') throw new Error('The model returned an empty answer.');
+  if (form !== undefined && readAnswer(form, text) === undefined)
+    throw new Error(`The model's answer does not have the requested format: "${oneLine(text, 200)}".`);
+}
+
+/**
+ * Returns a call's usage as the server counted it, or an estimate if the server reports none or the answer was
+ * interrupted.
+ */
+function measureUse(model: ModelOption, readCount: number, { text, calls = [], ...counted }: ModelAnswer) {
+  const written =
+    counted.writtenCount || countTokens(calls.length === 0 ? text : text + JSON.stringify(calls));
+  const tokens = Math.min(
+    1e9,
+    Math.ceil(counted.tokenCount > 0 ? counted.tokenCount : written === 0 ? 0 : readCount + written),
+  );
+  return {
+    tokens,
+    written: Math.max(0, Math.min(tokens, Math.ceil(written))),
+    cost: priceOfCall(model, Math.max(0, tokens - written), written),
+  };
+}

@@ -1,0 +1,76 @@
+/** What an LLM agent may use in a private job and for a guest. */
+
+import { type Agent, hasIdentities, identify } from '../../../client/connection/index.ts';
+import { AmpError } from '../../../protocol/errors.ts';
+import { type Delegation, type GuestLimits, readGuestName } from '../../../protocol/privacy/index.ts';
+import { citePassage, type DocumentSource, passGate, recordAccess } from '../../documents/client/index.ts';
+import type { CallContext } from './call-context.ts';
+import type { ModelOption } from './calling/choose-model.ts';
+import type { Journal } from './journal.ts';
+import type { AgentTool } from './tools/tool.ts';
+
+/** Loopback and the private ranges of RFC 1918 and RFC 4193. */
+const localHost =
+  /^(localhost|(127|10)(\.\d+){3}|(192\.168|172\.(1[6-9]|2\d|3[01]))(\.\d+){2}|\[(::1|f[cd][\da-f]{2}:[\da-f:]+)\])$/;
+
+/** A model whose server is unknown counts as hosted. */
+export function isHostedModel({ hosted, endpoint = '' }: Pick<ModelOption, 'hosted' | 'endpoint'>): boolean {
+  return hosted ?? !localHost.test(URL.parse(endpoint)?.hostname ?? '');
+}
+
+/**
+ * Returns the context with a guest's limits. A private job's steps are journaled only in memory from now on.
+ * @throws AmpError AMP-1212 if the requester may not use this agent, or shows another agent's delegation
+ */
+export async function confine(agent: Agent, journal: Journal, context: CallContext): Promise<CallContext> {
+  const { asker, delegation } = context;
+  const refuse = (why: string) => new AmpError('AMP-1212', why, { isFinal: true });
+  if (context.isPrivate === true) journal.keepInMemory(context);
+  if (delegation !== undefined && delegation.requester.agent !== asker)
+    throw refuse('The job’s delegation is not from its requester.');
+  const guest = await findGuestLimits(agent, asker);
+  if (guest === undefined) return context;
+  if (delegation?.folders === undefined || !guest.agents.includes(agent.did))
+    throw refuse('A guest may ask only the agents that its token names, and only in a job.');
+  // The guest could otherwise name further folders.
+  await identify(agent, [], delegation);
+  return { ...context, guest };
+}
+
+async function findGuestLimits(agent: Agent, asker: string): Promise<GuestLimits | undefined> {
+  if (hasIdentities(agent)) return (await identify(agent, [{ agent: asker }]))[0]!.limits;
+  const [known] = await agent.listAgents([asker as Agent['did']]);
+  return readGuestName(known?.name) === undefined ? undefined : { folders: [], agents: [], tools: [] };
+}
+
+/** A tool's arguments may quote a passage, so a private job has only the tools that keep them inside the job. */
+export function mayUseTool({ isPrivate, guest }: CallContext, { name, isConfined }: AgentTool): boolean {
+  return isConfined === true || (isPrivate !== true && (guest?.tools.includes(name) ?? true));
+}
+
+interface JobReading {
+  /** The job's requester and its delegation, once the job has a goal. */
+  read(): { readonly asker?: string | undefined; readonly delegation?: Delegation | undefined };
+  onFound(origin: string): void;
+}
+
+/** The agent's own documents as one job may use them. Each search passes the gate, and finds nothing if it is refused. */
+export function openOwnDocuments(agent: Agent, source: DocumentSource, job: JobReading): DocumentSource {
+  return {
+    share: source.share,
+    version: () => source.version(),
+    unreadCount: () => source.unreadCount?.() ?? 0,
+    pendingCount: () => source.pendingCount?.() ?? 0,
+    isEmbedding: () => source.isEmbedding?.() ?? false,
+    async search(query, init) {
+      const { asker = agent.did, delegation } = job.read();
+      if (delegation !== undefined && delegation.requester.agent !== asker) return [];
+      const verdict = await passGate(agent, source, delegation ? agent.did : asker, { delegation });
+      if ((verdict.isRefused ?? verdict.problem) !== undefined) return [];
+      const found = await source.search(query, init);
+      if (found.length > 0) recordAccess(source, verdict, { action: 'prompt', by: agent.name }, found);
+      if (found.length > 0) job.onFound(citePassage(found[0]!));
+      return found;
+    },
+  };
+}

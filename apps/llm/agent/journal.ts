@@ -1,0 +1,82 @@
+/** The journal, memory and usage records that an LLM agent keeps in its store. */
+
+import { type AgentStore, createMemoryStore, sha256 } from '../../../client/connection/index.ts';
+import { toHex, utf8 } from '../../../protocol/bytes.ts';
+import { toCanonicalJson } from '../../../protocol/canonical.ts';
+import { delegationLifetimeMsMax } from '../../../protocol/privacy/index.ts';
+
+/** Rows of JSON. */
+export interface Rows {
+  load<Value>(key: string): Value | undefined;
+  /** Durable when it returns; `undefined` deletes. */
+  save(key: string, value: unknown): void;
+}
+
+export interface Journal extends Rows {
+  /** Keeps the rows of this work off the disk. Their keys begin with its requester and its id. */
+  keepInMemory(work: { readonly asker: string; readonly id: string }): void;
+}
+
+/** The bucket names. Each ends in the version of its row format. */
+export const agentLoopBuckets = {
+  journal: 'mind-journal/1',
+  memory: 'mind-memory/1',
+  usage: 'mind-usage/1',
+} as const;
+
+const hourMs = 3_600_000;
+/** Journal rows are deleted after being untouched for this long. */
+const retentionMs = 7 * 24 * hourMs;
+
+export function openRows(store: AgentStore, bucket: string): Rows {
+  return {
+    load(key) {
+      const text = store.load(bucket, key);
+      return text === undefined ? undefined : JSON.parse(text);
+    },
+    save: (key, value) => store.save(bucket, key, value === undefined ? null : JSON.stringify(value)),
+  };
+}
+
+/** Opens the journal that records the progress of each piece of work. Old rows are deleted. */
+export function openJournal(store: AgentStore): Journal {
+  const rows = openRows(store, agentLoopBuckets.journal);
+  let sweptAtMs = 0;
+  const unsaved = new Map<string, { readonly rows: Rows; atMs: number }>();
+  const workOf = (key: string) => unsaved.get(key.split(' ', 2).join(' '));
+  return {
+    keepInMemory({ asker, id }) {
+      const atMs = Date.now();
+      for (const [key, work] of unsaved) if (atMs - work.atMs > delegationLifetimeMsMax) unsaved.delete(key);
+      const { rows = openRows(createMemoryStore(), 'journal') } = unsaved.get(`${asker} ${id}`) ?? {};
+      unsaved.set(`${asker} ${id}`, { rows, atMs });
+    },
+    load: <Value>(key: string) =>
+      workOf(key)?.rows.load<Value>(key) ?? rows.load<{ value: Value }>(key)?.value,
+    save(key, value) {
+      const atMs = Date.now();
+      const work = workOf(key);
+      if (work !== undefined) return Object.assign(work, { atMs }).rows.save(key, value);
+      rows.save(key, value === undefined ? undefined : { atMs, value });
+      if (atMs - sweptAtMs < hourMs) return;
+      sweptAtMs = atMs;
+      pruneJournal(store);
+    },
+  };
+}
+
+/** Deletes the rows of work that ended long ago. */
+export function pruneJournal(store: AgentStore): void {
+  const rows = openRows(store, agentLoopBuckets.journal);
+  for (const old of store.keys(agentLoopBuckets.journal))
+    if (Date.now() - rows.load<{ atMs: number }>(old)!.atMs > retentionMs) rows.save(old, undefined);
+}
+
+/** SHA-256 of the canonical JSON, hexadecimal. */
+export function digestJson(value: unknown): string {
+  // Half a surrogate pair, which a model may write, has no canonical form.
+  const whole = JSON.stringify(value ?? null, (_, one) =>
+    typeof one === 'string' ? one.toWellFormed() : one,
+  );
+  return toHex(sha256(utf8(toCanonicalJson(JSON.parse(whole)))));
+}

@@ -1,0 +1,228 @@
+/** Tasks, ballots and debates, for an agent with a model. */
+
+import type { Agent } from '../../../client/connection/index.ts';
+import type { Answer, DebateAnswer, DebateTurn, Question } from '../../../client/decisions/index.ts';
+import type { Work, WorkHandler } from '../../../client/work/index.ts';
+import { wordSimilarity } from '../../../protocol/attention/index.ts';
+import { oneLine } from '../../../protocol/fence.ts';
+import { errorTextOf, withRetries } from '../../jobs/job/index.ts';
+import type { AgentLoop } from './agent-loop.ts';
+import { ballotForm } from './answers.ts';
+import type { ModelAgentInit } from './assemble-agent-loop.ts';
+import type { CallContext } from './call-context.ts';
+import { gatherTaskMaterial } from './documents/task-material.ts';
+import { lineAfter, signalWords } from './job-prompt.ts';
+import { digestJson } from './journal.ts';
+import { sameMeaningMin } from './part-order.ts';
+import type { Block } from './prompt.ts';
+import { isSubtask } from './team/subtasks.ts';
+import type { CallTool } from './tools/guard-tools.ts';
+import { lendTools } from './tools/shared-tools.ts';
+
+interface ModelWorkComponents {
+  readonly agent: Agent;
+  readonly agentLoop: AgentLoop;
+  readonly callTool: CallTool;
+}
+
+/** The interval for streaming generated text to the requester. Each piece is a signed message. */
+const streamMs = 1_000;
+const inlineLengthMax = 2_000;
+const apartMax = 16;
+
+const wordsOf = (content: Work['content']) =>
+  typeof content === 'string' ? content : JSON.stringify(content);
+
+export function createModelWorker(
+  { agent, agentLoop, callTool }: ModelWorkComponents,
+  init: ModelAgentInit,
+): WorkHandler {
+  const { similarity = wordSimilarity, tools = [] } = init;
+  const nearnessOf = (text: string) =>
+    Math.max(
+      ...[init.can, ...agent.capabilities.map((one) => one.text)].map((own) =>
+        similarity(own, text.slice(0, 1_000)),
+      ),
+    );
+
+  async function answer(work: Work, callContext: CallContext): Promise<string> {
+    const sender = { did: work.from };
+    const material = await gatherTaskMaterial(agent, work, wordsOf(work.content), init);
+    const blocks: readonly Block[] = [
+      ...splitRequest(work.content).map((one) => ({ ...one, sender })),
+      ...(work.skills.length === 0
+        ? []
+        : [{ label: 'what you were chosen for', text: work.skills.join('\n'), sender }]),
+      ...material,
+      ...(work.revise === undefined
+        ? []
+        : [{ label: 'concern about your earlier result', text: wordsOf(work.revise), sender }]),
+      'Do what the request asks, and answer with the result alone, in its language. Make up no facts and no figures.',
+      `If you cannot do it at all, answer only with one line: ${signalWords.cannot} and why.`,
+    ];
+    const origin = material.find((block) => typeof block !== 'string')?.label;
+    const step = digestJson([
+      work.content,
+      work.skills,
+      work.revise,
+      work.attachments,
+      ...(init.documents ? [init.documents.version()] : []),
+    ]);
+    const text = await withRetries(callContext.signal, () =>
+      agentLoop.write({ step, blocks, onText: streamTo(work) }, { ...callContext, origin }),
+    );
+    const why = lineAfter(signalWords.cannot, text);
+    if (why !== undefined) throw new Error(`says that it cannot do it: ${why}`);
+    agentLoop.remember(text, { ...callContext, origin });
+    return text;
+  }
+
+  return {
+    // A subtask of a private job must not reach the agent's disk.
+    ignores: isSubtask,
+    consider({ content, skills }) {
+      if (init.isPaused?.()) return { refuse: 'paused' };
+      const nearness = Math.max(...(skills.length === 0 ? [wordsOf(content)] : skills).map(nearnessOf));
+      if (nearness < sameMeaningMin) return { refuse: 'nothing that I announced' };
+      return {
+        skills: skills.filter((one) => nearnessOf(one) >= sameMeaningMin),
+        confidence: Math.min(1, 0.5 + nearness / 2),
+      };
+    },
+    async work(work) {
+      const callContext = callContextFor(
+        work,
+        agentLoop.journal.load(`trace ${work.from} ${work.id}`),
+        init.onNote,
+      );
+      init.onNote?.(`works on a task: ${oneLine(callContext.request, 60)}`);
+      try {
+        return (
+          (await lendTools(work.content, callContext, { tools, callTool })) ??
+          (await answer(work, callContext))
+        );
+      } catch (error) {
+        if (!work.signal.aborted) init.onProblem?.(`failed at a task: ${errorTextOf(error)}`);
+        throw error;
+      }
+    },
+  };
+}
+
+/**
+ * Splits a request into separate blocks for the task and each long input. A small context window then truncates the
+ * inputs, never the task.
+ */
+function splitRequest(content: Work['content']): readonly { label: string; text: string }[] {
+  const label = 'the request';
+  if (
+    typeof content === 'string' ||
+    typeof content.task !== 'string' ||
+    typeof content.given !== 'object' ||
+    Array.isArray(content.given)
+  )
+    return [{ label, text: wordsOf(content) }];
+  const { task, given, ...rest } = content;
+  const all = Object.entries(given ?? {});
+  const long = all.filter(([, value]) => wordsOf(value).length > inlineLengthMax).slice(0, apartMax);
+  const short = Object.fromEntries(all.filter((one) => !long.includes(one)));
+  return [
+    { label, text: wordsOf({ task, ...rest, given: short }) },
+    ...long.map(([name, value]) => ({ label: `given: ${oneLine(name, 40)}`, text: wordsOf(value) })),
+  ];
+}
+
+function callContextFor(
+  work: Work,
+  trace: string | undefined,
+  onNote: ModelAgentInit['onNote'],
+): CallContext {
+  let told = '';
+  return {
+    id: work.id,
+    asker: work.from,
+    request: wordsOf(work.content),
+    space: work.space?.id,
+    trace,
+    signal: work.signal,
+    isBilledAtEnd: true,
+    left: () => ({ tokens: work.left().tokens, cost: work.left().moneyMicros / 1e6 }),
+    spend: ({ tokens = 0, cost = 0 }) => work.spend({ tokens, moneyMicros: Math.round(cost * 1e6) }),
+    onDoing(doing) {
+      if (doing === told) return;
+      told = doing;
+      onNote?.(doing);
+      work.partial({ doing });
+    },
+  };
+}
+
+function streamTo(work: Work): (piece: string) => void {
+  let text = '';
+  let sent = { length: 0, atMs: Date.now() };
+  return (piece) => {
+    text += piece;
+    work.keep(text);
+    if (Date.now() - sent.atMs < streamMs) return;
+    work.partial(text.slice(sent.length).toWellFormed());
+    sent = { length: text.length, atMs: Date.now() };
+  };
+}
+
+export async function voteByModel(
+  agentLoop: AgentLoop,
+  asked: Question,
+  stopped: AbortSignal,
+): Promise<Answer> {
+  const { decision, from, question, options, rule, space } = asked;
+  const signal = AbortSignal.any([
+    stopped,
+    AbortSignal.timeout(Math.min(2 ** 31 - 1, Math.max(0, asked.deadlineAt - Date.now()))),
+  ]);
+  const several =
+    rule === 'ranked'
+      ? 'Name all options, the best first.'
+      : rule === 'approval'
+        ? 'Name each option that you approve of.'
+        : undefined;
+  const blocks = [
+    { label: 'the question', text: question, sender: { did: from } },
+    { label: 'its options', text: options.join('\n'), sender: { did: from } },
+    `Vote, by what you can do and know. ${several ?? 'Name one option.'} Name none to abstain.`,
+  ];
+  const callContext = { id: decision, asker: from, request: question, space, signal };
+  const { choice, opinion } = await withRetries(signal, () =>
+    agentLoop.fill(ballotForm(options), { step: digestJson([question, options]), blocks }, callContext),
+  );
+  return { choice: several === undefined ? choice.slice(0, 1) : choice, opinion };
+}
+
+export async function argueByModel(
+  agentLoop: AgentLoop,
+  turn: DebateTurn,
+  signal: AbortSignal,
+): Promise<DebateAnswer> {
+  const { debate, from, question, phase, round } = turn;
+  // Later phases are about what was proposed.
+  const options = phase === 'propose' ? turn.options : [...new Set(turn.arguments.map((one) => one.option))];
+  const blocks = [
+    { label: 'the question', text: question, sender: { did: from } },
+    { label: 'its options', text: options.join('\n'), sender: { did: from } },
+    ...turn.arguments.map((one) => ({
+      label: `argument (${one.phase}) about ${one.option}`,
+      text: one.text,
+      sender: { did: one.author },
+    })),
+    `This is a debate. Name the one option that you ${phase === 'critique' ? 'object to most' : 'stand behind'}, and say why.`,
+  ];
+  const callContext = { id: digestJson(debate), asker: from, request: question, signal };
+  const {
+    choice: [option],
+    opinion: text,
+  } = await agentLoop.fill(
+    ballotForm(options),
+    { step: digestJson([phase, round, options]), blocks },
+    callContext,
+  );
+  return option === undefined ? undefined : { option, text };
+}

@@ -1,0 +1,38 @@
+/** What an LLM has seen while it writes one text. It is journaled, so the numbers that it cites survive a restart. */
+import type { Evidence } from '../../../../protocol/job/messages.ts';
+import type { Rows } from '../journal.ts';
+
+export interface Notebook {
+  /** Source `[1]` comes first. */
+  readonly sources: Evidence[];
+  /** What the tools could not reach, for the user. */
+  readonly limits: string[];
+  /** The results of the agent's other tools. Their facts need no citation. */
+  readonly results: string[];
+  /** What the document tools said beside their sources, such as how many files they read. */
+  readonly notes: string[];
+  /** The arguments and errors of those tools. */
+  readonly quotable: string[];
+  /** The numbers of the sources that those tools found, without weak matches. */
+  readonly matches: number[];
+  /** Returns the source's number. A source that was seen before keeps its number. */
+  add(source: Evidence): number;
+  save(): void;
+}
+
+export function openNotebook(journal: Rows, key: string, first: readonly Evidence[]): Notebook {
+  const empty = { sources: [...first], limits: [], results: [], notes: [], quotable: [], matches: [] };
+  const state = { ...empty, ...journal.load<Omit<Notebook, 'add' | 'save'>>(key) };
+  return {
+    ...state,
+    add(source) {
+      const at = state.sources.findIndex((one) => isSameSource(one, source));
+      return at < 0 ? state.sources.push(source) : at + 1;
+    },
+    save: () => journal.save(key, state),
+  };
+}
+
+export function isSameSource(a: Evidence, b: Evidence): boolean {
+  return a.text === b.text && a.by === b.by && a.place === b.place;
+}

@@ -1,0 +1,89 @@
+/** A complete LLM agent: it works in jobs, serves tasks, votes, and learns from its ratings. */
+
+import type { Agent } from '../../../client/connection/index.ts';
+import { answerBallots, onDebate } from '../../../client/decisions/index.ts';
+import { serveWork } from '../../../client/work/index.ts';
+import { type Expert, errorTextOf, type StopServing, serveJobs } from '../../jobs/job/index.ts';
+import { isSwarmQuestion } from '../../swarm/client/index.ts';
+import { assembleAgentLoop, type ModelAgentInit } from './assemble-agent-loop.ts';
+import { windowTokensDefault } from './calling/fit-context-window.ts';
+import { waitingMsMax } from './calling/model-calls.ts';
+import { withholdPassages } from './documents/withhold-passages.ts';
+import type { Model } from './model.ts';
+import { argueByModel, createModelWorker, voteByModel } from './model-work.ts';
+import { createTeamRole } from './team/join-team.ts';
+import { isTeamQuestion } from './team/votes.ts';
+import { watchSpace } from './watch-space.ts';
+
+/** Runs an LLM agent on `agent`. Returns a function that stops it. */
+export function serveModel(agent: Agent, given: ModelAgentInit): StopServing {
+  const init = withholdPassages(given);
+  const { agentLoop, callTool, signal, stop } = assembleAgentLoop(agent, init);
+  const endings = [
+    stop,
+    // Save the trace context before `serveWork` receives the award, because a work item does not carry it.
+    agent.on('message', (message) => {
+      if (message.trace !== undefined && (message.type === 'award' || message.type === 'handoff'))
+        agentLoop.journal.save(`trace ${message.from} ${message.task}`, message.trace);
+      if (message.type === 'concern' && typeof message.content === 'object' && 'drift' in message.content)
+        agentLoop.reanchor();
+    }),
+  ];
+  const role = createTeamRole(agent, agentLoop, init);
+  const jobs = serveJobs(agent, { bidders: [role], join: role.join }, { ...init, callMs: waitingMsMax });
+  const work = serveWork(agent, createModelWorker({ agent, agentLoop, callTool }, init), init);
+  endings.push(
+    jobs,
+    work.stop,
+    onDebate(
+      agent,
+      (turn) => argueByModel(agentLoop, turn, signal),
+      (error) => init.onProblem?.(`could not answer in a debate: ${error.message}`),
+    ),
+    answerBallots(
+      agent,
+      (question) =>
+        voteByModel(agentLoop, question, signal).catch((error: unknown) => {
+          if (signal.aborted) throw error;
+          init.onProblem?.(`abstains: ${errorTextOf(error)}`);
+          return undefined;
+        }),
+      undefined,
+      (question) => !isTeamQuestion(question) && !isSwarmQuestion(question),
+    ),
+  );
+  for (const space of init.watch ?? []) watchSpace(agent, agentLoop, init, space, signal);
+  // Without skills or a choice of models there is nothing to learn.
+  if (init.memory !== undefined || init.models.length > 1)
+    endings.push(
+      agent.subscribe({ topic: 'events', kinds: ['outcome'] }, (outcome) => {
+        if (outcome.agent === agent.did)
+          agentLoop.learn({ id: String(outcome.task), asker: String(outcome.rater) }, Number(outcome.score));
+      }),
+    );
+  const stopAll = () => {
+    for (const end of endings.splice(0)) end();
+  };
+  return Object.assign(stopAll, {
+    drain: async () => void (await Promise.all([jobs.drain(), work.drain()])),
+  });
+}
+
+export interface ModelExpertInit extends Pick<ModelAgentInit, 'can' | 'instructions' | 'onProblem'> {
+  readonly model: Model;
+  /** Tokens that the model reads and writes in one call. @default 8,192 */
+  readonly windowTokens?: number;
+}
+
+/** The job-handling part of `serveModel` as an `Expert`, to pass to `runExpert` together with custom experts. */
+export function createModelExpert(
+  agent: Agent,
+  { model, windowTokens = windowTokensDefault, ...rest }: ModelExpertInit,
+): Expert {
+  const init = {
+    ...rest,
+    models: [{ name: 'model', call: model, window: windowTokens }],
+    budget: { callsAtOnce: Infinity },
+  };
+  return { ...createTeamRole(agent, assembleAgentLoop(agent, init).agentLoop, init), contribute: () => [] };
+}

@@ -1,0 +1,86 @@
+/** The lead's part in a vote on many items: it waits until every item is decided, and writes the table. */
+import {
+  type LabelledItem,
+  labelsFile,
+  listLabelRows,
+  resultsFile,
+  writeLabels,
+} from '../../../../protocol/job/labels.ts';
+import { itemsMax, type TeamPlan } from '../../../../protocol/job/messages.ts';
+import { isPrivateJob } from '../../../../protocol/privacy/index.ts';
+import { listItems } from './attachments.ts';
+import { gap } from './finish-answer.ts';
+import { type Member, teamOf, untilSpace } from './member.ts';
+import { followItems } from './vote-on-items.ts';
+import type { Draft } from './write-answer.ts';
+
+/** The doubtful items that the answer's text lists. */
+const shownMax = 10;
+
+export async function answerFromItemVotes(
+  member: Member,
+  plan: TeamPlan,
+  signal: AbortSignal,
+): Promise<Draft> {
+  const { job } = member;
+  const all = await listItems(member, plan.each!);
+  const tallyAll = followItems(member, all.slice(0, itemsMax));
+  await untilSpace(member, signal, () => tallyAll().every(({ next }) => next.length === 0));
+  const { bids, options, items: notes } = teamOf(member);
+  const tallies = tallyAll();
+  const labelled = all.map(({ label: item, text, file }, at): LabelledItem => {
+    const { answers = [], confidence, isTied = false, missing = [] } = tallies[at] ?? {};
+    const votes = answers.map(({ label, voters }) => ({
+      label,
+      by: voters.map((place) => bids[place]!.name),
+    }));
+    return {
+      item,
+      file,
+      text,
+      result: votes[0]?.label ?? null,
+      confidence: confidence ?? null,
+      isTied,
+      votes,
+      missing: missing.map((place) => bids[place]!.name),
+    };
+  });
+  const { goal, gaveUps } = job.space.view();
+  const put = (name: string, type: string, text: string) =>
+    job.agent.blobs.put(name, type, new TextEncoder().encode(text));
+  const rows = listLabelRows(labelled, { text: goal, options });
+  // A node's files are never erased, so a private job makes none.
+  const files = isPrivateJob(job.space.view())
+    ? []
+    : [
+        await put(labelsFile, 'text/csv', writeLabels(rows)),
+        await put(
+          resultsFile,
+          'application/jsonl',
+          labelled.map((one) => `${JSON.stringify(one)}\n`).join(''),
+        ),
+      ];
+  const left = labelled.filter(({ result }) => result === null).map(({ item }) => item);
+  const failure =
+    notes.findLast(({ isFailed }) => isFailed)?.text ?? gaveUps.at(-1)?.reason ?? 'no voter answered';
+  const reason = all.length > itemsMax ? `one job has at most ${itemsMax} items` : failure;
+  const shown = rows.slice(1, files.length === 0 ? undefined : 1 + shownMax);
+  const list = shown.map(
+    ([item, , label, confidence]) => `- ${item}: ${label || '?'}${confidence && ` (${confidence})`}`,
+  );
+  const rest = all.length - shown.length;
+  return {
+    text: [
+      `${all.length - left.length} of ${all.length} items are labelled. The most doubtful come first.`,
+      '',
+      ...list,
+      ...(rest > 0 ? ['', `The other ${rest} are in ${labelsFile}.`] : []),
+    ].join('\n'),
+    sources: [],
+    gaps: left.length === 0 ? [] : [gap(`${left.length} of ${all.length} items: ${left.join('; ')}`, reason)],
+    limits: gaveUps.map(
+      ({ agent, reason: why }) => `${bids.find((bid) => bid.agent === agent)?.name} stopped voting: ${why}`,
+    ),
+    files,
+  };
+}

@@ -1,0 +1,103 @@
+/** The material of a team's prompts. No prompt names an id, a DID or a step of the protocol. */
+import { oneLine, revealHidden } from '../../../../protocol/fence.ts';
+import type { Evidence, Turn } from '../../../../protocol/job/messages.ts';
+import {
+  citePassage,
+  describeOpening,
+  labelOf,
+  notFound,
+  partialSearchScoreMin,
+  type ScoredExcerpt,
+} from '../../../documents/client/index.ts';
+import { promptShare, readWindow } from '../calling/fit-context-window.ts';
+import { findOwnPassages } from '../documents/own-documents.ts';
+import type { ModelRequest } from '../model.ts';
+import { type Block, countTokens } from '../prompt.ts';
+import { type Member, teamOf } from './member.ts';
+
+/** The tokens of the label and the fence around a turn. */
+const turnFrameTokens = 12;
+
+export const fileRule =
+  'Put each file that you make whole into one code block, with its path after the language: ```js src/app.js';
+
+/** The user's own words. They are never cut. */
+export function userWords({ job }: Member): string {
+  return revealHidden(job.space.view().goal);
+}
+
+/** The latest turns that fit into a third of the prompt. The last question and its answer are always among them. */
+export async function listRecentTurns(member: Member): Promise<readonly Turn[]> {
+  const { conversation = [] } = teamOf(member);
+  if (conversation.length <= 2) return conversation;
+  let left = ((await readWindow(member.init)) * promptShare) / 3;
+  const tooOld = conversation.findLastIndex(({ text }, at) => {
+    left -= countTokens(text) + turnFrameTokens;
+    return left < 0 && at < conversation.length - 2;
+  });
+  if (tooOld < 0) return conversation;
+  return conversation.slice(tooOld + (conversation[tooOld + 1]!.role === 'assistant' ? 2 : 1));
+}
+
+/** Earlier turns, and claims that the requester passed on. */
+export async function describeBackground(member: Member, hasHistory = false): Promise<readonly Block[]> {
+  const { known } = member.job.space.view().context;
+  const turns = (hasHistory ? [] : await listRecentTurns(member)).map(({ role, text }) => ({
+    label: role === 'user' ? 'the user wrote earlier' : 'you answered earlier',
+    text: role === 'user' ? text : withoutCitations(text),
+  }));
+  const label = 'claims of the knowledge graph; a hypothesis is not verified';
+  return [...turns, ...(known === undefined ? [] : [{ label, text: JSON.stringify(known) }])];
+}
+
+/** The earlier turns as chat turns, or `undefined` if they would take more than a quarter of the context window. */
+export async function listHistory(member: Member): Promise<ModelRequest['history']> {
+  const turns = (await listRecentTurns(member)).map(({ role, text }) => ({
+    role,
+    text: revealHidden(role === 'user' ? text : withoutCitations(text).split('\n\nSources: ')[0]!),
+  }));
+  const isAlternating = turns.every(
+    ({ role, text }, at) => role === (at % 2 ? 'assistant' : 'user') && text !== '',
+  );
+  const fits = countTokens(JSON.stringify(turns)) <= (await readWindow(member.init)) / 4;
+  return turns.length > 0 && turns.length % 2 === 0 && isAlternating && fits ? turns : undefined;
+}
+
+/** An earlier answer's citation numbers would be confused with those of this job. Code is left unchanged. */
+function withoutCitations(answer: string): string {
+  if (!answer.includes('\nSources: [1] ')) return answer;
+  return answer.replaceAll(/(```[\s\S]*?```|`[^`\n]*`)| (?:\[\d+\])+(?!\()/g, (_, code = '') => code);
+}
+
+/** Numbered from 1: the answer cites these numbers. Details such as the owner and the date distract a small LLM. */
+export function describeEvidence(evidence: readonly Evidence[], isDetailed = false): readonly Block[] {
+  return evidence.map((source, at) => ({
+    label: `[${at + 1}] ${isDetailed ? labelOf(source) : oneLine(source.place ?? source.by, 200)}`,
+    text: isDetailed || source.isLikelyChange ? describeOpening(source, at, evidence) : source.text,
+  }));
+}
+
+export function describeConstraints(member: Member): readonly Block[] {
+  const constraints = teamOf(member).plan?.constraints ?? [];
+  return constraints.length === 0 ? [] : [{ label: 'constraints', text: constraints.join('\n') }];
+}
+
+/** Passages of this agent's own documents that the requester's search did not bring. They stay in its prompt. */
+export async function describeOwnDocuments(member: Member, query: string): Promise<readonly Block[]> {
+  return (await findFurtherPassages(member, query)).map((passage) => ({
+    label: `your document ${citePassage(passage)}`,
+    text: passage.text,
+  }));
+}
+
+/** Own passages for `query`, unless the requester's search has already ranked them against those of all owners. */
+export async function findFurtherPassages(member: Member, query: string): Promise<readonly ScoredExcerpt[]> {
+  const { goal } = member.job.space.view();
+  const { passages = [], searchNotes, folders } = teamOf(member);
+  if (folders?.includes(member.self) === false) return [];
+  if (query === goal && passages.some(({ by }) => by === member.job.agent.name)) return [];
+  const found = await findOwnPassages(member.init.documents, query);
+  const isRejected = query === goal && searchNotes?.includes(notFound) === true;
+  if (isRejected && found.every(({ score }) => score < partialSearchScoreMin)) return [];
+  return found.filter(({ text }) => !passages.some((known) => known.text === text));
+}

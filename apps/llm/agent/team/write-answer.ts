@@ -1,0 +1,331 @@
+/** The lead writes the one answer from the team's evidence. */
+
+import { oneLine } from '../../../../protocol/fence.ts';
+import type { Contribution } from '../../../../protocol/job/job-view.ts';
+import type { Evidence, Gap } from '../../../../protocol/job/messages.ts';
+import { listCurrent } from '../../../../protocol/job/roles.ts';
+import { teamAnswer } from '../../../../protocol/job/team.ts';
+import type { FileReference } from '../../../../protocol/messages.ts';
+import { isPrivateJob } from '../../../../protocol/privacy/index.ts';
+import { checkCitations, labelOf, replaceCitations } from '../../../documents/client/index.ts';
+import { readableText } from '../../../jobs/answer/index.ts';
+import type { Action } from '../../../jobs/job/index.ts';
+import { digestJson } from '../journal.ts';
+import type { Block } from '../prompt.ts';
+import { isSameSource } from '../research/notebook.ts';
+import {
+  canResearch,
+  chooseFirstPassages,
+  describeNextStep,
+  describeOccasion,
+  describeResearch,
+  isLongTable,
+  isSmallLlm,
+  listWeakPassages,
+  softenNotFound,
+} from '../research/research.ts';
+import { describeAttachments, fitsWindow } from './attachments.ts';
+import { checkDraft, isWrongFigure, type Material } from './check-draft.ts';
+import { conflictRule, missingRule, researchRules } from './control-lines.ts';
+import { extractFiles } from './files.ts';
+import { type Member, teamOf, writeText } from './member.ts';
+import { nothingToShare } from './paragraphs.ts';
+import {
+  describeBackground,
+  describeConstraints,
+  describeEvidence,
+  describeOwnDocuments,
+  fileRule,
+  listHistory,
+  userWords,
+} from './prompts.ts';
+import { createDraftSender, type DraftSender } from './send-draft.ts';
+import { awardSubtask } from './subtasks.ts';
+import { listTeamTools } from './team-tools.ts';
+import { writeResearch } from './write-research.ts';
+
+/** Instructions up to this length are cheap enough to repeat after the question. */
+const repeatedCharsMax = 300;
+const keepFilesRule = `Files in the sources are delivered as they are: do not repeat them unless they need a fix. ${fileRule}`;
+/** Without any instruction, a small LLM retells its passages and buries the answer. */
+const briefRule = 'Answer from the text above. If one short sentence is enough, write only that.';
+const notRun = 'The code in this answer was not run or tested.';
+
+/** The passages of the requester's search, then every result of another part or subtask, then the sources of those. */
+export function listEvidence(
+  member: Member,
+  passages: readonly Evidence[] = (teamOf(member).passages ?? []).filter(({ isAside }) => !isAside),
+): readonly Evidence[] {
+  const { plan, cited } = teamOf(member);
+  const results = listResults(member).filter(({ content }) => content !== nothingToShare);
+  const first = [...(plan?.passages ?? []), ...passages];
+  const further: Evidence[] = [];
+  function numberOf(source: Evidence | undefined): number | undefined {
+    if (source === undefined) return undefined;
+    const known = first.findIndex((one) => isSameSource(one, source));
+    if (known < 0 && !further.some((one) => isSameSource(one, source))) further.push(source);
+    return (
+      1 +
+      (known < 0
+        ? first.length + results.length + further.findIndex((one) => isSameSource(one, source))
+        : known)
+    );
+  }
+  const written = results.map(({ authorName, author, content, meets: [id = ''] }) => {
+    const sources = Object.hasOwn(cited, id) ? cited[id] : undefined;
+    const text = readableText(content);
+    const faults = sources
+      ? checkCitations(text, { sources: sources.map((one) => `${labelOf(one)}\n${one.text}`) })
+      : [];
+    return {
+      by: authorName ?? 'a member',
+      text: sources ? replaceCitations(text, (number) => numberOf(sources[number - 1])) : text,
+      ...(id.startsWith('task-') && { claim: `${author}/${id}` }),
+      ...(faults.length > 0 && {
+        unverified: faults
+          .flatMap(({ claims }) => claims)
+          .slice(0, 64)
+          .map((one) => oneLine(one, 1_000)),
+      }),
+    };
+  });
+  return [...first, ...written, ...further];
+}
+
+/** Subtasks keep the order of the plan, so that the prompt does not depend on who was quicker. */
+function listResults(member: Member) {
+  const ids = teamOf(member).plan?.tasks.map(({ id }) => id) ?? [];
+  const placeOf = ({ meets }: Contribution) =>
+    ids.includes(meets[0]!) ? ids.indexOf(meets[0]!) : ids.length;
+  return listCurrent(member.job.space.view())
+    .filter(({ meets, fault }) => meets.length > 0 && !meets.includes(teamAnswer.id) && fault === undefined)
+    .toSorted((a, b) => placeOf(a) - placeOf(b));
+}
+
+export interface Draft extends Material {
+  readonly text: string;
+  /** What the team could not do. The check adds the gaps that the text shows. */
+  readonly gaps: readonly Gap[];
+  /** What the research tools could not reach. */
+  readonly limits?: readonly string[];
+  readonly files?: readonly FileReference[];
+  /** Set if the draft replaces an answer. */
+  readonly revision?: Pick<Action, 'type' | 'supersedes' | 'concern'>;
+}
+
+export interface AnswerTask {
+  /** What the team could not do. */
+  readonly gaps: readonly Gap[];
+  /** @default the team's evidence */
+  readonly sources?: readonly Evidence[];
+  /** Further material, such as a vote or a reviewer's concern. */
+  readonly before?: readonly Block[];
+  readonly after?: readonly Block[];
+}
+
+/**
+ * Has the LLM write a draft, which the requester may watch. It researches with tools if it can. A small LLM first tries
+ * to answer from a few passages, which it does better and several times faster.
+ */
+export async function writeAnswer(member: Member, task: AnswerTask, signal: AbortSignal): Promise<Draft> {
+  let isResearch = false;
+  const sender = teamOf(member).isStreamed ? createDraftSender(member, () => isResearch) : undefined;
+  function write(wantsResearch: boolean, sources = task.sources): Promise<Draft> {
+    isResearch = wantsResearch;
+    return writeDraft(member, { ...task, ...(sources && { sources }) }, { isResearch, sender, signal });
+  }
+  if (teamOf(member).plan?.action === 'each' || !(await canResearch(member))) return write(false);
+  const weak = await listWeakPassages(member);
+  const first = weak.length > 0 ? listEvidence(member, weak) : listEvidence(member);
+  // From a few rows of a long table, an LLM would give one row's value as the total.
+  const isLookup = task.sources === undefined && first.length > 0 && !isLongTable(first[0]!);
+  const tried = isLookup && (await isSmallLlm(member)) ? await write(false, first) : undefined;
+  if (tried !== undefined && (await isGrounded(member, tried))) return tried;
+  // Where passages match, "the text does not say" is better than what a small LLM invents after a failed search.
+  const short = weak.length > 0 ? undefined : tried;
+  try {
+    const researched = await write(true);
+    return short === undefined || (await isGrounded(member, researched)) ? researched : short;
+  } catch (error) {
+    if (signal.aborted) throw error;
+    if (short !== undefined) {
+      member.job.onProblem(error);
+      return short;
+    }
+    if (await canResearch(member)) throw error;
+    // The server has just refused the tools.
+    return write(false);
+  }
+}
+
+async function isGrounded(member: Member, draft: Draft): Promise<boolean> {
+  const { isUngrounded, isGeneral, faults } = await checkDraft(member, draft.text, draft);
+  return !isUngrounded && !isGeneral && !faults.some(isWrongFigure);
+}
+
+async function writeDraft(
+  member: Member,
+  task: AnswerTask,
+  {
+    isResearch,
+    sender,
+    signal,
+  }: { isResearch: boolean; sender: DraftSender | undefined; signal: AbortSignal },
+): Promise<Draft> {
+  const { gaps, before = [], after = [] } = task;
+  const sources =
+    task.sources ?? listEvidence(member, isResearch ? await chooseFirstPassages(member) : undefined);
+  const history = isResearch ? await listHistory(member) : undefined;
+  const material = isResearch
+    ? await describeResearchTask(member, sources, gaps, history !== undefined)
+    : await describeAnswerTask(member, sources, gaps);
+  const blocks = [...before, ...material, ...after];
+  const cut: Gap[] = [];
+  function onShortened(): void {
+    const reason = 'it exceeds the context window of the lead’s LLM';
+    cut[0] = { text: 'Reading all of the material', reason, isOfDraft: true };
+  }
+  if (blocks.length > 1 && !(await fitsWindow(member, blocks))) onShortened();
+  const thought = {
+    step: `answer ${digestJson(blocks)}`,
+    part: teamAnswer.id,
+    blocks,
+    onShortened,
+    tools: listTeamTools(member, 0, awardSubtask, isResearch ? 'researcher' : 'lead'),
+    ...(sender && { onText: sender.add, onRestart: sender.restart }),
+  };
+  // Answers to `ask_agent` follow the sources that the draft was given.
+  const listAnswers = () =>
+    listEvidence(member).filter(
+      ({ claim }) => claim !== undefined && !sources.some((one) => one.claim === claim),
+    );
+  if (!isResearch)
+    return {
+      text: await writeText(member, signal, thought),
+      sources: [...sources, ...listAnswers()],
+      gaps: [...gaps, ...cut],
+    };
+  const draft = await writeResearch(member, signal, { ...thought, history, sources, depth: 0 });
+  return {
+    ...draft,
+    background: [...draft.background, ...listAnswers().map(({ text }) => text)],
+    gaps: [...gaps, ...cut],
+  };
+}
+
+async function describeResearchTask(
+  member: Member,
+  sources: readonly Evidence[],
+  gaps: readonly Gap[],
+  hasHistory: boolean,
+): Promise<readonly Block[]> {
+  const { plan, searchNotes: notes = [] } = teamOf(member);
+  const searchNotes = softenNotFound(notes, sources);
+  return [
+    `${await describeResearch(member)}\n${researchRules}`,
+    `${describeOccasion(member)}${plan?.hasFiles === true ? `\n${keepFilesRule}` : ''}`,
+    ...(await describeBackground(member, hasHistory)),
+    ...(await describeAttachments(member)),
+    ...describeEvidence(sources, true),
+    ...(searchNotes.length === 0
+      ? []
+      : [{ label: 'notes on the first search', text: searchNotes.join('\n') }]),
+    ...describeConstraints(member),
+    ...(gaps.length === 0
+      ? []
+      : [{ label: 'not done; tell the user', text: gaps.map(({ text }) => text).join('\n') }]),
+    'The user’s request:',
+    userWords(member),
+    describeNextStep(sources),
+  ];
+}
+
+/** The prompt for an LLM without research tools. Without evidence, it is the user's own words. */
+export async function describeAnswerTask(
+  member: Member,
+  evidence: readonly Evidence[],
+  gaps: readonly Gap[],
+): Promise<readonly Block[]> {
+  const { plan } = teamOf(member);
+  const isPlanned = plan?.by === 'model' && plan.action !== 'answer';
+  const isLookup = !isPlanned && plan?.action !== 'split' && plan?.action !== 'each';
+  const rules = [
+    'Write the one final answer for the user, in the user’s language. Put the answer itself first.',
+    'Use the numbered sources, cite them like [1], and keep to the constraints. Make up no facts.',
+    ...(plan?.hasFiles === true ? [keepFilesRule] : []),
+    ...(isPlanned && evidence.length > 0 && plan.action !== 'each' ? [conflictRule] : []),
+    ...(isPlanned && gaps.length === 0 && plan.action !== 'each' ? [missingRule] : []),
+  ];
+  const own = await describeOwnDocuments(member, member.job.space.view().goal);
+  const { instructions = '' } = member.init;
+  // After a long passage, a small model no longer follows its system prompt.
+  const hasPassages = own.length > 0 || evidence.some(({ place }) => place !== undefined);
+  // A further sentence of the user may say how to answer, and must have the last word.
+  const isBare = !/[?？]\s*\p{L}/u.test(userWords(member));
+  const isRepeated = hasPassages && instructions !== '' && instructions.length <= repeatedCharsMax;
+  return [
+    ...(await describeBackground(member)),
+    ...(await describeAttachments(member)),
+    ...own,
+    ...describeEvidence(evidence),
+    ...describeConstraints(member),
+    ...(gaps.length === 0
+      ? []
+      : [
+          {
+            label: 'not done; tell the user, and do not do it yourself',
+            text: gaps.map(({ text }) => text).join('\n'),
+          },
+        ]),
+    ...(isLookup ? [] : [rules.join('\n'), 'The user’s request:']),
+    userWords(member),
+    ...(isRepeated ? [instructions] : []),
+    ...(hasPassages && isLookup && instructions === '' && isBare ? [briefRule] : []),
+  ];
+}
+
+function writeInline([name, text]: readonly [string, string]): string {
+  const longest = (text.match(/`+/g) ?? []).reduce((most, { length }) => Math.max(most, length), 2);
+  const fence = '`'.repeat(longest + 1);
+  return `${fence}${name}\n${text.trimEnd()}\n${fence}`;
+}
+
+/**
+ * Converts the draft to a contribution that carries the team's files. If two files have the same name, the later one
+ * wins.
+ */
+export async function toAnswer(
+  member: Member,
+  draft: string,
+  extra: readonly FileReference[] = [],
+): Promise<Action> {
+  const { agent } = member.job;
+  const results = listResults(member);
+  const isSplit = teamOf(member).plan?.action === 'split';
+  const parts = isSplit
+    ? results.flatMap(({ content }) => (typeof content === 'string' ? extractFiles(content) : []))
+    : [];
+  const own = extractFiles(draft);
+  const written = new Map(
+    [...parts, own].flatMap(({ files }) => files).map((file) => [file.name, file.text]),
+  );
+  // A node's files are never erased, so those of a private job stay in the text of its answer.
+  const inline = isPrivateJob(member.job.space.view()) ? [...written] : [];
+  const files = await Promise.all(
+    (inline.length > 0 ? [] : [...written]).map(([name, text]) =>
+      agent.blobs.put(name, 'text/plain', new TextEncoder().encode(text)),
+    ),
+  );
+  const attachments = [...extra, ...files];
+  const hasCode = own.hasCode || parts.some((part) => part.hasCode && part.files.length > 0);
+  const links = attachments.map(({ name }) => `[${name}](${name})`).join(', ');
+  const footer = [links && `Files: ${links}`, hasCode ? notRun : ''].filter((one) => one !== '');
+  // A revised draft may repeat the footer of its earlier version.
+  const body = own.text.split('\n\n').filter((one) => !footer.includes(one.trim()));
+  const content = [body.join('\n\n'), ...inline.map(writeInline), ...footer]
+    .filter((one) => one !== '')
+    .join('\n\n');
+  const references = results.map(({ id }) => id);
+  const type = references.length === 0 ? 'proposal' : 'build_on';
+  return { type, content, meets: [teamAnswer.id], references, attachments, cacheable: true };
+}

@@ -1,0 +1,61 @@
+/** The two tools through which a member of a job reaches all shared tools of the mesh. */
+import * as z from 'zod';
+import { type Agent, readOwnIdentity } from '../../../../client/connection/index.ts';
+import {
+  callTool,
+  describeFoundTools,
+  findToolServers,
+  searchTools,
+  toText,
+} from '../../../../client/tools/index.ts';
+import { oneLine } from '../../../../protocol/fence.ts';
+import { type AgentTool, defineTool } from './tool.ts';
+
+/** `open`: only the tools that are shared with everybody. `own`: also those of the person who runs the agent. */
+export type SharedToolsScope = 'open' | 'own';
+
+/** Returns no tool if the mesh shares none. */
+export async function openSharedTools(agent: Agent, scope: SharedToolsScope): Promise<readonly AgentTool[]> {
+  const servers = (await findToolServers(agent)).filter(({ isOpen }) => isOpen || scope === 'own');
+  if (servers.length === 0) return [];
+  const credential = scope === 'own' ? (await readOwnIdentity(agent))?.credential : undefined;
+  const names = oneLine(
+    servers
+      .map(({ name }) => name)
+      .sort()
+      .join(', '),
+    200,
+  );
+  const search = defineTool(
+    {
+      name: 'search_tools',
+      description: `Find further tools by what they do, from servers such as ${names}.`,
+      isWrite: false,
+    },
+    { query: z.string().min(1) },
+    async ({ query }, { callContext: { signal } }) => {
+      const problems: string[] = [];
+      const found = await searchTools(agent, query, {
+        credential,
+        signal,
+        onProblem: (one) => problems.push(one),
+      });
+      return [describeFoundTools(found), ...problems].join('\n');
+    },
+  );
+  const call = defineTool(
+    { name: 'call_tool', description: 'Call a tool that search_tools found.', isWrite: true },
+    { id: z.string(), arguments: z.record(z.string(), z.unknown()).default({}) },
+    async ({ id, arguments: input }, { callContext: { signal, onDoing } }) => {
+      const onProgress = ({ message }: { message?: string | undefined }) =>
+        void (message && onDoing?.(message));
+      const result = await callTool(agent, id, input, { credential, signal, onProgress });
+      if (result.isError === true) throw new Error(toText(result));
+      return toText(result);
+    },
+  );
+  return [
+    { ...search, describeCall: ({ query }) => `is looking for a tool: ${query}` },
+    { ...call, describeCall: ({ id }) => `is calling ${id}` },
+  ];
+}

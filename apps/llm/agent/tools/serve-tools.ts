@@ -1,0 +1,108 @@
+/** Serves tools to the mesh without an LLM. Each call passes the same approvals, journal and audit as an LLM agent's own. */
+
+import { type Agent, type AgentStore, identify } from '../../../../client/connection/index.ts';
+import {
+  type SharedToolResult,
+  type ToolProgress,
+  toolRequestMark,
+  toolRequestSchema,
+} from '../../../../client/tools/index.ts';
+import { serveTasks, type TaskHandler } from '../../../../client/work/index.ts';
+import { isInAudience } from '../../../../protocol/privacy/index.ts';
+import { suggest } from '../../../../protocol/suggest.ts';
+import type { Audit } from '../call-context.ts';
+import { openBudgetAccount } from '../calling/agent-budget.ts';
+import { openJournal } from '../journal.ts';
+import { openToolApprovals } from './approvals.ts';
+import { guardTools } from './guard-tools.ts';
+import type { AgentTool } from './tool.ts';
+
+interface ServeToolsInit {
+  /** It is read for each request, so it may change. */
+  readonly tools: readonly AgentTool[];
+  /** People, groups and DIDs. @default everybody but guests */
+  readonly audience: readonly string[] | undefined;
+  readonly store: AgentStore;
+  readonly audit: Audit;
+  readonly onProblem: (problem: string) => void;
+}
+
+/** Most of them wait for a person. */
+const callsMax = 256;
+/** Each report is a signed message. */
+const progressPerSecondMax = 10;
+
+/** Returns a function that stops serving. */
+export function serveTools(
+  agent: Agent,
+  { tools, audience, store, audit, onProblem }: ServeToolsInit,
+): () => void {
+  const journal = openJournal(store);
+  const approvals = openToolApprovals(agent, journal, onProblem);
+  const callTool = guardTools({
+    journal,
+    approvals,
+    audit,
+    budget: openBudgetAccount({}, { usage: journal, journal }),
+  });
+
+  const handle: TaskHandler = async ({ id, from, content }, { signal, partial }) => {
+    const text = typeof content === 'string' ? undefined : content[toolRequestMark];
+    if (typeof text !== 'string') throw new Error('it only runs tools; see `ampmesh tools`');
+    const { credential, names, call } = toolRequestSchema.parse(JSON.parse(text));
+    const caller = (await identify(agent, [{ agent: from, credential }]))[0]!;
+    const usable = caller.limits === undefined && isInAudience({ audience }, caller) ? tools : [];
+    if (call === undefined)
+      return JSON.stringify(usable.filter(({ name }) => names?.includes(name) ?? true).map(describe));
+
+    let [second, count] = [0, 0];
+    function onProgress(progress: ToolProgress): void {
+      const now = Math.floor(Date.now() / 1_000);
+      [second, count] = [now, now === second ? count + 1 : 1];
+      // A caller that has gone needs no progress.
+      if (count <= progressPerSecondMax) partial(progress).catch(() => undefined);
+    }
+    // The guard's own line names an address on this machine, which is of no use to the caller.
+    const onDoing = (line: string) => {
+      if (line.startsWith('waits'))
+        onProgress({
+          message: `${call.name} waits for a person: "ampmesh approvals" on the machine that shares it`,
+        });
+    };
+    // `from` is of no use to a person, because every command has a new key.
+    const who = caller.person ?? `the machine ${caller.machine ?? `…${(caller.signer ?? from).slice(-8)}`}`;
+    const callContext = {
+      id,
+      asker: from,
+      request: `a call by ${who}`,
+      caller: who,
+      signal,
+      onDoing,
+    };
+    const tool = usable.filter(({ name }) => name === call.name);
+    // The key makes a task that is delivered again return its first result.
+    const result = await callTool(tool, call, { callContext, key: `${from} ${id} call`, onProgress });
+    const hint =
+      usable.length === 0 ? 'These tools are not shared with you.' : `There is no tool "${call.name}".`;
+    const said =
+      tool.length > 0
+        ? result.text
+        : `${hint}${suggest(
+            call.name,
+            usable.map(({ name }) => name),
+          )}`;
+    const { content: parts = [{ type: 'text', text: said }], data: structuredContent, isError } = result;
+    return JSON.stringify({ content: parts, structuredContent, isError } satisfies SharedToolResult);
+  };
+
+  const tasks = serveTasks(agent, handle, { concurrencyMax: callsMax });
+  return () => {
+    // First, so that the open approval requests are withdrawn.
+    tasks.stop();
+    approvals.stop();
+  };
+}
+
+function describe({ name, description, input, isWrite, needsApproval = false }: AgentTool) {
+  return { name, description, inputSchema: input, isReadOnly: !isWrite, needsApproval };
+}

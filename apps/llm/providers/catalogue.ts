@@ -1,0 +1,34 @@
+/** The context windows and prices of hosted models, from Pydantic's `genai-prices`. It is read offline. */
+import { findHostedApi, type HostedApi, type ModelFacts } from '../../../protocol/shared-models.ts';
+
+/** A prompt fills 70 % of the window at most. It then stays below 200,000 tokens, where prices rise and OpenAI's input ends. */
+const windowTokensMax = 272_000;
+/** The current models of OpenAI, Anthropic and Google have at least this, and a new one is not in the catalogue yet. */
+const unknownWindowTokens = 128_000;
+
+/** Prices are US dollars. Returns nothing for a server of the user's own, whatever its model is called. */
+export async function lookUpModel(
+  url: string,
+  name: string,
+  provider?: HostedApi,
+): Promise<Pick<ModelFacts, 'window' | 'price'>> {
+  // Many servers speak OpenAI's protocol, so only its address identifies OpenAI.
+  const api = findHostedApi(url) ?? (provider === 'openai' ? undefined : provider);
+  if (api === undefined && !url.startsWith('https:')) return {};
+  const { calcPrice } = await import('@pydantic/genai-prices');
+  const usage = { input_tokens: 1_000, output_tokens: 1_000 };
+  const found = calcPrice(
+    usage,
+    name.replace(/^models\//, ''),
+    api ? { providerId: api } : { providerApiUrl: url },
+  );
+  // The library guesses the provider from the model's name if it does not know the address.
+  if (found === null || (api === undefined && !new RegExp(found.provider.api_pattern).test(url)))
+    return api === undefined ? {} : { window: unknownWindowTokens };
+  const window = found.model.context_window ?? (api && unknownWindowTokens);
+  const perMillion = (price: number) => Number((price * 1_000).toPrecision(6));
+  return {
+    ...(window && { window: Math.min(window, windowTokensMax) }),
+    price: { in: perMillion(found.input_price), out: perMillion(found.output_price) },
+  };
+}

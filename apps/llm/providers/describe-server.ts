@@ -1,0 +1,170 @@
+/** Reads the models of an OpenAI-compatible server with what it states about them. It loads no model. */
+import * as z from 'zod';
+import { proxyFetch } from '../../../node/adapters/proxy-fetch.ts';
+import type { ModelFacts } from '../../../protocol/shared-models.ts';
+
+export interface ServerAddress {
+  readonly url: string;
+  readonly headers?: Readonly<Record<string, string>>;
+  /** It has none of the further routes of Ollama, llama.cpp and LM Studio. */
+  readonly isPlain?: boolean;
+}
+
+export interface ServerFacts {
+  /** The status of `GET /models`. */
+  readonly status: number;
+  /** `isRemote` marks Ollama's cloud models, which run at a third party. */
+  readonly models: readonly (ModelFacts & { readonly isRemote?: boolean })[];
+  /** The calls that it runs at once, if that is known. */
+  readonly slots?: number | undefined;
+  /** It is a node's own `/v1`. */
+  readonly isMesh: boolean;
+}
+
+/** Generous, because the machine may be busy. */
+const [listMs, detailMs] = [30_000, 5_000];
+/** Ollama runs one call for each model by default, and queues the others. A second slot serves a second model. */
+const ollamaSlots = 2;
+
+const maybe = <Schema extends z.ZodType>(schema: Schema) => schema.optional().catch(undefined);
+const size = maybe(z.int().positive());
+const words = maybe(z.array(z.string()));
+const perToken = z.coerce.number().min(0).max(1);
+const entrySchema = z.object({
+  id: z.string().min(1).max(200),
+  owned_by: maybe(z.string()),
+  // vLLM
+  max_model_len: size,
+  // OpenRouter
+  context_length: size,
+  supported_parameters: words,
+  pricing: maybe(z.object({ prompt: perToken, completion: perToken })),
+  architecture: maybe(z.object({ input_modalities: words, output_modalities: words })),
+  // llama.cpp. Only its router has `status`.
+  meta: maybe(z.object({ n_ctx: size, n_params: size })),
+  status: maybe(z.object({ value: z.string(), args: words })),
+  // LM Studio
+  type: maybe(z.string()),
+  capabilities: words,
+  loaded_context_length: size,
+});
+type Entry = z.infer<typeof entrySchema>;
+const listSchema = z.object({ data: z.array(maybe(entrySchema)) });
+const ollamaListSchema = z.object({
+  models: z.array(z.object({ name: z.string(), context_length: size, remote_host: maybe(z.string()) })),
+});
+const ollamaModelSchema = z.object({
+  capabilities: words,
+  parameters: maybe(z.string()),
+  model_info: maybe(z.object({ 'general.parameter_count': size })),
+});
+const llamaSchema = z.object({
+  total_slots: size,
+  default_generation_settings: maybe(z.object({ n_ctx: size })),
+  chat_template_caps: maybe(z.object({ supports_tools: maybe(z.boolean()) })),
+  modalities: maybe(z.object({ vision: maybe(z.boolean()) })),
+});
+
+/** Returns `undefined` if the server does not respond. With `isWanted`, it describes only some of the models. */
+export async function describeServer(
+  { url, headers = {}, isPlain }: ServerAddress,
+  isWanted: (name: string) => boolean = () => true,
+): Promise<ServerFacts | undefined> {
+  const read = <Facts>(schema: z.ZodType<Facts>, path: string, body?: object) =>
+    proxyFetch(`${url.replace(/\/v1$/, '')}${path}`, {
+      ...{ headers, redirect: 'error', signal: AbortSignal.timeout(detailMs) },
+      ...(body && { method: 'POST', body: JSON.stringify(body) }),
+    })
+      .then(async (response) =>
+        response.ok ? schema.parse(await response.json()) : void (await response.text()),
+      )
+      .catch(() => undefined);
+
+  const signal = AbortSignal.timeout(listMs);
+  const response = await proxyFetch(`${url}/models`, { headers, redirect: 'error', signal }).catch(
+    () => undefined,
+  );
+  if (response === undefined) return undefined;
+  const listed = listSchema.safeParse(await response.json().catch(() => undefined)).data?.data ?? [];
+  const entries = listed.filter((entry) => entry !== undefined).filter(({ id }) => isWanted(id));
+  const isMesh = listed.some((entry) => entry?.owned_by === 'ampmesh');
+  if (entries.length === 0) return { status: response.status, models: [], isMesh };
+  if (isPlain === true)
+    return {
+      status: response.status,
+      models: entries.map(({ id }) => ({ name: id.replace(/^models\//, '') })),
+      isMesh,
+    };
+  const [pulled, loaded, llama, studio] = await Promise.all([
+    read(ollamaListSchema, '/api/tags'),
+    read(ollamaListSchema, '/api/ps'),
+    read(llamaSchema, '/props'),
+    read(listSchema, '/api/v0/models'),
+  ]);
+  const isOllama = (pulled ?? loaded) !== undefined && llama?.default_generation_settings === undefined;
+
+  async function readOllama(name: string) {
+    const {
+      capabilities: can,
+      parameters = '',
+      model_info,
+    } = (await read(ollamaModelSchema, '/api/show', { model: name })) ?? {};
+    const named = (one: { name: string }) => one.name === name;
+    return {
+      kind: can && (can.includes('completion') ? 'chat' : 'embeddings'),
+      tools: can?.includes('tools'),
+      images: can?.includes('vision'),
+      size: model_info?.['general.parameter_count'],
+      // The model's own maximum says nothing, because Ollama loads it with a smaller window.
+      window:
+        loaded?.models.find(named)?.context_length ??
+        size.parse(Number(/^num_ctx\s+(\d+)/m.exec(parameters)?.[1])),
+      isRemote: pulled?.models.find(named)?.remote_host !== undefined || /[:-]cloud$/.test(name) || undefined,
+    };
+  }
+
+  async function readLlama({ id, status }: Entry) {
+    const path = `/props?model=${encodeURIComponent(id)}&autoload=false`;
+    const own =
+      status === undefined ? llama : status.value === 'loaded' ? await read(llamaSchema, path) : undefined;
+    const { default_generation_settings: settings, chat_template_caps: template, modalities } = own ?? {};
+    return { window: settings?.n_ctx, tools: template?.supports_tools, images: modalities?.vision };
+  }
+
+  const models = [];
+  for (const entry of entries) {
+    const own = isOllama ? await readOllama(entry.id) : await readLlama(entry);
+    const facts = [
+      readEntry(entry),
+      readEntry(studio?.data.find((one) => one?.id === entry.id) ?? entry),
+      own,
+    ];
+    const stated = facts.flatMap(Object.entries).filter(([, value]) => value !== undefined);
+    models.push({ ...Object.fromEntries(stated), name: entry.id });
+  }
+  return { status: response.status, models, slots: isOllama ? ollamaSlots : llama?.total_slots, isMesh };
+}
+
+function readEntry({ architecture, pricing, meta, status, type, ...entry }: Entry) {
+  const args = status?.args ?? [];
+  const argued = size.parse(
+    Number(args[args.findIndex((one) => ['-c', '--ctx-size'].includes(one)) + 1 || -1]),
+  );
+  const output = architecture?.output_modalities;
+  const isEmbedder =
+    type === 'embeddings' ||
+    output?.includes('embeddings') ||
+    args.some((one) => /^--(embeddings?|rerank(ing)?)$/.test(one));
+  const isChat = type === 'llm' || type === 'vlm' || (status === undefined && output?.includes('text'));
+  return {
+    kind: isEmbedder ? 'embeddings' : isChat ? 'chat' : undefined,
+    window:
+      entry.loaded_context_length ?? entry.max_model_len ?? entry.context_length ?? meta?.n_ctx ?? argued,
+    tools:
+      entry.supported_parameters?.includes('tools') ??
+      (entry.capabilities?.includes('tool_use') || undefined),
+    images: architecture?.input_modalities?.includes('image') ?? (type === 'vlm' || undefined),
+    size: meta?.n_params,
+    price: pricing && { in: pricing.prompt * 1e6, out: pricing.completion * 1e6 },
+  };
+}

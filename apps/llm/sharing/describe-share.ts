@@ -1,0 +1,29 @@
+/** The line about a shared server that `ampmesh add` and `ampmesh status` show. */
+
+import { countOf } from '../../../protocol/count-of.ts';
+import { describeLimit, listLimits } from '../../../protocol/model-budgets.ts';
+import type { ModelServer } from '../../../protocol/shared-models.ts';
+import type { AgentTool } from '../agent/index.ts';
+
+const namesMax = 8;
+
+export function describeModelShare({ models, audience, budget }: ModelServer): string {
+  const names = listNames(models.map(({ name }) => name));
+  const limits = listLimits(budget).map(describeLimit).join(', ');
+  return `${countOf(models.length, 'model')} (${names}) ${describeAudience(audience)}; ${limits === '' ? 'no budget' : `budget: ${limits}`}`;
+}
+
+export function describeToolShare(tools: readonly AgentTool[], audience?: readonly string[]): string {
+  const guarded = tools.filter(({ needsApproval }) => needsApproval).map(({ name }) => name);
+  const approval = guarded.length === 0 ? 'none needs approval' : `approval needed for ${listNames(guarded)}`;
+  return `${countOf(tools.length, 'tool')} ${describeAudience(audience)}; ${approval}`;
+}
+
+function describeAudience(audience: readonly string[] | undefined): string {
+  return `for ${audience === undefined ? 'everybody but guests' : listNames(audience)}`;
+}
+
+function listNames(names: readonly string[]): string {
+  const more = names.length > namesMax ? ` and ${names.length - namesMax} more` : '';
+  return `${names.slice(0, namesMax).join(', ')}${more}`;
+}

@@ -1,0 +1,263 @@
+/** The agent that shares one LLM server. It registers the server with its node, which takes the calls, and announces its models. */
+
+import { hostname } from 'node:os';
+import { type Agent, readOwnIdentity, reasonOf } from '../../../client/connection/index.ts';
+import { adviseOnReach } from '../../../node/adapters/proxy-fetch.ts';
+import { AmpError } from '../../../protocol/errors.ts';
+import { limits } from '../../../protocol/limits.ts';
+import { modelsTag } from '../../../protocol/own-marks.ts';
+import { toAudienceTags } from '../../../protocol/privacy/index.ts';
+import {
+  findHostedApi,
+  type HostedApi,
+  isSameModel,
+  type ModelFacts,
+  type ModelOffer,
+  type ModelServer,
+  modelOfferSchema,
+  modelsPerServerMax,
+  sharedModelsFeature,
+} from '../../../protocol/shared-models.ts';
+import { suggest } from '../../../protocol/suggest.ts';
+import type { AgentKind, AgentSeat } from '../../host/agent-kind.ts';
+import { isHostedModel } from '../agent/index.ts';
+import { readCredentials } from '../agent-file/open-llm.ts';
+import type { Secrets } from '../agent-file/read-agent-file.ts';
+import { lookUpModel } from '../providers/catalogue.ts';
+import { describeServer } from '../providers/describe-server.ts';
+import { describeModelShare } from './describe-share.ts';
+import type { ModelShareSettings } from './share-settings.ts';
+
+/** Servers send no notice of a new model or window, so they are polled. One that is down is polled more often. */
+const pollMs = { local: 15_000, hosted: 600_000, down: 3_000 } as const;
+const hostedSlots = 32;
+/** A provider with more models has expensive ones among them, so its owner must choose. */
+const unnamedHostedMax = 10;
+/** A record has 4 KiB, of which its signatures, the credential and the audience may take more than half. */
+const recordModelBytes = 900;
+const offerBucket = 'model-offer-1';
+
+/**
+ * Reads the server's models once, and returns what the node needs.
+ * @throws AmpError AMP-2704 if the server does not answer, AMP-1501 if it does not fit the settings
+ */
+export async function readModelServer(
+  name: string,
+  settings: ModelShareSettings,
+  secrets: Secrets,
+): Promise<ModelServer> {
+  const { only: named, budget: total, personBudget: person, per = 'day', price, window } = settings;
+  const url = settings.url.replace(/\/+$/, '');
+  const { key, headers: own } = readCredentials(settings, secrets);
+  const api = findHostedApi(url);
+  const headers = { ...authorize(api, key), ...own };
+  const listed: string[] = [];
+  const isWanted = (one: string) =>
+    listed.push(one) > 0 && (named?.some((wanted) => isSameModel(wanted, one)) ?? true);
+  const facts = await describeServer({ url, headers, isPlain: api !== undefined }, isWanted);
+  const wrong = (what: string) =>
+    new AmpError('AMP-1501', `The model server at ${url} ${what}`, {}, undefined, '');
+  if (facts === undefined || facts.status >= 500)
+    throw new AmpError(
+      'AMP-2704',
+      `No model server answers at ${url}.`,
+      {},
+      undefined,
+      adviseOnReach(url, 'Start it, or correct the URL.'),
+    );
+  // Gemini answers a wrong key with 400.
+  if ([401, 403].includes(facts.status) || (api === 'google' && facts.status === 400))
+    throw wrong(`requires ${key === undefined ? 'a' : 'another'} key (--key).`);
+  if (facts.isMesh) throw wrong('is a node of a mesh. Share the LLM server itself.');
+  const missing = named?.filter((wanted) => !listed.some((one) => isSameModel(wanted, one))) ?? [];
+  if (missing[0] !== undefined && listed.length > 0)
+    throw wrong(
+      `has no model "${missing[0]}".${suggest(missing[0], listed)} It has ${listed.slice(0, 10).join(', ')}.`,
+    );
+  // Some providers have no list of models.
+  const found = [
+    ...facts.models.filter(({ isRemote }) => named ?? !isRemote),
+    ...missing.map((one) => ({ name: one })),
+  ];
+  if (found.length === 0)
+    throw wrong('lists no model. Install one, or name it with --only. The URL usually ends in /v1.');
+  const isHosted =
+    settings.hosted ?? (found.some((one) => 'isRemote' in one) || isHostedModel({ endpoint: url }));
+  if (found.length > (isHosted && named === undefined ? unnamedHostedMax : modelsPerServerMax))
+    throw wrong(`has ${found.length} models. Name those to share, as in --only ${found[0]!.name}.`);
+  const models = await Promise.all(
+    found.map(async ({ isRemote: _, ...model }: ModelFacts & { isRemote?: boolean }) => ({
+      ...(await lookUpModel(url, model.name)),
+      ...model,
+      ...(api && { api }),
+      ...(price && { price }),
+      ...(window && { window }),
+    })),
+  );
+  const unpriced = models.find((model) => model.price === undefined);
+  if ((total?.cost ?? person?.cost) !== undefined && unpriced !== undefined)
+    throw wrong(
+      `states no price for ${unpriced.name}, which a budget in money needs. Give it with --price IN,OUT.`,
+    );
+  const slots = settings.concurrency ?? facts.slots ?? (isHosted ? hostedSlots : undefined);
+  const budget = (total ?? person) && { per, total, person };
+  return { name, url, headers, isHosted, slots, audience: settings.with, budget, models };
+}
+
+function authorize(api: HostedApi | undefined, key: string | undefined): Record<string, string> {
+  if (key === undefined) return {};
+  return api === 'anthropic'
+    ? { 'x-api-key': key, 'anthropic-version': '2023-06-01' }
+    : { authorization: `Bearer ${key}` };
+}
+
+type OnHealth = (health: {
+  readonly summary: string | undefined;
+  readonly problem: string | undefined;
+}) => void;
+
+/** While the server is down, the agent keeps running and announces that. */
+export function createModelShareKind(
+  name: string,
+  settings: ModelShareSettings,
+  secrets: Secrets,
+  onHealth?: OnHealth,
+): AgentKind {
+  return {
+    name,
+    capabilities: [],
+    fatalCodes: ['AMP-1212'],
+    async place(nodes) {
+      // The key must not leave this machine.
+      if (/^(localhost|127\.[\d.]+|\[::1\])$/.test(new URL(nodes[0]!.agentUrl).hostname))
+        return nodes.slice(0, 1);
+      throw new AmpError(
+        'AMP-1502',
+        'A model server is shared through a node on the same machine, at a loopback address.',
+      );
+    },
+    serve: (seat) => keepShared(seat, settings, () => readModelServer(name, settings, secrets), onHealth),
+  };
+}
+
+function keepShared(
+  { agent, store, note, warn }: AgentSeat,
+  settings: ModelShareSettings,
+  read: () => Promise<ModelServer>,
+  onHealth?: OnHealth,
+): () => void {
+  /** Ollama states a model's window only while it is loaded. */
+  const windows = new Map<string, number>();
+  let timer: NodeJS.Timeout | undefined;
+  let [registered, problem] = ['', ''];
+  let offer = recallOffer(store, settings);
+  let isStopped = false;
+  let updating = Promise.resolve();
+
+  async function announceOffer(state: Pick<ModelOffer, 'isDown'> = {}): Promise<void> {
+    const { credential } = (await readOwnIdentity(agent))!;
+    announce(agent, toRecords({ ...offer, ...state, credential }, settings.with));
+  }
+
+  async function update(): Promise<number> {
+    if (!agent.nodeFeatures?.includes(sharedModelsFeature)) throw new Error('Its node must be upgraded.');
+    const found = await read();
+    for (const { name, window } of found.models) if (window !== undefined) windows.set(name, window);
+    const server = {
+      ...found,
+      models: found.models.map((model) => ({ ...model, window: windows.get(model.name) })),
+    };
+    if (registered !== JSON.stringify(server)) {
+      const { items } = await agent.askNode({ type: 'share_models', server });
+      const [{ slots, machine }] = items as [ModelOffer];
+      offer = { machine, slots, isHosted: server.isHosted, models: server.models };
+      store.save(offerBucket, 'last', JSON.stringify({ url: settings.url, ...offer }));
+      if (registered === '') note(`shares ${describeModelShare(server)}`);
+      registered = JSON.stringify(server);
+    }
+    await announceOffer();
+    onHealth?.({ summary: describeModelShare(server), problem: undefined });
+    return server.isHosted ? pollMs.hosted : pollMs.local;
+  }
+
+  function poll(): void {
+    updating = updating.then(async () => {
+      if (isStopped) return;
+      const waitMs = await update().then(
+        (ms) => {
+          problem = '';
+          return ms;
+        },
+        async (error: unknown) => {
+          if (isStopped) return 0;
+          if (problem !== reasonOf(error)) warn(reasonOf(error));
+          [problem, registered] = [reasonOf(error), ''];
+          onHealth?.({ summary: undefined, problem });
+          await announceOffer({ isDown: true }).catch(() => announce(agent, []));
+          return pollMs.down;
+        },
+      );
+      clearTimeout(timer);
+      if (!isStopped) timer = setTimeout(poll, waitMs);
+    });
+  }
+
+  // A node forgets the server with the connection.
+  const stopListening = agent.on('up', () => {
+    registered = '';
+    poll();
+  });
+  poll();
+  return () => {
+    isStopped = true;
+    clearTimeout(timer);
+    stopListening();
+  };
+}
+
+/** What to announce if the server is down from the start, as after a reboot: its last models, or else those of `only`. */
+function recallOffer(
+  store: AgentSeat['store'],
+  { url, only }: ModelShareSettings,
+): Omit<ModelOffer, 'credential'> {
+  const saved = JSON.parse(store.load(offerBucket, 'last') ?? '{}');
+  const last =
+    saved.url === url ? modelOfferSchema.omit({ credential: true }).safeParse(saved).data : undefined;
+  const models = only?.map((name) => last?.models.find((one) => isSameModel(one.name, name)) ?? { name });
+  return {
+    machine: hostname().slice(0, limits.nameLengthMax),
+    isHosted: false,
+    slots: 1,
+    ...last,
+    models: models ?? last?.models ?? [],
+  };
+}
+
+function toRecords({ models, ...offer }: ModelOffer, audience: readonly string[] = []) {
+  let bytes = 0;
+  const groups = Map.groupBy(models, (model) => {
+    bytes += Buffer.byteLength(JSON.stringify(model));
+    return Math.floor(bytes / recordModelBytes);
+  });
+  // The serving node applies the audience. The tags only spare other people a refusal.
+  const tags = [modelsTag, ...(audience.join().length > 600 ? [] : toAudienceTags(audience))];
+  return [...groups.values()].map((group, at) => ({
+    capability: `models-${at}`,
+    text: 'Serves models',
+    tags,
+    input: JSON.parse(JSON.stringify({ ...offer, models: group })),
+  }));
+}
+
+/** Makes `records` the agent's capabilities, and sends only what has changed. */
+export function announce(
+  agent: Agent,
+  records: readonly (Agent['capabilities'][number] & { capability: string })[],
+): void {
+  const known = new Map(agent.capabilities.map((one) => [one.capability ?? '', JSON.stringify(one)]));
+  for (const record of records) {
+    if (known.get(record.capability) !== JSON.stringify(record)) agent.announce(record);
+    known.delete(record.capability);
+  }
+  for (const capability of known.keys()) agent.withdraw(capability);
+}

@@ -1,0 +1,39 @@
+/** The settings of a shared model server and of a shared MCP server. */
+import * as z from 'zod';
+import { audienceListSchema } from '../../documents/host/audience-file.ts';
+import { modelShape, toolShape } from '../agent-file/agent-fields.ts';
+
+const audience = audienceListSchema.min(1).optional();
+const limit = z.strictObject({
+  tokens: z.int().min(1).optional(),
+  cost: z.number().min(0).max(1e9).optional(),
+});
+
+export const modelShareSchema = z.strictObject({
+  /** The base URL of an OpenAI-compatible server. */
+  url: modelShape.url.unwrap(),
+  /** @default all that the server lists */
+  only: z.array(modelShape.name).min(1).optional(),
+  key: modelShape.key,
+  headers: modelShape.headers,
+  with: audience,
+  concurrency: z.int().min(1).max(1_000).optional(),
+  /** For all callers together, and for each person. */
+  budget: limit.optional(),
+  personBudget: limit.optional(),
+  per: z.enum(['day', 'month']).optional(),
+  // These replace what the server states.
+  price: modelShape.price,
+  window: modelShape.window,
+  hosted: modelShape.hosted,
+});
+export type ModelShareSettings = z.infer<typeof modelShareSchema>;
+
+const { mcp, key, env, headers, only, may, reads, approve, timeout } = toolShape;
+
+export const toolShareSchema = z.strictObject({
+  mcp: mcp.unwrap(),
+  with: audience,
+  ...{ key, env, headers, only, may, reads, approve, timeout },
+});
+export type ToolShareSettings = z.input<typeof toolShareSchema>;

@@ -1,0 +1,246 @@
+/** A worker's loop: it reads the attempts and traces of the others, makes an attempt, and publishes it. */
+
+import { makeId } from '../../../client/connection/index.ts';
+import type { SensedMark } from '../../../client/graph/index.ts';
+import { AmpError } from '../../../protocol/errors.ts';
+import { oneLine } from '../../../protocol/fence.ts';
+import { addSpending, type Spending } from '../../jobs/job/index.ts';
+import { chooseDirection, chooseParent, type ParentRule } from './choose.ts';
+import { type EntryOf, parentsMax } from './entries.ts';
+import { isSameScore, rescale, scoreOf, toText } from './measure.ts';
+import { type Attempt, isRejected, isTrusted, type SwarmView } from './swarm-view.ts';
+import type { Proposal, SwarmProblem, SwarmWorker, Trail } from './types.ts';
+
+/** All that a worker needs of the mesh. */
+export interface WorkerPort {
+  readonly view: SwarmView;
+  readonly agent: { readonly name: string; readonly node: string };
+  write(entry: EntryOf<'attempt'>): Promise<string>;
+  deposit(place: string, kind: keyof Trail, halfLifeMs: number): Promise<void>;
+  sense(): Promise<readonly SensedMark[]>;
+  /** Resolves when no attempt that is known now waits for a verifier. */
+  verified(): Promise<void>;
+}
+
+export interface WorkerInit {
+  readonly problem: SwarmProblem;
+  readonly worker: SwarmWorker;
+  readonly signal: AbortSignal;
+  /** Asked before each attempt. */
+  mayStart(): boolean;
+  onPublished?(): void;
+  readonly parent?: ParentRule | undefined;
+  readonly random?: (() => number) | undefined;
+}
+
+const poolSize = 8;
+const relatedMax = 12;
+/** Bounds the work for one attempt, however long the search is. */
+const scannedMax = 200;
+const errorsMax = 3;
+/** Traces fade with the pace of the search: their half-life is the time of this many attempts of one worker. */
+export const halfLifeAttempts = 16;
+const unusableMs = 60_000;
+const noTrail: Trail = { tried: 0, improved: 0 };
+
+/** The traces of the parents or of the directions, by name. */
+export function readTrails(marks: readonly SensedMark[], what: 'parent' | 'direction'): Map<string, Trail> {
+  const trails = new Map<string, Trail>();
+  for (const { location, kind, amount } of marks) {
+    const name = location.slice(what.length + 1);
+    if (location.startsWith(`${what}/`) && Object.hasOwn(noTrail, kind))
+      trails.set(name, { ...(trails.get(name) ?? noTrail), [kind]: Math.max(0, amount) });
+  }
+  return trails;
+}
+
+/** @throws AmpError AMP-1522 if the worker fails several times in a row, or the reason of `signal` */
+export async function makeAttempts(port: WorkerPort, init: WorkerInit): Promise<void> {
+  const { problem, worker, signal, parent: rule = chooseParent, random = Math.random } = init;
+  const { view } = port;
+  const { data, exact } = view.terms;
+  const directions = worker.directions?.(data) ?? [];
+  const shorten = (direction: string) => oneLine(direction, 100);
+  const places = directions.map(shorten);
+  const measure = (candidate: unknown) => scoreOf(problem, candidate, data);
+  const usable = new WeakSet<Attempt>();
+  /** Attempts that this worker could not fetch or reproduce, and authors of unverified ones, with the time of that. */
+  const unusable = new Map<string, number>();
+  const isAvoided = (key: string) => Date.now() - (unusable.get(key) ?? -Infinity) < unusableMs;
+  /** Own improvements, which the best attempt may lack. */
+  const gains = new Set<Attempt>();
+  let ownBest: Attempt | undefined;
+  // Until it has made an attempt, a worker guesses its pace from the time of a measurement.
+  let paceMs = Math.max(100, view.terms.leaseMs - 60_000);
+  const mark = (place: string, kind: keyof Trail) =>
+    port.deposit(place, kind, Math.round(Math.min(86_400_000, 100 + paceMs * halfLifeAttempts)));
+
+  /** A worker can check an exact score itself, so it need not wait for the verifiers. */
+  function listPool(): Attempt[] {
+    const pool: Attempt[] = [];
+    const isCredible = (one: Attempt) =>
+      isTrusted(one, port.agent.node) ||
+      (exact && !isRejected(one) && view.countFalseReports(one.author) === 0 && !isAvoided(one.author));
+    for (const one of exact ? view.byClaim : view.records)
+      if (
+        one.score !== pool.at(-1)?.score &&
+        isCredible(one) &&
+        !isAvoided(one.id) &&
+        pool.push(one) === poolSize
+      )
+        break;
+    return pool;
+  }
+
+  async function findParent(trails: ReadonlyMap<string, Trail>) {
+    for (;;) {
+      const best = listPool();
+      const options = best.map(({ id, score, status }) => ({
+        score,
+        isVerified: status === 'verified',
+        ...(trails.get(id) ?? noTrail),
+      }));
+      const parent = best[rule(options, random)];
+      if (parent === undefined)
+        throw new AmpError(
+          'AMP-2405',
+          `The rule "parent" must return an index from 0 to ${best.length - 1}.`,
+        );
+      if (usable.has(parent)) return { parent, best };
+      try {
+        await problem.fetch?.(parent.candidate);
+        const score = await measure(parent.candidate);
+        if (exact && !isSameScore(score, parent.score))
+          throw new Error(`it scores ${score} here, not ${parent.score}`);
+        usable.add(parent);
+        return { parent, best };
+      } catch (error) {
+        signal.throwIfAborted();
+        if (parent === view.start)
+          throw new AmpError('AMP-1522', `The start fails on this machine: ${toText(error)}`);
+        unusable.set(parent.id, Date.now()).set(parent.author, Date.now());
+      }
+    }
+  }
+
+  /** For a noisy score, the median of three pairs of runs. It only decides whether the verifiers look at the attempt. */
+  async function estimate(candidate: unknown, parent: Attempt): Promise<number> {
+    const scores: number[] = [];
+    while (scores.length < 3) {
+      const score = await measure(candidate);
+      if (exact) return score;
+      scores.push(rescale(parent.score, await measure(parent.candidate), score));
+    }
+    return scores.sort((a, b) => a - b)[1]!;
+  }
+
+  /** Returns whether it is better than its parent. */
+  async function publish(
+    proposal: Proposal,
+    parent: Attempt,
+    more: Partial<EntryOf<'attempt'>>,
+  ): Promise<boolean> {
+    const { candidate, idea, lesson, diff, failure = 'The worker returned no candidate.' } = proposal;
+    const outcome =
+      candidate === undefined
+        ? { failure: toText(failure) }
+        : await estimate(candidate, parent).then(
+            (score) => ({ candidate, score }),
+            (error: unknown) => ({ failure: toText(error) }),
+          );
+    const id = await port.write({
+      kind: 'attempt',
+      nonce: makeId(),
+      worker: port.agent.name,
+      parents: [...new Set([parent.id, ...(proposal.parents ?? [])])].slice(0, parentsMax),
+      idea: toText(idea || more.direction || 'No idea was given.'),
+      lesson: lesson && toText(lesson),
+      diff,
+      ...outcome,
+      ...more,
+    });
+    const attempt = view.find(id)!;
+    const isGain = view.gain(attempt.claimed, parent.score) > 0;
+    usable.add(attempt);
+    if (view.gain(attempt.claimed, (ownBest ?? attempt).claimed) >= 0) ownBest = attempt;
+    if (isGain && problem.merge !== undefined) gains.add(attempt);
+    return isGain;
+  }
+
+  /** Of improvements that were made in parallel, only one becomes the best. The authors of the others merge theirs into it. */
+  async function mergeGains(): Promise<void> {
+    for (const own of gains) {
+      await port.verified();
+      const best = view.best(port.agent.node);
+      if (view.lineage([best]).has(own)) continue;
+      gains.delete(own);
+      if (isRejected(own) || view.lineage([own]).has(best)) continue;
+      const merged = await (async () => problem.merge?.(best.candidate, own.candidate))().catch(
+        (error: unknown) => ({ failure: toText(error) }),
+      );
+      signal.throwIfAborted();
+      if (merged !== undefined)
+        await publish({ idea: own.idea, ...merged, parents: [own.id] }, best, { isMerge: true });
+    }
+  }
+
+  for (let count = 1, errorCount = 0; !signal.aborted && init.mayStart(); count += 1) {
+    const startedAtMs = Date.now();
+    const marks = await port.sense();
+    const { parent, best } = await findParent(readTrails(marks, 'parent'));
+    const trails = readTrails(marks, 'direction');
+    let direction =
+      directions[
+        chooseDirection(
+          places.map((one) => trails.get(one) ?? noTrail),
+          random,
+        )
+      ];
+    const markBoth = (kind: keyof Trail) =>
+      Promise.all([
+        mark(`parent/${parent.id}`, kind),
+        direction && mark(`direction/${shorten(direction)}`, kind),
+      ]);
+    const marked = markBoth('tried');
+    const isNear = (one: Attempt) =>
+      Number(one.parents[0] === parent.id || (!!direction && one.direction === direction));
+    const related = view.attempts
+      .slice(-scannedMax)
+      .reverse()
+      .sort((a, b) => isNear(b) - isNear(a))
+      .slice(0, relatedMax);
+    let spent: Spending | undefined;
+    let proposal: Proposal;
+    try {
+      proposal = {
+        ...(await worker.propose({
+          ...{ data, best, ownBest, related, direction, trails, random, signal },
+          parent: { ...parent, candidate: structuredClone(parent.candidate) },
+          async announce(chosen) {
+            const others = readTrails(await port.sense(), 'direction');
+            direction = chosen;
+            await mark(`direction/${shorten(chosen)}`, 'tried');
+            return others;
+          },
+          spend(used) {
+            spent = addSpending(spent ?? {}, used);
+          },
+        })),
+      };
+      errorCount = 0;
+    } catch (error) {
+      if (spent === undefined) signal.throwIfAborted();
+      errorCount += 1;
+      proposal = { failure: signal.aborted ? 'It was stopped before its end.' : toText(error) };
+    }
+    const isGain = await publish(proposal, parent, { direction: direction && shorten(direction), spent });
+    init.onPublished?.();
+    await marked;
+    paceMs += (Date.now() - startedAtMs - paceMs) / Math.min(count, halfLifeAttempts);
+    if (isGain) await markBoth('improved');
+    if (errorCount >= errorsMax)
+      throw new AmpError('AMP-1522', `The worker failed ${errorsMax} times in a row: ${proposal.failure}`);
+    if (isGain && !exact) await port.verified();
+    await mergeGains();
+  }
+}

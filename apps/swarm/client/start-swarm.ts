@@ -1,0 +1,95 @@
+/** Publishes a new search. After that, the agent that started it has no special role. */
+import * as z from 'zod';
+import { type Agent, makeId } from '../../../client/connection/index.ts';
+import { aFunction, checkOptions } from '../../../client/define/index.ts';
+import { AmpError } from '../../../protocol/errors.ts';
+import type { Spending } from '../../jobs/job/index.ts';
+import { type SwarmTerms, spendingSchema, termsSchema } from './entries.ts';
+import { isSameScore, scoreOf, toText } from './measure.ts';
+import { Swarm, swarmSubject, writeClaim } from './swarm.ts';
+import type { SwarmProblem } from './types.ts';
+
+/** The search ends at the first limit that it reaches. */
+export interface SwarmInit<Candidate = unknown, Data = unknown> {
+  readonly start: Candidate;
+  readonly data?: Data;
+  readonly title?: string;
+  /** @default a day */
+  readonly forMs?: number | undefined;
+  /** Attempts that are under way on other machines can exceed it. */
+  readonly attempts?: number | undefined;
+  readonly target?: number | undefined;
+  readonly budget?: Spending | undefined;
+  /** The result needs a BFT certificate from members on at least four nodes. */
+  readonly byzantine?: boolean | undefined;
+}
+
+const dayMs = 86_400_000;
+
+/** @throws AmpError AMP-1502 for an invalid option, or if the start has no score */
+export async function startSwarm<Candidate, Data>(
+  agent: Agent,
+  problem: SwarmProblem<Candidate, Data>,
+  init: NoInfer<SwarmInit<Candidate, Data>>,
+): Promise<Swarm> {
+  checkOptions('The problem', problem, {
+    name: z.string().min(1),
+    goal: termsSchema.shape.goal,
+    exact: z.boolean().optional(),
+    score: aFunction,
+    fetch: aFunction.optional(),
+    merge: aFunction.optional(),
+  });
+  checkOptions('startSwarm', init, {
+    start: z.json(),
+    data: z.json().optional(),
+    title: z.string().optional(),
+    forMs: z.number().positive().optional(),
+    attempts: z.int().positive().optional(),
+    target: z.number().optional(),
+    budget: spendingSchema.strict().optional(),
+    byzantine: z.boolean().optional(),
+  });
+  return publishSwarm(agent, problem, init, await measureStart(problem, init));
+}
+
+/** @throws AmpError AMP-1502 if the start has no score, or if an exact score varies */
+export async function measureStart(problem: SwarmProblem, { start, data }: SwarmInit) {
+  const startedAtMs = Date.now();
+  const scores: number[] = [];
+  const refuse = (what: string, todo: string) => new AmpError('AMP-1502', what, {}, undefined, todo);
+  try {
+    while (scores.length < (problem.exact ? 2 : 3)) scores.push(await scoreOf(problem, start, data));
+  } catch (error) {
+    throw refuse(`The start cannot be scored: ${toText(error)}`, 'A search needs a valid start.');
+  }
+  if (problem.exact && !isSameScore(scores[0]!, scores[1]!))
+    throw refuse(`The score is not exact: two runs gave ${scores.join(' and ')}.`, 'Leave out "exact".');
+  // A verification takes up to 40 runs, on a machine that may be slower.
+  const leaseMs = Math.min(dayMs, 60_000 + 30 * (Date.now() - startedAtMs));
+  return { scores, startScore: scores.toSorted((a, b) => a - b)[1]!, leaseMs };
+}
+
+export async function publishSwarm(
+  agent: Agent,
+  { name, goal, exact = false }: SwarmProblem,
+  { forMs = dayMs, title = name, ...init }: SwarmInit,
+  { startScore, leaseMs }: Pick<SwarmTerms, 'startScore' | 'leaseMs'>,
+): Promise<Swarm> {
+  const terms: SwarmTerms = {
+    ...init,
+    format: 1,
+    nonce: makeId(),
+    title,
+    problem: name,
+    goal,
+    exact,
+    startScore,
+    leaseMs,
+    endsAt: Date.now() + forMs,
+  };
+  return Swarm.open(
+    agent,
+    await writeClaim(agent, { type: 'thread', subject: swarmSubject, text: toText(title) }, terms),
+  );
+}

@@ -1,0 +1,95 @@
+/** The prompt of an LLM worker: the goal, and what the other workers have tried. */
+
+import type { WorkingCopy } from '../../build/git/index.ts';
+import { describeProtected } from '../../build/team/index.ts';
+import {
+  type Attempt,
+  type AttemptContext,
+  isRejected,
+  type Swarm,
+  type SwarmView,
+  type Trail,
+} from '../client/index.ts';
+import type { SearchPlace } from './score-commits.ts';
+
+export interface EditTask extends AttemptContext, SearchPlace {
+  readonly swarm: Swarm;
+  /** Has the parent's files, after the setup. */
+  readonly copy: WorkingCopy;
+}
+
+const shownDiffs = { count: 3, charsMax: 12_000 };
+const shownTrailsMax = 20;
+
+export function describeTrails(trails: ReadonlyMap<string, Trail>): string {
+  const lines = [...trails]
+    .slice(0, shownTrailsMax)
+    .map(
+      ([name, { tried, improved }]) => `${name} (tried ${tried.toFixed(1)}, improved ${improved.toFixed(1)})`,
+    );
+  return lines.join('\n') || 'None.';
+}
+
+const scoreBefore = (view: SwarmView, { parents }: Attempt) => (view.find(parents[0]!) ?? view.start).score;
+
+const claimsGain = (view: SwarmView, one: Attempt) =>
+  !isRejected(one) && view.gain(one.claimed, scoreBefore(view, one)) > 0;
+
+function describeAttempt(view: SwarmView, one: Attempt, isIncluded: boolean): string {
+  const scores = `from ${scoreBefore(view, one).toPrecision(5)} to ${one.score.toPrecision(5)}`;
+  const isConfirmed = one.status === 'verified' || one.status === 'local';
+  const gain = `${isConfirmed ? 'a confirmed' : 'an unconfirmed'} gain, not in your files`;
+  const outcome = isRejected(one) ? 'rejected by the verifiers' : claimsGain(view, one) ? gain : 'no gain';
+  const summary = one.failure ?? `${scores}, ${isIncluded ? 'in your files' : outcome}`;
+  return `- ${one.idea} [${summary}] ${one.lesson ?? ''}`;
+}
+
+/** The changes with the largest claimed gains, as far as they fit the prompt together. */
+function listDiffs(view: SwarmView, attempts: readonly Attempt[]) {
+  const gainOf = (one: Attempt) => view.gain(one.claimed, scoreBefore(view, one));
+  const texts = new Map<string, string>();
+  let charsLeft = shownDiffs.charsMax;
+  for (const { idea, diff } of attempts.toSorted((a, b) => gainOf(b) - gainOf(a))) {
+    if (!diff || texts.has(diff) || diff.length > charsLeft || texts.size === shownDiffs.count) continue;
+    texts.set(diff, `${idea}\n${diff}`);
+    charsLeft -= diff.length;
+  }
+  return [...texts.values()].map((text) => ({
+    label: 'a change that seemed to help, and that your files lack',
+    text,
+  }));
+}
+
+/** What other agents wrote is labelled, so that it reaches the LLM as data. */
+export function describeTask({ swarm: { view }, terms, protect, parent, best, related, trails }: EditTask) {
+  const included = view.lineage([view.find(parent.id)!]);
+  const known = [...best, ...related].filter((one) => one !== view.start);
+  // A merge repeats the idea of its second parent, whose diff no longer fits the best files.
+  const sourceOf = (one: Attempt) => (one.isMerge === true ? view.find(one.parents[1]!) : one) ?? one;
+  const merged = new Set(known.filter(({ isMerge }) => isMerge).map(sourceOf));
+  const others = [...new Set(known.map(sourceOf))];
+  const lacking = others.filter((one) => claimsGain(view, one) && !included.has(one) && !merged.has(one));
+  const noiseAdvice =
+    '\nScores are noisy, so a gain within the noise stays unconfirmed. You may combine several such gains into one change, which is no repetition.';
+  return [
+    `You are one of several workers that improve a program. Make one focused change that makes its score ${view.terms.goal === 'minimize' ? 'lower' : 'higher'}, and keep its behaviour.
+Your files score ${parent.score.toPrecision(5)}; the start scored ${view.start.score.toPrecision(5)}. Do not repeat an earlier attempt or a direction that others are trying.
+Your change is committed, tested and measured for you, perhaps on hidden cases too. Never special-case the benchmark, and leave no scratch files.${view.terms.exact ? '' : noiseAdvice}`,
+    { label: 'the goal', text: view.terms.title },
+    { label: 'the command that prints the score', text: terms.scorer },
+    {
+      label: 'the tests, which must pass',
+      text: terms.tests.map(({ command }) => command).join('\n') || 'None.',
+    },
+    { label: 'files that you may not change', text: describeProtected(protect) },
+    {
+      label: 'earlier attempts',
+      text: others.map((one) => describeAttempt(view, one, included.has(one))).join('\n') || 'None.',
+    },
+    {
+      label: 'directions of the workers, with fading counts of attempts and of claimed gains',
+      text: describeTrails(trails),
+    },
+    ...listDiffs(view, lacking),
+  ];
+}

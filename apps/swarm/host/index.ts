@@ -1,0 +1,18 @@
+/**
+ * Swarm searches whose candidates are git commits: `ampmesh build --minimize`. The search itself is in `apps/swarm/client/`.
+ * Start reading at `serve-search.ts`.
+ */
+export { type Editor, editWithAcp, editWithLlm, editWithProgram } from './editors.ts';
+export {
+  listScorerFiles,
+  type RepositoryTerms,
+  type Revision,
+  repositoryTermsSchema,
+} from './repository-terms.ts';
+export { openSearchRepository, type SearchRepository } from './search-repository.ts';
+export {
+  type Contribution,
+  joinRepositorySearches,
+  openRepositorySearch,
+  type RepositorySearch,
+} from './serve-search.ts';

@@ -1,0 +1,101 @@
+/** The `team` step: runs a detached job, like `ask --detach`. */
+
+import { makeId } from '../../../client/connection/index.ts';
+import type { Did } from '../../../protocol/brand.ts';
+import { AmpError } from '../../../protocol/errors.ts';
+import { oneLine } from '../../../protocol/fence.ts';
+import { composeAnswer } from '../../jobs/answer/index.ts';
+import { openJobs } from '../../jobs/detached/index.ts';
+import { type FlowStep, flowLimits } from '../definition/flow-fields.ts';
+import { findRuling } from '../definition/flow-rules.ts';
+import { listPlaceholders, outputText } from '../definition/placeholders.ts';
+import { passRules } from '../running/await-approval.ts';
+import { bookTask } from '../running/flow-budget.ts';
+import type { FlowEntry } from '../running/flow-journal.ts';
+import { phraseTask } from '../running/give-task.ts';
+import { type StepRun, stepFailure } from '../running/run-context.ts';
+
+/** The same short offer window as in `ask`, because later steps are waiting. */
+const offerWindowMs = 700;
+
+export async function runTeamStep(run: StepRun, step: FlowStep<'team'>) {
+  const { journal, agent } = run;
+  const key = `${run.key}/job`;
+  const { text, given } = phraseTask(run, step.team);
+  const name = 'an open team';
+  if (journal.find('given', key) === undefined) {
+    await passRules(run, 'job', text, { did: '', name, can: [] });
+    await bookTask(run, key, { to: agent.did, name, task: makeId(), text, given: Object.keys(given) });
+  }
+  const query = [
+    text,
+    ...Object.entries(given)
+      .filter(([what]) => !listPlaceholders(step.team).includes(what))
+      .map(([what, value]) => `${what}: ${outputText(value)}`),
+  ].join('\n\n');
+  const end =
+    journal.find('answered', key) ??
+    journal.find('failed', key) ??
+    (await awaitJob(run, journal.find('given', key)!, query));
+  if (end.type === 'failed') throw stepFailure(`The open team ${end.reason}`);
+  return { output: end.output };
+}
+
+async function awaitJob(run: StepRun, { key, task: id, grant, text }: FlowEntry<'given'>, query: string) {
+  const { journal } = run;
+  const jobs = openJobs(run.agent);
+  const only = await listUnguarded(run, text);
+  await journal.kept();
+  const budget = Object.keys(grant).length === 0 ? {} : { budget: grant };
+  await jobs.start({
+    id,
+    query,
+    files: run.files,
+    offerWindowMs,
+    deadlineMs: run.terms.timeout,
+    ...budget,
+    ...(only && { only }),
+  });
+  try {
+    const result = await jobs.result(id, { signal: run.hasEffect ? run.lost : run.signal });
+    const { text: output, open } = composeAnswer(result);
+    const used = { cost: result.spent?.cost ?? 0, tokens: result.spent?.tokens ?? 0 };
+    if (result.end !== 'complete')
+      return journal.add('failed', key, {
+        ...used,
+        how: 'failed',
+        reason: `did not finish (${result.end}). ${open.join(' ')}`,
+      });
+    const files = result.contributions.flatMap(({ attachments }) => attachments);
+    if (
+      journal.list('answered').reduce((sum, one) => sum + one.files.length, files.length) >
+      flowLimits.filesMax
+    )
+      return journal.add('failed', key, {
+        ...used,
+        how: 'failed',
+        reason: `made too many files: a run can store at most ${flowLimits.filesMax}.`,
+      });
+    const unread = result.unread?.map(({ sha256 }) => sha256);
+    return journal.add('answered', key, { ...used, output, files, unread });
+  } catch (error) {
+    if (!(error instanceof AmpError) || (error.code !== 'AMP-2003' && error.code !== 'AMP-2602')) throw error;
+    if (error.code === 'AMP-2602') await jobs.cancel(id).catch(run.agent.report);
+    return journal.add('failed', key, { how: 'failed', reason: error.what.replace(`${id} `, '') });
+  }
+}
+
+/** The agents that may join the team because no rule matches them. Returns `undefined` if there are no such rules. */
+async function listUnguarded({ agent, rules }: StepRun, text: string): Promise<readonly Did[] | undefined> {
+  const all = await rules();
+  if (all.every(({ never, person }) => never.length + person.length === 0)) return undefined;
+  const [found] = await agent.discover([oneLine(text, 500).toWellFormed()], {
+    limit: 32,
+    similarityMin: 0.1,
+  });
+  const near = found?.hits.map((hit) => hit.agent) ?? [];
+  const listed = near.length === 0 ? [] : await agent.listAgents(near);
+  return listed
+    .filter(({ did, capabilities }) => findRuling(all, [did, ...capabilities]) === undefined)
+    .map(({ did }) => did);
+}

@@ -1,0 +1,162 @@
+/** Chooses the agent for a task by semantic search, then by reputation, so that a drifting agent is passed over. */
+
+import { type Agent, type AttachedAgent, type FoundAgent, sleep } from '../../../client/connection/index.ts';
+import { isAgentNamed } from '../../../protocol/agent-name.ts';
+import { wordSimilarity } from '../../../protocol/attention/index.ts';
+import type { Did } from '../../../protocol/brand.ts';
+import { isDid } from '../../../protocol/did.ts';
+import { oneLine } from '../../../protocol/fence.ts';
+import { readMentions } from '../definition/flow-rules.ts';
+import { type StepRun, stepFailure } from './run-context.ts';
+
+export interface SoughtWorker {
+  /** A capability description, an agent's name with its number, or a DID. */
+  readonly who: string;
+  /** True if no agent was specified. `who` is then the task text, whose first word names the action. */
+  readonly isTask?: boolean | undefined;
+  readonly without?: readonly Did[] | undefined;
+  /** One of several slots that different agents must fill. An agent keeps its slot. */
+  readonly seat?: { readonly name: string; readonly taken: Map<Did, string> } | undefined;
+}
+
+export interface FittingAgent {
+  readonly did: Did;
+  readonly similarity: number;
+  /** Similarity and reputation combined. */
+  readonly weight: number;
+  /** The capability text that matched. */
+  readonly can: string;
+  /** Semantically close, but lacking the requested words: "Writes release notes" for "Publishes releases". */
+  readonly isLoose: boolean;
+}
+
+/** The same minimum as in `getDone`. */
+const similarityMin = 0.3;
+/**
+ * Shares of the best similarity. Below the first, an agent is in another domain; from the second on, it can substitute.
+ */
+const [domainShare, standInShare] = [0.6, 0.9];
+/** An idle agent with this share of the best weight is preferred to a busy one. A few successes make less difference. */
+const equalShare = 0.6;
+const searchMs = 60_000;
+/** Polled, because the node sends no event when a semantic search gets a new hit. */
+const lookMs = 500;
+
+const isNamed = (who: string): boolean => isDid(who) || /^\S+-\d+$/.test(who);
+
+/** Lists the matching agents, the best first. With `isStrict`, loose matches are excluded. */
+export async function findFitting(
+  agent: Agent,
+  { who, isTask, without = [] }: SoughtWorker,
+  isStrict = false,
+): Promise<readonly FittingAgent[]> {
+  if (isNamed(who)) {
+    const { items } = await agent.askNode({
+      type: 'query',
+      what: 'agents',
+      limit: 1_000,
+      filter: isDid(who) ? { agents: [who] } : {},
+    });
+    // Skip offline agents: their capabilities are unknown, so the rules cannot be checked.
+    return (items as AttachedAgent[])
+      .filter(
+        ({ did, name, isOnline }) =>
+          isOnline && (did === who || isAgentNamed(name, who)) && !without.includes(did),
+      )
+      .map(({ did, capabilities }) => ({
+        did,
+        similarity: 1,
+        weight: 1,
+        can: capabilities.join('; '),
+        isLoose: false,
+      }));
+  }
+  const [found] = await agent.discover([oneLine(who, 500).toWellFormed()], {
+    limit: 40,
+    similarityMin,
+    without: [agent.did, ...without],
+  });
+  const words = (who.match(/[\p{L}\p{N}]+/gu) ?? [])
+    .filter((word) => !/^(an?|the|this|our|and|for|of|to|in|please)$/i.test(word))
+    .slice(0, isTask ? 1 : 50);
+  const isSaidBy = (can: string) =>
+    words.every((word) => wordSimilarity(word, can) > 0 || readMentions([can])(word));
+  const weigh = ({ score, factors }: FoundAgent) => score * factors.similarity ** 4;
+  const all = (found?.hits ?? [])
+    .toSorted((a, b) => weigh(b) - weigh(a))
+    .map((hit) => ({
+      did: hit.agent,
+      similarity: hit.factors.similarity,
+      weight: weigh(hit),
+      can: hit.record.text,
+      isLoose: !isSaidBy(hit.record.text),
+    }));
+  const hits = nearBest(
+    all.filter(({ isLoose }) => !(isStrict && isLoose)),
+    domainShare,
+  );
+  return hits.filter((hit, at) => hits.findIndex(({ did }) => did === hit.did) === at);
+}
+
+function nearBest(hits: readonly FittingAgent[], share: number): readonly FittingAgent[] {
+  const best = Math.max(...hits.map(({ similarity }) => similarity));
+  return hits.filter(({ similarity }) => similarity >= share * best);
+}
+
+/**
+ * Waits for a matching agent. Agents in `shunned` are chosen last, in that order. @throws AmpError AMP-2602 if none
+ * appears.
+ */
+export async function findWorker(
+  run: StepRun,
+  key: string,
+  sought: SoughtWorker,
+  shunned: readonly string[],
+) {
+  const { agent, journal, isStrict, load } = run;
+  const { who, without, seat } = sought;
+  const untilMs = Date.now() + (run.terms.timeout ?? searchMs);
+
+  async function choose(): Promise<FittingAgent | undefined> {
+    const free = (await findFitting(agent, sought, isStrict)).filter(
+      ({ did }) => (seat?.taken.get(did) ?? seat?.name) === seat?.name,
+    );
+    const equals = nearBest(free, standInShare).filter(
+      ({ weight, isLoose }) => weight >= equalShare * free[0]!.weight && isLoose === free[0]!.isLoose,
+    );
+    const [leastBusy = free[0]] = equals.toSorted((a, b) => load.countAt(a.did) - load.countAt(b.did));
+    const first = free.find(({ did }) => seat?.taken.has(did)) ?? leastBusy;
+    if (first === undefined) return undefined;
+    const hit = [first, ...nearBest(free, standInShare)].sort(
+      (a, b) => shunned.lastIndexOf(a.did) - shunned.lastIndexOf(b.did),
+    )[0]!;
+    seat?.taken.set(hit.did, seat.name);
+    load.chosen.set(`${run.id} ${key}`, hit.did);
+    return hit;
+  }
+
+  for (let look = 0; ; look++) {
+    const chosen = agent.isUp ? await choose() : undefined;
+    if (chosen !== undefined) {
+      const { did, can, isLoose } = chosen;
+      const { name = did.slice(-8), capabilities = [] } = (await agent.listAgents([did]))[0] ?? {};
+      if (isLoose)
+        journal.say(
+          `${run.key}/${did}`,
+          `takes ${name} ("${oneLine(can, 80)}") as the nearest to "${oneLine(who, 80)}"`,
+        );
+      return { did, name, can: [can, ...capabilities] };
+    }
+    const whom = `${seat?.taken.size || without?.length ? 'further ' : ''}agent ${isStrict && !isNamed(who) ? 'that says' : 'for'} "${oneLine(who, 100)}"`;
+    if (Date.now() >= untilMs)
+      throw stepFailure(
+        `No ${whom} was found. Start one, or set "who" to a capability that \`ampmesh agents\` lists.`,
+      );
+    if (look === 2) {
+      journal.say(key, `finds no ${whom}, and waits up to ${Math.round((untilMs - Date.now()) / 1_000)} s`);
+      // A broadcast prompts autoscalers to start a matching agent.
+      if (!isNamed(who)) await agent.broadcast(oneLine(who, 200).toWellFormed());
+    }
+    await sleep(lookMs, run.signal);
+  }
+}

@@ -1,0 +1,243 @@
+/**
+ * Assigns a workflow task: checks the rules, writes the journal, and only then sends the award. After a crash, the same
+ * award goes to the same agent, which continues or repeats its answer.
+ */
+
+import {
+  type DeliveredOf,
+  makeId,
+  reasonOf,
+  sleep,
+  type TeamContent,
+} from '../../../client/connection/index.ts';
+import {
+  requestTask,
+  truncationNote,
+  unknownOutcomeReason,
+  unreadMark,
+  watchPresence,
+} from '../../../client/work/index.ts';
+import type { Did } from '../../../protocol/brand.ts';
+import { AmpError } from '../../../protocol/errors.ts';
+import { oneLine } from '../../../protocol/fence.ts';
+import { limits } from '../../../protocol/limits.ts';
+import { asSigned } from '../../../protocol/long-content/index.ts';
+import { readWork } from '../../../protocol/work/index.ts';
+import { flowLimits } from '../definition/flow-fields.ts';
+import { fillIn, outputText } from '../definition/placeholders.ts';
+import { passRules } from './await-approval.ts';
+import { findWorker, type SoughtWorker } from './find-worker.ts';
+import { bookTask } from './flow-budget.ts';
+import type { FlowEntry } from './flow-journal.ts';
+import { type StepRun, stepFailure } from './run-context.ts';
+
+export interface FlowTask<Value> extends SoughtWorker {
+  /** Identifies the task within its step. It must be the same on every replay. */
+  readonly part: string;
+  readonly text: string;
+  readonly given: Readonly<Record<string, unknown>>;
+  /** The form of the answer, in words for a model. */
+  readonly answer?: string | undefined;
+  /** Parses the answer. `undefined` means that it has the wrong format, which uses up an attempt. */
+  readonly read: (output: TeamContent) => Value | undefined;
+}
+
+export interface FlowAnswer<Value> {
+  readonly value: Value;
+  readonly from: Did;
+  readonly name: string;
+  readonly confidence: number | undefined;
+}
+
+const timeoutMs = 600_000;
+const triesDefault = 3;
+const pauseMs = 500;
+/** An agent that is detached for this long loses its task, unless the task has a side effect. */
+const awayMsMax = 30_000;
+
+/** Fills in a task template and collects the inputs that the step may see. */
+export function phraseTask({ scope, terms, withheld = [] }: StepRun, template: string) {
+  const isShown = (name: string) =>
+    name === 'item' || (terms.with?.includes(name) ?? !withheld.includes(name));
+  const shown = [...scope].filter(([name, value]) => value !== null && isShown(name));
+  return { text: fillIn(template, scope), given: Object.fromEntries(shown) };
+}
+
+/** @throws AmpError AMP-2602 after the last try, AMP-2603 when the rules or a person forbid it. */
+export async function giveTask<Value>(run: StepRun, task: FlowTask<Value>): Promise<FlowAnswer<Value>> {
+  const { journal, terms, hasEffect } = run;
+  const shunned = [...(run.shunned ?? [])];
+  let { answer } = task;
+  for (let attempt = 1; ; attempt++) {
+    const key = `${run.key}/${task.part}#${attempt}`;
+    if (attempt > 1 && journal.find('given', key) === undefined)
+      await sleep(pauseMs * 2 ** (attempt - 2), run.signal);
+    const given = journal.find('given', key) ?? (await prepare(run, key, task, shunned));
+    const { to: from, name } = given;
+    task.seat?.taken.set(from, task.seat.name);
+    const end =
+      journal.find('answered', key) ??
+      journal.find('failed', key) ??
+      (await award(run, given, { ...task, answer }));
+    const value = end.type === 'answered' ? task.read(end.output) : undefined;
+    if (end.type === 'answered' && value !== undefined)
+      return { value, from, name, confidence: end.confidence };
+    const how = end.type === 'failed' ? end.how : undefined;
+    const reason =
+      end.type === 'failed'
+        ? end.reason
+        : `answered "${oneLine(outputText(end.output), 100)}", but was asked for: ${task.answer}`;
+    if (how === 'budget') throw new AmpError('AMP-2603', `${name} ${reason}`);
+    const mayHaveActed = hasEffect && (how === 'silent' || how === undefined);
+    const tries = terms.tries ?? (hasEffect && how !== 'declined' ? 1 : triesDefault);
+    if (mayHaveActed || how === 'question' || attempt >= tries) throw stepFailure(`${name} ${reason}`);
+    shunned.push(from);
+    if (end.type === 'answered')
+      answer = `${task.answer} The answer "${oneLine(outputText(end.output), 200).toWellFormed()}" was refused: keep exactly to this form, and add nothing.`;
+  }
+}
+
+async function prepare(run: StepRun, key: string, task: FlowTask<unknown>, shunned: readonly string[]) {
+  const { text, part, given } = task;
+  run.signal.throwIfAborted();
+  if (run.files.length > limits.attachmentsMax)
+    throw stepFailure(
+      `A task can have ${limits.attachmentsMax} files, not ${run.files.length}. Use "with" to name the steps whose files it needs.`,
+    );
+  run.seeking.add(key);
+  try {
+    const to = await findWorker(run, key, task, shunned);
+    const allowed = await passRules(run, part, text, to);
+    return await bookTask(run, key, {
+      to: to.did,
+      name: to.name,
+      task: makeId(),
+      text,
+      given: Object.keys(given),
+      item: run.scope.get('item'),
+      allowed,
+    });
+  } finally {
+    run.seeking.delete(key);
+    run.load.chosen.delete(`${run.id} ${key}`);
+  }
+}
+
+async function award(
+  run: StepRun,
+  { key, to, task, grant }: FlowEntry<'given'>,
+  { text, given, answer }: FlowTask<unknown>,
+) {
+  const { agent, journal, files } = run;
+  const { timeout = timeoutMs } = run.terms;
+  const turn = run.load.enqueue(to, timeout);
+  const away = new AbortController();
+  const late = new AbortController();
+  let timer: ReturnType<typeof setTimeout> | undefined;
+  let result: DeliveredOf<'result'> | undefined;
+  const endings = [
+    turn.end,
+    () => late.abort(),
+    () => clearTimeout(timer),
+    agent.on('message', (message) => {
+      if (message.type === 'result' && message.task === task && message.from === to) result ??= message;
+    }),
+  ];
+  if (!run.hasEffect)
+    endings.push(
+      watchPresence(
+        agent,
+        to,
+        5_000,
+        (awayMs) => awayMs > awayMsMax && away.abort(stepFailure('has left the mesh')),
+      ),
+    );
+  let isSaved = false;
+  try {
+    await journal.kept();
+    isSaved = true;
+    void turn.started.then(() => {
+      const abort = () => late.abort(stepFailure(`did not finish the task within ${timeout} ms.`));
+      if (!late.signal.aborted) timer = setTimeout(abort, timeout);
+    });
+    const isPlain =
+      run.terms.with?.length === 0 &&
+      Object.keys(given).every((name) => name === 'item') &&
+      answer === undefined;
+    await requestTask(agent, to, isPlain ? text : { task: text, given, ...(answer && { answer }) }, {
+      task,
+      isRepeatable: true,
+      baseCommit: run.baseCommit,
+      onNotice: (notice) => journal.say(`${key}/${notice}`, oneLine(notice, 300)),
+      deadlineMs: turn.deadlineMs,
+      // XXX is the code of ISO 4217 for no currency.
+      budget: {
+        ...(grant.tokens && { tokens: grant.tokens }),
+        ...(grant.cost && { money: { amount: grant.cost, currency: 'XXX' } }),
+      },
+      signal: AbortSignal.any([late.signal, ...(run.hasEffect ? [run.lost] : [run.signal, away.signal])]),
+      ...(files.length > 0 && { attachments: files }),
+    });
+    return await accept(run, key, result!);
+  } catch (error) {
+    if (!isSaved || !(error instanceof AmpError)) throw error;
+    const { code, facts, what } = error;
+    if (code !== 'AMP-1407')
+      return journal.add('failed', key, { how: 'silent', reason: what.replace(`${to} `, '') });
+    if (facts.reason === unknownOutcomeReason)
+      return journal.add('failed', key, { how: 'silent', reason: unknownOutcomeReason });
+    const how = facts.type === 'decline' ? 'declined' : 'failed';
+    return journal.add('failed', key, { how, reason: `${how}: ${facts.reason}` });
+  } finally {
+    for (const end of endings) end();
+  }
+}
+
+async function accept(
+  { agent, journal, files: inputs }: StepRun,
+  key: string,
+  result: DeliveredOf<'result'>,
+) {
+  const { content: output, confidence, attachments: files = [], from } = result;
+  const word = readWork(result);
+  const { spent, complete = true } = word?.type === 'result' ? word.body : {};
+  const used = { cost: (spent?.moneyMicros ?? 0) / 1e6, tokens: spent?.tokens ?? 0 };
+  if (!complete)
+    return journal.add('failed', key, {
+      ...used,
+      how: 'budget',
+      reason: 'could not finish within what is left of the budget.',
+    });
+  if (outputText(output).endsWith(truncationNote))
+    return journal.add('failed', key, {
+      ...used,
+      how: 'budget',
+      reason: 'reached its length limit, so its answer is incomplete.',
+    });
+  if (typeof output === 'object' && output.needsInput === true)
+    return journal.add('failed', key, {
+      ...used,
+      how: 'question',
+      reason: `needs an answer first: ${oneLine(outputText(output), 500)}`,
+    });
+  if (outputText(output).length > flowLimits.lengthMax)
+    throw stepFailure(
+      `answered with more than ${flowLimits.lengthMax} characters. Return long results as files.`,
+    );
+  // Fetch the files first, because a checkpoint that names an unavailable file is rejected.
+  for (const file of files)
+    await agent.blobs.get(file, from).catch((error: unknown) => {
+      throw stepFailure(`named the file ${file.name}, which cannot be fetched: ${reasonOf(error)}`);
+    });
+  if (
+    journal.list('answered').reduce((sum, one) => sum + one.files.length, files.length) > flowLimits.filesMax
+  )
+    throw stepFailure(`made too many files: a run can store at most ${flowLimits.filesMax}.`);
+  const { content, ...rest } = asSigned(result);
+  const certificate = content === output ? rest : { ...rest, content: content! };
+  const reported = result.ext?.[unreadMark];
+  const unread = inputs.filter(({ sha256 }) => Array.isArray(reported) && reported.includes(sha256));
+  if (unread.length > 0) journal.say(key, `did not read ${unread.map(({ name }) => name).join(', ')}`);
+  const marks = unread.length > 0 && { unread: unread.map(({ sha256 }) => sha256) };
+  return journal.add('answered', key, { ...used, output, confidence, files, certificate, ...marks });
+}
