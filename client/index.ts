@@ -154,6 +154,7 @@ export {
   type ThinkingContext,
 } from '../protocol/behaviour.ts';
 export type { Did, MessageId, NodeId, SpaceId } from '../protocol/brand.ts';
+export type { BallotTopic } from '../protocol/decisions/index.ts';
 export { AmpError } from '../protocol/errors.ts';
 export { type ForeignText, fenceRule, fenceText } from '../protocol/fence.ts';
 export type { Turn } from '../protocol/job/messages.ts';

@@ -6,6 +6,7 @@ import { execFileSync } from 'node:child_process';
 import { globSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { browserFolders } from './browser-folders.ts';
 import { isGlobalGitInstall, prepareGlobalGitInstall } from './global-git-install.ts';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
@@ -26,8 +27,9 @@ async function buildPackage(): Promise<void> {
   const tsc = [join(root, 'node_modules/typescript/bin/tsc'), '-p', 'tsconfig.build.json'];
   execFileSync(process.execPath, tsc, { cwd: root, stdio: 'inherit' });
   // Only the client also runs unbundled: in browsers and in the simulator. The other layers keep their types.
-  for (const file of globSync('dist/!(client|crdt|protocol)/**/*.js', { cwd: root }))
-    rmSync(join(root, file));
+  for (const file of globSync('dist/**/*.js', { cwd: root }))
+    if (!browserFolders.some((folder) => file.replaceAll('\\', '/').startsWith(`dist/${folder}/`)))
+      rmSync(join(root, file));
   const { buildCommand, copyAssets } = await import('./build-command.ts');
   await buildCommand(root, true);
   copyAssets(root);

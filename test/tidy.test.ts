@@ -3,6 +3,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname, join, relative, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, test } from 'vitest';
+import { browserFolders } from '../scripts/browser-folders.ts';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 const allFolders = [
@@ -95,10 +96,11 @@ describe('imports point one way', () => {
     expect(wrong).toEqual([]);
   });
 
-  test('protocol and client load in a browser: no module of Node', () => {
+  test('the folders behind ampmesh/client load in a browser', () => {
+    const isForBrowsers = (path: string) => browserFolders.some((folder) => path.startsWith(`${folder}/`));
     const wrong = sources
-      .filter(({ path }) => (path.startsWith('protocol/') || path.startsWith('client/')) && !isTest(path))
-      .filter(({ text }) => /from 'node:/.test(text))
+      .filter(({ path }) => isForBrowsers(path) && !isTest(path))
+      .filter((source) => /from 'node:/.test(source.text) || !importsOf(source).every(isForBrowsers))
       .map(({ path }) => path);
     expect(wrong).toEqual([]);
   });
@@ -190,6 +192,53 @@ describe('modules', () => {
       expect(wrong).toEqual([]);
     },
   );
+});
+
+/** Lowest first: each may import those before it. */
+const applications = ['host', 'documents', 'jobs', 'workflows', 'llm', 'build', 'swarm', 'launch'];
+
+describe('applications', () => {
+  const inApps = sources.filter(({ path }) => path.startsWith('apps/') && !isTest(path));
+  const rankOf = (path: string) => applications.indexOf(path.split('/')[1]!);
+
+  /** Each name that a file imports or exports, as `file: name`. An import without names counts as `*`. */
+  function namesOf(source: { path: string; text: string }): string[] {
+    const statements = source.text.matchAll(/(?:\{([^{}]*)\} )?(?:from |import\()'\.[^']+'/g);
+    return [...statements].flatMap(([text, names = '*']) => {
+      const [target] = importsOf({ path: source.path, text });
+      return [...names.matchAll(/(?:type )?([\w*]+)(?: as \w+)?/g)].map(([, name]) => `${target}: ${name}`);
+    });
+  }
+
+  test('each has a README, and imports only lower ones', () => {
+    expect(readdirSync(join(root, 'apps')).sort()).toEqual(applications.toSorted());
+    expect(applications.filter((name) => !existsSync(join(root, 'apps', name, 'README.md')))).toEqual([]);
+    const wrong = inApps.flatMap((source) =>
+      importsOf(source)
+        .filter((target) => target.startsWith('apps/') && rankOf(target) > rankOf(source.path))
+        .map((target) => `${source.path} > ${target}`),
+    );
+    expect(wrong).toEqual([]);
+  });
+
+  test('they use only public names of the core, and those in an internal.ts', () => {
+    const isPublic = new Set(namesOf(sources.find(({ path }) => path === 'client/index.ts')!));
+    const wrong = inApps.flatMap((source) =>
+      namesOf(source)
+        .filter((name) => /^(client|node|discovery|crdt)\/(?!internal\.ts)/.test(name) && !isPublic.has(name))
+        .map((name) => `${source.path} > ${name}`),
+    );
+    expect(wrong).toEqual([]);
+  });
+
+  test('an internal.ts lists only names that an application uses', () => {
+    const used = new Set(inApps.flatMap(namesOf));
+    const unused = sources
+      .filter(({ path }) => /^\w+\/internal\.ts$/.test(path))
+      .flatMap((source) => namesOf(source).map((name) => `${source.path}: ${name.split(' ')[1]}`))
+      .filter((name) => !used.has(name));
+    expect(unused).toEqual([]);
+  });
 });
 
 describe('state machines are deterministic', () => {

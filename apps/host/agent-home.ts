@@ -3,9 +3,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type AgentKey, createAgentKey, readAgentKey } from '../../client/connection/index.ts';
-import { openSqliteStore, type SqliteStore } from '../../node/adapters/sqlite-store.ts';
-import { homeFolder } from '../../node/local/home-folder.ts';
-import { writePrivateFile } from '../../node/local/private-file.ts';
+import { homeFolder, openSqliteStore, type SqliteStore, writePrivateFile } from '../../node/internal.ts';
 import { AmpError } from '../../protocol/errors.ts';
 
 export interface AgentHome {

@@ -4,7 +4,7 @@
  */
 import type { Command } from 'commander';
 import type { Agent, AgentStore, CapabilityAnnouncement } from '../../client/connection/index.ts';
-import type { NodeAccess } from '../../node/local/local-nodes.ts';
+import type { NodeAccess } from '../../node/internal.ts';
 
 export interface AgentKind {
   /** Codes of errors from the node after which the agent is useless, so that the command fails. */

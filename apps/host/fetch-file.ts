@@ -5,7 +5,7 @@ import { buffer } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
 import { ConstantBackoff, handleType, retry } from 'cockatiel';
 import type { Agent } from '../../client/connection/index.ts';
-import { renameFlushed } from '../../node/local/private-file.ts';
+import { renameFlushed } from '../../node/internal.ts';
 import { AmpError } from '../../protocol/errors.ts';
 
 interface NamedFile {

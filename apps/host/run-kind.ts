@@ -1,6 +1,7 @@
 /** Runs agents of one kind on real nodes until they are stopped. */
-import { actOnlyForOthers, connectAgent, fromStore, reasonOf } from '../../client/connection/index.ts';
-import { followAddress, type NodeAccess } from '../../node/local/local-nodes.ts';
+import { connectAgent, fromStore } from '../../client/connection/index.ts';
+import { actOnlyForOthers, reasonOf } from '../../client/internal.ts';
+import { followAddress, type NodeAccess } from '../../node/internal.ts';
 import { durationUnitsMs } from '../../protocol/duration.ts';
 import { type AgentHome, isRunningElsewhere, keepKey, openAgentHome } from './agent-home.ts';
 import type { AgentKind, AgentSeat } from './agent-kind.ts';

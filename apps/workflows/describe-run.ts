@@ -1,6 +1,6 @@
 /** The name and state of a run in words, for the command line and the web UI. */
 
-import { describeTaskState, showMoment } from '../../client/queue/index.ts';
+import { describeTaskState, showMoment } from '../../client/internal.ts';
 import { printableLine } from '../../protocol/printable.ts';
 import type { TaskRecord } from '../../protocol/queue/task-record.ts';
 import { outputText } from './definition/placeholders.ts';

@@ -3,8 +3,9 @@
  * fails, the next runner does the same.
  */
 
-import { type Agent, createAgentKey, readAgentKey, reasonOf } from '../../client/connection/index.ts';
-import { type QueuedTask, QueueLink, type QueueWorker } from '../../client/queue/index.ts';
+import { type Agent, createAgentKey, readAgentKey } from '../../client/connection/index.ts';
+import { QueueLink, reasonOf } from '../../client/internal.ts';
+import type { QueuedTask, QueueWorker } from '../../client/queue/index.ts';
 import { flowsQueue } from '../../protocol/queue/requests.ts';
 import type { CarryJobsInit } from '../jobs/detached/index.ts';
 import { checkFlow } from './definition/check-flow.ts';

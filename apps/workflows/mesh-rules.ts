@@ -4,8 +4,7 @@
  */
 
 import type { Agent, AgentKey } from '../../client/connection/index.ts';
-import { createChecker } from '../../client/graph/index.ts';
-import { QueueLink } from '../../client/queue/index.ts';
+import { createChecker, QueueLink } from '../../client/internal.ts';
 import type { Did } from '../../protocol/brand.ts';
 import { toBase64Url } from '../../protocol/bytes.ts';
 import { signingBytes } from '../../protocol/canonical.ts';

@@ -1,7 +1,8 @@
 /** The client API for durable workflows: start one, then follow, approve or cancel it from any node. */
 
 import type { Agent } from '../../client/connection/index.ts';
-import { type QueueInit, QueueLink } from '../../client/queue/index.ts';
+import { QueueLink } from '../../client/internal.ts';
+import type { QueueInit } from '../../client/queue/index.ts';
 import { toCanonicalJson } from '../../protocol/canonical.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { FileReference } from '../../protocol/messages.ts';

@@ -1,6 +1,6 @@
 /** Runs a workflow's steps in dependency order. After a failure, it undoes finished steps in reverse order. */
 
-import { repeatedTaskNotice } from '../../client/work/index.ts';
+import { repeatedTaskNotice } from '../../client/internal.ts';
 import { findApprovalGates, isRefusedBy } from './definition/approval-gates.ts';
 import type { Flow, FlowStep } from './definition/flow-fields.ts';
 import { conditionHolds, fillIn, outputText } from './definition/placeholders.ts';

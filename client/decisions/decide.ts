@@ -1,12 +1,20 @@
 /** Holds a vote in a space. One agent asks, the members sign their ballots, and the outcome has a certificate. */
+
 import type { Did } from '../../protocol/brand.ts';
-import { type DecisionRecord, tally } from '../../protocol/decisions/index.ts';
+import {
+  type BallotTopic,
+  ballotTopicFeature,
+  type DecisionRecord,
+  generalTopic,
+  tally,
+} from '../../protocol/decisions/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { Agent, Delivered } from '../connection/index.ts';
 import { makeId, waitFor } from '../connection/index.ts';
 import { listUnanswered } from '../space/index.ts';
-import { acceptInvitations } from './invitations.ts';
+import { acceptInvitations, answerInvitation, isPlainInvitation } from './invitations.ts';
 import { findCount } from './list-ballots.ts';
+import { hasTopicHandler, isSameTopic, registerTopic, topicOf } from './topic-handlers.ts';
 
 /**
  * The counting rule. With `byzantine`, the members' nodes agree on the count by BFT consensus. With the others, the
@@ -37,6 +45,8 @@ export interface DecideInit {
   readonly weights?: Readonly<Record<string, number>>;
   /** Hand the question to a person (`ampmesh approvals`) when the agents do not decide it. */
   readonly escalate?: boolean;
+  /** Tells the voters' programs what the vote is about. @default `{ kind: 'general' }` */
+  readonly topic?: BallotTopic;
   readonly signal?: AbortSignal;
 }
 
@@ -62,6 +72,7 @@ export interface Question {
   readonly question: string;
   readonly options: readonly string[];
   readonly rule: string;
+  readonly topic: BallotTopic;
   /** Integer Unix ms. */
   readonly deadlineAt: number;
 }
@@ -72,6 +83,8 @@ export type Answer =
   | readonly string[]
   | { readonly choice: string | readonly string[]; readonly opinion?: string; readonly leader?: Did }
   | undefined;
+
+type BallotHandler = (question: Question) => Answer | Promise<Answer>;
 
 /** Extra time after the deadline for the node's outcome to arrive. */
 const graceMs = 15_000;
@@ -119,6 +132,7 @@ async function holdBallot(agent: Agent, space: string, init: DecideInit): Promis
     ...(init.voters === undefined ? {} : { voters: [...init.voters] }),
     ...(init.weights === undefined ? {} : { weights: { ...init.weights } }),
     ...(init.escalate === undefined ? {} : { escalate: init.escalate }),
+    ...(agent.nodeFeatures?.includes(ballotTopicFeature) && { topic: init.topic ?? generalTopic }),
   };
   const onTimeout = (): never => {
     throw new AmpError('AMP-1505', `The vote on "${init.question}" did not end in time.`, { decision });
@@ -160,10 +174,41 @@ export function onBallot(...given: Parameters<typeof answerBallots>): () => void
  */
 export function answerBallots(
   agent: Agent,
-  handler: (question: Question) => Answer | Promise<Answer>,
+  handler: BallotHandler,
   onProblem: (problem: Error) => void = () => undefined,
   /** Questions that this rejects are left to another handler of the same agent. */
-  accepts: (question: string) => boolean = () => true,
+  accepts: (question: string, topic: BallotTopic) => boolean = () => true,
+): () => void {
+  const isGeneral: typeof accepts = (question, topic) =>
+    !hasTopicHandler(agent, topic) && accepts(question, topic);
+  return serveBallots(agent, handler, onProblem, isGeneral);
+}
+
+/** Votes on the ballots of one job or search, in place of the agent's general handlers. Returns a function that stops. */
+export function answerTopic(
+  agent: Agent,
+  topic: BallotTopic,
+  handler: BallotHandler,
+  onProblem: (problem: Error) => void = () => undefined,
+): () => void {
+  const endings = [
+    registerTopic(agent, topic),
+    serveBallots(agent, handler, onProblem, (_, asked) => isSameTopic(asked, topic)),
+    agent.on('message', (message) => {
+      if (isPlainInvitation(message) && isSameTopic(topicOf(message, message.goal), topic))
+        answerInvitation(agent, message).catch(agent.report);
+    }),
+  ];
+  return () => {
+    for (const end of endings) end();
+  };
+}
+
+function serveBallots(
+  agent: Agent,
+  handler: BallotHandler,
+  onProblem: (problem: Error) => void,
+  accepts: (question: string, topic: BallotTopic) => boolean,
 ): () => void {
   /** Votes that the node has not confirmed yet. */
   const said = new Map<string, Record<string, unknown>>();
@@ -172,10 +217,11 @@ export function answerBallots(
     if (message.type !== 'ballot' || message.record === undefined || message.deadlineAt <= Date.now()) return;
     const { decision, question, options, rule, deadlineAt } = message;
     const { voters } = (message.record.decision as Partial<DecisionRecord>) ?? {};
-    if (!accepts(question) || voters?.some(({ did }) => did === agent.did) === false) return;
+    const topic = topicOf(message, question);
+    if (!accepts(question, topic) || voters?.some(({ did }) => did === agent.did) === false) return;
     const from = message.from as Did;
     const space = message.space ?? '';
-    say(decision, await handler({ decision, space, from, question, options, rule, deadlineAt }));
+    say(decision, await handler({ decision, space, from, question, options, rule, topic, deadlineAt }));
   }
 
   function say(decision: string, answer: Answer): void {
@@ -203,7 +249,8 @@ export function answerBallots(
   ];
 
   async function breakTie(event: Record<string, unknown>): Promise<void> {
-    if (!accepts(String(event.question))) return;
+    const topic = topicOf(event, String(event.question));
+    if (!accepts(String(event.question), topic)) return;
     const decision = String(event.decision);
     const answer = await handler({
       decision,
@@ -212,6 +259,7 @@ export function answerBallots(
       question: String(event.question),
       options: event.options as readonly string[],
       rule: 'tie',
+      topic,
       deadlineAt: Number.MAX_SAFE_INTEGER,
     });
     say(decision, answer);

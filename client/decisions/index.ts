@@ -21,6 +21,7 @@ export {
 export {
   type Answer,
   answerBallots,
+  answerTopic,
   type DecideInit,
   type DecideOutcome,
   type DecideRule,
@@ -29,5 +30,5 @@ export {
   type Question,
 } from './decide.ts';
 export { type DecideTierInit, decideTier, type TierOutcome, type TierReport } from './decide-tier.ts';
-export { answerInvitation, isVoteInvitation } from './invitations.ts';
+export { answerInvitation, isPlainInvitation, isVoteInvitation } from './invitations.ts';
 export { findCount, listBallots } from './list-ballots.ts';

@@ -1,5 +1,7 @@
 /** Answers invitations to a space in which agents talk or vote. */
+
 import type { Agent, Delivered, DeliveredOf } from '../connection/index.ts';
+import { hasTopicHandler, topicOf } from './topic-handlers.ts';
 
 /** The time that the program's own handlers have to answer an invitation first. */
 const ownAnswerMs = 200;
@@ -8,8 +10,13 @@ const ownAnswerMs = 200;
  * Invitations to a job have a thread, and those to a coalition have terms. A plain worker must leave both unanswered, so
  * that it gets its part as a task.
  */
-export function isVoteInvitation(message: Delivered): message is DeliveredOf<'invite'> {
+export function isPlainInvitation(message: Delivered): message is DeliveredOf<'invite'> {
   return message.type === 'invite' && (message.thread ?? message.terms ?? message.reader) === undefined;
+}
+
+/** Whether an agent's general ballot handler should answer the invitation. */
+export function isVoteInvitation(agent: Agent, message: Delivered): message is DeliveredOf<'invite'> {
+  return isPlainInvitation(message) && !hasTopicHandler(agent, topicOf(message, message.goal));
 }
 
 /** Accepts the invitation, or refuses it with a reason that the requester shows. */
@@ -29,7 +36,7 @@ export function acceptInvitations(agent: Agent, onProblem: (problem: Error) => v
   }
   const endings = [
     agent.on('message', (message) => {
-      if (!isVoteInvitation(message) || timers.has(message.space)) return;
+      if (!isVoteInvitation(agent, message) || timers.has(message.space)) return;
       const accept = (): void => {
         forget(message.space);
         answerInvitation(agent, message).catch(onProblem);

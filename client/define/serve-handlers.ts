@@ -69,7 +69,7 @@ export function serveHandlers(definition: AgentDefinition, self: Self, { note, o
   }
 
   function receive(message: Delivered): void {
-    if (isVoteInvitation(message))
+    if (isVoteInvitation(agent, message))
       answerInvitation(agent, message, (onBallot ?? onMessage) ? undefined : noBallotHandler).catch(
         agent.report,
       );

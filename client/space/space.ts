@@ -199,6 +199,8 @@ export interface ConnectInit {
   readonly attachments?: Saying['attachments'];
   /** The thread that led here. */
   readonly thread?: string;
+  /** Sent with each invitation. */
+  readonly ext?: Readonly<Record<string, unknown>>;
   /** How long to wait for answers to the invitations. @default 3,000 */
   readonly acceptMs?: number;
   /** The invitees whose replies to wait for. @default all invitees */
@@ -298,7 +300,7 @@ export async function inviteTo(
   agent: Agent,
   space: string,
   did: Did,
-  init: Pick<ConnectInit, 'goal' | 'requirements' | 'policy' | 'thread'> & {
+  init: Pick<ConnectInit, 'goal' | 'requirements' | 'policy' | 'thread' | 'ext'> & {
     readonly digest?: ContextDigest;
   },
 ): Promise<void> {
@@ -310,6 +312,7 @@ export async function inviteTo(
     ...(init.requirements === undefined ? {} : { requirements: [...init.requirements] }),
     ...(init.policy === undefined ? {} : { policy: { ...init.policy } }),
     ...(init.thread === undefined ? {} : { thread: init.thread }),
+    ...(init.ext && { ext: init.ext }),
     // The digest gives a new member context before any other message arrives.
     ...(init.digest === undefined ? {} : { context: { digest: init.digest } }),
   } as Saying);

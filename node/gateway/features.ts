@@ -1,3 +1,4 @@
+import { ballotTopicFeature } from '../../protocol/decisions/index.ts';
 import { longFeature } from '../../protocol/long-content/index.ts';
 import { embedderFeature } from '../../protocol/own-marks.ts';
 import { privacyFeature } from '../../protocol/privacy/index.ts';
@@ -19,6 +20,7 @@ const features = [
   'slots',
   'written-tokens',
   'moderation',
+  ballotTopicFeature,
   learningFeature,
   longFeature,
   privacyFeature,

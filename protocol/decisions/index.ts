@@ -10,6 +10,13 @@
 export { type ApprovalAnswer, summariseAnswer, withdrawnPrefix } from './approval-answer.ts';
 export { type BallotEffect, type BallotInput, BallotMachine, ballotBucket } from './ballot-machine.ts';
 export {
+  type BallotTopic,
+  ballotTopicFeature,
+  ballotTopicMark,
+  generalTopic,
+  readBallotTopic,
+} from './ballot-topic.ts';
+export {
   convergenceDefault,
   type DebateContribution,
   type DebateEffect,

@@ -1,6 +1,7 @@
 /** Votes, and questions for a person. */
 
 import * as z from 'zod';
+import { ballotTopicSchema } from '../decisions/ballot-topic.ts';
 import * as f from '../message-fields.ts';
 import { betweenAgents, shown, withNode } from './define.ts';
 
@@ -22,6 +23,8 @@ export const decisionTypes = {
       weights: z.record(z.string(), z.int().min(1).max(1_000)).optional(),
       /** Hand the question to a person when the agents do not decide it. */
       escalate: z.boolean().optional(),
+      /** Reaches the voters as `ext["amp/ballot-topic"]`. Needs the node's feature `ballot-topics`. */
+      topic: ballotTopicSchema.optional(),
     },
     example: {
       decision,

@@ -1,7 +1,7 @@
 /** One assistant's state in the mesh: its address, inbox, jobs and capabilities. It outlives MCP connections. */
 import { EventEmitter } from 'node:events';
 import type { Agent, Delivered, DeliveredOf } from '../../client/connection/index.ts';
-import { answerInvitation, isVoteInvitation } from '../../client/decisions/index.ts';
+import { answerInvitation, isPlainInvitation } from '../../client/decisions/index.ts';
 import { findOwnSkills, isFittingAsk, offerPlainly, plainConfidence } from '../../client/work/index.ts';
 import type { AmpError } from '../../protocol/errors.ts';
 import { openIntegrationRows } from '../callers/caller-records.ts';
@@ -56,7 +56,7 @@ export function openAssistant(caller: IntegrationCaller) {
   function onMessage(message: Delivered): void {
     if (message.type === 'cancel') messages.endTask(message.from, message.task);
     if (message.type === 'cfp') delegate.meanwhile((agent) => bid(agent, message));
-    if (isVoteInvitation(message) && capabilities().length > 0)
+    if (isPlainInvitation(message) && capabilities().length > 0)
       delegate.meanwhile((agent) => answerInvitation(agent, message));
     const mail = messages.read(message);
     if (mail !== undefined) return receive(mail, message.type);

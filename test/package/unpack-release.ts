@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, symlinkSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 
-const commits = { '0.3.0': '95d2d7fd', '0.4.0': '9bf99ce7' } as const;
+const commits = { '0.3.0': '95d2d7fd', '0.4.0': '9bf99ce7', '0.5.0': '8bbe645e' } as const;
 
 /** Returns the path of the release's command. */
 export function unpackRelease(release: keyof typeof commits, folder: string): string {

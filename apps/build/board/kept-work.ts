@@ -2,7 +2,7 @@
 import { cp, mkdir, mkdtemp, rename, rm } from 'node:fs/promises';
 import { hostname } from 'node:os';
 import { join, resolve } from 'node:path';
-import { homeFolder } from '../../../node/local/home-folder.ts';
+import { homeFolder } from '../../../node/internal.ts';
 import { tryGit } from '../git/index.ts';
 
 /** Moves `folder` to `$AMPMESH_HOME/kept-work`, and returns its place in words. */

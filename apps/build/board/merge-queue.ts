@@ -4,8 +4,7 @@
  * without landing it twice.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { reasonOf } from '../../../client/connection/index.ts';
-import { isPassing } from '../../../client/queue/index.ts';
+import { isPassing, reasonOf } from '../../../client/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { findLfsStore, findRootCommit, GitError, listChangedPaths } from '../git/index.ts';
 import type { Sandbox } from '../sandbox/index.ts';

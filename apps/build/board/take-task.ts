@@ -1,5 +1,5 @@
 /** Prepares a claimed task for its holder: the base commit, the earlier commits, and warnings about recent edits. */
-import { reasonOf } from '../../../client/connection/index.ts';
+import { reasonOf } from '../../../client/internal.ts';
 import { KeyIndex } from '../../../protocol/queue/key-reservations.ts';
 import { GitError } from '../git/index.ts';
 import { type Board, keyOfPath } from './board.ts';

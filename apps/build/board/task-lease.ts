@@ -1,5 +1,5 @@
 /** A lease on one queue task that is held across calls, and renewed until the task is passed on. */
-import { isPassing, newTicket } from '../../../client/queue/index.ts';
+import { isPassing, newTicket } from '../../../client/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import type { FileReference } from '../../../protocol/messages.ts';
 import type { QueueWith } from '../../../protocol/queue/requests.ts';

@@ -8,7 +8,7 @@ import { mkdir, rm } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import type { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
-import { renameFlushed } from '../../../node/local/private-file.ts';
+import { renameFlushed } from '../../../node/internal.ts';
 import { findGitFolder } from './repository.ts';
 import { GitError, git, tryGit } from './run-git.ts';
 

@@ -3,7 +3,8 @@
  *
  * @example await runShell('npm test', { cwd, signal, timeoutMs: 60_000, sandbox: await openSandbox({}) });
  */
-export { networkChoices, openSandbox, type Sandbox, type SandboxSettings } from './open-sandbox.ts';
+export { networkChoices } from '../../host/network-choices.ts';
+export { openSandbox, type Sandbox, type SandboxSettings } from './open-sandbox.ts';
 export { removeFolder, runShell, type ShellInit, type ShellResult } from './run-shell.ts';
 export { openScratchTools } from './scratch-tools.ts';
 export {

@@ -5,15 +5,13 @@ import { existsSync, mkdirSync, readFileSync, realpathSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { promisify } from 'node:util';
-import { findNodeProgram } from '../../../node/local/own-command.ts';
+import { findNodeProgram } from '../../../node/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { oneLine } from '../../../protocol/fence.ts';
+import type { networkChoices } from '../../host/network-choices.ts';
 import { createTaskFolder } from '../../host/watchdog.ts';
 import { findAppArmorAdvice } from './apparmor.ts';
 import { findToolchains } from './find-toolchains.ts';
-
-/** Which commands may use the network, from fewest to most. */
-export const networkChoices = ['none', 'setup', 'all'] as const;
 
 export interface SandboxSettings {
   /** `false` is the owner's consent to run commands with the permissions of the user account. @default true */

@@ -1,6 +1,7 @@
 /** An LLM with a sandbox: all that the lead and the workers of a build need from the machine's owner. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { type Agent, makeId } from '../../../client/connection/index.ts';
+import type { Agent } from '../../../client/connection/index.ts';
+import { makeId } from '../../../client/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import type { Spending } from '../../jobs/job/index.ts';
 import {

@@ -3,7 +3,7 @@
  * the build or plans again. Every step can be repeated, so a successor starts from the top.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { reasonOf } from '../../../client/connection/index.ts';
+import { reasonOf } from '../../../client/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import type { Block } from '../../llm/agent/index.ts';
 import { fetchBranch, readBranch, refOfBoard } from '../board/branch.ts';

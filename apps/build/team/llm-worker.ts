@@ -4,7 +4,7 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { lexer, type Tokens } from 'marked';
 import * as z from 'zod';
-import { reasonOf } from '../../../client/connection/index.ts';
+import { reasonOf } from '../../../client/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { type AgentTool, type Block, defineTool } from '../../llm/agent/index.ts';
 import type { CodingTask } from '../board/board-worker.ts';

@@ -1,6 +1,6 @@
 /** The lead's LLM writes a plan, or a new one after failures. */
 
-import { reasonOf } from '../../../client/connection/index.ts';
+import { reasonOf } from '../../../client/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { oneLine } from '../../../protocol/fence.ts';
 import { type Block, defineTool, readAnswer } from '../../llm/agent/index.ts';

@@ -1,6 +1,7 @@
 /** Ranks the owners of documents for a query, by the summaries that they announce. */
 
-import { type Agent, identify, readRequesterIdentity } from '../../../client/connection/index.ts';
+import type { Agent } from '../../../client/connection/index.ts';
+import { identify, readRequesterIdentity } from '../../../client/internal.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { documentsCapability, documentsTag, noSummaryTag } from '../../../protocol/own-marks.ts';
 import {

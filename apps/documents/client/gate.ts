@@ -1,6 +1,7 @@
 /** The owner's gate: decides for whom a request is made and whether they may read, and records what leaves. */
 import * as z from 'zod';
-import { type Agent, hasIdentities, identify, readOwnIdentity } from '../../../client/connection/index.ts';
+import type { Agent } from '../../../client/connection/index.ts';
+import { hasIdentities, identify, readOwnIdentity } from '../../../client/internal.ts';
 import {
   credentialSchema,
   delegationSchema,

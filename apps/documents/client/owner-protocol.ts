@@ -1,15 +1,8 @@
 /** One search at one owner: a `question` whose content has the field `amp/1/search`, and its `answer`. */
 
 import * as z from 'zod';
-import {
-  type Agent,
-  type Delivered,
-  makeId,
-  readRequesterIdentity,
-  reasonOf,
-  sendOrReport,
-  waitFor,
-} from '../../../client/connection/index.ts';
+import type { Agent, Delivered } from '../../../client/connection/index.ts';
+import { makeId, readRequesterIdentity, reasonOf, sendOrReport, waitFor } from '../../../client/internal.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { expressMark } from '../../../protocol/own-marks.ts';
 import { type Delegation, privateMark, type Reader, readerSchema } from '../../../protocol/privacy/index.ts';

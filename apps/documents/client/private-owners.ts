@@ -1,6 +1,7 @@
 /** The requester's view of private folders: which ones it may use, and which of them a result was made from. */
 
-import { type Agent, readRequesterIdentity } from '../../../client/connection/index.ts';
+import type { Agent } from '../../../client/connection/index.ts';
+import { readRequesterIdentity } from '../../../client/internal.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import type { PrivateOwner } from '../../../protocol/privacy/index.ts';
 import { findOwners } from './find-owners.ts';

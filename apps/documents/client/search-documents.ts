@@ -1,6 +1,7 @@
 /** Federated search: asks the most promising owners first, and more of them while the results are weak. */
 
-import { type Agent, type AttachedAgent, reasonOf } from '../../../client/connection/index.ts';
+import type { Agent, AttachedAgent } from '../../../client/connection/index.ts';
+import { reasonOf } from '../../../client/internal.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { oneLine } from '../../../protocol/fence.ts';

@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import { accessSync, constants, createReadStream, type Stats, statSync } from 'node:fs';
 import { basename, dirname, extname, join, resolve } from 'node:path';
-import type { Agent } from '../../../client/index.ts';
+import type { Agent } from '../../../client/connection/index.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import type { FileReference } from '../../../protocol/messages.ts';
 import { listFolder } from '../host/list-folder.ts';

@@ -1,8 +1,8 @@
 /** Announces an owner and the summary of its documents as capability records, which travel by gossip and in the DHT. */
 
 import type { Agent, AgentStore, CapabilityAnnouncement } from '../../../client/connection/index.ts';
-import { writeVector } from '../../../discovery/vector-annex.ts';
-import { openWordVectors } from '../../../node/adapters/embedders/open-words.ts';
+import { writeVector } from '../../../discovery/internal.ts';
+import { openWordVectors } from '../../../node/internal.ts';
 import {
   documentsCapability,
   documentsTag,

@@ -2,7 +2,7 @@
 import { existsSync, readFileSync, utimesSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
-import { writePrivateFile } from '../../../node/local/private-file.ts';
+import { writePrivateFile } from '../../../node/internal.ts';
 import { isDid } from '../../../protocol/did.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { type AudienceRule, personNamePattern } from '../../../protocol/privacy/index.ts';

@@ -2,8 +2,8 @@
 import { constants, existsSync, type FSWatcher, watch } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { setTimeout as sleep, setImmediate as yieldTurn } from 'node:timers/promises';
-import { reasonOf } from '../../../client/connection/index.ts';
-import { quantizeDense } from '../../../discovery/embed/index.ts';
+import { reasonOf } from '../../../client/internal.ts';
+import { quantizeDense } from '../../../discovery/internal.ts';
 import {
   type Extracted,
   type ScoredExcerpt,

@@ -2,7 +2,7 @@
 import { hash } from 'node:crypto';
 import { existsSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join, sep } from 'node:path';
-import { writePrivateFile } from '../../../node/local/private-file.ts';
+import { writePrivateFile } from '../../../node/internal.ts';
 import type { Listing } from './list-folder.ts';
 
 /**

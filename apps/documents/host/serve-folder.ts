@@ -2,9 +2,8 @@
 
 import { readFileSync, rmSync, statSync, utimesSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { reasonOf } from '../../../client/connection/index.ts';
-import { type EmbedderChoice, openModelEmbedder } from '../../../node/adapters/embedders/index.ts';
-import { embedderChoice } from '../../../node/node-init.ts';
+import { reasonOf } from '../../../client/internal.ts';
+import { type EmbedderChoice, embedderChoice, openModelEmbedder } from '../../../node/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { embedderFeature } from '../../../protocol/own-marks.ts';
 import { folderOfAgents } from '../../host/agent-home.ts';

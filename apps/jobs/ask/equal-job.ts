@@ -8,7 +8,8 @@
  * requester who may use a private folder.
  */
 
-import { type Agent, type Delivered, type Saying, sha256, within } from '../../../client/connection/index.ts';
+import type { Agent, Delivered, Saying } from '../../../client/connection/index.ts';
+import { sha256, within } from '../../../client/internal.ts';
 import { followSpace, type Space } from '../../../client/space/index.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { toHex } from '../../../protocol/bytes.ts';

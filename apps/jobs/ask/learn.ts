@@ -1,6 +1,7 @@
 /** After a job: keeps what its research found, so that related questions start from there. */
 
-import { type Agent, readRequesterIdentity } from '../../../client/connection/index.ts';
+import type { Agent } from '../../../client/connection/index.ts';
+import { readRequesterIdentity } from '../../../client/internal.ts';
 import { keepFinding } from '../../documents/client/index.ts';
 import { composeAnswer } from '../answer/index.ts';
 import type { AskInit, JobResult } from '../job/index.ts';

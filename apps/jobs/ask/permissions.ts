@@ -1,6 +1,7 @@
 /** The first stage: fits a request to what its requester may use now. */
 
-import { type Agent, readRequesterIdentity } from '../../../client/connection/index.ts';
+import type { Agent } from '../../../client/connection/index.ts';
+import { readRequesterIdentity } from '../../../client/internal.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { mergeOwners } from '../../../protocol/privacy/index.ts';

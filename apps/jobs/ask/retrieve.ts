@@ -1,6 +1,7 @@
 /** The retrieval stage: searches the shared documents for the passages from which an LLM lead starts. */
 
-import { type Agent, readRequesterIdentity } from '../../../client/connection/index.ts';
+import type { Agent } from '../../../client/connection/index.ts';
+import { readRequesterIdentity } from '../../../client/internal.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { mergeOwners } from '../../../protocol/privacy/index.ts';
 import {

@@ -1,5 +1,6 @@
 /** Starts a job and returns a handle at once. */
-import { type Agent, makeId } from '../../../client/connection/index.ts';
+import type { Agent } from '../../../client/connection/index.ts';
+import { makeId } from '../../../client/internal.ts';
 import type { AskInit, JobResult } from '../job/index.ts';
 import { ask } from './ask.ts';
 

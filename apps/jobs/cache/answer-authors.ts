@@ -1,6 +1,7 @@
 /** Tracks the authors of a cached answer, to detect whether one has been edited since. */
 
-import { type Agent, type AttachedAgent, sha256 } from '../../../client/connection/index.ts';
+import type { Agent, AttachedAgent } from '../../../client/connection/index.ts';
+import { sha256 } from '../../../client/internal.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { toHex, utf8 } from '../../../protocol/bytes.ts';
 import { documentsCapability } from '../../../protocol/own-marks.ts';

@@ -2,8 +2,9 @@
  * Storage for cached answers. Private ones go to the requester's store; shared ones are claims in a knowledge graph.
  */
 import * as z from 'zod';
-import { type Agent, type AgentStore, sha256 } from '../../../client/connection/index.ts';
+import type { Agent, AgentStore } from '../../../client/connection/index.ts';
 import type { Known, Memory } from '../../../client/graph/index.ts';
+import { sha256 } from '../../../client/internal.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { toHex, utf8 } from '../../../protocol/bytes.ts';
 import { AmpError } from '../../../protocol/errors.ts';

@@ -3,8 +3,8 @@
  * them.
  */
 
-import { sha256 } from '../../../client/connection/index.ts';
 import type { Known, Memory } from '../../../client/graph/index.ts';
+import { sha256 } from '../../../client/internal.ts';
 import { toHex, utf8 } from '../../../protocol/bytes.ts';
 import { hasOriginMark } from '../../../protocol/fence.ts';
 

@@ -1,6 +1,7 @@
 /** The runner with which `askVia` stores a job on the keepers, and waits for it across lost connections. */
 
-import { type Agent, makeId } from '../../../client/connection/index.ts';
+import type { Agent } from '../../../client/connection/index.ts';
+import { makeId } from '../../../client/internal.ts';
 import { AmpError, type ErrorCode } from '../../../protocol/errors.ts';
 import { pickAskOptions } from '../../../protocol/job/ask-options.ts';
 import { describeRedundancy } from '../../../protocol/raft/redundancy.ts';

@@ -2,7 +2,8 @@
  * The checkpoint of a detached job, and the two ways to resume from it: rejoin the team's space, or start a new one.
  */
 
-import { type Agent, sleep } from '../../../client/connection/index.ts';
+import type { Agent } from '../../../client/connection/index.ts';
+import { sleep } from '../../../client/internal.ts';
 import { followSpace, type Space } from '../../../client/space/index.ts';
 import type { Contribution } from '../../../protocol/job/job-view.ts';
 import { jobMessage } from '../../../protocol/job/messages.ts';

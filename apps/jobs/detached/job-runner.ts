@@ -4,7 +4,8 @@
  */
 
 import { type Agent, type AgentKey, createAgentKey, readAgentKey } from '../../../client/connection/index.ts';
-import { openQueue, type QueuedTask, type QueueWorker } from '../../../client/queue/index.ts';
+import { openQueue } from '../../../client/internal.ts';
+import type { QueuedTask, QueueWorker } from '../../../client/queue/index.ts';
 import type { Space } from '../../../client/space/index.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { pickAskOptions } from '../../../protocol/job/ask-options.ts';

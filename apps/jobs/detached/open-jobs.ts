@@ -1,13 +1,8 @@
 /** The client API for detached jobs: start one, and fetch its result later from any node. */
 
 import { type Agent, type AgentKey, readAgentKey } from '../../../client/connection/index.ts';
-import {
-  type AddTaskInit,
-  openQueue,
-  type Queue,
-  type QueueInit,
-  QueueLink,
-} from '../../../client/queue/index.ts';
+import { openQueue, QueueLink } from '../../../client/internal.ts';
+import type { AddTaskInit, Queue, QueueInit } from '../../../client/queue/index.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { jobsQueue, taskStates } from '../../../protocol/queue/requests.ts';
 import type { KeeperShown, TaskRecord, TaskShown } from '../../../protocol/queue/task-record.ts';

@@ -1,6 +1,7 @@
 /** A detached job's runner is its requester, so it passes the draft on to the agent that started the job. */
 
-import { type Agent, makeId } from '../../../client/connection/index.ts';
+import type { Agent } from '../../../client/connection/index.ts';
+import { makeId } from '../../../client/internal.ts';
 import { readJobMessage } from '../../../protocol/job/messages.ts';
 import { type AskInit, createDraftReader, createDraftWriter, type DraftAddress } from '../job/index.ts';
 

@@ -1,6 +1,6 @@
 /** Bounded retries with growing delays. */
 
-import { sleep } from '../../../client/connection/index.ts';
+import { sleep } from '../../../client/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { BudgetUsedUp } from './member/member-budget.ts';
 

@@ -4,7 +4,7 @@
  */
 
 import type { Agent, AttachedAgent } from '../../../client/connection/index.ts';
-import { fitMin } from '../../../client/work/index.ts';
+import { fitMin } from '../../../client/internal.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { teamSizeMax } from '../../../protocol/job/messages.ts';
 import type { Offer } from './member/member-types.ts';

@@ -1,6 +1,6 @@
 /** Converts between A2A parts and mesh content. */
 import type { Part } from '@a2a-js/sdk';
-import type { TeamContent } from '../../../client/connection/index.ts';
+import type { TeamContent } from '../../../client/internal.ts';
 import type { FileReference } from '../../../protocol/messages.ts';
 
 export function partOfContent(content: TeamContent): object {

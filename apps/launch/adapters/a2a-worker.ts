@@ -21,8 +21,8 @@ import {
   RestTransportFactory,
 } from '@a2a-js/sdk/client';
 import { ExponentialBackoff, handleType, retry } from 'cockatiel';
-import { reasonOf, type TeamContent } from '../../../client/connection/index.ts';
-import { proxyFetch } from '../../../node/adapters/proxy-fetch.ts';
+import { reasonOf, type TeamContent } from '../../../client/internal.ts';
+import { proxyFetch } from '../../../node/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { oneLine } from '../../../protocol/fence.ts';
 import type { AgentSeat } from '../../host/agent-kind.ts';

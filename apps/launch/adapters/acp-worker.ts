@@ -8,7 +8,7 @@ import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import type * as acp from '@agentclientprotocol/sdk';
-import { reasonOf, type TeamContent } from '../../../client/connection/index.ts';
+import { reasonOf, type TeamContent } from '../../../client/internal.ts';
 import type { Work } from '../../../client/work/index.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { fenceText, oneLine } from '../../../protocol/fence.ts';

@@ -1,6 +1,7 @@
 /** Voting for agents that read and write only text: commands, A2A agents and assistants. */
-import { type Agent, type TeamContent, waitFor } from '../../../client/connection/index.ts';
+import type { Agent } from '../../../client/connection/index.ts';
 import type { Question } from '../../../client/decisions/index.ts';
+import { type TeamContent, waitFor } from '../../../client/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { oneLine } from '../../../protocol/fence.ts';
 

@@ -1,8 +1,7 @@
 /** Runs a command as a worker. Each task starts one process, which reads the task on stdin and prints the result. */
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import { delimiter, join, parse } from 'node:path';
-import type { TeamContent } from '../../../client/connection/index.ts';
-import { notItsDomain } from '../../../client/work/index.ts';
+import { notItsDomain, type TeamContent } from '../../../client/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { parseJsonExactly } from '../../../protocol/json.ts';
 import type { AgentSeat } from '../../host/agent-kind.ts';

@@ -1,5 +1,6 @@
 /** Detects and reports tasks that a restart of their worker interrupted. */
-import { type Agent, sendOrReport } from '../../../client/connection/index.ts';
+import type { Agent } from '../../../client/connection/index.ts';
+import { sendOrReport } from '../../../client/internal.ts';
 import type { Work } from '../../../client/work/index.ts';
 import type { AgentSeat } from '../../host/agent-kind.ts';
 

@@ -1,6 +1,6 @@
 /** The flags of `ampmesh agent run` that turn a user's program into a mesh worker. */
 
-import { fitMin } from '../../../client/work/index.ts';
+import { fitMin } from '../../../client/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import type { AgentWay } from '../../host/agent-kind.ts';
 import { kindOfMember, type OutsideWorker } from './member-kind.ts';

@@ -2,19 +2,18 @@
  * Common behaviour of external programs as workers: they offer for matching requests, and get a temporary folder for
  * each task.
  */
-import { reasonOf, sendOrReport, type TeamContent } from '../../../client/connection/index.ts';
 import {
   findOwnSkills,
   offerAsCoder,
-  offerForAsks,
   plainConfidence,
+  reasonOf,
   repeatedTaskNotice,
-  serveWork,
+  sendOrReport,
+  type TeamContent,
   unknownOutcomeReason,
-  type Work,
-  type WorkHandler,
   wakeShare,
-} from '../../../client/work/index.ts';
+} from '../../../client/internal.ts';
+import { offerForAsks, serveWork, type Work, type WorkHandler } from '../../../client/work/index.ts';
 import { oneLine } from '../../../protocol/fence.ts';
 import { limits } from '../../../protocol/limits.ts';
 import { atLeastOnceVersion } from '../../../protocol/own-marks.ts';

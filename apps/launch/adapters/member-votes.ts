@@ -1,12 +1,13 @@
 /** Lets an external program vote: each ballot runs it once, and its result is the vote. */
-import { reasonOf } from '../../../client/connection/index.ts';
+
+import type { Question } from '../../../client/decisions/index.ts';
 import {
   answerBallots,
   answerInvitation,
   isVoteInvitation,
-  type Question,
-} from '../../../client/decisions/index.ts';
-import { notItsDomain } from '../../../client/work/index.ts';
+  notItsDomain,
+  reasonOf,
+} from '../../../client/internal.ts';
 import type { MessageId } from '../../../protocol/brand.ts';
 import { oneLine } from '../../../protocol/fence.ts';
 import { limits } from '../../../protocol/limits.ts';
@@ -57,7 +58,7 @@ export function serveVotes(worker: OutsideWorker, seat: AgentSeat, isVoter: bool
   const endings = [
     answerBallots(agent, vote, onProblem),
     agent.on('message', (message) => {
-      if (isVoteInvitation(message)) answerInvitation(agent, message, refusal).catch(onProblem);
+      if (isVoteInvitation(agent, message)) answerInvitation(agent, message, refusal).catch(onProblem);
     }),
   ];
   return {

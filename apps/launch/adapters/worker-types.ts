@@ -1,5 +1,5 @@
 /** The interface between the mesh and an external program. */
-import type { TeamContent } from '../../../client/connection/index.ts';
+import type { TeamContent } from '../../../client/internal.ts';
 import type { Work } from '../../../client/work/index.ts';
 import type { AgentSeat } from '../../host/agent-kind.ts';
 import type { TextBallot } from './ballots.ts';

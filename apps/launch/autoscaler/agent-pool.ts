@@ -1,7 +1,7 @@
 /** The pool of local agent processes for one agent file. It handles restarts and the canary trial of a new version. */
 import { type ChildProcess, fork } from 'node:child_process';
 import { dirname, extname } from 'node:path';
-import type { NodeAccess } from '../../../node/local/local-nodes.ts';
+import type { NodeAccess } from '../../../node/internal.ts';
 import type { AutoscalerCommand, SuppliedNews } from './managed-agent-messages.ts';
 import { judgeVersion, type VersionTally } from './plan-scaling.ts';
 import type { ScalingFile } from './scaling-file.ts';

@@ -2,9 +2,7 @@
 import { execFile } from 'node:child_process';
 import { availableParallelism, loadavg, totalmem } from 'node:os';
 import { promisify } from 'node:util';
-import type { MachineResources } from '../../../node/llm-scheduler/index.ts';
-import type { NodeAccess } from '../../../node/local/local-nodes.ts';
-import { readView } from '../../../node/local/node-client.ts';
+import { type MachineResources, type NodeAccess, readView } from '../../../node/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import type { ScalingFile } from './scaling-file.ts';
 

@@ -1,5 +1,5 @@
 /** The IPC messages between the autoscaler and a managed agent's process. */
-import type { NodeAccess } from '../../../node/local/local-nodes.ts';
+import type { NodeAccess } from '../../../node/internal.ts';
 import type { ScalingFile } from './scaling-file.ts';
 
 export type AutoscalerCommand =

@@ -1,7 +1,7 @@
 /** The process of one managed agent. It reports its open work and outcomes to the autoscaler, and exits with it. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Agent, CapabilityAnnouncement } from '../../../client/connection/index.ts';
-import { fitMin } from '../../../client/work/index.ts';
+import { fitMin } from '../../../client/internal.ts';
 import type { AgentKind } from '../../host/agent-kind.ts';
 import { runKind } from '../../host/run-kind.ts';
 import type { AutoscalerCommand, SuppliedNews } from './managed-agent-messages.ts';

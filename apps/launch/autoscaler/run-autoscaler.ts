@@ -4,8 +4,9 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as z from 'zod';
-import { connectAgent, createAgentKey, openTopic, reasonOf } from '../../../client/connection/index.ts';
-import { followAddress, type NodeAccess, relocateNode } from '../../../node/local/local-nodes.ts';
+import { connectAgent, createAgentKey, openTopic } from '../../../client/connection/index.ts';
+import { reasonOf } from '../../../client/internal.ts';
+import { followAddress, type NodeAccess, relocateNode } from '../../../node/internal.ts';
 import type { KindPool } from './agent-pool.ts';
 import { findCapacity, measureMachine } from './host-capacity.ts';
 import { type PoolStatus, planScaling, poolStatusSchema } from './plan-scaling.ts';

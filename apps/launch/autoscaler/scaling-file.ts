@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto';
 import { parse as parsePath } from 'node:path';
 import * as z from 'zod';
-import { readGpuMemory } from '../../../node/llm-scheduler/model-settings.ts';
+import { readGpuMemory } from '../../../node/internal.ts';
 import { matchSchema } from '../../../protocol/decode.ts';
 import { parseDurationMs } from '../../../protocol/duration.ts';
 import { AmpError } from '../../../protocol/errors.ts';

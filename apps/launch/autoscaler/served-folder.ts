@@ -5,7 +5,7 @@
 import { createHash } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { writePrivateFile } from '../../../node/local/private-file.ts';
+import { writePrivateFile } from '../../../node/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { folderOfAgents } from '../../host/agent-home.ts';
 import { readSaved } from '../../llm/agent-file/read-agent-file.ts';

@@ -4,8 +4,8 @@
  */
 
 import type { Agent, DeliveredOf } from '../../../client/connection/index.ts';
-import { fitMin } from '../../../client/work/index.ts';
-import { createWordSimilarity } from '../../../node/adapters/embedders/open-words.ts';
+import { fitMin } from '../../../client/internal.ts';
+import { createWordSimilarity } from '../../../node/internal.ts';
 import { type JobMessage, jobMessage } from '../../../protocol/job/messages.ts';
 import { needsMark, type ResourceNeeds } from '../../../protocol/own-marks.ts';
 import type { KindPool } from './agent-pool.ts';

@@ -1,6 +1,6 @@
 /** Answers `ask` with cited passages. The requester takes this offer only when no LLM agent bids. A private folder makes no offer, because other members would read its passages. */
 
-import type { Agent, Expert } from '../../../client/index.ts';
+import type { Agent } from '../../../client/connection/index.ts';
 import {
   citePassage,
   type DocumentSource,
@@ -11,6 +11,7 @@ import {
   recordAccess,
   selectEvidence,
 } from '../../documents/client/index.ts';
+import type { Expert } from '../../jobs/job/index.ts';
 
 export function createPassageExpert({ did, name }: Agent, source: DocumentSource): Expert {
   const part = { id: `${passagesPart}${did.slice(-8)}`, text: 'Passages' };

@@ -5,7 +5,7 @@ import { existsSync, writeFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import type { Agent } from '../../../client/connection/index.ts';
 import { openAiAccessOf } from '../../../client/models/index.ts';
-import { createWordSimilarity } from '../../../node/adapters/embedders/open-words.ts';
+import { createWordSimilarity } from '../../../node/internal.ts';
 import { privacyGuarantee } from '../../../protocol/privacy/index.ts';
 import { openScratchTools } from '../../build/sandbox/index.ts';
 import { createBuilder, joinBuilds } from '../../build/team/index.ts';

@@ -1,14 +1,14 @@
 /** The fields of an agent's file. Each error completes the sentence that begins with the field's name. */
 
 import * as z from 'zod';
-import { readGpuMemory } from '../../../node/llm-scheduler/model-settings.ts';
+import { readGpuMemory } from '../../../node/internal.ts';
 import { didPattern } from '../../../protocol/did.ts';
 import { parseDurationMs } from '../../../protocol/duration.ts';
 import { callPriorities } from '../../../protocol/model-slots.ts';
 import { meshModelPrefix } from '../../../protocol/shared-models.ts';
 import { suggest } from '../../../protocol/suggest.ts';
-import { networkChoices } from '../../build/sandbox/open-sandbox.ts';
 import { audienceListSchema } from '../../documents/host/audience-file.ts';
+import { networkChoices } from '../../host/network-choices.ts';
 
 export const secretForm = /^(env|file):(.+)$/;
 export const agentNameForm = /^[\p{L}\p{N}][\p{L}\p{N} ._-]{0,55}$/u;

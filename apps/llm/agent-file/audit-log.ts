@@ -14,7 +14,7 @@ import {
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import type { Agent } from '../../../client/connection/index.ts';
-import { writePrivateFile } from '../../../node/local/private-file.ts';
+import { writePrivateFile } from '../../../node/internal.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { toBase64Url } from '../../../protocol/bytes.ts';
 import { signingBytes } from '../../../protocol/canonical.ts';

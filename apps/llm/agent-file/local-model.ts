@@ -1,7 +1,6 @@
 /** `model: auto`: the best LLM of the first model server on this machine, or else the best one that the mesh shares. */
 
-import { findLocalNodes, sleep } from '../../../client/connection/index.ts';
-import { fetchModels, type OpenAiAccess } from '../../../client/models/index.ts';
+import { fetchModels, findLocalNodes, type OpenAiAccess, sleep } from '../../../client/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { matchModels, rankChatModels } from '../../../protocol/shared-models.ts';
 import { describeServer } from '../providers/describe-server.ts';

@@ -1,7 +1,5 @@
 /** Chooses the nodes for an agent file by the resources that it needs. */
-import type { MachineResources } from '../../../node/llm-scheduler/index.ts';
-import type { NodeAccess } from '../../../node/local/local-nodes.ts';
-import { readView } from '../../../node/local/node-client.ts';
+import { type MachineResources, type NodeAccess, readView } from '../../../node/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import type { AgentFile } from './agent-fields.ts';
 

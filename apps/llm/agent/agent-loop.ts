@@ -3,8 +3,7 @@
  * next starts, so that the answer resumes after a failure, pause or kill.
  */
 
-import { makeId } from '../../../client/connection/index.ts';
-import { truncationNote } from '../../../client/work/index.ts';
+import { makeId, truncationNote } from '../../../client/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { fenceRule } from '../../../protocol/fence.ts';
 import type { CallPriority } from '../../../protocol/model-slots.ts';

@@ -1,11 +1,7 @@
 /** Builds the agent loop from an agent's configuration: models, budget, tools and memory. */
 
-import {
-  type Agent,
-  type AgentStore,
-  actOnlyForOthers,
-  createMemoryStore,
-} from '../../../client/connection/index.ts';
+import { type Agent, type AgentStore, createMemoryStore } from '../../../client/connection/index.ts';
+import { actOnlyForOthers } from '../../../client/internal.ts';
 import { type TextSimilarity, wordSimilarity } from '../../../protocol/attention/index.ts';
 import { fenceRule } from '../../../protocol/fence.ts';
 import type { CallPriority } from '../../../protocol/model-slots.ts';

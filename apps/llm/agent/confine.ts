@@ -1,6 +1,7 @@
 /** What an LLM agent may use in a private job and for a guest. */
 
-import { type Agent, hasIdentities, identify } from '../../../client/connection/index.ts';
+import type { Agent } from '../../../client/connection/index.ts';
+import { hasIdentities, identify } from '../../../client/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { type Delegation, type GuestLimits, readGuestName } from '../../../protocol/privacy/index.ts';
 import { citePassage, type DocumentSource, passGate, recordAccess } from '../../documents/client/index.ts';

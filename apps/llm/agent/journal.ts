@@ -1,6 +1,7 @@
 /** The journal, memory and usage records that an LLM agent keeps in its store. */
 
-import { type AgentStore, createMemoryStore, sha256 } from '../../../client/connection/index.ts';
+import { type AgentStore, createMemoryStore } from '../../../client/connection/index.ts';
+import { sha256 } from '../../../client/internal.ts';
 import { toHex, utf8 } from '../../../protocol/bytes.ts';
 import { toCanonicalJson } from '../../../protocol/canonical.ts';
 import { delegationLifetimeMsMax } from '../../../protocol/privacy/index.ts';

@@ -1,10 +1,10 @@
 /** A complete LLM agent: it works in jobs, serves tasks, votes, and learns from its ratings. */
 
 import type { Agent } from '../../../client/connection/index.ts';
-import { answerBallots, onDebate } from '../../../client/decisions/index.ts';
+import { onDebate } from '../../../client/decisions/index.ts';
+import { answerBallots } from '../../../client/internal.ts';
 import { serveWork } from '../../../client/work/index.ts';
 import { type Expert, errorTextOf, type StopServing, serveJobs } from '../../jobs/job/index.ts';
-import { isSwarmQuestion } from '../../swarm/client/index.ts';
 import { assembleAgentLoop, type ModelAgentInit } from './assemble-agent-loop.ts';
 import { windowTokensDefault } from './calling/fit-context-window.ts';
 import { waitingMsMax } from './calling/model-calls.ts';
@@ -12,7 +12,6 @@ import { withholdPassages } from './documents/withhold-passages.ts';
 import type { Model } from './model.ts';
 import { argueByModel, createModelWorker, voteByModel } from './model-work.ts';
 import { createTeamRole } from './team/join-team.ts';
-import { isTeamQuestion } from './team/votes.ts';
 import { watchSpace } from './watch-space.ts';
 
 /** Runs an LLM agent on `agent`. Returns a function that stops it. */
@@ -49,7 +48,8 @@ export function serveModel(agent: Agent, given: ModelAgentInit): StopServing {
           return undefined;
         }),
       undefined,
-      (question) => !isTeamQuestion(question) && !isSwarmQuestion(question),
+      // Only a member of the job or the search can judge these.
+      (_, { kind }) => kind !== 'job' && kind !== 'search',
     ),
   );
   for (const space of init.watch ?? []) watchSpace(agent, agentLoop, init, space, signal);

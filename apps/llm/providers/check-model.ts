@@ -2,7 +2,7 @@
 
 import { randomInt } from 'node:crypto';
 import * as z from 'zod';
-import { reasonOf } from '../../../client/connection/index.ts';
+import { reasonOf } from '../../../client/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { oneLine } from '../../../protocol/fence.ts';
 import type { Model, ModelRequest } from '../agent/index.ts';

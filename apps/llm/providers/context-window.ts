@@ -3,7 +3,7 @@
  * an error. This asks a server for its real window, and detects a cut prompt from the reported token count.
  */
 import * as z from 'zod';
-import { proxyFetch } from '../../../node/adapters/proxy-fetch.ts';
+import { proxyFetch } from '../../../node/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { countTokens, type Model, type ModelAnswer, type ModelRequest } from '../agent/index.ts';
 

@@ -1,6 +1,6 @@
 /** Reads the models of an OpenAI-compatible server with what it states about them. It loads no model. */
 import * as z from 'zod';
-import { proxyFetch } from '../../../node/adapters/proxy-fetch.ts';
+import { proxyFetch } from '../../../node/internal.ts';
 import type { ModelFacts } from '../../../protocol/shared-models.ts';
 
 export interface ServerAddress {

@@ -1,6 +1,6 @@
 /** A shared model of the mesh as an agent's LLM. Its calls go through the `/v1` of the agent's node. */
 
-import { fetchModels, type OpenAiAccess } from '../../../client/models/index.ts';
+import { fetchModels, type OpenAiAccess } from '../../../client/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import {
   matchModels,

@@ -5,7 +5,7 @@
 
 import type { TextStreamPart, ToolSet } from 'ai';
 import * as z from 'zod';
-import { adviseOnReach, proxyFetch } from '../../../node/adapters/proxy-fetch.ts';
+import { adviseOnReach, proxyFetch } from '../../../node/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import {
   findHostedApi,

@@ -1,5 +1,5 @@
 /** `fetch` without Node's limits of 300 s for the headers and between two chunks. A slow server reads a long prompt for longer. */
-import { proxyFetch } from '../../../node/adapters/proxy-fetch.ts';
+import { proxyFetch } from '../../../node/internal.ts';
 
 interface Dispatcher {
   dispatch(options: object, handler: object): boolean;

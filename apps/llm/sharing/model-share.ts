@@ -1,8 +1,9 @@
 /** The agent that shares one LLM server. It registers the server with its node, which takes the calls, and announces its models. */
 
 import { hostname } from 'node:os';
-import { type Agent, readOwnIdentity, reasonOf } from '../../../client/connection/index.ts';
-import { adviseOnReach } from '../../../node/adapters/proxy-fetch.ts';
+import type { Agent } from '../../../client/connection/index.ts';
+import { readOwnIdentity, reasonOf } from '../../../client/internal.ts';
+import { adviseOnReach } from '../../../node/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { limits } from '../../../protocol/limits.ts';
 import { modelsTag } from '../../../protocol/own-marks.ts';

@@ -15,9 +15,8 @@ import {
   type Tool,
 } from '@modelcontextprotocol/client';
 import { StdioClientTransport } from '@modelcontextprotocol/client/stdio';
-import { toText } from '../../../client/tools/index.ts';
-import { proxyFetch } from '../../../node/adapters/proxy-fetch.ts';
-import { readProjectVersion } from '../../../node/package-info.ts';
+import { toText } from '../../../client/internal.ts';
+import { proxyFetch, readProjectVersion } from '../../../node/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { oneLine } from '../../../protocol/fence.ts';
 import { errorTextOf } from '../../jobs/job/index.ts';

@@ -2,7 +2,7 @@
 import * as z from 'zod';
 import type { Agent } from '../../../client/connection/index.ts';
 import { openMemory } from '../../../client/graph/index.ts';
-import { openQueue } from '../../../client/queue/index.ts';
+import { openQueue } from '../../../client/internal.ts';
 import { isDid } from '../../../protocol/did.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { fenceText, markOrigin } from '../../../protocol/fence.ts';

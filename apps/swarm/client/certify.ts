@@ -1,16 +1,12 @@
 /** The BFT vote on a search's result. One member of each node measures it again, and their nodes agree on the count. */
 
-import {
-  answerBallots,
-  answerInvitation,
-  decide,
-  isVoteInvitation,
-  listBallots,
-} from '../../../client/decisions/index.ts';
+import { decide, type Question } from '../../../client/decisions/index.ts';
+import { answerTopic, listBallots } from '../../../client/internal.ts';
 import { connectSpace } from '../../../client/space/index.ts';
 import { compareText } from '../../../protocol/bytes.ts';
 import { rosterMax } from '../../../protocol/consensus/quorum.ts';
 import type { RosterRecord } from '../../../protocol/consensus/roster.ts';
+import { ballotTopicMark } from '../../../protocol/decisions/index.ts';
 import { hashOf } from './entries.ts';
 import { assess } from './measure.ts';
 import type { Swarm } from './swarm.ts';
@@ -18,28 +14,14 @@ import type { Attempt } from './swarm-view.ts';
 import type { SwarmProblem } from './types.ts';
 
 const nodesMin = 4;
-const questionPattern = /^Does the attempt (\w+) improve on the start of the search (\w+)\?$/;
-
-export const isSwarmQuestion = (question: string) => questionPattern.test(question);
 
 /** Returns a function that stops voting. */
 export function voteOnResults({ agent, view, id }: Swarm, problem: SwarmProblem): () => void {
-  const isOwn = (question = '') => questionPattern.exec(question)?.[2] === id;
-  async function vote({ question }: { readonly question: string }) {
-    const attempt = view.find(questionPattern.exec(question)![1]!);
+  return answerTopic(agent, { kind: 'search', id }, async ({ topic: { item = '' } }: Question) => {
+    const attempt = view.find(item);
     const outcome = attempt ? (await assess(view, problem, attempt, view.start)).outcome : 'unable';
     return outcome === 'unable' ? undefined : outcome === 'confirmed' ? 'yes' : 'no';
-  }
-  const endings = [
-    answerBallots(agent, vote, undefined, isOwn),
-    agent.on('message', (message) => {
-      if (isVoteInvitation(message) && isOwn(message.goal))
-        answerInvitation(agent, message).catch(agent.report);
-    }),
-  ];
-  return () => {
-    for (const end of endings) end();
-  };
+  });
 }
 
 /** @throws Error that says why there is no certificate */
@@ -55,16 +37,19 @@ export async function certify(swarm: Swarm, attempt: Attempt, signal: AbortSigna
     .slice(0, rosterMax);
   if (voters.length < nodesMin)
     throw new Error(`It needs members on ${nodesMin} nodes, and has them on ${voters.length}.`);
+  const topic = { kind: 'search', id: swarm.id, item: attempt.id };
+  // Voters before 0.6.0 recognize the vote by this wording.
   const question = `Does the attempt ${attempt.id} improve on the start of the search ${swarm.id}?`;
   const { space } = await connectSpace(
     agent,
     voters.filter((did) => did !== agent.did),
-    { goal: question },
+    { goal: question, ext: { [ballotTopicMark]: topic } },
   );
   try {
     const deadlineMs = 2 * view.terms.leaseMs;
     const { outcome, reason, certificate } = await decide(agent, space.id, {
       question,
+      topic,
       options: ['yes', 'no'],
       rule: 'byzantine',
       voters,

@@ -1,6 +1,6 @@
 /** What a swarm search writes to the knowledge graph. Each entry is the JSON value of one signed claim. */
 import * as z from 'zod';
-import { sha256 } from '../../../client/connection/index.ts';
+import { sha256 } from '../../../client/internal.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { toHex, utf8 } from '../../../protocol/bytes.ts';
 

@@ -6,7 +6,6 @@
  * const swarm = await startSwarm(agent, shortestTour, { data: cities, start: [...cities.keys()], attempts: 500 });
  * const { best } = await runSwarm(swarm, shortestTour, { workers: [antWorker()] });
  */
-export { isSwarmQuestion } from './certify.ts';
 export { chooseParent, type ParentOption, type ParentRule } from './choose.ts';
 export type { Entry, Origin, SwarmTerms } from './entries.ts';
 export { helpWith, joinSwarms, watchSwarms } from './join-swarms.ts';

@@ -1,8 +1,8 @@
 /** Offers an agent's workers to every search of the mesh whose problem it can score. */
 
-import { type Agent, sleep } from '../../../client/connection/index.ts';
-import { aFunction, checkOptions } from '../../../client/define/index.ts';
+import type { Agent } from '../../../client/connection/index.ts';
 import { openMemory } from '../../../client/graph/index.ts';
+import { aFunction, checkOptions, sleep } from '../../../client/internal.ts';
 import { printableLine } from '../../../protocol/printable.ts';
 import { toText } from './measure.ts';
 import { type MemberInit, takePart } from './member.ts';

@@ -1,7 +1,7 @@
 /** A worker's loop: it reads the attempts and traces of the others, makes an attempt, and publishes it. */
 
-import { makeId } from '../../../client/connection/index.ts';
 import type { SensedMark } from '../../../client/graph/index.ts';
+import { makeId } from '../../../client/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { oneLine } from '../../../protocol/fence.ts';
 import { addSpending, type Spending } from '../../jobs/job/index.ts';

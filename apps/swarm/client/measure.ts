@@ -1,6 +1,6 @@
 /** Measures two candidates side by side, and decides whether their difference is more than noise. */
 
-import { reasonOf } from '../../../client/connection/index.ts';
+import { reasonOf } from '../../../client/internal.ts';
 import { oneLine } from '../../../protocol/fence.ts';
 import { type EntryOf, textCharsMax } from './entries.ts';
 import type { Attempt, SwarmView } from './swarm-view.ts';

@@ -1,5 +1,6 @@
 /** A member of a search runs workers and verifies the attempts of others. All members are equal. */
-import { type Agent, makeId, sleep, waitFor, within } from '../../../client/connection/index.ts';
+import type { Agent } from '../../../client/connection/index.ts';
+import { makeId, sleep, waitFor, within } from '../../../client/internal.ts';
 import { voteOnResults } from './certify.ts';
 import type { ParentRule } from './choose.ts';
 import type { EntryOf } from './entries.ts';

@@ -1,6 +1,6 @@
 /** Takes part in a search, and determines its result. The result rests on the caller's own measurements. */
 import * as z from 'zod';
-import { aFunction, checkOptions } from '../../../client/define/index.ts';
+import { aFunction, checkOptions } from '../../../client/internal.ts';
 import type { Spending } from '../../jobs/job/index.ts';
 import { certify } from './certify.ts';
 import { type Assessment, assess, type Comparison, measureGain, toText } from './measure.ts';

@@ -1,7 +1,7 @@
 /** Publishes a new search. After that, the agent that started it has no special role. */
 import * as z from 'zod';
-import { type Agent, makeId } from '../../../client/connection/index.ts';
-import { aFunction, checkOptions } from '../../../client/define/index.ts';
+import type { Agent } from '../../../client/connection/index.ts';
+import { aFunction, checkOptions, makeId } from '../../../client/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import type { Spending } from '../../jobs/job/index.ts';
 import { type SwarmTerms, spendingSchema, termsSchema } from './entries.ts';

@@ -1,13 +1,8 @@
 /** One agent's connection to a search: it follows the search's claims and traces in the commons, and adds its own. */
 
-import { type Agent, type AttachedAgent, sleep } from '../../../client/connection/index.ts';
-import {
-  type Claim,
-  type Known,
-  openMemory,
-  type SensedMark,
-  untilAnswered,
-} from '../../../client/graph/index.ts';
+import type { Agent, AttachedAgent } from '../../../client/connection/index.ts';
+import { type Claim, type Known, openMemory, type SensedMark } from '../../../client/graph/index.ts';
+import { sleep, untilAnswered } from '../../../client/internal.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { utf8Length } from '../../../protocol/bytes.ts';
 import { AmpError } from '../../../protocol/errors.ts';

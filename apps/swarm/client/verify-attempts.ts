@@ -3,8 +3,8 @@
  * computes the same winners by lot. The author takes no part, and cannot know the bids when it publishes.
  */
 
-import { makeId, sleep } from '../../../client/connection/index.ts';
 import { openMemory } from '../../../client/graph/index.ts';
+import { makeId, sleep } from '../../../client/internal.ts';
 import { compareText } from '../../../protocol/bytes.ts';
 import { hashOf } from './entries.ts';
 import { assess } from './measure.ts';

@@ -1,7 +1,7 @@
 /** Turns a repository, a sandbox and an editor into the problem and the workers of a swarm search. */
 import { pathToFileURL } from 'node:url';
 import type { Agent } from '../../../client/connection/index.ts';
-import { listLocalNodes } from '../../../node/local/local-nodes.ts';
+import { listLocalNodes } from '../../../node/internal.ts';
 import { oneLine } from '../../../protocol/fence.ts';
 import { originOf } from '../../../protocol/local-node.ts';
 import { runCheck } from '../../build/board/run-check.ts';

@@ -1,7 +1,7 @@
 /** Validates a workflow definition. The result is a runnable workflow, or all errors with their locations. */
 import { Cron } from 'croner';
 import type * as z from 'zod';
-import { reasonOf } from '../../../client/connection/index.ts';
+import { reasonOf } from '../../../client/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { findBreach } from './constraints.ts';
 import {

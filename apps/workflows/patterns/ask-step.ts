@@ -1,6 +1,6 @@
 /** The `ask` step: one task, or parallel tasks for several agents or items whose answers are merged. */
 
-import type { TeamContent } from '../../../client/connection/index.ts';
+import type { TeamContent } from '../../../client/internal.ts';
 import { mergeResults } from '../../../client/work/index.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { type FlowStep, flowLimits } from '../definition/flow-fields.ts';

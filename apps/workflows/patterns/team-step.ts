@@ -1,6 +1,6 @@
 /** The `team` step: runs a detached job, like `ask --detach`. */
 
-import { makeId } from '../../../client/connection/index.ts';
+import { makeId } from '../../../client/internal.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { oneLine } from '../../../protocol/fence.ts';

@@ -1,8 +1,8 @@
 /** Runs a workflow with `on`: waits for its schedule or an event, runs a round, and notifies a person. */
 
 import { Cron } from 'croner';
-import { sleep } from '../../../client/connection/index.ts';
 import { openMemory } from '../../../client/graph/index.ts';
+import { sleep } from '../../../client/internal.ts';
 import { oneLine } from '../../../protocol/fence.ts';
 import type { Flow } from '../definition/flow-fields.ts';
 import { fillIn, outputText } from '../definition/placeholders.ts';

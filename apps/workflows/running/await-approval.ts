@@ -3,8 +3,7 @@
  * queue of the node that executes the run.
  */
 
-import { sendOrReport, sleep } from '../../../client/connection/index.ts';
-import { openApprovals } from '../../../client/decisions/index.ts';
+import { openApprovals, sendOrReport, sleep } from '../../../client/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { oneLine } from '../../../protocol/fence.ts';
 import { answeredMark } from '../../../protocol/own-marks.ts';

@@ -1,6 +1,7 @@
 /** Chooses the agent for a task by semantic search, then by reputation, so that a drifting agent is passed over. */
 
-import { type Agent, type AttachedAgent, type FoundAgent, sleep } from '../../../client/connection/index.ts';
+import type { Agent, AttachedAgent, FoundAgent } from '../../../client/connection/index.ts';
+import { sleep } from '../../../client/internal.ts';
 import { isAgentNamed } from '../../../protocol/agent-name.ts';
 import { wordSimilarity } from '../../../protocol/attention/index.ts';
 import type { Did } from '../../../protocol/brand.ts';

@@ -1,6 +1,6 @@
 /** Computes each task's budget grant, so that concurrent tasks together stay within the rules. */
 
-import { sleep } from '../../../client/connection/index.ts';
+import { sleep } from '../../../client/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { flowLimits } from '../definition/flow-fields.ts';
 import type { BindingRules } from '../definition/flow-rules.ts';

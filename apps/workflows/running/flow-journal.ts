@@ -3,7 +3,7 @@
  * done.
  */
 
-import type { TeamContent } from '../../../client/connection/index.ts';
+import type { TeamContent } from '../../../client/internal.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import type { JsonObject } from '../../../protocol/json.ts';
 import type { FileReference } from '../../../protocol/messages.ts';

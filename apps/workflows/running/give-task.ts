@@ -3,20 +3,18 @@
  * award goes to the same agent, which continues or repeats its answer.
  */
 
+import type { DeliveredOf } from '../../../client/connection/index.ts';
 import {
-  type DeliveredOf,
   makeId,
   reasonOf,
   sleep,
   type TeamContent,
-} from '../../../client/connection/index.ts';
-import {
-  requestTask,
   truncationNote,
   unknownOutcomeReason,
   unreadMark,
   watchPresence,
-} from '../../../client/work/index.ts';
+} from '../../../client/internal.ts';
+import { requestTask } from '../../../client/work/index.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { oneLine } from '../../../protocol/fence.ts';

@@ -1,6 +1,7 @@
 /** The state that all steps of a running workflow share. */
 
-import { type Agent, sha256 } from '../../../client/connection/index.ts';
+import type { Agent } from '../../../client/connection/index.ts';
+import { sha256 } from '../../../client/internal.ts';
 import { toHex, utf8 } from '../../../protocol/bytes.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import type { FileReference } from '../../../protocol/messages.ts';

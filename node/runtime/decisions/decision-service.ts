@@ -6,9 +6,15 @@
  * consensus selects one {@link BallotCertificate}. That certificate holds signed ballots from all but f voters, so
  * faulty voters cannot override honest voters that agree.
  */
+
 import type { Did, MessageId, NodeId, SpaceId } from '../../../protocol/brand.ts';
 import type { AgreementFile, Evidence } from '../../../protocol/consensus/index.ts';
-import { closeDecision, gatherEscalation, type Outcome } from '../../../protocol/decisions/index.ts';
+import {
+  ballotTopicMark,
+  closeDecision,
+  gatherEscalation,
+  type Outcome,
+} from '../../../protocol/decisions/index.ts';
 import { accept, type Checked, refuse } from '../../../protocol/errors.ts';
 import type { JsonObject } from '../../../protocol/json.ts';
 import type { Draft, EdgeMessageOf, Envelope } from '../../../protocol/messages.ts';
@@ -130,6 +136,7 @@ export function createDecisionService(
       rule,
       deadlineAt,
       record: opening.value as Record<string, unknown>,
+      ...(asked.topic && { ext: { [ballotTopicMark]: asked.topic } }),
     } as Draft);
     return accept(asked.decision);
   }

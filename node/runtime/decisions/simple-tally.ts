@@ -102,7 +102,8 @@ export function createSimpleTally(components: SimpleTallyComponents): SimpleTall
       return core.countIgnored('decision', 'not-the-leader');
     const options = (body.options as readonly string[]).filter((one) => all.includes(one));
     tiedOptions.set(known, options);
-    sendDecisionEvent(leader, { kind: 'tie', decision: id, question, options });
+    const { ext } = JSON.parse(known.text) as { ext?: JsonObject };
+    sendDecisionEvent(leader, { kind: 'tie', decision: id, question, options, ...(ext && { ext }) });
   }
 
   function breakTie(known: KnownDecision, agent: LocalAgent, vote: EdgeMessageOf<'vote'>): Checked<string> {

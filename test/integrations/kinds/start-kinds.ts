@@ -109,7 +109,7 @@ async function startTypeScript({ mesh }: World) {
   serveWork(agent, { work: ({ known }) => `by typescript ${JSON.stringify(known)}` });
   offerForAsks(agent);
   onBallot(agent, () => 'yes');
-  agent.on('message', (message) => isVoteInvitation(message) && answerInvitation(agent, message));
+  agent.on('message', (message) => isVoteInvitation(agent, message) && answerInvitation(agent, message));
   const perform: Perform = async (op, { question, ...input }) => {
     if (op === 'ask')
       return JSON.stringify(composeAnswer(await askOrRecall(agent, { query: String(question), ...input })));

@@ -1,6 +1,7 @@
 /** A person corrects an answer. The owners of its sources keep the correction, and later searches find it. */
 
-import { type Agent, makeId } from '../../../../client/connection/index.ts';
+import type { Agent } from '../../../../client/connection/index.ts';
+import { makeId } from '../../../../client/internal.ts';
 import { AmpError } from '../../../../protocol/errors.ts';
 import { oneLine } from '../../../../protocol/fence.ts';
 import type { JobView } from '../../../../protocol/job/job-view.ts';

@@ -3,7 +3,8 @@
  * answer can repeat private words of its question, and a reader must get each source through its owner's gate.
  */
 
-import { type Agent, makeId } from '../../../../client/connection/index.ts';
+import type { Agent } from '../../../../client/connection/index.ts';
+import { makeId } from '../../../../client/internal.ts';
 import type { JobView } from '../../../../protocol/job/job-view.ts';
 import type { Evidence } from '../../../../protocol/job/messages.ts';
 import { privateOwnersOf } from '../../../../protocol/privacy/index.ts';

@@ -1,6 +1,6 @@
 /** What an owner keeps beside its documents: findings, corrections and gaps. They have the audience of its folder. */
 import * as z from 'zod';
-import { sha256 } from '../../../../client/connection/index.ts';
+import { sha256 } from '../../../../client/internal.ts';
 import { toHex, utf8 } from '../../../../protocol/bytes.ts';
 
 export const noteCharsMax = 2_000;

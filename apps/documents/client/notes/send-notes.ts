@@ -1,6 +1,7 @@
 /** A person's requests about the notes that owners keep. */
 
-import { type Agent, makeId } from '../../../../client/connection/index.ts';
+import type { Agent } from '../../../../client/connection/index.ts';
+import { makeId } from '../../../../client/internal.ts';
 import type { Did } from '../../../../protocol/brand.ts';
 import { AmpError } from '../../../../protocol/errors.ts';
 import { askOwner, type OwnerReply } from '../owner-protocol.ts';

@@ -4,7 +4,7 @@ import { once } from 'node:events';
 import { availableParallelism } from 'node:os';
 import { extname } from 'node:path';
 import { Worker } from 'node:worker_threads';
-import { indexing } from '../../../../node/adapters/embedders/indexing-policy.ts';
+import { indexing } from '../../../../node/internal.ts';
 import { type Extracted, tooLargeReason } from '../../client/index.ts';
 import {
   type Converters,

@@ -1,6 +1,6 @@
 /** Finds names in a text by their shape alone: runs of capitalised words, and codes such as `KV-2290`. */
 
-import { weightOf } from '../../../../discovery/embed/index.ts';
+import { weightOf } from '../../../../discovery/internal.ts';
 import { nameCharsMax } from '../../client/index.ts';
 
 const capitalised = String.raw`(?:\p{Lu}\.(?= ?\p{Lu})|\p{Lu}[\p{L}\p{M}\d]*(?:[-/&'’][\p{Lu}\d][\p{L}\p{M}\d]*|-\p{Ll}+)*)`;

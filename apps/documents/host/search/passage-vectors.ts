@@ -1,6 +1,6 @@
 /** The embeddings of an index. Passages that differ only in their numbers or their document share one vector. */
 import { hash } from 'node:crypto';
-import { FlatVectorIndex } from '../../../../discovery/vector-index.ts';
+import { FlatVectorIndex } from '../../../../discovery/internal.ts';
 import type { Excerpt } from '../../client/index.ts';
 import type { Database } from './database.ts';
 

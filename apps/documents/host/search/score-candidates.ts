@@ -1,5 +1,5 @@
 /** Loads nominated passages, and scores them against a query. */
-import { compareQuantized } from '../../../../discovery/embed/index.ts';
+import { compareQuantized } from '../../../../discovery/internal.ts';
 import type { PassageIndex, StoredPassage } from '../passage-index.ts';
 import { measureCoverage, type Stemmed, stemPassages, type Term } from './query-terms.ts';
 import { scoreInSpace } from './score-passage.ts';

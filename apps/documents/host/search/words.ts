@@ -1,5 +1,5 @@
 /** How text becomes terms of the full-text index. */
-import { weightOf } from '../../../../discovery/embed/index.ts';
+import { weightOf } from '../../../../discovery/internal.ts';
 import { Database } from './database.ts';
 
 export const tokenizer = "tokenize = 'porter unicode61 remove_diacritics 2'";

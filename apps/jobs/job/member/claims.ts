@@ -1,7 +1,7 @@
 /** One agent's claims in one space. A claim is announced in the space, and witnesses consent by direct message. */
 
 import type { Agent, Delivered } from '../../../../client/connection/index.ts';
-import { makeId } from '../../../../client/connection/index.ts';
+import { makeId } from '../../../../client/internal.ts';
 import type { Space } from '../../../../client/space/index.ts';
 import type { Did } from '../../../../protocol/brand.ts';
 import { type ClaimEffect, type ClaimInput, createClaims } from '../../../../protocol/job/claims.ts';

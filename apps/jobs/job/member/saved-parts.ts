@@ -3,7 +3,8 @@
  * crash.
  */
 
-import { type KeptState, whileKeepingState } from '../../../../client/queue/index.ts';
+import { whileKeepingState } from '../../../../client/internal.ts';
+import type { KeptState } from '../../../../client/queue/index.ts';
 import type { Space } from '../../../../client/space/index.ts';
 import { AmpError } from '../../../../protocol/errors.ts';
 import { jobMessage, readJobMessage } from '../../../../protocol/job/messages.ts';

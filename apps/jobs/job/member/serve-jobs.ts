@@ -1,7 +1,8 @@
 /** A member's way into jobs: it evaluates a request, offers, accepts the invitation and joins the team's space. */
 
 import type { Agent, Delivered, DeliveredOf } from '../../../../client/connection/index.ts';
-import { followSpace, type Space, witnessMark } from '../../../../client/space/index.ts';
+import { witnessMark } from '../../../../client/internal.ts';
+import { followSpace, type Space } from '../../../../client/space/index.ts';
 import type { Did } from '../../../../protocol/brand.ts';
 import type { ContextDigest } from '../../../../protocol/context/index.ts';
 import { declineMark } from '../../../../protocol/job/messages.ts';

@@ -1,7 +1,7 @@
 /** Only the requester can end a job, so each member must detect for itself that the requester has died. */
 import type { Agent } from '../../../../client/connection/index.ts';
+import { onceGone } from '../../../../client/internal.ts';
 import type { Space } from '../../../../client/space/index.ts';
-import { onceGone } from '../../../../client/work/index.ts';
 
 /**
  * Watches the requester, and returns a function that stops. It applies only to spaces made by `ask`; others may outlive

@@ -4,7 +4,7 @@
  */
 
 import type { Agent } from '../../../../client/connection/index.ts';
-import { fitMin } from '../../../../client/work/index.ts';
+import { fitMin } from '../../../../client/internal.ts';
 import { AmpError } from '../../../../protocol/errors.ts';
 import { oneLine } from '../../../../protocol/fence.ts';
 import type { JobView } from '../../../../protocol/job/job-view.ts';

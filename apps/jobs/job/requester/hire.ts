@@ -4,9 +4,9 @@
  */
 
 import type { Agent } from '../../../../client/connection/index.ts';
-import { makeId, waitFor } from '../../../../client/connection/index.ts';
+import { makeId, notItsDomain, waitFor, watchPresence } from '../../../../client/internal.ts';
 import type { Space } from '../../../../client/space/index.ts';
-import { notItsDomain, requestTask, type TaskResult, watchPresence } from '../../../../client/work/index.ts';
+import { requestTask, type TaskResult } from '../../../../client/work/index.ts';
 import type { Did } from '../../../../protocol/brand.ts';
 import { utf8 } from '../../../../protocol/bytes.ts';
 import { AmpError } from '../../../../protocol/errors.ts';

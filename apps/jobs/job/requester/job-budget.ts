@@ -3,7 +3,8 @@
  * returns the rest. So no member holds unused budget, and the total stays within the limit.
  */
 
-import { type Agent, type DeliveredOf, within } from '../../../../client/connection/index.ts';
+import type { Agent, DeliveredOf } from '../../../../client/connection/index.ts';
+import { within } from '../../../../client/internal.ts';
 import type { Space } from '../../../../client/space/index.ts';
 import type { Did } from '../../../../protocol/brand.ts';
 import {

@@ -3,8 +3,9 @@
  * shared model.
  */
 
-import { type Agent, readRequesterIdentity, waitFor } from '../../../../client/connection/index.ts';
-import { listModels, startOwnLead } from '../../../../client/models/index.ts';
+import type { Agent } from '../../../../client/connection/index.ts';
+import { readRequesterIdentity, startOwnLead, waitFor } from '../../../../client/internal.ts';
+import { listModels } from '../../../../client/models/index.ts';
 import type { Did } from '../../../../protocol/brand.ts';
 import type { JobOffer } from '../../../../protocol/job/offer.ts';
 import {

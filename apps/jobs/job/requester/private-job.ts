@@ -3,7 +3,8 @@
  * Its team then has only LLM agents that every such owner admits, and nobody joins it later.
  */
 
-import { type Agent, readRequesterIdentity, signDelegation } from '../../../../client/connection/index.ts';
+import type { Agent } from '../../../../client/connection/index.ts';
+import { readRequesterIdentity, signDelegation } from '../../../../client/internal.ts';
 import { connectSpace } from '../../../../client/space/index.ts';
 import type { Did } from '../../../../protocol/brand.ts';
 import { AmpError } from '../../../../protocol/errors.ts';

@@ -3,7 +3,8 @@
  * file carries out its effects. The members divide the work among themselves.
  */
 
-import { type Agent, makeId, sendOrReport } from '../../../../client/connection/index.ts';
+import type { Agent } from '../../../../client/connection/index.ts';
+import { makeId, sendOrReport } from '../../../../client/internal.ts';
 import type { Space } from '../../../../client/space/index.ts';
 import { checkForm } from '../../../../protocol/job/form.ts';
 import { jobMessage } from '../../../../protocol/job/messages.ts';

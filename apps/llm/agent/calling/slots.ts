@@ -1,6 +1,7 @@
 /** The agent's side of the node's LLM scheduler: waits for a slot at a model server, and releases it. */
 
-import { type Agent, makeId, waitFor } from '../../../../client/connection/index.ts';
+import type { Agent } from '../../../../client/connection/index.ts';
+import { makeId, waitFor } from '../../../../client/internal.ts';
 import type { CallPriority, SlotUsage } from '../../../../protocol/model-slots.ts';
 
 /** Waits for a slot at a model server. Resolves with a function that releases it. */

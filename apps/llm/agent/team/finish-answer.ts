@@ -1,6 +1,6 @@
 /** The one check of an answer. Every draft passes it: the first, and those after a review, a vote or a revised input. */
 
-import { truncationNote } from '../../../../client/work/index.ts';
+import { truncationNote } from '../../../../client/internal.ts';
 import { countOf } from '../../../../protocol/count-of.ts';
 import { oneLine } from '../../../../protocol/fence.ts';
 import { type Evidence, type Gap, jobMessage, type TeamOutcome } from '../../../../protocol/job/messages.ts';

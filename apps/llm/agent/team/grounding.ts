@@ -1,6 +1,6 @@
 /** What a lead without research tools can rest its answer on. */
 
-import { fitMin } from '../../../../client/work/index.ts';
+import { fitMin } from '../../../../client/internal.ts';
 import { oneLine } from '../../../../protocol/fence.ts';
 import type { Evidence } from '../../../../protocol/job/messages.ts';
 import { citePassage } from '../../../documents/client/index.ts';

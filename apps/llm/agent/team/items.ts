@@ -4,8 +4,8 @@
  * taken again. Nobody dispatches.
  */
 
-import { sleep } from '../../../../client/connection/index.ts';
 import { openMemory } from '../../../../client/graph/index.ts';
+import { sleep } from '../../../../client/internal.ts';
 import { itemsMax, type TeamNote } from '../../../../protocol/job/messages.ts';
 import { runningIntentions } from '../../../../protocol/job/roles.ts';
 import { BudgetUsedUp, errorTextOf } from '../../../jobs/job/index.ts';

@@ -4,8 +4,7 @@
  */
 
 import type { Agent } from '../../../../client/connection/index.ts';
-import { readOwnIdentity } from '../../../../client/connection/index.ts';
-import { plainConfidence } from '../../../../client/work/index.ts';
+import { plainConfidence, readOwnIdentity } from '../../../../client/internal.ts';
 import { wordSimilarity } from '../../../../protocol/attention/index.ts';
 import { oneLine } from '../../../../protocol/fence.ts';
 import { teamAnswer } from '../../../../protocol/job/team.ts';

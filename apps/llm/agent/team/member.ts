@@ -1,6 +1,6 @@
 /** The state and helpers that an LLM member uses in one job: its membership, its LLM calls and the team's view. */
 
-import { waitFor } from '../../../../client/connection/index.ts';
+import { waitFor } from '../../../../client/internal.ts';
 import type { TextSimilarity } from '../../../../protocol/attention/index.ts';
 import type { Did } from '../../../../protocol/brand.ts';
 import { AmpError } from '../../../../protocol/errors.ts';

@@ -3,7 +3,7 @@
  * be wasted, code plans from the bids instead.
  */
 import * as z from 'zod';
-import { fitMin } from '../../../../client/work/index.ts';
+import { fitMin } from '../../../../client/internal.ts';
 import type { TextSimilarity } from '../../../../protocol/attention/index.ts';
 import type { Did } from '../../../../protocol/brand.ts';
 import { oneLine } from '../../../../protocol/fence.ts';

@@ -1,14 +1,8 @@
 /** Signed votes on independent answers and on contradictory claims. */
 
-import {
-  type Answer,
-  answerBallots,
-  decide,
-  listBallots,
-  type Question,
-} from '../../../../client/decisions/index.ts';
+import { type Answer, decide, type Question } from '../../../../client/decisions/index.ts';
 import { openMemory } from '../../../../client/graph/index.ts';
-import { onceGone } from '../../../../client/work/index.ts';
+import { answerTopic, listBallots, onceGone } from '../../../../client/internal.ts';
 import { oneLine } from '../../../../protocol/fence.ts';
 import { type Poll, type PollVerdict, teamSizeMax } from '../../../../protocol/job/messages.ts';
 import { isPrivateJob } from '../../../../protocol/privacy/index.ts';
@@ -18,17 +12,13 @@ import { describeBackground, userWords } from './prompts.ts';
 
 /** Every ballot needs two options, also when all members agree. */
 const noneOfThese = 'none of these';
-/** Marks the questions of a job's team, which the agent's general ballot handler leaves alone. */
+/** Voters before 0.6.0 recognize a job's vote by this wording. */
 const questionPrefix = 'Which answer is right? (job ';
 /** A vote ends as soon as all have voted. A voter has time for one slow call, or several that share a model server. */
 const ballotMs = { withCalls: 600_000, signOnly: 20_000 } as const;
 const awayMs = 15_000;
 /** The lead and two others settle a conflict. */
 const jurySize = 3;
-
-export function isTeamQuestion(question: string): boolean {
-  return question.startsWith(questionPrefix);
-}
 
 function questionOf({ job }: Member): string {
   return `${questionPrefix}${job.space.id}) ${oneLine(job.space.view().goal, 500)}`;
@@ -82,6 +72,7 @@ export async function holdVote(
   try {
     const { outcome, certificate } = await decide(agent, space.id, {
       question: poll.question,
+      topic: { kind: 'job', id: space.id },
       options: labels.length > 1 ? labels : [...new Set([...labels, noneOfThese, 'no answer'])].slice(0, 2),
       rule: poll.rule,
       voters,
@@ -113,8 +104,12 @@ export async function holdVote(
 /** Votes in this job's polls until the returned function is called. */
 export function serveVotes(member: Member): () => void {
   const { job } = member;
-  const accepts = (question: string) => question.startsWith(`${questionPrefix}${job.space.id})`);
-  return answerBallots(job.agent, (question) => castBallot(member, question), job.onProblem, accepts);
+  return answerTopic(
+    job.agent,
+    { kind: 'job', id: job.space.id },
+    (question) => castBallot(member, question),
+    job.onProblem,
+  );
 }
 
 async function castBallot(member: Member, { rule, options }: Question): Promise<Answer> {

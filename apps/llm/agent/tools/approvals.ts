@@ -1,11 +1,7 @@
 /** Approvals for tool calls. Questions and answers are journaled, so a restart does not ask a person twice. */
 
 import type { Agent } from '../../../../client/connection/index.ts';
-import {
-  type ApprovalReply,
-  openApprovals,
-  type QueuedQuestion,
-} from '../../../../client/decisions/index.ts';
+import { type ApprovalReply, openApprovals, type QueuedQuestion } from '../../../../client/internal.ts';
 import { oneLine } from '../../../../protocol/fence.ts';
 import type { Rows } from '../journal.ts';
 import type { ToolUse } from './tool.ts';

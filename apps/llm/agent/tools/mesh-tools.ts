@@ -1,13 +1,8 @@
 /** The two tools through which a member of a job reaches all shared tools of the mesh. */
 import * as z from 'zod';
-import { type Agent, readOwnIdentity } from '../../../../client/connection/index.ts';
-import {
-  callTool,
-  describeFoundTools,
-  findToolServers,
-  searchTools,
-  toText,
-} from '../../../../client/tools/index.ts';
+import type { Agent } from '../../../../client/connection/index.ts';
+import { describeFoundTools, findToolServers, readOwnIdentity, toText } from '../../../../client/internal.ts';
+import { callTool, searchTools } from '../../../../client/tools/index.ts';
 import { oneLine } from '../../../../protocol/fence.ts';
 import { type AgentTool, defineTool } from './tool.ts';
 

@@ -1,5 +1,5 @@
 /** A server returns a tool call as text if the LLM wrote it in another format than the server's template expects. */
-import { makeId } from '../../../../client/connection/index.ts';
+import { makeId } from '../../../../client/internal.ts';
 import type { ToolCall, ToolDescription } from '../model.ts';
 
 /** A call is searched for within this many characters. */

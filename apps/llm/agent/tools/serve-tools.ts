@@ -1,12 +1,13 @@
 /** Serves tools to the mesh without an LLM. Each call passes the same approvals, journal and audit as an LLM agent's own. */
 
-import { type Agent, type AgentStore, identify } from '../../../../client/connection/index.ts';
+import type { Agent, AgentStore } from '../../../../client/connection/index.ts';
 import {
-  type SharedToolResult,
+  identify,
   type ToolProgress,
   toolRequestMark,
   toolRequestSchema,
-} from '../../../../client/tools/index.ts';
+} from '../../../../client/internal.ts';
+import type { SharedToolResult } from '../../../../client/tools/index.ts';
 import { serveTasks, type TaskHandler } from '../../../../client/work/index.ts';
 import { isInAudience } from '../../../../protocol/privacy/index.ts';
 import { suggest } from '../../../../protocol/suggest.ts';

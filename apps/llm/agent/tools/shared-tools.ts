@@ -1,6 +1,7 @@
 /** Tools across the mesh: a call travels as a task to the agent that has the tool, and runs under that agent's rules. */
 import * as z from 'zod';
-import type { Agent, CapabilityAnnouncement, TeamContent } from '../../../../client/connection/index.ts';
+import type { Agent, CapabilityAnnouncement } from '../../../../client/connection/index.ts';
+import type { TeamContent } from '../../../../client/internal.ts';
 import { requestTask } from '../../../../client/work/index.ts';
 import type { Did } from '../../../../protocol/brand.ts';
 import { isDid } from '../../../../protocol/did.ts';

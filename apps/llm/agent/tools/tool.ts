@@ -1,7 +1,8 @@
 /** A tool that an LLM may call, with its rules. */
 
 import * as z from 'zod';
-import type { SharedToolResult, ToolProgress } from '../../../../client/tools/index.ts';
+import type { ToolProgress } from '../../../../client/internal.ts';
+import type { SharedToolResult } from '../../../../client/tools/index.ts';
 import { oneLine } from '../../../../protocol/fence.ts';
 import type { CallContext } from '../call-context.ts';
 import type { ToolDescription } from '../model.ts';

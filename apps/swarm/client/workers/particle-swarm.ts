@@ -1,6 +1,6 @@
 /** Particle swarm optimization for vectors of numbers. Each worker is one particle, and its parent is the swarm's best. */
 import * as z from 'zod';
-import { aFunction, checkOptions } from '../../../../client/define/index.ts';
+import { aFunction, checkOptions } from '../../../../client/internal.ts';
 import type { SwarmWorker } from '../types.ts';
 
 export type Vector = readonly number[];

@@ -1,0 +1,70 @@
+/**
+ * The private names of `client/` that the applications in `apps/` may use. They carry no compatibility promise.
+ * `test/tidy.test.ts` checks that applications import no other private name.
+ */
+export {
+  actOnlyForOthers,
+  findLocalNodes,
+  hasIdentities,
+  identify,
+  makeId,
+  readOwnIdentity,
+  readRequesterIdentity,
+  reasonOf,
+  sendOrReport,
+  sha256,
+  signDelegation,
+  sleep,
+  type TeamContent,
+  waitFor,
+  within,
+} from './connection/index.ts';
+export {
+  type ApprovalReply,
+  answerBallots,
+  answerInvitation,
+  answerTopic,
+  isVoteInvitation,
+  listBallots,
+  openApprovals,
+  type QueuedQuestion,
+} from './decisions/index.ts';
+export { aFunction, checkOptions } from './define/index.ts';
+export { createChecker, untilAnswered } from './graph/index.ts';
+export { fetchModels, type OpenAiAccess, startOwnLead } from './models/index.ts';
+export {
+  describeTaskState,
+  isPassing,
+  newTicket,
+  openQueue,
+  QueueLink,
+  showMoment,
+  whileKeepingState,
+} from './queue/index.ts';
+export { teamContext, witnessMark } from './space/index.ts';
+export {
+  describeFoundTools,
+  describeTool,
+  describeToolServer,
+  findToolServers,
+  type ToolProgress,
+  toolRequestMark,
+  toolRequestSchema,
+  toText,
+} from './tools/index.ts';
+export {
+  type AwardedTask,
+  askWithRequester,
+  findOwnSkills,
+  fitMin,
+  notItsDomain,
+  offerAsCoder,
+  onceGone,
+  plainConfidence,
+  repeatedTaskNotice,
+  truncationNote,
+  unknownOutcomeReason,
+  unreadMark,
+  wakeShare,
+  watchPresence,
+} from './work/index.ts';

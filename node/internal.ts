@@ -1,0 +1,18 @@
+/**
+ * The private names of `node/` that the applications in `apps/` may use. They carry no compatibility promise.
+ * `test/tidy.test.ts` checks that applications import no other private name.
+ */
+export { type EmbedderChoice, openModelEmbedder } from './adapters/embedders/index.ts';
+export { indexing } from './adapters/embedders/indexing-policy.ts';
+export { createWordSimilarity, openWordVectors } from './adapters/embedders/open-words.ts';
+export { adviseOnReach, proxyFetch } from './adapters/proxy-fetch.ts';
+export { openSqliteStore, type SqliteStore } from './adapters/sqlite-store.ts';
+export type { MachineResources } from './llm-scheduler/index.ts';
+export { readGpuMemory } from './llm-scheduler/model-settings.ts';
+export { homeFolder } from './local/home-folder.ts';
+export { followAddress, listLocalNodes, type NodeAccess, relocateNode } from './local/local-nodes.ts';
+export { readView } from './local/node-client.ts';
+export { findNodeProgram } from './local/own-command.ts';
+export { renameFlushed, writePrivateFile } from './local/private-file.ts';
+export { embedderChoice } from './node-init.ts';
+export { readProjectVersion } from './package-info.ts';

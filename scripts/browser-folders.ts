@@ -1,0 +1,11 @@
+/** The folders behind `ampmesh/client`. They use no module of Node.js, and the package also has them unbundled. */
+export const browserFolders = [
+  'protocol',
+  'crdt',
+  'client',
+  'apps/documents/client',
+  'apps/jobs',
+  'apps/workflows',
+  'apps/llm/agent',
+  'apps/swarm/client',
+];
