@@ -243,6 +243,7 @@ export {
   type RunningAgent,
   type Self,
   type Skill,
+  type SkillWork,
   startAgents,
   type Topic,
   type VoteResult,

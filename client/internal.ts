@@ -2,6 +2,7 @@
  * The private names of `client/` that the applications in `apps/` may use. They carry no compatibility promise.
  * `test/tidy.test.ts` checks that applications import no other private name.
  */
+export { type IncomingCall, Limiter } from './calls/index.ts';
 export {
   actOnlyForOthers,
   findLocalNodes,
@@ -50,6 +51,7 @@ export {
   type ToolProgress,
   toolRequestMark,
   toolRequestSchema,
+  toolsSkill,
   toText,
 } from './tools/index.ts';
 export {

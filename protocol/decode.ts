@@ -1,10 +1,12 @@
 /** Decodes untrusted text and objects into typed messages. The functions return a value or an error and never throw. */
+
 import * as z from 'zod';
 import type { Did } from './brand.ts';
 import { utf8 } from './bytes.ts';
+import { isCallType } from './calls/index.ts';
 import { type SignatureDomain, signingBytes } from './canonical.ts';
 import { accept, type Checked, refuse } from './errors.ts';
-import { type JsonObject, readJsonObject } from './json.ts';
+import { checkJson, type JsonObject, parseJsonObject } from './json.ts';
 import { limits } from './limits.ts';
 import {
   type Draft,
@@ -29,7 +31,9 @@ export type AgentMessage =
 
 /** Parses and validates one text message from an agent. */
 export function readAgentMessage(text: string): Checked<AgentMessage> {
-  const json = readJsonObject(text);
+  const parsed = parseJsonObject(text);
+  // A node forwards a call's text and never reads its value, so the value may have any keys and depth.
+  const json = parsed.ok && !isCallType(parsed.value.type) ? checkJson(parsed.value) : parsed;
   return json.ok ? readAgentObject(json.value) : json;
 }
 

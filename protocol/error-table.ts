@@ -198,6 +198,14 @@ export const errorTable = {
     name: 'no-such-space',
     todo: 'Give an id that `ampmesh space list` shows, or ask another node with --node.',
   },
+  'AMP-1430': {
+    name: 'outcome-unknown',
+    todo: 'Check whether the call took effect before you repeat it. Mark the skill `idempotent` if a repeat does no harm.',
+  },
+  'AMP-1431': {
+    name: 'overloaded',
+    todo: 'Call again later, start more replicas, or raise the skill’s `concurrency`.',
+  },
   'AMP-1501': { name: 'bad-config', todo: 'Correct the setting that this message names.' },
   'AMP-1502': { name: 'bad-usage', todo: 'See `ampmesh help`.' },
   'AMP-1503': {

@@ -24,7 +24,7 @@ export const longJsonSizes: JsonSizes = { stringLengthMax: limits.longBytesMax, 
 
 const forbiddenKeys = new Set(['__proto__', 'constructor', 'prototype']);
 
-const longInteger = /(?:^|[\s:,[])-?\d{16,}(?:$|[\s,}\]])/;
+export const longInteger = /(?:^|[\s:,[])-?\d{16,}(?:$|[\s,}\]])/;
 
 /**
  * Like `JSON.parse`, but an integer that a double would round, such as a 19-digit id, becomes a string with the same digits.
@@ -44,6 +44,15 @@ export function readJsonObject(
   bytesMax: number = limits.messageBytesMax,
   sizes = messageSizes,
 ): Checked<JsonObject> {
+  const read = parseJsonObject(text, bytesMax);
+  return read.ok ? checkJson(read.value, sizes) : read;
+}
+
+/** Like {@link readJsonObject}, but limits only the text's length. */
+export function parseJsonObject(
+  text: string,
+  bytesMax: number = limits.messageBytesMax,
+): Checked<JsonObject> {
   if (text.length > bytesMax) return refuse('AMP-1002', `The message is longer than ${bytesMax} bytes.`);
   let value: unknown;
   try {
@@ -54,7 +63,7 @@ export function readJsonObject(
   if (typeof value !== 'object' || value === null || Array.isArray(value)) {
     return refuse('AMP-1001', 'The message is valid JSON, but not an object.');
   }
-  return checkJson(value as JsonObject, sizes);
+  return accept(value as JsonObject);
 }
 
 /** Check a parsed value's depth, keys, strings and numbers. */

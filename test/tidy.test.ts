@@ -166,7 +166,18 @@ const modules: Record<string, readonly string[]> = {
     'replication',
     'messaging',
   ],
-  client: ['queue', 'connection', 'models', 'graph', 'space', 'decisions', 'work', 'tools', 'define'],
+  client: [
+    'queue',
+    'calls',
+    'connection',
+    'models',
+    'graph',
+    'space',
+    'decisions',
+    'work',
+    'tools',
+    'define',
+  ],
 };
 
 describe('modules', () => {

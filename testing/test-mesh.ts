@@ -46,6 +46,8 @@ export interface TestMesh {
   /** Lets only the nodes of the same group reach each other, as in `split([0], [1, 2])`. */
   split(...groups: readonly (readonly number[])[]): Promise<void>;
   heal(): Promise<void>;
+  /** Waits until something needs a person's approval, answers it, and resolves with the question. */
+  answer(verdict: 'approve' | 'deny'): Promise<string>;
   /** Lets virtual time pass. */
   sleep(ms: number): Promise<void>;
   /** Resolves with the first result that is neither falsy nor an empty list, set or map. Throws after `timeoutMs` (default 60,000). */
@@ -167,6 +169,14 @@ async function openMesh(
     );
   }
 
+  function answerFirst(verdict: 'approve' | 'deny'): string | undefined {
+    for (const { peer } of world.places) {
+      const asked = peer?.approvals.list().findLast(({ answer }) => answer === undefined);
+      if (asked !== undefined && peer?.approvals.answer(asked.id, { verdict }).ok) return asked.question;
+    }
+    return undefined;
+  }
+
   for (const { index } of world.places) world.boot(index);
   const [user]: [RunningAgent] = await start([defineAgent({ name: 'test-user' })], () => 0);
   return {
@@ -194,6 +204,11 @@ async function openMesh(
           : fail('`split` takes groups of nodes, as in split([0], [1, 2]).'),
       ),
     heal: () => change('heal', () => world.gossip.heal()),
+    answer: (verdict) =>
+      step(
+        'answer',
+        until(() => answerFirst(verdict)),
+      ),
     sleep: (ms) => step('sleep', sleep(ms)),
   };
 }

@@ -1,14 +1,17 @@
 /** The public types of a connected agent: its options, methods and events. */
+
 import type { Did } from '../../protocol/brand.ts';
 import type { ChannelEnvelope } from '../../protocol/channel/index.ts';
 import type { AmpError } from '../../protocol/errors.ts';
 import type { Draft, Envelope, EnvelopeOf, EnvelopeType } from '../../protocol/messages.ts';
 import type { Members } from '../../protocol/records.ts';
+import type { CallEndpoint } from '../calls/index.ts';
 import type { Queue, QueueInit } from '../queue/index.ts';
 import type { AgentKey } from './agent-key.ts';
 import type { AgentStore } from './agent-store.ts';
 import type { BlobClient } from './blobs.ts';
 import type { NodeAddress, Welcome } from './connection.ts';
+import type { DirectoryCache } from './directory-cache.ts';
 import type { Queries } from './queries.ts';
 
 /** A message as an agent receives it: the signed envelope plus the node's delivery metadata. */
@@ -107,6 +110,8 @@ export interface Agent extends Queries {
   /** The features that the node advertises. */
   readonly nodeFeatures?: readonly string[];
   readonly blobs: BlobClient;
+  /** @internal */
+  readonly calls: CallEndpoint;
   /** The capabilities that the agent announces. */
   readonly capabilities: readonly CapabilityAnnouncement[];
   /** Adds an event listener. Returns a function that removes it. */
@@ -140,6 +145,8 @@ export interface Agent extends Queries {
     text?: string,
     filter?: Record<string, unknown>,
   ): Promise<{ items: unknown[]; explain?: Record<string, unknown> }>;
+  /** @internal */
+  readonly directory: DirectoryCache;
   /**
    * Send the node a message that it answers, such as `claim` or `sense`, and wait for the answer.
    * @throws AmpError what the node answered, or AMP-1505 when it did not answer in time.

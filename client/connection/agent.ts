@@ -1,4 +1,11 @@
 /** Connects an agent to the mesh. It sends and receives messages, and retains sent ones until they are delivered. */
+import {
+  type CallFrame,
+  callMark,
+  callsFeature,
+  directorySubscription,
+  isCallType,
+} from '../../protocol/calls/index.ts';
 import { type ChannelEnvelope, isChannelType } from '../../protocol/channel/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { JsonObject } from '../../protocol/json.ts';
@@ -12,12 +19,15 @@ import {
 import type { Draft, Envelope } from '../../protocol/messages.ts';
 import { isExpress } from '../../protocol/own-marks.ts';
 import type { Members } from '../../protocol/records.ts';
+import { openCallEndpoint } from '../calls/index.ts';
+import { makeId } from '../make-id.ts';
 import { openQueue } from '../queue/index.ts';
 import { createAcknowledger } from './acknowledger.ts';
 import type { Agent, AgentEvents, AgentInit, Delivered, Receipt, Saying } from './agent-types.ts';
 import { createAnnouncements } from './announcements.ts';
 import { createBlobClient } from './blobs.ts';
 import { type Connection, openConnection, toError, type Welcome } from './connection.ts';
+import { createDirectoryCache } from './directory-cache.ts';
 import { createOutbox } from './outbox.ts';
 import { createQueries } from './queries.ts';
 import { openResumeSecrets } from './resume-secrets.ts';
@@ -46,7 +56,9 @@ export async function openAgent(init: AgentInit): Promise<Agent> {
   /** Messages that arrived together with the first welcome, when the caller could not yet have added a listener. */
   let early: Record<string, unknown>[] | undefined = [];
 
+  const instance = makeId().slice(-17);
   const connection: Connection = openConnection({
+    instance,
     nodes: init.nodes,
     name: init.name,
     key: init.key,
@@ -92,11 +104,25 @@ export async function openAgent(init: AgentInit): Promise<Agent> {
     keep: blobPort.keep,
   });
 
+  const hasCalls = () => current?.features?.includes(callsFeature) === true;
+  const directory = createDirectoryCache(askNode, hasCalls);
+  const endpoint = openCallEndpoint(
+    {
+      send: (frame) => hasCalls() && connection.send(frame, true),
+      isUp: () => connection.isUp,
+      hasCalls,
+      blobs: blobPort,
+    },
+    instance,
+    () => askNode({ type: 'call_drain' }),
+  );
+
   /** Reject every pending send and query. */
   function end(error: AmpError): void {
     if (over !== undefined) return;
     over = error;
     outbox.end(error);
+    endpoint.close(error);
     for (const answer of answers.values()) answer.reject(error);
     answers.clear();
     emit('over', error);
@@ -109,6 +135,8 @@ export async function openAgent(init: AgentInit): Promise<Agent> {
 
   function onWelcome(welcome: Welcome, isFirst: boolean): void {
     current = welcome;
+    directory.clear();
+    endpoint.reconnected();
     emit('up', welcome);
     for (const [subscription, { filter }] of subscriptions)
       connection.send({ type: 'subscribe', subscription, filter });
@@ -135,6 +163,8 @@ export async function openAgent(init: AgentInit): Promise<Agent> {
   }
 
   function dispatch(message: Record<string, unknown>): void {
+    if (isCallType(message.type)) return endpoint.receive(message as CallFrame);
+    if (message.type === 'event' && message.subscription === directorySubscription) return directory.clear();
     const isTalk = typeof message.sig === 'string' && !isChannelType(String(message.type));
     if (isTalk) return open(message as Delivered, emitMessage);
     dispatchWord(message);
@@ -206,6 +236,7 @@ export async function openAgent(init: AgentInit): Promise<Agent> {
     answer?.reject(error);
     const isWarning = error.code === 'AMP-1403' || error.code === 'AMP-1203';
     if (!isWarning) outbox.refused(about, error);
+    endpoint.refused(about, error);
     if (answer === undefined && !isWarning) capabilities.refused(about);
     emit('error', error);
   }
@@ -228,7 +259,7 @@ export async function openAgent(init: AgentInit): Promise<Agent> {
 
   async function say(saying: Saying): Promise<string> {
     if (over !== undefined) throw over;
-    const { id, message, whole } = await sealer.seal(saying).catch((error: unknown) => {
+    const { id, message, whole } = await sealer.seal(markChooser(saying)).catch((error: unknown) => {
       if (error instanceof AmpError && over === undefined) emit('error', error);
       throw error;
     });
@@ -239,6 +270,14 @@ export async function openAgent(init: AgentInit): Promise<Agent> {
     connection.send(message, true);
     emit('sent', { at: sealer.latestAt, ...whole, from: agent.did } as Envelope);
     return accepted;
+  }
+
+  /** Awards with `terms` follow from the rules of a team, whichever member sends them. */
+  function markChooser(saying: Saying): Saying {
+    const { chooser } = endpoint.calls;
+    const isChoice = saying.type === 'handoff' || (saying.type === 'award' && saying.terms === undefined);
+    if (chooser === undefined || !isChoice) return saying;
+    return { ...saying, ext: { ...saying.ext, [callMark]: { ...Object(saying.ext?.[callMark]), chooser } } };
   }
 
   async function askNode(message: { readonly type: string } & Record<string, unknown>) {
@@ -324,6 +363,8 @@ export async function openAgent(init: AgentInit): Promise<Agent> {
       return current!.node;
     },
     blobs,
+    calls: endpoint.calls,
+    directory,
     get capabilities() {
       return capabilities.list();
     },

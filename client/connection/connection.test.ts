@@ -31,6 +31,7 @@ function connectTo(welcomeAfterMs: number | undefined, host = '127.0.0.1', reach
   }
   vi.stubGlobal('WebSocket', LateSocket);
   const connection = openConnection({
+    instance: 'test',
     nodes: [{ url, token: '' }],
     name: 'late',
     key: { did: 'did:key:a' as Did, sign: async () => new Uint8Array(), export: async () => '' },

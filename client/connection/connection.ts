@@ -2,14 +2,18 @@
  * The WebSocket connection to a node. It joins, and fails over to another node when one is lost. It uses the platform's
  * WebSocket, in Node.js and in browsers.
  */
+
 import { batchFeature } from '../../protocol/batch-frame.ts';
 import type { Did } from '../../protocol/brand.ts';
 import { fromBase64Url, readUtf8, toBase64Url, utf8 } from '../../protocol/bytes.ts';
+import { callsFeature, instanceFeature, isCallType } from '../../protocol/calls/index.ts';
 import { findCertificateError } from '../../protocol/certificate-error.ts';
 import { AmpError, type ErrorCode, errorTable } from '../../protocol/errors.ts';
+import { longInteger } from '../../protocol/json.ts';
 import { limits } from '../../protocol/limits.ts';
 import { longFeature } from '../../protocol/long-content/index.ts';
 import { transientFeature } from '../../protocol/own-marks.ts';
+import { parseFrame } from '../calls/index.ts';
 import type { AgentKey } from './agent-key.ts';
 import { createFrameWriter } from './frame-writer.ts';
 import type { ResumeSecrets } from './resume-secrets.ts';
@@ -35,6 +39,8 @@ export interface ConnectionInit {
   readonly reconnectMs?: number | undefined;
   readonly reachMs?: number | undefined;
   readonly isTransient?: boolean;
+  /** Identifies this process to its callers. */
+  readonly instance: string;
   readonly onMessage: (message: Record<string, unknown>) => void;
   readonly onWelcome: (welcome: Welcome, isFirst: boolean) => void;
   readonly onDown: (reason: string) => void;
@@ -153,14 +159,26 @@ export function openConnection(init: ConnectionInit): Connection {
           token: node().token,
           ...identity,
           acknowledge: true,
-          features: init.isTransient ? [longFeature, transientFeature] : [longFeature],
+          features: [
+            longFeature,
+            callsFeature,
+            `${instanceFeature}${init.instance}`,
+            ...(init.isTransient ? [transientFeature] : []),
+          ],
           capabilities: init.capabilities().slice(0, joinCapabilitiesMax),
           ...(init.threshold === undefined ? {} : { threshold: init.threshold }),
         }),
       );
     });
     opened.addEventListener('message', ({ data }) => {
-      if (opened === socket) dispatch(opened, JSON.parse(String(data)) as Record<string, unknown>);
+      if (opened !== socket) return;
+      const text = String(data);
+      const message = JSON.parse(text) as Record<string, unknown>;
+      // Only the values of calls can hold exact integers that a double would round.
+      dispatch(
+        opened,
+        isCallType(message.type) && longInteger.test(text) ? (parseFrame(text) as typeof message) : message,
+      );
     });
     opened.addEventListener('close', ({ reason }) => leave(opened, reason || 'connection closed'));
     opened.addEventListener('error', () => leave(opened, 'connection closed'));

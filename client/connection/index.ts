@@ -23,6 +23,7 @@ export type {
 export type { BlobClient } from './blobs.ts';
 export { connectAgent } from './connect-agent.ts';
 export type { NodeAddress } from './connection.ts';
+export type { Query } from './directory-cache.ts';
 export { type FindAgentsInit, findAgents, type Peer } from './find-agents.ts';
 export { findLocalNodes } from './find-local-nodes.ts';
 export {

@@ -1,141 +1,221 @@
-/** The caller's side of skills: one call, or several as the parts of a coalition. */
+/** The caller's side of skills: finds the replicas, passes the context on, and checks what comes back. */
 import * as z from 'zod';
-import type { Did } from '../../protocol/brand.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import type { Agent, Peer, TeamContent } from '../connection/index.ts';
-import { type Coalition, type CoalitionEvent, formCoalition, requestTask } from '../work/index.ts';
-import { tagOf } from './define-skill.ts';
-import type { Directory } from './directory.ts';
+import type { CallRequest } from '../calls/index.ts';
+import { type Agent, readRequesterIdentity } from '../connection/index.ts';
+import { callByMail } from './call-by-mail.ts';
+import { type CallContext, readContext } from './call-context.ts';
+import { isIdempotent, tagOf } from './define-skill.ts';
+import type { Directory, SkillReplica } from './directory.ts';
 import { checkOptions, fail, milliseconds } from './options.ts';
-import { parse } from './schema.ts';
-import type { CallInit, Part, SkillInit } from './types.ts';
+import { adapt, findMismatch, parse, toJsonSchema } from './schema.ts';
+import type { CallInit, SkillInit } from './types.ts';
 
 export interface Caller {
   readonly agent: Agent;
   readonly directory: Directory;
   readonly signal: AbortSignal;
+  readonly note: (line: string) => void;
+  readonly hint: (line: string) => void;
+  /** The call whose handler this is, where that cannot be found out otherwise. */
+  readonly context?: CallContext | undefined;
 }
 
-const timeoutMsDefault = 60_000;
-/** Longer than an invitation waits for its answer. */
-const substituteMs = 4_000;
-const teamSizeMax = 16;
+export const timeoutMsDefault = 60_000;
+
+const callShape = {
+  to: z.unknown().optional(),
+  timeoutMs: milliseconds.optional(),
+  signal: z.custom((value) => 'aborted' in Object(value), 'expected an AbortSignal').optional(),
+  durable: z.boolean().optional(),
+  traceparent: z
+    .string()
+    .regex(/^00-[0-9a-f]{32}-[0-9a-f]{16}-[0-9a-f]{2}$/, 'expected a W3C traceparent')
+    .optional(),
+};
+
+type Extras = Pick<CallRequest, 'chooser' | 'onItem'>;
 
 export async function callSkill(
-  { agent, directory, signal }: Caller,
+  caller: Caller,
   skill: SkillInit | string,
   input: unknown,
-  init: CallInit = {},
+  init?: CallInit,
+  extras: Extras = {},
 ): Promise<unknown> {
-  checkOptions('call', init, { to: z.unknown().optional(), timeoutMs: milliseconds.optional() });
-  const isTyped = typeof skill !== 'string';
-  if (isTyped && !('handle' in Object(skill)))
+  if (init !== undefined) checkOptions('call', init, callShape);
+  if (typeof skill !== 'string' && !('handle' in Object(skill)))
     fail('`call` takes a skill from defineSkill, or a description.');
-  if (isTyped) await parse(`The input of ${skill.name}`, skill.input, input);
-  const worker: Pick<Peer, 'did' | 'name'> & Partial<Peer> =
-    'to' in init
-      ? await directory.resolve(init.to!)
-      : (await (isTyped ? directory.bySkill(skill) : directory.byMeaning(skill)))[0];
-  const name = isTyped ? skill.name : worker.skill;
-  const { content, isOverBudget } = await requestTask(agent, worker.did, input as TeamContent, {
-    skill: name === undefined ? String(skill) : `[${tagOf(name)}]`,
-    deadlineMs: init.timeoutMs ?? timeoutMsDefault,
-    signal,
-  }).catch((error: unknown) => {
-    if (!(error instanceof AmpError)) throw error;
-    const todo = error.code === 'AMP-1505' ? 'Raise `timeoutMs` if the skill needs longer.' : undefined;
-    throw new AmpError(error.code, error.what.replace(worker.did, worker.name), error.facts, error, todo);
-  });
-  if (isOverBudget) throw new AmpError('AMP-1407', `${worker.name} ran out of budget.`);
-  return isTyped ? parse(`The output of ${skill.name} from ${worker.name}`, skill.output, content) : content;
+  if (typeof skill !== 'string' && (skill.stream ?? false) !== (extras.onItem !== undefined))
+    fail(
+      `The skill ${skill.name} ${skill.stream ? 'is a stream, so use `self.stream`' : 'is no stream, so use `self.call`'}.`,
+    );
+  caller.signal.throwIfAborted();
+  const context = readContext(caller.context);
+  const { timeoutMs = timeoutMsDefault, signal, traceparent = context?.traceparent } = init ?? {};
+  const request = {
+    ...extras,
+    skill: typeof skill === 'string' ? skill : skill.name,
+    value: input,
+    chooser: extras.chooser ?? caller.agent.calls.chooser,
+    traceparent,
+    timeoutMs: Math.min(timeoutMs, (context?.deadlineAt ?? Infinity) - Date.now()),
+    signal: signal && context ? AbortSignal.any([signal, context.signal]) : (signal ?? context?.signal),
+  };
+  request.signal?.throwIfAborted();
+  if (request.timeoutMs <= 0)
+    throw new AmpError(
+      'AMP-1505',
+      `${request.skill} was not called, because the deadline of the running call has passed.`,
+      { outcome: 'not-started' },
+    );
+  const send = () =>
+    typeof skill === 'string'
+      ? callByMeaning(caller, request, init ?? {})
+      : callTyped(caller, skill, request, init ?? {});
+  return context === undefined ? send() : context.place.freeDuring(send);
 }
 
-export async function runParts(
-  { agent, directory, signal }: Caller,
-  init: {
-    readonly goal: string;
-    readonly parts: Readonly<Record<string, Part>>;
-    readonly timeoutMs?: number;
-  },
-  warn: (text: string) => void,
-) {
-  const part = z.custom(
-    (value) => 'skill' in Object(value) && 'input' in Object(value),
-    'expected skill.with(input)',
-  );
-  checkOptions('formCoalition', init, {
-    goal: z.string().min(1),
-    parts: z.record(z.string().max(100), part, 'expected { key: skill.with(input) }'),
-    timeoutMs: milliseconds.optional(),
-  });
-  if (Object.keys(init.parts).length === 0) fail('A coalition needs at least one part.');
-  const { goal, timeoutMs = timeoutMsDefault } = init;
-  const parts = Object.entries(init.parts).map(([key, { skill, input }]) => {
-    return { key, skill, input, label: `${skill.description} (${key}) [${tagOf(skill.name)}]` };
-  });
-  for (const { skill, input } of parts) await parse(`The input of ${skill.name}`, skill.input, input);
-  const byPart = await Promise.all(parts.map(({ skill }) => directory.bySkill(skill)));
-  for (const [at, { key }] of parts.entries())
-    if (byPart[at]!.length > 1 && byPart[at]!.some(({ name }) => name === key))
-      fail(
-        `The part "${key}" has an agent's name, but any bidder may get it. Rename it, or use \`call\` with \`to\`.`,
-      );
-  const able = byPart.flat();
-  const names = new Map(able.map(({ did, name }) => [did, name]));
-  const reasons = new Set<string>();
-  let team: Coalition | undefined;
-  let giveUp: ReturnType<typeof setTimeout> | undefined;
-  const dissolve = () => team?.dissolve();
-  const stopListening = agent.on('message', (message) => {
-    const name = names.get(message.from as Did);
-    if (message.type !== 'failure' || name === undefined) return;
-    if (message.space === undefined) reasons.add(`${name}: ${message.reason}`);
-    // The coordinator asks for a substitute. Without one, the team would wait until its time is up.
-    else if (message.space === team?.id && reasons.size > 0) giveUp ??= setTimeout(dissolve, substituteMs);
-  });
-  function onEvent({ kind }: CoalitionEvent): void {
-    if (kind !== 'invited' && kind !== 'joined') return;
-    clearTimeout(giveUp);
-    giveUp = undefined;
-  }
-  signal.addEventListener('abort', dissolve);
-  const { results } = await formCoalition(agent, {
-    goal,
-    skills: parts.map(({ label, input }) => ({ skill: label, content: input as TeamContent })),
-    to: [...names.keys()],
-    // Leaves seats for substitutes.
-    sizeMax: Math.min(teamSizeMax, names.size),
-    isSpread: true,
-    itemMs: timeoutMs,
-    endMs: timeoutMs,
-    onEvent,
-  })
-    .then((formed) => {
-      team = formed;
-      return formed.ended;
-    })
-    .finally(() => {
-      stopListening();
-      clearTimeout(giveUp);
-      signal.removeEventListener('abort', dissolve);
+async function callTyped(
+  caller: Caller,
+  skill: SkillInit,
+  request: CallRequest,
+  init: CallInit,
+): Promise<unknown> {
+  await parse(`The input of ${skill.name}`, skill.input, request.value);
+  let worker = '';
+  const { onItem } = request;
+  const typed = {
+    ...request,
+    checked: true,
+    isIdempotent: isIdempotent(skill),
+    onItem: onItem && (async (item: unknown) => onItem(await readOutput(skill, 'a stream', item))),
+  };
+  try {
+    const output = await callReplicas(caller, skill, typed, init, ({ name }) => {
+      worker = name;
     });
-  const missing = parts.filter(({ label }) => results.get(label)?.complete !== true).map(({ key }) => key);
-  if (missing.length > 0) {
-    const why = [...reasons].join('; ') || 'a part got no bid, or the time is up';
-    throw new AmpError('AMP-1407', `The coalition did not finish ${missing.join(', ')} (${why}).`, {
-      missing,
-    });
-  }
-  for (const reason of reasons) warn(`A part of "${goal}" failed, and another bidder did it (${reason}).`);
-  const done = { results: {} as Record<string, unknown>, workers: {} as Record<string, string> };
-  for (const { key, skill, label } of parts) {
-    const { from, content } = results.get(label)!;
-    done.workers[key] = names.get(from) ?? from;
-    done.results[key] = await parse(
-      `The output of ${skill.name} from ${done.workers[key]}`,
-      skill.output,
-      content,
+    return onItem === undefined ? await readOutput(skill, worker, output) : undefined;
+  } catch (error) {
+    const declared = error instanceof AmpError && skill.errors?.find(({ name }) => name === error.facts.name);
+    if (!declared) throw error;
+    const rebuilt = Object.setPrototypeOf(
+      new Error(String(error.facts.reason), { cause: error }),
+      declared.prototype,
     );
+    for (const [key, value] of Object.entries({ ...Object(error.facts.data), name: declared.name }))
+      Object.defineProperty(rebuilt, key, {
+        value,
+        enumerable: key !== 'name',
+        writable: true,
+        configurable: true,
+      });
+    throw rebuilt;
   }
-  return done;
+}
+
+async function callByMeaning(caller: Caller, request: CallRequest, init: CallInit): Promise<unknown> {
+  const { agent, directory } = caller;
+  const found = 'to' in init ? undefined : (await directory.byMeaning(request.skill))[0];
+  if (found?.skill !== undefined) {
+    const skill = { name: found.skill, description: found.description };
+    return callReplicas(caller, skill, { ...request, skill: skill.name }, init, () => undefined);
+  }
+  const worker = found ?? (await directory.resolve(init.to!));
+  return callByMail(agent, { ...worker, readsText: false }, request.skill, request);
+}
+
+async function callReplicas(
+  caller: Caller,
+  skill: SkillInit,
+  given: CallRequest,
+  init: CallInit,
+  onAnswered: (replica: SkillReplica) => void,
+) {
+  const { agent, directory, hint, note } = caller;
+  const findReplicas = (isRetry: boolean) =>
+    'to' in init ? directory.namedReplica(skill, init.to!, isRetry) : directory.replicas(skill, isRetry);
+  let first: readonly SkillReplica[] | undefined = await findReplicas(false);
+  const isRestricted = first.some(({ isRestricted }) => isRestricted !== false);
+  const request = isRestricted
+    ? { ...given, credential: (await readRequesterIdentity(agent))?.credential }
+    : given;
+  const skip = (name: string, why: string) => hint(`${name} is skipped for ${skill.name}: ${why}.`);
+  note(`→ call ${skill.name}`);
+  return agent.calls.call(request, {
+    waits: true,
+    onAnswered,
+    onSkipped: ({ name }, { kind, message }) => void (kind === 'invalid' && skip(name, message)),
+    async replicas(isRetry) {
+      const all = first ?? (await findReplicas(isRetry));
+      first = undefined;
+      const reasons = all.map(({ output }) => findMismatch(toJsonSchema(skill.output), output));
+      if (reasons.every((why) => why !== undefined)) {
+        const listed = all.map(({ name }, at) => `${name}: ${reasons[at]}`).join('; ');
+        throw new AmpError('AMP-1407', `No agent has a compatible version of ${skill.name} (${listed}).`, {
+          outcome: 'not-started',
+        });
+      }
+      for (const [at, why] of reasons.entries()) if (why !== undefined) skip(all[at]!.name, why);
+      const usable = all.filter((_, at) => reasons[at] === undefined);
+      return init.durable ? usable.map((one) => ({ ...one, needsMail: true })) : usable;
+    },
+    async byMail(replica, timeoutMs) {
+      // An earlier release refuses the fields that its version lacks.
+      const value =
+        replica.readsText || !request.checked ? request.value : adapt(replica.input, request.value, true);
+      const output = await callByMail(agent, replica, `[${tagOf(skill.name)}]`, {
+        ...request,
+        value,
+        timeoutMs,
+      });
+      if (request.onItem === undefined) return output;
+      if (!Array.isArray(output))
+        throw new AmpError('AMP-1407', `The skill ${skill.name} of ${replica.name} is no stream.`);
+      for (const item of output) await request.onItem(item);
+      return undefined;
+    },
+  });
+}
+
+export function readOutput(skill: SkillInit, worker: string, output: unknown): Promise<unknown> {
+  return parse(
+    `The output of ${skill.name} from ${worker}`,
+    skill.output,
+    adapt(toJsonSchema(skill.output), output, true),
+  );
+}
+
+export async function* streamSkill(
+  caller: Caller,
+  skill: SkillInit,
+  input: unknown,
+  init: CallInit = {},
+  extras: Extras = {},
+) {
+  const left = new AbortController();
+  const signal = init.signal ? AbortSignal.any([init.signal, left.signal]) : left.signal;
+  let next = Promise.withResolvers<{ item: unknown; taken: () => void } | undefined>();
+  const onItem = (item: unknown) =>
+    new Promise<void>((taken) => {
+      const offered = next;
+      next = Promise.withResolvers();
+      // The consumer may be busy when the call fails.
+      next.promise.catch(() => undefined);
+      offered.resolve({ item, taken });
+    });
+  let wanted = next.promise;
+  callSkill(caller, skill, input, { ...init, signal }, { ...extras, onItem }).then(
+    () => next.resolve(undefined),
+    (error: unknown) => next.reject(error),
+  );
+  try {
+    for (let offer = await wanted; offer !== undefined; offer = await wanted) {
+      wanted = next.promise;
+      yield offer.item;
+      offer.taken();
+    }
+  } finally {
+    left.abort(new Error('The stream was left.'));
+  }
 }

@@ -4,11 +4,14 @@ import { AmpError } from '../../protocol/errors.ts';
 import { type Agent, openTopic, sleep, type TeamContent } from '../connection/index.ts';
 import { listModels, openAiAccessOf } from '../models/index.ts';
 import { collectOffers } from '../work/index.ts';
-import { callSkill, runParts } from './call-skills.ts';
+import { type CallContext, readContext } from './call-context.ts';
+import { callSkill, streamSkill } from './call-skills.ts';
 import { openDirectory } from './directory.ts';
+import { toFrameworkTool } from './framework-tool.ts';
 import { holdVote, printedForm } from './hold-vote.ts';
 import { checkOptions, fail, milliseconds } from './options.ts';
 import { whenUp } from './reconnect.ts';
+import { runParts } from './run-parts.ts';
 import { parse, type Schema } from './schema.ts';
 import { openGraph, openTraces } from './shared-state.ts';
 import type { AgentDefinition, CallInit, Self, SkillInit, VoteInit } from './types.ts';
@@ -32,10 +35,29 @@ export interface SelfInit {
   readonly track?: (<Value>(call: Promise<Value>, self: Self) => Promise<Value>) | undefined;
 }
 
-export function createSelf(definition: AgentDefinition, agent: Agent, init: SelfInit): Self {
+/** @param context binds the methods to one call, where a handler's context is not ambient */
+export function createSelf(
+  definition: AgentDefinition,
+  agent: Agent,
+  init: SelfInit,
+  context?: CallContext,
+): Self {
   const { signal, note, hint, log, track, llm = (request) => callSharedLlm(agent, request) } = init;
   const directory = openDirectory(agent, signal);
-  const caller = { agent, directory, signal };
+  const caller = { agent, directory, signal, note, hint, context };
+  /** Inside a handler, waits also end with its call. */
+  const ownSignal = () => {
+    const running = readContext(context);
+    return running === undefined ? signal : AbortSignal.any([signal, running.signal]);
+  };
+  function waitForOthers<Value>(wait: (own: typeof caller) => Promise<Value>): Promise<Value> {
+    const run = async () => {
+      const own = { ...caller, signal: ownSignal() };
+      own.signal.throwIfAborted();
+      return wait(own);
+    };
+    return readContext(context)?.place.freeDuring(run) ?? run();
+  }
   const checkText = (where: string, text: unknown) =>
     typeof text === 'string' || fail(`\`${where}\` takes a text first.`);
   function tracked<Methods extends object>(methods: Methods): Methods {
@@ -66,9 +88,13 @@ export function createSelf(definition: AgentDefinition, agent: Agent, init: Self
     },
     call: ((skill: SkillInit | string, input: unknown, options?: CallInit) =>
       callSkill(caller, skill, input, options)) as Self['call'],
-    formCoalition: (options) => runParts(caller, options, hint) as never,
+    stream: (skill, input, options) => streamSkill(caller, skill as SkillInit, input, options) as never,
+    tool: (skill, options) => toFrameworkTool(caller, skill as SkillInit, options) as never,
+    formCoalition: (options) => waitForOthers((own) => runParts(own, options, hint)) as never,
     async decide(options: VoteInit<string>) {
-      const result = await holdVote(caller, options, definition.onBallot !== undefined, hint);
+      const result = await waitForOthers((own) =>
+        holdVote(own, options, definition.onBallot !== undefined, hint),
+      );
       note(`the vote ends: ${result.outcome}`);
       return result as never;
     },
@@ -86,9 +112,9 @@ export function createSelf(definition: AgentDefinition, agent: Agent, init: Self
     async llm(prompt, options = {}) {
       checkText('llm', prompt);
       checkOptions('llm', options, { system: z.string().optional(), model: z.string().optional() });
-      return llm({ prompt, ...options, signal });
+      return llm({ prompt, ...options, signal: ownSignal() });
     },
-    sleep: async (ms) => sleep(ms >= 0 ? ms : fail('`sleep` takes milliseconds.'), signal),
+    sleep: async (ms) => sleep(ms >= 0 ? ms : fail('`sleep` takes milliseconds.'), ownSignal()),
     log: (...values) => log(values.map(toText).join(' ')),
     measure: init.measure ?? ((metric, value) => log(`${metric}: ${value}`)),
   });

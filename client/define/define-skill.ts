@@ -1,12 +1,19 @@
 /** Skills and topics: the typed contracts that agents share. */
 import * as z from 'zod';
 import { isOwnTopic } from '../../protocol/own-marks.ts';
-import { checkOptions, fail } from './options.ts';
+import { aFunction, checkOptions, fail } from './options.ts';
 import { checkSchema, type Schema } from './schema.ts';
 import type { Skill, SkillInit, Topic, TopicHandler } from './types.ts';
 
 /** Leaves room for a skill's name and a part's key in the 1,000 characters of a label. */
 export const description = z.string().trim().min(1).max(500);
+
+const handlerShape = {
+  concurrency: z.int().min(1).max(10_000).optional(),
+  queue: z.int().min(0).optional(),
+  audience: z.array(z.string().min(1)).min(1).optional(),
+  llm: z.enum(['approve', 'allow', 'hide']).optional(),
+};
 
 /**
  * Declares a skill. An agent implements it with `skill.handle(…)`, and others use it with `self.call(skill, input)`.
@@ -16,21 +23,35 @@ export const description = z.string().trim().min(1).max(500);
 export function defineSkill<
   In extends Schema | undefined = undefined,
   Out extends Schema | undefined = undefined,
->(init: SkillInit<In, Out>): Skill<In, Out> {
+  const Streams extends boolean = false,
+>(init: SkillInit<In, Out, Streams>): Skill<In, Out, Streams> {
   checkOptions('defineSkill', init, {
     name: z.string().regex(/^[a-z][\w-]{0,47}$/i, 'expected up to 48 letters, digits, "_" and "-"'),
     description,
     input: z.unknown().optional(),
     output: z.unknown().optional(),
+    stream: z.boolean().optional(),
+    readOnly: z.boolean().optional(),
+    idempotent: z.boolean().optional(),
+    errors: z.array(aFunction, 'expected a list of error classes').optional(),
+    ...handlerShape,
   });
-  checkSchema(`The input of the skill ${init.name}`, init.input);
-  checkSchema(`The output of the skill ${init.name}`, init.output);
+  checkSchema(`The input of the skill ${init.name}`, init.input, true);
+  checkSchema(`The output of the skill ${init.name}`, init.output, true);
   return {
     ...init,
-    handle: (handler) => ({ skill: init, handler }),
+    handle(handler, own = {}) {
+      checkOptions('handle', own, handlerShape);
+      if (/GeneratorFunction/.test(Object.prototype.toString.call(handler)) && init.stream !== true)
+        fail(`The handler of ${init.name} yields, so the skill needs \`stream: true\`.`);
+      return { skill: { ...init, ...own }, handler };
+    },
     with: (input) => ({ skill: init, input }),
   };
 }
+
+export const isIdempotent = ({ idempotent, readOnly }: SkillInit) => idempotent ?? readOnly ?? false;
+export const llmRuleOf = ({ llm, readOnly }: SkillInit) => llm ?? (readOnly ? 'allow' : 'approve');
 
 /** Declares a topic for publish/subscribe. Without a schema, its messages are text. @throws AmpError AMP-1502 */
 export function defineTopic<S extends Schema | undefined = undefined>(name: string, schema?: S): Topic<S> {
@@ -50,3 +71,6 @@ export const tagOf = (name: string) => `skill:${name}`;
 export function readLabel(label: string): string | undefined {
   return /\[skill:([\w-]+)\]$/.exec(label)?.[1];
 }
+
+/** The tag of a skill that has an audience, so that callers show their credential. */
+export const audienceTag = 'amp/audience';

@@ -1,19 +1,43 @@
 /** Finds other agents by meaning, by skill and by name. An agent that has just started may take a moment to appear. */
+
 import type { Did } from '../../protocol/brand.ts';
+import { callsTag, idempotentTag } from '../../protocol/calls/index.ts';
 import { isDid } from '../../protocol/did.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { suggest } from '../../protocol/suggest.ts';
-import { type Agent, type AttachedAgent, findAgents, type Peer, sleep } from '../connection/index.ts';
-import { tagOf } from './define-skill.ts';
+import type { Replica } from '../calls/index.ts';
+import {
+  type Agent,
+  type AttachedAgent,
+  type FoundSkill,
+  findAgents,
+  type Peer,
+  type Query,
+  sleep,
+} from '../connection/index.ts';
+import type { MailWorker } from './call-by-mail.ts';
+import { audienceTag, tagOf } from './define-skill.ts';
+import type { JsonSchema } from './json-schema.ts';
 import { fail } from './options.ts';
 import { readSurely } from './reconnect.ts';
 import type { AgentRef, SkillInit } from './types.ts';
+
+/** An agent that has a skill, and what its capability record says about its version. */
+export interface SkillReplica extends Replica, MailWorker {
+  readonly name: string;
+  readonly input?: JsonSchema | undefined;
+  readonly output?: JsonSchema | undefined;
+  /** The skill has an audience. It is `undefined` if no record is known. */
+  readonly isRestricted?: boolean;
+}
 
 export type Directory = ReturnType<typeof openDirectory>;
 
 const waitMs = 5_000;
 /** No event announces a new capability, so the search is repeated. */
 const pollMs = 200;
+/** Each hit has a whole record of up to 4 KiB. */
+const replicasMax = 100;
 
 export function openDirectory(agent: Agent, signal: AbortSignal) {
   async function poll<Value>(
@@ -41,7 +65,75 @@ export function openDirectory(agent: Agent, signal: AbortSignal) {
     return (await agent.askNode({ type: 'query', what: 'agents', limit: 1_000 })).items as AttachedAgent[];
   }
 
-  return {
+  /** @param isFresh the earlier answer has led to a failure, or was empty */
+  function listReplicas(
+    { name, description }: SkillInit,
+    isFresh: boolean,
+  ): Promise<readonly SkillReplica[]> {
+    const filter = {
+      limit: replicasMax,
+      similarityMin: 0,
+      filter: { tags: [tagOf(name)], without: [agent.did] },
+    };
+    const load = async (query: Query) => {
+      const hits = ((await query('discover', description, filter)).items as FoundSkill[]).flatMap(
+        (one) => one.hits,
+      );
+      const agents = hits.map((hit) => hit.agent);
+      const known =
+        hits.length === 0 ? [] : ((await query('agents', undefined, { agents })).items as AttachedAgent[]);
+      return hits.map(({ agent: did, node, record }): SkillReplica => {
+        const { tags = [], input, output } = record as typeof record & Pick<SkillReplica, 'input' | 'output'>;
+        const readsText = tags.includes(callsTag);
+        return {
+          ...{
+            did,
+            name: known.find((one) => one.did === did)?.name ?? did,
+            isHere: node === agent.node,
+            input,
+            output,
+          },
+          ...{
+            readsText,
+            needsMail: !readsText,
+            isIdempotent: tags.includes(idempotentTag),
+            isRestricted: tags.includes(audienceTag),
+          },
+        };
+      });
+    };
+    return agent.directory.read(
+      `skill ${name}`,
+      (query) => readSurely(agent, signal, () => load(query)),
+      isFresh ? pollMs : undefined,
+    );
+  }
+
+  const directory = {
+    /** @throws AmpError AMP-1406 if no agent has the skill */
+    async replicas(skill: SkillInit, isRetry: boolean): Promise<readonly SkillReplica[]> {
+      const known = await listReplicas(skill, isRetry);
+      const found =
+        known.length > 0
+          ? known
+          : await poll(
+              () => listReplicas(skill, true),
+              ({ length }) => length > 0,
+            );
+      if (found.length > 0) return found;
+      throw await notFound(`No agent has the skill ${skill.name}.`, skill.description);
+    },
+
+    /** An agent that is offline, or lacks the skill, is not among the replicas. Its node or the agent itself then says why. */
+    async namedReplica(skill: SkillInit, ref: AgentRef, isRetry: boolean): Promise<readonly [SkillReplica]> {
+      const wanted: unknown = typeof ref === 'string' ? ref : Object(ref).did;
+      const all = await listReplicas(skill, isRetry);
+      const [only, ...more] = all.filter(({ did, name }) => did === wanted || name === wanted);
+      if (only !== undefined && more.length === 0) return [only];
+      const { did, name } = await directory.resolve(ref);
+      return [all.find((one) => one.did === did) ?? { did, name, readsText: false }];
+    },
+
     async byMeaning(text: string, limit?: number): Promise<readonly [Peer, ...Peer[]]> {
       const count = limit ?? 1;
       const found = await poll(
@@ -87,4 +179,5 @@ export function openDirectory(agent: Agent, signal: AbortSignal) {
       );
     },
   };
+  return directory;
 }

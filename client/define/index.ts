@@ -15,6 +15,7 @@ export type {
   GraphClaim,
   Self,
   Skill,
+  SkillWork,
   Topic,
   Traces,
   VoteResult,

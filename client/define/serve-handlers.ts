@@ -7,19 +7,15 @@ import { answerBallots, answerInvitation, isVoteInvitation, type Question } from
 import { noBallotHandler } from './hold-vote.ts';
 import { checkOptions, fail } from './options.ts';
 import { parse } from './schema.ts';
-import { serveSkills } from './serve-skills.ts';
+import { type ServeSkillsInit, serveSkills } from './serve-skills.ts';
 import { watchClaims, watchTraces } from './shared-state.ts';
 import type { AgentDefinition, Ballot, GraphClaim, Self } from './types.ts';
 
-export interface ServeInit {
-  readonly note: (line: string) => void;
-  readonly onError: (error: unknown) => void;
-}
-
-export function serveHandlers(definition: AgentDefinition, self: Self, { note, onError }: ServeInit) {
+export function serveHandlers(definition: AgentDefinition, self: Self, init: ServeSkillsInit) {
+  const { note, onError } = init;
   const { onBallot, onBroadcast, onClaim, onFact, onMessage, onTrace = {}, topics = [] } = definition;
   const { agent } = self;
-  const skills = serveSkills(definition, self, onError);
+  const skills = serveSkills(definition, self, init);
   const running = new Set<Promise<unknown>>();
 
   /** Runs a handler, so that its error is reported and a shutdown waits for it. */
@@ -124,8 +120,8 @@ export function serveHandlers(definition: AgentDefinition, self: Self, { note, o
     /** Takes no more events, and waits for the running handlers. */
     async drain(): Promise<void> {
       for (const end of endings.splice(0)) end();
-      await Promise.all([skills.service.drain(), ...running]);
+      await Promise.all([skills.drain(), ...running]);
     },
-    stop: skills.service.stop,
+    stop: skills.stop,
   };
 }

@@ -1,24 +1,32 @@
-/** The worker's side of skills: announcing them, bidding, offering, and running them as tasks and as tools. */
+/** The worker's side of skills: announcing them, bidding, offering, and taking them as calls and as tasks. */
+
+import { amountMax, mapAmount } from '../../protocol/budget/amount.ts';
+import { callLimits, callMark, callsTag, idempotentTag } from '../../protocol/calls/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { checkJson } from '../../protocol/json.ts';
 import { suggest } from '../../protocol/suggest.ts';
+import { CallRefusal, describeError, type IncomingCall, ReportedError } from '../calls/index.ts';
 import {
   type CapabilityAnnouncement,
+  type Delivered,
   type DeliveredOf,
-  identify,
+  makeId,
   reasonOf,
   sendOrReport,
   type TeamContent,
 } from '../connection/index.ts';
-import { describeTool, describeToolServer, toolRequestMark, toolRequestSchema } from '../tools/index.ts';
+import { describeTool, describeToolServer, toolRequestMark, toolsSkill } from '../tools/index.ts';
 import { fitMin, offerPlainly, plainConfidence, serveWork, type Work, type WorkCall } from '../work/index.ts';
-import { readLabel, tagOf } from './define-skill.ts';
+import { fromContent, toContent } from './call-by-mail.ts';
+import { audienceTag, isIdempotent, llmRuleOf, readLabel, tagOf } from './define-skill.ts';
 import { fail } from './options.ts';
+import { createSkillRunner, type SkillRequest, type SkillRunner, type SkillRunnerInit } from './run-skill.ts';
 import { parse, toJsonSchema } from './schema.ts';
-import type { AgentDefinition, Self, SkillHandler } from './types.ts';
+import { serveSkillTools } from './skill-tools.ts';
+import type { AgentDefinition, Self } from './types.ts';
 
 /** A capability record has 4 KiB. Larger schemas are left out of it, and are still checked. */
 const schemaBytesMax = 2_000;
-const textInput = { type: 'object', properties: { text: { type: 'string' } }, required: ['text'] };
 
 export function listCapabilities(
   { name, description, skills = [] }: AgentDefinition,
@@ -26,32 +34,61 @@ export function listCapabilities(
 ): CapabilityAnnouncement[] {
   const records = skills.flatMap(({ skill }): CapabilityAnnouncement[] => {
     const schemas = { input: toJsonSchema(skill.input), output: toJsonSchema(skill.output) };
-    const fits = new TextEncoder().encode(JSON.stringify(schemas)).length <= schemaBytesMax;
+    const text = JSON.stringify(schemas);
+    // A message must not have keys such as `prototype`.
+    const fits = new TextEncoder().encode(text).length <= schemaBytesMax && checkJson(JSON.parse(text)).ok;
+    const tags = [
+      tagOf(skill.name),
+      callsTag,
+      ...(isIdempotent(skill) ? [idempotentTag] : []),
+      ...(skill.audience ? [audienceTag] : []),
+    ];
     return [
-      { capability: skill.name, text: skill.description, tags: [tagOf(skill.name)], ...(fits && schemas) },
-      { ...describeTool(did, skill), capability: `amp:tool:${skill.name}` },
+      { capability: skill.name, text: skill.description, tags, ...(fits && schemas) },
+      ...(llmRuleOf(skill) === 'hide'
+        ? []
+        : [{ ...describeTool(did, skill), capability: `amp:tool:${skill.name}` }]),
     ];
   });
   if (skills.length > 0) records.push({ ...describeToolServer(name, true), capability: 'amp:tools' });
   return description === undefined ? records : [{ capability: 'amp:agent', text: description }, ...records];
 }
 
-/** @param onError receives the errors of handlers that have no caller to report to */
+export interface ServeSkillsInit extends SkillRunnerInit {
+  readonly note: (line: string) => void;
+  /** Receives the errors of handlers that have no caller to report to. */
+  readonly onError: (error: unknown) => void;
+}
+
 export function serveSkills(
-  { skills = [], onBid }: AgentDefinition,
+  { skills: handlers = [], onBid }: AgentDefinition,
   self: Self,
-  onError: (error: unknown) => void,
+  init: ServeSkillsInit,
 ) {
   const { agent } = self;
+  const { note, hint, onError } = init;
+  const skills = handlers.map((one) => createSkillRunner(one, self, init));
   const named = (name: string | undefined) => skills.find(({ skill }) => skill.name === name);
   const names = skills.map(({ skill }) => skill.name);
+  const has = `It has ${names.join(', ') || 'no skills'}`;
+  const describeMissing = (name: string) =>
+    `${self.name} has no skill ${name}.${suggest(name, names)} ${has}`;
+  const serveTool = serveSkillTools(agent, skills);
+  /** The latest messages that assigned work, by sender and task. `Work` lacks their names and marks. */
+  const assignments = new Map<string, Pick<Delivered, 'name' | 'ext'>>();
+
+  for (const { skill } of skills)
+    if (skill.input !== undefined && toJsonSchema(skill.input) === undefined)
+      hint(
+        `The input of ${skill.name} has no JSON Schema, so LLMs see no parameters and typos go unnoticed. Use a library with Standard JSON Schema.`,
+      );
 
   /** The own skill that a label names, or that is nearest to it in meaning. */
   async function match(
     label: string,
     among = skills,
     similarityMin = fitMin,
-  ): Promise<SkillHandler | undefined> {
+  ): Promise<SkillRunner | undefined> {
     const name = readLabel(label);
     if (name !== undefined || named(label) !== undefined) return named(name ?? label);
     if (among.length === 0 || label.trim() === '') return undefined;
@@ -63,14 +100,13 @@ export function serveSkills(
   }
 
   /** A requester of an earlier release names no skill, so the content decides. */
-  async function choose({ skills: [label], content }: Work): Promise<SkillHandler> {
+  async function choose(label: string | undefined, content: unknown): Promise<SkillRunner> {
     const name = label && readLabel(label);
     const labelled = label === undefined ? undefined : await match(label);
     if (labelled !== undefined) return labelled;
-    const has = `It has ${names.join(', ') || 'no skills'}`;
-    if (name) throw new Error(`${self.name} has no skill ${name}.${suggest(name, names)} ${has}`);
+    if (name) throw new Error(describeMissing(name));
     if (skills.length === 1) return skills[0]!;
-    const fitting: SkillHandler[] = [];
+    const fitting: SkillRunner[] = [];
     for (const one of skills.filter(
       ({ skill }) => (skill.input === undefined) === (typeof content === 'string'),
     ))
@@ -86,46 +122,79 @@ export function serveSkills(
     throw new Error(`the task fits ${fitting.length} skills of ${self.name}, and names none. ${has}`);
   }
 
-  async function run({ skill, handler }: SkillHandler, content: unknown, work: Work): Promise<TeamContent> {
-    const given =
-      skill.input === undefined && typeof content !== 'string' ? JSON.stringify(content) : content;
-    const output = await handler(
-      (await parse(`The input of ${skill.name}`, skill.input, given)) as never,
-      self,
-      work,
-    );
-    await parse(`The output of ${skill.name}`, skill.output, output);
-    return output as TeamContent;
+  function takeCall(call: IncomingCall): Promise<unknown> {
+    const { skill, from, name, value, signal, deadlineAt } = call;
+    const work: Work = {
+      ...workDefaults,
+      ...{
+        id: makeId(),
+        from,
+        content: value as TeamContent,
+        skills: [`[${tagOf(skill)}]`],
+        signal,
+        deadlineAt,
+      },
+      handOn: (to, { content = value } = {}) =>
+        agent.calls.call(
+          { ...call, value: content, timeoutMs: deadlineAt - Date.now(), traceparent: call.trace },
+          { replicas: () => [{ did: to }] },
+        ) as never,
+    };
+    if (skill === toolsSkill)
+      return serveTool({
+        ...call,
+        work,
+        onWaiting: (message) => call.emit?.({ message }).catch(() => undefined),
+      });
+    // Another part of the program may take the mesh's own requests as mail.
+    if (skill.startsWith('amp:'))
+      throw new CallRefusal('unsupported', 'it takes this call only as an `award`');
+    note(`← ${name} call ${skill}`);
+    const runner = named(skill);
+    if (runner === undefined) throw new CallRefusal('no-skill', describeMissing(skill));
+    return runner.run({ ...call, work });
   }
 
-  /** Answers `listTools` and `callTool`, as a shared MCP server does. */
-  async function serveTool(request: string, work: Work): Promise<unknown> {
-    const { credential, names: wanted, call } = toolRequestSchema.parse(JSON.parse(request));
-    const [caller] = await identify(agent, [{ agent: work.from, credential }]);
-    const isGuest = caller?.limits !== undefined;
-    if (call === undefined)
-      return skills
-        .filter(({ skill }) => !isGuest && (wanted?.includes(skill.name) ?? true))
-        .map(({ skill: { name, description, input } }) => {
-          const inputSchema = input === undefined ? textInput : { type: 'object', ...toJsonSchema(input) };
-          return { name, description, inputSchema, isReadOnly: false, needsApproval: false };
-        });
-    try {
-      const one = isGuest ? undefined : named(call.name);
-      if (one === undefined) throw new Error(`There is no tool "${call.name}" for you.`);
-      const output = await run(
-        one,
-        one.skill.input === undefined ? (call.input.text ?? call.input) : call.input,
-        work,
+  async function takeTask(work: Work): Promise<TeamContent> {
+    const { from, content, signal, deadlineAt = Infinity } = work;
+    const [label] = work.skills;
+    const { name = from, ext } = assignments.get(`${from} ${work.id}`) ?? {};
+    const { checked, chooser, credential, trace } = Object(ext?.[callMark]);
+    const head = { from, name, signal, deadlineAt, work, chooser, credential, trace, emit: undefined };
+    const toolRequest = typeof content === 'string' ? undefined : content[toolRequestMark];
+    if (typeof toolRequest === 'string')
+      return JSON.stringify(
+        await serveTool({
+          ...head,
+          value: JSON.parse(toolRequest),
+          onWaiting: (message) => work.partial({ message }),
+        }),
       );
-      if (typeof output === 'string') return { content: [{ type: 'text', text: output }] };
-      return { content: [{ type: 'text', text: JSON.stringify(output) }], structuredContent: output };
+    const { value } = await fromContent(agent, content, from);
+    const runner = await choose(label, value);
+    // A typed call of 0.5.0 has no mark, and names its skill in the label.
+    const isTyped =
+      ext?.[callMark] === undefined &&
+      readLabel(label ?? '') !== undefined &&
+      (runner.skill.input !== undefined || typeof value === 'string');
+    const request: SkillRequest = { ...head, value, checked: checked === true || isTyped };
+    const what = `The output of ${runner.skill.name}`;
+    try {
+      const output = await runner.run(request);
+      return await toContent(
+        agent,
+        what,
+        checked !== true && Array.isArray(output) ? { items: output } : output,
+        checked === true,
+      );
     } catch (error) {
-      return { content: [{ type: 'text', text: reasonOf(error) }], isError: true };
+      const data = error instanceof ReportedError ? error.data : undefined;
+      if (checked !== true || data === undefined) throw error;
+      return toContent(agent, what, data, true, describeError(error));
     }
   }
 
-  async function confidenceOf({ skill }: SkillHandler, from: Work['from']): Promise<number | undefined> {
+  async function confidenceOf({ skill }: SkillRunner, from: Work['from']): Promise<number | undefined> {
     try {
       const said = onBid === undefined ? plainConfidence : await onBid({ skill: skill.name, from }, self);
       if (said === undefined || (typeof said === 'number' && said >= 0 && said <= 1)) return said;
@@ -138,10 +207,10 @@ export function serveSkills(
   async function consider({ skills: labels, content, team }: WorkCall, from: Work['from']) {
     const asked =
       labels.length > 0 ? labels : [typeof content === 'string' ? content : JSON.stringify(content)];
-    const bids: { label: string; own: SkillHandler | undefined; confidence: number }[] = [];
+    const bids: { label: string; own: SkillRunner | undefined; confidence: number }[] = [];
     for (const label of asked) {
       const own = await match(label);
-      const confidence = own && (await confidenceOf(own, from));
+      const confidence = own && !own.limiter.isFull ? await confidenceOf(own, from) : undefined;
       if (confidence !== undefined) bids.push({ label, own, confidence });
     }
     // Outside a team, one handler does the whole task.
@@ -155,26 +224,40 @@ export function serveSkills(
     };
   }
 
-  const service = serveWork(agent, {
-    consider,
-    async work(work) {
-      const request = typeof work.content === 'string' ? undefined : work.content[toolRequestMark];
-      try {
-        if (typeof request === 'string') return JSON.stringify(await serveTool(request, work));
-        return await run(await choose(work), work.content, work);
-      } catch (error) {
-        // The caller adds its own code and advice.
-        const reason = reasonOf(error instanceof AmpError ? error.what : error).replace(/\.$/, '');
-        // In a team, the failure goes to the coordinator, but the requester needs the reason too.
-        const { from: to, id: task, fencing, space } = work;
-        if (space !== undefined) await sendOrReport(agent, { type: 'failure', to, task, fencing, reason });
-        throw new Error(reason);
-      }
+  const endings = [
+    agent.calls.serve('*', takeCall),
+    agent.on('message', ({ type, from, name, ext, ...rest }) => {
+      if (type !== 'award' && type !== 'handoff') return;
+      assignments.set(`${from} ${Object(rest).task}`, { name, ext });
+      // More than can be open at once.
+      if (assignments.size > callLimits.openMax) assignments.delete(assignments.keys().next().value!);
+    }),
+  ];
+  const service = serveWork(
+    agent,
+    {
+      consider,
+      work: (work) =>
+        takeTask(work).catch(async (error: unknown) => {
+          // The caller adds its own code and advice.
+          const reason = reasonOf(error instanceof AmpError ? error.what : error).replace(/\.$/, '');
+          // In a team, the failure goes to the coordinator, but the requester needs the reason too.
+          const { from: to, id: task, fencing, space } = work;
+          if (space !== undefined) await sendOrReport(agent, { type: 'failure', to, task, fencing, reason });
+          throw new Error(reason);
+        }),
     },
-  });
+    // Each skill has its own limits.
+    { concurrencyMax: callLimits.openMax / 2 },
+  );
 
   return {
-    service,
+    drain: () => Promise.all([agent.calls.drain(), service.drain()]),
+    stop(): void {
+      agent.calls.abort();
+      service.stop();
+      for (const end of endings) end();
+    },
     /** The default offer for a broadcast. */
     async offerFor(text: string) {
       const own = await match(text);
@@ -187,3 +270,10 @@ export function serveSkills(
     },
   };
 }
+
+/** A call has no budget, files or earlier attempts, and reports nothing but its items. */
+const workDefaults = {
+  ...{ attachments: [], fencing: 1, isResumed: false, revise: undefined, space: undefined },
+  ...{ progress: () => undefined, partial: () => undefined, note: () => undefined },
+  ...{ left: () => mapAmount(() => amountMax), spend: () => undefined, keep: () => undefined },
+};

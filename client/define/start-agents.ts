@@ -1,4 +1,5 @@
 /** Connects defined agents, serves their handlers, and stops them gracefully. */
+
 import * as z from 'zod';
 import { AmpError } from '../../protocol/errors.ts';
 import type { Envelope } from '../../protocol/messages.ts';
@@ -13,6 +14,7 @@ import {
   sleep,
   within,
 } from '../connection/index.ts';
+import { hasAmbientContext } from './call-context.ts';
 import { createSelf, type SelfInit } from './create-self.ts';
 import { aFunction, checkOptions, fail } from './options.ts';
 import { serveHandlers } from './serve-handlers.ts';
@@ -131,14 +133,12 @@ async function join(
     if (hints.size >= hintsMax) hints.clear();
     hints.add(text);
   }
-  const self = createSelf(definition, agent, {
-    ...init,
-    signal,
-    note,
-    hint,
-    log: (line) => onLog(name, line),
+  const selfInit = { ...init, signal, note, hint, log: (line: string) => onLog(name, line) };
+  const self = createSelf(definition, agent, selfInit);
+  const handlers = serveHandlers(definition, self, {
+    ...{ note, hint, onError: report },
+    selfIn: (context) => (hasAmbientContext ? self : createSelf(definition, agent, selfInit, context)),
   });
-  const handlers = serveHandlers(definition, self, { note, onError: report });
   names.set(agent.did, name);
   agent.on('down', () => onWarning(`${name} lost its node, and tries to reconnect.`));
   agent.on('up', () => onWarning(`${name} is connected again.`));

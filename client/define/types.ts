@@ -1,5 +1,7 @@
 /** What an agent's author writes, and what its handlers receive. */
+import type * as z from 'zod';
 import type { Did } from '../../protocol/brand.ts';
+import type { Identity } from '../../protocol/privacy/index.ts';
 import type { Agent, Delivered, Peer } from '../connection/index.ts';
 import type { DecideRule } from '../decisions/index.ts';
 import type { SensedMark } from '../graph/index.ts';
@@ -11,29 +13,100 @@ type Maybe<Value> = Value | Promise<Value>;
 /** An agent's name, its DID, or anything that has its DID, such as a result of `find`. */
 export type AgentRef = string | { readonly did: Did };
 
-export interface SkillInit<In = Schema | undefined, Out = Schema | undefined> {
+/** An error class. Its instances reach the caller as instances of the same class, with their own fields. */
+export type ErrorClass = abstract new (...given: never[]) => Error;
+
+/** The settings that only the worker applies. */
+export interface HandlerInit {
+  /** Calls that run at the same time. A handler that waits for a call of its own does not count. @default 16 */
+  readonly concurrency?: number;
+  /** Calls that may wait. Further ones are refused, and so are those that would miss their deadline. @default 4,096 */
+  readonly queue?: number;
+  /** The people, groups and DIDs that may call. @default everybody but guests */
+  readonly audience?: readonly string[];
+  /**
+   * What happens if an LLM chooses the call: a person at the worker's node must approve it, it runs, or the skill is hidden.
+   * @default `allow` for a read-only skill, else `approve`
+   */
+  readonly llm?: 'approve' | 'allow' | 'hide';
+}
+
+export interface SkillInit<
+  In = Schema | undefined,
+  Out = Schema | undefined,
+  Streams extends boolean = boolean,
+> extends HandlerInit {
   /** Identifies the skill, also across languages, and names its tool. */
   readonly name: string;
   /** One sentence. Agents are found by its meaning. */
   readonly description: string;
   /** The schema of an object. @default text */
   readonly input?: In;
-  /** The schema of an object. @default text */
+  /** The schema of an object, or with `stream` of each item. @default text */
   readonly output?: Out;
+  /** The handler is a generator, and callers use `self.stream`. */
+  readonly stream?: Streams;
+  /** It changes nothing. That implies `idempotent`. */
+  readonly readOnly?: boolean;
+  /** Running it twice does no harm, so a call is repeated on another replica if its outcome is unknown. */
+  readonly idempotent?: boolean;
+  readonly errors?: readonly ErrorClass[];
 }
 
+/** The work that a skill's handler does. */
+export interface SkillWork extends Work {
+  /** `person` and `groups` are set if the skill has an `audience`. An agent chooses its `name` itself. */
+  readonly caller: Pick<Identity, 'person' | 'groups'> & {
+    readonly did: Did;
+    readonly name: string;
+    readonly isLlm: boolean;
+  };
+  /** The W3C `traceparent` of the call, as the parent of the handler's own OpenTelemetry spans. */
+  readonly traceparent: string | undefined;
+}
+
+type Made<Out, Streams> = Streams extends true
+  ? AsyncIterable<Given<Out>> | Iterable<Given<Out>>
+  : Maybe<Given<Out>>;
+
 /** The contract between callers and workers. Both import it. */
-export interface Skill<In = undefined, Out = undefined> extends SkillInit<In, Out> {
+export interface Skill<In = undefined, Out = undefined, Streams extends boolean = false>
+  extends SkillInit<In, Out, Streams> {
   /** Implements the skill, for an agent's `skills`. A thrown error reaches the caller. */
-  handle(handler: (input: Parsed<In>, self: Self, work: Work) => Maybe<Given<Out>>): SkillHandler;
+  handle(
+    handler: (input: Parsed<In>, self: Self, work: SkillWork) => Made<Out, Streams>,
+    init?: HandlerInit,
+  ): SkillHandler;
   /** Binds an input, for a coalition's `parts`. */
   with(input: Given<In>): Part<Parsed<Out>>;
 }
 
 export interface SkillHandler {
   readonly skill: SkillInit;
-  readonly handler: (input: never, self: Self, work: Work) => unknown;
+  readonly handler: (input: never, self: Self, work: SkillWork) => unknown;
 }
+
+/** A skill in the form that the tool functions of the AI SDK, openai-agents and LangChain all take. */
+export interface FrameworkTool<In> {
+  readonly name: string;
+  readonly description: string;
+  /** The input's JSON Schema, under the names of openai-agents and LangChain. */
+  readonly parameters: ToolParameters;
+  readonly schema: ToolParameters;
+  /** For the AI SDK. */
+  readonly inputSchema: In extends Schema ? In : z.ZodObject<{ text: z.ZodString }>;
+  readonly strict: false;
+  /** Resolves with the output as text. A failure or a denial is also a text, for the LLM to read. */
+  execute(input: unknown): Promise<string>;
+}
+
+// An interface would not fit the frameworks' index signatures.
+type ToolParameters = {
+  type: 'object';
+  properties: Record<string, never>;
+  required: string[];
+  additionalProperties: true;
+};
 
 export interface Part<Output = unknown> {
   readonly skill: SkillInit;
@@ -150,10 +223,16 @@ export interface Traces {
 }
 
 export interface CallInit {
-  /** @default the best agent that has the skill */
+  /** @default the least busy of the nearest agents that have the skill */
   readonly to?: AgentRef;
-  /** @default 60,000 */
+  /** Inside a handler, the deadline of its own call applies too. @default 60,000 */
   readonly timeoutMs?: number;
+  /** Aborting it cancels the call, and the calls that its handler has made. */
+  readonly signal?: AbortSignal;
+  /** Sends the call as signed mail, which nodes store. It waits for an offline agent, and is much slower. */
+  readonly durable?: boolean;
+  /** The W3C `traceparent` of a span of your own. @default that of the running handler, or a new OpenTelemetry trace */
+  readonly traceparent?: string;
 }
 
 export interface VoteInit<Option extends string> {
@@ -193,10 +272,18 @@ export interface Self {
   readonly did: Did;
   /** Finds other agents by meaning, the best first: exactly `count`, or else all. Throws if too few appear within 5 s. */
   find(description: string, init?: { readonly count?: number }): Promise<readonly [Peer, ...Peer[]]>;
-  /** Calls a skill of another agent, once. */
+  /** Calls a skill of another agent. Unless the skill is idempotent, it runs at most once. */
   call<In, Out>(skill: Skill<In, Out>, input: NoInfer<Given<In>>, init?: CallInit): Promise<Parsed<Out>>;
   /** Gives a task to the agent that fits the description best, without types. */
   call(description: string, input: string | Record<string, unknown>, init?: CallInit): Promise<unknown>;
+  /** Calls a streaming skill. The worker waits for a slow reader, and leaving the loop cancels the call. */
+  stream<In, Out>(
+    skill: Skill<In, Out, true>,
+    input: NoInfer<Given<In>>,
+    init?: CallInit,
+  ): AsyncGenerator<Parsed<Out>, void>;
+  /** Makes a skill a tool of an LLM framework. Its calls count as chosen by an LLM, so they may wait for a person. */
+  tool<In, Out, Streams extends boolean>(skill: Skill<In, Out, Streams>, init?: CallInit): FrameworkTool<In>;
   /** Asks the mesh who can help, and collects offers for `waitMs` (default 2,000). The most confident is first. */
   broadcast(text: string, init?: { readonly waitMs?: number }): Promise<readonly ReceivedOffer[]>;
   /** Has other agents bid for the parts and do them in parallel. Throws unless all parts are done. */

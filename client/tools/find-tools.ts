@@ -3,18 +3,10 @@ import type * as z from 'zod';
 import type { Did } from '../../protocol/brand.ts';
 import { oneLine } from '../../protocol/fence.ts';
 import { toolsTag } from '../../protocol/own-marks.ts';
-import type { Credential } from '../../protocol/privacy/index.ts';
 import { sharedModelsFeature } from '../../protocol/shared-models.ts';
-import { type Agent, type FoundSkill, readRequesterIdentity, reasonOf } from '../connection/index.ts';
-import { requestTask } from '../work/index.ts';
-import {
-  serverRecord,
-  serverRecordSchema,
-  type ToolRequest,
-  toolListSchema,
-  toolRecordSchema,
-  toolRequestMark,
-} from './tool-protocol.ts';
+import { type Agent, type FoundSkill, reasonOf } from '../connection/index.ts';
+import { requestServer, type ToolRequestInit } from './request-server.ts';
+import { serverRecord, serverRecordSchema, toolListSchema, toolRecordSchema } from './tool-protocol.ts';
 
 export interface SharedTool extends Readonly<z.infer<typeof toolListSchema>[number]> {
   /** `SERVER/NAME`, which `callTool` takes. */
@@ -22,10 +14,7 @@ export interface SharedTool extends Readonly<z.infer<typeof toolListSchema>[numb
   readonly server: string;
 }
 
-export interface FindToolsInit {
-  /** Shows for whom the agent acts. @default its own, unless it works for other people */
-  readonly credential?: Credential | undefined;
-  readonly signal?: AbortSignal | undefined;
+export interface FindToolsInit extends Omit<ToolRequestInit, 'onProgress'> {
   /** Receives each server that did not reply. Its tools are missing. */
   readonly onProblem?: ((problem: string) => void) | undefined;
 }
@@ -69,21 +58,11 @@ export async function findToolServers(agent: Agent): Promise<readonly ToolServer
   );
 }
 
-export async function writeRequest(agent: Agent, request: ToolRequest, init: FindToolsInit) {
-  const credential = init.credential ?? (await readRequesterIdentity(agent))?.credential;
-  return { [toolRequestMark]: JSON.stringify({ ...request, credential }) };
-}
-
 async function describe(agent: Agent, server: ToolServer, names: string[] | undefined, init: FindToolsInit) {
   const { signal } = init;
   try {
-    const request = await writeRequest(agent, { names }, init);
-    const { content } = await requestTask(agent, server.did, request, {
-      deadlineMs: replyMs,
-      ...(signal && { signal }),
-    });
     return toolListSchema
-      .parse(JSON.parse(String(content)))
+      .parse(await requestServer(agent, server, { names }, replyMs, init))
       .map((tool): SharedTool => ({ id: `${server.name}/${tool.name}`, server: server.name, ...tool }));
   } catch (error) {
     signal?.throwIfAborted();

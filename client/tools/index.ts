@@ -1,6 +1,6 @@
 /**
  * The tools that MCP servers share with the mesh. Discovery finds a tool by meaning, and its server then says whether the
- * caller may use it. A call is a task, so progress and cancellation reach it.
+ * caller may use it. Progress and cancellation travel with the call.
  *
  * @example
  * const [tool] = await searchTools(agent, 'create a ticket');
@@ -22,5 +22,6 @@ export {
   type ToolProgress,
   toolRequestMark,
   toolRequestSchema,
+  toolsSkill,
   toText,
 } from './tool-protocol.ts';

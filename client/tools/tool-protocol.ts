@@ -1,4 +1,4 @@
-/** The capability records of a tool server, and the tasks that it takes. */
+/** The capability records of a tool server, and the requests that it takes. */
 import * as z from 'zod';
 import { oneLine } from '../../protocol/fence.ts';
 import * as f from '../../protocol/message-fields.ts';
@@ -8,10 +8,14 @@ import type { CapabilityAnnouncement } from '../connection/index.ts';
 
 const object = z.record(z.string(), z.unknown());
 
+/** The skill of a request that travels as a call. Its items are reports of progress. */
+export const toolsSkill = 'amp:tools';
 /** The one field of a task's content. Its value and the result are JSON text, because they may be nested deeper than a message. */
 export const toolRequestMark = 'amp/1/shared-tools';
 export const toolRequestSchema = z.object({
   credential: credentialSchema.optional(),
+  /** A program or a person chose the call, and no LLM. */
+  isProgram: z.boolean().optional(),
   /** Without `call`, the task asks for descriptions: of these tools, or of all. */
   names: z.array(z.string()).optional(),
   call: z.object({ name: z.string(), input: object }).optional(),

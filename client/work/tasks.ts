@@ -4,8 +4,10 @@
  * number lower than its latest.
  * @see Kleppmann 2016, "How to do distributed locking" (fencing tokens); FIPA Contract Net SC00029H
  */
+
 import type { Did, MessageId } from '../../protocol/brand.ts';
 import { amountKinds } from '../../protocol/budget/amount.ts';
+import { callMark } from '../../protocol/calls/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { Budget, FileReference } from '../../protocol/messages.ts';
 import { baseCommitMark, expressMark, isExpress, skillMark } from '../../protocol/own-marks.ts';
@@ -281,6 +283,8 @@ export interface RequestTaskInit {
   readonly baseCommit?: string | undefined;
   /** The skill that is wanted, for a worker that has several. */
   readonly skill?: string;
+  /** @internal The fields of a call that the task stands for. */
+  readonly callFacts?: Readonly<Record<string, unknown>>;
   /** Files that the task is about. */
   readonly attachments?: readonly FileReference[];
   /** The budget for the work. */
@@ -395,6 +399,7 @@ export async function requestTask(
       [expressMark]: true,
       ...(init.isRepeatable && { [repeatableMark]: true }),
       ...(init.skill !== undefined && { [skillMark]: init.skill }),
+      ...(init.callFacts && { [callMark]: JSON.parse(JSON.stringify(init.callFacts)) }),
       ...(init.known && { known: init.known }),
       ...(init.baseCommit !== undefined && { [baseCommitMark]: init.baseCommit }),
     };

@@ -168,6 +168,11 @@ export class GossipIndex implements Machine<GossipIndexInput, GossipIndexEffect>
     return this.#beacons.loadOf(agent);
   }
 
+  /** The agents that a node's latest heartbeat names as disconnected. */
+  awayAt(node: NodeId): readonly string[] {
+    return this.#leases.beaconOf(node)?.body.away ?? [];
+  }
+
   nodesUp(): readonly NodeId[] {
     return this.#leases.nodesUp();
   }

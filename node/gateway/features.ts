@@ -1,3 +1,4 @@
+import { callsFeature } from '../../protocol/calls/index.ts';
 import { ballotTopicFeature } from '../../protocol/decisions/index.ts';
 import { longFeature } from '../../protocol/long-content/index.ts';
 import { embedderFeature } from '../../protocol/own-marks.ts';
@@ -21,6 +22,7 @@ const features = [
   'written-tokens',
   'moderation',
   ballotTopicFeature,
+  callsFeature,
   learningFeature,
   longFeature,
   privacyFeature,

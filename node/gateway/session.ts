@@ -291,9 +291,10 @@ export function runSession(
         1013,
       );
     }
-    forgetToken = guard.whileGood(access, () =>
-      refuse({ code: 'AMP-1202', message: 'The token has expired or was revoked.', path: 'token' }, 1008),
-    );
+    forgetToken = guard.whileGood(access, () => {
+      if (agent?.link === link) peer.calls.disconnect(agent, true);
+      refuse({ code: 'AMP-1202', message: 'The token has expired or was revoked.', path: 'token' }, 1008);
+    });
     if (message.did !== undefined) return askForAttachment(message);
     const name = message.name;
     if (name === undefined)
@@ -403,6 +404,7 @@ export function runSession(
     peer.agents.connect(agent, link, {
       capabilities: message.capabilities as JsonObject[] | undefined,
       threshold: message.threshold,
+      features: message.features,
     });
   }
 

@@ -8,6 +8,7 @@ import type { Links, Problem } from '../adapters/peers/index.ts';
 import type { MembershipAdmin } from '../operator/index.ts';
 import type { MeshEvent } from '../runtime/core/index.ts';
 import type { MeshPeer } from '../runtime/mesh-peer.ts';
+import type { EndedCall } from '../runtime/messaging/index.ts';
 import { JobJournal } from './job-journal.ts';
 import { readSpent, type Spent, sumSpent } from './job-record.ts';
 import { createNotifier } from './notifier.ts';
@@ -102,6 +103,23 @@ export async function openObservability(parts: ObservabilityComponents, init: Ob
     if (asked !== undefined) notify({ id: asked.id, kind: 'approval', text: asked.question });
   }
 
+  function seeCall(call: EndedCall): void {
+    metrics.seeCall(call);
+    if (spans === undefined || call.trace === undefined) return;
+    const [, traceId = '', spanId = '', flags = ''] = call.trace.split('-');
+    if ((Number.parseInt(flags, 16) & 1) === 0) return;
+    spans.write({
+      ...{ name: `call ${call.skill}`, traceId, spanId, parentId: call.parentSpan, isCall: true },
+      ...{ fromMs: call.atMs, toMs: clock.nowMs(), error: call.end === 'ok' ? undefined : call.end },
+      attributes: {
+        'rpc.system': 'ampmesh',
+        'rpc.method': call.skill,
+        'rpc.service': peer.nameOfAgent(call.worker),
+        'ampmesh.caller': peer.nameOfAgent(call.caller),
+      },
+    });
+  }
+
   function flush(): void {
     try {
       journal.flush();
@@ -126,6 +144,7 @@ export async function openObservability(parts: ObservabilityComponents, init: Ob
   parts.maintenance.onExpiry((beforeMs) => journal.dropBefore(beforeMs));
   const endings = [
     peer.events.watch(seeEvent),
+    peer.calls.watch(seeCall),
     peer.trail.watch((message, way) => {
       metrics.seeMessage(message, way === 'sent');
       const job = journal.seeMessage(message, way === 'sent');

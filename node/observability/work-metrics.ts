@@ -2,10 +2,12 @@
  * Prometheus metrics for jobs, tasks and delivery. Only the requester's node counts work, so sums over nodes are
  * correct.
  */
+
 import { Counter, Gauge, Histogram, type Registry } from 'prom-client';
 import type { Envelope } from '../../protocol/messages.ts';
 import type { MeshEvent } from '../runtime/core/index.ts';
 import type { MeshPeer } from '../runtime/mesh-peer.ts';
+import type { EndedCall } from '../runtime/messaging/index.ts';
 import type { JobHead } from './job-journal.ts';
 
 const jobEnds = [
@@ -23,6 +25,7 @@ const taskEnds = ['result', 'failure', 'decline'];
 const buckets = [0.005, 0.025, 0.1, 0.25, 1, 2.5, 10, 30, 120, 600, 3_600];
 /** Number of unanswered awards tracked in each of two cache generations. A heuristic value. */
 const awardsMax = 10_000;
+const labelsMax = 200;
 
 export function createWorkMetrics(registry: Registry, peer: MeshPeer) {
   const named = (name: string, help: string) => ({ name: `ampmesh_${name}`, help, registers: [registry] });
@@ -57,6 +60,19 @@ export function createWorkMetrics(registry: Registry, peer: MeshPeer) {
       this.set(peer.approvals.list().filter(({ answer }) => answer === undefined).length);
     },
   });
+  const calls = new Counter({
+    ...named('calls_total', 'Calls made at this node, by skill and outcome.'),
+    labelNames: ['skill', 'end'],
+  });
+  const callSeconds = new Histogram({
+    ...named('call_seconds', 'Time from a call to its reply.'),
+    buckets,
+    labelNames: ['skill'],
+  });
+  const [skills, callEnds] = [new Set<string>(), new Set<string>()];
+  /** Agents choose these names, so their number needs a limit. */
+  const bounded = (known: Set<string>, name: string) =>
+    known.has(name) || (known.size < labelsMax && known.add(name)) ? name : 'other';
   let [awards, olderAwards] = [new Map<string, number>(), new Map<string, number>()];
 
   function endTask(key: string, end: string): void {
@@ -79,6 +95,11 @@ export function createWorkMetrics(registry: Registry, peer: MeshPeer) {
       if (message.fencing > 1) retries.inc();
       if (awards.size >= awardsMax) [awards, olderAwards] = [new Map(), awards];
       awards.set(`${message.task} ${message.fencing}`, peer.nowMs());
+    },
+    seeCall(call: EndedCall): void {
+      const skill = bounded(skills, call.skill);
+      calls.inc({ skill, end: bounded(callEnds, call.end) });
+      callSeconds.observe({ skill }, (peer.nowMs() - call.atMs) / 1_000);
     },
     seeEvent({ kind, tookMs }: MeshEvent): void {
       if (kind === 'dead-letter') undelivered.inc();

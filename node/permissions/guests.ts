@@ -23,6 +23,8 @@ export const guestOperations: ReadonlySet<string> = new Set<Operation>([
   'say pong',
   'say receipt',
   'say query',
+  // The node answers that a guest must use mail.
+  'say call',
   'say moderate',
   'say question',
   'say broadcast',

@@ -121,6 +121,15 @@ const edge: Record<EdgeType, Rule> = {
   unsubscribe: ask,
   /** Per-task authorization is in `protocol/queue/queue-call.ts`. */
   queue: ask,
+  call: ask,
+  call_ack: ask,
+  call_cancel: ask,
+  call_probe: ask,
+  /** Whoever is called must be able to refuse. Serving a skill needs `announce`. */
+  call_reply: ask,
+  call_item: ask,
+  call_status: ask,
+  call_drain: ask,
   announce: join,
   withdraw: join,
   slot: join,

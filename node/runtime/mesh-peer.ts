@@ -27,7 +27,7 @@ import { DecisionsModule } from './decisions/index.ts';
 import { DeliveryModule, type DeliveryService } from './delivery/index.ts';
 import { CapabilityService, type DenseEmbedder, type IndexChoice } from './discovery/index.ts';
 import { GraphModule, type MemoryService } from './graph/index.ts';
-import { type AgentService, MessagingModule } from './messaging/index.ts';
+import { type AgentService, type CallService, MessagingModule } from './messaging/index.ts';
 import type { Modules } from './modules.ts';
 import { PacketRouter } from './packet-router.ts';
 import { type LocalAgents, PresenceModule } from './presence/index.ts';
@@ -209,6 +209,7 @@ export class MeshPeer implements TimerOwner {
     if (this.#isStopped || !this.#isStarted) return;
     const { core, capabilities, experience, memory } = this.#modules;
     core.note({ kind: 'node-stopping', self: core.self });
+    this.calls.flush();
     experience.stop();
     capabilities.stop();
     memory.made?.stop();
@@ -244,6 +245,7 @@ export class MeshPeer implements TimerOwner {
       case 'peer-down':
         core.note({ kind: 'peer-down', peer: event.node });
         presence.attachments.sync?.forget(event.node);
+        this.calls.nodeUnreachable(event.node);
         this.keeping.made?.peerChanged('peer-down', event.node);
         return capabilities.peerChanged('peer-down', event.node);
       case 'direct':
@@ -285,6 +287,10 @@ export class MeshPeer implements TimerOwner {
 
   get agents(): AgentService {
     return this.#modules.messaging.agents;
+  }
+
+  get calls(): CallService {
+    return this.#modules.messaging.calls;
   }
 
   get local(): LocalAgents {

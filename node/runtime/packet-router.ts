@@ -8,6 +8,7 @@ import { receiptsSignature } from '../../protocol/records.ts';
 import { checkSignature } from '../../protocol/signing.ts';
 import type { Packet, PacketOf, PeerCore, SealedEnvelope } from './core/index.ts';
 import { judgeBundle } from './core/index.ts';
+import { isCallPacket } from './messaging/index.ts';
 import type { Modules } from './modules.ts';
 import { mayHandOver } from './spaces/index.ts';
 
@@ -22,6 +23,7 @@ export class PacketRouter {
 
   /** Handles a packet that another node sent directly to this one. */
   receive(from: NodeId, bytes: Uint8Array): void {
+    if (isCallPacket(bytes)) return this.#modules.messaging.calls.fromNode(from, bytes);
     if (isKeeperPacket(bytes)) return this.#modules.keeping.onPacket(from, bytes);
     const read = this.#core.decoding.readPacket(bytes);
     if (!read.ok) return this.#core.countIgnored('packet', read.refusal.code);

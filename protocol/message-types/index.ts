@@ -1,6 +1,7 @@
 /** Every type of message, by topic. A new type is one entry in the file of its topic. */
 
 import { askingTypes } from './asking.ts';
+import { callTypes } from './calls.ts';
 import { streamingTypes } from './channels.ts';
 import { collaborationTypes } from './collaboration.ts';
 import { decisionTypes } from './decisions.ts';
@@ -15,6 +16,7 @@ import { taskTypes } from './tasks.ts';
 /** The sections of `docs/reference/protocol.md`, in the order in which an agent's author meets them. */
 export const messageTopics = {
   'Joining a node': joiningTypes,
+  Calls: callTypes,
   'Requests and offers': askingTypes,
   'Tasks and contract net': taskTypes,
   'LLM scheduling': slotTypes,
@@ -29,6 +31,7 @@ export const messageTopics = {
 
 export const messageTypes = {
   ...joiningTypes,
+  ...callTypes,
   ...askingTypes,
   ...taskTypes,
   ...slotTypes,

@@ -14,10 +14,11 @@ export const queryTypes = {
       text: f.line.optional(),
       filter: f.jsonObject.optional(),
       limit: f.count.optional(),
+      watch: z.boolean().optional(),
     },
     example: { request: 'q1', what: 'discover', text: 'draw a chart', limit: 3 },
     effect:
-      'Asks the node for data. The node replies with a `found` message. The field `what` selects the kind of data. The section [Query kinds](#query-kinds) lists its values.',
+      'Asks the node for data. The node replies with a `found` message. The field `what` selects the kind of data. The section [Query kinds](#query-kinds) lists its values. With `watch: true`, a node with the feature `calls` sends one `event` with the subscription `directory` when capabilities next change.',
   }),
   found: withNode({
     fields: {

@@ -83,6 +83,9 @@ export const errorCauses: Readonly<Record<ErrorCode, string>> = {
   'AMP-1421':
     'An entry in a space may contain prompt injection. The node therefore hides the entry from the members (quarantine).',
   'AMP-1422': 'No agent on this node belongs to a space with the given id.',
+  'AMP-1430': 'The worker’s process ended during a call, which may or may not have taken effect.',
+  'AMP-1431':
+    'No replica started the call, because its queue was full or the call could not have met its deadline.',
   'AMP-1501': 'A setting or a configuration file is invalid.',
   'AMP-1502': 'The arguments of a command or call are missing, invalid or contradictory.',
   'AMP-1503': 'The command found no running node, or could not start one.',

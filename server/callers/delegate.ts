@@ -26,6 +26,8 @@ export interface IntegrationCaller {
 }
 
 export interface DelegateInit {
+  /** Set if an LLM decides what the caller sends. */
+  readonly chooser?: 'llm';
   readonly capabilities?: () => NonNullable<AgentInit['capabilities']>;
   /** Least similarity at which a broadcast is delivered. @default the node's */
   readonly threshold?: number;
@@ -66,6 +68,7 @@ export function openDelegate(caller: IntegrationCaller, init: DelegateInit): Del
       const capabilities = init.capabilities?.() ?? [];
       const waking = init.threshold === undefined ? {} : { threshold: init.threshold };
       joined = await connectAgent({ nodes, name, key, capabilities, ...waking, reconnectMs: retryMs, hear });
+      joined.calls.chooser = init.chooser;
       joined.on('lost', joinLater);
       if (isClosed) joined.close();
       // Messages that waited leave the node with its next commit, so before its second answer.

@@ -33,6 +33,7 @@ export function openAssistant(caller: IntegrationCaller) {
   /** The questions and task ids for which an offer was sent. */
   const offered = new Set<string>();
   const delegate = openDelegate(caller, {
+    chooser: 'llm',
     capabilities,
     // Nodes route broadcasts without the embedding model, so take all, and let a search decide.
     threshold: 0,

@@ -26,6 +26,7 @@ export const sharedTools = {
       const problems: string[] = [];
       const found = await searchTools(agent, query, {
         limit,
+        forLlm: true,
         signal,
         onProblem: (one) => problems.push(one),
       });
@@ -46,6 +47,7 @@ export const sharedTools = {
       try {
         return (await callTool(agent, id, input, {
           signal,
+          forLlm: true,
           onProgress({ message, ...counts }) {
             last = message ?? last;
             progress(last, counts);

@@ -1,5 +1,7 @@
 /** Runs an ordinary `ampmesh/client` program in a simulation, with virtual time and seeded randomness. */
+
 import type { BehaviourSettings } from '../../protocol/behaviour.ts';
+import { callsFeature } from '../../protocol/calls/index.ts';
 import type { ProgramContext } from '../../protocol/study.ts';
 import type { FreshModule } from '../behaviour/index.ts';
 import type { RandomStream } from '../clock/random.ts';
@@ -28,7 +30,7 @@ export class ProgramHost {
     this.#module = module;
     this.#world = world;
     this.loop = loop;
-    const network = createVirtualNetwork({ world, witness, loop, module });
+    const network = createVirtualNetwork({ world, witness, loop, module, features: [callsFeature] });
     this.crashed = network.crashed;
     const { global } = module;
     const startMs = world.nowMs;

@@ -130,10 +130,11 @@ export class VirtualSession {
         features: this.#init.features,
       }),
     );
-    const { capabilities, threshold } = this.#join;
+    const { capabilities, threshold, features } = this.#join;
     peer.agents.connect(agent, this.#link, {
       capabilities: capabilities as JsonObject[] | undefined,
       threshold,
+      features,
     });
   }
 

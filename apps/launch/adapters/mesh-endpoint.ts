@@ -36,6 +36,7 @@ export async function withMeshEndpoint<Value>(
   run: (url: string) => Promise<Value>,
 ): Promise<Value> {
   actOnlyForOthers(agent);
+  agent.calls.chooser = 'llm';
   const secret = randomUUID();
   const app = express();
   // `curl -d` labels its body as a form.

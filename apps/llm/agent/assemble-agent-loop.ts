@@ -79,6 +79,7 @@ export function assembleAgentLoop(agent: Agent, init: ModelAgentInit) {
   const { models, budget = {}, store = createMemoryStore(), similarity = wordSimilarity, sandbox } = init;
   const { audit = async () => undefined, priority = 'normal' } = init;
   actOnlyForOthers(agent);
+  agent.calls.chooser = 'llm';
   const stopped = new AbortController();
   const onProblem = (problem: string) => void (stopped.signal.aborted || init.onProblem?.(problem));
   const journal = openJournal(store);

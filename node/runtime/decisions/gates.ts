@@ -8,6 +8,8 @@ import type { Envelope } from '../../../protocol/messages.ts';
 export function findGate(gates: ReadonlySet<string>, envelope: Envelope): string | undefined {
   if (envelope.type === 'escalate') return undefined;
   if (gates.has(envelope.type)) return envelope.type;
+  // With this gate, calls travel as awards.
+  if (envelope.type === 'award' && gates.has('call')) return 'call';
   const action = envelope.context?.action;
   return typeof action === 'string' && gates.has(action) ? action : undefined;
 }

@@ -99,6 +99,8 @@ export class CapabilityService implements SearchedIndexes, DhtHost, GossipIndexC
   readonly #own: OwnRecords;
   readonly #searching: CapabilitySearch;
 
+  #watchers: Map<Did, () => void> | undefined;
+
   constructor(parts: CapabilityServiceComponents, init: CapabilityServiceInit = {}) {
     const { core, directory, embedder } = parts;
     this.#parts = parts;
@@ -157,7 +159,21 @@ export class CapabilityService implements SearchedIndexes, DhtHost, GossipIndexC
 
   /** Let the gossip index take something in. */
   step(input: GossipIndexInput): void {
-    for (const effect of this.index.step(input)) this.#perform(effect);
+    const beacon = input.type === 'presence-received' && this.#watchers ? input.beacon.body : undefined;
+    const hasReturned =
+      beacon && this.index.awayAt(beacon.node as NodeId).some((did) => !beacon.away?.includes(did));
+    const effects = this.index.step(input);
+    for (const effect of effects) this.#perform(effect);
+    if (!hasReturned && !effects.some(({ type }) => type === 'capability-changed' || type === 'node-up'))
+      return;
+    const watchers = this.#watchers?.values() ?? [];
+    this.#watchers = undefined;
+    for (const notify of watchers) notify();
+  }
+
+  /** Calls `notify` once, when a capability changes or an agent becomes available again. */
+  onceChanged(agent: Did, notify: () => void): void {
+    this.#watchers = (this.#watchers ?? new Map()).set(agent, notify);
   }
 
   #perform(effect: GossipIndexEffect): void {

@@ -1,6 +1,7 @@
 /** The entry point for local agents' connections and messages. It connects drafting, routing and delivery. */
 
 import type { Did, SpaceId } from '../../../protocol/brand.ts';
+import { type CallFrame, isCallType } from '../../../protocol/calls/index.ts';
 import { isChannelType } from '../../../protocol/channel/index.ts';
 import { readAgentMessage } from '../../../protocol/decode.ts';
 import type { Checked, ErrorCode, Refusal } from '../../../protocol/errors.ts';
@@ -16,6 +17,7 @@ import type { AgentLink, LocalAgent } from '../presence/index.ts';
 import { aboutOf, reportRefusal, sendAccepted, sendError } from '../presence/index.ts';
 import { listAgents } from './agent-queries.ts';
 import type { ArrivalService } from './arrival-service.ts';
+import type { CallService } from './call-service.ts';
 import type { CommonsService } from './commons-service.ts';
 import type { DraftService } from './draft-service.ts';
 import type { EdgeService } from './edge-service.ts';
@@ -30,6 +32,7 @@ import type { Subscriptions } from './subscriptions.ts';
 
 /** Sibling services that this service depends on. */
 export interface AgentServiceNeighbours {
+  readonly calls: CallService;
   readonly permissions: PermissionService;
   readonly membership: MembershipService;
   readonly subscriptions: Subscriptions;
@@ -43,6 +46,7 @@ export interface AgentServiceNeighbours {
 interface ConnectFacts {
   readonly capabilities?: readonly JsonObject[] | undefined;
   readonly threshold?: number | undefined;
+  readonly features?: readonly string[] | undefined;
 }
 
 /** Handles direct channels, which bypass the delivery service and are not persisted. */
@@ -86,6 +90,7 @@ export class AgentService {
     agent.link?.supersede();
     this.#slots?.gone(agent.did);
     agent.link = link;
+    this.#beside.calls.connect(link, facts.features ?? []);
     if (facts.threshold !== undefined) agent.threshold = facts.threshold;
     this.#parts.presence.local.save(agent);
     this.#parts.presence.attachments.announce(agent.attachment);
@@ -114,6 +119,9 @@ export class AgentService {
     this.#catchUp();
     if (agent.link !== link) return;
     agent.link = undefined;
+    // An agent that has moved to another node takes its calls along.
+    const hasMoved = this.#parts.presence.registry.locate(agent.did)?.node !== this.#core.self;
+    this.#beside.calls.disconnect(agent, hasLeft && !hasMoved);
     this.#parts.handover.disconnected(agent.did);
     this.#beside.subscriptions.forget(agent.did);
     this.#parts.memory.made?.forget(agent.did);
@@ -155,7 +163,8 @@ export class AgentService {
       }
       if (said.kind === 'draft') return this.#receiveDraft(agent, said.draft);
       this.#catchUp();
-      if (
+      if (isCallType(message.type)) this.#beside.calls.fromAgent(agent, message as CallFrame, text);
+      else if (
         this.#slots !== undefined &&
         (message.type === 'slot' || message.type === 'slot_end' || message.type === 'share_models')
       )
@@ -325,6 +334,7 @@ export class AgentService {
 
   /** Applies or releases backpressure when the agent's socket buffer fills or drains. */
   pause(agent: LocalAgent, isPaused: boolean): void {
+    this.#beside.calls.pause(agent, isPaused);
     this.#parts.delivery.mail.step({
       type: isPaused ? 'agent-paused' : 'agent-resumed',
       agent: agent.did,

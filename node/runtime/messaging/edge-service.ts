@@ -1,5 +1,6 @@
 /** Handles requests that an agent addresses to its own node: announcements, queries, votes and acknowledgements. */
 
+import { directorySubscription } from '../../../protocol/calls/index.ts';
 import { matchReceived } from '../../../protocol/decode.ts';
 import type { Checked } from '../../../protocol/errors.ts';
 import type { JsonObject } from '../../../protocol/json.ts';
@@ -9,6 +10,7 @@ import type { PeerCore } from '../core/index.ts';
 import type { LocalAgent } from '../presence/index.ts';
 import { reportRefusal, sendDecisionEvent, sendError } from '../presence/index.ts';
 import { answerLater, answerQuery, type Found } from './agent-queries.ts';
+import type { CallService } from './call-service.ts';
 import type { CommonsService } from './commons-service.ts';
 import type { MessagingComponents } from './messaging-components.ts';
 import { answerModeration } from './moderation-service.ts';
@@ -18,11 +20,18 @@ import type { ThreadService } from './thread-service.ts';
 
 /** Sibling services that this service depends on. */
 export interface EdgeServiceNeighbours {
+  readonly calls: CallService;
   readonly permissions: PermissionService;
   readonly threads: ThreadService;
   readonly subscriptions: Subscriptions;
   readonly commons: CommonsService;
 }
+
+const directoryChanged = JSON.stringify({
+  type: 'event',
+  subscription: directorySubscription,
+  event: { kind: 'changed' },
+});
 
 export class EdgeService {
   readonly #parts: MessagingComponents;
@@ -71,6 +80,17 @@ export class EdgeService {
         return void this.#beside.subscriptions.remove(agent.did, message.subscription);
       case 'query':
         return this.#answer(agent, message);
+      case 'call_drain':
+        this.#beside.calls.drain(agent);
+        return void agent.link?.send(
+          JSON.stringify({
+            type: 'found',
+            request: message.request,
+            what: 'drain',
+            complete: true,
+            items: [],
+          }),
+        );
       case 'queue':
         return this.#parts.keeping.service.ask(agent, message);
       case 'decide':
@@ -110,6 +130,10 @@ export class EdgeService {
 
   #answer(agent: LocalAgent, query: EdgeMessageOf<'query'>): void {
     const { request, what } = query;
+    if (query.watch === true)
+      this.#parts.capabilities.onceChanged(agent.did, () =>
+        this.#parts.presence.local.get(agent.did)?.link?.send(directoryChanged),
+      );
     const say = (found: Found) =>
       agent.link?.send(JSON.stringify({ type: 'found', request, what, complete: true, ...found }));
     const done =

@@ -1,5 +1,7 @@
 /** Messaging for local agents: from the socket to the responsible service, and back. */
 export type { AgentService } from './agent-service.ts';
+export { isCallPacket } from './call-link.ts';
+export type { CallService, EndedCall } from './call-service.ts';
 export { wakeThresholdDefault } from './messaging-components.ts';
 export { MessagingModule } from './messaging-module.ts';
 export type { Moderation } from './moderation-service.ts';

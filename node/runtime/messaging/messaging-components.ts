@@ -26,6 +26,8 @@ export interface MessagingComponents {
 }
 
 export interface MessagingInit {
+  /** Message types and action names that need human approval. */
+  readonly gates?: readonly string[] | undefined;
   /** Minimum similarity for a broadcast to reach an agent that sets no threshold of its own. @default 0.2 */
   readonly wakeThreshold?: number;
   /** Called when a message for a local agent has content so large that it is stored in this blob. */

@@ -1,6 +1,8 @@
 /** Creates the messaging services in dependency order. */
+
 import { AgentService } from './agent-service.ts';
 import { ArrivalService } from './arrival-service.ts';
+import { CallService } from './call-service.ts';
 import { CommonsService } from './commons-service.ts';
 import { DraftService } from './draft-service.ts';
 import { EdgeService } from './edge-service.ts';
@@ -15,6 +17,7 @@ export class MessagingModule {
   readonly threads: ThreadService;
   readonly subscriptions: Subscriptions;
   readonly agents: AgentService;
+  readonly calls: CallService;
 
   constructor(parts: MessagingComponents, init: MessagingInit) {
     const permissions = new PermissionService(parts);
@@ -24,11 +27,13 @@ export class MessagingModule {
     const arrivals = new ArrivalService(parts, { membership, threads }, init);
     const commons = new CommonsService(parts, { threads, subscriptions, arrivals }, init);
     const drafts = new DraftService(parts, { permissions, membership, threads });
-    const edge = new EdgeService(parts, { permissions, threads, subscriptions, commons });
+    this.calls = new CallService(parts, init);
+    const edge = new EdgeService(parts, { calls: this.calls, permissions, threads, subscriptions, commons });
     const router = new MessageRouter(parts, { permissions, threads, arrivals, commons }, init);
     this.threads = threads;
     this.subscriptions = subscriptions;
     this.agents = new AgentService(parts, {
+      calls: this.calls,
       permissions,
       membership,
       subscriptions,

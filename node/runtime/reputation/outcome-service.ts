@@ -3,6 +3,7 @@
  * requester's rating (`judge`) if there is one, and otherwise what it observed: a result, failure, timeout or schema
  * violation. Outcomes are stored and gossiped, and they feed reputation, confidence calibration and affinity.
  */
+
 import { type CapabilityRecord, capabilityText } from '../../../discovery/capability-record.ts';
 import type { SearchAnswer } from '../../../discovery/query.ts';
 import { findSigner } from '../../../discovery/record-authority.ts';
@@ -22,6 +23,7 @@ import { cosine } from '../../../discovery/vector-index.ts';
 import type { VectorSource } from '../../../discovery/vector-source.ts';
 import type { Did, SpaceId } from '../../../protocol/brand.ts';
 import { fromBase64Url, toBase64Url } from '../../../protocol/bytes.ts';
+import { callMark } from '../../../protocol/calls/index.ts';
 import { accept, type Checked, refuse } from '../../../protocol/errors.ts';
 import { viewJob } from '../../../protocol/job/job-view.ts';
 import type { JsonObject } from '../../../protocol/json.ts';
@@ -34,6 +36,7 @@ import { encodePacket } from '../core/index.ts';
 import type { LocalAgent, LocalAgents } from '../presence/index.ts';
 import { sendError } from '../presence/index.ts';
 import { type AwardedTask, createAwardedTasks, type TaskVerdict } from './awarded-tasks.ts';
+import { createCallTally, type RatedCall } from './call-tally.ts';
 import { loadRecords } from './load-records.ts';
 import { checkContent } from './schema-check.ts';
 
@@ -69,6 +72,8 @@ export interface OutcomeService {
   received(envelope: Envelope, receiver: Did): void;
   /** Records the contributors' outcomes when a requester closes a job's space. */
   dissolved(envelope: EnvelopeOf<'dissolve'>): void;
+  /** Observes the end of a local agent's call. */
+  called(call: RatedCall): void;
   /** Records a requester's rating of a task. */
   judge(agent: LocalAgent, judgement: TaskJudgement): Checked<string>;
   judgePublished(body: JsonObject): GossipVerdict;
@@ -164,6 +169,8 @@ export function createOutcomeService(components: OutcomeServiceComponents): Outc
 
   function isBroken(task: AwardedTask, result: EnvelopeOf<'result'>): boolean {
     const { content } = result;
+    // It holds a value as text, which the caller validates.
+    if (typeof content === 'object' && Object.hasOwn(content, callMark)) return false;
     const promised = chosenCapability(task.agent, task.text)?.output;
     // The message contains only the start of the content, so it cannot be validated.
     if (promised !== undefined && longReferenceOf(result) !== undefined) return false;
@@ -373,6 +380,9 @@ export function createOutcomeService(components: OutcomeServiceComponents): Outc
     isBreakerOpen: (asker, agent) => tasks.breakers.isOpen(asker, agent, core.clock.nowMs()),
     sent: tasks.sent,
     received,
+    called: createCallTally(core, ({ caller, worker, skill }, task, score) =>
+      sign(caller, worker, { task, score, text: '', capability: skill, confidence: undefined }),
+    ),
     dissolved,
     judge,
     judgePublished,

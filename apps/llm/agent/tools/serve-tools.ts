@@ -2,10 +2,13 @@
 
 import type { Agent, AgentStore } from '../../../../client/connection/index.ts';
 import {
+  type IncomingCall,
   identify,
+  Limiter,
   type ToolProgress,
   toolRequestMark,
   toolRequestSchema,
+  toolsSkill,
 } from '../../../../client/internal.ts';
 import type { SharedToolResult } from '../../../../client/tools/index.ts';
 import { serveTasks, type TaskHandler } from '../../../../client/work/index.ts';
@@ -30,7 +33,7 @@ interface ServeToolsInit {
 
 /** Most of them wait for a person. */
 const callsMax = 256;
-/** Each report is a signed message. */
+/** More would tell a reader nothing. */
 const progressPerSecondMax = 10;
 
 /** Returns a function that stops serving. */
@@ -47,21 +50,21 @@ export function serveTools(
     budget: openBudgetAccount({}, { usage: journal, journal }),
   });
 
-  const handle: TaskHandler = async ({ id, from, content }, { signal, partial }) => {
-    const text = typeof content === 'string' ? undefined : content[toolRequestMark];
-    if (typeof text !== 'string') throw new Error('it only runs tools; see `ampmesh tools`');
-    const { credential, names, call } = toolRequestSchema.parse(JSON.parse(text));
+  async function handle(
+    request: unknown,
+    { id, from, signal, emit }: Pick<IncomingCall, 'id' | 'from' | 'signal' | 'emit'>,
+  ) {
+    const { credential, names, call } = toolRequestSchema.parse(request);
     const caller = (await identify(agent, [{ agent: from, credential }]))[0]!;
     const usable = caller.limits === undefined && isInAudience({ audience }, caller) ? tools : [];
-    if (call === undefined)
-      return JSON.stringify(usable.filter(({ name }) => names?.includes(name) ?? true).map(describe));
+    if (call === undefined) return usable.filter(({ name }) => names?.includes(name) ?? true).map(describe);
 
     let [second, count] = [0, 0];
     function onProgress(progress: ToolProgress): void {
       const now = Math.floor(Date.now() / 1_000);
       [second, count] = [now, now === second ? count + 1 : 1];
       // A caller that has gone needs no progress.
-      if (count <= progressPerSecondMax) partial(progress).catch(() => undefined);
+      if (count <= progressPerSecondMax) emit?.(progress).catch(() => undefined);
     }
     // The guard's own line names an address on this machine, which is of no use to the caller.
     const onDoing = (line: string) => {
@@ -93,13 +96,27 @@ export function serveTools(
             usable.map(({ name }) => name),
           )}`;
     const { content: parts = [{ type: 'text', text: said }], data: structuredContent, isError } = result;
-    return JSON.stringify({ content: parts, structuredContent, isError } satisfies SharedToolResult);
-  };
+    return { content: parts, structuredContent, isError } satisfies SharedToolResult;
+  }
 
-  const tasks = serveTasks(agent, handle, { concurrencyMax: callsMax });
+  const handleTask: TaskHandler = async ({ id, from, content }, { signal, partial }) => {
+    const text = typeof content === 'string' ? undefined : content[toolRequestMark];
+    if (typeof text !== 'string') throw new Error('it only runs tools; see `ampmesh tools`');
+    return JSON.stringify(
+      await handle(JSON.parse(text), { id, from, signal, emit: (item) => partial(Object(item)) }),
+    );
+  };
+  const tasks = serveTasks(agent, handleTask, { concurrencyMax: callsMax });
+  const limiter = new Limiter(callsMax, callsMax);
+  const stopCalls = agent.calls.serve(toolsSkill, async (call) => {
+    const place = await limiter.enter(call.deadlineAt, call.signal);
+    return handle(call.value, call).finally(place.leave);
+  });
   return () => {
     // First, so that the open approval requests are withdrawn.
     tasks.stop();
+    stopCalls();
+    agent.calls.abort();
     approvals.stop();
   };
 }

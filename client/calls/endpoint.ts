@@ -1,0 +1,61 @@
+/** Joins the caller's and the worker's end on one connection. */
+import type { CallFrame } from '../../protocol/calls/index.ts';
+import { type CallRoute, createFailover, type Replica } from './failover.ts';
+import { type CallHandler, openIncomingCalls } from './incoming-calls.ts';
+import type { CallLink } from './link.ts';
+import { type CallRequest, openOutgoingCalls } from './outgoing-calls.ts';
+
+/** The layer below typed skills. It carries no compatibility promise. */
+export interface CallEndpoint extends Pick<ReturnType<typeof createFailover>, 'choose' | 'count'> {
+  /** @throws AmpError whose `facts.outcome` is `not-started`, `failed` or `unknown` */
+  call<Worker extends Replica>(request: CallRequest, route: CallRoute<Worker>): Promise<unknown>;
+  /** Handles the calls of one skill, or with `*` of all others. Returns a function that stops. */
+  serve(skill: string, handler: CallHandler): () => void;
+  /** Takes no more calls, and resolves when the running ones have their replies. */
+  drain(): Promise<void>;
+  /** Ends the running calls with an error. */
+  abort(): void;
+  /** Set to `llm` if an LLM decides what this agent sends. Workers then ask a person before skills with effects. */
+  chooser: 'llm' | undefined;
+  readonly blobs: CallLink['blobs'];
+}
+
+/** @param refuseCalls asks the node to send no more calls, and resolves when it has agreed */
+export function openCallEndpoint(link: CallLink, instance: string, refuseCalls: () => Promise<unknown>) {
+  const closed = new AbortController();
+  const incoming = openIncomingCalls(link, instance);
+  const outgoing = openOutgoingCalls(link);
+  let isDraining = false;
+  // Without a connection no call arrives, and after a reconnect the node is asked again.
+  const tellNode = () => (link.hasCalls() && link.isUp() ? refuseCalls().catch(() => undefined) : undefined);
+  const calls: CallEndpoint = {
+    ...createFailover(link, outgoing, closed.signal),
+    serve: incoming.serve,
+    abort: incoming.abortRunning,
+    async drain() {
+      isDraining = true;
+      await tellNode();
+      await incoming.finishRunning();
+    },
+    chooser: undefined,
+    blobs: link.blobs,
+  };
+  return {
+    calls,
+    receive(frame: CallFrame): void {
+      const isAnswer =
+        frame.type === 'call_reply' || frame.type === 'call_item' || frame.type === 'call_status';
+      (isAnswer ? outgoing : incoming).receive(frame);
+    },
+    refused: outgoing.refused,
+    reconnected(): void {
+      outgoing.reconnected();
+      if (isDraining) void tellNode();
+    },
+    close(reason: unknown): void {
+      closed.abort(reason);
+      outgoing.close(reason);
+      incoming.abortRunning();
+    },
+  };
+}

@@ -1,0 +1,73 @@
+/** How a call can fail: what a handler throws to say so, and the error that its caller gets. */
+import {
+  type CallError,
+  type CallErrorKind,
+  type CallPayload,
+  hasNotStarted,
+} from '../../protocol/calls/index.ts';
+import { AmpError, type ErrorCode } from '../../protocol/errors.ts';
+
+/** The end of one attempt at one worker. With `error`, the payload is the error's data. */
+export interface Outcome extends CallPayload {
+  readonly error?: CallError | undefined;
+}
+
+/** Thrown before the work begins, so that the caller may try another replica. */
+export class CallRefusal extends Error {
+  readonly kind: CallErrorKind;
+
+  constructor(kind: CallErrorKind, message: string) {
+    super(message);
+    this.kind = kind;
+  }
+}
+
+/** A handler's error with the name and the data that its caller may see. */
+export class ReportedError extends Error {
+  readonly data: unknown;
+
+  constructor(name: string, message: string, data: unknown) {
+    super(message);
+    this.name = name;
+    this.data = data;
+  }
+}
+
+const messageCharsMax = 2_000;
+
+export function describeError(error: unknown): CallError {
+  // The caller adds its own code and advice.
+  const text = error instanceof AmpError ? error.what : String(Object(error).message ?? error);
+  const message = text.slice(0, messageCharsMax).toWellFormed().replace(/\.$/, '');
+  if (error instanceof CallRefusal) return { kind: error.kind, message };
+  return { kind: 'failed', message, name: String(Object(error).name ?? 'Error').slice(0, 200) };
+}
+
+const codes: Partial<Record<string, ErrorCode>> = {
+  deadline: 'AMP-1505',
+  unknown: 'AMP-1430',
+  overloaded: 'AMP-1431',
+  congested: 'AMP-1431',
+  denied: 'AMP-1212',
+  offline: 'AMP-1408',
+};
+
+/** `facts.outcome` says whether the call is safe to repeat: it is `not-started`, `failed` or `unknown`. */
+export function failureOf(
+  worker: string,
+  skill: string,
+  { kind, message, name }: CallError,
+  data?: unknown,
+): AmpError {
+  const outcome = hasNotStarted(kind) ? 'not-started' : kind === 'failed' ? 'failed' : 'unknown';
+  const verb = { 'not-started': 'did not start', failed: 'failed at', unknown: 'did not finish' }[outcome];
+  const todo = kind === 'deadline' ? 'Raise `timeoutMs` if the skill needs longer.' : undefined;
+  const facts = { outcome, kind, reason: message, name, data };
+  return new AmpError(
+    codes[kind] ?? 'AMP-1407',
+    `${worker} ${verb} ${skill}: ${message}.`,
+    facts,
+    undefined,
+    todo,
+  );
+}

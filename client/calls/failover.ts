@@ -1,0 +1,191 @@
+/** Chooses a replica for a call, and tries another whenever that is safe. */
+import type { Did } from '../../protocol/brand.ts';
+import { type CallError, chooseReplica, hasNotStarted } from '../../protocol/calls/index.ts';
+import { Breakers } from '../../protocol/work/index.ts';
+import { failureOf, type Outcome } from './errors.ts';
+import type { CallLink } from './link.ts';
+import { type CallRequest, type OutgoingCalls, probeMs } from './outgoing-calls.ts';
+import { encodeValue, packValue, unpackValue } from './values.ts';
+
+export interface Replica {
+  readonly did: Did;
+  readonly name?: string | undefined;
+  /** It is attached to the caller's node. */
+  readonly isHere?: boolean | undefined;
+  /** It is known to take no calls, or must not get this one as a call. */
+  readonly needsMail?: boolean | undefined;
+  /** False if its version of the skill must not be repeated. */
+  readonly isIdempotent?: boolean | undefined;
+}
+
+export interface CallRoute<Worker extends Replica = Replica> {
+  /** It is read again after each failure. */
+  replicas(isRetry: boolean): readonly Worker[] | Promise<readonly Worker[]>;
+  /** Does the same by mail, for older nodes and agents, guests and nodes with gates. */
+  byMail?(replica: Worker, timeoutMs: number): Promise<unknown>;
+  /** Waits until the deadline for a replica that is offline. @default false */
+  readonly waits?: boolean | undefined;
+  /** Gets each replica that refused the call, if another one is tried. */
+  onSkipped?(replica: Worker, error: CallError): void;
+  /** Gets the replica that has answered. */
+  onAnswered?(replica: Worker): void;
+}
+
+/** The same worker may well take the call a moment later. */
+const passingKinds = new Set(['offline', 'stopping', 'congested', 'unknown']);
+/** These say nothing about the worker, so the call is sent again at once. */
+const resendKinds = new Set(['restarted', 'lost']);
+const resendsMax = 5;
+const pauseMs = { first: 50, max: 1_000 };
+/** How long a worker that takes no calls gets mail without another try. */
+const mailMs = 30_000;
+const rememberedMax = 4_096;
+
+export function createFailover(link: CallLink, outgoing: OutgoingCalls, closed: AbortSignal) {
+  const breakers = new Breakers();
+  /** By worker and skill. */
+  const mailUntil = new Map<string, number>();
+  const usedAt = new WeakMap<object, number>();
+  const mailCounts = new WeakMap<object, number>();
+  let useCount = 0;
+
+  function choose<Worker extends Replica>(replicas: readonly Worker[], skill: string): Worker | undefined {
+    const chosen = chooseReplica(replicas, ({ did, isHere }) => {
+      const view = outgoing.viewOf(did);
+      const { state, sent, unsent, roundTripMs, heardAt, othersLoad } = view;
+      if (state !== 'alive') outgoing.recheck(view);
+      return {
+        openCount:
+          sent.size +
+          unsent.size +
+          (mailCounts.get(view) ?? 0) +
+          (Date.now() - heardAt < probeMs ? othersLoad : 0),
+        isSuspect: state !== 'alive' || breakers.isOpen(skill, did, Date.now()),
+        usedAt: usedAt.get(view),
+        roundTripMs,
+        isHere,
+      };
+    });
+    if (chosen !== undefined) usedAt.set(outgoing.viewOf(chosen.did), ++useCount);
+    return chosen;
+  }
+
+  /** Counts other work for a worker, so that calls and tasks are balanced together. */
+  async function count<Value>(did: string, work: () => Promise<Value>): Promise<Value> {
+    const view = outgoing.viewOf(did);
+    mailCounts.set(view, (mailCounts.get(view) ?? 0) + 1);
+    try {
+      return await work();
+    } finally {
+      mailCounts.set(view, mailCounts.get(view)! - 1);
+    }
+  }
+
+  /** @throws AmpError with `facts.outcome`, or the reason of the signal */
+  async function call<Worker extends Replica>(
+    request: CallRequest,
+    route: CallRoute<Worker>,
+  ): Promise<unknown> {
+    const { skill, signal } = request;
+    const endsAt = Date.now() + request.timeoutMs;
+    const encoded = await encodeValue(`The input of ${skill}`, request.value);
+    let payload: Outcome | undefined;
+    /** Why each replica is out: for good, or until the next pause. */
+    const tried = new Map<Did, { readonly replica: Worker; readonly error: CallError }>();
+    let [resendCount, waitMs, isRetry, mayHaveRun] = [0, pauseMs.first, false, false];
+
+    for (; ; isRetry = true) {
+      const replicas = (await route.replicas(isRetry)).filter(({ did }) => !tried.has(did));
+      if (link.hasCalls() && replicas.some(({ needsMail }) => !needsMail))
+        payload ??= await packValue(encoded, link.blobs);
+      closed.throwIfAborted();
+      signal?.throwIfAborted();
+      const timeoutMs = endsAt - Date.now();
+      const replica = timeoutMs > 0 || tried.size === 0 ? choose(replicas, skill) : undefined;
+      if (replica === undefined) {
+        const refusals = [...tried.values()];
+        const passing = refusals.filter(({ error }) => passingKinds.has(error.kind));
+        const mayWait =
+          route.waits && passing.length > 0 && !refusals.some(({ error }) => error.kind === 'overloaded');
+        if (!mayWait || timeoutMs <= waitMs) throw summarize(request, refusals, mayWait === true, mayHaveRun);
+        await new Promise((resolve) => setTimeout(resolve, waitMs));
+        waitMs = Math.min(pauseMs.max, 2 * waitMs);
+        for (const { replica: one } of passing) tried.delete(one.did);
+        continue;
+      }
+      const { did, name = did } = replica;
+      const key = `${did} ${skill}`;
+      if (
+        route.byMail &&
+        (payload === undefined ||
+          !link.hasCalls() ||
+          replica.needsMail ||
+          (mailUntil.get(key) ?? 0) > Date.now())
+      ) {
+        route.onAnswered?.(replica);
+        return count(did, () => route.byMail!(replica, Math.max(1, timeoutMs)));
+      }
+      if (payload === undefined || !link.hasCalls())
+        throw failureOf(name, skill, { kind: 'unsupported', message: 'this node takes no calls' });
+
+      const isIdempotent = request.isIdempotent === true && replica.isIdempotent !== false;
+      const hasAlternative = () =>
+        replicas.some((one) => one !== replica && outgoing.viewOf(one.did).state === 'alive');
+      const { error, itemCount, ...reply } = await outgoing.attempt(did, {
+        request,
+        payload,
+        timeoutMs,
+        isIdempotent,
+        hasAlternative,
+      });
+      const mayRepeat =
+        error !== undefined &&
+        itemCount === 0 &&
+        (hasNotStarted(error.kind) || (error.kind === 'unknown' && isIdempotent));
+      if (!mayRepeat) {
+        breakers.note(skill, did, error !== undefined, Date.now());
+        const value = await unpackValue(reply, link.blobs, did);
+        route.onAnswered?.(replica);
+        if (error === undefined) return value;
+        throw failureOf(name, skill, itemCount > 0 && hasNotStarted(error.kind) ? interrupted : error, value);
+      }
+      mayHaveRun ||= error.kind === 'unknown';
+      if (error.kind === 'unsupported' && route.byMail) {
+        if (mailUntil.size >= rememberedMax) mailUntil.clear();
+        mailUntil.set(key, Date.now() + mailMs);
+      } else if (!resendKinds.has(error.kind) || ++resendCount > resendsMax) {
+        tried.set(did, { replica, error });
+        if (replicas.length > 1) route.onSkipped?.(replica, error);
+      }
+    }
+  }
+
+  return { call, choose, count };
+}
+
+const interrupted = { kind: 'unknown', message: 'its process ended during the stream' };
+
+/** The error of a call that no replica has taken. It has the code of the most telling refusal, and names the others. */
+function summarize(
+  { skill, timeoutMs }: CallRequest,
+  refusals: readonly { readonly replica: Replica; readonly error: CallError }[],
+  hasWaited: boolean,
+  mayHaveRun: boolean,
+) {
+  const rank = ({ kind }: CallError) =>
+    kind === 'overloaded' ? 0 : passingKinds.has(kind) === hasWaited ? 1 : 2;
+  const [first, ...rest] = refusals.toSorted((a, b) => rank(a.error) - rank(b.error));
+  if (first === undefined)
+    return failureOf('The mesh', skill, { kind: 'offline', message: 'no agent has it' });
+  const others = rest
+    .slice(0, 4)
+    .map(({ replica, error }) => `; ${replica.name ?? replica.did}: ${error.message}`);
+  const message = `${first.error.message}${hasWaited ? `, and ${timeoutMs} ms have passed` : ''}${others.join('')}`;
+  const failure = failureOf(first.replica.name ?? first.replica.did, skill, {
+    kind: hasWaited ? 'deadline' : first.error.kind,
+    message,
+  });
+  return Object.assign(failure, {
+    facts: { ...failure.facts, outcome: mayHaveRun ? 'unknown' : 'not-started' },
+  });
+}

@@ -1,0 +1,199 @@
+/** The worker's end: runs each call at most once, streams its items, and answers probes. */
+import type { Did } from '../../protocol/brand.ts';
+import type { CallError, CallFrame, FrameOf } from '../../protocol/calls/index.ts';
+import { CallMemory, hasSession } from './call-memory.ts';
+import { CallRefusal, describeError, type Outcome, ReportedError } from './errors.ts';
+import type { CallLink } from './link.ts';
+import { encodeValue, packValue, unpackValue } from './values.ts';
+
+export interface IncomingCall
+  extends Pick<FrameOf<'call'>, 'id' | 'skill' | 'checked' | 'chooser' | 'credential' | 'trace'> {
+  readonly from: Did;
+  /** The name that the caller chose for itself. */
+  readonly name: string;
+  readonly value: unknown;
+  /** Aborted at the deadline, and when the caller cancels. */
+  readonly signal: AbortSignal;
+  /** Unix ms, by this machine's clock. */
+  readonly deadlineAt: number;
+  /** Sends an item, after waiting for a caller that lags. It is absent if the caller takes no items. */
+  readonly emit: ((item: unknown) => Promise<void>) | undefined;
+}
+
+export type CallHandler = (call: IncomingCall) => unknown;
+
+interface Entry {
+  controller?: AbortController | undefined;
+  reply?: FrameOf<'call_reply'>;
+  /** The items that the caller has not taken. */
+  items: FrameOf<'call_item'>[];
+  sentCount: number;
+  takenCount: number;
+  onTaken?: () => void;
+}
+
+/** The longest delay of the platform's timers. */
+export const delayMsMax = 2 ** 31 - 1;
+
+export function openIncomingCalls(link: CallLink, instance: string) {
+  const handlers = new Map<string, CallHandler>();
+  const memory = new CallMemory<Entry>();
+  const running = new Map<Entry, Promise<void>>();
+  const newEntry = (): Entry => ({ items: [], sentCount: 0, takenCount: 0 });
+  const abort = (entry: Entry | 'forgotten' | undefined, kind: 'cancelled' | 'deadline', message: string) =>
+    typeof entry === 'object' && entry.controller?.abort(new CallRefusal(kind, message));
+
+  function receive(frame: CallFrame): void {
+    const from = frame.from!;
+    if (frame.type === 'call') return begin(frame, from);
+    if (frame.type === 'call_probe') return answerProbe(frame, from);
+    if (frame.type === 'call_cancel')
+      abort(memory.find(from, frame.id), 'cancelled', 'the call was cancelled');
+    if (frame.type === 'call_ack') acknowledge(memory.find(from, frame.id), frame.taken);
+  }
+
+  function begin(frame: FrameOf<'call'>, from: string): void {
+    const entry = newEntry();
+    if (!memory.add(from, frame.id, entry)) return repeatReply(from, frame.id);
+    // The caller has given up any of these that still run, and its cancellation was lost.
+    for (const old of memory.settle(from, frame.id, frame.settled ?? 0))
+      abort(old, 'cancelled', 'the call was cancelled');
+    running.set(entry, run(frame, from, entry));
+  }
+
+  async function run(frame: FrameOf<'call'>, from: string, entry: Entry): Promise<void> {
+    const arrivedAt = Date.now();
+    entry.controller = new AbortController();
+    const { signal } = entry.controller;
+    const late = () => abort(entry, 'deadline', `it took more than ${frame.timeoutMs} ms`);
+    const timer = setTimeout(late, Math.min(frame.timeoutMs, delayMsMax));
+    // A handler may ignore its signal.
+    const { charCount, ...outcome } = await new Promise<Outcome & { charCount: number }>((resolve) => {
+      signal.addEventListener('abort', () => resolve({ error: describeError(signal.reason), charCount: 0 }));
+      void handle(frame, entry, signal, arrivedAt + frame.timeoutMs).then(resolve);
+    });
+    clearTimeout(timer);
+    entry.controller = undefined;
+    running.delete(entry);
+    const facts = {
+      items: entry.sentCount || undefined,
+      load: running.size,
+      tookMs: Math.max(0, Date.now() - arrivedAt),
+    };
+    entry.reply = { type: 'call_reply', id: frame.id, to: from, ...outcome, ...facts };
+    link.send(entry.reply);
+    if (frame.settled === undefined) memory.remove(from, frame.id);
+    else
+      memory.finish(
+        from,
+        frame.id,
+        entry,
+        charCount + (entry.items.length && JSON.stringify(entry.items).length),
+      );
+  }
+
+  async function handle(frame: FrameOf<'call'>, entry: Entry, signal: AbortSignal, deadlineAt: number) {
+    const { id, skill, window, checked, chooser, credential, trace } = frame;
+    const from = frame.from as Did;
+    try {
+      const handler = handlers.get(skill) ?? handlers.get('*');
+      if (handler === undefined)
+        throw new CallRefusal('unsupported', 'it takes this call only as an `award`');
+      const value = await unpackValue(frame, link.blobs, from).catch((error: unknown) => {
+        throw new CallRefusal('invalid', `its input cannot be read: ${describeError(error).message}`);
+      });
+      signal.throwIfAborted();
+      let sending = Promise.resolve();
+      const emit =
+        window === undefined
+          ? undefined
+          : (item: unknown) => (sending = sending.then(() => sendItem(frame, entry, item, signal)));
+      const call = { id, skill, from, name: frame.name ?? from, value, signal, deadlineAt, emit };
+      const output = await handler({ ...call, checked, chooser, credential, trace });
+      if (emit !== undefined) await sending;
+      return await pack(`The output of ${skill}`, output);
+    } catch (error) {
+      const data =
+        error instanceof ReportedError ? await pack('', error.data).catch(() => undefined) : undefined;
+      return { charCount: 0, ...data, error: describeError(error) };
+    }
+  }
+
+  async function pack(what: string, value: unknown) {
+    const encoded = await encodeValue(what, value);
+    const payload = await packValue(encoded, link.blobs);
+    return { ...payload, charCount: payload.blob === undefined ? encoded.charCount : 0 };
+  }
+
+  async function sendItem(
+    { id, from, skill, window = 1 }: FrameOf<'call'>,
+    entry: Entry,
+    item: unknown,
+    signal: AbortSignal,
+  ) {
+    const payload = await packValue(await encodeValue(`An item of ${skill}`, item), link.blobs);
+    while (entry.sentCount - entry.takenCount >= window && !signal.aborted)
+      await new Promise<void>((resolve) => {
+        entry.onTaken = () => {
+          signal.removeEventListener('abort', entry.onTaken!);
+          resolve();
+        };
+        signal.addEventListener('abort', entry.onTaken);
+      });
+    signal.throwIfAborted();
+    entry.items.push({ type: 'call_item', id, to: from!, index: entry.sentCount++, ...payload });
+    link.send(entry.items.at(-1)!);
+  }
+
+  function acknowledge(entry: Entry | 'forgotten' | undefined, taken: number): void {
+    if (typeof entry !== 'object' || taken <= entry.takenCount) return;
+    entry.takenCount = Math.min(taken, entry.sentCount);
+    entry.items = entry.items.filter(({ index }) => index >= taken);
+    entry.onTaken?.();
+  }
+
+  function answerProbe({ calls }: FrameOf<'call_probe'>, from: string): void {
+    for (const { id, received = 0, taken = 0 } of calls) {
+      const entry = memory.find(from, id);
+      acknowledge(entry, taken);
+      if (typeof entry === 'object')
+        for (const item of entry.items) if (item.index >= received) link.send(item);
+      if (entry === undefined && hasSession(id)) {
+        // The entry stops the call if it still arrives, so the caller may send a new one.
+        const lost = {
+          ...newEntry(),
+          reply: errorReply(from, id, { kind: 'lost', message: 'the call was lost on its way' }),
+        };
+        memory.add(from, id, lost);
+        memory.finish(from, id, lost, 0);
+      }
+      repeatReply(from, id);
+    }
+    link.send({ type: 'call_status', to: from, state: 'alive', instance, ids: [] });
+  }
+
+  function repeatReply(from: string, id: string): void {
+    const entry = memory.find(from, id);
+    if (typeof entry !== 'object')
+      link.send(errorReply(from, id, { kind: 'unknown', message: 'it no longer has the reply' }));
+    else if (entry.reply !== undefined) link.send(entry.reply);
+  }
+
+  return {
+    receive,
+    serve(skill: string, handler: CallHandler): () => void {
+      handlers.set(skill, handler);
+      return () => void (handlers.get(skill) === handler && handlers.delete(skill));
+    },
+    async finishRunning(): Promise<void> {
+      while (running.size > 0) await Promise.all(running.values());
+    },
+    abortRunning(): void {
+      for (const entry of running.keys()) abort(entry, 'cancelled', 'it was stopped during the call');
+    },
+  };
+}
+
+function errorReply(to: string, id: string, error: CallError): FrameOf<'call_reply'> {
+  return { type: 'call_reply', id, to, error };
+}

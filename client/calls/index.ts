@@ -1,0 +1,15 @@
+/**
+ * Both ends of a call: one request and one reply, with streaming, cancellation, load balancing and failover. Typed skills,
+ * shared tools, document searches and jobs are built on it. Every agent has the endpoint as `agent.calls`.
+ *
+ * @example
+ * worker.calls.serve('double', ({ value }) => 2 * Number(value));
+ * await agent.calls.call({ skill: 'double', value: 21, timeoutMs: 1_000 }, { replicas: () => [{ did: worker.did }] });
+ */
+export { type CallEndpoint, openCallEndpoint } from './endpoint.ts';
+export { CallRefusal, describeError, failureOf, type Outcome, ReportedError } from './errors.ts';
+export type { CallRoute, Replica } from './failover.ts';
+export type { IncomingCall } from './incoming-calls.ts';
+export { Limiter, type Place } from './limiter.ts';
+export type { CallRequest } from './outgoing-calls.ts';
+export { encodeValue, fromBase64, packValue, parseFrame, unpackValue } from './values.ts';

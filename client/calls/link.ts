@@ -1,0 +1,14 @@
+import type { CallFrame } from '../../protocol/calls/index.ts';
+
+/** What calls need of an agent's connection. */
+export interface CallLink {
+  /** Returns false if there is no connection. The frame is then lost, and a probe recovers it. */
+  send(frame: CallFrame): boolean;
+  isUp(): boolean;
+  /** Whether the agent's current node has calls. */
+  hasCalls(): boolean;
+  readonly blobs: {
+    keep(bytes: Uint8Array): Promise<string>;
+    fetch(sha256: string, from: string): Promise<Uint8Array>;
+  };
+}

@@ -1,0 +1,364 @@
+/**
+ * The caller's end: one attempt at one worker. An attempt is sent once. While it is quiet, probes find out whether the
+ * worker is alive, and recover whatever was lost on the way.
+ */
+import {
+  type CallErrorKind,
+  type CallFrame,
+  type CallPayload,
+  callLimits,
+  type FrameOf,
+  type WorkerState,
+} from '../../protocol/calls/index.ts';
+import { makeId } from '../make-id.ts';
+import type { Outcome } from './errors.ts';
+import { delayMsMax } from './incoming-calls.ts';
+import type { CallLink } from './link.ts';
+import { unpackValue } from './values.ts';
+
+export interface CallRequest extends Pick<FrameOf<'call'>, 'skill' | 'checked' | 'chooser' | 'credential'> {
+  readonly value: unknown;
+  readonly timeoutMs: number;
+  readonly signal?: AbortSignal | undefined;
+  /** Running it twice does no harm, so it is repeated if its outcome is unknown. */
+  readonly isIdempotent?: boolean | undefined;
+  /** Takes the items in order. The worker waits while too many are not taken. */
+  readonly onItem?: ((item: unknown) => unknown) | undefined;
+  /** The W3C `traceparent` of the span that causes the call. @default a new OpenTelemetry trace */
+  readonly traceparent?: string | undefined;
+  /** Gives up on a worker that is out of reach for this long. @default 5 s if its node reports it gone, else no limit */
+  readonly awayMsMax?: number | undefined;
+  /** Gives up on a worker that answers no probe for this long. @default no limit, since a handler may block its process */
+  readonly silenceMsMax?: number | undefined;
+}
+
+export interface AttemptInit {
+  readonly request: CallRequest;
+  readonly payload: CallPayload;
+  readonly timeoutMs: number;
+  readonly isIdempotent: boolean;
+  /** Whether another replica could take the call. */
+  readonly hasAlternative: () => boolean;
+}
+
+/** What this caller knows about one worker. */
+export interface WorkerView {
+  readonly did: string;
+  readonly session: string;
+  nextNumber: number;
+  /** By id, in the order of sending. */
+  readonly sent: Map<string, Attempt>;
+  /** They wait until the worker has named its process. */
+  readonly unsent: Set<Attempt>;
+  instance?: string | undefined;
+  state: Exclude<WorkerState, 'restarted' | 'unsupported'> | 'silent';
+  heardAt: number;
+  probedAt: number;
+  /** Ticks since the first probe that it has not answered. Ticks leave out time in which this process did not run. */
+  quietTicks: number | undefined;
+  awayTicks: number;
+  roundTripMs?: number;
+  /** The open calls of other callers, at `heardAt`. */
+  othersLoad: number;
+}
+
+interface Attempt extends AttemptInit {
+  readonly worker: WorkerView;
+  readonly endsAt: number;
+  id: string;
+  number: number;
+  instance?: string | undefined;
+  sentAt: number;
+  quietSince: number;
+  receivedCount: number;
+  takenCount: number;
+  taking?: Promise<void>;
+  end(outcome: Outcome | { readonly thrown: unknown }): void;
+}
+
+const tickMs = 500;
+export const probeMs = 1_000;
+/** With the wait before the first probe, a hung worker is noticed in about three seconds. */
+const silentTicks = 4;
+/** An agent that is still running reconnects to its node within this time. */
+const offlineMs = 5_000;
+/** A call that cannot be repeated goes only to a replica that was heard within this time, if there is a choice. */
+const freshMs = 3_000;
+const workersMax = 4_096;
+
+const failure = (kind: CallErrorKind, message: string): Outcome => ({ error: { kind, message } });
+const randomHex = () =>
+  Math.floor(Math.random() * 2 ** 32)
+    .toString(16)
+    .padStart(8, '0');
+
+export function openOutgoingCalls(link: CallLink) {
+  const workers = new Map<string, WorkerView>();
+  const busy = new Set<WorkerView>();
+  let ticker: ReturnType<typeof setInterval> | undefined;
+  const attemptsOf = (worker: WorkerView) => [...worker.unsent, ...worker.sent.values()];
+
+  function viewOf(did: string): WorkerView {
+    if (workers.has(did)) return workers.get(did)!;
+    if (workers.size >= workersMax)
+      for (const old of workers.values()) if (!busy.has(old)) workers.delete(old.did);
+    const counts = {
+      nextNumber: 0,
+      heardAt: -Infinity,
+      probedAt: -Infinity,
+      quietTicks: undefined,
+      awayTicks: 0,
+      othersLoad: 0,
+    };
+    const worker: WorkerView = {
+      did,
+      session: makeId().slice(-17),
+      sent: new Map(),
+      unsent: new Set(),
+      state: 'alive',
+      ...counts,
+    };
+    workers.set(did, worker);
+    return worker;
+  }
+
+  /** `itemCount` tells whether the caller has seen any of the work. Rejects with the reason of the signal or of `onItem`. */
+  function attempt(did: string, init: AttemptInit): Promise<Outcome & { readonly itemCount: number }> {
+    const worker = viewOf(did);
+    const { signal } = init.request;
+    return new Promise((resolve, reject) => {
+      const abort = () => giveUp(one, { thrown: signal?.reason });
+      const late = () =>
+        giveUp(
+          one,
+          one.id === ''
+            ? failure('offline', 'it does not answer')
+            : failure('deadline', `it took more than ${init.request.timeoutMs} ms`),
+        );
+      const timer = setTimeout(late, Math.min(init.timeoutMs, delayMsMax));
+      const one: Attempt = {
+        ...init,
+        worker,
+        endsAt: Date.now() + init.timeoutMs,
+        id: '',
+        number: 0,
+        sentAt: 0,
+        quietSince: 0,
+        receivedCount: 0,
+        takenCount: 0,
+        end(outcome) {
+          worker.unsent.delete(one);
+          worker.sent.delete(one.id);
+          if (worker.unsent.size + worker.sent.size === 0) busy.delete(worker);
+          clearTimeout(timer);
+          signal?.removeEventListener('abort', abort);
+          if ('thrown' in outcome) return reject(outcome.thrown);
+          const ended = { ...outcome, itemCount: one.receivedCount };
+          if (one.taking === undefined) resolve(ended);
+          else one.taking.then(() => resolve(ended), reject);
+        },
+      };
+      signal?.addEventListener('abort', abort);
+      busy.add(worker);
+      ticker ??= setInterval(tick, tickMs);
+      const isKnown =
+        worker.instance !== undefined && (Date.now() - worker.heardAt < freshMs || !init.hasAlternative());
+      if (link.isUp() && (init.isIdempotent || isKnown)) send(one);
+      else if (worker.unsent.add(one).size === 1) probe(worker, []);
+    });
+  }
+
+  function send(one: Attempt): void {
+    const { worker, request } = one;
+    const { skill, checked, chooser, credential, traceparent, onItem } = request;
+    worker.unsent.delete(one);
+    one.number = worker.nextNumber++;
+    one.id = `${worker.session}.${one.number}`;
+    one.instance = one.isIdempotent ? undefined : worker.instance;
+    one.sentAt = one.quietSince = Date.now();
+    const [oldest] = worker.sent.set(one.id, one).values();
+    const [, traceId = randomHex() + randomHex() + randomHex() + randomHex(), parentSpan, flags = '01'] =
+      traceparent?.split('-') ?? [];
+    link.send({
+      type: 'call',
+      id: one.id,
+      to: worker.did,
+      skill,
+      ...one.payload,
+      timeoutMs: Math.max(1, Math.ceil(one.endsAt - one.sentAt)),
+      instance: one.instance,
+      settled: oldest!.number,
+      window: onItem && callLimits.window,
+      checked,
+      chooser,
+      credential,
+      trace: `00-${traceId}-${randomHex()}${randomHex()}-${flags}`,
+      parentSpan,
+    });
+  }
+
+  function giveUp(one: Attempt, outcome: Parameters<Attempt['end']>[0]): void {
+    const isLate = ('error' in outcome && outcome.error?.kind === 'deadline') || undefined;
+    if (one.worker.sent.has(one.id))
+      link.send({ type: 'call_cancel', id: one.id, to: one.worker.did, isLate });
+    one.end(outcome);
+  }
+
+  function probe(worker: WorkerView, attempts: readonly Attempt[]): void {
+    const calls = attempts.map(({ id, request, receivedCount: received, takenCount: taken }) =>
+      request.onItem === undefined ? { id } : { id, received, taken },
+    );
+    if (!link.send({ type: 'call_probe', to: worker.did, instance: attempts[0]?.instance, calls })) return;
+    worker.probedAt = Date.now();
+    worker.quietTicks ??= 0;
+    for (const one of attempts) one.quietSince = worker.probedAt;
+  }
+
+  function probeQuiet(worker: WorkerView, quietMs: number): void {
+    const quiet = worker.sent.values().filter(({ quietSince }) => Date.now() - quietSince >= quietMs);
+    for (const group of Map.groupBy(quiet, ({ instance }) => instance).values())
+      for (let at = 0; at < group.length; at += callLimits.probeMax)
+        probe(worker, group.slice(at, at + callLimits.probeMax));
+    if (worker.unsent.size > 0) probe(worker, []);
+  }
+
+  function tick(): void {
+    if (busy.size === 0) return stopTicker();
+    if (!link.isUp()) return;
+    for (const worker of [...busy]) {
+      if (worker.quietTicks !== undefined) worker.quietTicks += 1;
+      const limit = silentTicks + (2 * (worker.roundTripMs ?? 0)) / tickMs;
+      if (worker.state === 'alive' && (worker.quietTicks ?? 0) > limit) worker.state = 'silent';
+      if (worker.state === 'offline' || worker.state === 'unreachable') worker.awayTicks += 1;
+      if (worker.state !== 'alive') review(worker);
+      probeQuiet(worker, probeMs);
+    }
+  }
+
+  /** Ends the attempts that should not wait for this worker any longer. */
+  function review(worker: WorkerView): void {
+    const { state, awayTicks, quietTicks = 0 } = worker;
+    const why =
+      state === 'silent'
+        ? 'it does not answer'
+        : state === 'offline'
+          ? 'it is not connected'
+          : 'its node cannot be reached';
+    for (const one of attemptsOf(worker)) {
+      const { awayMsMax = state === 'offline' ? offlineMs : Infinity, silenceMsMax = Infinity } = one.request;
+      const isOver =
+        (state !== 'silent' && awayTicks * tickMs >= awayMsMax) || quietTicks * tickMs >= silenceMsMax;
+      const canMove =
+        (one.id === '' || (one.isIdempotent && one.receivedCount === 0)) && one.hasAlternative();
+      if (one.id === '' && (isOver || canMove)) one.end(failure('offline', why));
+      else if (isOver || canMove) giveUp(one, failure('unknown', `${why}, so the outcome is unknown`));
+    }
+  }
+
+  function heard(worker: WorkerView): void {
+    Object.assign(worker, { state: 'alive', heardAt: Date.now(), quietTicks: undefined, awayTicks: 0 });
+  }
+
+  function receive(frame: CallFrame): void {
+    const worker = workers.get(frame.from!);
+    if (worker === undefined) return;
+    if (frame.type === 'call_status') return applyStatus(worker, frame);
+    const one = 'id' in frame ? worker.sent.get(frame.id) : undefined;
+    if (one === undefined) return;
+    if (frame.type === 'call_item') takeItem(one, frame);
+    if (frame.type === 'call_reply') takeReply(one, frame);
+  }
+
+  function takeReply(
+    one: Attempt,
+    { value, types, blob, error, items = 0, load = 0, tookMs }: FrameOf<'call_reply'>,
+  ): void {
+    const { worker } = one;
+    if (error?.kind === 'restarted') worker.instance = undefined;
+    else if (error?.kind === 'offline' || error?.kind === 'stopping') worker.state = 'offline';
+    else if (error?.kind !== 'congested') heard(worker);
+    if (tookMs !== undefined) {
+      const measuredMs = Math.max(0, Date.now() - one.sentAt - tookMs);
+      // Queueing only ever adds to a round trip, so the estimate falls at once and rises slowly.
+      worker.roundTripMs = Math.min(
+        measuredMs,
+        0.95 * (worker.roundTripMs ?? measuredMs) + 0.05 * measuredMs,
+      );
+      worker.othersLoad = Math.max(0, load - (worker.sent.size - 1));
+    }
+    // The next probe fetches the items that are missing, and the reply again.
+    if (one.request.onItem === undefined || one.receivedCount >= items)
+      one.end({ value, types, blob, error });
+  }
+
+  function takeItem(one: Attempt, frame: FrameOf<'call_item'>): void {
+    const { worker, request, id } = one;
+    heard(worker);
+    if (request.onItem === undefined || frame.index !== one.receivedCount) return;
+    if (one.receivedCount - one.takenCount > callLimits.openMax)
+      return giveUp(one, failure('failed', 'it ignores the window of the stream'));
+    one.receivedCount += 1;
+    one.quietSince = Date.now();
+    one.taking = (one.taking ?? Promise.resolve()).then(async () => {
+      await request.onItem!(await unpackValue(frame, link.blobs, worker.did));
+      if (++one.takenCount % (callLimits.window / 2) === 0 && worker.sent.has(id))
+        link.send({ type: 'call_ack', id, to: worker.did, taken: one.takenCount });
+    });
+    one.taking.catch((thrown: unknown) => giveUp(one, { thrown }));
+  }
+
+  function applyStatus(worker: WorkerView, { state, ids, instance }: FrameOf<'call_status'>): void {
+    if (state === 'alive') {
+      heard(worker);
+      worker.instance = instance;
+      for (const one of worker.unsent) send(one);
+    } else if (state === 'restarted' || state === 'unsupported') {
+      heard(worker);
+      worker.instance = undefined;
+      const why = state === 'restarted' ? 'its process has ended' : 'a node on the way no longer takes calls';
+      for (const id of ids) worker.sent.get(id)?.end(failure('unknown', `${why}, so the outcome is unknown`));
+      if (state === 'unsupported') for (const one of worker.unsent) one.end(failure(state, why));
+    } else {
+      if (worker.state !== state) worker.awayTicks = 0;
+      worker.state = state;
+      for (const one of worker.unsent) one.end(failure('offline', 'it is not connected'));
+      review(worker);
+    }
+  }
+
+  function stopTicker(): void {
+    clearInterval(ticker);
+    ticker = undefined;
+  }
+
+  return {
+    attempt,
+    receive,
+    viewOf,
+    /** Asks a worker that was out of reach whether it is back. */
+    recheck: (worker: WorkerView) => void (Date.now() - worker.probedAt >= probeMs && probe(worker, [])),
+    /** The node has refused a frame with this id. */
+    refused(id: string, thrown: unknown): void {
+      for (const worker of busy) worker.sent.get(id)?.end({ thrown });
+    },
+    reconnected(): void {
+      for (const worker of [...busy]) {
+        worker.quietTicks = undefined;
+        if (link.hasCalls()) probeQuiet(worker, 0);
+        else
+          applyStatus(worker, {
+            type: 'call_status',
+            to: '',
+            state: 'unsupported',
+            ids: [...worker.sent.keys()],
+          });
+      }
+    },
+    close(thrown: unknown): void {
+      stopTicker();
+      for (const one of [...busy].flatMap(attemptsOf)) giveUp(one, { thrown });
+    },
+  };
+}
+
+export type OutgoingCalls = ReturnType<typeof openOutgoingCalls>;

@@ -1,0 +1,53 @@
+/** Keeps what an agent has found out about others, until its node reports that capabilities have changed. */
+
+type Ask = (query: { readonly type: string } & Record<string, unknown>) => Promise<Record<string, unknown>>;
+export type Query = (
+  what: string,
+  text?: string,
+  filter?: Record<string, unknown>,
+) => Promise<{ items: unknown[] }>;
+
+export interface DirectoryCache {
+  /**
+   * Returns what `load` has made of the results of `query`, which it uses for `discover` and `agents`. Loads and scores in
+   * them may be old, and an agent in them may have gone offline.
+   * @param ageMsMax how old a result may be, however little has changed
+   */
+  read<Value>(key: string, load: (query: Query) => Promise<Value>, ageMsMax?: number): Promise<Value>;
+  clear(): void;
+}
+
+/** A node learns of no changes beyond its neighbours if it searches the DHT, and an older node reports none. */
+const lifetimeMs = { watched: 30_000, unwatched: 1_000 };
+const entriesMax = 1_000;
+
+export function createDirectoryCache(askNode: Ask, canWatch: () => boolean): DirectoryCache {
+  const entries = new Map<string, { readonly atMs: number; lifetimeMs: number; value?: Promise<unknown> }>();
+  return {
+    read<Value>(key: string, load: (query: Query) => Promise<Value>, ageMsMax = Infinity) {
+      const known = entries.get(key);
+      if (known !== undefined && Date.now() - known.atMs < Math.min(ageMsMax, known.lifetimeMs))
+        return known.value as Promise<Value>;
+      if (entries.size >= entriesMax) entries.clear();
+      const entry = { atMs: Date.now(), lifetimeMs: canWatch() ? lifetimeMs.watched : lifetimeMs.unwatched };
+      const value = load(async (what, text, filter) => {
+        const limit = what === 'agents' ? 1_000 : undefined;
+        const found = await askNode({
+          type: 'query',
+          what,
+          text,
+          filter,
+          limit,
+          watch: canWatch() || undefined,
+        });
+        const { via = 'gossip', knowsAll = true } = Object(found.explain);
+        if (via !== 'gossip' || !knowsAll) entry.lifetimeMs = lifetimeMs.unwatched;
+        return found as { items: unknown[] };
+      });
+      entries.set(key, Object.assign(entry, { value }));
+      value.catch(() => entries.get(key) === entry && entries.delete(key));
+      return value;
+    },
+    clear: () => entries.clear(),
+  };
+}

@@ -1,0 +1,96 @@
+/**
+ * A call as an `award` and its `result`: for `durable: true`, for nodes with gates, and between releases. A value that a
+ * message cannot hold exactly travels as JSON text, which only 0.6.0 and later read.
+ */
+import type { Did } from '../../protocol/brand.ts';
+import { type CallError, type CallPayload, callMark } from '../../protocol/calls/index.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import { checkJson, type JsonObject } from '../../protocol/json.ts';
+import {
+  type CallRequest,
+  encodeValue,
+  failureOf,
+  packValue,
+  parseFrame,
+  unpackValue,
+} from '../calls/index.ts';
+import type { Agent, TeamContent } from '../connection/index.ts';
+import { requestTask } from '../work/index.ts';
+
+/** As text, with its escapes, it stays below the 64 KiB of a message's string. */
+const inlineBytesMax = 24 * 1024;
+
+/** @param readsText the receiver knows `callMark`. Without that, a value beyond JSON is an error that names its field. */
+export async function toContent(
+  agent: Agent,
+  what: string,
+  value: unknown,
+  readsText: boolean,
+  error?: CallError,
+): Promise<TeamContent> {
+  const encoded = await encodeValue(what, value);
+  const [[path, type] = []] = encoded.types?.filter(([, one]) => readsText || one !== 'date') ?? [];
+  if (path !== undefined && !readsText) {
+    const text = `${what} is invalid: ${path.join('.')}: only a call to an agent of 0.6.0 or later can carry the type ${type}.`;
+    throw new AmpError('AMP-1005', text, { path: path.join('.') });
+  }
+  const plain = JSON.parse(JSON.stringify(encoded.value ?? null)) as JsonObject;
+  const isPlain =
+    path === undefined &&
+    error === undefined &&
+    plain !== null &&
+    !Array.isArray(plain) &&
+    !Object.hasOwn(Object(plain), callMark);
+  if (!readsText || (isPlain && checkJson({ plain }).ok && encoded.charCount < inlineBytesMax)) return plain;
+  return {
+    [callMark]: JSON.stringify({ ...(await packValue(encoded, agent.calls.blobs, inlineBytesMax)), error }),
+  };
+}
+
+export async function fromContent(
+  agent: Agent,
+  content: TeamContent,
+  from: Did,
+): Promise<{ value: unknown; error?: CallError | undefined }> {
+  const text = typeof content === 'string' ? undefined : content[callMark];
+  if (typeof text !== 'string') return { value: content };
+  const payload = parseFrame(text) as CallPayload & { error?: CallError };
+  return { value: await unpackValue(payload, agent.calls.blobs, from), error: payload.error };
+}
+
+export interface MailWorker {
+  readonly did: Did;
+  readonly name: string;
+  readonly readsText: boolean;
+}
+
+/** @param label names the skill to the worker */
+export async function callByMail(
+  agent: Agent,
+  worker: MailWorker,
+  label: string,
+  request: CallRequest,
+): Promise<unknown> {
+  const { skill, timeoutMs: deadlineMs, signal, checked, chooser, credential, traceparent: trace } = request;
+  const content = await toContent(agent, `The input of ${skill}`, request.value, worker.readsText);
+  const result = await requestTask(agent, worker.did, content, {
+    ...{ skill: label, deadlineMs, ...(signal && { signal }) },
+    callFacts: { checked, chooser, credential, trace },
+  }).catch((error: unknown) => {
+    if (!(error instanceof AmpError)) throw error;
+    const todo = error.code === 'AMP-1505' ? 'Raise `timeoutMs` if the skill needs longer.' : undefined;
+    const outcome =
+      error.facts.type === 'failure' ? 'failed' : error.facts.type === 'decline' ? 'not-started' : 'unknown';
+    throw new AmpError(
+      error.code,
+      error.what.replace(worker.did, worker.name),
+      { ...error.facts, outcome },
+      error,
+      todo,
+    );
+  });
+  if (result.isOverBudget) throw new AmpError('AMP-1407', `${worker.name} ran out of budget.`);
+  const { value, error } = await fromContent(agent, result.content, worker.did);
+  if (error !== undefined) throw failureOf(worker.name, skill, error, value);
+  return value;
+}

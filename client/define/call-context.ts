@@ -1,0 +1,25 @@
+/** What a call passes on to the calls that its handler makes: the deadline, the cancellation and the OpenTelemetry trace. */
+import type { Place } from '../calls/index.ts';
+
+export interface CallContext {
+  readonly signal: AbortSignal;
+  readonly deadlineAt: number;
+  readonly traceparent: string | undefined;
+  readonly place: Place;
+  /** Background work that outlives the handler is no longer bound by its call. */
+  isOver: boolean;
+}
+
+const hooks = globalThis.process?.getBuiltinModule?.('node:async_hooks');
+const storage = hooks && new hooks.AsyncLocalStorage<CallContext>();
+
+/** Without it, as in a browser, only the `self` that a handler is given knows its call. */
+export const hasAmbientContext = storage !== undefined;
+
+export const runInContext = <Value>(context: CallContext, run: () => Value): Value =>
+  storage ? storage.run(context, run) : run();
+
+export function readContext(bound?: CallContext): CallContext | undefined {
+  const context = bound ?? storage?.getStore();
+  return context?.isOver ? undefined : context;
+}

@@ -1,0 +1,104 @@
+/** Has a coalition run several skills as its parts. */
+import * as z from 'zod';
+import type { Did } from '../../protocol/brand.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import { type Coalition, type CoalitionEvent, formCoalition } from '../work/index.ts';
+import { toContent } from './call-by-mail.ts';
+import { type Caller, readOutput, timeoutMsDefault } from './call-skills.ts';
+import { tagOf } from './define-skill.ts';
+import { checkOptions, fail, milliseconds } from './options.ts';
+import { parse } from './schema.ts';
+import type { Part } from './types.ts';
+
+/** Longer than an invitation waits for its answer. */
+const substituteMs = 4_000;
+const teamSizeMax = 16;
+
+export async function runParts(
+  { agent, directory, signal }: Caller,
+  init: {
+    readonly goal: string;
+    readonly parts: Readonly<Record<string, Part>>;
+    readonly timeoutMs?: number;
+  },
+  warn: (text: string) => void,
+) {
+  const part = z.custom(
+    (value) => 'skill' in Object(value) && 'input' in Object(value),
+    'expected skill.with(input)',
+  );
+  checkOptions('formCoalition', init, {
+    goal: z.string().min(1),
+    parts: z.record(z.string().max(100), part, 'expected { key: skill.with(input) }'),
+    timeoutMs: milliseconds.optional(),
+  });
+  if (Object.keys(init.parts).length === 0) fail('A coalition needs at least one part.');
+  const { goal, timeoutMs = timeoutMsDefault } = init;
+  const parts = Object.entries(init.parts).map(([key, { skill, input }]) => {
+    return { key, skill, input, label: `${skill.description} (${key}) [${tagOf(skill.name)}]` };
+  });
+  for (const { skill, input } of parts) await parse(`The input of ${skill.name}`, skill.input, input);
+  const contents = await Promise.all(
+    parts.map(({ skill, input }) => toContent(agent, `The input of ${skill.name}`, input, false)),
+  );
+  const byPart = await Promise.all(parts.map(({ skill }) => directory.bySkill(skill)));
+  for (const [at, { key }] of parts.entries())
+    if (byPart[at]!.length > 1 && byPart[at]!.some(({ name }) => name === key))
+      fail(
+        `The part "${key}" has an agent's name, but any bidder may get it. Rename it, or use \`call\` with \`to\`.`,
+      );
+  const able = byPart.flat();
+  const names = new Map(able.map(({ did, name }) => [did, name]));
+  const reasons = new Set<string>();
+  let team: Coalition | undefined;
+  let giveUp: ReturnType<typeof setTimeout> | undefined;
+  const dissolve = () => team?.dissolve();
+  const stopListening = agent.on('message', (message) => {
+    const name = names.get(message.from as Did);
+    if (message.type !== 'failure' || name === undefined) return;
+    if (message.space === undefined) reasons.add(`${name}: ${message.reason}`);
+    // The coordinator asks for a substitute. Without one, the team would wait until its time is up.
+    else if (message.space === team?.id && reasons.size > 0) giveUp ??= setTimeout(dissolve, substituteMs);
+  });
+  function onEvent({ kind }: CoalitionEvent): void {
+    if (kind !== 'invited' && kind !== 'joined') return;
+    clearTimeout(giveUp);
+    giveUp = undefined;
+  }
+  signal.addEventListener('abort', dissolve);
+  const { results } = await formCoalition(agent, {
+    goal,
+    skills: parts.map(({ label }, at) => ({ skill: label, content: contents[at]! })),
+    to: [...names.keys()],
+    // Leaves seats for substitutes.
+    sizeMax: Math.min(teamSizeMax, names.size),
+    isSpread: true,
+    itemMs: timeoutMs,
+    endMs: timeoutMs,
+    onEvent,
+  })
+    .then((formed) => {
+      team = formed;
+      return formed.ended;
+    })
+    .finally(() => {
+      stopListening();
+      clearTimeout(giveUp);
+      signal.removeEventListener('abort', dissolve);
+    });
+  const missing = parts.filter(({ label }) => results.get(label)?.complete !== true).map(({ key }) => key);
+  if (missing.length > 0) {
+    const why = [...reasons].join('; ') || 'a part got no bid, or the time is up';
+    throw new AmpError('AMP-1407', `The coalition did not finish ${missing.join(', ')} (${why}).`, {
+      missing,
+    });
+  }
+  for (const reason of reasons) warn(`A part of "${goal}" failed, and another bidder did it (${reason}).`);
+  const done = { results: {} as Record<string, unknown>, workers: {} as Record<string, string> };
+  for (const { key, skill, label } of parts) {
+    const { from, content } = results.get(label)!;
+    done.workers[key] = names.get(from) ?? from;
+    done.results[key] = await readOutput(skill, done.workers[key], content);
+  }
+  return done;
+}

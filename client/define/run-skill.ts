@@ -1,0 +1,163 @@
+/** Runs one skill for one request, however that arrived: checks the caller and the input, waits for a place, and checks the output. */
+
+import type { Did } from '../../protocol/brand.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import { oneLine } from '../../protocol/fence.ts';
+import { credentialSchema, type Identity, isInAudience } from '../../protocol/privacy/index.ts';
+import { CallRefusal, type IncomingCall, Limiter, ReportedError } from '../calls/index.ts';
+import { identify } from '../connection/index.ts';
+import { askPerson } from '../decisions/index.ts';
+import type { Work } from '../work/index.ts';
+import { type CallContext, runInContext } from './call-context.ts';
+import { llmRuleOf } from './define-skill.ts';
+import { showOutput } from './framework-tool.ts';
+import { adapt, parse, toJsonSchema } from './schema.ts';
+import type { Self, SkillHandler, SkillInit, SkillWork } from './types.ts';
+
+export interface SkillRequest extends Omit<IncomingCall, 'id' | 'skill'> {
+  /** The fields of the handler's `work` that depend on how the request arrived. */
+  readonly work: Work;
+  /** Tells the caller that the request waits for a person. */
+  readonly onWaiting?: ((notice: string) => void) | undefined;
+}
+
+export interface SkillRunnerInit {
+  /** Returns the `self` for a handler. */
+  readonly selfIn: (context: CallContext) => Self;
+  readonly hint: (line: string) => void;
+}
+
+const defaults = { concurrency: 16, queue: 4_096 };
+/** For a caller that takes a stream as one list. */
+const collectedMax = 100_000;
+
+export type SkillRunner = ReturnType<typeof createSkillRunner>;
+
+export function createSkillRunner(
+  { skill, handler }: SkillHandler,
+  self: Self,
+  { selfIn, hint }: SkillRunnerInit,
+) {
+  const { agent } = self;
+  const limiter = new Limiter(skill.concurrency ?? defaults.concurrency, skill.queue ?? defaults.queue);
+
+  async function authorize({ from, credential }: SkillRequest): Promise<Identity> {
+    const [caller] = await identify(agent, [
+      { agent: from, credential: credentialSchema.safeParse(credential).data },
+    ]);
+    if (!mayUse(skill, caller!)) throw new CallRefusal('denied', 'the caller is not in its audience');
+    return caller!;
+  }
+
+  async function awaitApproval(
+    { name, from, value, signal, onWaiting }: SkillRequest,
+    person = `…${from.slice(-8)}`,
+  ) {
+    const shown = showOutput(value);
+    const { origin } = new URL(agent.blobs.address('').url);
+    hint(
+      `An LLM's call of ${self.name}/${skill.name} waits for a person: ampmesh approvals --node ${origin}. To run it without one, mark the skill \`readOnly: true\` or \`llm: 'allow'\`.`,
+    );
+    onWaiting?.(`${skill.name} waits for a person: "ampmesh approvals" on the machine that runs it`);
+    const { verdict, reason } = await askPerson(agent, {
+      question: `May an LLM (${oneLine(name, 64)}, ${person}) call ${self.name}/${skill.name} with ${oneLine(shown, 200)}?`,
+      opinions: { action: skill.name, arguments: shown, askedBy: from },
+      signal,
+    }).catch((error: unknown) => {
+      throw error instanceof AmpError
+        ? new CallRefusal('denied', `no person could be asked: ${error.what}`)
+        : error;
+    });
+    // A refusal would send the call on to the next replica.
+    if (verdict !== 'approve')
+      throw new ReportedError('Denied', `a person denied it${reason ? `: ${reason}` : ''}`, undefined);
+  }
+
+  async function readInput({ value, checked = false, emit }: SkillRequest): Promise<unknown> {
+    if (emit !== undefined && skill.stream !== true)
+      throw new CallRefusal('invalid', 'its version of the skill is no stream');
+    const text =
+      skill.input === undefined && typeof value !== 'string' && !checked ? JSON.stringify(value) : value;
+    return parse(
+      `The input of ${skill.name}`,
+      skill.input,
+      adapt(toJsonSchema(skill.input), text, checked),
+    ).catch((error: unknown) => {
+      throw error instanceof AmpError ? new CallRefusal('invalid', error.what) : error;
+    });
+  }
+
+  async function produce(
+    input: unknown,
+    own: Self,
+    work: SkillWork,
+    { emit, signal }: SkillRequest,
+  ): Promise<unknown> {
+    const made = await handler(input as never, own, work);
+    const isStream =
+      typeof made === 'object' &&
+      made !== null &&
+      (Symbol.asyncIterator in made || 'next' in made || Array.isArray(made));
+    if (isStream !== (skill.stream ?? false) && !Array.isArray(made))
+      throw new Error(
+        skill.stream
+          ? 'the handler of a stream must yield its items'
+          : 'its handler yields, so the skill needs `stream: true`',
+      );
+    const check = (output: unknown) =>
+      parse(`The output of ${skill.name}`, skill.output, output).then(() => output);
+    if (skill.stream !== true) return check(made);
+    const items: unknown[] = [];
+    for await (const item of made as AsyncIterable<unknown>) {
+      signal.throwIfAborted();
+      await check(item);
+      if (emit !== undefined) await emit(item);
+      else if (items.push(item) > collectedMax)
+        throw new Error(`it yields more than ${collectedMax} items, which needs a streaming call`);
+    }
+    return emit === undefined ? items : undefined;
+  }
+
+  async function run(request: SkillRequest): Promise<unknown> {
+    const { from: did, name, signal, deadlineAt, trace: traceparent } = request;
+    const isLlm = request.chooser === 'llm';
+    if (isLlm && llmRuleOf(skill) === 'hide') throw new CallRefusal('denied', 'the skill is not for LLMs');
+    const { person, groups = [] } = skill.audience === undefined ? {} : await authorize(request);
+    const input = await readInput(request);
+    if (isLlm && llmRuleOf(skill) === 'approve') await awaitApproval(request, person);
+    const place = await limiter.enter(deadlineAt, signal);
+    const context = { signal, deadlineAt, traceparent, place, isOver: false };
+    const work = Object.assign(request.work, {
+      caller: { did: did as Did, name, person, groups, isLlm },
+      traceparent,
+    });
+    try {
+      signal.throwIfAborted();
+      return await runInContext(context, () => produce(input, selfIn(context), work, request));
+    } catch (error) {
+      throw signal.aborted ? error : toReported(skill, error);
+    } finally {
+      context.isOver = true;
+      place.leave();
+    }
+  }
+
+  return { skill, run, limiter };
+}
+
+export const mayUse = (skill: SkillInit, caller: Identity) =>
+  caller.limits === undefined && isInAudience(skill, caller);
+
+/** Only a declared class shows all its fields. Errors of libraries can hold secrets, such as the headers of a request. */
+function toReported({ errors = [] }: SkillInit, error: unknown): Error {
+  const declared = errors.find((one) => error instanceof one);
+  const { name: _name, message: _message, cause: _cause, stack: _stack, ...fields } = Object(error);
+  const message = error instanceof AmpError ? error.what : String(Object(error).message ?? error);
+  if (declared !== undefined) return new ReportedError(declared.name, message, fields);
+  const { name = 'Error', constructor: own } = Object(error);
+  return new ReportedError(
+    name === 'Error' && error instanceof Error ? own.name : String(name),
+    message,
+    fields.data,
+  );
+}

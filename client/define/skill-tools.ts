@@ -1,0 +1,52 @@
+/** Answers `listTools` and `callTool` with an agent's skills, as a shared MCP server does. */
+import { describeError } from '../calls/index.ts';
+import { type Agent, identify } from '../connection/index.ts';
+import { toolRequestSchema } from '../tools/index.ts';
+import { llmRuleOf } from './define-skill.ts';
+import { showOutput, textInput } from './framework-tool.ts';
+import { mayUse, type SkillRequest, type SkillRunner } from './run-skill.ts';
+import { toJsonSchema } from './schema.ts';
+
+export function serveSkillTools(agent: Agent, skills: readonly SkillRunner[]) {
+  return async (request: SkillRequest): Promise<unknown> => {
+    const { credential, names, call, isProgram } = toolRequestSchema.parse(request.value);
+    const [caller] = await identify(agent, [{ agent: request.from, credential }]);
+    // Before 0.6.0, requests did not say who chose them, and most came from LLMs.
+    const chooser = isProgram === true && request.chooser === undefined ? undefined : 'llm';
+    const usable = skills.filter(
+      ({ skill }) => mayUse(skill, caller!) && (chooser === undefined || llmRuleOf(skill) !== 'hide'),
+    );
+    if (call === undefined)
+      return usable
+        .filter(({ skill }) => names?.includes(skill.name) ?? true)
+        .map(({ skill }) => ({
+          name: skill.name,
+          description: skill.description,
+          inputSchema: { type: 'object', ...toJsonSchema(skill.input ?? textInput) },
+          isReadOnly: skill.readOnly === true,
+          needsApproval: chooser === 'llm' && llmRuleOf(skill) === 'approve',
+        }));
+    try {
+      const one = usable.find(({ skill }) => skill.name === call.name);
+      if (one === undefined) throw new Error(`There is no tool "${call.name}" for you.`);
+      const value = one.skill.input === undefined ? (call.input.text ?? call.input) : call.input;
+      const output = await one.run({
+        ...request,
+        value,
+        credential,
+        chooser,
+        checked: false,
+        emit: undefined,
+      });
+      const text = showOutput(output);
+      return {
+        content: [{ type: 'text', text }],
+        ...(one.skill.output && {
+          structuredContent: JSON.parse(one.skill.stream ? `{"items":${text}}` : text),
+        }),
+      };
+    } catch (error) {
+      return { content: [{ type: 'text', text: describeError(error).message }], isError: true };
+    }
+  };
+}

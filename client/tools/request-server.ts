@@ -1,0 +1,87 @@
+/** Sends one request to a tool server: as a call, or as a task where calls are not available. */
+import type { Did } from '../../protocol/brand.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import type { Credential } from '../../protocol/privacy/index.ts';
+import { type Agent, readRequesterIdentity } from '../connection/index.ts';
+import { requestTask } from '../work/index.ts';
+import {
+  type ToolProgress,
+  type ToolRequest,
+  toolProgressSchema,
+  toolRequestMark,
+  toolsSkill,
+} from './tool-protocol.ts';
+
+export interface ToolRequestInit {
+  /** Shows for whom the agent acts. @default its own, unless it works for other people */
+  readonly credential?: Credential | undefined;
+  readonly signal?: AbortSignal | undefined;
+  /** Set it if you pass on what an LLM has chosen. A skill that is not read-only then waits for a person. */
+  readonly forLlm?: boolean | undefined;
+  /** Receives the tool's progress, and a notice if the call waits for approval. */
+  readonly onProgress?: ((progress: ToolProgress) => void) | undefined;
+}
+
+/** No event tells the sender of a task that its worker has gone. Two checks in a row must miss it. */
+const checkMs = 2_000;
+
+/** @throws AmpError AMP-1407 if the server was lost during the request */
+export async function requestServer(
+  agent: Agent,
+  server: { readonly did: Did; readonly name: string },
+  asked: ToolRequest,
+  timeoutMs: number,
+  init: ToolRequestInit,
+): Promise<unknown> {
+  const credential = init.credential ?? (await readRequesterIdentity(agent))?.credential;
+  const request = {
+    ...asked,
+    credential,
+    isProgram: init.forLlm !== true && agent.calls.chooser === undefined,
+  };
+  const onItem = (item: unknown) => init.onProgress?.(toolProgressSchema.safeParse(item).data ?? {});
+  const lostError = () =>
+    new AmpError(
+      'AMP-1407',
+      `The server ${server.name} was lost during the call, which may or may not have taken effect.`,
+      {},
+      undefined,
+      'Check before you call again.',
+    );
+
+  async function byMail(): Promise<unknown> {
+    const lost = new AbortController();
+    let missedCount = 0;
+    const timer = setInterval(async () => {
+      const [known] = await agent.listAgents([server.did]).catch(() => []);
+      missedCount = known?.isOnline === true ? 0 : missedCount + 1;
+      if (missedCount >= 2) lost.abort(lostError());
+    }, checkMs);
+    const signal = AbortSignal.any([lost.signal, ...(init.signal === undefined ? [] : [init.signal])]);
+    const content = { [toolRequestMark]: JSON.stringify(request) };
+    const task = requestTask(agent, server.did, content, {
+      deadlineMs: timeoutMs,
+      signal,
+      onPartial: onItem,
+    });
+    return JSON.parse(String((await task.finally(() => clearInterval(timer))).content));
+  }
+
+  const isIdempotent = asked.call === undefined;
+  return agent.calls
+    .call(
+      {
+        skill: toolsSkill,
+        value: request,
+        timeoutMs,
+        signal: init.signal,
+        isIdempotent,
+        onItem,
+        awayMsMax: 2 * checkMs,
+      },
+      { replicas: () => [server], byMail },
+    )
+    .catch((error: unknown) => {
+      throw error instanceof AmpError && error.code === 'AMP-1430' ? lostError() : error;
+    });
+}

@@ -1,0 +1,91 @@
+/**
+ * Carries the frames of calls between nodes. The frames of one turn share a packet. Each travels as its sender wrote it,
+ * after the sender's DID. The transport authenticates the node, and the sender's signed attachment names that node.
+ */
+
+import type * as z from 'zod';
+import { batchSeparator } from '../../../protocol/batch-frame.ts';
+import type { Did, NodeId } from '../../../protocol/brand.ts';
+import { readUtf8, utf8 } from '../../../protocol/bytes.ts';
+import { type CallFrame, callsFeature, isCallType } from '../../../protocol/calls/index.ts';
+import { matchReceived } from '../../../protocol/decode.ts';
+import { parseJsonObject, readJsonObject } from '../../../protocol/json.ts';
+import { edgeSchemas } from '../../../protocol/messages.ts';
+import { attachmentSchema } from '../../../protocol/records.ts';
+import type { MessagingComponents } from './messaging-components.ts';
+
+/** In place of a DID: an attachment record follows. */
+const attachmentLabel = '@';
+/** With three bytes for each character and one more frame, a packet stays below the transport's 1 MiB. */
+const packetCharsMax = 64 * 1024;
+const introducedMax = 10_000;
+
+export const isCallPacket = (bytes: Uint8Array) => bytes[0] === batchSeparator.charCodeAt(0);
+
+export class CallLink {
+  readonly #parts: Pick<MessagingComponents, 'core' | 'presence'>;
+  readonly #waiting = new Map<NodeId, string>();
+  /** By node and agent: the sequence number of the attachment that the node was sent. */
+  readonly #introduced = new Map<string, number>();
+
+  constructor(parts: Pick<MessagingComponents, 'core' | 'presence'>) {
+    this.#parts = parts;
+  }
+
+  /** A node of an earlier release drops these packets silently. */
+  isKnownToLackCalls(node: NodeId): boolean {
+    return this.#parts.core.transport.featuresOf?.(node)?.includes(callsFeature) === false;
+  }
+
+  /** @param isRecovery the node may have missed or forgotten the sender's attachment */
+  send(node: NodeId, from: Did, text: string, isRecovery: boolean): void {
+    const { core, presence } = this.#parts;
+    const attachment = presence.registry.locate(from);
+    const key = `${node} ${from}`;
+    if (attachment !== undefined && (isRecovery || this.#introduced.get(key) !== attachment.seq)) {
+      if (this.#introduced.size >= introducedMax) this.#introduced.clear();
+      this.#introduced.set(key, attachment.seq);
+      this.#append(node, attachmentLabel, core.decoding.attachments.textOf(attachment));
+    }
+    this.#append(node, from, text);
+  }
+
+  #append(node: NodeId, label: string, text: string): void {
+    if (this.#waiting.size === 0) this.#parts.core.clock.defer(() => this.flush());
+    const packet = `${this.#waiting.get(node) ?? ''}${batchSeparator}${label} ${text}`;
+    this.#waiting.set(node, packet);
+    if (packet.length > packetCharsMax) this.flush();
+  }
+
+  flush(): void {
+    const packets = [...this.#waiting];
+    this.#waiting.clear();
+    for (const [node, packet] of packets) this.#parts.core.transport.send(node, utf8(packet));
+  }
+
+  /** Yields the well-formed frames of a packet. The caller checks whether `node` may speak for `from`. */
+  *read(bytes: Uint8Array): Generator<{ from: Did; frame: CallFrame; text: string }> {
+    for (const part of readUtf8(bytes)?.split(batchSeparator).slice(1) ?? []) {
+      const at = part.indexOf(' ');
+      const [label, text] = [part.slice(0, Math.max(0, at)), part.slice(at + 1)];
+      const frame = label === attachmentLabel ? undefined : readFrame(text);
+      if (frame !== undefined) yield { from: label as Did, frame, text };
+      else if (label !== attachmentLabel || !this.#admit(text))
+        this.#parts.core.countIgnored('call', 'malformed');
+    }
+  }
+
+  #admit(text: string): boolean {
+    const json = readJsonObject(text);
+    const attachment = json.ok ? matchReceived(attachmentSchema, json.value) : json;
+    return attachment.ok && this.#parts.presence.attachments.admitAll([attachment.value]);
+  }
+}
+
+function readFrame(text: string): CallFrame | undefined {
+  const json = parseJsonObject(text);
+  if (!json.ok || !isCallType(json.value.type) || 'from' in json.value || 'name' in json.value)
+    return undefined;
+  const frame = matchReceived(edgeSchemas[json.value.type] as z.ZodType<CallFrame>, json.value);
+  return frame.ok ? frame.value : undefined;
+}

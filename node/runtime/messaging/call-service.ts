@@ -1,0 +1,267 @@
+/**
+ * The node's part in calls. It forwards their frames, adds the sender's identity, and answers in the place of a worker
+ * that is not there. It stores nothing: after a loss, the two agents recover by probes.
+ */
+import type { Did, NodeId } from '../../../protocol/brand.ts';
+import { toHex } from '../../../protocol/bytes.ts';
+import {
+  type CallErrorKind,
+  type CallFrame,
+  callLimits,
+  callsFeature,
+  type FrameOf,
+  instanceFeature,
+  type WorkerState,
+} from '../../../protocol/calls/index.ts';
+import { isEnvelopeType } from '../../../protocol/messages.ts';
+import type { PeerCore } from '../core/index.ts';
+import { type AgentLink, type LocalAgent, sendError } from '../presence/index.ts';
+import { CallLink } from './call-link.ts';
+import type { MessagingComponents, MessagingInit } from './messaging-components.ts';
+import { type OpenCall, OpenCalls } from './open-calls.ts';
+
+/** A call of a local agent that has ended. */
+export interface EndedCall extends OpenCall {
+  /** `ok`, or the kind of the error. */
+  readonly end: string;
+}
+
+/** A connection that takes calls. */
+interface Endpoint {
+  readonly instance: string;
+  readonly answersProbes: boolean;
+  isStopping?: boolean;
+}
+
+const sweepMs = 5_000;
+/** How long the calls of a disconnected caller go on. It covers a restart of the node or a move to another one. */
+const callerAwayMs = 30_000;
+
+const explanations: Partial<Record<CallErrorKind, string>> = {
+  offline: 'it is not connected',
+  restarted: 'it runs in another process than the call names',
+  unsupported: 'it takes this call only as an `award`',
+  congested: 'it does not read its messages quickly enough',
+  stopping: 'it is stopping',
+  overloaded: `an agent can have ${callLimits.openMax} open calls`,
+  unknown: 'its node has no record of the call',
+};
+
+export class CallService {
+  readonly #parts: MessagingComponents;
+  readonly #core: PeerCore;
+  readonly #link: CallLink;
+  readonly #outgoing = new OpenCalls('caller');
+  readonly #incoming = new OpenCalls('worker');
+  readonly #endpoints = new WeakMap<AgentLink, Endpoint>();
+  readonly #congested = new WeakSet<AgentLink>();
+  readonly #watchers = new Set<(call: EndedCall) => void>();
+  /** A gate holds signed messages, so a node with a gate on a message type makes its agents use those. */
+  readonly #isGated: boolean;
+  #isSweeping = false;
+
+  constructor(parts: MessagingComponents, { gates = [] }: MessagingInit) {
+    this.#parts = parts;
+    this.#core = parts.core;
+    this.#link = new CallLink(parts);
+    this.#isGated = gates.some((gate) => gate === 'call' || isEnvelopeType(gate));
+  }
+
+  /** Reports each call of a local agent when it ends. Returns a function that unsubscribes. */
+  watch(listener: (call: EndedCall) => void): () => void {
+    this.#watchers.add(listener);
+    return () => this.#watchers.delete(listener);
+  }
+
+  // Connections.
+
+  connect(link: AgentLink, features: readonly string[]): void {
+    if (!features.includes(callsFeature)) return;
+    const own = features.find((one) => one.startsWith(instanceFeature))?.slice(instanceFeature.length);
+    const instance = own || toHex(this.#core.rng.bytes(8));
+    this.#endpoints.set(link, { instance, answersProbes: instance === own });
+  }
+
+  /** Makes the node refuse new calls to an agent that is about to stop. */
+  drain({ link }: LocalAgent): void {
+    const endpoint = link && this.#endpoints.get(link);
+    if (endpoint !== undefined) endpoint.isStopping = true;
+  }
+
+  /** While an agent's socket is full, it gets only the frames of its open calls. */
+  pause({ link }: LocalAgent, isPaused: boolean): void {
+    if (link !== undefined) this.#congested[isPaused ? 'add' : 'delete'](link);
+  }
+
+  /** @param hasLeft the agent will not come back to its calls */
+  disconnect({ did }: LocalAgent, hasLeft: boolean): void {
+    const taken = this.#incoming.list(did);
+    for (const call of taken) this.#incoming.remove(call);
+    this.#reportState(taken, hasLeft ? 'restarted' : 'offline');
+    const made = this.#outgoing.list(did);
+    if (hasLeft || made.length === 0) return this.#cancel(made);
+    const dueAtMs = this.#core.clock.nowMs() + callerAwayMs;
+    this.#core.timers.apply('calls', { type: 'set-timer', timer: did, dueAtMs }, () => {
+      const { local, registry } = this.#parts.presence;
+      const isBack = local.get(did)?.link !== undefined || registry.locate(did)?.node !== this.#core.self;
+      if (!isBack) this.#cancel(this.#outgoing.list(did));
+    });
+  }
+
+  #cancel(calls: readonly OpenCall[]): void {
+    for (const { id, caller, worker } of calls) this.#send(caller, { type: 'call_cancel', id, to: worker });
+  }
+
+  nodeUnreachable(node: NodeId): void {
+    if (this.#outgoing.isEmpty) return;
+    const { registry } = this.#parts.presence;
+    const cut = this.#outgoing.list().filter(({ worker }) => registry.locate(worker)?.node === node);
+    this.#reportState(cut, 'unreachable');
+  }
+
+  #reportState(calls: readonly OpenCall[], state: WorkerState): void {
+    for (const group of Map.groupBy(calls, ({ caller, worker }) => `${caller} ${worker}`).values())
+      for (let at = 0; at < group.length; at += callLimits.probeMax) {
+        const ids = group.slice(at, at + callLimits.probeMax).map(({ id }) => id);
+        this.#send(group[0]!.worker, { type: 'call_status', to: group[0]!.caller, state, ids });
+      }
+  }
+
+  /** Sends the frames of this turn, before the node stops. */
+  flush(): void {
+    this.#link.flush();
+  }
+
+  // Frames.
+
+  /** Takes a frame that the agent's token allows. Guests have no calls, and use mail. */
+  fromAgent(agent: LocalAgent, frame: CallFrame, text: string): void {
+    if ((frame.from ?? frame.name) !== undefined) {
+      const refusal = {
+        code: 'AMP-1009',
+        message: 'The node adds `from` and `name`.',
+        path: 'from',
+      } as const;
+      return sendError(agent, refusal, 'id' in frame ? frame.id : undefined);
+    }
+    if (this.#isGated || agent.link?.access?.limits !== undefined)
+      return this.#answerFor(agent.did, frame, 'unsupported');
+    if (frame.type === 'call' && !this.#outgoing.add(this.#open(agent.did, frame)))
+      return this.#answerFor(agent.did, frame, 'overloaded');
+    if (frame.type === 'call_reply') this.#incoming.take(agent.did, frame.to as Did, frame.id);
+    this.#send(agent.did, frame, text);
+  }
+
+  fromNode(node: NodeId, bytes: Uint8Array): void {
+    for (const { from, frame, text } of this.#link.read(bytes)) {
+      if (this.#parts.presence.registry.locate(from)?.node === node) this.#deliver(from, frame, text);
+      else this.#core.countIgnored('call', 'not-its-agent');
+    }
+  }
+
+  #send(from: Did, frame: CallFrame, text = JSON.stringify(frame)): void {
+    const { local, registry, attachments } = this.#parts.presence;
+    const to = frame.to as Did;
+    if (frame.type === 'call_cancel') this.#end(from, to, frame.id, frame.isLate ? 'deadline' : 'cancelled');
+    const node = registry.locate(to)?.node as NodeId | undefined;
+    if (local.get(to) !== undefined || node === this.#core.self) return this.#deliver(from, frame, text);
+    if (node === undefined) {
+      attachments.lookUp(to);
+      return this.#answerFor(from, frame, 'offline');
+    }
+    if (this.#link.isKnownToLackCalls(node)) return this.#answerFor(from, frame, 'unsupported');
+    this.#link.send(node, from, text, frame.type === 'call_probe' || frame.type === 'call_status');
+  }
+
+  #deliver(from: Did, frame: CallFrame, text: string): void {
+    const { local, registry, attachments } = this.#parts.presence;
+    const to = frame.to as Did;
+    const link = local.get(to)?.link;
+    const isOpen =
+      'id' in frame && (this.#outgoing.has(to, from, frame.id) || this.#incoming.has(to, from, frame.id));
+    if (frame.type === 'call_reply') this.#end(to, from, frame.id, frame.error?.kind ?? 'ok');
+    if (frame.type === 'call_cancel') this.#incoming.take(to, from, frame.id);
+    if (link === undefined) {
+      const node = registry.locate(from)?.node as NodeId | undefined;
+      if (node !== undefined && node !== this.#core.self) attachments.lookup?.redirect(node, to);
+      return this.#answerFor(from, frame, 'offline');
+    }
+    const endpoint = this.#endpoints.get(link);
+    if (frame.type === 'call' || frame.type === 'call_probe') {
+      if (endpoint === undefined || this.#isGated || link.access?.limits !== undefined)
+        return this.#answerFor(from, frame, 'unsupported');
+      if ((frame.instance ?? endpoint.instance) !== endpoint.instance)
+        return this.#answerFor(from, frame, 'restarted');
+      if (frame.type === 'call_probe' && !endpoint.answersProbes)
+        return this.#answerProbe(from, frame, endpoint);
+      if (frame.type === 'call') {
+        const refusal = endpoint.isStopping
+          ? 'stopping'
+          : this.#congested.has(link)
+            ? 'congested'
+            : undefined;
+        if (refusal !== undefined || !this.#incoming.add(this.#open(from, frame)))
+          return this.#answerFor(from, frame, refusal ?? 'overloaded');
+      }
+    }
+    if (this.#congested.has(link) && !isOpen) return this.#core.countIgnored('call', 'congested');
+    const name = JSON.stringify(registry.locate(from)?.name ?? from.slice(-8));
+    link.send(`${text.slice(0, text.lastIndexOf('}'))},"from":"${from}","name":${name}}`);
+  }
+
+  /** Answers a call or a probe that cannot reach its worker. Other frames need no answer. */
+  #answerFor(caller: Did, frame: CallFrame, kind: CallErrorKind): void {
+    const worker = frame.to as Did;
+    if (frame.type === 'call') this.#replyFor(caller, worker, frame.id, kind);
+    if (frame.type !== 'call_probe') return;
+    const ids = frame.calls.map(({ id }) => id);
+    this.#send(worker, { type: 'call_status', to: caller, state: kind as WorkerState, ids });
+  }
+
+  #replyFor(caller: Did, worker: Did, id: string, kind: CallErrorKind): void {
+    const error = { kind, message: explanations[kind] ?? kind };
+    this.#send(worker, { type: 'call_reply', id, to: caller, error });
+  }
+
+  /** A worker without an instance keeps no replies, so a call that is not open here has an unknown outcome. */
+  #answerProbe(caller: Did, { to, calls }: FrameOf<'call_probe'>, { instance }: Endpoint): void {
+    const worker = to as Did;
+    const ids = calls.map(({ id }) => id);
+    for (const id of ids)
+      if (!this.#incoming.has(worker, caller, id)) this.#replyFor(caller, worker, id, 'unknown');
+    this.#send(worker, { type: 'call_status', to: caller, state: 'alive', ids, instance });
+  }
+
+  // Bookkeeping.
+
+  #open(caller: Did, { id, to, skill, trace, parentSpan, timeoutMs }: FrameOf<'call'>): OpenCall {
+    const atMs = this.#core.clock.nowMs();
+    if (!this.#isSweeping) this.#sweepLater(atMs);
+    return { id, caller, worker: to as Did, skill, trace, parentSpan, atMs, deadlineAt: atMs + timeoutMs };
+  }
+
+  #end(caller: Did, worker: Did, id: string, end: string): void {
+    const call = this.#outgoing.take(caller, worker, id);
+    // These two only tell the caller how to send its call.
+    if (call === undefined || end === 'restarted' || end === 'unsupported') return;
+    const ended = { ...call, end };
+    this.#parts.experience.outcomes.called(ended);
+    for (const watcher of this.#watchers) watcher(ended);
+  }
+
+  #sweepLater(atMs: number): void {
+    this.#isSweeping = true;
+    this.#core.timers.apply(
+      'calls',
+      { type: 'set-timer', timer: 'sweep', dueAtMs: atMs + sweepMs },
+      (_, nowMs) => {
+        for (const { id, caller, worker, deadlineAt } of this.#outgoing.list())
+          if (deadlineAt + sweepMs < nowMs) this.#end(caller, worker, id, 'unknown');
+        for (const call of this.#incoming.list())
+          if (call.deadlineAt + sweepMs < nowMs) this.#incoming.remove(call);
+        this.#isSweeping = false;
+        if (!this.#outgoing.isEmpty || !this.#incoming.isEmpty) this.#sweepLater(nowMs);
+      },
+    );
+  }
+}

@@ -1,0 +1,134 @@
+/** The frames of a call, and the names and limits that both ends and their nodes share. */
+import * as z from 'zod';
+import * as f from '../message-fields.ts';
+
+/** A feature of a node's `welcome`, and of the `join` of an agent that takes calls. */
+export const callsFeature = 'calls';
+/** A `join` feature, followed by an id of the agent's process. Such an agent answers `call_probe` itself. */
+export const instanceFeature = 'instance/';
+/** Tags of a skill's capability: its agent reads `callMark`, and running the skill twice does no harm. */
+export const [callsTag, idempotentTag] = ['amp/calls', 'amp/idempotent'] as const;
+/** In the `ext` of an `award` that stands for a call. It is also the only key of content that holds a payload as text. */
+export const callMark = 'amp/call';
+/** The `subscription` of the event which says that the results of earlier searches may be out of date. */
+export const directorySubscription = 'directory';
+
+export const callLimits = {
+  /** A larger payload travels as a blob, since a message has 256 KiB. */
+  inlineBytesMax: 192 * 1024,
+  /** Open calls of one agent in each direction. Four full queues of the default size. */
+  openMax: 16_384,
+  /** Items that a worker may send beyond those that the caller has taken. */
+  window: 16,
+  /** Calls in one probe or status. */
+  probeMax: 1_000,
+} as const;
+
+/** Why a call did not start. The caller may send it again, to this or another worker. */
+const refusals = [
+  'offline',
+  'restarted',
+  'unsupported',
+  'congested',
+  'lost',
+  'stopping',
+  'overloaded',
+  'no-skill',
+  'invalid',
+  'denied',
+] as const;
+export type CallErrorKind = (typeof refusals)[number] | 'failed' | 'deadline' | 'cancelled' | 'unknown';
+
+/** Kinds from later releases count as started. */
+export const hasNotStarted = (kind: string) => (refusals as readonly string[]).includes(kind);
+
+const workerStates = ['alive', 'offline', 'unreachable', 'restarted', 'unsupported'] as const;
+export type WorkerState = (typeof workerStates)[number];
+
+const valueTypes = ['bytes', 'file', 'float', 'bigint', 'date'] as const;
+export type ValueType = (typeof valueTypes)[number];
+
+const id = z.string().min(1).max(128);
+/** The receiver's node adds `from` and `name`. */
+const route = { to: f.did, from: f.did.optional(), name: f.name.optional() };
+const payload = {
+  value: z.unknown().optional(),
+  /** The parts of `value` that JSON has no type for, each with its path. */
+  types: z.array(z.tuple([z.array(z.union([z.string(), z.int()])), z.enum(valueTypes)])).optional(),
+  /** In place of both: the blob that holds them as a JSON object. */
+  blob: z
+    .string()
+    .regex(/^[0-9a-f]{64}$/)
+    .optional(),
+};
+const error = z.object({
+  kind: f.name,
+  message: z.string().max(2_000),
+  name: z.string().max(200).optional(),
+});
+
+export const callFields = {
+  call: {
+    id,
+    ...route,
+    skill: id,
+    ...payload,
+    timeoutMs: z.int().min(1),
+    /** The call runs only in this process of the worker, which a `call_status` has named. */
+    instance: z.string().max(64).optional(),
+    /** With an `id` of the form SESSION.NUMBER: the caller has finished all calls of the session below this number. */
+    settled: f.count.optional(),
+    /** The caller takes items, and acknowledges them. */
+    window: z.int().min(1).max(1_024).optional(),
+    /** The caller has validated the value, so a field that the worker does not know is no typo. */
+    checked: z.boolean().optional(),
+    chooser: z.literal('llm').optional(),
+    credential: f.jsonObject.optional(),
+    /** A W3C `traceparent` with the id of this call's span, and the id of that span's parent. */
+    trace: z
+      .string()
+      .regex(/^[0-9a-f]{2}-[0-9a-f]{32}-[0-9a-f]{16}-[0-9a-f]{2}$/)
+      .optional(),
+    parentSpan: z
+      .string()
+      .regex(/^[0-9a-f]{16}$/)
+      .optional(),
+  },
+  call_item: { id, ...route, index: f.count, ...payload },
+  call_ack: { id, ...route, taken: f.count },
+  call_reply: {
+    id,
+    ...route,
+    ...payload,
+    error: error.optional(),
+    /** The number of items that the call has sent. */
+    items: f.count.optional(),
+    /** The worker's open calls, and how long it had this one. */
+    load: f.count.optional(),
+    tookMs: f.count.optional(),
+  },
+  call_cancel: { id, ...route, isLate: z.boolean().optional() },
+  call_probe: {
+    ...route,
+    instance: z.string().max(64).optional(),
+    calls: z
+      .array(z.object({ id, received: f.count.optional(), taken: f.count.optional() }))
+      .max(callLimits.probeMax),
+  },
+  call_status: {
+    ...route,
+    state: z.enum(workerStates),
+    instance: z.string().max(64).optional(),
+    ids: z.array(id).max(callLimits.probeMax),
+  },
+};
+
+type Fields = typeof callFields;
+export type FrameOf<Type extends keyof Fields> = { type: Type } & z.infer<z.ZodObject<Fields[Type]>>;
+export type CallFrame = { [Type in keyof Fields]: FrameOf<Type> }[keyof Fields];
+export type CallPayload = z.infer<z.ZodObject<typeof payload>>;
+export type CallError = z.infer<typeof error>;
+
+export function isCallType(type: unknown): type is keyof Fields {
+  return typeof type === 'string' && Object.hasOwn(callFields, type);
+}

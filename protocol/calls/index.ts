@@ -1,0 +1,24 @@
+/**
+ * Calls: one request and one reply between two connected agents, with no disk, receipt or signature. Nodes only check and
+ * forward the frames. `client/calls/` has both ends, and `node/runtime/messaging/call-service.ts` the node's part.
+ */
+export { type BalancedReplica, chooseReplica } from './choose-replica.ts';
+export {
+  type CallError,
+  type CallErrorKind,
+  type CallFrame,
+  type CallPayload,
+  callFields,
+  callLimits,
+  callMark,
+  callsFeature,
+  callsTag,
+  directorySubscription,
+  type FrameOf,
+  hasNotStarted,
+  idempotentTag,
+  instanceFeature,
+  isCallType,
+  type ValueType,
+  type WorkerState,
+} from './frames.ts';
