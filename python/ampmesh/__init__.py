@@ -21,8 +21,9 @@ from .node import File
 from .queues import Queue, QueuedTask
 from .searching import Passage, SearchResult
 from .skills import Broadcast, CallForBids
-from .tasks import Task
+from .tasks import Caller, Task
 from .typed import Skill, Topic
+from .values import FileData
 from .votes import Ballot, Decision
 from .wire import AmpError, Content, Message
 
@@ -36,11 +37,13 @@ __all__ = [
     "Broadcast",
     "Budget",
     "CallForBids",
+    "Caller",
     "Claim",
     "Coalition",
     "Content",
     "Decision",
     "File",
+    "FileData",
     "HeldTask",
     "Job",
     "Memory",

@@ -1,44 +1,54 @@
 """One agent: what it can do, and what it does with each message."""
 
 import asyncio
+import json
 import logging
 import os
 import signal
 import sys
-from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
+from collections.abc import AsyncIterable, AsyncIterator, Awaitable, Callable, Iterable, Mapping, Sequence
 from contextlib import AsyncExitStack, suppress
 from functools import partial
-from typing import Any, Literal, TypeVar, overload
+from typing import TYPE_CHECKING, Any, Literal, TypeVar, overload
 
 from .asking import Answer, Budget, ask
 from .board import Board
-from .calls import Coalition, Offer, call_skill, collect_offers, form_coalition
+from .calling import APPROVAL_SECONDS, CallInit, CallOptions, SkillCaller, to_tool
+from .calls import Coalition, Offer, collect_offers, form_coalition
 from .connection import Connection
 from .directory import AgentRef, Peer, find_by_meaning, resolve, until_indexed
+from .dispatch import take_call, take_task, take_tool_task
 from .graph import Graph, Traces
 from .handlers import Handlers
+from .incoming import IncomingCalls
 from .jobs import Job, Space, take_seat
 from .keys import Key
+from .limiter import Limiter, freeing_place
 from .llm import call_llm
 from .memory import Memory
 from .node import Node, find_all_nodes, find_nodes
 from .queues import Queue, QueuedTask
 from .running import call
 from .searching import Documents, SearchResult, search
-from .serving import TOOL_REQUEST, SkillHandler, describe_tools, serve_tool
+from .serving import TOOL_REQUEST, SkillHandler, describe_tools
 from .skills import DEFAULT_THRESHOLD, Bidder, Broadcast, Capability, discover
 from .streaming import Listeners
 from .tasks import Task, Tasks
-from .typed import In, Out, Part, Skill, Topic, dump, misuse
+from .typed import HandlerOptions, In, Out, Part, Skill, Topic, check_options, dump, misuse
 from .votes import Decision, Rule, answer_ballot, answer_invitation, decide, is_vote_invitation
 from .wire import AmpError, Content, Message, as_text, log, now_ms, remember
+
+if TYPE_CHECKING:
+    from typing_extensions import Unpack
 
 Worker = TypeVar("Worker", bound=Callable[[Task], Any])
 Contributor = TypeVar("Contributor", bound=Callable[[Job], Any])
 QueueWorker = TypeVar("QueueWorker", bound=Callable[[QueuedTask], Any])
-Implementation = Callable[[In], Out | Awaitable[Out]] | Callable[[In, Task], Out | Awaitable[Out]]
+Made = Awaitable[Out] | Iterable[Out] | AsyncIterable[Out]
+Implementation = Callable[[In], Out | Made[Out]] | Callable[[In, Task], Out | Made[Out]]
 
 TIE_BREAK_MS = 10_000
+AT_ONCE_DEFAULT = 4
 # A job whose asker died is never dissolved.
 SEAT_SECONDS_MAX = 24 * 3600
 
@@ -48,6 +58,8 @@ class Agent(Handlers):
 
     `node` is an address or the name of a node on this machine, `token` a token or the path of its file; a node on
     this machine needs neither. The agent offers for requests at least `threshold` similar to what it can do.
+
+    Each typed skill runs 4 calls at a time, and so do all other handlers together. `at_once` is one limit for both.
 
     `find` finds the agent by `description`, in addition to its skills. With `failover`, the agent holds its own key
     and moves between nodes: those that `node` lists with commas, or else all on this machine.
@@ -60,7 +72,7 @@ class Agent(Handlers):
         node: str | None = None,
         token: str | None = None,
         threshold: float = DEFAULT_THRESHOLD,
-        at_once: int = 4,
+        at_once: int | None = None,
         description: str | None = None,
         failover: bool = False,
     ) -> None:
@@ -75,15 +87,19 @@ class Agent(Handlers):
         self._asking: list[str] = []
         self._seats: dict[str, tuple[Space, asyncio.Task[None]]] = {}
 
-    def skill(self, skill: Skill[In, Out]) -> Callable[[Implementation[In, Out]], Callable[..., Any]]:
+    def skill(
+        self, skill: Skill[In, Out], **options: "Unpack[HandlerOptions]"
+    ) -> Callable[[Implementation[In, Out]], Callable[..., Any]]:
         """Register the handler of a typed skill. It gets the input, and the `Task` if it has a second parameter."""
         if not isinstance(skill, Skill) or self._joined or skill.name in [one.id for one in self._skills]:
             raise misuse(
                 'Before the agent joins, write @agent.skill(Skill("name", "description")) once for each skill.'
             )
 
+        check_options("`skill`", options, HandlerOptions)
+
         def add(function: Callable[..., Any]) -> Callable[..., Any]:
-            typed = SkillHandler(skill, function)
+            typed = SkillHandler(skill, function, dict(options))
             self._skills.append(Capability(skill.name, skill.description, 0.6, function, False, False, [], typed))
             return function
 
@@ -136,7 +152,20 @@ class Agent(Handlers):
     async def drain(self) -> None:
         """Start no more work, and wait until the running work is reported. Waiting tasks run at the next start."""
         if self._joined:
-            await self._joined.workload.drain()
+            await asyncio.gather(self._joined.workload.drain(), self._drain_calls(self._joined))
+
+    async def _drain_calls(self, connection: Connection) -> None:
+        async def refuse_calls() -> None:
+            # Without a connection no call arrives, and after a reconnect the node is asked again.
+            if connection.is_up and "calls" in connection.features:
+                with suppress(AmpError):
+                    await connection.request(type="call_drain")
+
+        connection.on_reconnect.append(refuse_calls)
+        await refuse_calls()
+        while self._incoming.running:
+            await asyncio.wait(self._incoming.running)
+        await connection.flush()
 
     async def _serve_until_signal(self) -> int | None:
         serving = asyncio.create_task(self.serve())
@@ -180,14 +209,26 @@ class Agent(Handlers):
             capabilities.append({"capability": "amp:agent", "text": self._description})
         join = {"type": "join", "name": self.name, "capabilities": capabilities, "threshold": 0}
         connection = Connection(self._find, join, self._hear, Key(self.name) if self._failover else None)
-        self._tasks = Tasks(connection, self._work, self._at_once)
+        shared = Limiter(self._at_once or AT_ONCE_DEFAULT)
+        self._typed = [one.typed for one in self._skills if one.typed]
+        for one in self._typed:
+            own = one.options.get("concurrency", None if self._at_once else AT_ONCE_DEFAULT)
+            one.limiter = shared if own is None else Limiter(own)
+        self._tasks = Tasks(connection, self._work, shared)
+        self._incoming = IncomingCalls(connection, partial(take_call, connection, self._typed))
+        self._caller = SkillCaller(connection)
+        incoming, outgoing = self._incoming, self._caller.outgoing
+        answers = ("call_reply", "call_item", "call_status")
+        connection.on_frame = lambda frame: (outgoing if frame["type"] in answers else incoming).receive(frame)
+        connection.on_refused = outgoing.fail
+        connection.on_reconnect.append(outgoing.reconnected)
         self._bidder = Bidder(connection, self.name, self._skills, self._threshold, self._handlers.get("on_bid"))
         self._seen.clear()
         await connection.open()
         self._joined = connection
         self._queue_tasks = [connection.spawn(self.queue(name)._serve(work)) for name, work in self._queue_workers]
         await self._subscribe(connection)
-        for record in describe_tools(self.name, self.did, [one.typed for one in self._skills if one.typed]):
+        for record in describe_tools(self.name, self.did, self._typed):
             await connection.announce(record)
 
     @property
@@ -223,14 +264,28 @@ class Agent(Handlers):
         return (await find_by_meaning(self._connection, description, count or 1))[:count]
 
     @overload
-    async def call(
-        self, skill: Skill[In, Out], input: In, *, to: AgentRef | None = ..., timeout: float = ...
-    ) -> Out: ...
+    async def call(self, skill: Skill[In, Out], input: In, **options: "Unpack[CallInit]") -> Out: ...
     @overload
-    async def call(self, skill: str, input: Content, *, to: AgentRef | None = ..., timeout: float = ...) -> Content: ...
-    async def call(self, skill: Any, input: Any, *, to: AgentRef | None = None, timeout: float = 60) -> Any:
-        """Call a skill of another agent, once. With a description instead of a `Skill`, the call has no types."""
-        return await call_skill(self._connection, skill, input, to, timeout)
+    async def call(self, skill: str, input: Content, **options: "Unpack[CallInit]") -> Content: ...
+    async def call(self, skill: Any, input: Any, **options: Any) -> Any:
+        """Call a skill of another agent. With a description instead of a `Skill`, the call has no types.
+
+        Unless the skill is idempotent, it runs at most once. Cancelling the task cancels the call.
+        """
+        return await self._find_caller().call(skill, input, CallOptions(**options))
+
+    def stream(self, skill: Skill[In, Out], input: In, **options: "Unpack[CallInit]") -> AsyncIterator[Out]:
+        """Call a streaming skill. The worker waits for a slow reader, and leaving the loop cancels the call."""
+        return self._find_caller().stream(skill, input, CallOptions(**options))
+
+    def tool(self, skill: Skill[Any, Any], **options: "Unpack[CallInit]") -> Callable[..., Awaitable[str]]:
+        """A skill as a function for an LLM framework. Its calls may wait for a person's approval."""
+        given: Any = {"timeout": APPROVAL_SECONDS, **options}
+        return to_tool(skill, self._find_caller, CallOptions(**given, chooser="llm"))
+
+    def _find_caller(self) -> SkillCaller:
+        _ = self._connection
+        return self._caller
 
     async def broadcast(self, text: str, *, wait: float = 2) -> list[Offer]:
         """Ask the mesh who can help, and collect offers for `wait` seconds. The most confident is first."""
@@ -238,7 +293,8 @@ class Agent(Handlers):
 
     async def form_coalition(self, goal: str, parts: Mapping[str, Part], *, timeout: float = 60) -> Coalition:
         """Have other agents bid for the parts and do them in parallel. Raises `AmpError` unless all are done."""
-        return await form_coalition(self._connection, goal, parts, timeout)
+        async with freeing_place():
+            return await form_coalition(self._connection, goal, parts, timeout)
 
     async def publish(self, topic: Topic[In], message: In) -> None:
         if not isinstance(topic, Topic):
@@ -276,7 +332,8 @@ class Agent(Handlers):
         names = {one.did: one.name for one in [await resolve(self._connection, voter) for voter in voters]}
         if self.did in names and "on_ballot" not in self._handlers:
             raise misuse(f"{self.name} is among the voters, but it has no `on_ballot` handler.")
-        return await decide(self._connection, question, options, names, rule, timeout, who is None)
+        async with freeing_place():
+            return await decide(self._connection, question, options, names, rule, timeout, who is None)
 
     def mesh_tool(self, *, budget: Budget | None = None) -> Callable[[str], str]:
         """A plain function that asks the mesh, to pass as a tool to an LLM framework. `budget` applies to each call."""
@@ -454,14 +511,14 @@ class Agent(Handlers):
         await self.send("capability_match", offer=made.offer, confidence=made.confidence, **head)
 
     async def _work(self, task: Task) -> Any:
-        typed = [one.typed for one in self._skills if one.typed]
-        if typed and isinstance(task.content, dict) and TOOL_REQUEST in task.content:
+        connection = self._connection
+        if self._typed and isinstance(task.content, dict) and TOOL_REQUEST in task.content:
             task._is_typed = True
-            return await serve_tool(self._connection, typed, task, task.content[TOOL_REQUEST])
+            return await take_tool_task(connection, self._typed, task, json.loads(task.content[TOOL_REQUEST]))
         skill = self._bidder.offered.get(task.id) or await self._bidder.route(task.skill, task.content, task.text)
         task._is_typed = skill.typed is not None
         return await (
-            skill.typed.run(task, task.content) if skill.typed else call(skill.function, task, task.cancelled)
+            take_task(connection, skill.typed, task) if skill.typed else call(skill.function, task, task.cancelled)
         )
 
 

@@ -1,4 +1,4 @@
-"""The caller's side: one call, a broadcast with its offers, and a coalition."""
+"""A broadcast with its offers, and a coalition."""
 
 import asyncio
 import time
@@ -9,13 +9,12 @@ from dataclasses import dataclass
 from typing import Any
 
 from .connection import Connection
-from .directory import AgentRef, Peer, find_by_meaning, find_by_skill, list_agents, resolve
+from .directory import Peer, find_by_skill
+from .mail import request_task
 from .typed import Part, Skill, dump, misuse, parse
-from .wire import AmpError, Content, Message, as_text, log, new_id, now_ms
+from .wire import AmpError, Message, as_text, log, new_id, now_ms
 
 BID_SECONDS = 2
-# A member that is offline for longer loses its part.
-LEASE_SECONDS = 5
 
 
 @dataclass(frozen=True)
@@ -33,20 +32,6 @@ class Coalition:
     """The output of each part."""
     workers: dict[str, str]
     """The name of the agent that did each part."""
-
-
-async def call_skill(
-    connection: Connection, skill: Skill[Any, Any] | str, input: Any, to: AgentRef | None, seconds: float
-) -> Any:
-    if isinstance(skill, str):
-        worker = await resolve(connection, to) if to else (await find_by_meaning(connection, skill))[0]
-        return await _request(connection, worker, f"[skill:{worker.skill}]" if worker.skill else skill, input, seconds)
-    if not isinstance(skill, Skill):
-        raise misuse("`call` takes a Skill, or a description.")
-    content = dump(f"The input of {skill.name}", skill.input, input)
-    worker = await resolve(connection, to) if to else (await find_by_skill(connection, skill))[0]
-    output = await _request(connection, worker, f"[skill:{skill.name}]", content, seconds)
-    return parse(f"The output of {skill.name} from {worker.name}", skill.output, output)
 
 
 async def collect_offers(connection: Connection, text: str, seconds: float) -> list[Offer]:
@@ -83,8 +68,8 @@ async def form_coalition(connection: Connection, goal: str, parts: Mapping[str, 
         for worker in sorted(bids, key=lambda one: -(bids[one] ** 2) / (1 + held[one.did])):
             held[worker.did] += 1
             try:
-                output = await _request(connection, worker, label, contents[key], ends_at - time.monotonic(), True)
-                results[key] = parse(f"The output of {skill.name} from {worker.name}", skill.output, output)
+                output = await request_task(connection, worker, label, contents[key], ends_at - time.monotonic(), True)
+                results[key] = parse(f"The output of {skill.name} from {worker.name}", skill.output, output, True)
                 workers[key] = worker.name
                 for reason in reasons:
                     log.warning('A part of "%s" failed, and another bidder did it (%s).', goal, reason)
@@ -116,46 +101,3 @@ async def _collect_bids(connection: Connection, goal: str, label: str, called: l
     # The work goes out as a task of its own, which every kind of worker takes.
     await asyncio.gather(*(connection.send(type="cancel", to=one.did, task=task) for one in bids))
     return {one: bids[one] for one in called if one in bids}
-
-
-async def _request(
-    connection: Connection, worker: Peer, label: str, content: Content, seconds: float, has_lease: bool = False
-) -> Any:
-    task, award, ms = new_id(), new_id(), round(1000 * seconds)
-    late = AmpError("AMP-1505", f"{worker.name} did not finish the task in time.")
-    if ms <= 0:
-        raise late
-
-    def is_end(one: Message) -> bool:
-        if one["type"] == "receipt":
-            return one["level"] == "dead" and award in one["ids"]
-        return one["type"] in ("result", "failure", "decline") and (one["from"], one["task"]) == (worker.did, task)
-
-    async def wait(inbox: asyncio.Queue[Message]) -> Message:
-        terms = {"deadlineAt": now_ms() + ms, "ttlMs": ms, "ext": {"amp/skill": label}}
-        await connection.send(type="award", id=award, to=worker.did, task=task, fencing=1, content=content, **terms)
-        seen_at = time.monotonic()
-        while time.monotonic() - seen_at < LEASE_SECONDS:
-            with suppress(asyncio.TimeoutError):
-                return await asyncio.wait_for(inbox.get(), 1)
-            if not has_lease or any(one["isOnline"] for one in await list_agents(connection, [worker.did])):
-                seen_at = time.monotonic()
-        raise AmpError("AMP-1408", f"{worker.name} went offline.")
-
-    with connection.inbox(is_end) as inbox:
-        try:
-            end = await asyncio.wait_for(wait(inbox), seconds)
-        except BaseException as error:
-            if not connection.reading.done():
-                connection.spawn(connection.send(type="cancel", to=worker.did, task=task))
-            if isinstance(error, asyncio.TimeoutError):
-                raise late from None
-            raise
-    if end["type"] == "result":
-        if end.get("ext", {}).get("work", {}).get("complete") is False:
-            raise AmpError("AMP-1407", f"{worker.name} ran out of budget.")
-        return end["content"]
-    if end["reason"] == "deadline":
-        raise late
-    code = "AMP-1408" if end["type"] == "receipt" else "AMP-1407"
-    raise AmpError(code, f"{worker.name} failed at the task: {end['reason']}.")

@@ -6,6 +6,7 @@ import json
 import logging
 import os
 import time
+from collections import deque
 from collections.abc import Callable, Coroutine, Iterator
 from contextlib import contextmanager
 from pathlib import Path
@@ -23,6 +24,8 @@ from .wire import AmpError, Message, activity, as_text, log, new_id, remember
 MESSAGE_BYTES_MAX = 256 * 1024
 RECONNECT_SECONDS = 300
 JOIN_CAPABILITIES_MAX = 32
+# Messages in one WebSocket frame, and their characters before the last one.
+BATCH_MAX, BATCH_CHARS_MAX = 64, 8192
 WARNINGS = ("AMP-1203", "AMP-1403")
 TAKEN_OVER = "AMP-1209"
 
@@ -52,6 +55,17 @@ class Connection:
         self._waiting: dict[str, tuple[asyncio.Future[Message], str | None]] = {}
         self._vote_locks: WeakValueDictionary[str, asyncio.Lock] = WeakValueDictionary()
         self._running: set[asyncio.Task[Any]] = set()
+        self.instance = new_id()[-17:]
+        """Identifies this process to its callers."""
+        self.features: list[str] = []
+        self.is_up = False
+        self.directory: dict[str, tuple[float, asyncio.Task[Any]]] = {}
+        """What the agent has found out about others, until its node reports that capabilities have changed."""
+        self.on_frame: Callable[[Message], None] = lambda _: None
+        self.on_refused: Callable[[AmpError, str | None], None] = lambda *_: None
+        """Gets the node's error about a frame, or without an id the end of the connection."""
+        self._frames: deque[str] = deque()
+        self._writing: asyncio.Task[None] | None = None
 
     async def open(self) -> None:
         # If the node holds the agent's key, the agent goes back to the one that knows it.
@@ -64,7 +78,27 @@ class Connection:
         for task in tasks:
             task.cancel()
         await asyncio.gather(*tasks, return_exceptions=True)
+        await self.flush()
         await self._socket.close()
+
+    def post(self, text: str) -> None:
+        """Send a frame of a call. Without a connection it is lost, and a probe recovers it."""
+        if self.is_up:
+            self._frames.append(text)
+            if self._writing is None or self._writing.done():
+                self._writing = self.loop.create_task(self._write_frames())
+
+    async def flush(self) -> None:
+        if self._writing is not None:
+            await asyncio.wait([self._writing], timeout=3)
+
+    async def _write_frames(self) -> None:
+        while self._frames:
+            batch = [self._frames.popleft()]
+            chars, count_max = len(batch[0]), BATCH_MAX if "batches" in self.features else 1
+            while self._frames and len(batch) < count_max and (chars := chars + len(self._frames[0])) < BATCH_CHARS_MAX:
+                batch.append(self._frames.popleft())
+            await self._write("\x1e".join(batch))
 
     def spawn(self, work: Coroutine[Any, Any, Any]) -> asyncio.Task[Any]:
         """Run a background task until `close`. Its failure is logged."""
@@ -196,6 +230,7 @@ class Connection:
             terms = {
                 "token": node.token,
                 "acknowledge": True,
+                "features": ["calls", f"instance/{self.instance}"],
                 "capabilities": self.capabilities[:JOIN_CAPABILITIES_MAX],
             }
             await socket.send(json.dumps({**self._join, **identity, **terms}))
@@ -211,7 +246,8 @@ class Connection:
             with open(file, "w", opener=lambda path, flags: os.open(path, flags, 0o600)) as secret:
                 secret.write(welcome["resume"])
         self._socket, self.node, self.did = socket, node, welcome["did"]
-        self.node_did = welcome["node"]
+        self.node_did, self.features, self.is_up = welcome["node"], welcome.get("features", []), True
+        self.directory.clear()
         for capability in self.capabilities[JOIN_CAPABILITIES_MAX:]:
             await self._write(json.dumps({"type": "announce", "capability": capability}))
         log.info("%s joined %s as %s", self._join["name"], node.origin, self.did)
@@ -222,8 +258,10 @@ class Connection:
                 try:
                     await self._dispatch(json.loads(await self._socket.recv()))
                 except ConnectionClosed:
+                    self.is_up = False
                     await self._attach_again()
         finally:
+            self.on_refused(AmpError("AMP-1211", "The agent has left the mesh."), None)
             for key in self._waiting:
                 self._settle(key, AmpError("AMP-1211", "The agent has left the mesh."))
 
@@ -253,6 +291,10 @@ class Connection:
 
     async def _dispatch(self, message: Message) -> None:
         match message["type"]:
+            case "call" | "call_item" | "call_ack" | "call_reply" | "call_cancel" | "call_probe" | "call_status":
+                self.on_frame(message)
+            case "event" if message.get("subscription") == "directory":
+                self.directory.clear()
             case "ping":
                 await self._write(json.dumps({**message, "type": "pong"}))
             case "sign_request" if self._key:
@@ -274,6 +316,7 @@ class Connection:
                 elif waiting := [key for key in keys if key in self._waiting]:
                     self._settle(waiting[0], error)
                 else:
+                    self.on_refused(error, str(message.get("about")))
                     log.warning("%s", error)
             case "receipt":
                 dead = AmpError("AMP-1408", f"The message could not be delivered: {message.get('reason')}.")

@@ -8,11 +8,13 @@ from typing import Any, Protocol, TypeVar
 
 from .connection import Connection
 from .typed import Skill, misuse, suggest
-from .wire import TOOLS_TAG, AmpError, Message
+from .wire import CALLS_TAG, IDEMPOTENT_TAG, TOOLS_TAG, AmpError, Message
 
 Value = TypeVar("Value")
 
-WAIT_SECONDS = 5
+WAIT_SECONDS, POLL_SECONDS = 5, 0.1
+# How long the replicas of a skill are remembered, if the node reports changes and if it does not.
+WATCHED_SECONDS, UNWATCHED_SECONDS = 30, 1
 SIMILARITY_MIN = 0.25
 BEST_SHARE = 2 / 3
 
@@ -35,6 +37,74 @@ class Peer:
     description: str = ""
     skill: str | None = None
     score: float = 0
+
+
+@dataclass(frozen=True, eq=False)
+class Replica:
+    """An agent that has a skill, and what its capability record says about its version."""
+
+    did: str
+    name: str
+    record: Message
+    is_here: bool = False
+    needs_mail: bool = False
+
+    def has_tag(self, tag: str) -> bool:
+        return tag in self.record.get("tags", [])
+
+    @property
+    def is_idempotent(self) -> bool:
+        return not self.record or self.has_tag(IDEMPOTENT_TAG)
+
+
+async def find_replicas(
+    connection: Connection, skill: Skill[Any, Any], to: AgentRef | None, is_retry: bool
+) -> list[Replica]:
+    known = await _list_replicas(connection, skill, is_retry)
+    if to is not None:
+        wanted = to if isinstance(to, str) else getattr(to, "did", None)
+        if len(named := [one for one in known if wanted in (one.did, one.name)]) == 1:
+            return named
+        # An agent that is offline, or lacks the skill, is not among the replicas. Its node or the agent says why.
+        peer = await resolve(connection, to)
+        return [next((one for one in known if one.did == peer.did), Replica(peer.did, peer.name, {}))]
+    if not (found := known or await _poll(lambda: _list_replicas(connection, skill, True), bool)):
+        raise await _not_found(connection, f"No agent has the skill {skill.name}.", skill.description)
+    return found
+
+
+async def _list_replicas(connection: Connection, skill: Skill[Any, Any], is_fresh: bool) -> list[Replica]:
+    async def load() -> tuple[float, list[Replica]]:
+        can_watch = "calls" in connection.features or None
+        asked = {
+            "limit": 100,
+            "similarityMin": 0,
+            "filter": {"tags": [f"skill:{skill.name}"], "without": [connection.did]},
+        }
+        found = await connection.request(
+            type="query", what="discover", text=skill.description, filter=asked, watch=can_watch
+        )
+        hits = [hit for item in found["items"] for hit in item["hits"]]
+        names = {
+            one["did"]: one["name"] for one in hits and await list_agents(connection, [hit["agent"] for hit in hits])
+        }
+        is_watched = can_watch and found.get("explain", {}).get("via") == "gossip"
+        return WATCHED_SECONDS if is_watched else UNWATCHED_SECONDS, [
+            Replica(did, names.get(did, did), record, node == connection.node_did, CALLS_TAG not in record["tags"])
+            for did, node, record in ((hit["agent"], hit["node"], hit["record"]) for hit in hits)
+        ]
+
+    read_at, reading = connection.directory.get(skill.name, (0, None))
+    if reading is not None and reading.done():
+        lifetime = (
+            0 if reading.cancelled() or reading.exception() else POLL_SECONDS if is_fresh else reading.result()[0]
+        )
+        reading = reading if time.monotonic() - read_at < lifetime else None
+    if reading is None:
+        reading = connection.loop.create_task(load())
+        connection.directory[skill.name] = (time.monotonic(), reading)
+    replicas: list[Replica] = (reading.result() if reading.done() else await asyncio.shield(reading))[1]
+    return replicas
 
 
 async def list_agents(connection: Connection, dids: list[str] | None = None) -> list[Message]:
@@ -89,7 +159,7 @@ async def _poll(read: Callable[[], Awaitable[Value]], is_enough: Callable[[Value
     """No event announces a new capability, so the search is repeated."""
     ends_at = time.monotonic() + WAIT_SECONDS
     while not is_enough(value := await read()) and time.monotonic() < ends_at:
-        await asyncio.sleep(0.1)
+        await asyncio.sleep(POLL_SECONDS)
     return value
 
 

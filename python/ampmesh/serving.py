@@ -1,43 +1,173 @@
-"""The worker's side of typed skills: their capability records, and running them as tasks and as tools."""
+"""The worker's side of typed skills: their capability records, and running them for calls, tasks and tools."""
 
 import inspect
 import json
-from collections.abc import Callable
-from dataclasses import dataclass
+import math
+import time
+from collections.abc import AsyncGenerator, Callable
+from contextlib import aclosing, nullcontext, suppress
+from dataclasses import dataclass, replace
 from typing import Any
 
+from .approvals import ask_person
 from .connection import Connection
+from .incoming import Emit, Reported, describe_error
+from .limiter import Context, Limiter, Refusal
+from .models import dump, json_schema
 from .running import call
-from .tasks import Task
-from .typed import Skill, dump, json_schema, read_input
-from .wire import TOOLS_TAG, Content, Message, as_text, reason_of
+from .tasks import Caller, Task
+from .typed import Skill, misuse, read_input
+from .values import encode, show
+from .wire import AUDIENCE_TAG, CALLS_TAG, IDEMPOTENT_TAG, TOOLS_TAG, AmpError, Message, log, now_ms
 
-TOOL_REQUEST = "amp/1/shared-tools"
+TOOL_REQUEST, TOOLS_SKILL = "amp/1/shared-tools", "amp:tools"
 # A capability record has 4 KiB. Larger schemas are left out of it, and are still checked.
 SCHEMA_BYTES_MAX = 2000
 TEXT_INPUT = {"type": "object", "properties": {"text": {"type": "string"}}, "required": ["text"]}
+QUEUE_DEFAULT = 4096
+# For a caller that takes a stream as one list.
+COLLECTED_MAX = 100_000
 
 
 @dataclass(frozen=True)
-class SkillHandler:
-    skill: Skill[Any, Any]
-    function: Callable[..., Any]
+class SkillRequest:
+    connection: Connection
+    task: Task
+    value: Any
+    head: Message
+    """The fields `checked`, `chooser` and `credential` of the call."""
+    emit: Emit | None = None
+    on_waiting: Emit | None = None
 
-    async def run(self, task: Task, content: Content) -> Content:
-        given = read_input(self.skill, content)
-        parameters = inspect.signature(self.function).parameters.values()
-        takes_task = sum(one.default is one.empty for one in parameters) > 1
-        made = await call(self.function, given, task.cancelled, *([task] if takes_task else []))
-        return dump(f"The output of {self.skill.name}", self.skill.output, made)
+
+class SkillHandler:
+    def __init__(self, skill: Skill[Any, Any], function: Callable[..., Any], options: Message) -> None:
+        if (inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function)) and not skill.is_stream:
+            raise misuse(f"The handler of {skill.name} yields, so the skill needs `stream=True`.")
+        self.skill, self.function, self.options = skill, function, {**skill.options, **options}
+        self.llm: str = self.options.get("llm", "allow" if self.options.get("read_only") else "approve")
+        self.limiter = Limiter(1)
+        """Set each time that the agent joins."""
+        parameters = inspect.signature(function).parameters.values()
+        self._takes_task = sum(one.default is one.empty for one in parameters) > 1
+
+    def admits(self, identity: Message) -> bool:
+        names = [identity["agent"], identity.get("signer"), identity.get("person"), *identity["groups"]]
+        is_listed = "signer" in identity and any(one in self.options.get("audience", []) for one in names)
+        return "limits" not in identity and ("audience" not in self.options or is_listed)
+
+    async def run(self, request: SkillRequest) -> Any:
+        task, is_llm = request.task, request.head.get("chooser") == "llm"
+        if is_llm and self.llm == "hide":
+            raise Refusal("denied", "the skill is not for LLMs")
+        identity = await identify(request) if "audience" in self.options else {}
+        if identity and not self.admits(identity):
+            raise Refusal("denied", "the caller is not in its audience")
+        task.caller = replace(
+            task.caller, person=identity.get("person"), groups=identity.get("groups", []), is_llm=is_llm
+        )
+        if request.emit is not None and not self.skill.is_stream:
+            raise Refusal("invalid", "its version of the skill is no stream")
+        try:
+            given = read_input(self.skill, request.value, request.head.get("checked", False))
+        except AmpError as error:
+            raise Refusal("invalid", str(error).removeprefix(f"{error.code} ")) from None
+        if is_llm and self.llm == "approve":
+            await self._await_approval(request, task.caller)
+        ends_at = time.monotonic() + ((task.deadline_at or math.inf) - now_ms()) / 1000
+        async with self.limiter.run(Context(ends_at, task.traceparent), self.options.get("queue", QUEUE_DEFAULT)):
+            try:
+                return await self._produce(request, given)
+            except Exception as error:
+                raise self._report(error) from error
+
+    async def _await_approval(self, request: SkillRequest, caller: Caller) -> None:
+        connection, name, shown = request.connection, self.skill.name, show(request.value)[:8000]
+        how = f'ampmesh approvals --node {connection.node.origin}. To run it without one, give the skill llm="allow"'
+        log.warning("An LLM's call of %s/%s waits for a person: %s.", connection.name, name, how)
+        if request.on_waiting is not None:
+            await request.on_waiting(
+                {"message": f'{name} waits for a person: "ampmesh approvals" on the machine that runs it'}
+            )
+        who = f"{caller.name}, {caller.person or f'…{caller.did[-8:]}'}"
+        question = " ".join(f"May an LLM ({who}) call {connection.name}/{name} with {shown[:200]}?".split())
+        try:
+            reply = await ask_person(connection, question, {"action": name, "arguments": shown, "askedBy": caller.did})
+        except AmpError as error:
+            raise Refusal("denied", f"no person could be asked: {error}") from None
+        # A refusal would send the call on to the next replica.
+        if reply["verdict"] != "approve":
+            raise Reported("Denied", ": ".join(filter(None, ["a person denied it", reply.get("reason")])))
+
+    async def _produce(self, request: SkillRequest, given: Any) -> Any:
+        task, what = request.task, f"The output of {self.skill.name}"
+        made = await call(self.function, given, task.cancelled, *([task] if self._takes_task else []))
+        if not self.skill.is_stream:
+            return dump(what, self.skill.output, made, True)
+        items: list[Any] = []
+        async with aclosing(_iterate(made, task)) as stream:
+            async for item in stream:
+                content = dump(what, self.skill.output, item, True)
+                if request.emit is not None:
+                    await request.emit(content)
+                elif len(items) >= COLLECTED_MAX:
+                    raise ValueError(f"it yields more than {COLLECTED_MAX} items, which needs a streaming call")
+                else:
+                    items.append(content)
+        return None if request.emit else items
+
+    def _report(self, error: Exception) -> Reported:
+        """Only a declared class shows all its attributes. Errors of libraries can hold secrets."""
+        declared = next((one for one in self.options.get("errors", []) if isinstance(error, one)), None)
+        if declared is None:
+            log.error("%s failed", self.skill.name, exc_info=error, extra={"is_reported": True})
+        fields = {name: one for name, one in vars(error).items() if not name.startswith("_")}
+        data = fields if declared else fields.get("data")
+        try:
+            encode("", data)
+        except AmpError:
+            data = None
+        return Reported((declared or type(error)).__name__, str(error), data)
 
     def describe(self) -> Message:
         """The fields that a typed skill adds to its capability."""
         models = {"input": self.skill.input, "output": self.skill.output}
         schemas = {name: json_schema(model) for name, model in models.items() if model is not str}
-        return {
-            "tags": [f"skill:{self.skill.name}"],
-            **(schemas if len(json.dumps(schemas)) <= SCHEMA_BYTES_MAX else {}),
-        }
+        text = json.dumps(schemas)
+        # A message must not have these keys.
+        fits = len(text) <= SCHEMA_BYTES_MAX and not any(f'"{key}":' in text for key in ("prototype", "constructor"))
+        marks = {CALLS_TAG: True, IDEMPOTENT_TAG: self.skill.is_idempotent, AUDIENCE_TAG: "audience" in self.options}
+        tags = [f"skill:{self.skill.name}", *(tag for tag, is_set in marks.items() if is_set)]
+        return {"tags": tags, **(schemas if fits else {})}
+
+
+async def _iterate(made: Any, task: Task) -> AsyncGenerator[Any, None]:
+    """A regular generator runs in a thread, like a regular handler."""
+    if hasattr(made, "__aiter__"):
+        async with aclosing(made) if hasattr(made, "aclose") else nullcontext():
+            async for item in made:
+                yield item
+        return
+    if isinstance(made, str | dict) or hasattr(made, "model_dump"):
+        raise TypeError("the handler of a stream must yield its items")
+    items, end = iter(made), object()
+    try:
+        while (item := await call(lambda _: next(items, end), None, task.cancelled)) is not end:
+            yield item
+    finally:
+        # It cannot be closed while its thread still runs it.
+        with suppress(AttributeError, ValueError):
+            items.close()
+
+
+async def identify(request: SkillRequest) -> Message:
+    caller = {
+        "agent": request.task.sender,
+        **({"credential": request.head["credential"]} if request.head.get("credential") else {}),
+    }
+    reply = await request.connection.request(type="query", what="identify", filter={"agents": [caller]})
+    identities: list[Message] = reply["items"]
+    return identities[0]
 
 
 def describe_tools(name: str, did: str, handlers: list[SkillHandler]) -> list[Message]:
@@ -50,31 +180,46 @@ def describe_tools(name: str, did: str, handlers: list[SkillHandler]) -> list[Me
             "tags": [TOOLS_TAG],
             "input": {"server": did, "tool": skill.name},
         }
-        for skill in (one.skill for one in handlers)
+        for skill in (one.skill for one in handlers if one.llm != "hide")
     ]
-    return [*tools, {"capability": "amp:tools", **server}] if tools else []
+    return [*tools, {"capability": "amp:tools", **server}] if handlers else []
 
 
-async def serve_tool(connection: Connection, handlers: list[SkillHandler], task: Task, text: str) -> str:
+async def serve_tool(handlers: list[SkillHandler], given: SkillRequest) -> Any:
     """Lists the tools or calls one, as a shared MCP server does. Guests get none."""
-    request = json.loads(text)
-    caller = {"agent": task.sender, **({"credential": request["credential"]} if "credential" in request else {})}
-    [identity] = (await connection.request(type="query", what="identify", filter={"agents": [caller]}))["items"]
-    usable = {} if "limits" in identity else {one.skill.name: one for one in handlers}
-    if "call" not in request:
-        skills = [one.skill for name, one in usable.items() if name in request.get("names", usable)]
-        return as_text([_describe_tool(skill) for skill in skills])
-    name, input = request["call"]["name"], request["call"]["input"]
+    asked = given.value
+    # Before 0.6.0, requests did not say who chose them, and most came from LLMs.
+    is_llm = asked.get("isProgram") is not True or given.head.get("chooser") == "llm"
+    head = {"credential": asked.get("credential"), "chooser": "llm" if is_llm else None}
+    request = replace(given, head=head, emit=None, on_waiting=given.emit)
+    identity = await identify(request)
+    usable = {one.skill.name: one for one in handlers if one.admits(identity) and not (is_llm and one.llm == "hide")}
+    if "call" not in asked:
+        return [_describe_tool(one, is_llm) for name, one in usable.items() if name in asked.get("names", usable)]
+    name, input = asked["call"]["name"], asked["call"]["input"]
     try:
         if name not in usable:
             raise LookupError(f'There is no tool "{name}" for you.')
-        made = await usable[name].run(task, input.get("text", input) if usable[name].skill.input is str else input)
+        skill = usable[name].skill
+        text = show(
+            await usable[name].run(replace(request, value=input.get("text", input) if skill.input is str else input))
+        )
     except Exception as error:
-        return as_text({"content": [{"type": "text", "text": reason_of(error)}], "isError": True})
-    data = {} if isinstance(made, str) else {"structuredContent": made}
-    return as_text({"content": [{"type": "text", "text": as_text(made)}], **data})
+        return {"content": [{"type": "text", "text": describe_error(error)["message"]}], "isError": True}
+    data = {} if skill.output is str else json.loads(text, parse_constant=str)
+    structured = {} if skill.output is str else {"structuredContent": {"items": data} if skill.is_stream else data}
+    return {"content": [{"type": "text", "text": text}], **structured}
 
 
-def _describe_tool(skill: Skill[Any, Any]) -> Message:
-    described = {"name": skill.name, "description": skill.description, "isReadOnly": False, "needsApproval": False}
-    return {**described, "inputSchema": json_schema(skill.input) or TEXT_INPUT}
+def _describe_tool(handler: SkillHandler, is_llm: bool) -> Message:
+    skill = handler.skill
+    marks = {
+        "isReadOnly": handler.options.get("read_only", False),
+        "needsApproval": is_llm and handler.llm == "approve",
+    }
+    return {
+        "name": skill.name,
+        "description": skill.description,
+        "inputSchema": json_schema(skill.input) or TEXT_INPUT,
+        **marks,
+    }

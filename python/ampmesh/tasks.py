@@ -1,13 +1,20 @@
 """Tasks that were awarded to this agent."""
 
 import asyncio
+import math
 import threading
+import time
 from collections.abc import Awaitable, Callable
+from dataclasses import dataclass, field
+from functools import cached_property
 from typing import Any
 
 from .connection import Connection
+from .incoming import Reported
+from .limiter import Context, Limiter, Refusal
 from .node import files_of
-from .wire import Content, Message, as_text, log, now_ms, reason_of
+from .values import show
+from .wire import CALL_MARK, Content, Message, as_text, log, now_ms, reason_of
 
 # A longer result goes as a file, since a message has 256 KiB.
 INLINE_BYTES_MAX = 200_000
@@ -18,7 +25,6 @@ class Request:
 
     def __init__(self, connection: Connection, message: Message, content: Content) -> None:
         self.content = content
-        self.text = as_text(content)
         self.sender: str = message["from"]
         self.files = files_of(connection.node, message)
         self.known: list[Message] = (message.get("ext") or {}).get("known") or message.get("context", {}).get(
@@ -33,6 +39,10 @@ class Request:
         self._made: dict[str, bytes] = {}
         # A typed result that is too large fails, because its caller would not look for a file.
         self._is_typed = False
+
+    @cached_property
+    def text(self) -> str:
+        return show(self.content)
 
     def attach(self, name: str, data: bytes | str) -> None:
         """Add a file to the result."""
@@ -52,6 +62,17 @@ class Request:
         return {"content": content, "attachments": [await asyncio.to_thread(keep, *one) for one in self._made.items()]}
 
 
+@dataclass(frozen=True)
+class Caller:
+    """`person` and `groups` are set if the skill has an `audience`. An agent chooses its `name` itself."""
+
+    did: str
+    name: str
+    person: str | None = None
+    groups: list[str] = field(default_factory=list)
+    is_llm: bool = False
+
+
 class Task(Request):
     """One piece of work: `text`, `content`, `files`, `sender`."""
 
@@ -61,10 +82,20 @@ class Task(Request):
         self.is_resumed: bool = award.get("delivery", {}).get("redelivered", False)
         self.skill: str | None = award.get("ext", {}).get("amp/skill")
         """The skill that the requester wants, if it named one."""
+        self.caller = Caller(self.sender, award.get("name", self.sender))
+        self.deadline_at: int | None = award.get("deadlineAt")
+        """Unix ms."""
+        facts = award.get("ext", {}).get(CALL_MARK)
+        self._call: Message | None = facts if isinstance(facts, dict) else None
+        self.traceparent: str | None = (self._call or {}).get("trace")
+        """The W3C `traceparent` of the call, as the parent of the handler's own OpenTelemetry spans."""
+        self._is_mail = award["type"] == "award"
         self._head = {"to": self.sender, "parent": award["id"], "task": self.id, "fencing": award["fencing"]}
 
     def progress(self, share: float, text: str | None = None) -> None:
         """Tell the asker how much is done, 0 to 1. May be called from any thread."""
+        if not self._is_mail:
+            return
         said = self._connection.send(type="progress", share=share, content=text, **self._head)
         self._connection.loop.call_soon_threadsafe(self._connection.spawn, said)
 
@@ -72,9 +103,9 @@ class Task(Request):
 class Tasks:
     """An award is acknowledged only when its work is done, so the node redelivers it after a crash."""
 
-    def __init__(self, connection: Connection, work: Callable[[Task], Awaitable[Any]], at_once: int) -> None:
+    def __init__(self, connection: Connection, work: Callable[[Task], Awaitable[Any]], limiter: Limiter) -> None:
         self._connection, self._work = connection, work
-        self._concurrency = asyncio.Semaphore(at_once)
+        self._limiter = limiter
         self._open: dict[tuple[str, str], tuple[Message, asyncio.Task[None]]] = {}
 
     def is_open(self, message: Message) -> bool:
@@ -98,13 +129,17 @@ class Tasks:
 
     async def _run(self, award: Message) -> None:
         task = Task(self._connection, award)
-        async with self._concurrency, self._connection.workload.hold():
+        ends_at = time.monotonic() + (award.get("deadlineAt", math.inf) - now_ms()) / 1000
+        async with self._limiter.run(Context(ends_at, task.traceparent)), self._connection.workload.hold():
             try:
                 log.info("works on %r", task.text[:80])
                 task.progress(0)
                 seconds = (award["deadlineAt"] - now_ms()) / 1000 if "deadlineAt" in award else None
                 made = await asyncio.wait_for(self._work(task), seconds)
                 await self._connection.send(type="result", **task._head, **await task._pack(made))
+            except (Refusal, Reported) as error:
+                reason = f"{error.name}: {error}" if isinstance(error, Reported) else str(error)
+                await self._connection.send(type="failure", reason=reason.rstrip(".")[:500], **task._head)
             except Exception as error:
                 log.exception("failed at task %s", task.id, extra={"is_reported": True})
                 await self._connection.send(type="failure", reason=reason_of(error), **task._head)

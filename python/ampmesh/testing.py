@@ -108,7 +108,9 @@ class Mesh:
 
     def _is_idle(self) -> bool:
         return all(
-            (one._starting is None or one._starting.done()) and one._joined.workload._idle.is_set()
+            (one._starting is None or one._starting.done())
+            and one._joined.workload._idle.is_set()
+            and not one._incoming.running
             for one in self._agents
             if one._joined
         )

@@ -1,13 +1,31 @@
 """Skills and topics: the typed contracts that agents share. Their schemas are pydantic models."""
 
-import difflib
-import json
 import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Sequence
 from dataclasses import dataclass
-from typing import Any, Generic, TypeVar, overload
+from typing import TYPE_CHECKING, Any, Generic, Literal, TypedDict, TypeVar, overload
 
-from .wire import AmpError, Content, Message, as_text
+from .models import dump, json_schema, parse
+from .wire import AmpError, as_text, suggest
+
+__all__ = [
+    "HandlerOptions",
+    "In",
+    "Out",
+    "Part",
+    "Skill",
+    "Topic",
+    "check_options",
+    "dump",
+    "misuse",
+    "parse",
+    "read_input",
+    "read_label",
+    "suggest",
+]
+
+if TYPE_CHECKING:
+    from typing_extensions import Unpack
 
 In = TypeVar("In")
 Out = TypeVar("Out")
@@ -17,8 +35,43 @@ def misuse(what: str) -> AmpError:
     return AmpError("AMP-1502", f"{what} docs/write-agents.md has an example.")
 
 
-def suggest(given: str, known: Iterable[str]) -> str:
-    return "".join(f' Did you mean "{one}"?' for one in difflib.get_close_matches(given, list(known), 1))
+class HandlerOptions(TypedDict, total=False):
+    """The settings that only the worker applies."""
+
+    concurrency: int
+    """Calls that run at the same time. A handler that waits for a call of its own does not count."""
+    queue: int
+    """Calls that may wait. Further ones are refused, and so are those that would miss their deadline."""
+    audience: Sequence[str]
+    """The people, groups and DIDs that may call."""
+    llm: Literal["approve", "allow", "hide"]
+    """What happens if an LLM chooses the call. The default is "allow" for a read-only skill, else "approve"."""
+
+
+class SkillOptions(HandlerOptions, total=False):
+    stream: bool
+    """The handler is a generator, `output` describes each item, and callers use `agent.stream`."""
+    read_only: bool
+    """It changes nothing. That implies `idempotent`."""
+    idempotent: bool
+    """Running it twice does no harm, so a call is repeated on another replica if its outcome is unknown."""
+    errors: Sequence[type[Exception]]
+    """These reach the caller as instances of the same class, with their attributes."""
+
+
+def check_options(where: str, given: Any, known: Any) -> None:
+    for key, value in given.items():
+        if key not in known.__annotations__:
+            raise misuse(f'{where} has no option "{key}".{suggest(key, known.__annotations__)}')
+        is_valid = {
+            "concurrency": lambda one: type(one) is int and one >= 1,
+            "queue": lambda one: type(one) is int and one >= 0,
+            "audience": lambda one: isinstance(one, list | tuple) and one and all(isinstance(x, str) for x in one),
+            "llm": lambda one: one in ("approve", "allow", "hide"),
+            "errors": lambda one: isinstance(one, list | tuple) and all(isinstance(x, type) for x in one),
+        }.get(key, lambda one: isinstance(one, bool))
+        if not is_valid(value):  # type: ignore[no-untyped-call]
+            raise misuse(f"{where}: {value!r} is not valid for `{key}`.")
 
 
 class Skill(Generic[In, Out]):
@@ -29,17 +82,26 @@ class Skill(Generic[In, Out]):
     """
 
     @overload
-    def __init__(self: "Skill[str, str]", name: str, description: str) -> None: ...
+    def __init__(self: "Skill[str, str]", name: str, description: str, **options: "Unpack[SkillOptions]") -> None: ...
     @overload
-    def __init__(self: "Skill[In, str]", name: str, description: str, *, input: type[In]) -> None: ...
+    def __init__(
+        self: "Skill[In, str]", name: str, description: str, *, input: type[In], **options: "Unpack[SkillOptions]"
+    ) -> None: ...
     @overload
-    def __init__(self: "Skill[str, Out]", name: str, description: str, *, output: type[Out]) -> None: ...
+    def __init__(
+        self: "Skill[str, Out]", name: str, description: str, *, output: type[Out], **options: "Unpack[SkillOptions]"
+    ) -> None: ...
     @overload
-    def __init__(self, name: str, description: str, *, input: type[In], output: type[Out]) -> None: ...
-    def __init__(self, name: str, description: str, *, input: Any = str, output: Any = str) -> None:
+    def __init__(
+        self, name: str, description: str, *, input: type[In], output: type[Out], **options: "Unpack[SkillOptions]"
+    ) -> None: ...
+    def __init__(self, name: str, description: str, *, input: Any = str, output: Any = str, **options: Any) -> None:
+        check_options("Skill", options, SkillOptions)
         if not re.fullmatch(r"[A-Za-z][\w-]{0,47}", name, re.ASCII) or not 0 < len(description.strip()) <= 500:
             raise misuse('A skill needs a name such as "count_words", and then a description of one sentence.')
-        self.name, self.description = name, description
+        self.name, self.description, self.options = name, description, options
+        self.is_stream: bool = options.get("stream", False)
+        self.is_idempotent: bool = options.get("idempotent", options.get("read_only", False))
         self.input: type[In] = _adopt(f"The input of the skill {name}", input)
         self.output: type[Out] = _adopt(f"The output of the skill {name}", output)
 
@@ -74,58 +136,9 @@ def read_label(label: str) -> str | None:
     return found[1] if found else None
 
 
-_schemas: dict[Any, Message] = {str: {}}
-
-
-def json_schema(model: Any) -> Message:
-    if model not in _schemas:
-        _schemas[model] = model.model_json_schema()
-    return _schemas[model]
-
-
-def parse(what: str, model: Any, content: Any) -> Any:
-    """The value of received content. As in TypeScript, "3" is not a number and unknown fields are errors."""
-    if model is str:
-        if isinstance(content, str):
-            return content
-        raise AmpError("AMP-1005", f"{what} is invalid: expected a string, because no schema is declared.")
-    problems = [
-        f"{'.'.join([*path, key])}: unknown field.{suggest(key, schema['properties'])}".rstrip(".")
-        for path, fields, schema in _list_objects(json_schema(model), json_schema(model), content, [])
-        for key in fields
-        if key not in schema["properties"] and not schema.get("additionalProperties")
-    ]
-    try:
-        value = model.model_validate_json(json.dumps(content, allow_nan=False), strict=True)
-    except (TypeError, ValueError) as error:
-        issues: list[Message] = (
-            error.errors() if hasattr(error, "errors") else [{"loc": [], "msg": str(error), "type": ""}]
-        )
-        known = [one for one in issues if one["type"] != "extra_forbidden" or not problems]
-        problems += [": ".join(filter(None, [".".join(map(str, one["loc"])), one["msg"]])) for one in known]
-    if problems:
-        raise AmpError("AMP-1005", f"{what} is invalid: {'; '.join(problems[:5])}.".replace("?.", "?"))
-    return value
-
-
-def dump(what: str, model: Any, value: Any) -> Content:
-    """The checked content of a model's instance, a dict or a text."""
-    content: Content = value
-    if hasattr(value, "model_dump"):
-        if not isinstance(value, model):
-            raise AmpError("AMP-1005", f"{what} is invalid: expected {model.__name__}, not {type(value).__name__}.")
-        content = value.model_dump(mode="json", by_alias=True, round_trip=True)
-        # An optional field of another language may be absent, but not null.
-        for _, fields, schema in list(_list_objects(json_schema(model), json_schema(model), content, [])):
-            for key, field in schema["properties"].items():
-                if fields.get(key, 0) is None and field.get("default", 0) is None:
-                    del fields[key]
-    parse(what, model, content)
-    return content
-
-
-def read_input(skill: Skill[Any, Any], content: Content) -> Any:
-    return parse(f"The input of {skill.name}", skill.input, as_text(content) if skill.input is str else content)
+def read_input(skill: Skill[Any, Any], content: Any, is_checked: bool = False) -> Any:
+    text = as_text(content) if skill.input is str and not is_checked else content
+    return parse(f"The input of {skill.name}", skill.input, text, is_checked)
 
 
 def _adopt(what: str, model: Any) -> Any:
@@ -141,23 +154,3 @@ def _adopt(what: str, model: Any) -> Any:
     if json_schema(adopted).get("type", "object") != "object":
         raise misuse(f"{what} must describe an object.")
     return model
-
-
-def _list_objects(
-    root: Message, schema: Any, value: Any, path: list[str]
-) -> Iterator[tuple[list[str], Message, Message]]:
-    """Each object inside `value` that has a schema of its own: its path, itself and that schema."""
-    if not isinstance(schema, dict):
-        return
-    branches = [one for one in schema.get("anyOf", []) if one.get("type") != "null"]
-    if "$ref" in schema:
-        yield from _list_objects(root, root.get("$defs", {}).get(schema["$ref"].rpartition("/")[2]), value, path)
-    elif len(branches) == 1:
-        yield from _list_objects(root, branches[0], value, path)
-    elif isinstance(value, list):
-        for at, item in enumerate(value):
-            yield from _list_objects(root, schema.get("items"), item, [*path, str(at)])
-    elif isinstance(value, dict) and "properties" in schema:
-        yield path, value, schema
-        for key, field in value.items():
-            yield from _list_objects(root, schema["properties"].get(key), field, [*path, key])

@@ -1,10 +1,12 @@
 """Shared definitions: messages, ids and errors."""
 
+import difflib
 import json
 import logging
 import secrets
 import time
 import uuid
+from collections.abc import Iterable
 from typing import Any, TypeVar
 
 Message = dict[str, Any]
@@ -13,6 +15,10 @@ Value = TypeVar("Value")
 
 REMEMBERED_MAX = 4096
 TOOLS_TAG = "amp/tools"
+# Tags of a skill's capability.
+CALLS_TAG, IDEMPOTENT_TAG, AUDIENCE_TAG = "amp/calls", "amp/idempotent", "amp/audience"
+# In the `ext` of an award that stands for a call, and the only key of content that holds a payload as text.
+CALL_MARK = "amp/call"
 
 log = logging.getLogger("ampmesh")
 
@@ -20,10 +26,16 @@ log = logging.getLogger("ampmesh")
 class AmpError(Exception):
     """Match on `code`, such as "AMP-1202"; docs/reference/protocol.md lists them."""
 
-    def __init__(self, code: str, message: str) -> None:
+    def __init__(self, code: str, message: str, facts: Message | None = None) -> None:
         message = "".join(char if char.isprintable() else " " for char in message)
         super().__init__(message if message.startswith(code) else f"{code} {message}")
         self.code = code
+        self.facts = facts or {}
+        """For a call, `outcome` is "not-started", "failed" or "unknown", and `name` is the class of its error."""
+
+
+def suggest(given: str, known: Iterable[str]) -> str:
+    return "".join(f' Did you mean "{one}"?' for one in difflib.get_close_matches(given, list(known), 1))
 
 
 def activity(agent: str, line: str) -> None:

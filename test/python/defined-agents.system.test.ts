@@ -114,7 +114,7 @@ test('a new project, the guide’s programs and the package’s own tests pass w
 }, async () => {
   expect((await launch([...ampmesh, 'agent', 'new', 'my-agents', '--python']).ended).code).toBe(0);
   expect(writeGuideFiles('python', join(mesh.folder, 'my-agents'))).toHaveLength(2);
-  const tests = ['my-agents', 'source/tests/test_defined_agents.py'];
+  const tests = ['my-agents', 'source/tests/test_defined_agents.py', 'source/tests/test_calls.py'];
   const command = `--ampmesh-command=${ampmesh.map((word) => JSON.stringify(word)).join(' ')}`;
   const { code, stdout } = await launch([python, '-m', 'pytest', '-q', '--tb=short', command, ...tests])
     .ended;

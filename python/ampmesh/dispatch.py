@@ -1,0 +1,59 @@
+"""Passes a call or a task to the typed skill that it names."""
+
+from typing import Any
+
+from .connection import Connection
+from .incoming import Emit, Reported, describe_error
+from .limiter import Refusal, freeing_place
+from .mail import from_content, to_content
+from .models import drop_nulls, json_schema
+from .serving import TOOLS_SKILL, SkillHandler, SkillRequest, serve_tool
+from .tasks import Task
+from .typed import read_label
+from .values import to_json
+from .wire import CALL_MARK, Message, activity, new_id, now_ms, suggest
+
+
+async def take_call(
+    connection: Connection, handlers: list[SkillHandler], frame: Message, value: Any, emit: Emit | None
+) -> Any:
+    name, names = frame["skill"], [one.skill.name for one in handlers]
+    terms = {"task": new_id(), "fencing": 1, "deadlineAt": now_ms() + frame["timeoutMs"], "content": value}
+    ext = {"amp/skill": f"[skill:{name}]", CALL_MARK: frame}
+    request = SkillRequest(connection, Task(connection, {**frame, **terms, "ext": ext}), value, frame, emit)
+    if name == TOOLS_SKILL and handlers:
+        return await serve_tool(handlers, request)
+    if name.startswith("amp:"):
+        raise Refusal("unsupported", "it takes this call only as an `award`")
+    activity(connection.name, f"← {frame.get('name')} call {name}")
+    if name not in names:
+        has = f"It has {', '.join(names) or 'no typed skills'}"
+        raise Refusal("no-skill", f"{connection.name} has no skill {name}.{suggest(name, names)} {has}")
+    return await handlers[names.index(name)].run(request)
+
+
+async def take_tool_task(connection: Connection, handlers: list[SkillHandler], task: Task, asked: Any) -> str:
+    # Each skill has its own limits.
+    async with freeing_place(resumes=False):
+        return to_json(await serve_tool(handlers, SkillRequest(connection, task, asked, task._call or {})))
+
+
+async def take_task(connection: Connection, handler: SkillHandler, task: Task) -> Any:
+    skill, is_new = handler.skill, (task._call or {}).get("checked") is True
+    value, _ = await from_content(connection, task.content, task.sender)
+    # A typed call of 0.5.0 has no mark, and names its skill in the label.
+    is_typed = (
+        task._call is None and bool(read_label(task.skill or "")) and (skill.input is not str or isinstance(value, str))
+    )
+    request = SkillRequest(connection, task, value, {**(task._call or {}), "checked": is_new or is_typed})
+    what = f"The output of {skill.name}"
+    try:
+        async with freeing_place(resumes=False):
+            output = await handler.run(request)
+    except Reported as error:
+        if not is_new or error.data is None:
+            raise
+        return await to_content(connection, what, error.data, True, describe_error(error))
+    if not is_new:
+        output = {"items": output} if skill.is_stream else drop_nulls(json_schema(skill.output), output)
+    return await to_content(connection, what, output, is_new)

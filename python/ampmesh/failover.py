@@ -1,0 +1,155 @@
+"""Chooses a replica for a call, and tries another whenever that is safe."""
+
+import asyncio
+import math
+import time
+from collections.abc import Awaitable, Callable
+from typing import Any
+
+from .connection import Connection
+from .directory import Replica
+from .outgoing import PROBE_SECONDS, Attempt, OutgoingCalls, Request
+from .values import encode, pack, unpack
+from .wire import REMEMBERED_MAX, AmpError, Message
+
+# The same worker may well take the call a moment later.
+PASSING = {"offline", "stopping", "congested", "unknown"}
+# These say nothing about the worker, so the call is sent again at once.
+RESENT = {"restarted", "lost"}
+NOT_STARTED = {
+    "offline",
+    "stopping",
+    "congested",
+    "unsupported",
+    "overloaded",
+    "no-skill",
+    "invalid",
+    "denied",
+    *RESENT,
+}
+RESENDS_MAX, MAIL_SECONDS = 5, 30
+# A round trip that is longer by this much weighs as one open call, up to a limit.
+REQUEST_SECONDS, DISTANCE_MAX = 0.05, 4
+# The circuit breaker.
+FAILURES_MAX, OPEN_SECONDS = 5, 60
+
+_CODES = {
+    "deadline": "AMP-1505",
+    "unknown": "AMP-1430",
+    "overloaded": "AMP-1431",
+    "congested": "AMP-1431",
+    "denied": "AMP-1212",
+    "offline": "AMP-1408",
+}
+
+
+def failure_of(worker: str, skill: str, error: Message, data: Any = None) -> AmpError:
+    kind, name = error["kind"], error.get("name")
+    outcome = "not-started" if kind in NOT_STARTED else "failed" if kind == "failed" else "unknown"
+    verb = {"not-started": "did not start", "failed": "failed at", "unknown": "did not finish"}[outcome]
+    facts = {"outcome": outcome, "kind": kind, "reason": error["message"], "name": name, "data": data}
+    reason = error["message"] if name in (None, "Error", "AmpError") else f"{name}: {error['message']}"
+    return AmpError(_CODES.get(kind, "AMP-1407"), f"{worker} {verb} {skill}: {reason}.", facts)
+
+
+def _choose(outgoing: OutgoingCalls, replicas: list[Replica]) -> Replica:
+    """The fewest open calls win, and distance counts as load. Among equals, the one used least recently wins."""
+    now, views = time.monotonic(), {one.did: outgoing.view(one.did) for one in replicas}
+    nearest = min((one.round_trip for one in views.values() if one.round_trip is not None), default=math.inf)
+
+    def cost(replica: Replica) -> tuple[bool, float, float]:
+        view = views[replica.did]
+        if view.state != "alive":
+            outgoing.recheck(view)
+        is_failing = view.failures >= FAILURES_MAX and now - view.failed_at < OPEN_SECONDS
+        others = view.others_load if now - view.heard_at < PROBE_SECONDS else 0
+        distance = 0 if view.round_trip is None else min(DISTANCE_MAX, (view.round_trip - nearest) // REQUEST_SECONDS)
+        count = len(view.sent) + len(view.unsent) + view.mail_count + others
+        return view.state != "alive" or is_failing, count + distance + (0 if replica.is_here else 0.5), view.used_at
+
+    chosen = min(replicas, key=cost) if len(replicas) > 1 else replicas[0]
+    views[chosen.did].used_at = now
+    return chosen
+
+
+async def call_replicas(
+    connection: Connection,
+    outgoing: OutgoingCalls,
+    request: Request,
+    list_replicas: Callable[[bool], Awaitable[list[Replica]]],
+    by_mail: Callable[[Replica, float], Awaitable[Any]],
+    on_skipped: Callable[[Replica, str], None],
+) -> tuple[Replica, Any]:
+    """The replica that has answered, and its output. It waits for one that is offline."""
+    skill, ends_at = request.skill, time.monotonic() + request.seconds
+    encoded, payload = encode(f"The input of {skill}", request.value), None
+    tried: dict[Replica, Message] = {}
+    resends, pause, is_retry, may_have_run = 0, 0.05, False, False
+    while True:
+        out = {one.did for one in tried}
+        replicas, is_retry = [one for one in await list_replicas(is_retry) if one.did not in out], True
+        has_calls = "calls" in connection.features
+        if payload is None and has_calls and not all(one.needs_mail for one in replicas):
+            payload = await pack(connection.node, encoded)
+        if connection.reading.done():
+            raise AmpError("AMP-1211", "The agent has left the mesh.")
+        left = ends_at - time.monotonic()
+        if not replicas or (left <= 0 and tried):
+            kinds = {error["kind"] for error in tried.values()}
+            may_wait = bool(kinds & PASSING) and "overloaded" not in kinds
+            if not may_wait or left <= pause:
+                raise _summarize(request, tried, may_wait, may_have_run)
+            await asyncio.sleep(pause)
+            pause, tried = (
+                min(1, 2 * pause),
+                {one: error for one, error in tried.items() if error["kind"] not in PASSING},
+            )
+            continue
+        replica = _choose(outgoing, replicas)
+        view, key = outgoing.view(replica.did), f"{replica.did} {skill}"
+        if payload is None or not has_calls or replica.needs_mail or outgoing.mail_until.get(key, 0) > time.monotonic():
+            view.mail_count += 1
+            try:
+                return replica, await by_mail(replica, left)
+            finally:
+                view.mail_count -= 1
+
+        def has_alternative(others: list[Replica] = replicas, own: Replica = replica) -> bool:
+            return any(one is not own and outgoing.view(one.did).state == "alive" for one in others)
+
+        attempt = Attempt(request, payload, ends_at, request.is_idempotent and replica.is_idempotent, has_alternative)
+        reply = await outgoing.attempt(view, attempt)
+        error = reply.get("error")
+        kind = error and error["kind"]
+        may_repeat = kind in NOT_STARTED or (kind == "unknown" and attempt.is_idempotent)
+        if error is None or not may_repeat or attempt.received > 0:
+            view.failures, view.failed_at = 0 if error is None else view.failures + 1, time.monotonic()
+            value = await unpack(connection.node, reply, replica.did)
+            if error is None:
+                return replica, value
+            interrupted = {"kind": "unknown", "message": "its process ended during the stream"}
+            raise failure_of(replica.name, skill, interrupted if kind in NOT_STARTED else error, value)
+        may_have_run |= kind == "unknown"
+        resends += kind in RESENT
+        if kind == "unsupported":
+            if len(outgoing.mail_until) >= REMEMBERED_MAX:
+                outgoing.mail_until.clear()
+            outgoing.mail_until[key] = time.monotonic() + MAIL_SECONDS
+        elif kind not in RESENT or resends > RESENDS_MAX:
+            tried[replica] = error
+            if kind == "invalid" and len(replicas) > 1:
+                on_skipped(replica, error["message"])
+
+
+def _summarize(request: Request, tried: dict[Replica, Message], has_waited: bool, may_have_run: bool) -> AmpError:
+    """It has the code of the most telling refusal, and names the others."""
+    (first, error), *rest = sorted(
+        tried.items(), key=lambda one: (one[1]["kind"] != "overloaded", (one[1]["kind"] in PASSING) != has_waited)
+    )
+    waited = f", and {request.seconds:g} s have passed" if has_waited else ""
+    message = "".join([error["message"], waited, *(f"; {one.name}: {why['message']}" for one, why in rest[:4])])
+    summary = failure_of(
+        first.name, request.skill, {"kind": "deadline" if has_waited else error["kind"], "message": message}
+    )
+    summary.facts["outcome"] = "unknown" if may_have_run else "not-started"
+    return summary

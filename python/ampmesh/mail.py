@@ -1,0 +1,110 @@
+"""A call as an `award` and its `result`: for `durable=True`, for nodes with gates, and between releases."""
+
+import asyncio
+import json
+import time
+from contextlib import suppress
+from typing import Any
+
+from .connection import Connection
+from .directory import Peer, list_agents
+from .values import encode, invalid, pack, to_json, unpack
+from .wire import CALL_MARK, AmpError, Content, Message, new_id, now_ms
+
+# A member that is offline for longer loses its part.
+LEASE_SECONDS = 5
+# As text, with its escapes, it stays below the 64 KiB of a message's string.
+INLINE_BYTES_MAX = 24 * 1024
+
+
+async def to_content(
+    connection: Connection, what: str, value: Any, reads_text: bool, error: Message | None = None
+) -> Any:
+    """A value that a message cannot hold exactly travels as JSON text, which only 0.6.0 and later read."""
+    payload = encode(what, value)
+    for path, kind in [] if reads_text else payload.get("types", []):
+        if kind != "date":
+            raise invalid(what, path, f"only a call to an agent of 0.6.0 or later can carry the type {kind}")
+    is_plain = "types" not in payload and error is None and isinstance(value, str | dict) and _fits_message(value, 0)
+    if not reads_text or (is_plain and len(to_json(payload)) < INLINE_BYTES_MAX):
+        return payload["value"]
+    packed = await pack(connection.node, payload, INLINE_BYTES_MAX)
+    return {CALL_MARK: to_json({**packed, **({"error": error} if error else {})})}
+
+
+def _fits_message(value: Any, depth: int) -> bool:
+    if isinstance(value, dict):
+        has_bad_key = any(
+            key in ("__proto__", "constructor", "prototype", CALL_MARK) or len(key) > 128 for key in value
+        )
+        return not has_bad_key and len(value) <= 1000 and _fits_message([*value, *value.values()], depth)
+    if isinstance(value, list | tuple):
+        return depth < 30 and len(value) < 2000 and all(_fits_message(one, depth + 1) for one in value)
+    if isinstance(value, str):
+        return value.isascii() or not any("\ud800" <= char <= "\udfff" for char in value)
+    return not isinstance(value, int | float) or abs(value) < 2**53
+
+
+async def from_content(connection: Connection, content: Content, sender: str) -> tuple[Any, Message | None]:
+    """The value, and the error whose data it is."""
+    if not isinstance(content, dict) or not isinstance(content.get(CALL_MARK), str):
+        return content, None
+    payload = json.loads(content[CALL_MARK])
+    return await unpack(connection.node, payload, sender), payload.get("error")
+
+
+async def request_task(
+    connection: Connection,
+    worker: Peer,
+    label: str,
+    content: Content,
+    seconds: float,
+    has_lease: bool = False,
+    facts: Message | None = None,
+) -> Any:
+    task, award, ms = new_id(), new_id(), round(1000 * seconds)
+    late = AmpError("AMP-1505", f"{worker.name} did not finish the task in time.", {"outcome": "unknown"})
+    if ms <= 0:
+        raise late
+
+    def is_end(one: Message) -> bool:
+        if one["type"] == "receipt":
+            return one["level"] == "dead" and award in one["ids"]
+        return one["type"] in ("result", "failure", "decline") and (one["from"], one["task"]) == (worker.did, task)
+
+    async def wait(inbox: asyncio.Queue[Message]) -> Message:
+        terms = {
+            "deadlineAt": now_ms() + ms,
+            "ttlMs": ms,
+            "ext": {"amp/skill": label, **({} if facts is None else {CALL_MARK: facts})},
+        }
+        await connection.send(type="award", id=award, to=worker.did, task=task, fencing=1, content=content, **terms)
+        seen_at = time.monotonic()
+        while time.monotonic() - seen_at < LEASE_SECONDS:
+            with suppress(asyncio.TimeoutError):
+                return await asyncio.wait_for(inbox.get(), 1)
+            if not has_lease or any(one["isOnline"] for one in await list_agents(connection, [worker.did])):
+                seen_at = time.monotonic()
+        raise AmpError("AMP-1408", f"{worker.name} went offline.")
+
+    with connection.inbox(is_end) as inbox:
+        try:
+            end = await asyncio.wait_for(wait(inbox), seconds)
+        except BaseException as error:
+            if not connection.reading.done():
+                connection.spawn(connection.send(type="cancel", to=worker.did, task=task))
+            if isinstance(error, asyncio.TimeoutError):
+                raise late from None
+            raise
+    if end["type"] == "result":
+        if end.get("ext", {}).get("work", {}).get("complete") is False:
+            raise AmpError("AMP-1407", f"{worker.name} ran out of budget.")
+        return end["content"]
+    if end["reason"] == "deadline":
+        raise late
+    code = "AMP-1408" if end["type"] == "receipt" else "AMP-1407"
+    raise AmpError(
+        code,
+        f"{worker.name} failed at the task: {end['reason']}.",
+        {"outcome": "failed" if end["type"] == "failure" else "not-started"},
+    )
