@@ -4,7 +4,7 @@ import { runBehaviourAgents } from '../../apps/host/run-agents.ts';
 import type { Behaviour, BehaviourContext, ThinkingContext } from '../../protocol/behaviour.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { RandomStream } from '../../sim/clock/random.ts';
-import { prepareQuestion, type SimModelService } from '../../sim/llm/index.ts';
+import { Sampler, type SimModelService } from '../../sim/llm/index.ts';
 import { loadBehaviour } from '../../sim/peers/load-behaviour.ts';
 import { randomOfAgent } from '../../sim/peers/peer-world.ts';
 import { answersOf, type PeersScenario, settingsOfAgents } from '../../sim/peers/peers-scenario.ts';
@@ -59,7 +59,10 @@ export async function runLiveAgents(
   const path = scenario.behaviour!;
   const { peers, phases, topology = { kind: 'all' } } = scenario;
   const settings = settingsOfAgents(scenario, seed);
-  const asking = { models: scenario.languageModels ?? {}, path: answersOf(scenario), seed, service };
+  const asking = {
+    sampler: new Sampler({ models: scenario.languageModels ?? {}, path: answersOf(scenario), seed }),
+    service,
+  };
   progress(`seed ${seed}: starting ${peers} nodes`);
   const mesh = await startScenarioMesh(scenario, seed);
   const end = new AbortController();
@@ -125,7 +128,11 @@ function beginLater(behaviour: Behaviour, begun: Promise<void>, delayMs: number)
   };
 }
 
-type Asking = Parameters<typeof prepareQuestion>[0] & { readonly service: SimModelService };
+interface Asking {
+  readonly sampler: Sampler;
+  readonly service: SimModelService;
+  readonly agent: number;
+}
 
 /**
  * The same behaviour with `ask`, and with the random numbers of its simulated twin: what then differs is due to the nodes.
@@ -144,7 +151,7 @@ function asInSimulation(behaviour: Behaviour, asking: Asking, random: RandomStre
         context.after(1, request);
       };
       asking.service
-        .ask(prepareQuestion(asking, model, prompt, system))
+        .ask(asking.sampler.prepare(asking.agent, model, prompt, system))
         .then(hear, (error) => hear({ error }));
       return request;
     },

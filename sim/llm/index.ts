@@ -7,11 +7,5 @@
 
 export { type CallModel, SimModelService } from './model-service.ts';
 export { modelsShape, type SimModelSettings } from './model-settings.ts';
-export {
-  CallFailure,
-  deriveSampleSeed,
-  prepareQuestion,
-  type SimThought,
-  Thinker,
-  toolsModel,
-} from './thinker.ts';
+export { deriveSampleSeed, Sampler } from './sampler.ts';
+export { CallFailure, type SimThought, Thinker, toolsModel } from './thinker.ts';

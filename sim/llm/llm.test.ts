@@ -3,7 +3,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
-import { idOf, recordAnswer } from '../../analysis/recording.ts';
+import { idOf, readAnswers, recordAnswer } from '../../analysis/recording.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { readProgram } from '../behaviour/index.ts';
 import { runPeers } from '../peers/index.ts';
@@ -12,7 +12,13 @@ import { describeBadResponses, describeReplay } from '../scenario/llm-responses.
 import { looksMax, RunThread } from '../scenario/run-thread.ts';
 import { describeLlms } from '../scenario/setup-sentences.ts';
 import { TeamHost } from '../teams/team-host.ts';
-import { type CallModel, SimModelService, type SimModelSettings, Thinker } from './index.ts';
+import {
+  type CallModel,
+  deriveSampleSeed,
+  SimModelService,
+  type SimModelSettings,
+  Thinker,
+} from './index.ts';
 import type { Asked, ThinkingLine } from './thread-channel.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-thinking-'));
@@ -108,6 +114,37 @@ test('above temperature 0, each agent of each run gets its own repeatable sample
   expect(new Set([...samples(1, 1), ...samples(1, 2)]).size).toBe(6);
   expect(samples(1, 1)).toEqual(samples(1, 1));
   expect(new Set([...samples(0, 1), ...samples(0, 2)]).size).toBe(1);
+});
+
+test('each call of an agent is a new sample, whose seed does not depend on its other calls', () => {
+  const seeds = (prompts: string) => {
+    const { thinker } = openThinker('none', 1);
+    return [...prompts].map((prompt) => thinker.ask(0, 'small', prompt).finish().text);
+  };
+  expect(new Set(seeds('aaabc')).size).toBe(5);
+  expect(seeds('baca').filter((_, at) => at % 2 === 1)).toEqual(seeds('aa'));
+});
+
+test('a recording of 0.5.0, with one seed for each agent, replays without a call, and the run notices it', () => {
+  const question = { model: 'small', temperature: 1, seed: deriveSampleSeed(1, 0), prompt: 'Why?' };
+  recordAnswer(join(folder, 'per-agent'), question, { text: 'old', tokenCount: 1 });
+  const { thinker, asked } = openThinker('per-agent', 1);
+  expect([1, 2].map(() => thinker.ask(0, 'small', 'Why?').finish().text)).toEqual(['old', 'old']);
+  expect([asked.size, thinker.hasSharedSamples]).toEqual([0, true]);
+});
+
+test('a recording is followed as it grows, and read again when it is replaced', () => {
+  const path = join(folder, 'growing');
+  const line = (text: string) => `${JSON.stringify({ question: { model: 'm', prompt: text }, text })}\n`;
+  const read = (content: string) => {
+    writeFileSync(path, content);
+    return [...readAnswers(path).values()].map(({ text }) => text);
+  };
+  expect(read(line('ä') + line('b').slice(0, 9))).toEqual(['ä']);
+  expect(read(line('ä') + line('b'))).toEqual(['ä', 'b']);
+  expect(read(line('c') + line('d') + line('e'))).toEqual(['c', 'd', 'e']);
+  expect(read(line('f'))).toEqual(['f']);
+  expect(() => read(`${line('f')}broken\n`)).toThrow(/growing:2/);
 });
 
 test('a released recording with one sample for all agents replays, and the run notices it', () => {

@@ -8,7 +8,7 @@ export interface SimModelSettings {
   readonly name: string;
   /** Where to read the API key: `env:NAME` or `file:PATH`. */
   readonly key?: string;
-  /** Above 0, each agent and each seed gets its own sample. Default 0. */
+  /** Above 0, each call is a new sample. Default 0. */
   readonly temperature?: number;
   /** Virtual time until the agent receives the response. Default 2,000. */
   readonly answerMs?: number;

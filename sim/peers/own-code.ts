@@ -231,7 +231,7 @@ export class OwnCode {
         isolated > 0 &&
         `The edge list ${topology.path} connects only ${peers - isolated} nodes, but \`peers\` is ${peers}. Agents without neighbours (${isolated}) count in all metrics. If that is not intended, remove \`peers\`.`,
       this.#thinker.hasSharedSamples &&
-        `Agents with the same prompt got the same LLM response, because ${answersOf(this.#scenario)} was recorded by an earlier version of ampmesh. For independent samples, name a new file under \`answers\`.`,
+        `LLM calls were not independent samples, because ${answersOf(this.#scenario)} was recorded by an earlier version of ampmesh. For independent samples, name a new file under \`answers\`.`,
     ].filter((note) => note !== false);
   }
 }
