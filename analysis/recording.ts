@@ -30,6 +30,8 @@ export interface RecordedAnswer {
   readonly tokenCount: number;
   /** The output tokens within `tokenCount`, if the server states them. */
   readonly writtenCount?: number | undefined;
+  /** The price of a million input and output tokens at the time of the call, if it was known. */
+  readonly price?: { readonly in: number; readonly out: number } | undefined;
   /** The response ended at a token limit. */
   readonly isCutOff?: boolean;
   /** Real duration of the call. Older recordings have none. */

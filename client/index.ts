@@ -169,6 +169,7 @@ export type {
 } from '../protocol/queue/task-record.ts';
 export type { Moderated, Quarantined } from '../protocol/space/moderation.ts';
 export type {
+  ChatMessage,
   EnvironmentContext,
   ObserverContext,
   ProgramContext,

@@ -25,6 +25,15 @@ export async function loadRules(path: NodeInit['rules']): Promise<LearningRules 
   return readLearningRules(exported, path);
 }
 
+/** Names the replaced rules and their module, for the node's status. */
+export function describeRules(rules: LearningRules | undefined, source: NodeInit['rules']): string {
+  const names = Object.entries(rules ?? {}).flatMap(([name, rule]) =>
+    rule === undefined ? [] : rule === 'off' ? `${name} off` : name,
+  );
+  if (names.length === 0) return 'default';
+  return `${names.join(', ')}${typeof source === 'string' ? ` (${source})` : ''}`;
+}
+
 /** Identifies the trace rule by its source and by some results, which also cover the constants that it uses. */
 export function digestSharedRules(rules: LearningRules | undefined): string | undefined {
   if (rules?.trace === undefined) return undefined;

@@ -28,7 +28,7 @@ import { createPageSessions } from './http/page-sessions.ts';
 import { createHttpApp, listen } from './http/server.ts';
 import { readTlsFiles } from './http/tls.ts';
 import { createModelService, readModelSettings } from './llm-scheduler/index.ts';
-import { digestSharedRules, loadRules, warnOfFirstFailure } from './load-rules.ts';
+import { describeRules, digestSharedRules, loadRules, warnOfFirstFailure } from './load-rules.ts';
 import { cardOf, createMaintenance, prepareMemory, sortFramesByMesh } from './maintenance/index.ts';
 import { createModelSharing } from './model-sharing/index.ts';
 import { ownDid } from './node-identity.ts';
@@ -353,7 +353,12 @@ async function startOn(
         'track-records': () => peer.learning.listTrackRecords(),
         agents: () =>
           views.agents().map((agent) => ({ ...agent, nodeName: mesh.nameOf(String(agent.node)) })),
-        status: () => ({ ...views.status(), ...maintenance.status(), embeddingSpace: embedder.space }),
+        status: () => ({
+          ...views.status(),
+          ...maintenance.status(),
+          embeddingSpace: embedder.space,
+          rules: describeRules(rules, init.rules),
+        }),
       },
       maintenance,
       events: peer.events,

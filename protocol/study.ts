@@ -90,6 +90,43 @@ export interface StepWorld<Agent = unknown> {
   remove(agent?: number | Agent): boolean;
 }
 
+/** An earlier turn of a chat with an LLM. */
+export interface ChatMessage {
+  readonly role: 'user' | 'assistant';
+  readonly content: string;
+}
+
+/** The settings of one LLM call in a stepped model. */
+export interface LlmOptions {
+  /** A name under `languageModels`. @default 'default', or the only one */
+  readonly model?: string;
+  readonly system?: string;
+  /** The turns before the prompt. The call does not change the list. */
+  readonly history?: readonly ChatMessage[];
+  /** The limit on the reply's tokens. */
+  readonly maxTokens?: number;
+  /** The agent to which the transcript assigns the call, or its index. @default the calling agent */
+  readonly agent?: unknown;
+}
+
+/** A zod schema. */
+export interface ZodLike<Value> {
+  safeParse(value: unknown): { readonly success: boolean; readonly data?: Value };
+  toJSONSchema(): unknown;
+}
+
+/** Calls an LLM. A typed reply that does not fit is sampled up to three times, and then the promise rejects. */
+export interface StepLlmCall {
+  <const Choice extends string | number | boolean>(
+    prompt: string,
+    options: LlmOptions & { readonly choices: readonly Choice[] },
+  ): Promise<Choice>;
+  <Value>(prompt: string, options: LlmOptions & { readonly schema: ZodLike<Value> }): Promise<Value>;
+  /** `schema` is a JSON Schema. */
+  (prompt: string, options: LlmOptions & { readonly schema: object }): Promise<unknown>;
+  (prompt: string, options?: LlmOptions): Promise<string>;
+}
+
 /** The argument of a stepped agent's handlers. It refers to the agent whose handler is running. */
 export interface StepContext<Agent = unknown>
   extends StepWorld<Agent>,
@@ -114,9 +151,16 @@ export interface StepContext<Agent = unknown>
   randomNeighbour(): number | undefined;
   /** Sends JSON data to the agent with the index `to`. */
   send(message: { readonly to: number; readonly content: unknown }): void;
+  /** Sends JSON data to each of {@link neighbours}. */
+  broadcast(content: unknown): void;
+  /** Needs `languageModels` in the scenario. After the `await`, the context refers to the same agent again. */
+  readonly llm: StepLlmCall;
 }
 
-/** An agent of a stepped model. Its other properties are the state that other agents can read. */
+/**
+ * An agent of a stepped model. Its other properties are the state that other agents can read. With `languageModels`, its
+ * handlers can be async.
+ */
 export interface StepAgent<Agent = unknown, Content = unknown> {
   start?(context: StepContext<Agent>): void;
   /** Called instead of `start` for an agent that `spawn` has created. */

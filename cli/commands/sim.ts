@@ -5,20 +5,22 @@ import { join } from 'node:path';
 import { type Command, Option } from 'commander';
 import { describeMachine } from '../../analysis/machine.ts';
 import { readProjectVersion } from '../../node/package-info.ts';
+import { countOf } from '../../protocol/count-of.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { mechanisms } from '../../sim/peers/scenario-rules.ts';
 import { listScenarios, openScenario } from '../../sim/scenario/built-in.ts';
 import { listUnknownMetrics } from '../../sim/scenario/caveats.ts';
 import { fingerprintCode } from '../../sim/scenario/code-version.ts';
 import { addReleasedNames, readAliased, resolveKeys } from '../../sim/scenario/deprecated-names.ts';
+import { estimateUsage } from '../../sim/scenario/estimate.ts';
 import { runExperiment } from '../../sim/scenario/experiment.ts';
-import { describeReplay } from '../../sim/scenario/llm-responses.ts';
+import { describeReplay, describeUsage } from '../../sim/scenario/llm-responses.ts';
 import { readRecord } from '../../sim/scenario/results-folder.ts';
-import type { RunTask } from '../../sim/scenario/run-task.ts';
+import { planRuns, type RunTask } from '../../sim/scenario/run-task.ts';
 import type { RunnerInit } from '../../sim/scenario/runner.ts';
 import { resolveScenario, type ScenarioFile } from '../../sim/scenario/scenario-file.ts';
 import { describePoint } from '../../sim/scenario/summary.ts';
-import { expandGrid, type Point } from '../../sim/scenario/sweep.ts';
+import { expandGrid, type Point, parseSeeds } from '../../sim/scenario/sweep.ts';
 import { exitCodes } from '../exit.ts';
 import { loadExtraCommand } from '../extra-command.ts';
 import { json, note, print, progress } from '../screen.ts';
@@ -42,6 +44,7 @@ interface RunFlags extends AblateFlags {
   readonly json?: boolean;
   readonly shard?: string;
   readonly live?: boolean;
+  readonly estimate?: boolean;
 }
 
 const addReplicate = await loadExtraCommand('replicate', 'sim/replications/command');
@@ -147,6 +150,13 @@ function addRuns(sim: Command): void {
       .action((scenario: string, { seed, ...flags }: RunFlags) =>
         runScenario(scenario, { ...flags, ...(seed !== undefined && { seeds: seed }) }, name),
       );
+    if (name !== 'ablate')
+      command.addOption(
+        new Option(
+          '--estimate',
+          'estimate the LLM calls, tokens and cost from a few real calls, and exit',
+        ).conflicts(['live', 'shard']),
+      );
     if (name === 'ablate')
       command
         .option(
@@ -204,6 +214,8 @@ async function runScenario(
   const file = { ...opened, sweep: {} };
   const code = fingerprintCode(file, grid);
   for (const warning of listUnknownMetrics(file, grid)) note(`Warning: ${warning}`);
+  if (flags.estimate === true)
+    return printEstimate(file, planRuns(file, grid, parseSeeds(seeds), code), flags);
   noteOtherCode(folder, code);
   const abort = new AbortController();
   const stop = () => abort.abort();
@@ -222,7 +234,9 @@ async function runScenario(
     ...(flags.shard === undefined ? {} : { shard: parseShard(flags.shard) }),
     signal: abort.signal,
     onMoved: note,
-    formatFilm: file.tree.entries.has('space') ? await prepareRecordings() : undefined,
+    formatFilm: ['space', 'languageModels'].some((key) => file.tree.entries.has(key))
+      ? await prepareRecordings()
+      : undefined,
     ...createProgress(file),
     manifest: {
       command: `ampmesh ${process.argv.slice(2).join(' ')}`,
@@ -241,6 +255,20 @@ async function runScenario(
     return;
   }
   conclude(results, folder, summary, flags.json === true);
+}
+
+async function printEstimate(file: ScenarioFile, tasks: readonly RunTask[], flags: RunFlags): Promise<void> {
+  const estimate = await estimateUsage(tasks, createModelCaller(file.path));
+  if (flags.json === true) return print(json(estimate));
+  const { runCount, isUpperBound, sampledCalls } = estimate;
+  print(
+    `Estimate for ${countOf(runCount, 'run')}: ${isUpperBound ? 'at most' : 'about'} ${describeUsage(estimate)}`,
+  );
+  note(
+    `It is based on ${countOf(sampledCalls, 'real call')}. One command makes at most \`callsMax\` calls to an LLM, by default 1,000.`,
+  );
+  if (isUpperBound)
+    note('`until` can end the runs much earlier. To see when, run a few seeds, which the sweep reuses.');
 }
 
 function hasOwnCode(file: ScenarioFile, point: Point): boolean {

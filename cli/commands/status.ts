@@ -22,6 +22,8 @@ interface NodeStatus {
   readonly mesh: string;
   readonly release: string;
   readonly peerCount: number;
+  /** Nodes up to 0.5.0 do not state them. */
+  readonly rules?: string;
   readonly problems?: readonly Problem[];
 }
 
@@ -69,7 +71,8 @@ async function showNode(flags: NodeChoice): Promise<void> {
 
 function printService({ node, parts, release }: ServiceStatus, status: NodeStatus | undefined): void {
   const summary =
-    status && `mesh "${status.mesh}", connected to ${countOf(status.peerCount, 'other machine')}`;
+    status &&
+    `mesh "${status.mesh}", connected to ${countOf(status.peerCount, 'other machine')}${(status.rules ?? 'default') === 'default' ? '' : `, rules: ${status.rules}`}`;
   const target =
     status === undefined
       ? ''

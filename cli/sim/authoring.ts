@@ -1,6 +1,6 @@
 /** `ampmesh sim validate|new|replay|shrink`: write a scenario, and find out what went wrong in one run of it. */
 
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { countOf } from '../../protocol/count-of.ts';
 import { openScenario } from '../../sim/scenario/built-in.ts';
 import { listUnknownMetrics } from '../../sim/scenario/caveats.ts';
@@ -10,7 +10,7 @@ import { exitCodes } from '../exit.ts';
 import { block, json, note, print, progress, shellWord } from '../screen.ts';
 import { copyExamples } from './copy-examples.ts';
 import { collect, onePoint } from './grid-flags.ts';
-import { writeNewSwarm } from './new-swarm.ts';
+import { templates, writeNewSwarm } from './new-swarm.ts';
 import { replaySeed } from './replay-seed.ts';
 import { shrinkSeed } from './shrink-seed.ts';
 
@@ -33,13 +33,28 @@ export function addAuthoring(sim: Command): void {
     .command('new')
     .argument('<name>', 'name of the new scenario')
     .summary('write a starter scenario and the code for its agents')
-    .addHelpText('before', 'Examples:\n  ampmesh sim new my-swarm && ampmesh sim sweep my-swarm.yaml\n')
-    .action((name: string) => {
-      for (const path of writeNewSwarm(name)) print(path);
+    .addHelpText(
+      'before',
+      'Examples:\n  ampmesh sim new my-swarm && ampmesh sim sweep my-swarm.yaml\n  ampmesh sim new my-society --template steps\n',
+    )
+    .addOption(
+      new Option(
+        '--template <form>',
+        'steps: LLM agents in rounds on a graph. agents: defineAgent on full nodes. behaviour: event handlers',
+      )
+        .choices(Object.keys(templates))
+        .default('behaviour'),
+    )
+    .action((name: string, { template }: { template: keyof typeof templates }) => {
+      for (const path of writeNewSwarm(name, template)) print(path);
       note(
         `Now: ampmesh sim sweep ${shellWord(`${name}.yaml`)}`,
         `See one run: ampmesh sim watch ${shellWord(`${name}.yaml`)}`,
-        `Then, on real nodes: ampmesh agent run ${shellWord(`${name}.ts`)} --count 4`,
+        {
+          steps: `It needs an LLM: set url and llm in ${name}.yaml. Add --estimate to see the tokens first.`,
+          agents: `Then, on real nodes: ampmesh agent dev ${name}.ts`,
+          behaviour: `Then, on real nodes: ampmesh agent run ${name}.ts --count 4`,
+        }[template],
       );
     });
   sim

@@ -2,30 +2,48 @@
 import { dirname } from 'node:path';
 import type { RecordedAnswer, RecordedQuestion } from '../../analysis/recording.ts';
 import { errorTextOf } from '../../apps/jobs/job/index.ts';
-import type { Model } from '../../apps/llm/agent/index.ts';
+import type { ModelOption } from '../../apps/llm/agent/index.ts';
+import { meshUrl } from '../../apps/llm/agent-file/agent-fields.ts';
+import { findLocalAccess } from '../../apps/llm/agent-file/local-model.ts';
 import { listModels, openSecrets, readAgentFile } from '../../apps/llm/agent-file/read-agent-file.ts';
+import { lookUpModel } from '../../apps/llm/providers/catalogue.ts';
+import { openMeshModel } from '../../apps/llm/providers/mesh-model.ts';
 import { openModel } from '../../apps/llm/providers/open-model.ts';
 import { openFileTools } from '../../apps/llm/tools/file-tools.ts';
+import { meshModelPrefix } from '../../protocol/shared-models.ts';
 import { type CallModel, type SimModelSettings, toolsModel } from '../../sim/llm/index.ts';
+
+type OpenedModel = Pick<ModelOption, 'call' | 'price'>;
 
 /** The same defaults as in an agent file. */
 const defaults = { silence: 120, window: 8_192 };
 
 /** @param scenario the file that errors about keys name, and from which paths to keys start */
 export function createModelCaller(scenario: string): CallModel {
-  const models = new Map<string, Promise<Model>>();
+  const models = new Map<string, Promise<OpenedModel>>();
   const toolboxes = new Map<string, ReturnType<typeof openFileTools>>();
   const { signal } = new AbortController();
 
-  function open({ url, name, key, agentFile }: SimModelSettings): Promise<Model> {
+  async function open({ url, name, key, agentFile }: SimModelSettings): Promise<OpenedModel> {
+    if (url === undefined)
+      return openMeshModel(
+        { url: meshUrl, name: name.slice(meshModelPrefix.length), ...defaults },
+        findLocalAccess,
+      );
     const secrets = openSecrets(agentFile ?? scenario);
-    if (agentFile === undefined) return openModel({ url, name, ...defaults }, secrets.read(key));
+    if (agentFile === undefined)
+      return {
+        call: await openModel({ url, name, ...defaults }, secrets.read(key)),
+        ...(await lookUpModel(url, name)),
+      };
     const choice = listModels(readAgentFile(agentFile)).find((one) => one.url === url && one.name === name)!;
     const headers = Object.entries(choice.headers ?? {}).map(([header, value]) => [
       header,
       secrets.read(value) ?? value,
     ]);
-    return openModel({ ...choice, headers: Object.fromEntries(headers) }, secrets.read(choice.key));
+    return {
+      call: await openModel({ ...choice, headers: Object.fromEntries(headers) }, secrets.read(choice.key)),
+    };
   }
 
   /** Lists the file's tools, or calls one. A tool's failure is a result, as on a real node. */
@@ -51,7 +69,9 @@ export function createModelCaller(scenario: string): CallModel {
       ...(temperature !== undefined && { temperature }),
       ...(seed !== undefined && { seed }),
     };
-    return (await models.get(named)!)({ ...more, ...sampling, system, prompt, signal });
+    const model = await models.get(named)!;
+    const answer = await model.call({ ...more, ...sampling, system, prompt, signal });
+    return { ...answer, ...(model.price && { price: model.price }) };
   };
   call.close = async () => {
     const opened = await Promise.allSettled(toolboxes.values());

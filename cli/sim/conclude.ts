@@ -7,6 +7,7 @@ import { answerStudyQuestion } from '../../sim/scenario/answer.ts';
 import { isAllRefused, listCaveats } from '../../sim/scenario/caveats.ts';
 import { thresholdFailedStatus } from '../../sim/scenario/experiment.ts';
 import { describeFits } from '../../sim/scenario/figures.ts';
+import { describeUsage, findUsage } from '../../sim/scenario/llm-responses.ts';
 import { listModes } from '../../sim/scenario/methods.ts';
 import type { OpenedResults } from '../../sim/scenario/results-folder.ts';
 import type { RunTask } from '../../sim/scenario/run-task.ts';
@@ -32,11 +33,18 @@ export function conclude(results: OpenedResults, folder: string, summary: Summar
   // The first warning then explains every number in the summary.
   if (isAllRefused(results.runs)) note(warnings.shift()!);
   const ablation = findAblation(results.record.about, summary, results.runs);
+  const llmUsage = findUsage(results.runs);
   if (isJson)
     print(
-      json({ ...withReleasedNames(summary), folder, ...(ablation && { ablation: ablation.comparisons }) }),
+      json({
+        ...withReleasedNames(summary),
+        folder,
+        llmUsage,
+        ...(ablation && { ablation: ablation.comparisons }),
+      }),
     );
   else print(block(renderSummary(results, summary, ablation).join('\n')));
+  if (llmUsage) note(`LLM usage: ${describeUsage(llmUsage)} Transcript: ${join(folder, 'calls.jsonl')}`);
   note(`Report: ${join(folder, 'report.html')}`);
   for (const warning of warnings) note(warning);
   if (!summary.thresholds.every(({ ok }) => ok)) process.exitCode = thresholdFailedStatus;

@@ -1,17 +1,27 @@
 /** The scenario and behaviour that `ampmesh sim new` writes. */
 import { existsSync, writeFileSync } from 'node:fs';
 import { AmpError } from '../../protocol/errors.ts';
+import { agentsTemplate, stepsTemplate } from './templates.ts';
+
+export const templates = {
+  steps: stepsTemplate,
+  agents: agentsTemplate,
+  behaviour: { scenario: scenarioOf, code: behaviourOf },
+};
 
 /** Write `<name>.yaml` and `<name>.ts` here. @throws AmpError AMP-1502 for a bad name or files that exist */
-export function writeNewSwarm(name: string): readonly string[] {
+export function writeNewSwarm(
+  name: string,
+  template: keyof typeof templates = 'behaviour',
+): readonly string[] {
   if (!/^[a-z][a-z0-9-]{0,62}$/.test(name))
     throw new AmpError(
       'AMP-1502',
       `"${name}" is not a valid name; write lower-case letters, digits and dashes.`,
     );
   const files = [
-    [`${name}.yaml`, scenarioOf(name)],
-    [`${name}.ts`, behaviourOf(name)],
+    [`${name}.yaml`, templates[template].scenario(name)],
+    [`${name}.ts`, templates[template].code(name)],
   ] as const;
   const taken = files.find(([path]) => existsSync(path));
   if (taken !== undefined) throw new AmpError('AMP-1502', `${taken[0]} exists already.`, { path: taken[0] });

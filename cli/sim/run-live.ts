@@ -271,6 +271,8 @@ function describeBeside(found: SampleComparison | undefined): string {
   const [own, apart, low, high] = [mean, difference, interval.low, interval.high].map((value) =>
     Number(value.toPrecision(3)),
   );
+  if (pairCount < 2)
+    return `; simulated ${own}: a difference of ${apart} (one seed, so there is no interval)`;
   const verdict = isClear ? 'a clear difference' : 'no clear difference';
   return `; simulated ${own}: ${verdict}, ${apart} [${low}, ${high}]; equal in ${equalCount} of ${countOf(pairCount, 'seed')}`;
 }

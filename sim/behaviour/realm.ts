@@ -179,9 +179,14 @@ function performNow(module: FreshModule, index: number, name: string, call: () =
 }
 
 /** Returns a handler's answer unless it is a promise, because code after an `await` would never run. */
-export function rejectPromise(module: FreshModule, index: number, name: string, answer: unknown): unknown {
+export function rejectPromise(
+  module: FreshModule,
+  index: number,
+  name: string,
+  answer: unknown,
+  advice = 'the handlers of a behaviour must be synchronous. Results arrive later, as messages',
+): unknown {
   if (typeof answer !== 'object' || answer === null || !('then' in answer)) return answer;
-  const advice = 'the handlers of a behaviour must be synchronous. Results arrive later, as messages';
   const whose = index === noAgent ? '' : ` of a${index}`;
   throw new AmpError('AMP-1907', `\`${name}\`${whose} in ${module.path} is async, but ${advice}.`, {
     agent: index,

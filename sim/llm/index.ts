@@ -6,6 +6,7 @@
  */
 
 export { type CallModel, SimModelService } from './model-service.ts';
-export { modelsShape, type SimModelSettings } from './model-settings.ts';
+export { type CallUsage, modelsShape, type SimModelSettings } from './model-settings.ts';
 export { deriveSampleSeed, Sampler } from './sampler.ts';
 export { CallFailure, type SimThought, Thinker, toolsModel } from './thinker.ts';
+export { measureCall, type TranscriptCall } from './transcript.ts';

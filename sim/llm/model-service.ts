@@ -23,6 +23,9 @@ export interface CallModel {
 /** Delays between retries, the same as for YAML agents. */
 const pausesMs = [1_000, 2_000, 4_000];
 
+/** The mesh queues calls for the free slots of all its servers, so it gets enough to fill a lab's machines. */
+const sharedCallsAtOnce = 64;
+
 export class SimModelService {
   readonly #call: CallModel;
   /** Calls in flight, by file and request id. A failed call is removed, so that the next run retries it. */
@@ -83,7 +86,7 @@ export class SimModelService {
   }
 
   #spend({ url, name, callsMax = 1_000 }: SimModelSettings): void {
-    const server = `${name} at ${url}`;
+    const server = `${name} at ${url ?? 'the mesh'}`;
     const count = this.#callCounts.get(server) ?? 0;
     if (count >= callsMax) {
       const what = `The model ${server} was called ${callsMax} times, which is the limit that \`callsMax\` sets. Repeat the command to continue from the recorded answers.`;
@@ -92,7 +95,11 @@ export class SimModelService {
     this.#callCounts.set(server, count + 1);
   }
 
-  #policyOf({ url, name, callsAtOnce = 4 }: SimModelSettings): IPolicy {
+  #policyOf({
+    url,
+    name,
+    callsAtOnce = url === undefined ? sharedCallsAtOnce : 4,
+  }: SimModelSettings): IPolicy {
     const server = `${name} at ${url}`;
     const known = this.#policies.get(server) ?? createPolicy(callsAtOnce);
     this.#policies.set(server, known);

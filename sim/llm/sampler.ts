@@ -51,7 +51,7 @@ export class Sampler {
       temperature,
       ...(system !== '' && { system }),
       prompt,
-      ...(more && { more }),
+      ...(more && Object.keys(more).length > 0 && { more }),
     };
     if (temperature === 0) return this.draw(settings, plain);
     // Before 0.3.0, all agents of a run shared the run's seed.

@@ -2,9 +2,10 @@
 
 import type { RecordedAnswer, RecordedQuestion } from '../../analysis/recording.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import type { SimModelSettings, UsedLlm, UsedResponses } from './model-settings.ts';
+import type { CallUsage, SimModelSettings, UsedLlm, UsedResponses } from './model-settings.ts';
 import { Sampler, type SamplerInit } from './sampler.ts';
 import { type Asked, ownLine, type ThinkingLine } from './thread-channel.ts';
+import { type CallTime, describeCall, type TranscriptCall } from './transcript.ts';
 
 export interface ThinkerInit extends SamplerInit {
   /** @default this thread's channel */
@@ -17,6 +18,10 @@ export interface SimThought {
   readonly request: string;
   /** Virtual time until the agent receives the response. */
   readonly answerMs: number;
+  /** Whether the same request would get another response. */
+  readonly isSampled: boolean;
+  /** Adds to the call's line in the transcript, after {@link finish}. */
+  annotate(facts: Pick<TranscriptCall, 'isValid' | 'value'>): void;
   /** Waits for the model, in real time. @throws CallFailure when there is no answer */
   finish(): RecordedAnswer;
 }
@@ -30,6 +35,10 @@ export const toolsModel = '(tools)';
 const answerMsDefault = 2_000;
 
 export class Thinker {
+  /** The LLM calls, in the order in which agents received their responses. */
+  readonly transcript: TranscriptCall[] = [];
+  /** The clock of the transcript. */
+  now: () => CallTime = () => ({});
   readonly #init: ThinkerInit;
   readonly #line: ThinkingLine | undefined;
   readonly #asked = new Set<string>();
@@ -38,6 +47,7 @@ export class Thinker {
   #count = 0;
   readonly #llms = new Map<string, UsedLlm>();
   readonly #states = new Map<string, UsedResponses['states'][string]>();
+  readonly #usage = new Map<string, CallUsage>();
 
   constructor(init: ThinkerInit) {
     this.#init = init;
@@ -62,7 +72,11 @@ export class Thinker {
   /** `undefined` if the run has used no LLM response. */
   get responses(): UsedResponses | undefined {
     if (this.#states.size === 0) return undefined;
-    return { path: this.#init.path, states: Object.fromEntries(this.#states) };
+    return {
+      path: this.#init.path,
+      states: Object.fromEntries(this.#states),
+      usage: Object.fromEntries(this.#usage),
+    };
   }
 
   /** @throws AmpError AMP-1907 if the scenario does not define the model */
@@ -71,16 +85,22 @@ export class Thinker {
   }
 
   /** Starts a call without waiting for it. @throws AmpError AMP-1907 if the scenario does not define the model */
-  ask(agent: number, model: string, prompt: string, system?: string): SimThought {
-    return this.#start(this.#sampler.prepare(agent, model, prompt, system));
+  ask(
+    agent: number,
+    model: string,
+    prompt: string,
+    system?: string,
+    more?: RecordedQuestion['more'],
+  ): SimThought {
+    return this.#start(agent, this.#sampler.prepare(agent, model, prompt, system, more));
   }
 
   /** Starts a call for an agent of a team. */
-  askAs(settings: SimModelSettings, question: RecordedQuestion): SimThought {
-    return this.#start(this.#sampler.draw(settings, question));
+  askAs(settings: SimModelSettings, question: RecordedQuestion, member = 0): SimThought {
+    return this.#start(member, this.#sampler.draw(settings, question));
   }
 
-  #start(asked: Asked): SimThought {
+  #start(agent: number, asked: Asked): SimThought {
     const { id, settings } = asked;
     const { name, answerMs = answerMsDefault } = settings;
     const { temperature } = asked.question;
@@ -91,13 +111,22 @@ export class Thinker {
       this.#asked.add(id);
       this.#line?.ask(asked);
     }
+    const time = this.now();
+    let call: TranscriptCall | undefined;
     return {
       request: `thought-${++this.#count}`,
       answerMs,
+      isSampled: asked.question.seed !== undefined,
+      annotate: (facts) => void Object.assign(call!, facts),
       finish: () => {
         this.#used.add(id);
         const answer = kept ?? this.#await(id, name);
-        if (name !== toolsModel) this.#states.set(id, stateOf(answer));
+        if (name === toolsModel || call !== undefined) return answer;
+        call = describeCall(agent, time, asked, answer);
+        const { tokens, inputTokens, outputTokens, cost } = call;
+        this.transcript.push(call);
+        this.#states.set(id, stateOf(answer));
+        this.#usage.set(id, { tokens, inputTokens, outputTokens, cost });
         return answer;
       },
     };

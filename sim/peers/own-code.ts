@@ -79,7 +79,10 @@ export class OwnCode {
         neighbours: this.#neighbours,
         figures: this.figures,
         random: this.#random.split('steps'),
+        thinker: scenario.languageModels && this.#thinker,
       });
+    const state = this.#scheduler?.state;
+    if (state !== undefined) this.#thinker.now = () => ({ step: state.step });
   }
 
   describeAgents() {
@@ -95,6 +98,7 @@ export class OwnCode {
   /** Call before the first node boots. Returns a function that starts the user's code on a booted node. */
   enter(world: PeerWorld, witness: Witness): (place: number) => void {
     if (this.#realm === undefined) {
+      this.#timeCalls(world.kernel);
       const host = new ProgramHost(this.#module, world, witness);
       this.#host = host;
       const team = this.#team?.createBridge(host.loop, () => world.nowMs);
@@ -106,6 +110,7 @@ export class OwnCode {
 
   makeEnvironment(kernel: SimKernel, isOver: () => boolean): void {
     if (this.#scheduler !== undefined) return;
+    this.#timeCalls(kernel);
     const random = this.#random.split('environment');
     const every = (intervalMs: number, change: () => void): void => {
       kernel.schedule(kernel.nowMs() + intervalMs, () => {
@@ -116,6 +121,11 @@ export class OwnCode {
     };
     const { peers: agentCount, settings = {} } = this.#scenario;
     this.#realm?.makeEnvironment({ agentCount, settings, random: () => random.unit(), every });
+  }
+
+  #timeCalls(kernel: SimKernel): void {
+    const startMs = kernel.nowMs();
+    this.#thinker.now = () => ({ atMs: kernel.nowMs() - startMs });
   }
 
   /** Runs a stepped model to its end. @param clock omitted in the stepped mode */
@@ -190,7 +200,7 @@ export class OwnCode {
       ...(own.refused && { refused: { ...own.refused, isNoneAccepted: acceptedCount === 0 } }),
       ...(this.#thinker.llms.length > 0 && { llms: this.#thinker.llms }),
       ...(this.#rows && { agentRows: this.#rows.csv }),
-      ...(responses && { responses }),
+      ...(responses && { responses, calls: this.#thinker.transcript }),
       ...(team && { cases: team.cases, series: team.series, agentFiles: team.agentFiles }),
       ...(Object.keys(trends).length > 0 && { trends }),
       ...(this.#neighbours && describeGraph(this.#neighbours)),

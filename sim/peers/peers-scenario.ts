@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import type { IndexChoice } from '../../node/runtime/discovery/index.ts';
 import type { BehaviourSettings } from '../../protocol/behaviour.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { meshModelPrefix } from '../../protocol/shared-models.ts';
 import {
   type BehaviourProgram,
   FreshModule,
@@ -256,6 +257,19 @@ export const checkPeers: NonNullable<ScenarioModel['check']> = (settings, fail) 
   loadScenarioRules(scenario);
   if (Object.keys(teamKeys).some((key) => key in settings)) return checkTeam(scenario, fail);
   const { program, behaviour = program, until } = scenario;
+  for (const [key, { url, name }] of Object.entries(scenario.languageModels ?? {}))
+    if (url === undefined && !name.startsWith(meshModelPrefix))
+      fail(
+        'languageModels',
+        `the LLM ${key} has no \`url\``,
+        `Add its server, or write \`name: mesh/${name}\` for a shared model.`,
+      );
+  if (behaviour?.endsWith('.py'))
+    fail(
+      program === undefined ? 'behaviour' : 'program',
+      `${behaviour} is a Python file, and the simulator runs only TypeScript and JavaScript`,
+      'Run Python agents on real nodes with `ampmesh agent dev`, or test them as docs/write-agents.md shows.',
+    );
   if (typeof until === 'object' && (until.atLeast ?? until.atMost) === undefined)
     fail('until', '`until` has no lower or upper bound', 'Add `atLeast` or `atMost`.');
   const unfit = program === undefined ? undefined : behaviourKeys.find((key) => key in settings);

@@ -39,12 +39,24 @@ export function findAblation(
   };
 }
 
+/** The headline: the largest difference in the first metric, with the sign that the table has. */
+export function answerAblation({ metrics: [metric], comparisons }: Ablation): string {
+  const [largest] = comparisons
+    .filter((one) => one.metric === metric)
+    .sort((a, b) => Math.abs(b.difference) - Math.abs(a.difference));
+  if (largest === undefined) return '';
+  const { difference, interval, otherPoint, isClear } = largest;
+  if (difference === 0) return `No variant changes the mean of ${metric}.`;
+  return `${metric} changes most with ${otherPoint?.variant}: ${difference > 0 ? '+' : ''}${show(difference)}${range(interval)} against the baseline${isClear ? '' : ', which may be noise'}.`;
+}
+
+const show = (value: number) =>
+  String(Math.abs(value) >= 1_000 ? Math.round(value) : Number(value.toFixed(3)));
+const range = (interval: Interval) =>
+  hasWidth(interval) ? ` [${show(interval.low)}, ${show(interval.high)}]` : '';
+
 /** One table for each metric, whose first row is the head, and the sentences that explain them. */
 export function describeAblation({ metrics, points, comparisons, unchanged }: Ablation) {
-  const show = (value: number) =>
-    String(Math.abs(value) >= 1_000 ? Math.round(value) : Number(value.toFixed(3)));
-  const range = (interval: Interval) =>
-    hasWidth(interval) ? ` [${show(interval.low)}, ${show(interval.high)}]` : '';
   const seedCount = Math.min(...points.map(({ seeds }) => seeds.length));
   const tables = metrics.map((metric) => [
     [metric, 'mean', 'minus baseline', 'test'],

@@ -14,6 +14,7 @@ export const outputFiles = [
   'metrics.csv',
   'answers.jsonl',
   'agents.csv',
+  'calls.jsonl',
   'junit.xml',
   'report.html',
   'resolved.json',

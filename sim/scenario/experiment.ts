@@ -10,6 +10,7 @@ import { fingerprintCode } from './code-version.ts';
 import { resolveKeys } from './deprecated-names.ts';
 import { keepEarlierResults, keepStaleFigures, type OnMoved, type outputFiles } from './earlier-results.ts';
 import { drawFigures } from './figures.ts';
+import { findUsage } from './llm-responses.ts';
 import { listSettings } from './methods.ts';
 import { chooseRecorded, type FormatFilm, formatRecordings } from './recordings.ts';
 import { formatReport } from './report.ts';
@@ -122,6 +123,22 @@ function writeAgentRows(folder: string, runs: readonly FinishedRun[]): void {
   }
 }
 
+/** Joins the runs' transcripts, one run at a time. A parameter with the name of a column gets the prefix `parameter.`. */
+function writeCalls(folder: string, runs: readonly FinishedRun[]): void {
+  const store = new RunStore(folder);
+  for (const [at, { task }] of runs.entries()) {
+    const lines = store.readCalls(task).map((line) => {
+      const call = { run: task.index, seed: task.seed, ...JSON.parse(line) };
+      const point = Object.entries(task.point).map(([name, value]) => [
+        name in call || name === 'value' ? `parameter.${name}` : name,
+        value,
+      ]);
+      return `${JSON.stringify({ ...call, ...Object.fromEntries(point) })}\n`;
+    });
+    writeFileSync(join(folder, 'calls.jsonl'), lines.join(''), { flag: at === 0 ? 'w' : 'a' });
+  }
+}
+
 /** Write table, summary, test report and page of finished runs. */
 export function writeResults(
   { record, runs, failed }: OpenedResults,
@@ -141,6 +158,7 @@ export function writeResults(
   );
   if (answers.length > 0) write('answers.jsonl', answers.join(''));
   if ('rows' in settings) writeAgentRows(folder, runs);
+  if (findUsage(runs) !== undefined) writeCalls(folder, runs);
   write('junit.xml', formatJunit(summary));
   const figures = drawFigures(about, summary, runs);
   const tasks = [...runs, ...failed].map(({ task }) => task);

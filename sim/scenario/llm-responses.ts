@@ -1,8 +1,44 @@
-/** Describes the LLM responses of an experiment: how many were replayed, and how many were cut off or empty. */
+/** Describes the LLM responses of an experiment: their tokens and cost, and how many were replayed, cut off or empty. */
 import { countOf } from '../../protocol/count-of.ts';
+import type { CallUsage } from '../llm/index.ts';
 import type { RunResult } from './model.ts';
 
 type Runs = readonly { readonly result: Pick<RunResult, 'responses'> }[];
+
+export interface LlmUsage extends CallUsage {
+  readonly calls: number;
+}
+
+/** The usage of an experiment's distinct calls, whether they were new or replayed. `undefined` if it has none. */
+export function findUsage(runs: Runs): LlmUsage | undefined {
+  const calls = new Map(runs.flatMap(({ result }) => Object.entries(result.responses?.usage ?? {})));
+  return calls.size === 0 ? undefined : sumUsage([...calls.values()]);
+}
+
+/** The cost is `null` unless every call has one. */
+export function sumUsage(calls: readonly CallUsage[]): LlmUsage {
+  const sum = (name: keyof CallUsage) => calls.reduce((total, call) => total + (call[name] ?? 0), 0);
+  return {
+    calls: calls.length,
+    tokens: sum('tokens'),
+    inputTokens: sum('inputTokens'),
+    outputTokens: sum('outputTokens'),
+    cost: calls.some(({ cost }) => cost === null) ? null : sum('cost'),
+  };
+}
+
+export function describeUsage({ calls, tokens, inputTokens, outputTokens, cost }: LlmUsage): string {
+  const show = (count: number) => count.toLocaleString('en-US');
+  const used =
+    tokens === 0 && calls > 0
+      ? 'with no token counts from the server'
+      : `${show(tokens)} tokens (${show(inputTokens)} in, ${show(outputTokens)} out)`;
+  const money =
+    cost === null
+      ? 'For the cost, give each LLM a `price`.'
+      : `Cost: $${cost >= 1 ? cost.toFixed(2) : Number(cost.toPrecision(2))}.`;
+  return `${show(calls)} distinct call${calls === 1 ? '' : 's'}, ${used}. ${money}`;
+}
 
 /**
  * Returns one sentence per recording. The counts differ between repetitions, so they must stay out of the results.
@@ -26,7 +62,7 @@ export function describeBadResponses(runs: Runs): readonly string[] {
     return [
       warn(
         'cut-off',
-        `cut off at a token limit, which can lower accuracy. Raise \`maxTokens\` in the agent file. If the limit is the server's, raise it there and delete ${path}, or later runs replay these responses.`,
+        `cut off at a token limit, which can lower accuracy. Raise \`maxTokens\` in the call or the agent file. If the limit is the server's, raise it there and delete ${path}, or later runs replay these responses.`,
       ),
       warn(
         'empty',

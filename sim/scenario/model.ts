@@ -1,6 +1,7 @@
 /** The interface of a scenario model: its configuration keys, its metrics, and how it runs. */
 import type { BehaviourProgram, Outside } from '../behaviour/index.ts';
 import type { UsedLlm, UsedResponses } from '../llm/model-settings.ts';
+import type { TranscriptCall } from '../llm/transcript.ts';
 import type { FilmPart } from '../watch/film.ts';
 import type { Field } from './shape.ts';
 
@@ -46,6 +47,8 @@ export interface RunResult {
   /** The LLMs that agents called. */
   readonly llms?: readonly UsedLlm[];
   readonly responses?: UsedResponses;
+  /** The transcript. It is stored in a file of its own. */
+  readonly calls?: readonly TranscriptCall[];
   /** Hashes of the run's external inputs. The result is valid only while they are unchanged. */
   readonly outside?: Outside;
 }

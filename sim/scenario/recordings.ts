@@ -1,4 +1,4 @@
-/** The recordings in a report: a few runs of a model with a space, each in the player of `sim watch`. */
+/** The recordings in a report: a few runs of a stepped model with a space or LLMs, each in the player of `sim watch`. */
 import { escapeHtml } from '../../analysis/chart.ts';
 import type { FilmPart } from '../watch/index.ts';
 import type { RunStore } from './run-store.ts';
@@ -13,7 +13,10 @@ const recordingsMax = 4;
 /** Chooses the first seed of up to four grid points, evenly spaced from the first to the last. */
 export function chooseRecorded(tasks: readonly RunTask[]): readonly RunTask[] {
   const spatial = tasks
-    .filter(({ model, settings }) => model === 'peers' && 'space' in settings)
+    .filter(
+      ({ model, settings }) =>
+        model === 'peers' && 'steps' in settings && ('space' in settings || 'languageModels' in settings),
+    )
     .sort((a, b) => a.index - b.index);
   const firsts = spatial.filter(({ seed }) => seed === spatial[0]!.seed);
   if (firsts.length <= recordingsMax) return firsts;

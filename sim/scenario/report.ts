@@ -4,11 +4,12 @@
  */
 
 import { escapeHtml, showNumber } from '../../analysis/chart.ts';
-import { type Ablation, describeAblation, findAblation } from './ablation.ts';
+import { type Ablation, answerAblation, describeAblation, findAblation } from './ablation.ts';
 import { answerStudyQuestion } from './answer.ts';
 import { listCaveats } from './caveats.ts';
 import { findInteractions } from './contrasts.ts';
 import type { Figure } from './figures.ts';
+import { describeUsage, findUsage } from './llm-responses.ts';
 import { describeCitation, describeIntervals, describeMethods, listModes } from './methods.ts';
 import type { ExperimentRecord } from './results-folder.ts';
 import { edgesFileOf, eventsFileOf, runFileOf } from './run-store.ts';
@@ -35,6 +36,7 @@ export function formatReport(
 ): string {
   const { about: file } = record;
   const title = escapeHtml(summary.scenario);
+  const ablation = findAblation(file, summary, runs);
   const verdict = !summary.ok ? 'FAIL' : summary.thresholds.length === 0 ? '' : 'PASS';
   return `<!doctype html>
 <html lang="en">
@@ -50,8 +52,8 @@ export function formatReport(
 ${formatFailed(summary)}${listCaveats(file, runs)
   .map((words) => `<p class="caveat"><strong>Warning:</strong> ${formatText(words)}</p>`)
   .join('')}
-<p class="answer">${escapeHtml(answerStudyQuestion(file, runs))}</p>
-${formatThresholds(summary)}${formatAblation(findAblation(file, summary, runs))}
+<p class="answer">${escapeHtml(ablation ? answerAblation(ablation) : answerStudyQuestion(file, runs))}</p>
+${formatThresholds(summary)}${formatAblation(ablation)}${formatUsage(runs)}
 <h2>Figures</h2>
 ${figures.map(formatFigure).join('\n')}${recordings}
 <h2>Tables</h2>
@@ -98,6 +100,12 @@ svg text{font:12px system-ui,sans-serif}svg text.on{fill:#fff;font-size:12px}.to
 /** Escapes a sentence that was written for the terminal, and shows its backticked parts as code. */
 function formatText(text: string): string {
   return escapeHtml(text).replace(/`([^`]+)`/g, '<code>$1</code>');
+}
+
+function formatUsage(runs: readonly FinishedRun[]): string {
+  const usage = findUsage(runs);
+  if (usage === undefined) return '';
+  return `<h2>LLM usage</h2><p>${formatText(describeUsage(usage))} <a href="calls.jsonl">calls.jsonl</a> has every prompt and reply.</p>`;
 }
 
 function formatAblation(ablation: Ablation | undefined): string {

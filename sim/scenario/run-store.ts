@@ -49,7 +49,7 @@ export class RunStore {
 
   /** Stores a run and returns it without its events, to save memory. */
   write({ task, result }: FinishedRun): FinishedRun {
-    const { events, edgeList, film, agentRows, ...kept } = result;
+    const { events, edgeList, film, agentRows, calls, ...kept } = result;
     const { program: _, isRecorded: __, ...named } = task;
     const path = join(this.#folder, runFileOf(task));
     // Write the events first, so that a finished run always has them.
@@ -60,6 +60,8 @@ export class RunStore {
       );
     if (edgeList !== undefined) replaceFile(join(this.#folder, edgesFileOf(task)), edgeList);
     if (agentRows !== undefined) replaceFile(this.#rowsPath(task), agentRows);
+    if (calls !== undefined)
+      replaceFile(this.#callsPath(task), calls.map((one) => `${JSON.stringify(one)}\n`).join(''));
     if (film !== undefined) replaceFile(this.#filmPath(task), JSON.stringify(film));
     const run = { format: resultFormat, task: named, result: kept };
     replaceFile(path, `${JSON.stringify(run, null, 1)}\n`);
@@ -86,6 +88,16 @@ export class RunStore {
 
   readAgentRows(task: RunTask): string {
     return readFileSync(this.#rowsPath(task), 'utf8');
+  }
+
+  /** The JSON lines of a run's transcript. */
+  readCalls(task: RunTask): readonly string[] {
+    const path = this.#callsPath(task);
+    return existsSync(path) ? readFileSync(path, 'utf8').split('\n').slice(0, -1) : [];
+  }
+
+  #callsPath({ key }: RunTask): string {
+    return join(this.#folder, `${key.slice(0, 32)}.calls.jsonl`);
   }
 
   #rowsPath({ key }: RunTask): string {

@@ -230,7 +230,7 @@ function describePhases(all: Settings): readonly (string | false)[] {
   if (all[0]?.steps !== undefined) {
     const timed = all.filter(({ mode }) => mode !== 'stepped');
     return [
-      `In each step, all agents acted ${either(all, ({ activation }) => (activation === 'simultaneous' ? 'simultaneously' : 'in a new random order'))}.`,
+      `In each step, all agents acted ${either(all, ({ activation }) => (activation === 'simultaneous' ? 'simultaneously' : `${activation === 'sequential' ? 'one after the other, ' : ''}in a new random order`))}.`,
       all[0]?.stages !== undefined &&
         `That applied to each of the stages ${either(all, ({ stages }) => stages?.join(', '))}, in this order.`,
       timed.length > 0 &&

@@ -1,7 +1,8 @@
 /** The state of a stepped run, and the context through which the user's agents act on it. */
-import type { Position, StepAgent, StepContext, StepWorld } from '../../protocol/study.ts';
+import type { LlmOptions, Position, StepAgent, StepContext, StepWorld } from '../../protocol/study.ts';
 import { noAgent } from '../behaviour/index.ts';
 import type { RandomStream } from '../clock/random.ts';
+import type { TranscriptCall } from '../llm/index.ts';
 import type { AgentFigures } from '../peers/agent-figures.ts';
 import type { Roster } from './roster.ts';
 import type { Space } from './space.ts';
@@ -20,6 +21,9 @@ export interface StepState {
   readonly neighbours: readonly (readonly number[])[] | undefined;
   /** The `Array` of the model's realm. V8 inlines loops and methods only for arrays of a function's own realm. */
   readonly List: ArrayConstructor;
+  readonly transcript: readonly TranscriptCall[];
+  /** Starts an LLM call of the current agent, on behalf of `speaker`. */
+  ask(speaker: number, prompt: string, options?: LlmOptions): Promise<unknown>;
   /** Sends a message from the current agent. */
   post(to: number, content: unknown): void;
   /** `parent` is `noAgent` for the environment. */
@@ -181,6 +185,17 @@ export class SharedContext implements StepContext {
 
   readonly send: StepContext['send'] = (message) =>
     this.#state.post(this.#check(message?.to, 'send({ to, content })'), message.content);
+
+  readonly broadcast = (content: unknown): void => {
+    for (const other of this.neighbours()) this.#state.post(other, content);
+  };
+
+  readonly llm = ((prompt: string, options?: LlmOptions) =>
+    this.#state.ask(
+      this.#check(options?.agent ?? this.#state.current, 'llm'),
+      prompt,
+      options,
+    )) as StepContext['llm'];
 
   #space(): Space {
     const { space } = this.#state;

@@ -23,7 +23,7 @@ export type StepScenario = {
   /** Makes the behaviour a stepped model. */
   readonly steps?: number;
   /** @default 'random' */
-  readonly activation?: 'random' | 'simultaneous';
+  readonly activation?: 'random' | 'simultaneous' | 'sequential';
   /** The virtual time of a step in the light and the full mode. */
   readonly stepMs?: number;
   /** The number of agents of each kind at the start. */
@@ -48,7 +48,7 @@ const wrap = optional({ type: 'boolean' });
 
 export const stepKeys: Readonly<Record<string, Field>> = {
   steps: { ...optional(integer(1, 10_000_000)), note: 'the length of a run of a stepped model' },
-  activation: optional({ type: 'text', oneOf: ['random', 'simultaneous'] }),
+  activation: optional({ type: 'text', oneOf: ['random', 'simultaneous', 'sequential'] }),
   kinds: optional({ type: 'table', of: integer(0, 1_000_000) }),
   stages: optional({
     type: 'list',
@@ -78,7 +78,7 @@ export const stepKeys: Readonly<Record<string, Field>> = {
 };
 
 /** Keys of the `peers` model that have no meaning in a stepped model. */
-const otherKeys = ['phases', 'program', 'agents', 'cases', 'languageModels', 'answers', 'workload'];
+const otherKeys = ['phases', 'program', 'agents', 'cases', 'workload'];
 
 export function checkSteps(scenario: StepScenario & { readonly mode?: string }, fail: Fail): void {
   const { steps, mode, space, fields = {} } = scenario;

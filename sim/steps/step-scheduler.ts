@@ -3,12 +3,14 @@ import type { BehaviourSettings } from '../../protocol/behaviour.ts';
 import type { Position, StepAgent, StepWorld } from '../../protocol/study.ts';
 import { badBehaviour, enterAgent, noAgent, type Realm, rejectPromise } from '../behaviour/index.ts';
 import type { RandomStream } from '../clock/random.ts';
+import type { Thinker } from '../llm/index.ts';
 import type { AgentFigures } from '../peers/agent-figures.ts';
 import { Roster } from './roster.ts';
 import { Space } from './space.ts';
 import { SharedContext, type StepState } from './step-context.ts';
 import { listStages, type Stage, type StepScenario } from './step-keys.ts';
 import { type StepClock, StepLinks } from './step-links.ts';
+import { StepLlm } from './step-llm.ts';
 import { TraceField } from './trace-field.ts';
 
 export interface StepSchedulerInit {
@@ -19,6 +21,8 @@ export interface StepSchedulerInit {
   readonly neighbours: StepState['neighbours'];
   readonly figures: AgentFigures;
   readonly random: RandomStream;
+  /** Set if the scenario has LLMs, which allows async handlers. */
+  readonly thinker?: Thinker | undefined;
 }
 
 /** Limit on the messages that are delivered at one moment, including replies. They take about 24 bytes each. */
@@ -30,11 +34,16 @@ const [livingMax, bornMax] = [2_000_000, 10_000_000];
 /** Agents that are loaded into the CPU's cache together. */
 const prefetchCount = 64;
 
+const asyncAdvice = 'only a scenario with `languageModels` allows that';
+const invalidReplyNote =
+  'Some typed LLM replies did not fit their type, and were sampled again or rejected. This can bias the result. See `isValid` in calls.jsonl.';
+
 export class StepScheduler {
   readonly state: StepState;
-  readonly links = new StepLinks(
-    (from, to, content) => this.#isOver || this.#call(to, 'on', { from, content }),
-  );
+  readonly links = new StepLinks((from, to, content) => {
+    if (!this.#isOver) this.#call(to, 'on', { from, content });
+  });
+  readonly #llm: StepLlm | undefined;
   readonly #init: StepSchedulerInit;
   readonly #context: SharedContext;
   readonly #stages: readonly Stage[];
@@ -55,12 +64,13 @@ export class StepScheduler {
 
   /** Creates the environment and the agents. @throws AmpError AMP-1506, AMP-1905, AMP-1907 */
   constructor(init: StepSchedulerInit) {
-    const { scenario, realm, settings, neighbours, figures, random } = init;
+    const { scenario, realm, settings, neighbours, figures, random, thinker } = init;
     const { space, fields = {} } = scenario;
     const agentCount = settings.length;
     const roster = new Roster(Object.keys(scenario.kinds ?? {}), realm.module.global.Array);
     figures.follow(roster);
     this.#init = init;
+    this.#llm = thinker && new StepLlm(realm.module, thinker);
     this.#settings = [...settings];
     this.#stages = listStages(scenario);
     this.state = {
@@ -73,6 +83,11 @@ export class StepScheduler {
       figures,
       random: random.split('agents'),
       neighbours,
+      transcript: thinker?.transcript ?? [],
+      ask: (speaker, prompt, options) => {
+        if (this.#llm !== undefined) return this.#llm.ask(this.state.current, speaker, prompt, options);
+        throw new TypeError('`llm` needs `languageModels` in the scenario');
+      },
       post: (to, content) => this.#post(to, content),
       spawn: (parent, properties, position) => this.#spawn(parent, properties, position),
     };
@@ -152,7 +167,12 @@ export class StepScheduler {
         ({ name }) =>
           `Simultaneous agents took more from a cell of the field "${name}" than it had, so it became negative. For a resource that agents compete for, use \`activation: random\`.`,
       );
-    return [...overdrawn, ...(this.#hasLostMail ? ['Messages to removed agents were dropped.'] : [])];
+    const invalid = this.#llm?.hasInvalidReply ? [invalidReplyNote] : [];
+    return [
+      ...overdrawn,
+      ...invalid,
+      ...(this.#hasLostMail ? ['Messages to removed agents were dropped.'] : []),
+    ];
   }
 
   /** The part of the context that the environment and the observer get. */
@@ -173,6 +193,7 @@ export class StepScheduler {
     for (let agent = 0; agent < this.#init.settings.length; agent++)
       if (state.roster.agents[agent]?.start !== undefined) this.#call(agent, 'start');
     this.#deliver();
+    this.#settle();
     while (!observe(state.step) && state.step < steps) {
       state.step++;
       for (const [at, stage] of this.#stages.entries()) {
@@ -181,9 +202,11 @@ export class StepScheduler {
         clock?.kernel.runUntil(
           startMs + Math.floor((state.step - 1 + (at + 1) / this.#stages.length) * clock.stepMs),
         );
+        this.#settle();
       }
       for (const field of state.fields) field.update();
       for (const { interval, change } of this.#changes) if (state.step % interval === 0) change();
+      this.#settle();
     }
     this.#isOver = true;
   }
@@ -218,11 +241,34 @@ export class StepScheduler {
         );
         if (!clock.isUp(agent)) continue;
       }
+      if (this.#llm !== undefined) {
+        this.#takeAsyncTurn(agent, stage.handler);
+        continue;
+      }
       if (isStep) this.#call(agent, 'step');
       else this.#call(agent, stage.handler);
       if (isStep && this.#hasAdvance) this.#call(agent, 'advance');
       if (this.#mailLength > 0) this.#deliver();
     }
+    this.#settle();
+  }
+
+  #takeAsyncTurn(agent: number, handler: string): void {
+    const advance =
+      handler === 'step' && this.#hasAdvance ? () => this.#callAsync(agent, 'advance') : undefined;
+    this.#callAsync(agent, handler, undefined, advance);
+    this.#deliver();
+    if (this.#init.scenario.activation === 'sequential') this.#settle();
+  }
+
+  /** Lets all handlers that wait for an LLM finish. */
+  #settle(holdsMail = false): void {
+    this.#llm?.settle(
+      (agent) => {
+        this.state.current = agent;
+      },
+      () => holdsMail || this.#deliver(),
+    );
   }
 
   /**
@@ -244,10 +290,13 @@ export class StepScheduler {
     const shared = [...fields, ...(space === undefined ? [] : [space])];
     for (const part of shared) part.hold();
     for (const agent of order) if (clock?.isUp(agent) ?? true) this.#call(agent, stage.handler);
+    this.#settle(true);
     if (this.#hasAdvance && stage.handler === 'step')
       for (const agent of order) if (clock?.isUp(agent) ?? true) this.#call(agent, 'advance');
+    this.#settle(true);
     for (const part of shared) part.commit();
     this.#deliver();
+    this.#settle();
   }
 
   #post(to: number, content: unknown): void {
@@ -274,6 +323,7 @@ export class StepScheduler {
   }
 
   #call(index: number, handler: string, message?: { from: number; content: unknown }): void {
+    if (this.#llm !== undefined) return this.#callAsync(index, handler, message);
     const { module } = this.#init.realm;
     const agent = this.state.roster.agents[index];
     if (agent === undefined) {
@@ -293,7 +343,17 @@ export class StepScheduler {
       module.fail(index, error);
     }
     module.leave();
-    if (answer !== undefined) rejectPromise(module, index, handler, answer);
+    if (answer !== undefined) rejectPromise(module, index, handler, answer, asyncAdvice);
+  }
+
+  /** @param then called once the handler has finished */
+  #callAsync(index: number, handler: string, message?: object, then?: () => void): void {
+    const agent = this.state.roster.agents[index];
+    this.#hasLostMail ||= agent === undefined && handler === 'on';
+    if (agent === undefined) return;
+    this.state.current = index;
+    const given = message === undefined ? [this.#context] : [message, this.#context];
+    this.#llm!.run(index, handler, () => Reflect.get(agent, handler)?.apply(agent, given), then);
   }
 }
 

@@ -236,10 +236,10 @@ export class TeamHost {
   ): Pick<SimThought, 'finish'> {
     const { path, file } = this.#members[member]!;
     const choice = listModels(file)[index]!;
-    const { url, name, maxTokens, providerOptions } = choice;
+    const { url, name, maxTokens, providerOptions, price } = choice;
     const { system, prompt, temperature = choice.temperature, seed = choice.seed, ...more } = request;
     return this.#init.thinker.askAs(
-      { url, name, agentFile: path, ...this.#limits() },
+      { url, name, price, agentFile: path, ...this.#limits() },
       {
         model: name,
         temperature: temperature as number | undefined,
@@ -248,6 +248,7 @@ export class TeamHost {
         prompt: String(prompt),
         more: { ...more, maxTokens, providerOptions },
       },
+      member,
     );
   }
 

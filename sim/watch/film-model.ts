@@ -5,6 +5,7 @@
 import type { Did } from '../../protocol/brand.ts';
 import { type PeersScenario, peersModel, runInMode, runLight, runPeers } from '../peers/index.ts';
 import type { RunEvent, RunResult, ScenarioModel } from '../scenario/model.ts';
+import { createCallCamera } from './call-camera.ts';
 import type { FilmEvent, FilmPart } from './film.ts';
 import { PeersCamera } from './peers-camera.ts';
 import { type FilmSize, StepCamera } from './step-camera.ts';
@@ -24,50 +25,63 @@ export function filmModel(model: ScenarioModel, show: Show, size = watchSize): S
     run(settings, seed, program) {
       const scenario = settings as PeersScenario;
       let camera: PeersCamera | StepCamera | undefined;
+      const showCalls = createCallCamera(size.bytesMax, show);
+      const finish = (result: RunResult): RunResult => {
+        // The picture of a team shows its nodes, and not its members.
+        if (scenario.agents === undefined) showCalls(result.calls ?? []);
+        return result;
+      };
       try {
         if (scenario.steps !== undefined) {
           const stepped = new StepCamera(scenario, size, show);
           camera = stepped;
           return runInMode(scenario, seed, program, {
-            onStep: (state, isLast) => stepped.look(state, isLast),
+            onStep: (state, isLast) => {
+              showCalls(state.transcript);
+              stepped.look(state, isLast);
+            },
           });
         }
         if (scenario.mode === 'light')
-          return runLight(scenario, seed, program!, {
-            follow(mesh, own) {
-              const { world, agents } = mesh;
-              const { neighbours } = own.describeAgents();
+          return finish(
+            runLight(scenario, seed, program!, {
+              follow(mesh, own) {
+                const { world, agents } = mesh;
+                const { neighbours } = own.describeAgents();
+                const view = {
+                  nowMs: () => world.nowMs,
+                  isUp: (at: number) => at < agents.length && world.isUp(at),
+                  neighbours,
+                };
+                const light = new PeersCamera({ scenario, world: view, figures: own.figures, show });
+                camera = light;
+                const describe = (index: number) => ({ index, name: `a${index}`, did: world.dids[index] });
+                mesh.onDelivery = (to, message) => {
+                  if (message.from !== undefined)
+                    light.said(describe(world.indexOf(message.from as Did)), { ...message, to });
+                  light.heard(describe(to.index), message);
+                };
+                return (atMs, isLast) => light.look(atMs, isLast);
+              },
+            }),
+          );
+        return finish(
+          runPeers(scenario, seed, {
+            program,
+            follow(world, figures) {
+              const isUp = (at: number) => world.places[at]!.peer !== undefined;
               const view = {
                 nowMs: () => world.nowMs,
-                isUp: (at: number) => at < agents.length && world.isUp(at),
-                neighbours,
+                isUp,
+                neighbours: world.neighbours,
+                figures: world.figures,
               };
-              const light = new PeersCamera({ scenario, world: view, figures: own.figures, show });
-              camera = light;
-              const describe = (index: number) => ({ index, name: `a${index}`, did: world.dids[index] });
-              mesh.onDelivery = (to, message) => {
-                if (message.from !== undefined)
-                  light.said(describe(world.indexOf(message.from as Did)), { ...message, to });
-                light.heard(describe(to.index), message);
-              };
-              return (atMs, isLast) => light.look(atMs, isLast);
+              const full = new PeersCamera({ scenario, world: view, figures, show });
+              camera = full;
+              return full;
             },
-          });
-        return runPeers(scenario, seed, {
-          program,
-          follow(world, figures) {
-            const isUp = (at: number) => world.places[at]!.peer !== undefined;
-            const view = {
-              nowMs: () => world.nowMs,
-              isUp,
-              neighbours: world.neighbours,
-              figures: world.figures,
-            };
-            const full = new PeersCamera({ scenario, world: view, figures, show });
-            camera = full;
-            return full;
-          },
-        }).result;
+          }).result,
+        );
       } catch (error) {
         // Show the events that led to the error.
         camera?.showFrame();

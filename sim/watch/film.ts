@@ -52,10 +52,33 @@ export interface FilmFrame {
   readonly positions?: string;
   /** Each agent's position among the head's kinds as one byte, in base64. */
   readonly kinds?: string;
+  /** The index of each drawn agent, once it differs from its position. */
+  readonly indices?: readonly number[];
+  /** The graph of a stepped model without a space, in its first frame. */
+  readonly edges?: FilmHead['edges'];
   /** The number of living agents that are not drawn. */
   readonly hiddenCount?: number;
   /** The fields that changed. */
   readonly fields?: Readonly<Record<string, FilmField>>;
+}
+
+export interface FilmCall {
+  readonly agent: number;
+  readonly atMs: number;
+  readonly step: number | undefined;
+  readonly tokens: number;
+  readonly system: string;
+  readonly history: readonly { readonly role: string; readonly content: string }[];
+  readonly prompt: string;
+  readonly reply: string;
+}
+
+/** Further LLM calls of the run. */
+export interface FilmCalls {
+  readonly type: 'calls';
+  readonly calls: readonly FilmCall[];
+  /** The number of calls that did not fit into the film. */
+  readonly omittedCount: number;
 }
 
 export interface FilmEnd {
@@ -81,4 +104,4 @@ export interface FilmControls {
   readonly sliders: readonly FilmSlider[];
 }
 
-export type FilmPart = FilmControls | FilmHead | FilmFrame | FilmEnd;
+export type FilmPart = FilmControls | FilmHead | FilmFrame | FilmCalls | FilmEnd;

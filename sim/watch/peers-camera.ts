@@ -91,7 +91,10 @@ export class PeersCamera implements Follower {
   }
 
   look(atMs: number, isLast: boolean): void {
-    if (isLast || atMs - this.#shownAtMs >= this.#frameMs) this.showFrame();
+    // A run with a stop condition may use only the start of its time, so its frames start out dense.
+    const isOpenEnded = this.#init.scenario.until !== undefined;
+    const frameMs = isOpenEnded ? Math.min(this.#frameMs, (10 * atMs) / framesMax) : this.#frameMs;
+    if (isLast || atMs - this.#shownAtMs >= frameMs) this.showFrame();
   }
 
   showFrame(): void {

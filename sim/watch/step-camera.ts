@@ -14,6 +14,8 @@ const agentsMax = 10_000;
 const metricsMax = 8;
 /** A larger field is drawn in blocks of cells, each with its strongest value. */
 const sideMax = 200;
+/** A larger graph is unreadable on a circle. */
+const [circleAgentsMax, edgesMax] = [200, 2_000];
 
 export class StepCamera {
   readonly #scenario: PeersScenario;
@@ -23,18 +25,25 @@ export class StepCamera {
   readonly #shown = new Map<string, string>();
   #state: StepState | undefined;
   #nextStep = 0;
+  readonly #isOnCircle: boolean;
 
   constructor(scenario: PeersScenario, size: FilmSize, show: (part: FilmPart) => void) {
-    const { peers, steps = 0, space } = scenario;
+    const { peers, steps = 0, space, topology } = scenario;
+    this.#isOnCircle =
+      !space && !['all', 'grid', undefined].includes(topology?.kind) && peers <= circleAgentsMax;
     [this.#scenario, this.#size, this.#show] = [scenario, size, show];
     const side = Math.ceil(Math.sqrt(Math.min(peers, agentsMax)));
-    const { width, height, kind } = space ?? { width: side, height: side, kind: 'grid' };
+    const { width, height, kind } = space ?? {
+      width: side,
+      height: side,
+      kind: this.#isOnCircle ? 'continuous' : 'grid',
+    };
     const about = [
       peers > agentsMax
         ? `The first ${agentsMax} of ${peers} agents are shown. The curves cover all agents.`
         : `${peers} agents at the start.`,
       space === undefined
-        ? 'The model has no space, so the agents are drawn in rows.'
+        ? `The model has no space, so the agents are drawn ${this.#isOnCircle ? `on a circle, with up to ${edgesMax} edges of their graph` : 'in rows'}.`
         : `The space is ${width} by ${height}, with (0, 0) at the bottom left.`,
       scenario.fields !== undefined && 'Each field is scaled to its strongest cell in the frame.',
     ];
@@ -56,7 +65,7 @@ export class StepCamera {
 
   showFrame(): void {
     if (this.#state === undefined) return;
-    const { step, figures, fields, roster } = this.#state;
+    const { step, figures, fields, roster, neighbours = [], transcript } = this.#state;
     const shown = roster.living.slice(0, agentsMax);
     const totals = figures.totals();
     const values = figures
@@ -78,6 +87,15 @@ export class StepCamera {
       ...(roster.kindNames.length > 0 && {
         kinds: Buffer.from(shown.map((index) => roster.kinds[index]!)).toString('base64'),
       }),
+      ...(transcript.length > 0 && shown.at(-1) !== shown.length - 1 && { indices: shown }),
+      ...(this.#isOnCircle &&
+        step === 0 && {
+          edges: neighbours
+            .flatMap((others, agent) =>
+              others.filter((other) => agent < other).map((other) => [agent, other] as const),
+            )
+            .slice(0, edgesMax),
+        }),
       ...(roster.count > shown.length && { hiddenCount: roster.count - shown.length }),
       fields: this.#keepChanged('field', pictures),
     };
@@ -108,8 +126,13 @@ export class StepCamera {
     const middle = this.#scenario.space?.kind === 'continuous' ? 0 : 0.5;
     const bytes = Buffer.alloc(4 * count);
     for (let agent = 0; agent < count; agent++) {
-      const x = ((space?.xs[shown[agent]!] ?? agent % side) + middle) / (space?.width ?? side);
-      const y = ((space?.ys[shown[agent]!] ?? Math.floor(agent / side)) + middle) / (space?.height ?? side);
+      const angle = (2 * Math.PI * shown[agent]!) / this.#scenario.peers;
+      const x = this.#isOnCircle
+        ? 0.5 + 0.45 * Math.sin(angle)
+        : ((space?.xs[shown[agent]!] ?? agent % side) + middle) / (space?.width ?? side);
+      const y = this.#isOnCircle
+        ? 0.5 + 0.45 * Math.cos(angle)
+        : ((space?.ys[shown[agent]!] ?? Math.floor(agent / side)) + middle) / (space?.height ?? side);
       bytes.writeUInt16BE(Math.round(0xffff * x), 4 * agent);
       bytes.writeUInt16BE(Math.round(0xffff * y), 4 * agent + 2);
     }

@@ -11,6 +11,10 @@ export interface SpacePicture {
   readonly shades: readonly (number | undefined)[];
   /** As in a frame. If set, it colours the agents instead of `shades`. */
   readonly kinds?: string | undefined;
+  /** Pairs of positions in the list of agents. */
+  readonly edges: FilmHead['edges'];
+  /** The position in that list of the agent that gets a ring. */
+  readonly chosen: number;
 }
 
 /** The colours of the lowest and the highest value of agents, and those of fields (Okabe and Ito 2008). */
@@ -26,7 +30,7 @@ const decode = (text: string) => Uint8Array.from(atob(text), (letter) => letter.
 
 export function drawSpace(
   canvas: HTMLCanvasElement,
-  { space, fields, positions, shades, kinds }: SpacePicture,
+  { space, fields, positions, shades, kinds, edges, chosen }: SpacePicture,
 ): void {
   const { width, height } = canvas;
   const pen = canvas.getContext('2d')!;
@@ -35,18 +39,17 @@ export function drawSpace(
   pen.imageSmoothingEnabled = !space.isGrid;
   for (const { field, colour } of fields.toReversed())
     pen.drawImage(drawField(field, colour), 0, 0, width, height);
-  const view = new DataView(decode(positions).buffer);
-  const count = view.byteLength / 4;
-  const spacing = Math.sqrt((width * height) / count);
-  const cell = space.isGrid ? width / space.width : Number.POSITIVE_INFINITY;
-  const radius = Math.max(1.5, Math.min(0.42 * cell, (space.isGrid ? 0.4 : 0.16) * spacing, 10));
-  // Agents in a large cell are spread over it, so that they do not hide each other.
-  const spread = space.isGrid ? Math.max(0, cell - 2.4 * radius) : 0;
+  const { spots, radius } = placeAgents(canvas, space, positions);
+  pen.beginPath();
+  for (const [from, to] of edges.map((ends) => ends.map((end) => spots[end]))) {
+    if (from === undefined || to === undefined) continue;
+    pen.moveTo(from.x, from.y);
+    pen.lineTo(to.x, to.y);
+  }
+  Object.assign(pen, { strokeStyle: '#bbb', lineWidth: 1.5 }).stroke();
   const kindOf = kinds === undefined ? undefined : decode(kinds);
   const paths = new Map<number | undefined, Path2D>();
-  for (let agent = 0; agent < count; agent++) {
-    const x = (view.getUint16(4 * agent) / 0xffff) * width + spread * (((agent * 0.754877) % 1) - 0.5);
-    const y = (view.getUint16(4 * agent + 2) / 0xffff) * height + spread * (((agent * 0.56984) % 1) - 0.5);
+  for (const [agent, { x, y }] of spots.entries()) {
     const share = shades[agent];
     const shade = kindOf?.[agent] ?? (share === undefined ? undefined : Math.round(share * shadeCount));
     const path = paths.get(shade) ?? new Path2D();
@@ -64,6 +67,38 @@ export function drawSpace(
           : `color-mix(in oklab, ${high} ${(100 * shade) / shadeCount}%, ${low})`;
     pen.fill(path);
   }
+  const spot = spots[chosen];
+  if (spot === undefined) return;
+  pen.beginPath();
+  pen.arc(spot.x, spot.y, radius + 6, 0, 2 * Math.PI);
+  Object.assign(pen, { strokeStyle: '#000', lineWidth: 3 }).stroke();
+}
+
+/** The position in the list of the agent nearest to a click, or -1 if there is no agent. */
+export function findClicked(event: MouseEvent, space: SpacePicture['space'], positions: string): number {
+  const canvas = event.currentTarget as HTMLCanvasElement;
+  const x = (event.offsetX / canvas.clientWidth) * canvas.width;
+  const y = (1 - event.offsetY / canvas.clientHeight) * canvas.height;
+  const distances = placeAgents(canvas, space, positions).spots.map((spot) =>
+    Math.hypot(spot.x - x, spot.y - y),
+  );
+  return distances.indexOf(Math.min(...distances));
+}
+
+/** In pixels, from the bottom left. */
+function placeAgents({ width, height }: HTMLCanvasElement, space: SpacePicture['space'], positions: string) {
+  const view = new DataView(decode(positions).buffer);
+  const count = view.byteLength / 4;
+  const spacing = Math.sqrt((width * height) / count);
+  const cell = space.isGrid ? width / space.width : Number.POSITIVE_INFINITY;
+  const radius = Math.max(1.5, Math.min(0.42 * cell, (space.isGrid ? 0.4 : 0.16) * spacing, 10));
+  // Agents in a large cell are spread over it, so that they do not hide each other.
+  const spread = space.isGrid ? Math.max(0, cell - 2.4 * radius) : 0;
+  const spots = Array.from({ length: count }, (_, agent) => ({
+    x: (view.getUint16(4 * agent) / 0xffff) * width + spread * (((agent * 0.754877) % 1) - 0.5),
+    y: (view.getUint16(4 * agent + 2) / 0xffff) * height + spread * (((agent * 0.56984) % 1) - 0.5),
+  }));
+  return { spots, radius };
 }
 
 function drawField({ columns, shades }: FilmField, colour: string): OffscreenCanvas {

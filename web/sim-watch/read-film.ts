@@ -20,7 +20,14 @@ export function readFilm(parts: readonly FilmPart[]) {
   }
   const valuesAt = (name: string, atMs: number) =>
     frames.findLast((frame) => frame.atMs <= atMs && Object.hasOwn(frame.values, name))?.values[name] ?? [];
+  const called = parts.filter((part) => part.type === 'calls');
   return {
+    /** By agent. */
+    calls: Map.groupBy(
+      called.flatMap(({ calls }) => calls),
+      ({ agent }) => agent,
+    ),
+    omittedCallCount: called.reduce((sum, { omittedCount }) => sum + omittedCount, 0),
     head: parts.find((part) => part.type === 'head'),
     end: parts.find((part) => part.type === 'end'),
     frames,

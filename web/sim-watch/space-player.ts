@@ -4,8 +4,9 @@ import { useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { showNumber } from '../../analysis/chart.ts';
 import { type FilmHead, filmStepMs } from '../../sim/watch/film.ts';
 import { CurveView, TimeBar, usePlayer } from '../widgets/index.ts';
+import { CallList } from './call-list.ts';
 import { Choice } from './choice.ts';
-import { agentColours, colourOfKind, drawSpace, fieldColours } from './draw-space.ts';
+import { agentColours, colourOfKind, drawSpace, fieldColours, findClicked } from './draw-space.ts';
 import type { Film } from './read-film.ts';
 
 /** The pixels of the picture's longer side, and the fewest of the shorter one. */
@@ -20,7 +21,10 @@ export function SpacePlayer({ film, head }: { readonly film: Film; readonly head
   const [hidden, setHidden] = useState<readonly number[]>([]);
   const canvas = useRef<HTMLCanvasElement>(null);
   const at = frames.findLastIndex((frame) => frame.atMs <= player.atMs);
-  const { atMs = 0, positions = '', kinds, hiddenCount } = frames[at] ?? {};
+  const { atMs = 0, positions = '', kinds, hiddenCount, indices } = frames[at] ?? {};
+  const [chosen, choose] = useState<number | undefined>(undefined);
+  const placeOf = (agent = -1) => indices?.indexOf(agent) ?? agent;
+  const callers = [...film.calls.keys()].sort((a, b) => a - b);
   const metrics = [...(head.kinds ? ['kind'] : []), ...film.ranges.keys()];
   const isByKind = head.kinds !== undefined && picked === 0;
   const metric = metrics[picked] ?? '';
@@ -39,8 +43,10 @@ export function SpacePlayer({ film, head }: { readonly film: Film; readonly head
       positions: hidden.includes(agentLayer) ? '' : positions,
       shades: film.sharesAt(metric, atMs),
       kinds: isByKind ? kinds : undefined,
+      edges: frames[0]?.edges?.map(([from, to]) => [placeOf(from), placeOf(to)] as const) ?? [],
+      chosen: placeOf(chosen),
     });
-  }, [film, at, metric, hidden]);
+  }, [film, at, metric, hidden, chosen]);
 
   const toggle = (layer: number, ...label: unknown[]) => {
     const checked = !hidden.includes(layer);
@@ -59,6 +65,10 @@ export function SpacePlayer({ film, head }: { readonly film: Film; readonly head
     height,
     style: { width: `${(36 * width!) / height!}rem` },
     role: 'img',
+    onClick(event: MouseEvent) {
+      const place = findClicked(event, space, positions);
+      if (place >= 0 && callers.length > 0) choose(indices?.[place] ?? place);
+    },
     'aria-label': `The space at step ${atMs / filmStepMs}`,
   });
   const legend = h(
@@ -119,6 +129,14 @@ export function SpacePlayer({ film, head }: { readonly film: Film; readonly head
         legend,
         colours,
         h('div', { class: 'curves', style: { maxHeight: 'none' } }, curves),
+        callers.length > 0 &&
+          h(Choice, {
+            label: 'Agent',
+            options: ['none', ...callers.map((agent) => `a${agent}`)],
+            at: callers.indexOf(chosen ?? -1) + 1,
+            onPick: (place) => choose(callers[place - 1]),
+          }),
+        h(CallList, { film, agent: chosen, atMs }),
         h(
           'p',
           null,

@@ -7,6 +7,7 @@ import { useMemo, useState } from 'preact/hooks';
 import { showNumber } from '../../analysis/chart.ts';
 import { type FilmHead, type FilmPart, filmStepMs } from '../../sim/watch/film.ts';
 import { CurveView, EventList, layOutDots, MeshView, TimeBar, usePlayer } from '../widgets/index.ts';
+import { CallList } from './call-list.ts';
 import { Choice } from './choice.ts';
 import { type Film, readFilm } from './read-film.ts';
 import { Sliders } from './sliders.ts';
@@ -21,7 +22,7 @@ function Player({ film, head }: { readonly film: Film; readonly head: FilmHead }
   const player = usePlayer(film.knownMs, film.end === undefined);
   const { atMs } = player;
   const [chosen, choose] = useState<number | undefined>(undefined);
-  const lengthMs = Math.max(head.lengthMs, film.knownMs);
+  const lengthMs = Math.max(film.end === undefined ? head.lengthMs : 1, film.knownMs);
   const events = useMemo(
     () => film.events.filter(({ from, to }) => chosen === undefined || from === chosen || to === chosen),
     [film, chosen],
@@ -87,6 +88,7 @@ function Player({ film, head }: { readonly film: Film; readonly head: FilmHead }
       }),
       chosen !== undefined && figures.map((name) => describeValue(name, chosen)).join(','),
     ),
+    h(CallList, { film, agent: chosen, atMs }),
     h(EventList, { events: events.slice(0, pastCount) }),
   ];
   return h(

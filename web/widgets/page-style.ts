@@ -49,4 +49,7 @@ input { accent-color: var(--brand) }
 .events { list-style: none; margin: 0; padding: 0; max-height: 50vh; overflow-y: auto }
 .events li { display: flex; gap: .7rem; align-items: baseline; border-top: 1px solid var(--line); padding: .15rem 0 }
 .events small { flex: none }
+.calls { list-style: none; margin: 0; padding: 0; max-height: 60vh; overflow-y: auto }
+.calls li { border-top: 1px solid var(--line); padding: .3rem 0 }
+.calls .message { white-space: pre-wrap }
 `;

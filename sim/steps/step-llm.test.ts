@@ -1,0 +1,120 @@
+/** Tests LLM calls in stepped models, with a mock in place of the server. */
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, expect, test } from 'vitest';
+import type { CallModel } from '../llm/index.ts';
+import { openScenario } from '../scenario/built-in.ts';
+import { runExperiment } from '../scenario/experiment.ts';
+import { findUsage } from '../scenario/llm-responses.ts';
+
+const root = mkdtempSync(join(tmpdir(), 'ampmesh-step-llm-'));
+afterAll(() => rmSync(root, { recursive: true }));
+
+const llm = { url: 'http://127.0.0.1:9/v1', name: 'mock', temperature: 1, price: { in: 1, out: 10 } };
+const answer = (text: string) => ({ text, tokenCount: 11, writtenCount: 1 });
+
+/** @param bodies of the handler `step`, with the context `c`. The parameter `at` chooses one for each run. */
+async function study(bodies: readonly string[], callModel: CallModel, keys: object = {}, sweep = {}) {
+  const folder = mkdtempSync(join(root, 'study-'));
+  const [behaviour, path] = [join(folder, 'model.ts'), join(folder, 'model.yaml')];
+  writeFileSync(
+    behaviour,
+    `export const settings = { at: 0 };
+    export default (i, n, { at }) => ({ inbox: [], on({ content }) { this.inbox.push(content); },
+    advance(c) { c.measure('advanced', this.last ?? 0); },
+    async step(c) { ${bodies.map((body, at) => `if (at === ${at}) { ${body} }`).join('\n')} } });`,
+  );
+  const scenario = { name: 'm', question: 'Why?', model: 'peers', peers: 4, steps: 2, seeds: 1, behaviour };
+  const varied = { parameters: { at: 0, mode: 'stepped' }, settings: { at: '$at' }, mode: '$mode' };
+  writeFileSync(path, JSON.stringify({ ...scenario, ...varied, languageModels: { llm }, ...keys }));
+  const grid = { at: [...bodies.keys()], ...sweep };
+  const { results, summary } = await runExperiment(openScenario(path), { folder, grid, callModel });
+  const lines = summary === undefined ? '' : readFileSync(join(folder, 'calls.jsonl'), 'utf8');
+  return {
+    ...results,
+    calls: lines
+      .split('\n')
+      .slice(0, -1)
+      .map((line) => JSON.parse(line)),
+  };
+}
+
+const gossip = `this.last = Number(await c.llm('I am ' + i + ', and heard ' + this.inbox.splice(0)));
+  c.count('confused', Number(c.index !== i)); c.measure('said', this.last); c.broadcast(i);`;
+
+test('the calls of a round overlap, and the order in which they finish has no effect', async () => {
+  const run = (isReversed: boolean) => {
+    const held: (() => void)[] = [];
+    // No call is answered before all four agents have asked.
+    const callModel: CallModel = (_, { seed }) =>
+      new Promise((resolve) => {
+        if (held.push(() => resolve(answer(String(seed)))) === 4)
+          for (const release of isReversed ? held.splice(0).reverse() : held.splice(0)) release();
+      });
+    return study([gossip], callModel, { topology: { kind: 'ring', degree: 2 } });
+  };
+  const [first, second] = [await run(false), await run(true)];
+  expect(second.calls).toEqual(first.calls);
+  const { metrics, digest } = first.runs[0]!.result;
+  expect(second.runs[0]!.result.digest).toBe(digest);
+  expect(metrics).toMatchObject({ confused: 0, advanced: metrics.said });
+  expect(first.calls.find(({ agent, step }) => agent === 0 && step === 2)).toMatchObject({
+    ...{ run: 0, seed: 1, at: 0, tokens: 11, inputTokens: 10, cost: 0.00002 },
+    prompt: expect.stringMatching(/heard (1,3|3,1)$/),
+  });
+  expect(findUsage(first.runs)).toMatchObject({ calls: 8, tokens: 88, cost: expect.closeTo(0.00016, 9) });
+});
+
+test.each([
+  ['simultaneous', [0, 0, 0, 0, 3, 3, 3, 3]],
+  ['sequential', [0, 1, 2, 3]],
+])('with %s activation, agents hear %j messages, in the light mode too', async (activation, heard) => {
+  const sweep = { mode: activation === 'simultaneous' ? ['stepped', 'light'] : ['stepped'] };
+  const { calls, runs } = await study([gossip], async () => answer('1'), { activation }, sweep);
+  for (const run of sweep.mode.keys()) {
+    const counts = calls
+      .filter((call) => call.run === run)
+      .map(({ prompt }) => prompt.match(/\d/g).length - 1);
+    expect([counts.slice(0, heard.length), runs[run]!.result.metrics.confused]).toEqual([heard, 0]);
+  }
+});
+
+test('a typed reply is parsed, sampled again if it does not fit, and can be caught', async () => {
+  const sent = new Map<string, unknown>();
+  const texts = { choice: ['maybe', '{"answer":2}'], object: ['```json\n{"n":3}\n```'], never: [] };
+  const { runs, calls } = await study(
+    [
+      `c.measure('choice', await c.llm('choice', { choices: [1, 2], maxTokens: 5, history: [{ role: 'user', content: 'Hi' }] }));
+      const schema = { type: 'object', properties: { n: { type: 'number' } }, required: ['n'] };
+      c.measure('object', (await c.llm('object', { schema })).n);
+      c.measure('never', await c.llm('never', { schema }).catch(() => -1));`,
+    ],
+    async (_, { prompt, sample, more }) => {
+      sent.set(prompt, more);
+      return answer(texts[prompt as 'choice'][sample! - 1] ?? '{"n":"x"}');
+    },
+    { peers: 1, steps: 1 },
+  );
+  expect(runs[0]!.result.metrics).toMatchObject({ choice: 2, object: 3, never: -1 });
+  expect(calls.map(({ isValid }) => isValid)).toEqual([false, true, true, false, false, false]);
+  expect(sent.get('choice')).toMatchObject({ answerTokensMax: 5, history: [{ role: 'user', text: 'Hi' }] });
+  expect(String(runs[0]!.result.notes)).toContain('isValid');
+});
+
+test('mistakes end the run with the place in the model', async () => {
+  const mistakes = [
+    ["await c.llm('a'); throw new Error('late');", /a\d threw: late.*model\.ts:4/],
+    ["await c.llm('a', { choices: ['b'] });", /does not fit its type.*model\.ts:5/],
+    ["await c.llm('a', { max_tokens: 1 });", /max_tokens.*model\.ts:6/],
+    ["await c.llm('a', { model: 'other' });", /"other".*model\.ts:7/],
+    ["await c.llm('a'); try { Math.random(); } catch {}", /AMP-1905/],
+    ['await new Promise(() => {});', /waits for a promise/],
+    ["await c.llm('refused').catch(() => 0);", /^No server/],
+  ] as const;
+  const { failed } = await study(
+    mistakes.map(([body]) => body),
+    async (_, { prompt }) => (prompt === 'refused' ? Promise.reject(new Error('No server')) : answer('x')),
+  );
+  expect(failed.map(({ what }) => what)).toEqual(mistakes.map(([, words]) => expect.stringMatching(words)));
+});
