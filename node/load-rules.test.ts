@@ -7,7 +7,7 @@ import { nodesInProcess } from '../test/harness/nodes.ts';
 import type { NeighbourFacts } from './adapters/peers/index.ts';
 import { findLinkProblems } from './adapters/peers/link-problems.ts';
 import type { Rules } from './index.ts';
-import { digestSharedRules, loadRules } from './load-rules.ts';
+import { describeRules, digestSharedRules, loadRules } from './load-rules.ts';
 import { cardOf } from './maintenance/index.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-rules-'));
@@ -17,6 +17,12 @@ function writeModule(name: string, source: string): string {
   writeFileSync(join(folder, name), source);
   return join(folder, name);
 }
+
+test('the status names the replaced rules and their module', async () => {
+  const path = writeModule('own.mjs', "export const select = () => []; export const reputation = 'off';");
+  expect(describeRules(await loadRules(path), path)).toBe(`select, reputation off (${path})`);
+  expect(describeRules(undefined, undefined)).toBe('default');
+});
 
 test.each([
   ['misspelt.mjs', 'export const selct = () => [];'],

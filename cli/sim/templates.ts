@@ -89,9 +89,8 @@ metrics: { voteMs: time until the outcome, approved: 1 when the outcome is yes }
     name,
   ) => `// ${name}: a chair finds reviewers and lets them vote. On real nodes, unchanged: ampmesh agent dev ${name}.ts
 import { defineAgent, defineSkill } from 'ampmesh/client';
-import { z } from 'zod';
 
-const review = defineSkill({ name: 'review', description: 'Reviews a proposal', input: z.string(), output: z.string() });
+const review = defineSkill({ name: 'review', description: 'Reviews a proposal' });
 
 // In a simulation, Math.random() comes from the seed, and Date.now() is virtual time.
 export const reviewers = ['ada', 'bo', 'cy'].map((name) =>

@@ -367,7 +367,7 @@ function tryEdgeList<Result>(read: () => Result, fail: Fail): Result {
     return read();
   } catch (error) {
     if (!(error instanceof AmpError)) throw error;
-    return fail('topology', String(error.facts.problem), 'See "Graphs" in docs/studies.md.');
+    return fail('topology', String(error.facts.problem), 'See "Graphs" in docs/reference/simulator.md.');
   }
 }
 

@@ -15,7 +15,7 @@ if (!existsSync(executablePath)) reportMissing('sim watch: no chromium');
 
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-stepped-'));
 afterAll(() => rmSync(folder, { recursive: true }));
-const guide = readFileSync(join(import.meta.dirname, '../../../docs/studies.md'), 'utf8');
+const guide = readFileSync(join(import.meta.dirname, '../../../docs/reference/simulator.md'), 'utf8');
 for (const [, text, name] of guide.matchAll(/```\w+\n((?:#|\/\/) (my-slime\.\w+)\n.*?)```/gs))
   writeFileSync(join(folder, name!), text!.replace('steps: 300', 'steps: 40'));
 const read = (path: string) => readFileSync(join(folder, path), 'utf8');
