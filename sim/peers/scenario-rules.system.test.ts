@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import { runLiveTeam } from '../../cli/sim/live-team.ts';
 import { findChanged } from '../behaviour/index.ts';
-import { findAblation } from '../scenario/ablation.ts';
+import { answerAblation, describeAblation, findAblation } from '../scenario/ablation.ts';
 import { openScenario } from '../scenario/built-in.ts';
 import { planRuns, runTask } from '../scenario/run-task.ts';
 import { summarise } from '../scenario/summary.ts';
@@ -42,7 +42,12 @@ test('an ablation shows what ratings contribute, and which variant changes nothi
   expect(metrics[0]!.accuracy).toBeGreaterThan(0.6);
   expect(metrics[1]).toMatchObject({ accuracy: 0, liarShare: 1, cost: 0, recall: 1 });
   expect(metrics[3]!.accuracy).toBeLessThan(0.4);
-  expect(findAblation(file, summarise(file, runs), runs)!.unchanged).toEqual(['no-traces']);
+  const ablation = findAblation(file, summarise(file, runs), runs)!;
+  expect(ablation.unchanged).toEqual(['no-traces']);
+  const rows = describeAblation(ablation).tables[0]!.map(
+    ([variant, , difference]) => `${variant}: ${difference}`,
+  );
+  expect(rows).toContain(/with (.*) against the baseline/.exec(answerAblation(ablation))?.[1]);
   const curve = runs[0]!.result.series!.filter(({ metric }) => metric === 'accuracy');
   expect(curve.map(({ at }) => at)).toEqual([5, 10]);
   write('contrary.ts', 'export const reputation = () => 0.5;');

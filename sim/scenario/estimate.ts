@@ -47,7 +47,7 @@ export async function estimateUsage(tasks: readonly RunTask[], callModel: CallMo
       'AMP-1502',
       '--estimate needs a scenario with `languageModels`. For a team, run one seed.',
     );
-  const imitator = new Imitator(new SimModelService(callModel), answersOf(scenario));
+  const imitator = new Imitator(new SimModelService(callModel), scenario);
   const folder = mkdtempSync(join(tmpdir(), 'ampmesh-estimate-'));
   const seeds = [...new Set(tasks.map(({ seed }) => seed))];
   const ends: number[] = [];
@@ -98,7 +98,7 @@ function toTrial(task: RunTask, answers: string): RunTask {
 class Imitator {
   realCount = 0;
   readonly service: SimModelService;
-  readonly #path: string;
+  readonly #scenario: PeersScenario;
   /** The longest real prompt. */
   #charsMax = 0;
   readonly #kinds = new Map<string, Kind>();
@@ -109,9 +109,9 @@ class Imitator {
     sample: Promise<Sample>;
   }[] = [];
 
-  constructor(service: SimModelService, path: string) {
+  constructor(service: SimModelService, scenario: PeersScenario) {
     this.service = service;
-    this.#path = path;
+    this.#scenario = scenario;
   }
 
   get callCount(): number {
@@ -128,8 +128,11 @@ class Imitator {
       kind.nextReal = isDense ? 0 : Math.max(firstRealCount, kind.count) * realSpacing;
       this.realCount++;
       this.#charsMax = Math.max(this.#charsMax, chars);
-      const { callsMax: _, ...limited } = settings;
-      const asked = { id: idOf(question), path: this.#path, settings: limited, question };
+      // The trial has lifted the limit, which must hold for real calls.
+      const models = Object.values(this.#scenario.languageModels!);
+      const { callsMax = 1_000 } = models.find(({ name }) => name === settings.name) ?? {};
+      const limited = { ...settings, callsMax };
+      const asked = { id: idOf(question), path: answersOf(this.#scenario), settings: limited, question };
       kind.samples.push(this.service.ask(asked).then((answer) => ({ chars, answer })));
     }
     const sample = kind.samples.at(isReal ? -1 : kind.count % kind.samples.length)!;

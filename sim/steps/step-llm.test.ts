@@ -118,3 +118,9 @@ test('mistakes end the run with the place in the model', async () => {
   );
   expect(failed.map(({ what }) => what)).toEqual(mistakes.map(([, words]) => expect.stringMatching(words)));
 });
+
+test('a Python file and an LLM without a server are refused with advice that fits', async () => {
+  const refuse = (keys: object) => expect(study([''], async () => answer(''), keys)).rejects;
+  await refuse({ behaviour: 'model.py' }).toThrow(/Python file.*agent dev/);
+  await refuse({ languageModels: { llm: { name: 'qwen3' } } }).toThrow(/no `url`.*mesh\/qwen3/);
+});
