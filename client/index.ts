@@ -244,6 +244,7 @@ export {
   type RunningAgent,
   type Self,
   type Skill,
+  type SkillWork,
   startAgents,
   type Topic,
   type VoteResult,
