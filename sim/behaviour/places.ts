@@ -18,7 +18,7 @@ interface Place {
 /** Returns whether a file belongs to the client library, which in a clone is outside `node_modules`. */
 function isOfClient(file: string): boolean {
   const root = fileURLToPath(new URL('../..', import.meta.url));
-  return /^(dist|client|protocol|crdt|sim[\\/]teams)[\\/]/.test(relative(root, file));
+  return /^(dist|apps|client|protocol|crdt|sim[\\/]teams)[\\/]/.test(relative(root, file));
 }
 
 export class PlaceFinder {
