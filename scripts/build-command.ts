@@ -35,6 +35,7 @@ const programs = [
   'extras/agents/large/read-large.ts',
   'extras/bench/ws-*.ts',
   'extras/bench/swarm-run.ts',
+  'extras/bench/calls/party.ts',
   'node/adapters/embedders/sentence-server.ts',
   'node/adapters/signing/signing-worker.ts',
   'sim/scenario/*-worker.ts',

@@ -273,6 +273,7 @@ describe('untrusted text is escaped', () => {
   /** They speak to the process that started them. */
   const ownProcesses = [
     'extras/bench/swarm-run.ts',
+    'extras/bench/calls/party.ts',
     'extras/bench/ws-driver.ts',
     'extras/bench/ws-relay.ts',
     'extras/bench/baseline/langgraph-server.ts',

@@ -10,6 +10,9 @@ import { block, json, note, print } from '../screen.ts';
 interface Flags {
   readonly request?: string;
   readonly plain?: boolean;
+  readonly skill?: string;
+  readonly input?: string;
+  readonly stream?: boolean;
   readonly timeout: string;
   readonly trace?: boolean;
   readonly json?: boolean;
@@ -27,6 +30,7 @@ export function addConformanceCommand(program: Command): void {
       `Examples:
   ampmesh conformance -- go run ./member              a team member
   ampmesh conformance --plain -- python3 worker.py    a worker that only takes tasks
+  ampmesh conformance --skill count --input '{"text":"a b"}' -- ./counter
 The agent gets the address of a private node in AMPMESH_NODE, and its token in AMPMESH_TOKEN.
 The exit code is 99 if the agent breaks a rule. The rules are in docs/reference/protocol.md.
 `,
@@ -36,6 +40,9 @@ The exit code is 99 if the agent breaks a rule. The rules are in docs/reference/
       'a request that the agent offers to work on (default: the text of its first capability)',
     )
     .option('--plain', 'test a plain worker, which does not join the space of a team')
+    .option('--skill <name>', 'test a typed skill, and no job')
+    .option('--input <json>', 'an input that the skill accepts')
+    .option('--stream', 'the skill is a stream')
     .option('--timeout <time>', 'how long to wait for each expected message', '30s')
     .option('--trace', 'print every frame between the agent and its node on stderr')
     .option('--json', 'print the result as JSON')
@@ -46,6 +53,7 @@ async function testAgent(command: readonly string[], flags: Flags): Promise<void
   const timeoutMs = parseDurationMs(flags.timeout, 's') ?? 0;
   if (timeoutMs < 1_000 || timeoutMs > timeoutMsMax)
     throw new AmpError('AMP-1502', `--timeout must be a time from 1s to 1h, not "${flags.timeout}".`);
+  const skill = readSkill(flags);
   const { runConformance } = await import('../conformance/run-conformance.ts');
   const interrupt = new AbortController();
   for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => interrupt.abort());
@@ -54,6 +62,7 @@ async function testAgent(command: readonly string[], flags: Flags): Promise<void
       ...{
         command,
         timeoutMs,
+        skill,
         request: flags.request,
         isPlain: flags.plain === true,
         signal: interrupt.signal,
@@ -67,6 +76,17 @@ async function testAgent(command: readonly string[], flags: Flags): Promise<void
   } catch (error) {
     if (!interrupt.signal.aborted) throw error;
     process.exitCode = exitCodes.interrupted;
+  }
+}
+
+function readSkill({ skill: name, input, stream, plain }: Flags) {
+  if ((name ?? input ?? stream) === undefined) return undefined;
+  if (name === undefined || input === undefined || plain)
+    throw new AmpError('AMP-1502', 'To test a typed skill, give --skill and --input, and omit --plain.');
+  try {
+    return { name, input: JSON.parse(input) as unknown, isStream: stream === true };
+  } catch (cause) {
+    throw new AmpError('AMP-1502', `--input must be JSON, such as '{"text":"a b"}' or '"a b"'.`, {}, cause);
   }
 }
 

@@ -1,11 +1,11 @@
 /** The rules that `ampmesh conformance` tests. `npm run schema` copies them into `docs/reference/protocol.md`. */
 
-/** A `contributor` promises parts in `provides`, a `bidder` sets `ext.bid`, and a `plain` worker does neither. */
-export type Role = 'plain' | 'contributor' | 'bidder';
+/** A `contributor` promises parts in `provides`, a `bidder` sets `ext.bid`, and a `plain` worker does neither. A `skill` or `stream` takes calls. */
+export type Role = 'plain' | 'contributor' | 'bidder' | 'skill' | 'stream';
 
 export interface Rule {
-  /** Whom it applies to. `member` means contributors and bidders. */
-  readonly of: 'all' | 'member' | Role;
+  /** Whom it applies to. `member` means contributors and bidders, `job` also plain workers, and `skill` also streams. */
+  readonly of: 'all' | 'job' | 'member' | Role;
   readonly text: string;
 }
 
@@ -28,11 +28,11 @@ export const rules = {
     text: 'Handle a message only once. Delivery is at-least-once, so an `id` can arrive again.',
   },
   J1: {
-    of: 'all',
+    of: 'job',
     text: 'Answer a request that fits your capability with a `capability_match`. A team member’s offer has `provides`: its parts, or an empty list together with `ext.bid`.',
   },
   J2: {
-    of: 'all',
+    of: 'job',
     text: 'Make at most one offer per job. A `broadcast` with a `space` is the goal, not a request.',
   },
   J3: { of: 'member', text: 'Answer the requester’s `invite` with `accept`.' },
@@ -86,12 +86,39 @@ export const rules = {
     of: 'bidder',
     text: 'As the first provider of `team-answer`, take the lease `coordinate` and post the answer, or post `gaveUp` about `team-answer`.',
   },
+  S1: {
+    of: 'skill',
+    text: 'Join with the feature `calls`. Announce the skill with the tags `skill:NAME` and `amp/calls`.',
+  },
+  S2: {
+    of: 'skill',
+    text: 'Answer each `call` with exactly one `call_reply`. Its `value` matches the `output` schema.',
+  },
+  S3: {
+    of: 'skill',
+    text: 'Refuse a skill that you lack with the error `no-skill`, and a wrong input with `invalid`.',
+  },
+  S4: {
+    of: 'stream',
+    text: 'Send items in order and within the `window`. Put their number into the reply’s `items`.',
+  },
+  S5: { of: 'skill', text: 'Also take the call as an `award`, and answer it with a `result`.' },
 } as const satisfies Record<string, Rule>;
 
 export type RuleId = keyof typeof rules;
 
-export function appliesTo({ of }: Rule, role: Role): boolean {
-  return of === 'all' || of === role || (of === 'member' && role !== 'plain');
+const groups: Record<Role, readonly Rule['of'][]> = {
+  plain: ['job'],
+  contributor: ['job', 'member'],
+  bidder: ['job', 'member'],
+  skill: [],
+  stream: ['skill'],
+};
+
+/** Without a role, the agent is tested for jobs and has made no offer yet. */
+export function appliesTo({ of }: Rule, role: Role | undefined): boolean {
+  if (role === undefined) return of !== 'skill' && of !== 'stream';
+  return of === 'all' || of === role || groups[role].includes(of);
 }
 
 /** Ends a test run. The message says what the agent did or did not do. */

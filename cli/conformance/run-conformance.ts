@@ -13,6 +13,7 @@ import { Observer } from './observer.ts';
 import { appliesTo, BrokenRule, type Role, type RuleId, rules } from './rules.ts';
 import { requestOffer } from './scripted-job.ts';
 import { type TestRun, testMember, testPlainWorker, untilDiscovered } from './test-agent.ts';
+import { type TestedSkill, testSkill } from './test-skill.ts';
 
 export interface ConformanceInit {
   readonly command: readonly string[];
@@ -20,6 +21,8 @@ export interface ConformanceInit {
   readonly request?: string | undefined;
   /** The agent is a plain worker, not a team member. */
   readonly isPlain: boolean;
+  /** Tests this typed skill, and no job. */
+  readonly skill?: TestedSkill | undefined;
   /** How long to wait for each expected message. */
   readonly timeoutMs: number;
   readonly signal: AbortSignal;
@@ -50,9 +53,9 @@ export async function runConformance(init: ConformanceInit): Promise<Conformance
   init.signal.addEventListener('abort', () => observer.abort(init.signal.reason));
   const endings: (() => unknown)[] = [];
   const passed = new Set<RuleId>();
-  let role: Role | undefined;
+  let role: Role | undefined = init.skill && (init.skill.isStream ? 'stream' : 'skill');
   let output = '';
-  const isApplicable = (id: RuleId) => role === undefined || appliesTo(rules[id], role);
+  const isApplicable = (id: RuleId) => appliesTo(rules[id], role);
 
   function pass(...ids: RuleId[]): void {
     observer.signal.throwIfAborted();
@@ -75,6 +78,7 @@ export async function runConformance(init: ConformanceInit): Promise<Conformance
       agent.on('message', (message) => message.from === did && observer.addMessage(message));
     await untilDiscovered(run);
     pass('C1');
+    if (init.skill !== undefined) return testSkill(run, init.skill);
     const offer = await requestOffer(run, 'J1');
     role = offer.role;
     if (role === 'plain' && !init.isPlain)

@@ -266,14 +266,17 @@ async function offerAfterUnknownMessages(run: TestRun): Promise<ReceivedOffer> {
   return offer;
 }
 
-async function offerAfterReconnecting(run: TestRun): Promise<ReceivedOffer> {
-  const { observer, proxy, did } = run;
+export async function reconnect({ observer, proxy, did }: TestRun): Promise<void> {
   const earlierCount = observer.frames.node.length;
   proxy.dropConnections();
   const welcome = await observer.expect('C4', 'It did not join again', () =>
     observer.frames.node.slice(earlierCount).find(({ type }) => type === 'welcome'),
   );
   if (welcome.did !== did) throw new BrokenRule('C4', 'It joined again with another identity.');
+}
+
+async function offerAfterReconnecting(run: TestRun): Promise<ReceivedOffer> {
+  await reconnect(run);
   await untilDiscovered(run);
   const offer = await requestOffer(run, 'C4');
   run.pass('C4');

@@ -19,7 +19,7 @@ export interface BenchFlags {
   readonly examples?: string | true | undefined;
   /** An agent file whose LLM answers the questions, for `documents`. */
   readonly agent?: string | undefined;
-  /** The folder of another release to compare with, for `ask`. */
+  /** The folder of another release to compare with, for `ask` and `calls`. */
   readonly release?: string | undefined;
   /** The parts of `recorded` or `swarm-search` to run, separated by commas. */
   readonly part?: string | undefined;
@@ -46,6 +46,15 @@ export const benches: Readonly<Record<string, Bench>> = {
       (await import('./ask.ts')).runAskBench({
         ...flags,
         ...ifTiny(flags, { roundCount: 1, roundSize: 2, warmUpCount: 1 }),
+      }),
+  },
+  calls: {
+    about:
+      'CPU time, latency and rate of calls across two nodes, against another release, AutoGen, NATS and libp2p',
+    run: async (flags) =>
+      (await import('./calls/calls.ts')).runCallsBench({
+        ...flags,
+        ...ifTiny(flags, { roundCount: 1, roundSize: 10 }),
       }),
   },
   history: {

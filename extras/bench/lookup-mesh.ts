@@ -14,10 +14,7 @@ import { readCpuMs } from './report.ts';
 
 export interface Release {
   readonly command: string;
-  readonly client: Pick<
-    typeof ownClient,
-    'ask' | 'composeAnswer' | 'connectAgent' | 'createAgentKey' | 'searchDocuments'
-  >;
+  readonly client: typeof ownClient;
 }
 
 export const ownRelease: Release = {

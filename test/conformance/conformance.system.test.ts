@@ -97,3 +97,16 @@ test.each(['leads', 'follows'])(
     expect(result.spent?.by).toContainEqual({ agent: did, tokens: 100, calls: 1 });
   },
 );
+
+test('typed skills pass their rules, and a stream that ignores the window does not', async () => {
+  const run = (flags: string, ...fault: string[]) =>
+    runKit(
+      [process.execPath, join(import.meta.dirname, 'skills.ts'), ...fault],
+      '--input',
+      '{"text":"a b c"}',
+      ...flags.split(' '),
+    );
+  expect(await run('--skill first')).toMatchObject({ code: 0, role: 'skill', untested: [] });
+  expect(await run('--skill split --stream')).toMatchObject({ code: 0, role: 'stream', untested: [] });
+  expect(await run('--skill split --stream', 'hasty')).toMatchObject({ code: 99, broken: { rule: 'S4' } });
+}, 120_000);

@@ -6,5 +6,5 @@ export type { LearningService } from './learning-service.ts';
 export { OpenAsks } from './open-asks.ts';
 export type { OutcomeEvidence, OutcomeService } from './outcome-service.ts';
 export { ReputationModule } from './reputation-module.ts';
-export { findUnfitInput } from './schema-check.ts';
+export { checkContent, findUnfitInput } from './schema-check.ts';
 export { withOutcomeSigned } from './team-outcome.ts';
