@@ -4,6 +4,7 @@ import { createServer, request } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { pipeline } from 'node:stream';
 import { WebSocket, WebSocketServer } from 'ws';
+import { batchSeparator } from '../../protocol/batch-frame.ts';
 
 const agentSubprotocol = 'amp.v1.json';
 
@@ -48,7 +49,7 @@ export async function startAgentProxy(nodeUrl: string, listeners: ProxyListeners
       ['node', node, agent],
     ] as const) {
       from.on('message', (data, binary) => {
-        listeners.onFrame(name, readFrame(String(data)));
+        for (const text of String(data).split(batchSeparator)) listeners.onFrame(name, readFrame(text));
         const send = () => to.send(data, { binary });
         if (to.readyState === WebSocket.CONNECTING) early.push(send);
         else send();
