@@ -3,6 +3,7 @@ export const browserFolders = [
   'protocol',
   'crdt',
   'client',
+  'apps/patterns',
   'apps/documents/client',
   'apps/jobs',
   'apps/workflows',

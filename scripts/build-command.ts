@@ -22,15 +22,20 @@ import { describeBundle } from './describe-bundle.ts';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 
+/** A running service of 0.5.0 starts these programs from their old paths, also after an upgrade in place. */
+const movedPrograms = {
+  'agents/tools/sandbox-worker': 'apps/llm/tools/sandbox-worker.ts',
+  'agents/documents/extract/extract-worker': 'apps/documents/host/extract/extract-worker.ts',
+  'agents/documents/tables/query-worker': 'apps/documents/host/tables/query-worker.ts',
+  'agents/autoscaler/managed-agent': 'apps/launch/autoscaler/managed-agent.ts',
+};
+
 /** Entry points that run as separate processes or workers. */
 const programs = [
   'cli/main.ts',
   'cli/agent/dev/typescript-host.ts',
   'extras/demo/byzantine-node.ts',
-  'apps/llm/tools/sandbox-worker.ts',
-  'apps/documents/host/extract/extract-worker.ts',
-  'apps/documents/host/tables/query-worker.ts',
-  'apps/launch/autoscaler/managed-agent.ts',
+  ...Object.values(movedPrograms),
   'server/service/part-host.ts',
   'extras/agents/large/read-large.ts',
   'extras/bench/ws-*.ts',
@@ -177,6 +182,12 @@ export async function buildCommand(folder: string, isPublished = false): Promise
     const [from, to] = [join(root, original), join(folder, copy)];
     mkdirSync(dirname(to), { recursive: true });
     if (from !== to) copyFileSync(from, to);
+  }
+  for (const [old, path] of Object.entries(movedPrograms)) {
+    const to = join(folder, 'dist', `${old}.js`);
+    mkdirSync(dirname(to), { recursive: true });
+    const up = '../'.repeat(old.split('/').length - 1);
+    writeFileSync(to, `import '${up}${path.replace(/\.ts$/, '.js')}';\n`);
   }
   for (const name of ['sodium-native', 'yjs']) linkPackage(folder, name);
   return command;

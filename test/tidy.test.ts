@@ -206,7 +206,17 @@ describe('modules', () => {
 });
 
 /** Lowest first: each may import those before it. */
-const applications = ['host', 'documents', 'jobs', 'workflows', 'llm', 'build', 'swarm', 'launch'];
+const applications = [
+  'patterns',
+  'host',
+  'documents',
+  'jobs',
+  'workflows',
+  'llm',
+  'build',
+  'swarm',
+  'launch',
+];
 
 describe('applications', () => {
   const inApps = sources.filter(({ path }) => path.startsWith('apps/') && !isTest(path));

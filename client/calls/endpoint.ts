@@ -6,7 +6,7 @@ import type { CallLink } from './link.ts';
 import { type CallRequest, openOutgoingCalls } from './outgoing-calls.ts';
 
 /** The layer below typed skills. It carries no compatibility promise. */
-export interface CallEndpoint extends Pick<ReturnType<typeof createFailover>, 'choose' | 'count'> {
+export interface CallEndpoint {
   /** @throws AmpError whose `facts.outcome` is `not-started`, `failed` or `unknown` */
   call<Worker extends Replica>(request: CallRequest, route: CallRoute<Worker>): Promise<unknown>;
   /** Handles the calls of one skill, or with `*` of all others. Returns a function that stops. */

@@ -70,7 +70,7 @@ export function createFailover(link: CallLink, outgoing: OutgoingCalls, closed: 
     return chosen;
   }
 
-  /** Counts other work for a worker, so that calls and tasks are balanced together. */
+  /** Counts a call that travels as mail, so that it is balanced with the others. */
   async function count<Value>(did: string, work: () => Promise<Value>): Promise<Value> {
     const view = outgoing.viewOf(did);
     mailCounts.set(view, (mailCounts.get(view) ?? 0) + 1);
@@ -160,7 +160,7 @@ export function createFailover(link: CallLink, outgoing: OutgoingCalls, closed: 
     }
   }
 
-  return { call, choose, count };
+  return { call };
 }
 
 const interrupted = { kind: 'unknown', message: 'its process ended during the stream' };

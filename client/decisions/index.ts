@@ -1,4 +1,4 @@
-/** Votes, debates, and questions for a person. */
+/** Votes, and questions for a person. */
 
 export {
   type ApprovalReply,
@@ -8,16 +8,6 @@ export {
   type QueuedQuestion,
 } from './approvals.ts';
 export { type AskPersonInit, askPerson, gate } from './ask-person.ts';
-export {
-  type Argument,
-  type DebateAnswer,
-  type DebateEnd,
-  type DebateInit,
-  type DebateTurn,
-  debate,
-  forgetDebate,
-  onDebate,
-} from './debate.ts';
 export {
   type Answer,
   answerBallots,
@@ -29,6 +19,5 @@ export {
   onBallot,
   type Question,
 } from './decide.ts';
-export { type DecideTierInit, decideTier, type TierOutcome, type TierReport } from './decide-tier.ts';
 export { answerInvitation, isPlainInvitation, isVoteInvitation } from './invitations.ts';
 export { findCount, listBallots } from './list-ballots.ts';

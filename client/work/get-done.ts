@@ -6,13 +6,23 @@ import { ExponentialBackoff, handleWhen, retry } from 'cockatiel';
 import type { Did } from '../../protocol/brand.ts';
 import type { Amount } from '../../protocol/budget/amount.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import type { ResourceNeeds } from '../../protocol/own-marks.ts';
 import { needing } from '../../protocol/own-marks.ts';
 import { Breakers, readWork, toAmount } from '../../protocol/work/index.ts';
 import type { Agent } from '../connection/index.ts';
 import { makeId, sleep } from '../connection/index.ts';
-import type { FanOutTargets } from './fan-out.ts';
 import { type RequestTaskInit, requestTask, type TaskContent, type TaskResult } from './tasks.ts';
 import { onceGone } from './watch-departure.ts';
+
+/** Agents by DID, or by what they can do: `count` of those at least `min` similar. */
+export type FanOutTargets =
+  | readonly Did[]
+  | {
+      readonly capability: string;
+      readonly min?: number;
+      readonly count?: number;
+      readonly needs?: ResourceNeeds;
+    };
 
 export interface GetDoneInit extends Omit<RequestTaskInit, 'fencing'> {
   /** The maximum number of attempts. `deadlineMs` applies to each. @default 3 */

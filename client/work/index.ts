@@ -25,22 +25,7 @@ export type {
 export { collectOffers, type ReceivedOffer } from './collect-offers.ts';
 export { type CallInit, type ContractEvent, callForProposals, resumeContracts } from './contract.ts';
 export { type ContractHandler, type ContractTask, serveContracts } from './contract-worker.ts';
-export {
-  type DividedResult,
-  type DivideInit,
-  divideWork,
-  type TaskTree,
-  type TreeResults,
-} from './divide-work.ts';
-export {
-  type FanOut,
-  type FanOutInit,
-  type FanOutReport,
-  type FanOutTargets,
-  type FanOutUpdate,
-  fanOut,
-} from './fan-out.ts';
-export { type DoneTask, type GetDoneInit, getDone } from './get-done.ts';
+export { type DoneTask, type FanOutTargets, type GetDoneInit, getDone } from './get-done.ts';
 export type { HandOnInit } from './hand-on.ts';
 export {
   type HandedTask,
@@ -50,27 +35,6 @@ export {
   type HandoffService,
   serveHandoffs,
 } from './handoff.ts';
-export {
-  type Candidate,
-  type MergedResult,
-  type MergePolicy,
-  mergeResults,
-  synthesize,
-} from './merge-results.ts';
-export {
-  announceIntention,
-  type BargainEnd,
-  type BargainInit,
-  bargain,
-  expectClashes,
-  type HeldResource,
-  type Preferences,
-  requestResource,
-  type SettledConflict,
-  serveBargains,
-  settleOrAsk,
-  stewardResource,
-} from './negotiate.ts';
 export {
   findOwnSkills,
   fitMin,

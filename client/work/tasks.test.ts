@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest';
+import { type FanOutUpdate, fanOut } from '../../apps/patterns/fan-out.ts';
+import { mergeResults, synthesize } from '../../apps/patterns/merge-results.ts';
 import type { Did } from '../../protocol/brand.ts';
 import type { AmpError } from '../../protocol/errors.ts';
 import type { Agent } from '../connection/agent-types.ts';
 import { makeId } from '../connection/index.ts';
-import { type FanOutUpdate, fanOut } from './fan-out.ts';
-import { mergeResults, synthesize } from './merge-results.ts';
 import { requestTask, serveTasks, type TaskHandler, type TaskResult } from './tasks.ts';
 
 /** Agents with instant delivery. Behaviour that depends on a node is tested with real nodes. */

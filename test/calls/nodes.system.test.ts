@@ -6,6 +6,7 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
+import { startAgentProxy } from '../../cli/conformance/agent-proxy.ts';
 import {
   type AgentDefinition,
   createAgentKey,
@@ -13,7 +14,6 @@ import {
   defineSkill,
   startAgents,
 } from '../../client/index.ts';
-import { createMessageCounter } from '../../extras/bench/message-counter.ts';
 import type { NodeProcess } from '../../node/local/spawn-node.ts';
 import { joinAgent } from '../gateway/agent-socket.ts';
 import { nodesAsProcesses, until } from '../harness/nodes.ts';
@@ -45,15 +45,26 @@ const route = (node: NodeProcess, method: string, path: string, body?: object) =
 
 function createShouter() {
   const runs: string[] = [];
-  const skills = [shout.handle((text) => { runs.push(text); return text.toUpperCase(); })];
+  const skills = [
+    shout.handle((text) => {
+      runs.push(text);
+      return text.toUpperCase();
+    }),
+  ];
   return { runs, shouter: defineAgent({ name: 'shouter', skills }) };
 }
 
 test('a call between two nodes takes four socket messages and no commit', async () => {
   const { nodes, folder } = await useMesh().startSome(2);
-  const endings: (() => unknown)[] = [];
-  onTestFinished(() => void endings.map((end) => end()));
-  const { counts, proxy } = createMessageCounter(endings);
+  let frameCount = 0;
+  async function proxy(url: string): Promise<string> {
+    const started = await startAgentProxy(url, {
+      onFrame: () => frameCount++,
+      onWrongSubprotocol: () => undefined,
+    });
+    onTestFinished(started.close);
+    return started.agentUrl;
+  }
   await start(createShouter().shouter, nodes[1]!, { url: await proxy(nodes[1]!.agentUrl) });
   const caller = await start(user, nodes[0]!, { url: await proxy(nodes[0]!.agentUrl) });
   const readLogs = () =>
@@ -63,9 +74,9 @@ test('a call between two nodes takes four socket messages and no commit', async 
   async function measure(durable: boolean) {
     const costs = { messages: [] as number[], writes: [] as number[] };
     for (let at = 0; at < 41; at++) {
-      const [count, logs] = [counts.all, readLogs()];
+      const [count, logs] = [frameCount, readLogs()];
       expect(await caller.call(shout, 'a', { durable })).toBe('A');
-      costs.messages.push(counts.all - count);
+      costs.messages.push(frameCount - count);
       costs.writes.push(Number(readLogs() !== logs));
     }
     return Object.values(costs).map((values) => values.sort((a, b) => a - b)[20]);
@@ -128,9 +139,10 @@ test.each(['award', 'call'])(
 test('revoking a token cancels its running call, and stops further ones', async () => {
   const node = await useMesh().start();
   const signals: AbortSignal[] = [];
-  const wait = shout.handle(
-    (_, __, { signal }) => { signals.push(signal); return once(signal, 'abort').then(() => 'late'); },
-  );
+  const wait = shout.handle((_, __, { signal }) => {
+    signals.push(signal);
+    return once(signal, 'abort').then(() => 'late');
+  });
   await start(defineAgent({ name: 'slow', skills: [wait] }), node);
   const made = await route(node, 'POST', '/tokens', {
     name: 'visitor',

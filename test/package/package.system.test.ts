@@ -22,6 +22,7 @@ import { whyNoHosts } from '../cluster/hosts/network.ts';
 import { isLong } from '../tiers.ts';
 import { expectOnDemandFeatures } from './on-demand.ts';
 import { expectReadmeWorks } from './readme.ts';
+import { expectUpgradeInPlace } from './upgrade-in-place.ts';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-package-'));
@@ -99,6 +100,29 @@ test('table queries and Parquet files need no further installation', async () =>
     await runInstalled('down');
   }
 }, 180_000);
+
+test('npm chooses the tested network libraries, and one copy of their interface', async () => {
+  const empty = join(folder, 'resolved');
+  mkdirSync(empty);
+  writeFileSync(join(empty, 'package.json'), '{}');
+  await run('npm', ['install', '--package-lock-only', '--no-audit', globSync(join(folder, '*.tgz'))[0]!], empty);
+  function listLibraries(where: string): string[] {
+    const { packages } = JSON.parse(readFileSync(join(where, 'package-lock.json'), 'utf8'));
+    return Object.entries<{ version: string }>(packages)
+      .map(([path, { version }]) => `${path.split('node_modules/').at(-1)} ${version}`)
+      .filter((one) => /^(libp2p |@libp2p\/|@chainsafe\/libp2p-|@multiformats\/)/.test(one))
+      .sort();
+  }
+  const chosen = listLibraries(empty);
+  expect(chosen).toEqual(listLibraries(root));
+  expect(chosen.filter((one) => one.startsWith('@libp2p/interface '))).toHaveLength(1);
+}, 600_000);
+
+test(
+  'the exports of 0.5.0 remain, and its running service survives an upgrade in place',
+  () => expectUpgradeInPlace(join(modules, 'ampmesh')),
+  600_000,
+);
 
 test('the README and all pages that it leads to are packed', () => {
   const pages = new Set(['README.md']);

@@ -1,11 +1,12 @@
 /** Tasks, ballots and debates, for an agent with a model. */
 
 import type { Agent } from '../../../client/connection/index.ts';
-import type { Answer, DebateAnswer, DebateTurn, Question } from '../../../client/decisions/index.ts';
+import type { Answer, Question } from '../../../client/decisions/index.ts';
 import type { Work, WorkHandler } from '../../../client/work/index.ts';
 import { wordSimilarity } from '../../../protocol/attention/index.ts';
 import { oneLine } from '../../../protocol/fence.ts';
 import { errorTextOf, withRetries } from '../../jobs/job/index.ts';
+import type { DebateAnswer, DebateTurn } from '../../patterns/index.ts';
 import type { AgentLoop } from './agent-loop.ts';
 import { ballotForm } from './answers.ts';
 import type { ModelAgentInit } from './assemble-agent-loop.ts';

@@ -1,10 +1,10 @@
 /** A complete LLM agent: it works in jobs, serves tasks, votes, and learns from its ratings. */
 
 import type { Agent } from '../../../client/connection/index.ts';
-import { onDebate } from '../../../client/decisions/index.ts';
 import { answerBallots } from '../../../client/internal.ts';
 import { serveWork } from '../../../client/work/index.ts';
 import { type Expert, errorTextOf, type StopServing, serveJobs } from '../../jobs/job/index.ts';
+import { onDebate } from '../../patterns/index.ts';
 import { assembleAgentLoop, type ModelAgentInit } from './assemble-agent-loop.ts';
 import { windowTokensDefault } from './calling/fit-context-window.ts';
 import { waitingMsMax } from './calling/model-calls.ts';

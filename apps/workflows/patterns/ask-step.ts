@@ -1,8 +1,8 @@
 /** The `ask` step: one task, or parallel tasks for several agents or items whose answers are merged. */
 
 import type { TeamContent } from '../../../client/internal.ts';
-import { mergeResults } from '../../../client/work/index.ts';
 import type { Did } from '../../../protocol/brand.ts';
+import { mergeResults } from '../../patterns/index.ts';
 import { type FlowStep, flowLimits } from '../definition/flow-fields.ts';
 import {
   fillIn,

@@ -3,10 +3,10 @@
  */
 import * as z from 'zod';
 import type { Agent } from '../../../../client/connection/index.ts';
-import { divideWork, type TreeResults } from '../../../../client/work/index.ts';
 import { oneLine } from '../../../../protocol/fence.ts';
 import type { Budget } from '../../../../protocol/messages.ts';
 import { errorTextOf } from '../../../jobs/job/index.ts';
+import { divideWork, type TreeResults } from '../../../patterns/index.ts';
 import type { CallContext } from '../call-context.ts';
 import type { Rows } from '../journal.ts';
 import { type AgentTool, defineTool } from './tool.ts';

@@ -4,6 +4,9 @@
  * them. The rules are in `protocol/decisions/debate-machine.ts`.
  * @see Du et al. 2023, "Improving Factuality and Reasoning in Language Models through Multiagent Debate"
  */
+
+import type { Agent, AgentStore, Delivered } from '../../client/connection/index.ts';
+import { makeId, type OwnEffect, runMachine } from '../../client/internal.ts';
 import type { Did } from '../../protocol/brand.ts';
 import {
   convergenceDefault,
@@ -13,8 +16,6 @@ import {
   DebateMachine,
 } from '../../protocol/decisions/index.ts';
 import type { Verified } from '../../protocol/signing.ts';
-import type { Agent, AgentStore, Delivered } from '../connection/index.ts';
-import { makeId, type OwnEffect, runMachine } from '../connection/index.ts';
 
 export type DebatePhase = DebateContribution['phase'];
 

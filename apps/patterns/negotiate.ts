@@ -2,6 +2,11 @@
  * Negotiation between agents: a starvation-free queue for a resource, conflict prediction from announced intentions,
  * bargaining by alternating offers, and escalation to a person. The rules are in `protocol/negotiation/`.
  */
+
+import type { Agent, Delivered } from '../../client/connection/index.ts';
+import { askPerson } from '../../client/decisions/index.ts';
+import type { Memory } from '../../client/graph/index.ts';
+import { makeId, type OwnEffect, runMachine } from '../../client/internal.ts';
 import type { Did } from '../../protocol/brand.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import {
@@ -18,10 +23,6 @@ import {
   type ResourceQueueInit,
   settleConflict,
 } from '../../protocol/negotiation/index.ts';
-import type { Agent, Delivered } from '../connection/index.ts';
-import { makeId, type OwnEffect, runMachine } from '../connection/index.ts';
-import { askPerson } from '../decisions/index.ts';
-import type { Memory } from '../graph/index.ts';
 
 /** The content of a negotiation message (question, answer or proposal), distinguished by `kind`. */
 type Word = Readonly<Record<string, unknown>>;

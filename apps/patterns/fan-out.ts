@@ -3,22 +3,12 @@
  * `mergeResults` to combine conflicting answers.
  */
 
+import type { Agent } from '../../client/connection/index.ts';
+import { makeId } from '../../client/internal.ts';
+import type { FanOutTargets } from '../../client/work/index.ts';
+import { requestTask, type TaskContent, type TaskResult } from '../../client/work/index.ts';
 import type { Did } from '../../protocol/brand.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import type { ResourceNeeds } from '../../protocol/own-marks.ts';
-import type { Agent } from '../connection/index.ts';
-import { makeId } from '../connection/index.ts';
-import { requestTask, type TaskContent, type TaskResult } from './tasks.ts';
-
-/** Agents by DID, or by what they can do: `count` of those at least `min` similar. */
-export type FanOutTargets =
-  | readonly Did[]
-  | {
-      readonly capability: string;
-      readonly min?: number;
-      readonly count?: number;
-      readonly needs?: ResourceNeeds;
-    };
 
 export interface FanOutInit {
   /** Workers that have not answered within this time are reported as late. @default 60,000 */

@@ -1,10 +1,16 @@
 /** Merges several answers into one by a stated policy, and keeps the losing answers. */
+
+import type { Agent } from '../../client/connection/index.ts';
+import {
+  type RequestTaskInit,
+  requestTask,
+  type TaskContent,
+  type TaskResult,
+} from '../../client/work/index.ts';
 import type { Did } from '../../protocol/brand.ts';
 import { compareText } from '../../protocol/bytes.ts';
 import { toCanonicalJson } from '../../protocol/canonical.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import type { Agent } from '../connection/index.ts';
-import { type RequestTaskInit, requestTask, type TaskContent, type TaskResult } from './tasks.ts';
 
 export type MergePolicy =
   /** The answer that most agents gave. */

@@ -2,12 +2,11 @@
  * Runs a goal as a tree of tasks. Each starts when its dependencies have finished, and results are combined bottom-up.
  */
 import { bulkhead } from 'cockatiel';
+import type { Agent } from '../../client/connection/index.ts';
+import type { KeptState } from '../../client/queue/index.ts';
+import type { TaskContent } from '../../client/work/index.ts';
+import { type FanOutTargets, type GetDoneInit, getDone } from '../../client/work/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import type { Agent } from '../connection/index.ts';
-import type { KeptState } from '../queue/index.ts';
-import type { FanOutTargets } from './fan-out.ts';
-import { type GetDoneInit, getDone } from './get-done.ts';
-import type { TaskContent } from './tasks.ts';
 
 export interface TaskTree {
   /** Must be unique within the tree. */

@@ -3,13 +3,13 @@
  * two-thirds ballot, then three rounds of debate, then a weighted ballot, then a person. Strategic: five rounds of
  * debate, then a person, with no deadline. See `planTier` in `protocol/decisions/`.
  */
+
+import type { Agent, AgentStore } from '../../client/connection/index.ts';
+import type { PersonAnswer } from '../../client/decisions/index.ts';
+import { askPerson, type DecideOutcome, type DecideRule, decide } from '../../client/decisions/index.ts';
 import type { Did } from '../../protocol/brand.ts';
 import { type DecisionRule, planTier, type Tier, type TierEvent } from '../../protocol/decisions/index.ts';
-import type { Agent, AgentStore } from '../connection/index.ts';
-import type { PersonAnswer } from './approvals.ts';
-import { askPerson } from './ask-person.ts';
 import { type Argument, type DebateEnd, debate, forgetDebate } from './debate.ts';
-import { type DecideOutcome, type DecideRule, decide } from './decide.ts';
 
 export interface DecideTierInit {
   readonly tier: Tier;

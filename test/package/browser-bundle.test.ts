@@ -1,0 +1,20 @@
+/** What a bundler keeps of `ampmesh/client` for an agent that uses only the core. */
+import { build } from 'esbuild';
+import { expect, test } from 'vitest';
+
+async function listBundled(names: string): Promise<string[]> {
+  const { metafile } = await build({
+    stdin: { contents: `export { ${names} } from '../../client/index.ts';`, resolveDir: import.meta.dirname },
+    ...{ bundle: true, write: false, metafile: true, format: 'esm', platform: 'browser' },
+  });
+  const inputs = Object.values(metafile.outputs).flatMap((output) => Object.entries(output.inputs));
+  return inputs.filter(([, { bytesInOutput }]) => bytesInOutput > 0).map(([path]) => path);
+}
+
+test('a plain agent’s browser bundle has no application code', async () => {
+  const isApplication = (path: string) => /^apps\/|node_modules\/(marked|n2words|croner)\//.test(path);
+  const plain = await listBundled('connectAgent, defineAgent, defineSkill, startAgents');
+  expect(plain).toContain('client/define/define-agent.ts');
+  expect(plain.filter(isApplication)).toEqual([]);
+  expect((await listBundled('ask')).some(isApplication)).toBe(true);
+});
