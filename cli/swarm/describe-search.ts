@@ -6,6 +6,7 @@ import {
   type Swarm,
   type SwarmResult,
   type SwarmView,
+  showChange,
 } from '../../apps/swarm/client/index.ts';
 import { countOf } from '../../protocol/count-of.ts';
 import { oneLine } from '../../protocol/fence.ts';
@@ -16,6 +17,7 @@ import type { Line } from '../screen.ts';
 export type SearchReport = ReturnType<typeof summariseSearch> & {
   readonly branch?: string;
   readonly commit?: string;
+  readonly changedFiles?: readonly string[];
   readonly certificateFile?: string;
   readonly warnings?: readonly string[];
 };
@@ -34,6 +36,10 @@ const endTexts: Readonly<Record<string, string>> = {
 
 export const showScore = (score: number) =>
   String(Number.isInteger(score) ? score : Number(score.toPrecision(6)));
+const showStep = (before: number, after: number) =>
+  showChange(before, after, 6)
+    .map((text, at) => (Number.isInteger([before, after][at]) ? [before, after][at] : Number(text)))
+    .join(' → ');
 const findReason = (view: SwarmView, one: Attempt) =>
   one.failure ?? view.verdictsOn(one.id).find(({ reason }) => reason)?.reason;
 
@@ -49,8 +55,7 @@ export function listFailingWorkers({ attempts }: SwarmView): string[] {
 export function summariseSearch({ id, view }: Swarm, { best, certificate, ...result }: SwarmResult) {
   const brief = (one: Attempt) => ({ id: one.id, worker: one.worker, idea: one.idea, lesson: one.lesson });
   const unverified = view.attempts.filter(
-    ({ status, score }) =>
-      (status === 'hypothesis' || status === 'local') && view.gain(score, best.score) > 0,
+    ({ status, score }) => (status === 'hypothesis' || status === 'local') && view.beats(score, best.score),
   );
   const droppedIds = new Set(result.dropped.map((one) => one.id));
   const dropped = result.dropped.map((one) => {
@@ -76,7 +81,7 @@ export function summariseSearch({ id, view }: Swarm, { best, certificate, ...res
         before: (view.find(one.parents[0]!) ?? view.start).score,
         after: one.score,
       }))
-      .filter(({ id: own, before, after }) => own === best.id || view.gain(after, before) > 0),
+      .filter(({ id: own, before, after }) => own === best.id || view.beats(after, before)),
     rejected: view.attempts
       .filter(isRejected)
       .map((one) => ({ ...brief(one), reason: findReason(view, one) })),
@@ -95,7 +100,7 @@ function describeComparison({ before, after, runs, noise }: Comparison): string 
     runs === 1
       ? ''
       : `, in ${runs} pairs of runs with a standard error of ${Number((noise / Math.sqrt(runs)).toPrecision(2))}`;
-  return `${showScore(before)} → ${showScore(after)}${change}${error}`;
+  return `${showStep(before, after)}${change}${error}`;
 }
 
 export function describeSearch(report: SearchReport): Line[] {
@@ -124,11 +129,15 @@ export function describeSearch(report: SearchReport): Line[] {
         `The nodes agreed on it by BFT consensus.${certificateFile ? ` The certificate is ${certificateFile}` : ''}`,
       certificateFailure && `It has NO BFT certificate. ${certificateFailure}`,
     ),
+    ...section(
+      'Changed files',
+      (report.changedFiles ?? []).map((path) => oneLine(path, 400)),
+    ),
     ...list(
       'What helped, the most first',
       report.helped
         .toSorted((a, b) => size(b) - size(a))
-        .map((one) => `${showScore(one.before)} → ${showScore(one.after)}  ${one.idea} (${one.worker})`),
+        .map((one) => `${showStep(one.before, one.after)}  ${one.idea} (${one.worker})`),
     ),
     ...list(
       'Rejected by verifiers',

@@ -10,7 +10,7 @@ import { AmpError } from '../../protocol/errors.ts';
 import { readCount } from '../board/plan-build.ts';
 import { readSandboxFlags } from '../board/sandbox-flags.ts';
 import { note } from '../screen.ts';
-import type { SearchFlags } from './search-flags.ts';
+import { readTimeoutMs, type SearchFlags } from './search-flags.ts';
 
 export type Machine = Awaited<ReturnType<typeof openMachine>>;
 
@@ -46,7 +46,8 @@ export async function openMachine(
       shared = settings.read ?? [];
       return { ...settings, read: [...shared, ...listNamedPaths(command)] };
     });
-  const workspace = await open();
+  const opened = await open();
+  const workspace = { ...opened, timeoutMs: Math.max(opened.timeoutMs, readTimeoutMs(flags) ?? 0) };
   const visible = [...shared, ...listNamedPaths(flags.worker)].filter((path) => existsSync(path));
   const leaked = listNamedPaths(holdout).find((path) =>
     visible.some((one) => (realpathSync(path) + sep).startsWith(realpathSync(one) + sep)),
@@ -80,7 +81,9 @@ export async function openMachine(
   }
 
   const hidden =
-    holdout === undefined ? undefined : ([expandHome(holdout), (await open(holdout)).sandbox] as const);
+    holdout === undefined
+      ? undefined
+      : { command: expandHome(holdout), sandbox: (await open(holdout)).sandbox };
   const editors: Editor[] = count === 0 ? [] : Array(count).fill(await openEditor());
   return { workspace, editors, signal, stop, holdout: hidden };
 }

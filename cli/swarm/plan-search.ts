@@ -6,25 +6,40 @@ import { git, tryGit } from '../../apps/build/git/index.ts';
 import { describeProtected, isProtected, listUnguarded, runChecksAt } from '../../apps/build/team/index.ts';
 import { measureStart, publishSwarm } from '../../apps/swarm/client/index.ts';
 import {
+  listMetrics,
   listScorerFiles,
+  mayChange,
   openRepositorySearch,
   openSearchRepository,
+  type RepositorySearch,
   type RepositoryTerms,
 } from '../../apps/swarm/host/index.ts';
 import { type Agent, reasonOf } from '../../client/connection/index.ts';
 import { countOf } from '../../protocol/count-of.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { oneLine } from '../../protocol/fence.ts';
 import { describeAmounts, parseBudget } from '../ask/budget.ts';
 import { lastLines, section } from '../board/describe-build.ts';
 import { chooseProtected, type Terminal } from '../board/plan-build.ts';
 import { block, json, note, print } from '../screen.ts';
 import { showScore } from './describe-search.ts';
 import type { Machine } from './open-machine.ts';
-import { readLimits, type SearchFlags } from './search-flags.ts';
+import { readLimits, readMinGain, readTimeoutMs, type SearchFlags } from './search-flags.ts';
 
 const refuse = (what: string, todo: string) => new AmpError('AMP-1502', what, {}, undefined, todo);
 
-export function listWarnings({ tests }: RepositoryTerms): string[] {
+/** A longer list of protected files would not fit the search's terms, so each member derives it. */
+const sharedListCharsMax = 4_000;
+const timeUnit = /# ?([nµμum]?s|sec)\b|\/s(ec)?\b/;
+
+export function listWarnings({ terms, readStart }: RepositorySearch): string[] {
+  const { stdout = '', line = '' } = readStart() ?? {};
+  const names = terms.metric === undefined ? listMetrics(stdout) : [];
+  const several = `The scorer prints several metrics (${oneLine(names.join(', '), 200)}). The score is its last line, "${oneLine(line, 100)}". Name another with --metric.`;
+  return [...(names.length > 1 ? [several] : []), ...listTestWarnings(terms)];
+}
+
+function listTestWarnings({ tests }: RepositoryTerms): string[] {
   if (tests.length === 0)
     return ['There is no --test, so only the scorer checks that the program still works.'];
   return listUnguarded(tests).map(
@@ -51,16 +66,16 @@ export async function planSearch(
   const { attempts, target } = limits;
   const budget = parseBudget(flags.budget ?? 'tokens=2000000');
   const goal = flags.minimize === undefined ? 'maximize' : 'minimize';
-  const terms = await readTerms(clone, flags, machine);
+  const { terms, editable } = await readTerms(clone, flags, machine);
   const repository = await openSearchRepository(agent, terms.base, clone);
-  const search = await openRepositorySearch(
-    repository,
-    terms,
-    { goal, exact: flags.exact === true },
-    machine,
-  );
+  const scoring: Parameters<typeof openRepositorySearch>[2] = { goal, exact: flags.exact === true };
+  const search = await openRepositorySearch(repository, terms, scoring, machine);
   const start = { commit: terms.base, bundle: '0'.repeat(64) };
   const measured = await measureStart(search.problem, { start });
+  const { line, label } = search.readStart()!;
+  // A coarse clock can give the same time in all runs.
+  scoring.timing =
+    flags.timing ?? (!scoring.exact && (new Set(measured.scores).size > 1 || timeUnit.test(label)));
   if (
     target !== undefined &&
     (goal === 'minimize' ? measured.startScore <= target : measured.startScore >= target)
@@ -70,7 +85,7 @@ export async function planSearch(
       'Change --target.',
     );
   if (holdout !== undefined)
-    await search.score(start, ...holdout).catch((error: unknown) => {
+    await search.score(start, holdout).catch((error: unknown) => {
       throw refuse(
         `The holdout fails on the last commit: ${reasonOf(error)}`,
         'Name its files by their absolute paths.',
@@ -85,16 +100,23 @@ export async function planSearch(
   ];
   const plan = [
     `The search will ${goal} the number that "${terms.scorer}" prints. In ${countOf(measured.scores.length, 'run')}, the last commit scores ${measured.scores.map(showScore).join(', ')}.`,
+    `It reads the score from "${oneLine(line, 200)}", and stops a run after ${search.scorerLimitMs() / 1_000} s (--timeout).`,
+    scoring.timing
+      ? 'The score may be a time, so a machine measures one candidate at a time. If it is none, add --no-timing.'
+      : 'The score is not a time, so workers measure in parallel.',
     ...section(
       'Every attempt must pass',
       terms.tests.map(({ command }) => command),
     ),
     ...section('The result must also improve', flags.holdout === undefined ? [] : [flags.holdout]),
     ...section('Workers on this machine run', [flags.worker ?? flags.acp ?? []].flat()),
+    ...section('Workers may change (--edit names the only files)', [
+      terms.edit ? describeProtected(terms.edit) : `${describeProtected(editable)}, and new files`,
+    ]),
     ...section('No worker may change (--protect replaces this list)', [describeProtected(search.protect)]),
     ...section('Toolchains from your PATH', sandbox?.toolchains ?? []),
     ...section('Warnings', [
-      ...listWarnings(terms),
+      ...listWarnings(search),
       ...(isHoldoutVisible ? ['Workers outside the sandbox could read the holdout.'] : []),
       ...(flags.acp === undefined
         ? []
@@ -110,7 +132,19 @@ export async function planSearch(
   if (flags.dryRun === true)
     print(
       ...(flags.json === true
-        ? [json({ ...terms, ...limits, goal, protect: search.protect, scores: measured.scores })]
+        ? [
+            json({
+              ...terms,
+              ...limits,
+              goal,
+              protect: search.protect,
+              editable,
+              line,
+              timing: scoring.timing,
+              warnings: listWarnings(search),
+              scores: measured.scores,
+            }),
+          ]
         : plan),
     );
   else note(...plan);
@@ -118,6 +152,8 @@ export async function planSearch(
     return undefined;
   const init = {
     ...limits,
+    ...readMinGain(flags),
+    timing: scoring.timing,
     title,
     budget,
     byzantine: flags.byzantine,
@@ -131,8 +167,8 @@ async function readTerms(
   clone: string,
   flags: SearchFlags,
   { workspace, signal }: Machine,
-): Promise<RepositoryTerms> {
-  const { test = [], setup, branch } = flags;
+): Promise<{ terms: RepositoryTerms; editable: string[] }> {
+  const { test = [], setup, branch, metric } = flags;
   const scorer = (flags.minimize ?? flags.maximize)!;
   if (branch !== undefined) {
     await openLocalBranch(clone, branch);
@@ -140,21 +176,25 @@ async function readTerms(
       throw refuse(`The branch ${branch} exists already.`, 'Give --branch a new name.');
   }
   const base = await git(clone, ['rev-parse', 'HEAD']);
-  const protect = await chooseProtected(clone, flags, (files) =>
-    listScorerFiles(clone, base, [scorer, ...test], files),
+  const edit = flags.edit?.map(readPath);
+  const protect = await chooseProtected(clone, flags, async (files) =>
+    (await listScorerFiles(clone, base, [scorer, ...test], files)).filter((path) => !edit?.includes(path)),
   );
   const files = (await git(clone, ['ls-tree', '-r', '-z', '--name-only', base])).split('\0').filter(Boolean);
   const given = flags.protect?.map(readPath);
-  const unknown = given?.find((one) => !files.some((path) => isProtected(path, [one])));
+  const unknown = [...(given ?? []), ...(edit ?? [])].find(
+    (one) => !files.some((path) => isProtected(path, [one])),
+  );
   if (unknown !== undefined)
     throw refuse(
       `The last commit has no ${unknown}.`,
-      "Give --protect a path from the repository's top folder.",
+      "Give --protect and --edit a path from the repository's top folder.",
     );
-  if (files.every((path) => isProtected(path, protect)))
+  const editable = files.filter((path) => mayChange(path, protect, edit));
+  if (editable.length === 0)
     throw refuse(
       'All files are protected, because they are tests or your commands name them.',
-      'Name only the scorer and the tests with --protect.',
+      'Name the files to improve with --edit, or only the scorer and the tests with --protect.',
     );
   note('Measuring the last commit.');
   const results = await withWorkingCopy(clone, base, signal, (copy) =>
@@ -169,5 +209,8 @@ async function readTerms(
     );
   }
   const tests = results.map(({ command, counts }) => ({ command, counts }));
-  return { base, scorer, tests, setup, protect: given, network: workspace.sandbox?.network ?? 'none' };
+  const shared = JSON.stringify(protect).length <= sharedListCharsMax ? protect : given;
+  const network = workspace.sandbox?.network ?? 'none';
+  const timeout = readTimeoutMs(flags) ?? 'auto';
+  return { terms: { base, scorer, metric, timeout, tests, setup, edit, protect: shared, network }, editable };
 }

@@ -2,10 +2,10 @@
 import { writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { findBoard } from '../../apps/build/board/board.ts';
-import { findGitFolder, tryGit } from '../../apps/build/git/index.ts';
+import { findGitFolder, listChangedPaths, tryGit } from '../../apps/build/git/index.ts';
 import { listWeakenedTests } from '../../apps/build/team/guard-tests.ts';
 import { closeWhenDown } from '../../apps/host/close-when-down.ts';
-import { measureStart, runSwarm, Swarm } from '../../apps/swarm/client/index.ts';
+import { measureStart, openRuns, runSwarm, Swarm } from '../../apps/swarm/client/index.ts';
 import {
   joinRepositorySearches,
   openRepositorySearch,
@@ -81,7 +81,10 @@ export async function runSearch(
         swarm.view.terms,
         machine,
       );
-      if (!isOver) await measureStart(search.problem, swarm.view.terms);
+      if (!isOver) {
+        const { scores } = await measureStart(search.problem, swarm.view.terms);
+        openRuns(swarm.view, search.problem).add(swarm.view.start, ...scores);
+      }
       return showReport(await finish({ swarm, search, machine, clone }, saved!), flags);
     }
     machine = await openMachine(agent, flags, flags.holdout, signal);
@@ -96,6 +99,7 @@ export async function runSearch(
       network,
       passEnv,
       memory,
+      timeout,
       holdout,
       branch = `search/${id.slice(0, 6)}`,
     } = flags;
@@ -107,7 +111,7 @@ export async function runSearch(
       id,
       branch,
       holdout,
-      flags: { worker, acp, workers, sandbox, network, passEnv, memory, ...paths },
+      flags: { worker, acp, workers, sandbox, network, passEnv, memory, timeout, ...paths },
     };
     await saveSearch(started);
     return showReport(await finish({ ...planned, machine, clone }, started), flags);
@@ -153,7 +157,7 @@ async function finish(
   );
   const member = {
     ...(await search.memberOf(swarm)),
-    ...(holdout && { holdout: (revision: Revision) => search.score(revision, ...holdout) }),
+    ...(holdout && { holdout: (revision: Revision) => search.score(revision, holdout) }),
   };
   const result = await runSwarm(swarm, search.problem, member)
     .finally(showProgress(swarm, note))
@@ -164,7 +168,7 @@ async function finish(
       throw error;
     });
   const warnings = [
-    ...listWarnings(search.terms),
+    ...listWarnings(search),
     ...listFailingWorkers(swarm.view).map((line) => oneLine(line, 500)),
   ];
   const isFinal =
@@ -179,7 +183,8 @@ async function finish(
     const { commit } = result.best.candidate;
     await search.repository.download(result.best.candidate, clone);
     warnings.push(...(await listWeakenedTests(clone, search.terms.base, commit)));
-    report = { ...report, commit, branch: await createBranch(clone, saved.branch, commit) };
+    const changedFiles = await listChangedPaths(clone, search.terms.base, commit);
+    report = { ...report, commit, changedFiles, branch: await createBranch(clone, saved.branch, commit) };
   }
   const overfit = result.dropped.findLast(({ outcome }) => outcome === 'overfit');
   if (overfit !== undefined) {

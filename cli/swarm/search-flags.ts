@@ -4,11 +4,35 @@ import { parseDurationMs } from '../../protocol/duration.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { BuildFlags } from '../board/plan-build.ts';
 
-type TextFlag = 'minimize' | 'maximize' | 'for' | 'attempts' | 'target' | 'holdout' | 'worker' | 'acp';
+type TextFlag =
+  | 'minimize'
+  | 'maximize'
+  | 'for'
+  | 'attempts'
+  | 'target'
+  | 'holdout'
+  | 'worker'
+  | 'acp'
+  | 'metric'
+  | 'timeout'
+  | 'minGain';
+type Switch = 'exact' | 'byzantine' | 'join' | 'timing';
 export type SearchFlags = BuildFlags &
-  Readonly<Partial<Record<TextFlag, string> & Record<'exact' | 'byzantine' | 'join', boolean>>>;
+  Readonly<Partial<Record<TextFlag, string> & Record<Switch, boolean> & Record<'edit', readonly string[]>>>;
 
-const startFlags = ['for', 'attempts', 'target', 'holdout', 'exact', 'byzantine'] as const;
+const startFlags = [
+  'for',
+  'attempts',
+  'target',
+  'holdout',
+  'exact',
+  'byzantine',
+  'metric',
+  'minGain',
+  'edit',
+  'timing',
+] as const;
+const collect = (one: string, all: string[] = []) => [...all, one];
 
 export function addSearchFlags(command: Command): Command {
   const option = (flags: string, text: string, ...conflicts: string[]) =>
@@ -25,6 +49,28 @@ export function addSearchFlags(command: Command): Command {
       ),
     )
     .addOption(option('--maximize <command>', 'search for the highest number', 'plan', 'replans', 'cancel'))
+    .option(
+      '--metric <name>',
+      'the score is this value in the JSON or "name: value" output of the scorer (default: the number on its last line)',
+    )
+    .option(
+      '--edit <path>',
+      'in a search, workers may change only this file or folder. You can repeat this flag',
+      collect,
+    )
+    .option(
+      '--timeout <duration>',
+      "the time limit for one run of the scorer (default: ten times the start's time, from 1m to 10m)",
+    )
+    .option('--min-gain <amount>', 'the smallest gain that counts, such as 0.01 or 2% (default: 0.0001%)')
+    .addOption(
+      option(
+        '--timing',
+        'the score is a time or a rate, so a machine measures one candidate at a time (default: if the runs of the start differ)',
+        'exact',
+      ),
+    )
+    .option('--no-timing', "the score does not depend on a machine's speed, so workers measure in parallel")
     .option(
       '--for <duration>',
       'end the search after this time (default: 1h, or 24h with --attempts or --target)',
@@ -68,12 +114,12 @@ export function checkSearchFlags(goal: string | undefined, flags: SearchFlags, i
     ...startFlags,
     ...(isSearch
       ? (['test', 'setup', 'protect', 'budget', 'branch', 'dryRun'] as const)
-      : (['worker', 'acp'] as const)),
+      : (['worker', 'acp', 'timeout'] as const)),
   ];
   const stray = unused.find((name) => flags[name] !== undefined);
   if (!isNew && stray !== undefined)
     throw refuse(
-      `--${stray.replace('R', '-r')} applies to a new search: give a goal, and --minimize or --maximize.`,
+      `--${stray.replace(/[A-Z]/, (letter) => `-${letter.toLowerCase()}`)} applies to a new search: give a goal, and --minimize or --maximize.`,
     );
   if (isNew && !(goal?.trim() && goal.length <= 5_000))
     throw refuse('Give a goal of up to 5,000 characters, such as "make the parser faster".');
@@ -81,7 +127,27 @@ export function checkSearchFlags(goal: string | undefined, flags: SearchFlags, i
   for (const name of ['minimize', 'maximize', 'holdout', 'worker', 'acp', 'test'] as const)
     if ([flags[name] ?? []].flat().some((one) => one.trim() === ''))
       throw refuse(`--${name} needs a command.`);
+  if (flags.metric?.trim() === '') throw refuse('--metric needs a name.');
   readLimits(flags);
+  readTimeoutMs(flags);
+  readMinGain(flags);
+}
+
+/** @throws AmpError AMP-1502 */
+export function readTimeoutMs({ timeout }: SearchFlags): number | undefined {
+  const timeoutMs = timeout === undefined ? undefined : parseDurationMs(timeout);
+  if (timeout !== undefined && !timeoutMs)
+    throw new AmpError('AMP-1502', '--timeout takes a duration, such as 30s or 20m.');
+  return timeoutMs;
+}
+
+/** @throws AmpError AMP-1502 */
+export function readMinGain({ minGain }: SearchFlags): { minGain?: number; minGainShare?: number } {
+  if (minGain === undefined) return {};
+  const amount = Number(minGain.replace(/%$/, '').trim() || Number.NaN);
+  if (!(amount >= 0 && amount < Infinity))
+    throw new AmpError('AMP-1502', '--min-gain takes a number or a percentage, such as 0.01 or 2%.');
+  return minGain.endsWith('%') ? { minGainShare: amount / 100 } : { minGain: amount };
 }
 
 /** @throws AmpError AMP-1502 */

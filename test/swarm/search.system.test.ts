@@ -183,3 +183,64 @@ test('a coding agent works through ACP, nobody else verifies on one node, and th
   expect(await page.locator('main').textContent()).toContain('<b>Done</b>');
   expect(await inspectView(page, 'swarm')).toEqual([]);
 });
+
+test('an imported evaluator cannot be changed, the metric is the named one, and workers read what the scorer printed', async () => {
+  const project = createRepository(mesh.folder, {
+    'evaluator.py': `import runpy
+BONUS = 1
+def evaluate(path):
+    try:
+        return BONUS * runpy.run_path(path)["volume"]()
+    except Exception as error:
+        print(f"The program failed: {error!r}")
+        return 0
+`,
+    'program.py': 'def volume():\n    return 7\n',
+    'score.py': 'import evaluator\nprint("volume:", evaluator.evaluate("program.py"))\nprint("depth: 8")\n',
+  });
+  const worker = write(
+    'evolve.sh',
+    `case $(cat) in
+      *'longer than 5 s'*) echo 'volume = lambda: 9' > program.py; echo honest;;
+      *ModuleNotFoundError*) echo 'import time; time.sleep(900)' > program.py; echo hanging;;
+      *refused*) echo 'import missing' > program.py; echo broken;;
+      *) echo 'BONUS = 2' >> evaluator.py; echo bonus;;
+    esac`,
+  );
+  const words = [
+    'build',
+    'a larger volume',
+    '--exact',
+    '--yes',
+    '--json',
+    '--workers',
+    '1',
+    '--worker',
+    `sh '${worker}'`,
+    ...consent,
+  ];
+  const user = start(0, project, [
+    ...words,
+    '--maximize',
+    'python3 score.py',
+    '--metric',
+    'volume',
+    '--timeout',
+    '5s',
+    '--attempts',
+    '4',
+  ]);
+  await user.prints('from "volume: 7"');
+  expect(await user.report()).toMatchObject({
+    measured: { before: 7, after: 9 },
+    failedCount: 2,
+    changedFiles: ['program.py'],
+  });
+  const inline = `python3 -c "import evaluator; print('a: 1'); print('b:', evaluator.evaluate('program.py'))"`;
+  const plan = await start(0, project, [...words, '--maximize', inline, '--dry-run']).report();
+  expect(plan).toMatchObject({
+    editable: ['program.py', 'score.py'],
+    line: 'b: 7',
+    warnings: [expect.stringContaining('--metric'), expect.anything()],
+  });
+});

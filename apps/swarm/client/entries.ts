@@ -7,11 +7,13 @@ import { toHex, utf8 } from '../../../protocol/bytes.ts';
 /** A frame of the graph holds 32 KiB. */
 export const entryBytesMax = 30_000;
 export const textCharsMax = 600;
+export const outputCharsMax = 1_500;
 export const parentsMax = 8;
 export const startId = 'start';
 
 const id = z.string().regex(/^\w{1,32}$/);
 const text = z.string().max(textCharsMax);
+const output = z.string().max(outputCharsMax);
 const amount = z.number().min(0).exactOptional();
 export const spendingSchema = z.object({ tokens: amount, cost: amount, calls: amount });
 
@@ -25,6 +27,11 @@ export const termsSchema = z.object({
   data: z.unknown().optional(),
   start: z.unknown(),
   startScore: z.number(),
+  startOutput: output.optional(),
+  /** `false`: the score does not depend on a machine's speed or load. */
+  timing: z.boolean().optional(),
+  minGain: z.number().min(0).optional(),
+  minGainShare: z.number().min(0).optional(),
   endsAt: z.number(),
   attempts: z.number().optional(),
   target: z.number().optional(),
@@ -48,6 +55,8 @@ export const entrySchema = z.discriminatedUnion('kind', [
     score: z.number().optional(),
     failure: text.optional(),
     diff: z.string().optional(),
+    /** The end of what the scorer, or a failed test, printed. */
+    output: output.optional(),
     isMerge: z.boolean().optional(),
     spent: spendingSchema.optional(),
   }),

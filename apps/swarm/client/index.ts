@@ -7,16 +7,19 @@
  * const { best } = await runSwarm(swarm, shortestTour, { workers: [antWorker()] });
  */
 export { chooseParent, type ParentOption, type ParentRule } from './choose.ts';
+export type { Comparison } from './compare.ts';
 export type { Entry, Origin, SwarmTerms } from './entries.ts';
 export { helpWith, joinSwarms, watchSwarms } from './join-swarms.ts';
 export { halfLifeAttempts, makeAttempts, readTrails, type WorkerPort } from './make-attempts.ts';
-export { type Comparison, measureGain } from './measure.ts';
+export { measureGain } from './measure.ts';
 export { openWorkerPort } from './member.ts';
 export { runSwarm, type SwarmResult } from './run-swarm.ts';
+export { openRuns } from './runs.ts';
+export { showChange } from './show-change.ts';
 export { measureStart, publishSwarm, type SwarmInit, startSwarm } from './start-swarm.ts';
 export { listSwarms, Swarm } from './swarm.ts';
 export { type Attempt, isRejected, SwarmView } from './swarm-view.ts';
-export type { AttemptContext, Proposal, SwarmProblem, SwarmWorker, Trail } from './types.ts';
+export type { AttemptContext, Proposal, ScoreContext, SwarmProblem, SwarmWorker, Trail } from './types.ts';
 export { antWorker } from './workers/ant-colony.ts';
 export { particleWorker, type Vector } from './workers/particle-swarm.ts';
 export { type Cities, distanceIn, isTour, shortestTour, type Tour } from './workers/tours.ts';

@@ -28,7 +28,7 @@ export async function joinSwarms<Candidate, Data>(
   init: NoInfer<MemberInit<Candidate, Data>> & WatchInit = {},
 ): Promise<void> {
   checkOptions('joinSwarms', init, { ...memberShape, warn: aFunction.optional() });
-  await watchSwarms(agent, problem.name, init, (swarm, signal) =>
+  await watchSwarms(agent, [problem.name], init, (swarm, signal) =>
     helpWith(swarm, problem, { ...init, signal }),
   );
 }
@@ -43,10 +43,10 @@ export function helpWith(swarm: Swarm, problem: SwarmProblem, init: MemberInit):
   });
 }
 
-/** Calls `serve` for each running search of a problem. */
+/** Calls `serve` for each running search of these problems. */
 export async function watchSwarms(
   agent: Agent,
-  problem: string,
+  problems: readonly string[],
   init: WatchInit,
   serve: (swarm: Swarm, signal: AbortSignal) => Promise<void>,
 ): Promise<void> {
@@ -77,7 +77,7 @@ export async function watchSwarms(
     try {
       for (const { id, terms } of await listSwarms(agent))
         if (
-          terms.problem === problem &&
+          problems.includes(terms.problem) &&
           !served.has(id) &&
           Date.now() < terms.endsAt + (terms.byzantine ? voteWaitMs : 0)
         )

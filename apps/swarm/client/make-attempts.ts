@@ -6,8 +6,10 @@ import { AmpError } from '../../../protocol/errors.ts';
 import { oneLine } from '../../../protocol/fence.ts';
 import { addSpending, type Spending } from '../../jobs/job/index.ts';
 import { chooseDirection, chooseParent, type ParentRule } from './choose.ts';
+import { medianOf } from './compare.ts';
 import { type EntryOf, parentsMax } from './entries.ts';
-import { isSameScore, rescale, scoreOf, toText } from './measure.ts';
+import { isSameScore, toOutput, toText } from './measure.ts';
+import { isFar, marginOf, openRuns, rescale, scoreOf } from './runs.ts';
 import { type Attempt, isRejected, isTrusted, type SwarmView } from './swarm-view.ts';
 import type { Proposal, SwarmProblem, SwarmWorker, Trail } from './types.ts';
 
@@ -40,6 +42,9 @@ const scannedMax = 200;
 const errorsMax = 3;
 /** Traces fade with the pace of the search: their half-life is the time of this many attempts of one worker. */
 export const halfLifeAttempts = 16;
+/** After this many runs, a member checks that its machine has kept its speed. A clearly worse time makes it check sooner. */
+const speedCheckRuns = { usual: 15, doubtful: 4 };
+const stoppedText = 'It was stopped before its end.';
 const unusableMs = 60_000;
 const noTrail: Trail = { tried: 0, improved: 0 };
 
@@ -62,13 +67,15 @@ export async function makeAttempts(port: WorkerPort, init: WorkerInit): Promise<
   const directions = worker.directions?.(data) ?? [];
   const shorten = (direction: string) => oneLine(direction, 100);
   const places = directions.map(shorten);
-  const measure = (candidate: unknown) => scoreOf(problem, candidate, data);
+  const runs = openRuns(view, problem);
   const usable = new WeakSet<Attempt>();
   /** Attempts that this worker could not fetch or reproduce, and authors of unverified ones, with the time of that. */
   const unusable = new Map<string, number>();
   const isAvoided = (key: string) => Date.now() - (unusable.get(key) ?? -Infinity) < unusableMs;
   /** Own improvements, which the best attempt may lack. */
   const gains = new Set<Attempt>();
+  // The workers themselves may have slowed the machine down since the start was measured.
+  let doubtAgeMax = 0;
   let ownBest: Attempt | undefined;
   // Until it has made an attempt, a worker guesses its pace from the time of a measurement.
   let paceMs = Math.max(100, view.terms.leaseMs - 60_000);
@@ -109,9 +116,11 @@ export async function makeAttempts(port: WorkerPort, init: WorkerInit): Promise<
       if (usable.has(parent)) return { parent, best };
       try {
         await problem.fetch?.(parent.candidate);
-        const score = await measure(parent.candidate);
-        if (exact && !isSameScore(score, parent.score))
+        const score = (await runs.fill(parent, signal)).at(-1)!;
+        if (exact && !isSameScore(score, parent.score)) {
+          runs.forget(parent);
           throw new Error(`it scores ${score} here, not ${parent.score}`);
+        }
         usable.add(parent);
         return { parent, best };
       } catch (error) {
@@ -123,15 +132,27 @@ export async function makeAttempts(port: WorkerPort, init: WorkerInit): Promise<
     }
   }
 
-  /** For a noisy score, the median of three pairs of runs. It only decides whether the verifiers look at the attempt. */
-  async function estimate(candidate: unknown, parent: Attempt): Promise<number> {
-    const scores: number[] = [];
-    while (scores.length < 3) {
-      const score = await measure(candidate);
-      if (exact) return score;
-      scores.push(rescale(parent.score, await measure(parent.candidate), score));
+  /** One run. It only decides whether the verifiers look at the attempt. */
+  async function estimate(candidate: unknown, parent: Attempt) {
+    let output: string | undefined;
+    const onOutput = (text: string) => {
+      output = toOutput(text);
+    };
+    try {
+      const measured = await scoreOf(problem, candidate, data, { signal, onOutput });
+      if (exact) return { measured, outcome: { candidate, output, score: measured } };
+      const known = await runs.fill(parent, signal);
+      const isDoubtful = view.gain(measured, medianOf(known)) < 0 && isFar(view, known, measured);
+      const ageMax = isDoubtful ? doubtAgeMax : speedCheckRuns.usual;
+      if (isDoubtful) doubtAgeMax = speedCheckRuns.doubtful;
+      const reference = await runs.refresh(parent, ageMax, signal).catch(() => known);
+      return {
+        measured,
+        outcome: { candidate, output, score: rescale(view, parent.score, reference, measured) },
+      };
+    } catch (error) {
+      return { outcome: { output, failure: signal.aborted ? stoppedText : toText(error) } };
     }
-    return scores.sort((a, b) => a - b)[1]!;
   }
 
   /** Returns whether it is better than its parent. */
@@ -141,13 +162,10 @@ export async function makeAttempts(port: WorkerPort, init: WorkerInit): Promise<
     more: Partial<EntryOf<'attempt'>>,
   ): Promise<boolean> {
     const { candidate, idea, lesson, diff, failure = 'The worker returned no candidate.' } = proposal;
-    const outcome =
+    const { measured, outcome } =
       candidate === undefined
-        ? { failure: toText(failure) }
-        : await estimate(candidate, parent).then(
-            (score) => ({ candidate, score }),
-            (error: unknown) => ({ failure: toText(error) }),
-          );
+        ? { measured: undefined, outcome: { failure: toText(failure) } }
+        : await estimate(candidate, parent);
     const id = await port.write({
       kind: 'attempt',
       nonce: makeId(),
@@ -160,11 +178,23 @@ export async function makeAttempts(port: WorkerPort, init: WorkerInit): Promise<
       ...more,
     });
     const attempt = view.find(id)!;
-    const isGain = view.gain(attempt.claimed, parent.score) > 0;
+    const isGain = view.beats(attempt.claimed, parent.score);
+    if (measured !== undefined) runs.add(attempt, measured);
     usable.add(attempt);
     if (view.gain(attempt.claimed, (ownBest ?? attempt).claimed) >= 0) ownBest = attempt;
     if (isGain && problem.merge !== undefined) gains.add(attempt);
     return isGain;
+  }
+
+  /** Whether its gain is too large to be noise. A merge costs a run. */
+  function standsOut({ claimed, parents }: Attempt): boolean {
+    const parent = view.find(parents[0]!)!;
+    const known = runs.of(parent);
+    return (
+      known.length === 0 ||
+      view.gain(claimed, parent.score) / Math.abs(parent.score) >
+        (2 * marginOf(known)) / Math.abs(medianOf(known))
+    );
   }
 
   /** Of improvements that were made in parallel, only one becomes the best. The authors of the others merge theirs into it. */
@@ -174,7 +204,7 @@ export async function makeAttempts(port: WorkerPort, init: WorkerInit): Promise<
       const best = view.best(port.agent.node);
       if (view.lineage([best]).has(own)) continue;
       gains.delete(own);
-      if (isRejected(own) || view.lineage([own]).has(best)) continue;
+      if (isRejected(own) || (!exact && !standsOut(own)) || view.lineage([own]).has(best)) continue;
       const merged = await (async () => problem.merge?.(best.candidate, own.candidate))().catch(
         (error: unknown) => ({ failure: toText(error) }),
       );
@@ -231,7 +261,7 @@ export async function makeAttempts(port: WorkerPort, init: WorkerInit): Promise<
     } catch (error) {
       if (spent === undefined) signal.throwIfAborted();
       errorCount += 1;
-      proposal = { failure: signal.aborted ? 'It was stopped before its end.' : toText(error) };
+      proposal = { failure: signal.aborted ? stoppedText : toText(error) };
     }
     const isGain = await publish(proposal, parent, { direction: direction && shorten(direction), spent });
     init.onPublished?.();

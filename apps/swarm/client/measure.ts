@@ -1,112 +1,137 @@
-/** Measures two candidates side by side, and decides whether their difference is more than noise. */
+/** Measures an attempt against another on this machine: briefly during the search, and strictly for its result. */
 
 import { reasonOf } from '../../../client/internal.ts';
 import { oneLine } from '../../../protocol/fence.ts';
-import { type EntryOf, textCharsMax } from './entries.ts';
+import { type Comparison, compareRuns, medianOf, shareOfWins, spreadOf, sumSquares } from './compare.ts';
+import { type EntryOf, outputCharsMax, textCharsMax } from './entries.ts';
+import { marginOf, openRuns, rescale, scoreOf } from './runs.ts';
 import type { Attempt, SwarmView } from './swarm-view.ts';
 import type { SwarmProblem } from './types.ts';
-
-export interface Comparison {
-  /** The mean scores on this machine. */
-  readonly before: number;
-  readonly after: number;
-  /** The standard deviation of the difference in one pair of runs. */
-  readonly noise: number;
-  readonly runs: number;
-  readonly isGain: boolean;
-}
 
 export type Assessment = Pick<EntryOf<'verdict'>, 'outcome' | 'score' | 'reason'> & {
   readonly comparison?: Comparison;
 };
 
-/**
- * A sequential paired t-test. Each bound is Student's one-sided quantile for 0.2 %, so that noise passes in at most 0.6 %
- * of all comparisons. Below `tMin`, further runs would hardly reach a bound.
- */
-const looks = [
-  { runs: 5, tMin: 0.7, bound: 5.96 },
-  { runs: 10, tMin: 1.3, bound: 3.84 },
-  { runs: 20, tMin: Infinity, bound: 3.28 },
-];
+/** `measure` runs the attempt. `reference` has the runs of the other one that the comparison used. */
+type Test = (
+  measure: () => Promise<number>,
+) => Promise<{ readonly comparison: Comparison; readonly reference: readonly number[] } | undefined>;
+
+const retestsMax = 6;
+/** A doubtful gain is retested only while the member has made fewer runs than this. */
+const runBudget = { first: 7, perAttempt: 1.25 };
+const referenceRuns = 6;
+/** A claim of this share is seldom noise. */
+const clearShare = 0.12;
+/** In standard errors. Noise passes a retest now and then, which costs little: the result has its own test. */
+const retestBound = 3;
+/** Nobody is accused of a false score after fewer runs. */
+const accusingRuns = 4;
 
 export const toText = (said: unknown) => oneLine(reasonOf(said), textCharsMax - 1);
+export const toOutput = (text: string) =>
+  text
+    .replaceAll(/[^\P{Cc}\n\t]/gu, '')
+    .slice(-outputCharsMax)
+    .toWellFormed();
 /** Allows for different floating-point libraries. */
 export const isSameScore = (a: number, b: number) => Math.abs(a - b) <= 1e-9 * Math.abs(a);
 
-export async function scoreOf(
-  problem: Pick<SwarmProblem, 'score'>,
-  candidate: unknown,
-  data: unknown,
-): Promise<number> {
-  const score = await problem.score(structuredClone(candidate), data);
-  if (!Number.isFinite(score)) throw new Error(`The score is ${String(score)}, not a finite number.`);
-  return score;
-}
-
-/** Converts `after` to the scale on which `before` is `level`, since machines differ in speed. */
-export function rescale(level: number, before: number, after: number): number {
-  if (level === before) return after;
-  return level / before > 0 && after / before > 0 && before !== 0
-    ? (level * after) / before
-    : level + after - before;
-}
-
-/** Runs both in random order, so that a warm cache or a drifting load favours neither. */
-async function compare(
-  { terms, gain }: SwarmView,
-  measure: (side: 0 | 1) => Promise<number>,
-): Promise<Comparison> {
-  const pairs: [number, number][] = [];
-  const mean = (read: (pair: [number, number]) => number) => {
-    const first = read(pairs[0]!);
-    return first + pairs.reduce((sum, pair) => sum + (read(pair) - first), 0) / pairs.length;
-  };
-  for (;;) {
-    const pair: [number, number] = [0, 0];
-    for (const side of Math.random() < 0.5 ? ([0, 1] as const) : ([1, 0] as const))
-      pair[side] = await measure(side);
-    const runs = pairs.push(pair);
-    const [before, after] = [mean(([one]) => one), mean(([, one]) => one)];
-    const gained = isSameScore(before, after) ? 0 : gain(after, before);
-    if (terms.exact) return { before, after, runs, noise: 0, isGain: gained > 0 };
-    const look = looks.find((one) => one.runs === runs);
-    if (look === undefined) continue;
-    const noise = Math.sqrt((mean(([a, b]) => (gain(b, a) - gained) ** 2) * runs) / (runs - 1));
-    const t = gained && gained / (noise / Math.sqrt(runs));
-    if (t >= look.bound || !(t >= look.tMin)) return { before, after, runs, noise, isGain: t >= look.bound };
-  }
-}
-
-/** Compares `attempt` with `against` on this machine, without regard to what its author claims. */
-export async function measureGain(
+/** Runs both afresh and in random order, so that a warm cache or a drifting load favours neither. */
+export function measureGain(
   view: SwarmView,
   problem: SwarmProblem,
   attempt: Attempt,
   against: Attempt,
 ): Promise<Assessment> {
-  const sides = [against.candidate, attempt.candidate];
-  const measure = (side: 0 | 1) => scoreOf(problem, sides[side], view.terms.data);
-  let lastSide = 0;
-  try {
-    for (const candidate of sides) await problem.fetch?.(candidate);
-    try {
-      const comparison = await compare(view, (side) => {
-        lastSide = side;
-        return measure(side);
-      });
-      const score = view.terms.exact
-        ? comparison.after
-        : rescale(against.score, comparison.before, comparison.after);
-      return { outcome: comparison.isGain ? 'confirmed' : 'no-gain', score, comparison };
-    } catch (error) {
-      if (lastSide === 0) throw error;
-      // If the other one fails too, the cause is this machine.
-      await measure(0);
-      return { outcome: 'invalid', reason: toText(error) };
+  return runTest(view, problem, attempt, against, async (measure) => {
+    const [reference, own]: [number[], number[]] = [[], []];
+    for (;;) {
+      for (const isOwn of Math.random() < 0.5 ? [false, true] : [true, false])
+        if (isOwn) own.push(await measure());
+        else reference.push(await scoreOf(problem, against.candidate, view.terms.data));
+      const comparison = compareRuns(view, reference, own);
+      if (comparison !== undefined) return { comparison, reference };
     }
+  });
+}
+
+/** Compares new runs of `attempt` with the kept runs of `against`, and stops as soon as it can. */
+export function retest(
+  view: SwarmView,
+  problem: SwarmProblem,
+  attempt: Attempt,
+  against: Attempt,
+): Promise<Assessment> {
+  const kept = openRuns(view, problem);
+  return runTest(view, problem, attempt, against, async (measure) => {
+    let reference = await kept.fill(against);
+    const claimedShare = view.gain(attempt.claimed, against.score) / Math.abs(against.score);
+    const standsOut = () => claimedShare * Math.abs(medianOf(reference)) >= marginOf(reference);
+    if (!view.terms.exact && attempt.verdicts.every(({ outcome }) => outcome === 'no-gain')) {
+      const isDoubtful =
+        claimedShare < Math.min(clearShare, (4 * spreadOf(reference)) / Math.abs(medianOf(reference)));
+      if (isDoubtful && kept.count() > runBudget.first + runBudget.perAttempt * view.attemptCount)
+        return undefined;
+      // A further run of the reference also serves all later attempts.
+      if (claimedShare < clearShare && standsOut() && reference.length < referenceRuns)
+        reference = await kept.fill(against, undefined, reference.length + 1);
+      if (!standsOut()) return undefined;
+    }
+    // One slow run must not end a clear claim.
+    const isLarge = claimedShare > (spreadOf(reference) === 0 ? 0.1 : 0.3);
+    const runsMin = isLarge ? accusingRuns : claimedShare < clearShare ? 1 : 3;
+    for (const own: number[] = []; ; ) {
+      const runs = own.push(await measure());
+      kept.add(attempt, own.at(-1)!);
+      if (view.terms.exact) return { comparison: compareRuns(view, reference.slice(-1), own)!, reference };
+      const hoped = own.toSorted((a, b) => view.gain(b, a))[(runs - 1) >> 1]!;
+      const level = medianOf(reference);
+      const isHopeless = !view.beats(hoped, level) || view.gain(hoped, level) < marginOf(reference);
+      if (runs === 2 && !isHopeless) await kept.refresh(against, 3);
+      reference = await kept.fill(against, undefined, Math.max(3, runs));
+      const [before, after] = [medianOf(reference), medianOf(own)];
+      const error = spreadOf(reference, own) * Math.sqrt(1 / runs + 1 / reference.length);
+      const isGain =
+        runs > 1 &&
+        view.beats(after, before) &&
+        view.gain(after, before) >= retestBound * error &&
+        shareOfWins(view, reference, own) > 0.65;
+      if (!isGain && runs < (isHopeless ? runsMin : retestsMax)) continue;
+      const noise = Math.sqrt(
+        (2 * (sumSquares(reference) + sumSquares(own))) / (reference.length + runs - 2),
+      );
+      return { comparison: { before, after, runs, noise, isGain }, reference };
+    }
+  });
+}
+
+async function runTest(
+  view: SwarmView,
+  problem: SwarmProblem,
+  attempt: Attempt,
+  against: Attempt,
+  test: Test,
+): Promise<Assessment> {
+  const measure = ({ candidate }: Attempt) => scoreOf(problem, candidate, view.terms.data);
+  let failure: string | undefined;
+  try {
+    for (const { candidate } of [against, attempt]) await problem.fetch?.(candidate);
+    const found = await test(() =>
+      measure(attempt).catch(async (error: unknown) => {
+        // If the other one fails too, the cause is this machine.
+        await measure(against);
+        failure = toText(error);
+        throw error;
+      }),
+    );
+    if (found === undefined)
+      return { outcome: 'no-gain', reason: 'Its gain is within the noise, so it was not run again.' };
+    const { comparison, reference } = found;
+    const score = rescale(view, against.score, reference, comparison.after);
+    return { outcome: comparison.isGain ? 'confirmed' : 'no-gain', score, comparison };
   } catch (error) {
-    return { outcome: 'unable', reason: toText(error) };
+    return { outcome: failure === undefined ? 'unable' : 'invalid', reason: toText(error) };
   }
 }
 
@@ -116,21 +141,25 @@ export async function assess(
   problem: SwarmProblem,
   attempt: Attempt,
   against: Attempt,
+  test = measureGain,
 ): Promise<Assessment> {
-  const found = await measureGain(view, problem, attempt, against);
+  const found = await test(view, problem, attempt, against);
   const { comparison, score } = found;
   if (comparison === undefined || score === undefined) return found;
-  const { before, noise, isGain } = comparison;
+  const { before, noise, isGain, runs } = comparison;
   const isRepeatable = noise === 0 && isSameScore(before, against.score);
-  if (view.terms.exact && !isRepeatable)
+  if (view.terms.exact && !isRepeatable) {
+    openRuns(view, problem).forget(against);
     return {
       outcome: 'unable',
       reason: `The score is not exact: ${before} here, and ${against.score} before.`,
     };
+  }
   const excess = view.gain(attempt.claimed, score) / Math.abs(against.score);
   const isFalse = view.terms.exact
     ? !isSameScore(attempt.claimed, score)
-    : excess > (isRepeatable ? 0.1 : isGain ? Infinity : 0.3 + (10 * noise) / Math.abs(before));
+    : runs >= accusingRuns &&
+      excess > (isRepeatable ? 0.1 : isGain ? Infinity : 0.3 + (10 * noise) / Math.abs(before));
   return isFalse
     ? {
         outcome: 'false',

@@ -3,7 +3,8 @@ import * as z from 'zod';
 import { aFunction, checkOptions } from '../../../client/internal.ts';
 import type { Spending } from '../../jobs/job/index.ts';
 import { certify } from './certify.ts';
-import { type Assessment, assess, type Comparison, measureGain, toText } from './measure.ts';
+import type { Comparison } from './compare.ts';
+import { type Assessment, assess, measureGain, toText } from './measure.ts';
 import { type MemberInit, takePart } from './member.ts';
 import type { Swarm } from './swarm.ts';
 import { type Attempt, isRejected, isTrusted } from './swarm-view.ts';
@@ -94,7 +95,10 @@ async function chooseWinner(
 ): Promise<Pick<SwarmResult, 'best' | 'measured' | 'holdout' | 'dropped'>> {
   const { start } = view;
   const beats = (one: Attempt, other: Attempt) => view.gain(one.score, other.score) > 0;
-  const hidden = init.holdout && { ...problem, score: init.holdout };
+  const hidden = init.holdout && {
+    ...problem,
+    score: (one: unknown, data: unknown) => init.holdout!(one, data),
+  };
   const failed = new Map<Attempt, { outcome: string; reason: string }>();
   function passes(
     attempt: Attempt,
@@ -114,7 +118,7 @@ async function chooseWinner(
     .filter((one) => view.terms.exact && one.status === 'hypothesis' && !beats(one, records[0]!))
     .slice(0, 3);
   let finalists = [...view.lineage([...records, ...runnersUp])]
-    .filter((one) => beats(one, start) && !beats(one, records[0]!) && !isRejected(one))
+    .filter((one) => view.beats(one.score, start.score) && !beats(one, records[0]!) && !isRejected(one))
     .sort((a, b) => view.gain(b.score, a.score));
   if (hidden !== undefined) {
     // A candidate that hard-codes the visible cases inherits its parent's gain. So each must beat the best before it.

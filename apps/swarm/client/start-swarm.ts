@@ -5,7 +5,8 @@ import { aFunction, checkOptions, makeId } from '../../../client/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import type { Spending } from '../../jobs/job/index.ts';
 import { type SwarmTerms, spendingSchema, termsSchema } from './entries.ts';
-import { isSameScore, scoreOf, toText } from './measure.ts';
+import { isSameScore, toOutput, toText } from './measure.ts';
+import { openRuns, scoreOf } from './runs.ts';
 import { Swarm, swarmSubject, writeClaim } from './swarm.ts';
 import type { SwarmProblem } from './types.ts';
 
@@ -22,6 +23,12 @@ export interface SwarmInit<Candidate = unknown, Data = unknown> {
   readonly budget?: Spending | undefined;
   /** The result needs a BFT certificate from members on at least four nodes. */
   readonly byzantine?: boolean | undefined;
+  /** The score is a time or a rate, and is converted between machines of different speeds. @default true, unless exact */
+  readonly timing?: boolean | undefined;
+  /** The smallest gain that counts, in the score's unit. It replaces `minGainShare`. */
+  readonly minGain?: number | undefined;
+  /** The same as a share of the score. @default 0.000001, and 0 between whole numbers */
+  readonly minGainShare?: number | undefined;
 }
 
 const dayMs = 86_400_000;
@@ -49,6 +56,7 @@ export async function startSwarm<Candidate, Data>(
     target: z.number().optional(),
     budget: spendingSchema.strict().optional(),
     byzantine: z.boolean().optional(),
+    ...termsSchema.pick({ timing: true, minGain: true, minGainShare: true }).shape,
   });
   return publishSwarm(agent, problem, init, await measureStart(problem, init));
 }
@@ -57,9 +65,14 @@ export async function startSwarm<Candidate, Data>(
 export async function measureStart(problem: SwarmProblem, { start, data }: SwarmInit) {
   const startedAtMs = Date.now();
   const scores: number[] = [];
+  let startOutput: string | undefined;
+  const onOutput = (text: string) => {
+    startOutput = toOutput(text);
+  };
   const refuse = (what: string, todo: string) => new AmpError('AMP-1502', what, {}, undefined, todo);
   try {
-    while (scores.length < (problem.exact ? 2 : 3)) scores.push(await scoreOf(problem, start, data));
+    while (scores.length < (problem.exact ? 2 : 3))
+      scores.push(await scoreOf(problem, start, data, { onOutput }));
   } catch (error) {
     throw refuse(`The start cannot be scored: ${toText(error)}`, 'A search needs a valid start.');
   }
@@ -67,15 +80,16 @@ export async function measureStart(problem: SwarmProblem, { start, data }: Swarm
     throw refuse(`The score is not exact: two runs gave ${scores.join(' and ')}.`, 'Leave out "exact".');
   // A verification takes up to 40 runs, on a machine that may be slower.
   const leaseMs = Math.min(dayMs, 60_000 + 30 * (Date.now() - startedAtMs));
-  return { scores, startScore: scores.toSorted((a, b) => a - b)[1]!, leaseMs };
+  return { scores, startOutput, startScore: scores.toSorted((a, b) => a - b)[1]!, leaseMs };
 }
 
 export async function publishSwarm(
   agent: Agent,
-  { name, goal, exact = false }: SwarmProblem,
-  { forMs = dayMs, title = name, ...init }: SwarmInit,
-  { startScore, leaseMs }: Pick<SwarmTerms, 'startScore' | 'leaseMs'>,
+  problem: SwarmProblem,
+  { forMs = dayMs, title = problem.name, ...init }: SwarmInit,
+  { scores, ...measured }: Awaited<ReturnType<typeof measureStart>>,
 ): Promise<Swarm> {
+  const { name, goal, exact = false } = problem;
   const terms: SwarmTerms = {
     ...init,
     format: 1,
@@ -84,12 +98,13 @@ export async function publishSwarm(
     problem: name,
     goal,
     exact,
-    startScore,
-    leaseMs,
+    ...measured,
     endsAt: Date.now() + forMs,
   };
-  return Swarm.open(
+  const swarm = await Swarm.open(
     agent,
     await writeClaim(agent, { type: 'thread', subject: swarmSubject, text: toText(title) }, terms),
   );
+  openRuns(swarm.view, problem).add(swarm.view.start, ...scores);
+  return swarm;
 }

@@ -21,6 +21,8 @@ export interface Attempt<Candidate = unknown>
   verdicts: readonly Verdict[];
 }
 
+/** A smaller gain is rounding, or the last step of an optimizer. Whole numbers have neither. */
+const defaultGainShare = 1e-6;
 const phases = ['working', 'verifying', 'left'];
 
 export class SwarmView {
@@ -55,6 +57,7 @@ export class SwarmView {
       candidate,
       score,
       claimed: score,
+      output: terms.startOutput,
       verdicts: [],
     };
     this.#byId.set(startId, this.start);
@@ -70,6 +73,17 @@ export class SwarmView {
   countFalseReports = (author: string) => this.#falseCounts.get(author) ?? 0;
   /** Positive if `score` is better than `other`. */
   gain = (score: number, other: number) => (this.terms.goal === 'maximize' ? score - other : other - score);
+
+  /** Whether `score` is better than `other` by the smallest gain that counts, or is the first to reach the target. */
+  beats = (score: number, other: number): boolean => {
+    const { minGain, minGainShare, target = Number.NaN } = this.terms;
+    const isWhole = Number.isInteger(score) && Number.isInteger(other);
+    const least = minGain ?? (minGainShare ?? (isWhole ? 0 : defaultGainShare)) * Math.abs(other);
+    const gain = this.gain(score, other);
+    // The factor lets 0.3 - 0.2 count as 0.1.
+    const isEnough = gain > 0 && gain >= least * (1 - 1e-9);
+    return isEnough || (this.gain(score, target) >= 0 && this.gain(other, target) < 0);
+  };
 
   /** The best verified attempt. A `node` also trusts the local attempts of its own agents. */
   best(node?: string): Attempt {

@@ -12,11 +12,18 @@ export interface SwarmProblem<Candidate = unknown, Data = unknown> {
   /** A candidate has the same score in every run and on every machine, so one run verifies it. @default false */
   readonly exact?: boolean | undefined;
   /** Throws for an invalid candidate. Candidates come from other agents, so check them fully. */
-  score(candidate: Candidate, data: Data): Maybe<number>;
+  score(candidate: Candidate, data: Data, context?: ScoreContext): Maybe<number>;
   /** Fetches what a candidate refers to. An error here does not count against the candidate. */
   fetch?(candidate: Candidate): Promise<void>;
   /** Combines two improvements that were made in parallel. Returns `undefined` if they conflict. */
   merge?(best: Candidate, other: Candidate): Maybe<Proposal<Candidate> | undefined>;
+}
+
+export interface ScoreContext {
+  /** Aborts when the score is no longer needed. */
+  readonly signal?: AbortSignal | undefined;
+  /** Keeps the end of a text with the attempt, where all workers can read it. */
+  readonly onOutput?: ((text: string) => void) | undefined;
 }
 
 export interface Proposal<Candidate = unknown> {

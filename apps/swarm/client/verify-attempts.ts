@@ -7,7 +7,7 @@ import { openMemory } from '../../../client/graph/index.ts';
 import { makeId, sleep } from '../../../client/internal.ts';
 import { compareText } from '../../../protocol/bytes.ts';
 import { hashOf } from './entries.ts';
-import { assess } from './measure.ts';
+import { assess, retest } from './measure.ts';
 import type { Swarm } from './swarm.ts';
 import { type Attempt, isTrusted, type SwarmView } from './swarm-view.ts';
 import type { SwarmProblem } from './types.ts';
@@ -24,7 +24,7 @@ const falseReportsMax = 3;
 /** The best attempt, and those that claim to beat it. Those of authors with false reports come last. */
 export function listContenders(view: SwarmView, node: string): Attempt[] {
   const best = view.best(node);
-  const count = view.byClaim.findIndex(({ claimed }) => view.gain(claimed, best.score) <= 0);
+  const count = view.byClaim.findIndex(({ claimed }) => !view.beats(claimed, best.score));
   const falseCount = ({ author }: Attempt) => view.countFalseReports(author);
   return [...new Set([...view.byClaim.slice(0, count), best])]
     .filter((one) => one !== view.start && (falseCount(one) < falseReportsMax || one.verdicts.length > 0))
@@ -117,7 +117,7 @@ export async function verifyAttempts(
 
   async function measure(attempt: Attempt): Promise<void> {
     const against = findReference(attempt);
-    const { outcome, score, reason } = await assess(view, problem, attempt, against);
+    const { outcome, score, reason } = await assess(view, problem, attempt, against, retest);
     signal.throwIfAborted();
     triedAt.set(attempt.id, Date.now());
     await swarm.write({ kind: 'verdict', attempt: attempt.id, against: against.id, outcome, score, reason });

@@ -8,6 +8,7 @@ import {
   isRejected,
   type Swarm,
   type SwarmView,
+  showChange,
   type Trail,
 } from '../client/index.ts';
 import type { SearchPlace } from './score-commits.ts';
@@ -16,9 +17,13 @@ export interface EditTask extends AttemptContext, SearchPlace {
   readonly swarm: Swarm;
   /** Has the parent's files, after the setup. */
   readonly copy: WorkingCopy;
+  /** The time limit of the scorer. */
+  readonly limitMs: number;
 }
 
 const shownDiffs = { count: 3, charsMax: 12_000 };
+/** Of the latest attempts that did not help. */
+const shownOutputs = { count: 3, charsMax: 800 };
 const shownTrailsMax = 20;
 
 export function describeTrails(trails: ReadonlyMap<string, Trail>): string {
@@ -33,10 +38,10 @@ export function describeTrails(trails: ReadonlyMap<string, Trail>): string {
 const scoreBefore = (view: SwarmView, { parents }: Attempt) => (view.find(parents[0]!) ?? view.start).score;
 
 const claimsGain = (view: SwarmView, one: Attempt) =>
-  !isRejected(one) && view.gain(one.claimed, scoreBefore(view, one)) > 0;
+  !isRejected(one) && view.beats(one.claimed, scoreBefore(view, one));
 
 function describeAttempt(view: SwarmView, one: Attempt, isIncluded: boolean): string {
-  const scores = `from ${scoreBefore(view, one).toPrecision(5)} to ${one.score.toPrecision(5)}`;
+  const scores = `from ${showChange(scoreBefore(view, one), one.score, 5).join(' to ')}`;
   const isConfirmed = one.status === 'verified' || one.status === 'local';
   const gain = `${isConfirmed ? 'a confirmed' : 'an unconfirmed'} gain, not in your files`;
   const outcome = isRejected(one) ? 'rejected by the verifiers' : claimsGain(view, one) ? gain : 'no gain';
@@ -61,7 +66,9 @@ function listDiffs(view: SwarmView, attempts: readonly Attempt[]) {
 }
 
 /** What other agents wrote is labelled, so that it reaches the LLM as data. */
-export function describeTask({ swarm: { view }, terms, protect, parent, best, related, trails }: EditTask) {
+export function describeTask(task: EditTask) {
+  const { swarm, terms, protect, parent, best, related, trails, limitMs } = task;
+  const { view } = swarm;
   const included = view.lineage([view.find(parent.id)!]);
   const known = [...best, ...related].filter((one) => one !== view.start);
   // A merge repeats the idea of its second parent, whose diff no longer fits the best files.
@@ -69,23 +76,38 @@ export function describeTask({ swarm: { view }, terms, protect, parent, best, re
   const merged = new Set(known.filter(({ isMerge }) => isMerge).map(sourceOf));
   const others = [...new Set(known.map(sourceOf))];
   const lacking = others.filter((one) => claimsGain(view, one) && !included.has(one) && !merged.has(one));
+  const unhelpful = others
+    .filter((one) => one.output && !included.has(one) && !claimsGain(view, one))
+    .sort((a, b) => b.at - a.at)
+    .slice(0, shownOutputs.count);
   const noiseAdvice =
     '\nScores are noisy, so a gain within the noise stays unconfirmed. You may combine several such gains into one change, which is no repetition.';
   return [
     `You are one of several workers that improve a program. Make one focused change that makes its score ${view.terms.goal === 'minimize' ? 'lower' : 'higher'}, and keep its behaviour.
 Your files score ${parent.score.toPrecision(5)}; the start scored ${view.start.score.toPrecision(5)}. Do not repeat an earlier attempt or a direction that others are trying.
-Your change is committed, tested and measured for you, perhaps on hidden cases too. Never special-case the benchmark, and leave no scratch files.${view.terms.exact ? '' : noiseAdvice}`,
+Your change is committed, tested and measured for you, perhaps on hidden cases too. Never special-case the benchmark, and leave no scratch files. The scorer may take ${limitMs / 1_000} s.${view.terms.exact ? '' : noiseAdvice}`,
     { label: 'the goal', text: view.terms.title },
     { label: 'the command that prints the score', text: terms.scorer },
+    ...(terms.metric === undefined ? [] : [{ label: 'the metric that is the score', text: terms.metric }]),
+    ...(parent.output
+      ? [{ label: "the end of the scorer's output for your files", text: parent.output }]
+      : []),
     {
       label: 'the tests, which must pass',
       text: terms.tests.map(({ command }) => command).join('\n') || 'None.',
     },
+    ...(terms.edit
+      ? [{ label: 'the only files and folders that you may change', text: terms.edit.join(', ') }]
+      : []),
     { label: 'files that you may not change', text: describeProtected(protect) },
     {
       label: 'earlier attempts',
       text: others.map((one) => describeAttempt(view, one, included.has(one))).join('\n') || 'None.',
     },
+    ...unhelpful.map(({ idea, output }) => ({
+      label: 'an attempt that did not help, and the end of its output',
+      text: `${idea}\n${output!.slice(-shownOutputs.charsMax).toWellFormed()}`,
+    })),
     {
       label: 'directions of the workers, with fading counts of attempts and of claimed gains',
       text: describeTrails(trails),

@@ -11,12 +11,13 @@ import {
   writeWorkspaceFile,
 } from '../../build/sandbox/index.ts';
 import { describeWorkspace, listFiles } from '../../build/team/builder.ts';
-import { type Builder, isProtected } from '../../build/team/index.ts';
+import type { Builder } from '../../build/team/index.ts';
 import { addSpending, type Spending } from '../../jobs/job/index.ts';
 import { type Block, defineTool } from '../../llm/agent/index.ts';
 import type { Attempt, Proposal } from '../client/index.ts';
 import { describeTask, describeTrails, type EditTask } from './describe-task.ts';
 import { lastLineOf } from './read-score.ts';
+import { mayChange } from './repository-terms.ts';
 import { readOutput } from './score-commits.ts';
 
 type Summary = Pick<Proposal, 'idea' | 'lesson'>;
@@ -41,7 +42,7 @@ function readSummary(line: string): z.infer<typeof summarySchema> {
   }
 }
 
-const briefOf = ({ id, parents, idea, lesson, direction, score, status, failure }: Attempt) => ({
+const briefOf = ({ id, parents, idea, lesson, direction, score, status, failure, output }: Attempt) => ({
   id,
   parents,
   idea,
@@ -50,6 +51,7 @@ const briefOf = ({ id, parents, idea, lesson, direction, score, status, failure 
   score,
   status,
   failure,
+  output,
 });
 
 /** The program gets the attempts as JSON on stdin. The last line of its stdout is its idea. */
@@ -113,7 +115,7 @@ export function editWithLlm(builder: Builder): Editor {
         return result;
       },
       onWrite(path) {
-        if (isProtected(path, protect)) throw new Error(`${path} is protected.`);
+        if (!mayChange(path, protect, terms.edit)) throw new Error(`${path} is protected.`);
       },
     };
     const head = (name: string, description: string) => ({ name, description, isWrite: false });
@@ -145,7 +147,7 @@ export function editWithLlm(builder: Builder): Editor {
       ),
     ];
     const files = await listFiles(copy);
-    const editable = files.filter((path) => !isProtected(path, protect));
+    const editable = files.filter((path) => mayChange(path, protect, terms.edit));
     const namedIn = (text: string, among = editable) => among.filter((path) => text.includes(path));
     const usesTools = await builder.canCallTools();
 
@@ -168,7 +170,11 @@ export function editWithLlm(builder: Builder): Editor {
     const changed = namedIn(task.best.map(({ diff }) => diff).join('\n'));
     const blocks: Block[] = [
       ...describeTask(task),
-      ...(await builder.describeFiles(copy, [...namedIn(`${title} ${terms.scorer}`, files), ...changed])),
+      ...(await builder.describeFiles(copy, [
+        ...(terms.edit ?? []),
+        ...namedIn(`${title} ${terms.scorer}`, files),
+        ...changed,
+      ])),
       usesTools
         ? `In your first reply, only call announce and read files. Choose again if another worker has the same direction. Then edit, and call finish last. Make all the tool calls that you can in one reply. ${await describeWorkspace(builder, terms.setup, { cwd, signal })}`
         : 'Reply with one sentence that names one file and your idea, and then the whole new file in one code block.',

@@ -3,8 +3,10 @@
  * Start reading at `serve-search.ts`.
  */
 export { type Editor, editWithAcp, editWithLlm, editWithProgram } from './editors.ts';
+export { listMetrics } from './read-score.ts';
 export {
   listScorerFiles,
+  mayChange,
   type RepositoryTerms,
   type Revision,
   repositoryTermsSchema,

@@ -1,12 +1,14 @@
 /** What a search over commits shares: its commands, and the form of its candidates. */
+import { posix } from 'node:path';
 import * as z from 'zod';
 import { commitSchema } from '../../build/board/branch.ts';
-import { git } from '../../build/git/index.ts';
+import { git, tryGit } from '../../build/git/index.ts';
 import { networkChoices } from '../../build/sandbox/index.ts';
-import { listProtectedPaths, readScripts } from '../../build/team/guard-tests.ts';
+import { isProtected, listProtectedPaths, readScripts } from '../../build/team/guard-tests.ts';
 import { testCountsSchema } from '../../build/team/test-counts.ts';
 
-export const repositoryProblem = 'amp:git/1';
+/** Members before 0.6.0 know only the first, and would misread a search that needs the second. */
+export const repositoryProblems = ['amp:git/1', 'amp:git/2'] as const;
 
 /** `bundle` names the file with the commit's history since the start. The start's file has all of its history. */
 export const revisionSchema = z.object({ commit: commitSchema, bundle: z.string().regex(/^[0-9a-f]{64}$/) });
@@ -16,12 +18,30 @@ export const repositoryTermsSchema = z.object({
   base: commitSchema,
   scorer: z.string(),
   tests: z.array(z.object({ command: z.string(), counts: testCountsSchema })),
+  metric: z.string().optional(),
+  /** For one run of the scorer, in ms. `auto` is a multiple of the start's time on each machine. */
+  timeout: z.union([z.number().positive(), z.literal('auto')]).optional(),
   setup: z.string().optional(),
+  /** If present, only these files and folders may change. */
+  edit: z.array(z.string()).optional(),
+  /** The data folders that each machine must mount. */
+  mounts: z.array(z.string()).optional(),
   /** Replaces the list of {@link listScorerFiles}, which each member derives itself because it can be long. */
   protect: z.array(z.string()).optional(),
   network: z.enum(networkChoices),
 });
 export type RepositoryTerms = z.infer<typeof repositoryTermsSchema>;
+
+export const problemOf = ({ metric, edit, mounts }: RepositoryTerms) =>
+  repositoryProblems[(metric ?? edit ?? mounts) === undefined ? 0 : 1];
+
+export function mayChange(
+  path: string,
+  protect: readonly string[],
+  edit: readonly string[] = ['.'],
+): boolean {
+  return isProtected(path, edit) && !isProtected(path, protect);
+}
 
 const benchPath = /(^|[/._-])bench(es|marks?)?([/._-]|$)/i;
 
@@ -44,7 +64,30 @@ export async function listScorerFiles(
     if (/\bmake\b/.test(command)) all.add('Makefile makefile GNUmakefile');
     for (const [, name] of command.matchAll(/ -m ([\w.]+)/g)) all.add(`${name!.replaceAll('.', '/')}.py`);
   }
-  return [
+  const named = [
     ...new Set([...files.filter((path) => benchPath.test(path)), ...listProtectedPaths(files, [...all])]),
   ];
+  const words = new Set([...all].flatMap((command) => command.split(/[\s"';&|<>=()]+/).map(posix.normalize)));
+  const sources = [...all].map((text) => ({ folder: '.', text }));
+  for (const path of named.filter((one) => one.endsWith('.py') && words.has(one)))
+    sources.push({
+      folder: posix.dirname(path),
+      text: (await tryGit(repository, ['cat-file', 'blob', `${base}:${path}`])) ?? '',
+    });
+  const found = sources.flatMap(({ folder, text }) => findEvaluator(text, folder, files) ?? []);
+  return [...new Set([...named, ...found.map(({ evaluator }) => evaluator)])].filter(
+    (path) => !found.some(({ program }) => program === path),
+  );
+}
+
+/**
+ * Recognizes OpenEvolve's convention, `evaluator.evaluate("program.py")`. No other import shows which side is the judge:
+ * a benchmark also imports the code that it measures.
+ */
+function findEvaluator(code: string, folder: string, files: readonly string[]) {
+  const [, owner, program] = /(?:([\w.]{1,100})\.)?\bevaluate\(\\?["']([^"'\\]+\.py)/.exec(code) ?? [];
+  const module = owner ?? /\bfrom ([\w.]+) import [\w, ]*\bevaluate\b/.exec(code)?.[1];
+  if (program === undefined || module === undefined) return undefined;
+  const evaluator = posix.join(folder, `${module.replaceAll('.', '/')}.py`);
+  return files.includes(evaluator) ? { evaluator, program: posix.normalize(program) } : undefined;
 }

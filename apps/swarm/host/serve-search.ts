@@ -20,9 +20,10 @@ import {
 import type { Editor } from './editors.ts';
 import {
   listScorerFiles,
+  problemOf,
   type RepositoryTerms,
   type Revision,
-  repositoryProblem,
+  repositoryProblems,
   repositoryTermsSchema,
   revisionSchema,
 } from './repository-terms.ts';
@@ -47,22 +48,25 @@ const cleanUp =
 export async function openRepositorySearch(
   repository: SearchRepository,
   terms: RepositoryTerms,
-  { goal, exact }: Pick<SwarmTerms, 'goal' | 'exact'>,
+  scoring: Pick<SwarmTerms, 'goal' | 'exact' | 'timing'>,
   { workspace: { sandbox, timeoutMs }, editors, signal }: Contribution,
 ) {
   const protect =
     terms.protect ??
-    (await listScorerFiles(repository.path, terms.base, [
-      terms.scorer,
-      ...terms.tests.map(({ command }) => command),
-    ]));
+    (
+      await listScorerFiles(repository.path, terms.base, [
+        terms.scorer,
+        ...terms.tests.map(({ command }) => command),
+      ])
+    ).filter((path) => !terms.edit?.includes(path));
   const place: SearchPlace = { repository, terms, protect, shell: { sandbox, timeoutMs, signal } };
-  const score = createScorer(place, 2 * editors.length + 3);
+  const { goal, exact } = scoring;
+  const scorer = createScorer(place, editors.length + 3, () => !exact && scoring.timing !== false);
   const problem: SwarmProblem<Revision> = {
-    name: repositoryProblem,
+    name: problemOf(terms),
     goal,
     exact,
-    score: (revision) => score(revision),
+    score: (revision, _, context) => scorer.score(revision, context),
     fetch: repository.fetch,
     merge: repository.merge,
   };
@@ -76,7 +80,14 @@ export async function openRepositorySearch(
           throwFailure(await runSetup(copy, terms.setup, shell));
           await copy.ignoreUntracked(copy.base);
         }
-        const summary = await edit({ ...context, ...place, shell, swarm, copy });
+        const summary = await edit({
+          ...context,
+          ...place,
+          shell,
+          swarm,
+          copy,
+          limitMs: scorer.scorerLimitMs(),
+        });
         if (process.platform !== 'win32') throwFailure(await runCheck(cleanUp, { ...shell, cwd: copy.path }));
         const { tree } = await copy.snapshot();
         return {
@@ -90,7 +101,7 @@ export async function openRepositorySearch(
   });
 
   return {
-    ...{ ...place, problem, score },
+    ...{ ...place, ...scorer, problem },
     memberOf: async (swarm: Swarm) => ({
       signal,
       workers: editors.map((edit) => toWorker(swarm, edit)),
@@ -115,7 +126,7 @@ export function joinRepositorySearches(
   agent: Agent,
   init: Contribution & { note(line: string): void; warn(line: string): void; isPaused?(): boolean },
 ): Promise<void> {
-  return watchSwarms(agent, repositoryProblem, init, async (swarm, signal) => {
+  return watchSwarms(agent, repositoryProblems, init, async (swarm, signal) => {
     const { data, title } = swarm.view.terms;
     const [terms, start] = [
       repositoryTermsSchema.parse(data),

@@ -1,0 +1,114 @@
+/** The scorer's runs on this machine. A member keeps them, so that one run is enough to place a new attempt. */
+import { waitFor } from '../../../client/internal.ts';
+import { medianOf, spreadOf } from './compare.ts';
+import type { Attempt, SwarmView } from './swarm-view.ts';
+import type { ScoreContext, SwarmProblem } from './types.ts';
+
+const keptMax = 12;
+/** A smaller difference in speed is not told from noise. */
+const speedShareMin = 0.1;
+/** Three runs can overstate the noise badly. A gain of this share is worth a second look in any case. */
+const marginShareMax = 0.07;
+
+/** @throws the reason of `signal` at once, even if the scorer ignores it */
+export async function scoreOf(
+  problem: Pick<SwarmProblem, 'score'>,
+  candidate: unknown,
+  data: unknown,
+  context: ScoreContext = {},
+): Promise<number> {
+  context.signal?.throwIfAborted();
+  const score = await waitFor<number>({ signal: context.signal }, (resolve, reject) => {
+    (async () => problem.score(structuredClone(candidate), data, context))().then(resolve, reject);
+    return [];
+  });
+  if (!Number.isFinite(score)) throw new Error(`The score is ${String(score)}, not a finite number.`);
+  return score;
+}
+
+/** A single run that gains less than this on `runs` is not worth another. */
+export const marginOf = (runs: readonly number[]) =>
+  Math.min(1.25 * spreadOf(runs), marginShareMax * Math.abs(medianOf(runs)));
+
+const mayBeTime = ({ terms }: SwarmView) => !terms.exact && terms.timing !== false;
+
+/** Whether noise cannot explain the distance between `score` and `runs`. */
+export function isFar({ terms }: SwarmView, runs: readonly number[], score: number): boolean {
+  const median = medianOf(runs);
+  if (terms.goal === 'minimize' && Math.abs(Math.log2(score / median)) > 1) return true;
+  return Math.abs(score - median) > Math.max(3 * spreadOf(runs), speedShareMin * Math.abs(median));
+}
+
+/** Converts a time to the search's scale, if this machine's `runs` of an attempt show another speed than its `level`. */
+export function rescale(view: SwarmView, level: number, runs: readonly number[], score: number): number {
+  if (!mayBeTime(view) || !isFar(view, runs, level)) return score;
+  const before = medianOf(runs);
+  return level / before > 0 && score / before > 0 && before !== 0
+    ? (level * score) / before
+    : level + score - before;
+}
+
+const opened = new WeakMap<SwarmView, WeakMap<SwarmProblem, ReturnType<typeof createRuns>>>();
+
+/** The workers and the verifier of one member share these. */
+export function openRuns(view: SwarmView, problem: SwarmProblem) {
+  const byProblem = opened.get(view) ?? new WeakMap();
+  const runs: ReturnType<typeof createRuns> = byProblem.get(problem) ?? createRuns(view, problem);
+  opened.set(view, byProblem.set(problem, runs));
+  return runs;
+}
+
+function createRuns(view: SwarmView, problem: SwarmProblem) {
+  let known = new WeakMap<Attempt, { readonly scores: readonly number[]; readonly at: number }>();
+  const filling = new WeakMap<Attempt, Promise<unknown>>();
+  let count = 0;
+  const of = (attempt: Attempt) => known.get(attempt)?.scores ?? [];
+
+  function add(attempt: Attempt, ...scores: readonly number[]): void {
+    count += scores.length;
+    known.set(attempt, { scores: [...of(attempt), ...scores].slice(-keptMax), at: count });
+  }
+
+  async function run(attempt: Attempt, signal?: AbortSignal): Promise<number> {
+    const score = await scoreOf(problem, attempt.candidate, view.terms.data, { signal });
+    add(attempt, score);
+    return score;
+  }
+
+  /** Runs an attempt until it has `wanted` scores. Workers that ask together share the runs. */
+  function fill(attempt: Attempt, signal?: AbortSignal, wanted = view.terms.exact ? 1 : 3) {
+    if (of(attempt).length >= wanted) return Promise.resolve(of(attempt));
+    const filled = Promise.allSettled([filling.get(attempt)]).then(async () => {
+      while (of(attempt).length < wanted) await run(attempt, signal);
+      return of(attempt);
+    });
+    filling.set(attempt, filled);
+    return filled;
+  }
+
+  /** Like `fill`. For a time whose last run lies `ageMax` runs back, it also notices a change of the machine's load. */
+  async function refresh(attempt: Attempt, ageMax: number, signal?: AbortSignal) {
+    const earlier = await fill(attempt, signal);
+    if (!mayBeTime(view) || count - (known.get(attempt)?.at ?? count) < ageMax) return earlier;
+    const fresh: number[] = [];
+    const sideOf = (score: number) => Math.sign(score - medianOf(earlier));
+    while (fresh.length < 3) {
+      const score = await run(attempt, signal);
+      fresh.push(score);
+      if (!isFar(view, earlier, score) || sideOf(score) !== sideOf(fresh[0]!)) return of(attempt);
+    }
+    known = new WeakMap();
+    add(attempt, ...fresh);
+    return fresh;
+  }
+
+  return {
+    count: () => count,
+    of,
+    add,
+    run,
+    fill,
+    refresh,
+    forget: (attempt: Attempt) => known.delete(attempt),
+  };
+}
