@@ -163,6 +163,7 @@ export function describeSearch(report: SearchReport): Line[] {
     ),
     '',
     `${countOf(report.attemptCount, 'attempt')} (${report.failedCount} failed), ${countOf(report.nodeCount, 'node')}, ${describeAmounts(report.spent) || 'no LLM call'}. The search ended because ${endTexts[report.endReason]}.`,
+    '"ampmesh build --continue" searches on from here.',
     ...present(
       branch &&
         (report.isImproved

@@ -1,8 +1,10 @@
 /** The sandboxes and the workers with which this machine takes part in a search. */
-import { existsSync, realpathSync } from 'node:fs';
+import { existsSync, realpathSync, statSync } from 'node:fs';
 import { homedir } from 'node:os';
-import { dirname, isAbsolute, sep } from 'node:path';
+import { dirname, isAbsolute, resolve, sep } from 'node:path';
 import { checkAcpCommand } from '../../apps/build/acp-session.ts';
+import { readPath } from '../../apps/build/board/board.ts';
+import { openGpus } from '../../apps/build/sandbox/index.ts';
 import { openBuilder, openWorkspace, readBuilderFile } from '../../apps/launch/yaml/open-builder.ts';
 import { type Editor, editWithAcp, editWithLlm, editWithProgram } from '../../apps/swarm/host/index.ts';
 import type { Agent } from '../../client/connection/index.ts';
@@ -31,31 +33,60 @@ function listPaths(command = ''): string[] {
 
 const listNamedPaths = (command?: string) => listPaths(command).filter((path) => existsSync(path));
 
+/** The real path of each data folder by its name in the repository. `top` is where a bare name lies. */
+export function readMounts({ mount = [] }: SearchFlags, top = '.'): Record<string, string> {
+  return Object.fromEntries(
+    mount.map((one) => {
+      const [given, ...source] = one.split('=');
+      const name = readPath(given!);
+      const path =
+        source.length > 0 ? resolve(source.join('=').replace(/^~(?=\/)/, homedir())) : resolve(top, name);
+      if (/^\.(git(\/|$)|$)/.test(name) || !statSync(path, { throwIfNoEntry: false })?.isDirectory())
+        throw new AmpError('AMP-1502', `--mount needs a data folder, which ${one} is not.`);
+      return [name, realpathSync(path)];
+    }),
+  );
+}
+
 export async function openMachine(
   agent: Agent,
   flags: SearchFlags,
   holdout: string | undefined,
   signal: AbortSignal,
+  clone?: string,
 ) {
-  const count = readCount('--workers', flags.workers ?? (flags.acp === undefined ? '3' : '1'), 64);
+  const gpus = flags.gpu && openGpus(flags.gpu);
+  const mounts = readMounts(flags, clone);
+  const count = readCount(
+    '--workers',
+    flags.workers ?? String(gpus?.count ?? (flags.acp === undefined ? 3 : 1)),
+    64,
+  );
   const file = readBuilderFile(flags.agent, note);
   let shared: readonly string[] = [];
   const open = (command?: string) =>
     openWorkspace(file, flags.agent, (given) => {
       const settings = readSandboxFlags(flags, given);
       shared = settings.read ?? [];
-      return { ...settings, read: [...shared, ...listNamedPaths(command)] };
+      return { ...settings, mounts, read: [...shared, ...listNamedPaths(command)] };
     });
   const opened = await open();
   const workspace = { ...opened, timeoutMs: Math.max(opened.timeoutMs, readTimeoutMs(flags) ?? 0) };
-  const visible = [...shared, ...listNamedPaths(flags.worker)].filter((path) => existsSync(path));
+  if (flags.mount !== undefined && workspace.sandbox === undefined)
+    throw new AmpError(
+      'AMP-1502',
+      '--mount needs the sandbox. Without it, name the data by its absolute path.',
+    );
+  const visible = [...shared, ...Object.values(mounts), ...listNamedPaths(flags.worker)].filter((path) =>
+    existsSync(path),
+  );
   const leaked = listNamedPaths(holdout).find((path) =>
     visible.some((one) => (realpathSync(path) + sep).startsWith(realpathSync(one) + sep)),
   );
   if (leaked !== undefined)
     throw new AmpError(
       'AMP-1502',
-      `Workers could read ${leaked}, which --holdout names. Keep it out of --read and --worker.`,
+      `Workers could read ${leaked}, which --holdout names. Keep it out of --read, --mount and --worker.`,
     );
   for (const path of listPaths(flags.worker).filter((one) => !existsSync(one)))
     note(`Warning: --worker names ${path}, which does not exist.`);
@@ -85,5 +116,5 @@ export async function openMachine(
       ? undefined
       : { command: expandHome(holdout), sandbox: (await open(holdout)).sandbox };
   const editors: Editor[] = count === 0 ? [] : Array(count).fill(await openEditor());
-  return { workspace, editors, signal, stop, holdout: hidden };
+  return { workspace, gpus, editors, signal, stop, holdout: hidden };
 }

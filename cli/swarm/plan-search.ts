@@ -28,6 +28,8 @@ import { readLimits, readMinGain, readTimeoutMs, type SearchFlags } from './sear
 
 const refuse = (what: string, todo: string) => new AmpError('AMP-1502', what, {}, undefined, todo);
 
+export const readBudget = ({ budget = 'tokens=2000000' }: SearchFlags) => parseBudget(budget);
+
 /** A longer list of protected files would not fit the search's terms, so each member derives it. */
 const sharedListCharsMax = 4_000;
 const timeUnit = /# ?([nµμum]?s|sec)\b|\/s(ec)?\b/;
@@ -64,7 +66,7 @@ export async function planSearch(
   } = machine;
   const { duration, ...limits } = readLimits(flags);
   const { attempts, target } = limits;
-  const budget = parseBudget(flags.budget ?? 'tokens=2000000');
+  const budget = readBudget(flags);
   const goal = flags.minimize === undefined ? 'maximize' : 'minimize';
   const { terms, editable } = await readTerms(clone, flags, machine);
   const repository = await openSearchRepository(agent, terms.base, clone);
@@ -114,6 +116,8 @@ export async function planSearch(
       terms.edit ? describeProtected(terms.edit) : `${describeProtected(editable)}, and new files`,
     ]),
     ...section('No worker may change (--protect replaces this list)', [describeProtected(search.protect)]),
+    ...section('Data folders, which stay on this machine', terms.mounts ?? []),
+    ...section('GPUs, each for one command at a time', flags.gpu ?? []),
     ...section('Toolchains from your PATH', sandbox?.toolchains ?? []),
     ...section('Warnings', [
       ...listWarnings(search),
@@ -163,18 +167,21 @@ export async function planSearch(
   return { search, swarm: await publishSwarm(agent, search.problem, init, measured) };
 }
 
+export async function checkBranch(clone: string, branch: string | undefined): Promise<void> {
+  if (branch === undefined) return;
+  await openLocalBranch(clone, branch);
+  if (await tryGit(clone, ['rev-parse', '--verify', '--quiet', `refs/heads/${branch}`]))
+    throw refuse(`The branch ${branch} exists already.`, 'Give --branch a new name.');
+}
+
 async function readTerms(
   clone: string,
   flags: SearchFlags,
-  { workspace, signal }: Machine,
+  { workspace, gpus, signal }: Machine,
 ): Promise<{ terms: RepositoryTerms; editable: string[] }> {
   const { test = [], setup, branch, metric } = flags;
   const scorer = (flags.minimize ?? flags.maximize)!;
-  if (branch !== undefined) {
-    await openLocalBranch(clone, branch);
-    if (await tryGit(clone, ['rev-parse', '--verify', '--quiet', `refs/heads/${branch}`]))
-      throw refuse(`The branch ${branch} exists already.`, 'Give --branch a new name.');
-  }
+  await checkBranch(clone, branch);
   const base = await git(clone, ['rev-parse', 'HEAD']);
   const edit = flags.edit?.map(readPath);
   const protect = await chooseProtected(clone, flags, async (files) =>
@@ -190,6 +197,10 @@ async function readTerms(
       `The last commit has no ${unknown}.`,
       "Give --protect and --edit a path from the repository's top folder.",
     );
+  const mounts = flags.mount && [...workspace.sandbox!.mounts];
+  const hidden = files.find((path) => isProtected(path, mounts ?? []));
+  if (hidden !== undefined)
+    throw refuse(`--mount would hide the committed file ${hidden}.`, 'Name a folder that git ignores.');
   const editable = files.filter((path) => mayChange(path, protect, edit));
   if (editable.length === 0)
     throw refuse(
@@ -198,7 +209,7 @@ async function readTerms(
     );
   note('Measuring the last commit.');
   const results = await withWorkingCopy(clone, base, signal, (copy) =>
-    runChecksAt(copy, base, test, { ...workspace, setup, signal }),
+    runChecksAt(copy, base, test, { ...workspace, gpus, setup, signal }),
   );
   const failed = results.find(({ failure }) => failure !== undefined);
   if (failed !== undefined) {
@@ -212,5 +223,8 @@ async function readTerms(
   const shared = JSON.stringify(protect).length <= sharedListCharsMax ? protect : given;
   const network = workspace.sandbox?.network ?? 'none';
   const timeout = readTimeoutMs(flags) ?? 'auto';
-  return { terms: { base, scorer, metric, timeout, tests, setup, edit, protect: shared, network }, editable };
+  return {
+    terms: { base, scorer, metric, timeout, tests, setup, edit, mounts, protect: shared, network },
+    editable,
+  };
 }

@@ -5,18 +5,20 @@ import { findBoard } from '../../apps/build/board/board.ts';
 import { findGitFolder, listChangedPaths, tryGit } from '../../apps/build/git/index.ts';
 import { listWeakenedTests } from '../../apps/build/team/guard-tests.ts';
 import { closeWhenDown } from '../../apps/host/close-when-down.ts';
-import { measureStart, openRuns, runSwarm, Swarm } from '../../apps/swarm/client/index.ts';
+import { continueSwarm, measureStart, openRuns, runSwarm, Swarm } from '../../apps/swarm/client/index.ts';
 import {
   joinRepositorySearches,
   openRepositorySearch,
   openSearchRepository,
   type RepositorySearch,
   type Revision,
+  repositoryProblems,
   repositoryTermsSchema,
 } from '../../apps/swarm/host/index.ts';
 import type { Agent } from '../../client/connection/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { oneLine } from '../../protocol/fence.ts';
+import { originOf } from '../../protocol/local-node.ts';
 import type { Terminal } from '../board/plan-build.ts';
 import { exitCodes } from '../exit.ts';
 import { connectWorker, ensureNode } from '../jobs/connect-worker.ts';
@@ -28,10 +30,10 @@ import {
   showProgress,
   summariseSearch,
 } from './describe-search.ts';
-import { type Machine, openMachine } from './open-machine.ts';
-import { listWarnings, planSearch } from './plan-search.ts';
+import { type Machine, openMachine, readMounts } from './open-machine.ts';
+import { checkBranch, listWarnings, planSearch, readBudget } from './plan-search.ts';
 import { type SavedSearch, saveSearch } from './saved-search.ts';
-import type { SearchFlags } from './search-flags.ts';
+import { readLimits, type SearchFlags } from './search-flags.ts';
 
 /** Returns the exit code. `saved` is this repository's latest search. */
 export async function runSearch(
@@ -40,7 +42,12 @@ export async function runSearch(
   saved: SavedSearch | undefined,
   terminal: Terminal,
 ): Promise<number> {
-  if (goal !== undefined && saved !== undefined && saved.report === undefined && flags.dryRun !== true)
+  if (
+    (goal ?? flags.continue) !== undefined &&
+    saved !== undefined &&
+    saved.report === undefined &&
+    flags.dryRun !== true
+  )
     throw new AmpError(
       'AMP-1523',
       'This repository has an unfinished search.',
@@ -66,14 +73,16 @@ export async function runSearch(
       return signal.aborted ? exitCodes.ok : exitCodes.failure;
     }
     if (goal === undefined) {
-      const swarm = await reopen(agent, saved!, flags);
-      if (saved!.isFinal && saved!.report?.attemptCount === swarm.view.attemptCount)
+      const isContinued = flags.continue === true;
+      let swarm = await reopen(agent, saved!, flags);
+      if (!isContinued && saved!.isFinal && saved!.report?.attemptCount === swarm.view.attemptCount)
         return showReport(saved!.report, flags);
-      const isOver = swarm.view.endReason(Date.now()) !== undefined;
+      const isOver = !isContinued && swarm.view.endReason(Date.now()) !== undefined;
+      await checkBranch(clone, flags.branch);
       const editor =
         (flags.worker ?? flags.acp ?? flags.agent) === undefined ? {} : { worker: undefined, acp: undefined };
       const again = { ...saved!.flags, ...editor, ...flags, ...(isOver && { workers: '0' }) } as SearchFlags;
-      machine = await openMachine(agent, again, saved!.holdout, signal);
+      machine = await openMachine(agent, again, saved!.holdout, signal, clone);
       const terms = repositoryTermsSchema.parse(swarm.view.terms.data);
       const search = await openRepositorySearch(
         await openSearchRepository(agent, terms.base, clone),
@@ -81,38 +90,26 @@ export async function runSearch(
         swarm.view.terms,
         machine,
       );
-      if (!isOver) {
-        const { scores } = await measureStart(search.problem, swarm.view.terms);
-        openRuns(swarm.view, search.problem).add(swarm.view.start, ...scores);
+      const { scores = [] } = isOver ? {} : await measureStart(search.problem, swarm.view.terms);
+      let current = saved!;
+      if (isContinued) {
+        const earlier = swarm;
+        swarm = await continueSwarm(
+          earlier,
+          { name: repositoryProblems[1] },
+          { ...readLimits(flags), budget: readBudget(flags) },
+        );
+        earlier.close();
+        current = toSaved(swarm, { ...again, holdout: saved!.holdout } as SearchFlags, clone);
+        await saveSearch(current);
       }
-      return showReport(await finish({ swarm, search, machine, clone }, saved!), flags);
+      openRuns(swarm.view, search.problem).add(swarm.view.start, ...scores);
+      return showReport(await finish({ swarm, search, machine, clone }, current), flags);
     }
-    machine = await openMachine(agent, flags, flags.holdout, signal);
+    machine = await openMachine(agent, flags, flags.holdout, signal, clone);
     const planned = await planSearch(goal, flags, { ...terminal, agent, clone, machine });
     if (planned === undefined) return flags.dryRun === true ? exitCodes.ok : exitCodes.needsInput;
-    const { id } = planned.swarm;
-    const {
-      worker,
-      acp,
-      workers,
-      sandbox,
-      network,
-      passEnv,
-      memory,
-      timeout,
-      holdout,
-      branch = `search/${id.slice(0, 6)}`,
-    } = flags;
-    const paths = {
-      agent: flags.agent && resolve(flags.agent),
-      read: flags.read?.map((path) => resolve(path)),
-    };
-    const started = {
-      id,
-      branch,
-      holdout,
-      flags: { worker, acp, workers, sandbox, network, passEnv, memory, timeout, ...paths },
-    };
+    const started = toSaved(planned.swarm, flags, clone);
     await saveSearch(started);
     return showReport(await finish({ ...planned, machine, clone }, started), flags);
   } catch (error) {
@@ -123,6 +120,22 @@ export async function runSearch(
     machine?.stop();
     agent.close();
   }
+}
+
+function toSaved({ id }: Swarm, flags: SearchFlags, clone: string): SavedSearch {
+  const { worker, acp, workers, sandbox, network, passEnv, memory, timeout, holdout } = flags;
+  const paths = {
+    agent: flags.agent && resolve(flags.agent),
+    read: flags.read?.map((path) => resolve(path)),
+    gpu: flags.gpu?.map((one) => (/^\d+$/.test(one) ? one : resolve(one))),
+    mount: flags.mount && Object.entries(readMounts(flags, clone)).map((pair) => pair.join('=')),
+  };
+  return {
+    id,
+    branch: flags.branch ?? `search/${id.slice(0, 6)}`,
+    holdout,
+    flags: { worker, acp, workers, sandbox, network, passEnv, memory, timeout, ...paths },
+  };
 }
 
 async function reopen(agent: Agent, { id }: SavedSearch, { cancel }: SearchFlags): Promise<Swarm> {
@@ -153,7 +166,8 @@ async function finish(
 ): Promise<SearchReport> {
   note(
     `The search ${swarm.id.slice(0, 6)}: ${oneLine(swarm.view.terms.title, 100)}`,
-    'Watch it with "ampmesh open", under Jobs. Other machines help with "ampmesh build --join".',
+    `Watch it at ${originOf(swarm.agent.blobs.address('').url)}/#/swarms/${swarm.id} ("ampmesh open" signs you in).`,
+    'Other machines help with "ampmesh build --join".',
   );
   const member = {
     ...(await search.memberOf(swarm)),

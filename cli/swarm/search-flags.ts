@@ -16,9 +16,13 @@ type TextFlag =
   | 'metric'
   | 'timeout'
   | 'minGain';
-type Switch = 'exact' | 'byzantine' | 'join' | 'timing';
+type Switch = 'exact' | 'byzantine' | 'join' | 'timing' | 'continue';
 export type SearchFlags = BuildFlags &
-  Readonly<Partial<Record<TextFlag, string> & Record<Switch, boolean> & Record<'edit', readonly string[]>>>;
+  Readonly<
+    Partial<
+      Record<TextFlag, string> & Record<Switch, boolean> & Record<'edit' | 'gpu' | 'mount', readonly string[]>
+    >
+  >;
 
 const startFlags = [
   'for',
@@ -87,6 +91,28 @@ export function addSearchFlags(command: Command): Command {
       option('--worker <command>', 'in a search, let this program change the files instead of an LLM', 'acp'),
     )
     .option('--acp <command>', 'in a search, let this coding agent (Agent Client Protocol) change the files')
+    .option(
+      '--gpu <device>',
+      'in a search, a GPU that commands may use, one at a time: the N of /dev/nvidiaN, or a path in /dev/dri. You can repeat this flag',
+      collect,
+    )
+    .option(
+      '--mount <folder>',
+      'in a search, an ignored data folder that commands may read at its place in the repository, as NAME or NAME=PATH. You can repeat this flag',
+      collect,
+    )
+    .addOption(
+      option(
+        '--continue',
+        "continue this repository's finished search, with its attempts and with new limits",
+        'minimize',
+        'maximize',
+        'join',
+        'cancel',
+        'plan',
+        'replans',
+      ),
+    )
     .addOption(
       option(
         '--join',
@@ -114,9 +140,15 @@ export function checkSearchFlags(goal: string | undefined, flags: SearchFlags, i
     ...startFlags,
     ...(isSearch
       ? (['test', 'setup', 'protect', 'budget', 'branch', 'dryRun'] as const)
-      : (['worker', 'acp', 'timeout'] as const)),
+      : (['worker', 'acp', 'timeout', 'gpu', 'mount'] as const)),
   ];
-  const stray = unused.find((name) => flags[name] !== undefined);
+  if (flags.continue === true && (goal !== undefined || !isSearch))
+    throw refuse(
+      goal === undefined ? 'This repository has no search to continue.' : '--continue takes no goal.',
+    );
+  const renewed: readonly string[] =
+    flags.continue === true ? ['for', 'attempts', 'target', 'budget', 'branch'] : [];
+  const stray = unused.find((name) => flags[name] !== undefined && !renewed.includes(name));
   if (!isNew && stray !== undefined)
     throw refuse(
       `--${stray.replace(/[A-Z]/, (letter) => `-${letter.toLowerCase()}`)} applies to a new search: give a goal, and --minimize or --maximize.`,

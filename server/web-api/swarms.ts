@@ -51,7 +51,7 @@ export async function showSwarm({ person }: PageViewer, id: string, chosenId: un
   const best = view.best(agent.node);
   const line = view.lineage([best]);
   const brief = (one: Attempt) => {
-    const { id, at, node, worker, parents, idea, status, failure } = one;
+    const { id, at, node, worker, parents, idea, strategy, status, failure } = one;
     const reason = failure ?? view.verdictsOn(id).find((verdict) => verdict.reason)?.reason;
     return {
       id,
@@ -60,6 +60,7 @@ export async function showSwarm({ person }: PageViewer, id: string, chosenId: un
       worker,
       parents,
       idea,
+      strategy,
       status,
       reason,
       score: status === 'failed' ? undefined : one.score,
@@ -79,6 +80,7 @@ export async function showSwarm({ person }: PageViewer, id: string, chosenId: un
     ...view.attempts.filter((_, at) => at % step === 0),
   ]);
   const chosen = view.find(String(chosenId)) ?? best;
+  const byNode = Map.groupBy(view.attempts, ({ node }) => node);
   const members = [...view.members.values()];
   const trails = (what: 'parent' | 'direction') =>
     [...readTrails(marks, what)].map(([name, trail]) => ({
@@ -96,6 +98,8 @@ export async function showSwarm({ person }: PageViewer, id: string, chosenId: un
     records: records.reverse().map(({ at, score }) => ({ at, score })),
     nodes: [...new Set([...members, ...shown].map(({ node }) => node))].map((node) => ({
       node,
+      attemptCount: byNode.get(node)?.length ?? 0,
+      latest: byNode.get(node)?.at(-1)?.idea,
       isLost:
         !online.some((one) => one.node === node) &&
         members.findLast((one) => one.node === node)?.phase === 'working',
@@ -107,6 +111,7 @@ export async function showSwarm({ person }: PageViewer, id: string, chosenId: un
     chosen: {
       ...brief(chosen),
       lesson: chosen.lesson,
+      output: chosen.output,
       change: chosen.diff ?? JSON.stringify(chosen.candidate),
       bidCount: view.bidsOn(chosen.id).length,
       verdicts: view.verdictsOn(chosen.id).map(({ node, outcome, score }) => ({ node, outcome, score })),

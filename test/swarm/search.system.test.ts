@@ -2,7 +2,7 @@
 
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { writeFileSync } from 'node:fs';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, expect, test, vi } from 'vitest';
 import { readScore } from '../../apps/swarm/host/read-score.ts';
@@ -179,7 +179,8 @@ test('a coding agent works through ACP, nobody else verifies on one node, and th
   const page = await browser.newPage();
   page.setDefaultTimeout(0);
   await page.goto(`${await linkOf(mesh.nodes[0]!)}&page=swarms/${report.search}`);
-  expect(await page.locator('pre').textContent()).toContain('+9');
+  expect(await page.locator('pre').first().textContent()).toContain('+9');
+  expect(await page.locator('main').textContent()).toContain('Latest idea');
   expect(await page.locator('main').textContent()).toContain('<b>Done</b>');
   expect(await inspectView(page, 'swarm')).toEqual([]);
 });
@@ -236,6 +237,21 @@ def evaluate(path):
     failedCount: 2,
     changedFiles: ['program.py'],
   });
+  const again = start(0, project, [
+    'build',
+    '--continue',
+    '--attempts',
+    '1',
+    '--json',
+    '--worker',
+    `grep -q hanging && echo 'volume = lambda: 11' > program.py; echo more`,
+  ]);
+  await again.prints('/#/swarms/');
+  expect(await again.report()).toMatchObject({
+    measured: { before: 7, after: 11 },
+    attemptCount: 1,
+    helped: [{ idea: 'honest' }, { idea: 'more' }],
+  });
   const inline = `python3 -c "import evaluator; print('a: 1'); print('b:', evaluator.evaluate('program.py'))"`;
   const plan = await start(0, project, [...words, '--maximize', inline, '--dry-run']).report();
   expect(plan).toMatchObject({
@@ -243,4 +259,84 @@ def evaluate(path):
     line: 'b: 7',
     warnings: [expect.stringContaining('--metric'), expect.anything()],
   });
+});
+
+test.skipIf(!hasSandbox)(
+  'workers train at the same time, each on its own stand-in GPU and with the ignored data',
+  async () => {
+    mkdirSync(join(mesh.folder, 'dev'));
+    const gpus = ['nvidia0', 'nvidia1'].flatMap((name) => ['--gpu', write(`dev/${name}`, '')]);
+    write('dev/nvidia2', '');
+    const log = write('dev/nvidiactl', '');
+    // An attempt ends only when both GPUs have begun one.
+    const project = createRepository(mesh.folder, {
+      '.gitignore': 'data/\n',
+      other: '',
+      'train.sh': `rate=0
+gpu=$(cd '${mesh.folder}/dev' && echo nvidia?)
+touch data/new 2> /dev/null && exit 1
+if [ $rate != 0 ]; then echo $gpu >> '${log}'; until grep -qx nvidia0 '${log}' && grep -qx nvidia1 '${log}'; do sleep 0.1; done; fi
+echo "loss: $(($(cat data/rows) - rate))"; echo "depth: 8"
+`,
+    });
+    mkdirSync(join(project, 'data'));
+    writeFileSync(join(project, 'data/rows'), '50');
+    const words = [
+      'build',
+      'lower the loss',
+      '--minimize',
+      'sh train.sh',
+      '--metric',
+      'loss',
+      '--edit',
+      'train.sh',
+      '--yes',
+      '--json',
+    ];
+    const worker = ['--worker', 'sed -i 1s/0/5/ train.sh; echo faster'];
+    const report = await start(0, project, [
+      ...words,
+      ...gpus,
+      ...worker,
+      '--mount',
+      'data',
+      '--attempts',
+      '2',
+    ]).report();
+    expect(report).toMatchObject({
+      measured: { before: 50, after: 45 },
+      failedCount: 0,
+      changedFiles: ['train.sh'],
+    });
+  },
+);
+
+test('two LLM workers get different assignments, and the second to announce an idea is refused', async () => {
+  const call = (name: string, input: object) => ({ name, arguments: JSON.stringify(input) });
+  const refused = Promise.withResolvers<void>();
+  const model = await startModelServer({
+    scripts: {
+      async played({ results }) {
+        if (results.length === 0)
+          return { text: '', tool: call('announce', { direction: 'shrink the cost' }) };
+        const isSecond = results.join().includes('Refused');
+        if (isSecond) refused.resolve();
+        await refused.promise;
+        const edit = call('write_file', { path: 'cost', content: isSecond ? '' : '7' });
+        return { text: '', tool: edit, moreTools: [call('finish', { idea: 'Done' })] };
+      },
+    },
+  });
+  atEnd(model.stop);
+  const file = write(
+    'two.yaml',
+    `can: Codes\nmodel: { url: "${model.url}", name: played, window: 99000, silence: 400 }`,
+  );
+  const words = [...goal, '--attempts', '2', '--workers', '2', '--agent', file, '--edit', 'cost'];
+  expect(await start(0, createProject(), words).report()).toMatchObject({
+    changedFiles: ['cost'],
+    failedCount: 1,
+  });
+  const assigned = model.calls.map(({ prompt }) => /assignment\. (\w+)/.exec(prompt.text)?.[1]);
+  expect(new Set(assigned)).toEqual(new Set(['Refine', 'Rewrite']));
 });

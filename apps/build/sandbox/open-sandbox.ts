@@ -1,7 +1,7 @@
 /** The bubblewrap sandbox: which files and which network a command gets. */
 
 import { execFile } from 'node:child_process';
-import { existsSync, mkdirSync, readFileSync, realpathSync } from 'node:fs';
+import { existsSync, lstatSync, mkdirSync, readFileSync, realpathSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { promisify } from 'node:util';
@@ -20,6 +20,8 @@ export interface SandboxSettings {
   readonly network?: (typeof networkChoices)[number] | undefined;
   /** Further files and folders that commands may read, such as a toolchain in the home folder. */
   readonly read?: readonly string[] | undefined;
+  /** Folders that commands may read inside their own: the real path by the relative one. */
+  readonly mounts?: Readonly<Record<string, string>> | undefined;
   /** The names of environment variables that commands get, such as `HTTPS_PROXY`. */
   readonly env?: readonly string[] | undefined;
   /** For all processes of one command together. @default 4,096 */
@@ -29,12 +31,17 @@ export interface SandboxSettings {
 export interface Sandbox {
   readonly network: (typeof networkChoices)[number];
   readonly memoryMiB: number;
+  /** The relative paths of the mounted folders. */
+  readonly mounts: readonly string[];
   /** The programs outside the system's folders that commands can use. */
   readonly toolchains: readonly string[];
   /** All variables of bubblewrap. It must start with no others, because a command can read those of process 1. */
   readonly env: NodeJS.ProcessEnv;
   /** The program and arguments that run `command` in `cwd`. `temporary` is an empty folder, which becomes /tmp. */
-  wrap(command: string, place: { cwd: string; temporary: string; isSetup: boolean }): string[];
+  wrap(
+    command: string,
+    place: { cwd: string; temporary: string; isSetup: boolean; devices?: readonly string[] | undefined },
+  ): string[];
 }
 
 /** Where a command sees its folder. */
@@ -55,7 +62,7 @@ const systemPaths = [
  */
 export async function openSandbox(settings: SandboxSettings): Promise<Sandbox | undefined> {
   if (settings.sandbox === false) return undefined;
-  const { network = 'none', memoryMiB = 4_096 } = settings;
+  const { network = 'none', memoryMiB = 4_096, mounts = {} } = settings;
   const readable = (settings.read ?? []).map((path) => resolve(path));
   const missing = readable.find((path) => !existsSync(path));
   if (missing !== undefined)
@@ -69,6 +76,7 @@ export async function openSandbox(settings: SandboxSettings): Promise<Sandbox | 
   const toolchains = findToolchains(systemPaths);
   const sandbox: Sandbox = {
     toolchains: toolchains.programs,
+    mounts: Object.keys(mounts),
     network,
     memoryMiB,
     // Behind a proxy that inspects TLS, package managers must trust the system's certificates.
@@ -80,7 +88,7 @@ export async function openSandbox(settings: SandboxSettings): Promise<Sandbox | 
       ...toolchains.env,
       ...passed,
     },
-    wrap(command, { cwd, temporary, isSetup }) {
+    wrap(command, { cwd, temporary, isSetup, devices = [] }) {
       // This process runs git on the folder later, and git's settings can name commands. So `.git` is read-only, and a
       // folder without one gets an empty one.
       const gitFolder = join(cwd, '.git');
@@ -90,6 +98,9 @@ export async function openSandbox(settings: SandboxSettings): Promise<Sandbox | 
         ...['bwrap', '--unshare-all', '--die-with-parent', '--new-session', '--cap-drop', 'ALL'],
         ...(network === 'all' || (network === 'setup' && isSetup) ? ['--share-net'] : []),
         ...['--proc', '/proc', '--remount-ro', '/proc', '--dev', '/dev', '--bind', temporary, '/tmp'],
+        ...devices.flatMap((path) => ['--dev-bind-try', path, path]),
+        // GPU drivers find their hardware there.
+        ...(devices.length > 0 ? ['--ro-bind-try', '/sys', '/sys'] : []),
         ...['--bind', join(temporary, 'shm'), '/dev/shm', '--remount-ro', '/dev'],
         ...[
           ...systemPaths,
@@ -99,6 +110,7 @@ export async function openSandbox(settings: SandboxSettings): Promise<Sandbox | 
         ].flatMap((path) => ['--ro-bind-try', path, path]),
         ...mountNode(),
         ...['--bind', cwd, workspacePath, '--ro-bind', gitFolder, `${workspacePath}/.git`],
+        ...Object.entries(mounts).flatMap(([name, path]) => ['--ro-bind', path, makeMountPoint(cwd, name)]),
         ...[
           '--remount-ro',
           '/',
@@ -140,6 +152,19 @@ async function probe(sandbox: Sandbox): Promise<void> {
   } finally {
     for (const folder of [cwd, temporary]) await rm(folder, { recursive: true, force: true });
   }
+}
+
+/** @throws Error if a link or a file is in the way, since a link could lead out of `cwd` */
+function makeMountPoint(cwd: string, name: string): string {
+  let path = cwd;
+  for (const part of name.split('/')) {
+    path = join(path, part);
+    const stats = lstatSync(path, { throwIfNoEntry: false });
+    if (stats === undefined) mkdirSync(path);
+    else if (!stats.isDirectory())
+      throw new Error(`The data folder ${name} cannot be mounted, because ${part} is no folder.`);
+  }
+  return `${workspacePath}/${name}`;
 }
 
 /** The object stores from which a repository borrows, directly or through another. */

@@ -5,6 +5,7 @@ import { rm } from 'node:fs/promises';
 import { promisify } from 'node:util';
 import { startMemberProcess } from '../../host/member-process.ts';
 import { createTaskFolder } from '../../host/watchdog.ts';
+import type { Gpu, GpuPool } from './gpus.ts';
 import type { Sandbox } from './open-sandbox.ts';
 
 export interface ShellInit {
@@ -12,6 +13,8 @@ export interface ShellInit {
   readonly signal: AbortSignal;
   readonly timeoutMs: number;
   readonly sandbox?: Sandbox | undefined;
+  /** The command waits for one of these, and has it alone. Its time limit starts then. */
+  readonly gpus?: GpuPool | undefined;
   /** With `network: setup`, the sandbox gives only this command the machine's network. */
   readonly isSetup?: boolean;
   /** Receives the end of the output, also of a command that succeeds. */
@@ -39,17 +42,23 @@ const processesMax = 512;
 const measureEveryMs = 500;
 
 /** @throws the reason of `signal` */
-export async function runShell(command: string, init: ShellInit): Promise<ShellResult> {
+export function runShell(command: string, init: ShellInit): Promise<ShellResult> {
+  return init.gpus?.use(init.signal, (gpu) => run(command, init, gpu)) ?? run(command, init);
+}
+
+async function run(command: string, init: ShellInit, gpu?: Gpu): Promise<ShellResult> {
   const { cwd, sandbox, timeoutMs, isSetup = false, env = {} } = init;
   init.signal.throwIfAborted();
   const limit = new AbortController();
   const signal = AbortSignal.any([init.signal, limit.signal]);
   const temporary = sandbox && createTaskFolder();
-  const words = sandbox?.wrap(command, { cwd, temporary: temporary!, isSetup }) ?? [command];
+  const words = sandbox?.wrap(command, { cwd, temporary: temporary!, isSetup, devices: gpu?.devices }) ?? [
+    command,
+  ];
   const running = startMemberProcess(words, {
     cwd,
     signal,
-    ...(sandbox === undefined ? { env, shell: true } : { baseEnv: sandbox.env }),
+    ...(sandbox === undefined ? { env: { ...env, ...gpu?.env }, shell: true } : { baseEnv: sandbox.env }),
   });
   const timeout = setTimeout(
     () => limit.abort(`took longer than ${timeoutMs / 1_000} s`),

@@ -6,6 +6,7 @@ import { runCheck } from '../board/run-check.ts';
 import { runSetup } from '../board/run-setup.ts';
 import { showBoardTask } from '../board/task-states.ts';
 import type { WorkingCopy } from '../git/index.ts';
+import type { GpuPool } from '../sandbox/index.ts';
 import type { Build } from './build.ts';
 import type { WorkspaceSettings } from './builder.ts';
 import { findClaims } from './design-claims.ts';
@@ -64,9 +65,16 @@ export async function runChecksAt(
     readonly setup: string | undefined;
     readonly signal: AbortSignal;
     readonly isFinal?: boolean;
+    readonly gpus?: GpuPool | undefined;
   },
 ): Promise<CheckResult[]> {
-  const shell = { sandbox: init.sandbox, timeoutMs: init.timeoutMs, signal: init.signal, cwd: copy.path };
+  const shell = {
+    sandbox: init.sandbox,
+    timeoutMs: init.timeoutMs,
+    signal: init.signal,
+    gpus: init.gpus,
+    cwd: copy.path,
+  };
   const results: CheckResult[] = [];
   await copy.resetTo(commit);
   // The report does not rely on the cache.

@@ -37,6 +37,8 @@ export const termsSchema = z.object({
   target: z.number().optional(),
   budget: spendingSchema.optional(),
   byzantine: z.boolean().optional(),
+  /** The earlier search whose attempts and verdicts it inherits. */
+  continues: id.optional(),
   /** How long others wait for a verifier that has won a bid. */
   leaseMs: z.number().min(1_000).max(86_400_000),
 });
@@ -50,6 +52,9 @@ export const entrySchema = z.discriminatedUnion('kind', [
     idea: text,
     lesson: text.optional(),
     direction: text.optional(),
+    strategy: text.optional(),
+    /** The attempt that it combines or repairs. */
+    source: id.optional(),
     candidate: z.unknown().optional(),
     /** On the scale of `startScore`, whatever the speed of the author's machine. A failed attempt has none. */
     score: z.number().optional(),

@@ -16,10 +16,18 @@ export { openWorkerPort } from './member.ts';
 export { runSwarm, type SwarmResult } from './run-swarm.ts';
 export { openRuns } from './runs.ts';
 export { showChange } from './show-change.ts';
-export { measureStart, publishSwarm, type SwarmInit, startSwarm } from './start-swarm.ts';
+export { continueSwarm, measureStart, publishSwarm, type SwarmInit, startSwarm } from './start-swarm.ts';
 export { listSwarms, Swarm } from './swarm.ts';
 export { type Attempt, isRejected, SwarmView } from './swarm-view.ts';
-export type { AttemptContext, Proposal, ScoreContext, SwarmProblem, SwarmWorker, Trail } from './types.ts';
+export type {
+  Assignment,
+  AttemptContext,
+  Proposal,
+  ScoreContext,
+  SwarmProblem,
+  SwarmWorker,
+  Trail,
+} from './types.ts';
 export { antWorker } from './workers/ant-colony.ts';
 export { particleWorker, type Vector } from './workers/particle-swarm.ts';
 export { type Cities, distanceIn, isTour, shortestTour, type Tour } from './workers/tours.ts';

@@ -6,12 +6,13 @@ import { AmpError } from '../../../protocol/errors.ts';
 import { oneLine } from '../../../protocol/fence.ts';
 import { addSpending, type Spending } from '../../jobs/job/index.ts';
 import { chooseDirection, chooseParent, type ParentRule } from './choose.ts';
+import { chooseStrategy } from './choose-strategy.ts';
 import { medianOf } from './compare.ts';
 import { type EntryOf, parentsMax } from './entries.ts';
 import { isSameScore, toOutput, toText } from './measure.ts';
 import { isFar, marginOf, openRuns, rescale, scoreOf } from './runs.ts';
 import { type Attempt, isRejected, isTrusted, type SwarmView } from './swarm-view.ts';
-import type { Proposal, SwarmProblem, SwarmWorker, Trail } from './types.ts';
+import type { Assignment, Proposal, SwarmProblem, SwarmWorker, Trail } from './types.ts';
 
 /** All that a worker needs of the mesh. */
 export interface WorkerPort {
@@ -46,10 +47,15 @@ export const halfLifeAttempts = 16;
 const speedCheckRuns = { usual: 15, doubtful: 4 };
 const stoppedText = 'It was stopped before its end.';
 const unusableMs = 60_000;
+/** What the workers of each member are doing now. */
+const assignments = new WeakMap<SwarmView, Set<Assignment>>();
 const noTrail: Trail = { tried: 0, improved: 0 };
 
-/** The traces of the parents or of the directions, by name. */
-export function readTrails(marks: readonly SensedMark[], what: 'parent' | 'direction'): Map<string, Trail> {
+/** The traces of the parents, the directions or the strategies, by name. */
+export function readTrails(
+  marks: readonly SensedMark[],
+  what: 'parent' | 'direction' | 'strategy',
+): Map<string, Trail> {
   const trails = new Map<string, Trail>();
   for (const { location, kind, amount } of marks) {
     const name = location.slice(what.length + 1);
@@ -68,6 +74,8 @@ export async function makeAttempts(port: WorkerPort, init: WorkerInit): Promise<
   const shorten = (direction: string) => oneLine(direction, 100);
   const places = directions.map(shorten);
   const runs = openRuns(view, problem);
+  const running = assignments.get(view) ?? new Set<Assignment>();
+  assignments.set(view, running);
   const usable = new WeakSet<Attempt>();
   /** Attempts that this worker could not fetch or reproduce, and authors of unverified ones, with the time of that. */
   const unusable = new Map<string, number>();
@@ -83,23 +91,20 @@ export async function makeAttempts(port: WorkerPort, init: WorkerInit): Promise<
     port.deposit(place, kind, Math.round(Math.min(86_400_000, 100 + paceMs * halfLifeAttempts)));
 
   /** A worker can check an exact score itself, so it need not wait for the verifiers. */
+  const isCredible = (one: Attempt, isChecked = exact) =>
+    !isAvoided(one.id) &&
+    (isTrusted(one, port.agent.node) ||
+      (isChecked && !isRejected(one) && view.countFalseReports(one.author) === 0 && !isAvoided(one.author)));
+
   function listPool(): Attempt[] {
     const pool: Attempt[] = [];
-    const isCredible = (one: Attempt) =>
-      isTrusted(one, port.agent.node) ||
-      (exact && !isRejected(one) && view.countFalseReports(one.author) === 0 && !isAvoided(one.author));
     for (const one of exact ? view.byClaim : view.records)
-      if (
-        one.score !== pool.at(-1)?.score &&
-        isCredible(one) &&
-        !isAvoided(one.id) &&
-        pool.push(one) === poolSize
-      )
-        break;
+      if (one.score !== pool.at(-1)?.score && isCredible(one) && pool.push(one) === poolSize) break;
     return pool;
   }
 
-  async function findParent(trails: ReadonlyMap<string, Trail>) {
+  async function findParent(marks: readonly SensedMark[]) {
+    const trails = readTrails(marks, 'parent');
     for (;;) {
       const best = listPool();
       const options = best.map(({ id, score, status }) => ({
@@ -107,13 +112,24 @@ export async function makeAttempts(port: WorkerPort, init: WorkerInit): Promise<
         isVerified: status === 'verified',
         ...(trails.get(id) ?? noTrail),
       }));
-      const parent = best[rule(options, random)];
-      if (parent === undefined)
+      const chosen = best[rule(options, random)];
+      if (chosen === undefined)
         throw new AmpError(
           'AMP-2405',
           `The rule "parent" must return an index from 0 to ${best.length - 1}.`,
         );
-      if (usable.has(parent)) return { parent, best };
+      const { strategies = [] } = worker;
+      const { parent, assignment } =
+        strategies.length === 0
+          ? { parent: chosen, assignment: undefined }
+          : chooseStrategy({
+              ...{ view, strategies, random, parent: chosen, running: [...running] },
+              trails: readTrails(marks, 'strategy'),
+              // The user's own rule has the last word.
+              mayBuildOn: (one) => init.parent === undefined && isCredible(one, true),
+            });
+      if (assignment !== undefined) running.add(assignment);
+      if (usable.has(parent)) return { parent, best, assignment };
       try {
         await problem.fetch?.(parent.candidate);
         const score = (await runs.fill(parent, signal)).at(-1)!;
@@ -122,8 +138,9 @@ export async function makeAttempts(port: WorkerPort, init: WorkerInit): Promise<
           throw new Error(`it scores ${score} here, not ${parent.score}`);
         }
         usable.add(parent);
-        return { parent, best };
+        return { parent, best, assignment };
       } catch (error) {
+        running.delete(assignment!);
         signal.throwIfAborted();
         if (parent === view.start)
           throw new AmpError('AMP-1522', `The start fails on this machine: ${toText(error)}`);
@@ -217,7 +234,7 @@ export async function makeAttempts(port: WorkerPort, init: WorkerInit): Promise<
   for (let count = 1, errorCount = 0; !signal.aborted && init.mayStart(); count += 1) {
     const startedAtMs = Date.now();
     const marks = await port.sense();
-    const { parent, best } = await findParent(readTrails(marks, 'parent'));
+    const { parent, best, assignment } = await findParent(marks);
     const trails = readTrails(marks, 'direction');
     let direction =
       directions[
@@ -226,12 +243,13 @@ export async function makeAttempts(port: WorkerPort, init: WorkerInit): Promise<
           random,
         )
       ];
-    const markBoth = (kind: keyof Trail) =>
+    const markAll = (kind: keyof Trail) =>
       Promise.all([
         mark(`parent/${parent.id}`, kind),
+        assignment && mark(`strategy/${assignment.strategy}`, kind),
         direction && mark(`direction/${shorten(direction)}`, kind),
       ]);
-    const marked = markBoth('tried');
+    const marked = markAll('tried');
     const isNear = (one: Attempt) =>
       Number(one.parents[0] === parent.id || (!!direction && one.direction === direction));
     const related = view.attempts
@@ -244,7 +262,7 @@ export async function makeAttempts(port: WorkerPort, init: WorkerInit): Promise<
     try {
       proposal = {
         ...(await worker.propose({
-          ...{ data, best, ownBest, related, direction, trails, random, signal },
+          ...{ data, best, ownBest, related, direction, assignment, trails, random, signal },
           parent: { ...parent, candidate: structuredClone(parent.candidate) },
           async announce(chosen) {
             const others = readTrails(await port.sense(), 'direction');
@@ -259,15 +277,21 @@ export async function makeAttempts(port: WorkerPort, init: WorkerInit): Promise<
       };
       errorCount = 0;
     } catch (error) {
+      if (spent === undefined && signal.aborted) running.delete(assignment!);
       if (spent === undefined) signal.throwIfAborted();
       errorCount += 1;
       proposal = { failure: signal.aborted ? stoppedText : toText(error) };
     }
-    const isGain = await publish(proposal, parent, { direction: direction && shorten(direction), spent });
+    const isGain = await publish(proposal, parent, {
+      direction: direction && shorten(direction),
+      strategy: assignment?.strategy,
+      source: assignment?.source?.id,
+      spent,
+    }).finally(() => running.delete(assignment!));
     init.onPublished?.();
     await marked;
     paceMs += (Date.now() - startedAtMs - paceMs) / Math.min(count, halfLifeAttempts);
-    if (isGain) await markBoth('improved');
+    if (isGain) await markAll('improved');
     if (errorCount >= errorsMax)
       throw new AmpError('AMP-1522', `The worker failed ${errorsMax} times in a row: ${proposal.failure}`);
     if (isGain && !exact) await port.verified();

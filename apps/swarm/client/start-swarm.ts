@@ -101,10 +101,22 @@ export async function publishSwarm(
     ...measured,
     endsAt: Date.now() + forMs,
   };
-  const swarm = await Swarm.open(
-    agent,
-    await writeClaim(agent, { type: 'thread', subject: swarmSubject, text: toText(title) }, terms),
-  );
+  const swarm = await publishTerms(agent, terms);
   openRuns(swarm.view, problem).add(swarm.view.start, ...scores);
   return swarm;
+}
+
+/** Publishes a search that inherits the start, the attempts and the lessons of `earlier`. The limits count from now. */
+export function continueSwarm(
+  { agent, id, view }: Swarm,
+  { name }: Pick<SwarmProblem, 'name'>,
+  { forMs = dayMs, attempts, target, budget }: Pick<SwarmInit, 'forMs' | 'attempts' | 'target' | 'budget'>,
+): Promise<Swarm> {
+  const limits = { attempts, target, budget, endsAt: Date.now() + forMs };
+  return publishTerms(agent, { ...view.terms, ...limits, problem: name, nonce: makeId(), continues: id });
+}
+
+async function publishTerms(agent: Agent, terms: SwarmTerms): Promise<Swarm> {
+  const head = { type: 'thread', subject: swarmSubject, text: toText(terms.title) } as const;
+  return Swarm.open(agent, await writeClaim(agent, head, terms));
 }

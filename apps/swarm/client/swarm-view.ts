@@ -36,7 +36,7 @@ export class SwarmView {
   readonly records: Attempt[] = [];
   readonly members = new Map<string, EntryOf<'member'> & Origin>();
   readonly ends = new Set<EntryOf<'end'>['reason']>();
-  /** Without merges. */
+  /** Without merges. Like `spent`, it leaves out the searches that this one continues. */
   attemptCount = 0;
   spent: Spending = {};
   readonly #byId = new Map<string, Attempt>();
@@ -108,12 +108,13 @@ export class SwarmView {
     return nowMs >= endsAt || this.ends.has('concluded') ? 'time' : undefined;
   }
 
-  add(entry: Entry, origin: Origin): void {
-    if (this.has(origin.id)) return;
+  /** @param isInherited it belongs to an earlier search, of which only the attempts and verdicts count */
+  add(entry: Entry, origin: Origin, isInherited = false): void {
+    if (this.has(origin.id) || (isInherited && entry.kind !== 'attempt' && entry.kind !== 'verdict')) return;
     this.#seen.add(origin.id);
     if (entry.kind === 'end') this.ends.add(entry.reason);
     else if (entry.kind === 'bid') this.#bids.set(entry.attempt, [...this.bidsOn(entry.attempt), origin]);
-    else if (entry.kind === 'attempt') this.#addAttempt(entry, origin);
+    else if (entry.kind === 'attempt') this.#addAttempt(entry, origin, isInherited);
     else if (entry.kind === 'verdict') {
       const all = [...this.verdictsOn(entry.attempt), { ...entry, ...origin }];
       this.#verdicts.set(
@@ -128,13 +129,17 @@ export class SwarmView {
     }
   }
 
-  #addAttempt({ score = Number.NaN, candidate, ...entry }: EntryOf<'attempt'>, origin: Origin): void {
+  #addAttempt(
+    { score = Number.NaN, candidate, ...entry }: EntryOf<'attempt'>,
+    origin: Origin,
+    isInherited: boolean,
+  ): void {
     const status = Number.isNaN(score) ? 'failed' : 'hypothesis';
     const attempt: Attempt = { ...entry, ...origin, candidate, score, claimed: score, status, verdicts: [] };
     this.#byId.set(attempt.id, attempt);
     this.attempts.push(attempt);
-    if (entry.isMerge !== true) this.attemptCount += 1;
-    this.spent = addSpending(this.spent, entry.spent ?? {});
+    if (entry.isMerge !== true && !isInherited) this.attemptCount += 1;
+    if (!isInherited) this.spent = addSpending(this.spent, entry.spent ?? {});
     if (status !== 'failed') this.#insert(this.byClaim, attempt, 'claimed');
     this.#judge(attempt);
   }

@@ -34,17 +34,21 @@ export class Swarm {
   readonly #endings: (() => void)[] = [];
   #online = { atMs: 0, count: 0, agents: [] as readonly AttachedAgent[] };
   #sensing: Promise<readonly SensedMark[]> | undefined;
+  /** The ids of the searches that it continues, the oldest first, and its own. */
+  readonly #threads: string[];
   #catchUpCount = 0;
 
   private constructor(agent: Agent, { terms, ...origin }: ListedSwarm) {
     this.agent = agent;
     this.id = origin.id;
+    this.#threads = [origin.id];
     this.view = new SwarmView(terms, origin);
   }
 
   /** Follows a search until `close` is called. @throws AmpError AMP-2002 if the agent's node does not know it */
   static async open(agent: Agent, id: string): Promise<Swarm> {
-    const listed = (await listSwarms(agent)).find((one) => one.id === id);
+    const all = new Map((await listSwarms(agent)).map((one) => [one.id, one]));
+    const listed = all.get(id);
     if (listed === undefined)
       throw new AmpError(
         'AMP-2002',
@@ -54,10 +58,12 @@ export class Swarm {
         'Use a node of the mesh in which it was started.',
       );
     const swarm = new Swarm(agent, listed);
+    // An id is a hash of the terms, so the chain has no cycle.
+    for (let earlier = listed.terms.continues; earlier; earlier = all.get(earlier)?.terms.continues)
+      swarm.#threads.unshift(earlier);
     swarm.#endings.push(
-      openMemory(agent, 'commons').subscribe(
-        { thread: id },
-        ({ entity }) => entity && swarm.#receive(entity),
+      ...swarm.#threads.map((thread) =>
+        openMemory(agent, 'commons').subscribe({ thread }, ({ entity }) => entity && swarm.#receive(entity)),
       ),
       agent.on('up', () => void swarm.#catchUp().catch(agent.report)),
     );
@@ -161,7 +167,8 @@ export class Swarm {
 
   async #catchUp(): Promise<void> {
     this.#catchUpCount += 1;
-    for await (const known of readClaims(this.agent, { thread: this.id })) this.#receive(known);
+    for (const thread of this.#threads)
+      for await (const known of readClaims(this.agent, { thread })) this.#receive(known);
     this.#catchUpCount -= 1;
   }
 
@@ -170,7 +177,7 @@ export class Swarm {
     if (origin === undefined || this.view.has(origin.id)) return origin !== undefined;
     const entry = parseValue(entrySchema, known.body.value);
     if (entry === undefined) return false;
-    this.view.add(entry, origin);
+    this.view.add(entry, origin, known.body.thread !== this.id);
     for (const listener of [...this.#listeners]) listener();
     return true;
   }

@@ -47,6 +47,17 @@ export interface Trail {
   readonly improved: number;
 }
 
+/** Improve the parent, replace its approach, add another attempt's change to it, or fix a failed attempt. */
+export type Strategy = 'refine' | 'rewrite' | 'combine' | 'repair';
+
+export interface Assignment<Candidate = unknown> {
+  readonly strategy: Strategy;
+  /** The attempt to combine or to repair. For `refine`, it is the parent if that is not among the best. */
+  readonly source: Attempt<Candidate> | undefined;
+  /** Several attempts in a row have set no record. */
+  readonly isPlateau: boolean;
+}
+
 export interface AttemptContext<Candidate = unknown, Data = unknown> {
   readonly data: Data;
   /** This member has measured it. */
@@ -59,6 +70,8 @@ export interface AttemptContext<Candidate = unknown, Data = unknown> {
   readonly related: readonly Attempt<Candidate>[];
   /** One of the worker's `directions`, chosen by the traces. */
   readonly direction: string | undefined;
+  /** For a worker with `strategies`. */
+  readonly assignment?: Assignment<Candidate> | undefined;
   /** The traces, by direction. */
   readonly trails: ReadonlyMap<string, Trail>;
   /** Marks a direction that the worker chose itself. Resolves with the current traces of the others. */
@@ -72,6 +85,8 @@ export interface AttemptContext<Candidate = unknown, Data = unknown> {
 export interface SwarmWorker<Candidate = unknown, Data = unknown> {
   /** The kinds of change that it can make, or the parts of a candidate that it can work on. */
   directions?(data: Data): readonly string[];
+  /** If present, each attempt gets one of these as its `assignment`, and workers that run together get different ones. */
+  readonly strategies?: readonly Strategy[] | undefined;
   /** An error is recorded as a failed attempt. After three errors in a row, the worker stops. */
   propose(context: AttemptContext<Candidate, Data>): Maybe<Proposal<Candidate>>;
 }

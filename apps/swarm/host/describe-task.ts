@@ -3,6 +3,7 @@
 import type { WorkingCopy } from '../../build/git/index.ts';
 import { describeProtected } from '../../build/team/index.ts';
 import {
+  type Assignment,
   type Attempt,
   type AttemptContext,
   isRejected,
@@ -65,9 +66,32 @@ function listDiffs(view: SwarmView, attempts: readonly Attempt[]) {
   }));
 }
 
+const strategyTexts = {
+  refine: 'Refine: keep the approach of your files, and make one focused change to it.',
+  rewrite: 'Rewrite: replace the part that matters most with a different approach.',
+  combine: 'Combine: work the best of the attempt below into your files. Its diff may not apply as it is.',
+  repair:
+    'Repair: the attempt below failed. Find the cause in its output, and make its idea work in your files, which lack its change.',
+};
+
+function describeAssignment({ strategy, source, isPlateau }: Assignment) {
+  const plateau = isPlateau
+    ? ' The latest attempts set no record, so change course: more of the same will not help.'
+    : '';
+  const isShown = source !== undefined && strategy !== 'refine';
+  const parts =
+    strategy === 'repair'
+      ? [source?.idea, source?.failure, source?.output, source?.diff]
+      : [source?.idea, source?.diff];
+  return [
+    `Your assignment. ${strategyTexts[strategy]}${plateau}`,
+    ...(isShown ? [{ label: `the attempt to ${strategy}`, text: parts.filter(Boolean).join('\n') }] : []),
+  ];
+}
+
 /** What other agents wrote is labelled, so that it reaches the LLM as data. */
 export function describeTask(task: EditTask) {
-  const { swarm, terms, protect, parent, best, related, trails, limitMs } = task;
+  const { swarm, terms, protect, parent, best, related, trails, limitMs, assignment } = task;
   const { view } = swarm;
   const included = view.lineage([view.find(parent.id)!]);
   const known = [...best, ...related].filter((one) => one !== view.start);
@@ -77,13 +101,13 @@ export function describeTask(task: EditTask) {
   const others = [...new Set(known.map(sourceOf))];
   const lacking = others.filter((one) => claimsGain(view, one) && !included.has(one) && !merged.has(one));
   const unhelpful = others
-    .filter((one) => one.output && !included.has(one) && !claimsGain(view, one))
+    .filter((one) => one.output && one !== assignment?.source && !included.has(one) && !claimsGain(view, one))
     .sort((a, b) => b.at - a.at)
     .slice(0, shownOutputs.count);
   const noiseAdvice =
     '\nScores are noisy, so a gain within the noise stays unconfirmed. You may combine several such gains into one change, which is no repetition.';
   return [
-    `You are one of several workers that improve a program. Make one focused change that makes its score ${view.terms.goal === 'minimize' ? 'lower' : 'higher'}, and keep its behaviour.
+    `You are one of several workers that improve a program. Make one change that makes its score ${view.terms.goal === 'minimize' ? 'lower' : 'higher'}, and keep its behaviour.
 Your files score ${parent.score.toPrecision(5)}; the start scored ${view.start.score.toPrecision(5)}. Do not repeat an earlier attempt or a direction that others are trying.
 Your change is committed, tested and measured for you, perhaps on hidden cases too. Never special-case the benchmark, and leave no scratch files. The scorer may take ${limitMs / 1_000} s.${view.terms.exact ? '' : noiseAdvice}`,
     { label: 'the goal', text: view.terms.title },
@@ -112,6 +136,10 @@ Your change is committed, tested and measured for you, perhaps on hidden cases t
       label: 'directions of the workers, with fading counts of attempts and of claimed gains',
       text: describeTrails(trails),
     },
-    ...listDiffs(view, lacking),
+    ...listDiffs(
+      view,
+      lacking.filter((one) => one !== assignment?.source),
+    ),
+    ...(assignment === undefined ? [] : describeAssignment(assignment)),
   ];
 }

@@ -15,6 +15,7 @@ import type { Builder } from '../../build/team/index.ts';
 import { addSpending, type Spending } from '../../jobs/job/index.ts';
 import { type Block, defineTool } from '../../llm/agent/index.ts';
 import type { Attempt, Proposal } from '../client/index.ts';
+import { openDirections } from './claim-direction.ts';
 import { describeTask, describeTrails, type EditTask } from './describe-task.ts';
 import { lastLineOf } from './read-score.ts';
 import { mayChange } from './repository-terms.ts';
@@ -25,6 +26,8 @@ export interface Editor {
   (task: EditTask): Promise<Summary>;
   /** It runs outside the sandbox. */
   readonly isUnconfined?: boolean;
+  /** It can follow an assignment, such as to repair a failed attempt. */
+  readonly takesStrategies?: boolean;
 }
 
 const summarySchema = z.object({
@@ -56,7 +59,7 @@ const briefOf = ({ id, parents, idea, lesson, direction, score, status, failure,
 
 /** The program gets the attempts as JSON on stdin. The last line of its stdout is its idea. */
 export function editWithProgram(command: string, sandbox: Sandbox | undefined): Editor {
-  return async ({ swarm, parent, best, related, trails, copy, shell, announce }) => {
+  return async ({ swarm, parent, best, related, trails, copy, shell, gpus, announce }) => {
     const { title, goal } = swarm.view.terms;
     const input = JSON.stringify({
       title,
@@ -67,7 +70,7 @@ export function editWithProgram(command: string, sandbox: Sandbox | undefined): 
       traces: Object.fromEntries(trails),
     });
     const { direction, ...summary } = readSummary(
-      lastLineOf(await readOutput(command, { ...shell, sandbox, cwd: copy.path, input: `${input}\n` })),
+      lastLineOf(await readOutput(command, { ...shell, sandbox, gpus, cwd: copy.path, input: `${input}\n` })),
     );
     if (direction) await announce(direction);
     return summary;
@@ -96,12 +99,13 @@ export function editWithAcp(command: string, onNotice: (line: string) => void): 
     if (direction) await task.announce(direction);
     return summary;
   };
-  return Object.assign(edit, { isUnconfined: true });
+  return Object.assign(edit, { isUnconfined: true, takesStrategies: true });
 }
 
 export function editWithLlm(builder: Builder): Editor {
-  return async (task) => {
-    const { swarm, copy, shell, signal, protect, terms } = task;
+  const edit: Editor = async (task) => {
+    const { swarm, copy, shell, gpus, signal, protect, terms } = task;
+    const directions = openDirections(task);
     const cwd = copy.path;
     const { title, budget = {} } = swarm.view.terms;
     let summary: Summary | undefined;
@@ -110,7 +114,7 @@ export function editWithLlm(builder: Builder): Editor {
     const workspace: Workspace = {
       cwd,
       async run(command) {
-        const result = await runShell(command, { ...shell, cwd });
+        const result = await runShell(command, { ...shell, gpus, cwd });
         hasUnseenError ||= result.failure !== undefined;
         return result;
       },
@@ -126,7 +130,14 @@ export function editWithLlm(builder: Builder): Editor {
           'Tell the other workers in a few words what you will try. Returns their directions.',
         ),
         { direction: z.string().min(1) },
-        async ({ direction }) => describeTrails(await task.announce(direction)),
+        async ({ direction }) => {
+          const taken = await directions.claim(direction);
+          if (taken === undefined) return describeTrails(await task.announce(direction));
+          hasUnseenError = true;
+          throw new Error(
+            `Refused, because another worker is trying ${JSON.stringify(taken)}. Announce another idea. If yours differs, name the difference.`,
+          );
+        },
       ),
       ...createWorkspaceTools(async (act) => {
         try {
@@ -206,6 +217,9 @@ export function editWithLlm(builder: Builder): Editor {
       else if (error.code !== 'AMP-2101' && (error.code !== 'AMP-2102' || 'isAskers' in error.facts))
         throw error;
       return { idea: 'An unfinished change', lesson: error.what };
+    } finally {
+      directions.release();
     }
   };
+  return Object.assign(edit, { takesStrategies: true });
 }

@@ -9,6 +9,7 @@ export {
   mayChange,
   type RepositoryTerms,
   type Revision,
+  repositoryProblems,
   repositoryTermsSchema,
 } from './repository-terms.ts';
 export { openSearchRepository, type SearchRepository } from './search-repository.ts';

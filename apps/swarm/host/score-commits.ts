@@ -2,7 +2,7 @@
 import { type CheckFailure, runCheck } from '../../build/board/run-check.ts';
 import { runSetup } from '../../build/board/run-setup.ts';
 import { isAncestor, listChangedPaths, type WorkingCopy } from '../../build/git/index.ts';
-import type { ShellInit } from '../../build/sandbox/index.ts';
+import type { GpuPool, ShellInit } from '../../build/sandbox/index.ts';
 import { findChangedCheck, listEditedFiles } from '../../build/team/guard-tests.ts';
 import type { WorkspaceSettings } from '../../build/team/index.ts';
 import { findShortfall, readTestCounts } from '../../build/team/test-counts.ts';
@@ -17,6 +17,8 @@ export interface SearchPlace {
   readonly terms: RepositoryTerms;
   readonly protect: readonly string[];
   readonly shell: WorkspaceSettings & { readonly signal: AbortSignal };
+  /** For the tests, the scorer and the workers' own commands. */
+  readonly gpus: GpuPool | undefined;
 }
 
 /** Another command than the scorer, such as the holdout. */
@@ -45,7 +47,7 @@ export async function readOutput(command: string, init: ShellInit): Promise<stri
 
 /** @param copiesMax the number of commits that stay checked out, since a record is measured again */
 export function createScorer(
-  { repository, terms, protect, shell: own }: SearchPlace,
+  { repository, terms, protect, shell: own, gpus }: SearchPlace,
   copiesMax: number,
   isAlone: () => boolean,
 ) {
@@ -65,7 +67,12 @@ export function createScorer(
 
   async function run(command: string, copy: WorkingCopy, init: Omit<ShellInit, 'cwd'>): Promise<string> {
     const startedAtMs = Date.now();
-    const stdout = await readOutput(command, { ...init, cwd: copy.path, timeoutMs: limitMsOf(command) });
+    const stdout = await readOutput(command, {
+      ...init,
+      gpus,
+      cwd: copy.path,
+      timeoutMs: limitMsOf(command),
+    });
     if (copy.base === base)
       startMs.set(command, Math.max(startMs.get(command) ?? 0, Date.now() - startedAtMs));
     return stdout;

@@ -6,7 +6,7 @@ import { oneLine } from '../../../protocol/fence.ts';
 import { originOf } from '../../../protocol/local-node.ts';
 import { runCheck } from '../../build/board/run-check.ts';
 import { runSetup } from '../../build/board/run-setup.ts';
-import { networkChoices } from '../../build/sandbox/index.ts';
+import { type GpuPool, networkChoices } from '../../build/sandbox/index.ts';
 import type { WorkspaceSettings } from '../../build/team/index.ts';
 import {
   helpWith,
@@ -33,6 +33,7 @@ import { openSearchRepository, type SearchRepository } from './search-repository
 /** What a machine's owner contributes. */
 export interface Contribution {
   readonly workspace: WorkspaceSettings;
+  readonly gpus?: GpuPool | undefined;
   /** One for each worker. */
   readonly editors: readonly Editor[];
   readonly signal: AbortSignal;
@@ -49,7 +50,7 @@ export async function openRepositorySearch(
   repository: SearchRepository,
   terms: RepositoryTerms,
   scoring: Pick<SwarmTerms, 'goal' | 'exact' | 'timing'>,
-  { workspace: { sandbox, timeoutMs }, editors, signal }: Contribution,
+  { workspace: { sandbox, timeoutMs }, gpus, editors, signal }: Contribution,
 ) {
   const protect =
     terms.protect ??
@@ -59,7 +60,7 @@ export async function openRepositorySearch(
         ...terms.tests.map(({ command }) => command),
       ])
     ).filter((path) => !terms.edit?.includes(path));
-  const place: SearchPlace = { repository, terms, protect, shell: { sandbox, timeoutMs, signal } };
+  const place: SearchPlace = { repository, terms, protect, gpus, shell: { sandbox, timeoutMs, signal } };
   const { goal, exact } = scoring;
   const scorer = createScorer(place, editors.length + 3, () => !exact && scoring.timing !== false);
   const problem: SwarmProblem<Revision> = {
@@ -72,6 +73,7 @@ export async function openRepositorySearch(
   };
 
   const toWorker = (swarm: Swarm, edit: Editor): SwarmWorker<Revision> => ({
+    strategies: edit.takesStrategies ? ['refine', 'rewrite', 'combine', 'repair'] : undefined,
     async propose(context) {
       const copy = await repository.checkOut(context.parent.candidate.commit);
       const shell = { ...place.shell, signal: context.signal };
@@ -135,6 +137,11 @@ export function joinRepositorySearches(
     const name = `the search ${swarm.id.slice(0, 6)}`;
     if (lacksNetwork(terms, init.workspace))
       return init.warn(`stays out of ${name}, which needs "network" to be ${terms.network}.`);
+    const unmounted = terms.mounts?.find((one) => !init.workspace.sandbox?.mounts.includes(one));
+    if (unmounted !== undefined)
+      return init.warn(
+        `stays out of ${name}, which needs the data folder ${oneLine(unmounted, 100)} (--mount).`,
+      );
     if (init.isPaused?.()) throw new Error('It is paused.');
     const repository = await openSearchRepository(agent, terms.base);
     const left = new AbortController();

@@ -12,7 +12,7 @@ import {
 } from '../../../apps/swarm/host/index.ts';
 import type { Agent } from '../../../client/connection/index.ts';
 import { AmpError } from '../../../protocol/errors.ts';
-import { atMost, type BenchPart, readCpuMs, round } from '../report.ts';
+import { atLeast, atMost, type BenchPart, readCpuMs, round } from '../report.ts';
 import type { Instance } from './problems.ts';
 import { type BenchMesh, runWorker, searchOnMesh } from './run-workers.ts';
 
@@ -84,8 +84,8 @@ export async function measureCost(mesh: BenchMesh): Promise<BenchPart> {
   );
 }
 
-export async function measureGitCost(mesh: BenchMesh): Promise<BenchPart> {
-  const [user, ...others] = await mesh.connect(mesh.nodes.length);
+/** A repository whose score is in `file-1`, and a machine whose workers change that. */
+async function createProject(mesh: BenchMesh) {
   const clone = await createMirror(join(mesh.folder, 'project'), '');
   for (let at = 0; at < 100; at += 1) writeFileSync(join(clone, `file-${at}`), `${at}\n`);
   await git(clone, ['add', '.']);
@@ -101,6 +101,12 @@ export async function measureGitCost(mesh: BenchMesh): Promise<BenchPart> {
     editors: [edit],
     signal: ended.signal,
   };
+  return { clone, base, ended, machine };
+}
+
+export async function measureGitCost(mesh: BenchMesh): Promise<BenchPart> {
+  const [user, ...others] = await mesh.connect(mesh.nodes.length);
+  const { clone, base, ended, machine } = await createProject(mesh);
   const helping = others.map((agent) =>
     joinRepositorySearches(agent, {
       ...machine,
@@ -123,6 +129,38 @@ export async function measureGitCost(mesh: BenchMesh): Promise<BenchPart> {
     ended.abort();
     return Promise.all(helping);
   });
+}
+
+/** How much the workers of one machine overlap when the scorer waits, as it does for a GPU. */
+export async function measureOverlap(mesh: BenchMesh): Promise<BenchPart> {
+  const [user] = await mesh.connect(1);
+  const { clone, base, machine } = await createProject(mesh);
+  const data = {
+    base,
+    scorer: `sleep ${mesh.isTiny ? 0 : 15}; cat file-1`,
+    tests: [],
+    network: 'none' as const,
+  };
+  async function countPerHour(workerCount: number): Promise<number> {
+    const repository = await openSearchRepository(user!, base, clone);
+    const editors = Array(workerCount).fill(machine.editors[0]);
+    const { problem, memberOf } = await openRepositorySearch(
+      repository,
+      data,
+      { goal: 'maximize', exact: true },
+      { ...machine, editors },
+    );
+    const attempts = workerCount * (mesh.isTiny ? 1 : 8);
+    const swarm = await startSwarm(user!, problem, { start: await repository.upload(base), data, attempts });
+    await runSwarm(swarm, problem, await memberOf(swarm));
+    const lastAtMs = swarm.view.attempts.findLast(({ isMerge }) => !isMerge)!.at;
+    return round((attempts * 3_600_000) / (lastAtMs - swarm.view.start.at));
+  }
+  const [one, eight] = [await countPerHour(1), await countPerHour(8)];
+  return {
+    figures: { 'attempts an hour, one worker': one, 'attempts an hour, eight workers': eight },
+    goals: [atLeast('attempts of eight workers for each of one worker', round(eight / one), 6)],
+  };
 }
 
 /** Each agent has its own key and socket. The agents of one node share one subscription to the search. */

@@ -6,7 +6,8 @@ import { type Agent, connectAgent, createAgentKey } from '../../../client/connec
 import { type NodeProcess, spawnNode } from '../../../node/local/spawn-node.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { type BenchPart, type BenchReport, describeMachine } from '../report.ts';
-import { measureCost, measureCrowd, measureGitCost } from './cost.ts';
+import { measureCost, measureCrowd, measureGitCost, measureOverlap } from './cost.ts';
+import { measureNoise } from './noise.ts';
 import { createPacking, readTours } from './problems.ts';
 import { measureQuality, measureTraces } from './quality.ts';
 import type { BenchMesh } from './run-workers.ts';
@@ -27,6 +28,8 @@ export async function runSwarmSearchBench({ size, data, part, progress }: Flags)
     packing: [onMesh((mesh) => measureQuality(mesh, createPacking(isTiny ? 5 : 26)))],
     cost: [onMesh(measureCost)],
     git: [onMesh(measureGitCost)],
+    overlap: [onMesh(measureOverlap)],
+    noise: [() => measureNoise(isTiny ? 1 : 200)],
     crowd: [onMesh(measureCrowd)],
   };
   const names = part?.split(',') ?? (isTiny ? ['packing'] : Object.keys(parts));

@@ -112,6 +112,17 @@ export function SwarmPage({ now, id }: { readonly now: ShownNow; readonly id: st
         small(`Blue lines lead to the best attempt.${swarm.isSample ? ' A sample is shown.' : ''}`),
       ),
     ),
+    card(
+      'Machines',
+      rowsTable(
+        ['Machine', 'Attempts', 'Latest idea'],
+        swarm.nodes.map(({ node, attemptCount, latest }) => [
+          nameOf(node),
+          String(attemptCount),
+          shortly(latest ?? '', 120),
+        ]),
+      ),
+    ),
     columns(
       card(
         'Strongest traces',
@@ -159,14 +170,16 @@ export function SwarmPage({ now, id }: { readonly now: ShownNow; readonly id: st
         ),
       !tour &&
         chosen.change && [small('As its author reports it:'), tag('pre')({ tabIndex: 0 }, chosen.change)],
+      chosen.output && [small('The end of its output:'), tag('pre')({ tabIndex: 0 }, chosen.output)],
     ),
     card(
       'Attempts',
       rowsTable(
-        ['Idea', 'Worker', 'Score', 'Status'],
+        ['Idea', 'Worker', 'Machine', 'Score', 'Status'],
         attempts.map((one) => [
           open(one.id, one.idea),
-          one.worker,
+          one.strategy === undefined ? one.worker : `${one.worker} (${one.strategy})`,
+          nameOf(one.node),
           scoreText(one.score),
           statusText(one.status),
         ]),
