@@ -35,7 +35,9 @@ export function chooseStrategy(situation: Situation): { assignment: Assignment; 
     !isTaken(one) && !recent.some((other) => other.strategy === strategy && other.source === one.id);
   // Attempts that took another way than the parent, the best first.
   const rivals = recent
-    .filter((one) => one.status !== 'failed' && !one.isMerge && !included.has(one))
+    .filter(
+      (one) => one.status !== 'failed' && !one.isMerge && !included.has(one) && one.score !== parent.score,
+    )
     .filter((one) => one.strategy === 'rewrite' || isGain(one))
     .sort((a, b) => view.gain(b.score, a.score));
   // Many scorers give an invalid program the score 0.

@@ -92,7 +92,8 @@ function createRuns(view: SwarmView, problem: SwarmProblem) {
     if (!mayBeTime(view) || count - (known.get(attempt)?.at ?? count) < ageMax) return earlier;
     const fresh: number[] = [];
     const sideOf = (score: number) => Math.sign(score - medianOf(earlier));
-    while (fresh.length < 3) {
+    // A higher score may have a maximum, which a needless conversion would exceed.
+    while (fresh.length < (view.terms.goal === 'maximize' ? 5 : 3)) {
       const score = await run(attempt, signal);
       fresh.push(score);
       if (!isFar(view, earlier, score) || sideOf(score) !== sideOf(fresh[0]!)) return of(attempt);

@@ -80,9 +80,7 @@ function describeAssignment({ strategy, source, isPlateau }: Assignment) {
     : '';
   const isShown = source !== undefined && strategy !== 'refine';
   const parts =
-    strategy === 'repair'
-      ? [source?.idea, source?.failure, source?.output, source?.diff]
-      : [source?.idea, source?.diff];
+    strategy === 'repair' ? [source?.idea, source?.output, source?.diff] : [source?.idea, source?.diff];
   return [
     `Your assignment. ${strategyTexts[strategy]}${plateau}`,
     ...(isShown ? [{ label: `the attempt to ${strategy}`, text: parts.filter(Boolean).join('\n') }] : []),
@@ -107,7 +105,7 @@ export function describeTask(task: EditTask) {
   const noiseAdvice =
     '\nScores are noisy, so a gain within the noise stays unconfirmed. You may combine several such gains into one change, which is no repetition.';
   return [
-    `You are one of several workers that improve a program. Make one change that makes its score ${view.terms.goal === 'minimize' ? 'lower' : 'higher'}, and keep its behaviour.
+    `You are one of several workers that improve a program. Make one change that makes its score ${view.terms.goal === 'minimize' ? 'lower' : 'higher'}, and keep it correct.
 Your files score ${parent.score.toPrecision(5)}; the start scored ${view.start.score.toPrecision(5)}. Do not repeat an earlier attempt or a direction that others are trying.
 Your change is committed, tested and measured for you, perhaps on hidden cases too. Never special-case the benchmark, and leave no scratch files. The scorer may take ${limitMs / 1_000} s.${view.terms.exact ? '' : noiseAdvice}`,
     { label: 'the goal', text: view.terms.title },

@@ -139,6 +139,7 @@ export async function measureOverlap(mesh: BenchMesh): Promise<BenchPart> {
     base,
     scorer: `sleep ${mesh.isTiny ? 0 : 15}; cat file-1`,
     tests: [],
+    protect: ['file-0'],
     network: 'none' as const,
   };
   async function countPerHour(workerCount: number): Promise<number> {
@@ -153,6 +154,8 @@ export async function measureOverlap(mesh: BenchMesh): Promise<BenchPart> {
     const attempts = workerCount * (mesh.isTiny ? 1 : 8);
     const swarm = await startSwarm(user!, problem, { start: await repository.upload(base), data, attempts });
     await runSwarm(swarm, problem, await memberOf(swarm));
+    const failure = swarm.view.attempts.find((one) => one.failure)?.failure;
+    if (failure !== undefined) throw new Error(`An attempt failed: ${failure}`);
     const lastAtMs = swarm.view.attempts.findLast(({ isMerge }) => !isMerge)!.at;
     return round((attempts * 3_600_000) / (lastAtMs - swarm.view.start.at));
   }
