@@ -214,12 +214,16 @@ export async function makeAttempts(port: WorkerPort, init: WorkerInit): Promise<
     );
   }
 
-  /** Of improvements that were made in parallel, only one becomes the best. The authors of the others merge theirs into it. */
-  async function mergeGains(): Promise<void> {
+  /**
+   * Of improvements that were made in parallel, only one becomes the best. The authors of the others merge theirs into it.
+   * A worker waits for the verifiers only if it has nothing else to do.
+   */
+  async function mergeGains(isLast: boolean): Promise<void> {
     for (const own of gains) {
-      await port.verified();
+      if (isLast) await port.verified();
       const best = view.best(port.agent.node);
-      if (view.lineage([best]).has(own)) continue;
+      const isUndecided = own.status === 'hypothesis' && view.beats(own.claimed, best.score);
+      if (view.lineage([best]).has(own) || (isUndecided && !isLast)) continue;
       gains.delete(own);
       if (isRejected(own) || (!exact && !standsOut(own)) || view.lineage([own]).has(best)) continue;
       const merged = await (async () => problem.merge?.(best.candidate, own.candidate))().catch(
@@ -295,6 +299,7 @@ export async function makeAttempts(port: WorkerPort, init: WorkerInit): Promise<
     if (errorCount >= errorsMax)
       throw new AmpError('AMP-1522', `The worker failed ${errorsMax} times in a row: ${proposal.failure}`);
     if (isGain && !exact) await port.verified();
-    await mergeGains();
+    await mergeGains(false);
   }
+  if (!signal.aborted) await mergeGains(true);
 }
