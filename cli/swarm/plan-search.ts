@@ -161,6 +161,7 @@ export async function planSearch(
     title,
     budget,
     byzantine: flags.byzantine,
+    thorough: flags.thorough,
     data: terms,
     start: await repository.upload(terms.base, clone),
   };

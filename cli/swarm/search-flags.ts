@@ -16,7 +16,7 @@ type TextFlag =
   | 'metric'
   | 'timeout'
   | 'minGain';
-type Switch = 'exact' | 'byzantine' | 'join' | 'timing' | 'continue';
+type Switch = 'exact' | 'byzantine' | 'join' | 'timing' | 'continue' | 'thorough';
 export type SearchFlags = BuildFlags &
   Readonly<
     Partial<
@@ -35,6 +35,7 @@ const startFlags = [
   'minGain',
   'edit',
   'timing',
+  'thorough',
 ] as const;
 const collect = (one: string, all: string[] = []) => [...all, one];
 
@@ -71,6 +72,13 @@ export function addSearchFlags(command: Command): Command {
       option(
         '--timing',
         'the score is a time or a rate, so a machine measures one candidate at a time (default: if the runs of the start differ)',
+        'exact',
+      ),
+    )
+    .addOption(
+      option(
+        '--thorough',
+        'for a cheap, noisy scorer: find smaller gains, with several times the runs',
         'exact',
       ),
     )

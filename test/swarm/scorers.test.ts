@@ -73,6 +73,16 @@ test('three noisy attempts, each a record, take at most 25 runs', async () => {
   expect(runs).toBeLessThanOrEqual(25);
 });
 
+test('a thorough search runs every possible record again, however small its gain', async () => {
+  const noisy = { ...value, exact: false, score: (one: number) => one + Math.random() };
+  const listSkipped = async (thorough: boolean) => {
+    const { view } = await search(noisy, { start: 100, attempts: 10, thorough }, [adding(0)]);
+    return view.attempts.flatMap(({ id }) => view.verdictsOn(id)).filter(({ score }) => score === undefined);
+  };
+  expect(await listSkipped(true)).toEqual([]);
+  expect(await listSkipped(false)).not.toEqual([]);
+});
+
 test('a gain is found although the machine became slower after the start was measured', async () => {
   let runs = 0;
   const score = (time: number) => time * (++runs > 3 ? 2 : 1) + Math.random();

@@ -30,6 +30,7 @@ export const termsSchema = z.object({
   startOutput: output.optional(),
   /** `false`: the score does not depend on a machine's speed or load. */
   timing: z.boolean().optional(),
+  thorough: z.boolean().optional(),
   minGain: z.number().min(0).optional(),
   minGainShare: z.number().min(0).optional(),
   endsAt: z.number(),

@@ -25,6 +25,8 @@ export interface SwarmInit<Candidate = unknown, Data = unknown> {
   readonly byzantine?: boolean | undefined;
   /** The score is a time or a rate, and is converted between machines of different speeds. @default true, unless exact */
   readonly timing?: boolean | undefined;
+  /** Every possible record gets the result's strict test. This finds smaller gains, with several times the runs. */
+  readonly thorough?: boolean | undefined;
   /** The smallest gain that counts, in the score's unit. It replaces `minGainShare`. */
   readonly minGain?: number | undefined;
   /** The same as a share of the score. @default 0.000001, and 0 between whole numbers */
@@ -56,7 +58,7 @@ export async function startSwarm<Candidate, Data>(
     target: z.number().optional(),
     budget: spendingSchema.strict().optional(),
     byzantine: z.boolean().optional(),
-    ...termsSchema.pick({ timing: true, minGain: true, minGainShare: true }).shape,
+    ...termsSchema.pick({ timing: true, thorough: true, minGain: true, minGainShare: true }).shape,
   });
   return publishSwarm(agent, problem, init, await measureStart(problem, init));
 }

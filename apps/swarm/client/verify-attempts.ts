@@ -7,7 +7,7 @@ import { openMemory } from '../../../client/graph/index.ts';
 import { makeId, sleep } from '../../../client/internal.ts';
 import { compareText } from '../../../protocol/bytes.ts';
 import { hashOf } from './entries.ts';
-import { assess, retest } from './measure.ts';
+import { assess, measureGain, retest } from './measure.ts';
 import type { Swarm } from './swarm.ts';
 import { type Attempt, isTrusted, type SwarmView } from './swarm-view.ts';
 import type { SwarmProblem } from './types.ts';
@@ -62,7 +62,7 @@ export async function verifyAttempts(
   signal: AbortSignal,
 ): Promise<never> {
   const { agent, view } = swarm;
-  const { leaseMs, exact } = view.terms;
+  const { leaseMs, exact, thorough } = view.terms;
   const secret = makeId();
   const triedAt = new Map<string, number>();
   const isRecent = (atMs = -Infinity) => Date.now() - atMs < leaseMs;
@@ -117,7 +117,13 @@ export async function verifyAttempts(
 
   async function measure(attempt: Attempt): Promise<void> {
     const against = findReference(attempt);
-    const { outcome, score, reason } = await assess(view, problem, attempt, against, retest);
+    const { outcome, score, reason } = await assess(
+      view,
+      problem,
+      attempt,
+      against,
+      thorough ? measureGain : retest,
+    );
     signal.throwIfAborted();
     triedAt.set(attempt.id, Date.now());
     await swarm.write({ kind: 'verdict', attempt: attempt.id, against: against.id, outcome, score, reason });

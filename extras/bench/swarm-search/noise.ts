@@ -11,6 +11,7 @@ export interface NoiseCase {
   /** The share of runs that take 1.5 to 3 times as long. */
   readonly slowShare?: number;
   readonly nodes?: number;
+  readonly thorough?: boolean;
 }
 
 const attempts = 30;
@@ -20,7 +21,7 @@ const drawNormal = () => Math.sqrt(-2 * Math.log(1 - Math.random())) * Math.cos(
 
 /** A candidate is its true time. */
 export async function searchWithNoise(
-  { gainCount, gain = 0.2, slowShare = 0, nodes = 1 }: NoiseCase,
+  { gainCount, gain = 0.2, slowShare = 0, nodes = 1, thorough }: NoiseCase,
   seed: number,
 ) {
   let runs = 0;
@@ -44,7 +45,7 @@ export async function searchWithNoise(
     const gains = new Set<number>();
     while (gains.size < gainCount) gains.add(Math.floor(attempts * Math.random()));
     let count = 0;
-    const swarm = await startSwarm(agents[0]!, problem, { start: 100, attempts });
+    const swarm = await startSwarm(agents[0]!, problem, { start: 100, attempts, thorough });
     if (nodes > 1)
       while ((await swarm.listMembers()).length < nodes - 1)
         await swarm.changed(new AbortController().signal);
@@ -65,6 +66,7 @@ const cases: Readonly<Record<string, NoiseCase>> = {
   'one gain, slow runs': { gainCount: 1, slowShare: 0.05 },
   'three gains': { gainCount: 3 },
   'one gain of 10 %': { gainCount: 1, gain: 0.1 },
+  'one gain of 10 %, thorough': { gainCount: 1, gain: 0.1, thorough: true },
   'one gain, three nodes': { gainCount: 1, nodes: 3 },
 };
 
