@@ -103,7 +103,7 @@ export async function runSearch(
         current = toSaved(swarm, { ...again, holdout: saved!.holdout } as SearchFlags, clone);
         await saveSearch(current);
       }
-      openRuns(swarm.view, search.problem).add(swarm.view.start, ...scores);
+      openRuns(swarm.view, search.problem).addStart(scores);
       return showReport(await finish({ swarm, search, machine, clone }, current), flags);
     }
     machine = await openMachine(agent, flags, flags.holdout, signal, clone);

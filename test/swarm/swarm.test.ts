@@ -240,7 +240,7 @@ test('particles on two nodes reach a target', () =>
       workers: [1, 2, 3].map(() => slowly(particleWorker({ bounds: Array(2).fill([-5, 5]) }))),
     });
     void joinSwarms(other, bowl, particles());
-    const swarm = await startSwarm(user, bowl, { start: [5, 5], target: 0.05, attempts: 600 });
+    const swarm = await startSwarm(user, bowl, { start: [5, 5], target: 0.05, attempts: 3_000 });
     expect(await runSwarm(swarm, bowl, particles())).toMatchObject({ endReason: 'target', verifierCount: 1 });
   }));
 

@@ -10,7 +10,7 @@ import { chooseStrategy } from './choose-strategy.ts';
 import { medianOf } from './compare.ts';
 import { type EntryOf, parentsMax } from './entries.ts';
 import { isSameScore, toOutput, toText } from './measure.ts';
-import { isFar, marginOf, openRuns, rescale, scoreOf } from './runs.ts';
+import { isFar, marginOf, openRuns, scoreOf } from './runs.ts';
 import { type Attempt, isRejected, isTrusted, type SwarmView } from './swarm-view.ts';
 import type { Assignment, Proposal, SwarmProblem, SwarmWorker, Trail } from './types.ts';
 
@@ -165,7 +165,7 @@ export async function makeAttempts(port: WorkerPort, init: WorkerInit): Promise<
       const reference = await runs.refresh(parent, ageMax, signal).catch(() => known);
       return {
         measured,
-        outcome: { candidate, output, score: rescale(view, parent.score, reference, measured) },
+        outcome: { candidate, output, score: runs.rescale(parent.score, reference, measured) },
       };
     } catch (error) {
       return { outcome: { output, failure: signal.aborted ? stoppedText : toText(error) } };

@@ -4,7 +4,7 @@ import { reasonOf } from '../../../client/internal.ts';
 import { oneLine } from '../../../protocol/fence.ts';
 import { type Comparison, compareRuns, medianOf, shareOfWins, spreadOf, sumSquares } from './compare.ts';
 import { type EntryOf, outputCharsMax, textCharsMax } from './entries.ts';
-import { marginOf, openRuns, rescale, scoreOf } from './runs.ts';
+import { marginOf, openRuns, scoreOf } from './runs.ts';
 import type { Attempt, SwarmView } from './swarm-view.ts';
 import type { SwarmProblem } from './types.ts';
 
@@ -128,7 +128,7 @@ async function runTest(
     if (found === undefined)
       return { outcome: 'no-gain', reason: 'Its gain is within the noise, so it was not run again.' };
     const { comparison, reference } = found;
-    const score = rescale(view, against.score, reference, comparison.after);
+    const score = openRuns(view, problem).rescale(against.score, reference, comparison.after);
     return { outcome: comparison.isGain ? 'confirmed' : 'no-gain', score, comparison };
   } catch (error) {
     return { outcome: failure === undefined ? 'unable' : 'invalid', reason: toText(error) };

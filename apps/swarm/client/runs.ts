@@ -1,6 +1,6 @@
 /** The scorer's runs on this machine. A member keeps them, so that one run is enough to place a new attempt. */
 import { waitFor } from '../../../client/internal.ts';
-import { medianOf, spreadOf } from './compare.ts';
+import { medianOf, spreadOf, sumSquares } from './compare.ts';
 import type { Attempt, SwarmView } from './swarm-view.ts';
 import type { ScoreContext, SwarmProblem } from './types.ts';
 
@@ -36,16 +36,12 @@ const mayBeTime = ({ terms }: SwarmView) => !terms.exact && terms.timing !== fal
 export function isFar({ terms }: SwarmView, runs: readonly number[], score: number): boolean {
   const median = medianOf(runs);
   if (terms.goal === 'minimize' && Math.abs(Math.log2(score / median)) > 1) return true;
-  return Math.abs(score - median) > Math.max(3 * spreadOf(runs), speedShareMin * Math.abs(median));
-}
-
-/** Converts a time to the search's scale, if this machine's `runs` of an attempt show another speed than its `level`. */
-export function rescale(view: SwarmView, level: number, runs: readonly number[], score: number): number {
-  if (!mayBeTime(view) || !isFar(view, runs, level)) return score;
-  const before = medianOf(runs);
-  return level / before > 0 && score / before > 0 && before !== 0
-    ? (level * score) / before
-    : level + score - before;
+  // A rate has no runs as far off as a time has, so the plain deviation is safe too.
+  const deviation =
+    terms.goal === 'maximize' ? Math.sqrt(sumSquares(runs) / Math.max(1, runs.length - 1)) : 0;
+  return (
+    Math.abs(score - median) > Math.max(3 * spreadOf(runs), 3 * deviation, speedShareMin * Math.abs(median))
+  );
 }
 
 const opened = new WeakMap<SwarmView, WeakMap<SwarmProblem, ReturnType<typeof createRuns>>>();
@@ -62,6 +58,8 @@ function createRuns(view: SwarmView, problem: SwarmProblem) {
   let known = new WeakMap<Attempt, { readonly scores: readonly number[]; readonly at: number }>();
   const filling = new WeakMap<Attempt, Promise<unknown>>();
   let count = 0;
+  /** This machine has measured the search's start score, and has kept its speed since. */
+  let isOnScale = false;
   const of = (attempt: Attempt) => known.get(attempt)?.scores ?? [];
 
   function add(attempt: Attempt, ...scores: readonly number[]): void {
@@ -99,11 +97,28 @@ function createRuns(view: SwarmView, problem: SwarmProblem) {
       if (!isFar(view, earlier, score) || sideOf(score) !== sideOf(fresh[0]!)) return of(attempt);
     }
     known = new WeakMap();
+    isOnScale = false;
     add(attempt, ...fresh);
     return fresh;
   }
 
+  /** Converts a time to the search's scale, if this machine's `runs` of an attempt show another speed than its `level`. */
+  function rescale(level: number, runs: readonly number[], score: number): number {
+    if (isOnScale || !mayBeTime(view) || !isFar(view, runs, level)) return score;
+    const before = medianOf(runs);
+    return level / before > 0 && score / before > 0 && before !== 0
+      ? (level * score) / before
+      : level + score - before;
+  }
+
+  function addStart(scores: readonly number[]): void {
+    add(view.start, ...scores);
+    isOnScale = scores.length > 0 && !isFar(view, scores, view.start.score);
+  }
+
   return {
+    rescale,
+    addStart,
     count: () => count,
     of,
     add,

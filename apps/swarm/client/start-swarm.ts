@@ -104,7 +104,7 @@ export async function publishSwarm(
     endsAt: Date.now() + forMs,
   };
   const swarm = await publishTerms(agent, terms);
-  openRuns(swarm.view, problem).add(swarm.view.start, ...scores);
+  openRuns(swarm.view, problem).addStart(scores);
   return swarm;
 }
 
