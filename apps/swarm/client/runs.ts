@@ -96,6 +96,8 @@ function createRuns(view: SwarmView, problem: SwarmProblem) {
       fresh.push(score);
       if (!isFar(view, earlier, score) || sideOf(score) !== sideOf(fresh[0]!)) return of(attempt);
     }
+    // The earlier runs may have been close together by chance.
+    if (!isFar(view, fresh, medianOf(earlier))) return of(attempt);
     known = new WeakMap();
     isOnScale = false;
     add(attempt, ...fresh);

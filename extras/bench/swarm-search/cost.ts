@@ -137,7 +137,7 @@ export async function measureOverlap(mesh: BenchMesh): Promise<BenchPart> {
   const { clone, base, machine } = await createProject(mesh);
   const data = {
     base,
-    scorer: `sleep ${mesh.isTiny ? 0 : 10}; cat file-1`,
+    scorer: `sleep ${mesh.isTiny ? 0 : 15}; cat file-1`,
     tests: [],
     protect: ['file-0'],
     network: 'none' as const,
