@@ -7,6 +7,8 @@ import type { ScoreContext, SwarmProblem } from './types.ts';
 const keptMax = 12;
 /** A smaller difference in speed is not told from noise. */
 const speedShareMin = 0.1;
+/** A maximized score may be no rate at all, so only a change by this factor counts as one of the machine's load. */
+const rateFactorMin = 1.5;
 /** Three runs can overstate the noise badly. A gain of this share is worth a second look in any case. */
 const marginShareMax = 0.07;
 
@@ -97,7 +99,9 @@ function createRuns(view: SwarmView, problem: SwarmProblem) {
       if (!isFar(view, earlier, score) || sideOf(score) !== sideOf(fresh[0]!)) return of(attempt);
     }
     // The earlier runs may have been close together by chance.
-    if (!isFar(view, fresh, medianOf(earlier))) return of(attempt);
+    const isSlight = Math.abs(Math.log(medianOf(fresh) / medianOf(earlier))) < Math.log(rateFactorMin);
+    if (!isFar(view, fresh, medianOf(earlier)) || (view.terms.goal === 'maximize' && isSlight))
+      return of(attempt);
     known = new WeakMap();
     isOnScale = false;
     add(attempt, ...fresh);
