@@ -4,11 +4,40 @@ import { parseDurationMs } from '../../protocol/duration.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { BuildFlags } from '../board/plan-build.ts';
 
-type TextFlag = 'minimize' | 'maximize' | 'for' | 'attempts' | 'target' | 'holdout' | 'worker' | 'acp';
+type TextFlag =
+  | 'minimize'
+  | 'maximize'
+  | 'for'
+  | 'attempts'
+  | 'target'
+  | 'holdout'
+  | 'worker'
+  | 'acp'
+  | 'metric'
+  | 'timeout'
+  | 'minGain';
+type Switch = 'exact' | 'byzantine' | 'join' | 'timing' | 'continue' | 'thorough';
 export type SearchFlags = BuildFlags &
-  Readonly<Partial<Record<TextFlag, string> & Record<'exact' | 'byzantine' | 'join', boolean>>>;
+  Readonly<
+    Partial<
+      Record<TextFlag, string> & Record<Switch, boolean> & Record<'edit' | 'gpu' | 'mount', readonly string[]>
+    >
+  >;
 
-const startFlags = ['for', 'attempts', 'target', 'holdout', 'exact', 'byzantine'] as const;
+const startFlags = [
+  'for',
+  'attempts',
+  'target',
+  'holdout',
+  'exact',
+  'byzantine',
+  'metric',
+  'minGain',
+  'edit',
+  'timing',
+  'thorough',
+] as const;
+const collect = (one: string, all: string[] = []) => [...all, one];
 
 export function addSearchFlags(command: Command): Command {
   const option = (flags: string, text: string, ...conflicts: string[]) =>
@@ -26,6 +55,35 @@ export function addSearchFlags(command: Command): Command {
     )
     .addOption(option('--maximize <command>', 'search for the highest number', 'plan', 'replans', 'cancel'))
     .option(
+      '--metric <name>',
+      'the score is this value in the JSON or "name: value" output of the scorer (default: the number on its last line)',
+    )
+    .option(
+      '--edit <path>',
+      'in a search, workers may change only this file or folder. You can repeat this flag',
+      collect,
+    )
+    .option(
+      '--timeout <duration>',
+      "the time limit for one run of the scorer (default: ten times the start's time, from 1m to 10m)",
+    )
+    .option('--min-gain <amount>', 'the smallest gain that counts, such as 0.01 or 2% (default: 0.0001%)')
+    .addOption(
+      option(
+        '--timing',
+        'the score is a time or a rate, so a machine measures one candidate at a time (default: if the runs of the start differ)',
+        'exact',
+      ),
+    )
+    .addOption(
+      option(
+        '--thorough',
+        'for a cheap, noisy scorer: find smaller gains, with several times the runs',
+        'exact',
+      ),
+    )
+    .option('--no-timing', "the score does not depend on a machine's speed, so workers measure in parallel")
+    .option(
       '--for <duration>',
       'end the search after this time (default: 1h, or 24h with --attempts or --target)',
     )
@@ -41,6 +99,28 @@ export function addSearchFlags(command: Command): Command {
       option('--worker <command>', 'in a search, let this program change the files instead of an LLM', 'acp'),
     )
     .option('--acp <command>', 'in a search, let this coding agent (Agent Client Protocol) change the files')
+    .option(
+      '--gpu <device>',
+      'in a search, a GPU that commands may use, one at a time: the N of /dev/nvidiaN, or a path in /dev/dri. You can repeat this flag',
+      collect,
+    )
+    .option(
+      '--mount <folder>',
+      'in a search, an ignored data folder that commands may read at its place in the repository, as NAME or NAME=PATH. You can repeat this flag',
+      collect,
+    )
+    .addOption(
+      option(
+        '--continue',
+        "continue this repository's finished search, with its attempts and with new limits",
+        'minimize',
+        'maximize',
+        'join',
+        'cancel',
+        'plan',
+        'replans',
+      ),
+    )
     .addOption(
       option(
         '--join',
@@ -68,12 +148,18 @@ export function checkSearchFlags(goal: string | undefined, flags: SearchFlags, i
     ...startFlags,
     ...(isSearch
       ? (['test', 'setup', 'protect', 'budget', 'branch', 'dryRun'] as const)
-      : (['worker', 'acp'] as const)),
+      : (['worker', 'acp', 'timeout', 'gpu', 'mount'] as const)),
   ];
-  const stray = unused.find((name) => flags[name] !== undefined);
+  if (flags.continue === true && (goal !== undefined || !isSearch))
+    throw refuse(
+      goal === undefined ? 'This repository has no search to continue.' : '--continue takes no goal.',
+    );
+  const renewed: readonly string[] =
+    flags.continue === true ? ['for', 'attempts', 'target', 'budget', 'branch'] : [];
+  const stray = unused.find((name) => flags[name] !== undefined && !renewed.includes(name));
   if (!isNew && stray !== undefined)
     throw refuse(
-      `--${stray.replace('R', '-r')} applies to a new search: give a goal, and --minimize or --maximize.`,
+      `--${stray.replace(/[A-Z]/, (letter) => `-${letter.toLowerCase()}`)} applies to a new search: give a goal, and --minimize or --maximize.`,
     );
   if (isNew && !(goal?.trim() && goal.length <= 5_000))
     throw refuse('Give a goal of up to 5,000 characters, such as "make the parser faster".');
@@ -81,7 +167,27 @@ export function checkSearchFlags(goal: string | undefined, flags: SearchFlags, i
   for (const name of ['minimize', 'maximize', 'holdout', 'worker', 'acp', 'test'] as const)
     if ([flags[name] ?? []].flat().some((one) => one.trim() === ''))
       throw refuse(`--${name} needs a command.`);
+  if (flags.metric?.trim() === '') throw refuse('--metric needs a name.');
   readLimits(flags);
+  readTimeoutMs(flags);
+  readMinGain(flags);
+}
+
+/** @throws AmpError AMP-1502 */
+export function readTimeoutMs({ timeout }: SearchFlags): number | undefined {
+  const timeoutMs = timeout === undefined ? undefined : parseDurationMs(timeout);
+  if (timeout !== undefined && !timeoutMs)
+    throw new AmpError('AMP-1502', '--timeout takes a duration, such as 30s or 20m.');
+  return timeoutMs;
+}
+
+/** @throws AmpError AMP-1502 */
+export function readMinGain({ minGain }: SearchFlags): { minGain?: number; minGainShare?: number } {
+  if (minGain === undefined) return {};
+  const amount = Number(minGain.replace(/%$/, '').trim() || Number.NaN);
+  if (!(amount >= 0 && amount < Infinity))
+    throw new AmpError('AMP-1502', '--min-gain takes a number or a percentage, such as 0.01 or 2%.');
+  return minGain.endsWith('%') ? { minGainShare: amount / 100 } : { minGain: amount };
 }
 
 /** @throws AmpError AMP-1502 */

@@ -6,7 +6,7 @@ import { oneLine } from '../../../protocol/fence.ts';
 import { originOf } from '../../../protocol/local-node.ts';
 import { runCheck } from '../../build/board/run-check.ts';
 import { runSetup } from '../../build/board/run-setup.ts';
-import { networkChoices } from '../../build/sandbox/index.ts';
+import { type GpuPool, networkChoices } from '../../build/sandbox/index.ts';
 import type { WorkspaceSettings } from '../../build/team/index.ts';
 import {
   helpWith,
@@ -20,9 +20,10 @@ import {
 import type { Editor } from './editors.ts';
 import {
   listScorerFiles,
+  problemOf,
   type RepositoryTerms,
   type Revision,
-  repositoryProblem,
+  repositoryProblems,
   repositoryTermsSchema,
   revisionSchema,
 } from './repository-terms.ts';
@@ -32,6 +33,7 @@ import { openSearchRepository, type SearchRepository } from './search-repository
 /** What a machine's owner contributes. */
 export interface Contribution {
   readonly workspace: WorkspaceSettings;
+  readonly gpus?: GpuPool | undefined;
   /** One for each worker. */
   readonly editors: readonly Editor[];
   readonly signal: AbortSignal;
@@ -47,27 +49,31 @@ const cleanUp =
 export async function openRepositorySearch(
   repository: SearchRepository,
   terms: RepositoryTerms,
-  { goal, exact }: Pick<SwarmTerms, 'goal' | 'exact'>,
-  { workspace: { sandbox, timeoutMs }, editors, signal }: Contribution,
+  scoring: Pick<SwarmTerms, 'goal' | 'exact' | 'timing'>,
+  { workspace: { sandbox, timeoutMs }, gpus, editors, signal }: Contribution,
 ) {
   const protect =
     terms.protect ??
-    (await listScorerFiles(repository.path, terms.base, [
-      terms.scorer,
-      ...terms.tests.map(({ command }) => command),
-    ]));
-  const place: SearchPlace = { repository, terms, protect, shell: { sandbox, timeoutMs, signal } };
-  const score = createScorer(place, 2 * editors.length + 3);
+    (
+      await listScorerFiles(repository.path, terms.base, [
+        terms.scorer,
+        ...terms.tests.map(({ command }) => command),
+      ])
+    ).filter((path) => !terms.edit?.includes(path));
+  const place: SearchPlace = { repository, terms, protect, gpus, shell: { sandbox, timeoutMs, signal } };
+  const { goal, exact } = scoring;
+  const scorer = createScorer(place, editors.length + 3, () => !exact && scoring.timing !== false);
   const problem: SwarmProblem<Revision> = {
-    name: repositoryProblem,
+    name: problemOf(terms),
     goal,
     exact,
-    score: (revision) => score(revision),
+    score: (revision, _, context) => scorer.score(revision, context),
     fetch: repository.fetch,
     merge: repository.merge,
   };
 
   const toWorker = (swarm: Swarm, edit: Editor): SwarmWorker<Revision> => ({
+    strategies: edit.takesStrategies ? ['refine', 'rewrite', 'combine', 'repair'] : undefined,
     async propose(context) {
       const copy = await repository.checkOut(context.parent.candidate.commit);
       const shell = { ...place.shell, signal: context.signal };
@@ -76,7 +82,14 @@ export async function openRepositorySearch(
           throwFailure(await runSetup(copy, terms.setup, shell));
           await copy.ignoreUntracked(copy.base);
         }
-        const summary = await edit({ ...context, ...place, shell, swarm, copy });
+        const summary = await edit({
+          ...context,
+          ...place,
+          shell,
+          swarm,
+          copy,
+          limitMs: scorer.scorerLimitMs(),
+        });
         if (process.platform !== 'win32') throwFailure(await runCheck(cleanUp, { ...shell, cwd: copy.path }));
         const { tree } = await copy.snapshot();
         return {
@@ -90,7 +103,7 @@ export async function openRepositorySearch(
   });
 
   return {
-    ...{ ...place, problem, score },
+    ...{ ...place, ...scorer, problem },
     memberOf: async (swarm: Swarm) => ({
       signal,
       workers: editors.map((edit) => toWorker(swarm, edit)),
@@ -115,7 +128,7 @@ export function joinRepositorySearches(
   agent: Agent,
   init: Contribution & { note(line: string): void; warn(line: string): void; isPaused?(): boolean },
 ): Promise<void> {
-  return watchSwarms(agent, repositoryProblem, init, async (swarm, signal) => {
+  return watchSwarms(agent, repositoryProblems, init, async (swarm, signal) => {
     const { data, title } = swarm.view.terms;
     const [terms, start] = [
       repositoryTermsSchema.parse(data),
@@ -124,6 +137,11 @@ export function joinRepositorySearches(
     const name = `the search ${swarm.id.slice(0, 6)}`;
     if (lacksNetwork(terms, init.workspace))
       return init.warn(`stays out of ${name}, which needs "network" to be ${terms.network}.`);
+    const unmounted = terms.mounts?.find((one) => !init.workspace.sandbox?.mounts.includes(one));
+    if (unmounted !== undefined)
+      return init.warn(
+        `stays out of ${name}, which needs the data folder ${oneLine(unmounted, 100)} (--mount).`,
+      );
     if (init.isPaused?.()) throw new Error('It is paused.');
     const repository = await openSearchRepository(agent, terms.base);
     const left = new AbortController();
