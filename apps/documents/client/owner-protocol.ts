@@ -1,9 +1,13 @@
-/** One search at one owner: a `question` whose content has the field `amp/1/search`, and its `answer`. */
+/**
+ * One search at one owner: a call of `amp:search`, whose input and output have the field `amp/1/search`. Where calls are
+ * not available, the same content travels as a `question` and its `answer`.
+ */
 
 import * as z from 'zod';
 import type { Agent, Delivered } from '../../../client/connection/index.ts';
 import { makeId, readRequesterIdentity, reasonOf, sendOrReport, waitFor } from '../../../client/internal.ts';
 import type { Did } from '../../../protocol/brand.ts';
+import { AmpError } from '../../../protocol/errors.ts';
 import { expressMark } from '../../../protocol/own-marks.ts';
 import { type Delegation, privateMark, type Reader, readerSchema } from '../../../protocol/privacy/index.ts';
 import { answerFileRequest } from './answer-file-request.ts';
@@ -30,6 +34,7 @@ import {
 import { filterSchema } from './search-filter.ts';
 
 const mark = 'amp/1/search';
+const searchSkill = 'amp:search';
 /** Beside the request: for whom it is made. */
 const proofMark = 'amp/1/proof';
 /** LLM agents in one request for admission. */
@@ -91,7 +96,8 @@ export function serveDocuments(agent: Agent, source: DocumentSource): () => void
   let download = { key: '', atMs: 0 };
 
   async function reply(
-    { from, name = from }: Delivered,
+    from: Did,
+    name: string,
     content: Readonly<Record<string, unknown>>,
   ): Promise<Omit<OwnerReply, 'name'>> {
     if (waitingCount > waitingMax) throw new Error('it is busy');
@@ -140,12 +146,9 @@ export function serveDocuments(agent: Agent, source: DocumentSource): () => void
     return { ...answer, ...label };
   }
 
-  return agent.on('message', async (message) => {
-    if (message.type !== 'question' || message.to !== agent.did || typeof message.content !== 'object')
-      return;
-    if (message.content[mark] === undefined) return;
+  async function respond(from: Did, name: string, request: Readonly<Record<string, unknown>>) {
     waitingCount += 1;
-    const found = await reply(message, message.content).catch((error: unknown) => ({
+    const found = await reply(from, name, request).catch((error: unknown) => ({
       passages: [],
       score: 0,
       problem: reasonOf(error).slice(0, 1_000),
@@ -153,20 +156,24 @@ export function serveDocuments(agent: Agent, source: DocumentSource): () => void
       ...(!isOpenSource(source) && { isRestricted: true }),
     }));
     waitingCount -= 1;
-    const content = { [mark]: { name: agent.name, ...found } };
-    const ext = {
-      [expressMark]: true,
-      ...('isRestricted' in found && found.isRestricted && { [privateMark]: true }),
-    };
-    await sendOrReport(agent, {
-      type: 'answer',
-      to: message.from,
-      parent: message.id,
-      content,
-      ttlMs: replyTtlMs,
-      ext,
-    });
+    return { [mark]: { name: agent.name, ...found } };
+  }
+
+  const stopCalls = agent.calls.serve(searchSkill, ({ from, name, value }) =>
+    respond(from, name, Object(value)),
+  );
+  const stopMail = agent.on('message', async (message) => {
+    const { type, to, from, name = from, id: parent } = message;
+    if (type !== 'question' || to !== agent.did || typeof message.content !== 'object') return;
+    if (message.content[mark] === undefined) return;
+    const content = await respond(from, name, message.content);
+    const ext = { [expressMark]: true, ...(content[mark].isRestricted && { [privateMark]: true }) };
+    await sendOrReport(agent, { type: 'answer', to: from, parent, content, ttlMs: replyTtlMs, ext });
   });
+  return () => {
+    stopCalls();
+    stopMail();
+  };
 }
 
 /** The reply to a request whose sender may use the documents. */
@@ -230,24 +237,49 @@ export async function askOwner(
   const proof = delegation
     ? { delegation }
     : { credential: (await readRequesterIdentity(agent))?.credential };
+  const value = { [mark]: request, [proofMark]: proof };
+  const late = `no reply within ${timeoutMs / 1_000} s`;
+  const isIdempotent = !('kind' in request && isNoteRequest(request.kind));
+  const byMail = (_: unknown, leftMs: number) =>
+    askByMail(agent, owner, value, { timeoutMs: leftMs, signal });
+  const answer = await agent.calls
+    .call(
+      { skill: searchSkill, value, timeoutMs, signal, isIdempotent },
+      { replicas: () => [{ did: owner }], byMail, waits: true },
+    )
+    .then(
+      (content) => {
+        if (content === undefined) return late;
+        const reply = replySchema.safeParse(Object(content)[mark]);
+        return reply.success ? (reply.data.problem ?? reply.data) : 'its reply is invalid';
+      },
+      (error: unknown) => {
+        signal?.throwIfAborted();
+        return error instanceof AmpError && error.code === 'AMP-1505' ? late : reasonOf(error);
+      },
+    );
+  if (delegation !== undefined && typeof answer !== 'string') learnWords(delegation, owner, answer);
+  return answer;
+}
+
+/** Resolves with the answer's content, or with `undefined` after the timeout. */
+function askByMail(
+  agent: Agent,
+  owner: Did,
+  content: Readonly<Record<string, unknown>>,
+  { timeoutMs, signal }: AskOwnerInit,
+) {
   const id = makeId();
-  const onTimeout = () => `no reply within ${timeoutMs / 1_000} s`;
-  const answer = await waitFor<OwnerReply | string>({ signal, timeoutMs, onTimeout }, (resolve) => {
+  return waitFor<unknown>({ signal, timeoutMs, onTimeout: () => undefined }, (resolve, reject) => {
     const unlisten = agent.on('message', (message) => {
-      if (message.type !== 'answer' || message.parent !== id || message.from !== owner) return;
-      const reply = replySchema.safeParse(Object(message.content)[mark]);
-      resolve(reply.success ? (reply.data.problem ?? reply.data) : 'its reply is invalid');
+      if (message.type === 'answer' && message.parent === id && message.from === owner)
+        resolve(message.content);
     });
     // People search for the very words that are private.
     const ext = { [expressMark]: true, [privateMark]: true };
-    const content = { [mark]: request, [proofMark]: proof };
-    agent
-      .send({ type: 'question', id, to: owner, content, ttlMs: timeoutMs, ext })
-      .catch((error: unknown) => resolve(reasonOf(error)));
+    agent.send({ type: 'question', id, to: owner, content, ttlMs: timeoutMs, ext }).catch(reject);
     return [unlisten];
   });
-  if (delegation !== undefined && typeof answer !== 'string') learnWords(delegation, owner, answer);
-  return answer;
 }
 
 /** Asks whether this agent may use the folder, and which of `readers` may read its passages. */
