@@ -53,7 +53,7 @@ async function testAgent(command: readonly string[], flags: Flags): Promise<void
   const timeoutMs = parseDurationMs(flags.timeout, 's') ?? 0;
   if (timeoutMs < 1_000 || timeoutMs > timeoutMsMax)
     throw new AmpError('AMP-1502', `--timeout must be a time from 1s to 1h, not "${flags.timeout}".`);
-  const skill = readSkill(flags);
+  const skill = await readSkill(flags);
   const { runConformance } = await import('../conformance/run-conformance.ts');
   const interrupt = new AbortController();
   for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => interrupt.abort());
@@ -79,12 +79,13 @@ async function testAgent(command: readonly string[], flags: Flags): Promise<void
   }
 }
 
-function readSkill({ skill: name, input, stream, plain }: Flags) {
+async function readSkill({ skill: name, input, stream, plain }: Flags) {
   if ((name ?? input ?? stream) === undefined) return undefined;
   if (name === undefined || input === undefined || plain)
     throw new AmpError('AMP-1502', 'To test a typed skill, give --skill and --input, and omit --plain.');
+  const { parseFrame } = await import('../../client/calls/index.ts');
   try {
-    return { name, input: JSON.parse(input) as unknown, isStream: stream === true };
+    return { name, input: parseFrame(input), isStream: stream === true };
   } catch (cause) {
     throw new AmpError('AMP-1502', `--input must be JSON, such as '{"text":"a b"}' or '"a b"'.`, {}, cause);
   }

@@ -1,9 +1,10 @@
 /** The steps of a test run for one typed skill. The proxy plays the caller's node, so that it controls every frame. */
 import { sleep } from '../../client/connection/index.ts';
-import { requestTask } from '../../client/index.ts';
+import { encodeValue } from '../../client/calls/index.ts';
+import { callByMail } from '../../client/define/index.ts';
 import { checkContent } from '../../node/runtime/reputation/index.ts';
 import { callsFeature, callsTag } from '../../protocol/calls/index.ts';
-import type { JsonObject } from '../../protocol/json.ts';
+import { longInteger } from '../../protocol/json.ts';
 import type { Frame } from './agent-proxy.ts';
 import { BrokenRule, type RuleId } from './rules.ts';
 import { reconnect, type TestRun } from './test-agent.ts';
@@ -37,12 +38,13 @@ export async function testSkill(run: TestRun, skill: TestedSkill): Promise<void>
   const route = { to: run.did, from: requester.did, name: 'kit-requester' };
   const list = (type: string, id: string) => sent.filter((one) => one.type === type && one.id === id);
   const ids: string[] = [];
+  const { value, types } = await encodeValue('--input', skill.input);
 
   function call(fields: object = {}): string {
     const id = `kit-${ids.length}`;
     ids.push(id);
     const head = { type: 'call', id, ...route, skill: skill.name, timeoutMs: 10 * observer.timeoutMs };
-    proxy.inject({ ...head, value: skill.input, ...(skill.isStream && { window: 1_024 }), ...fields });
+    proxy.inject({ ...head, value, types, ...(skill.isStream && { window: 1_024 }), ...fields });
     return id;
   }
 
@@ -62,11 +64,9 @@ export async function testSkill(run: TestRun, skill: TestedSkill): Promise<void>
   }
 
   function checkOutput(rule: RuleId, { value, blob }: Frame): void {
-    if (
-      blob === undefined &&
-      capability.output &&
-      checkContent(Object(capability.output), value) === 'broken'
-    )
+    // The check reads an integer as a double.
+    if (blob !== undefined || !capability.output || longInteger.test(JSON.stringify(value ?? null))) return;
+    if (checkContent(Object(capability.output), value) === 'broken')
       throw new BrokenRule(rule, `${JSON.stringify(value)} does not match its \`output\` schema.`);
   }
 
@@ -103,12 +103,19 @@ export async function testSkill(run: TestRun, skill: TestedSkill): Promise<void>
   }
 
   observer.current = 'S5';
-  const callFacts = { checked: true };
-  const init = { skill: `[${tag}]`, deadlineMs: observer.timeoutMs, signal: observer.signal, callFacts };
-  await requestTask(requester, run.did, skill.input as JsonObject, init).catch((error: Error) => {
-    observer.signal.throwIfAborted();
-    throw new BrokenRule('S5', error.message);
-  });
+  const request = {
+    skill: skill.name,
+    value: skill.input,
+    timeoutMs: observer.timeoutMs,
+    signal: observer.signal,
+    checked: true,
+  };
+  await callByMail(requester, { did: run.did, name: 'It', readsText: true }, `[${tag}]`, request).catch(
+    (error: Error) => {
+      observer.signal.throwIfAborted();
+      throw new BrokenRule('S5', error.message);
+    },
+  );
   pass('S5');
 
   proxy.inject({ type: 'from_the_future', content: [1] });

@@ -315,7 +315,8 @@ export function openOutgoingCalls(link: CallLink) {
     } else if (state === 'restarted' || state === 'unsupported') {
       heard(worker);
       worker.instance = undefined;
-      const why = state === 'restarted' ? 'its process has ended' : 'a node on the way no longer takes calls';
+      const why =
+        state === 'restarted' ? 'it has ended or lost the call' : 'a node on the way no longer takes calls';
       for (const id of ids) worker.sent.get(id)?.end(failure('unknown', `${why}, so the outcome is unknown`));
       if (state === 'unsupported') for (const one of worker.unsent) one.end(failure(state, why));
     } else {

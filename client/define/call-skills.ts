@@ -95,7 +95,12 @@ async function callTyped(
     const output = await callReplicas(caller, skill, typed, init, ({ name }) => {
       worker = name;
     });
-    return onItem === undefined ? await readOutput(skill, worker, output) : undefined;
+    if (typed.onItem === undefined) return await readOutput(skill, worker, output);
+    // By mail, the items arrive as one list.
+    if (!Array.isArray(output ?? []))
+      throw new AmpError('AMP-1407', `The skill ${skill.name} of ${worker} is no stream.`);
+    for (const item of (output ?? []) as unknown[]) await typed.onItem(item);
+    return undefined;
   } catch (error) {
     const declared = error instanceof AmpError && skill.errors?.find(({ name }) => name === error.facts.name);
     if (!declared) throw error;
@@ -160,20 +165,11 @@ async function callReplicas(
       const usable = all.filter((_, at) => reasons[at] === undefined);
       return init.durable ? usable.map((one) => ({ ...one, needsMail: true })) : usable;
     },
-    async byMail(replica, timeoutMs) {
+    byMail(replica, timeoutMs) {
       // An earlier release refuses the fields that its version lacks.
       const value =
         replica.readsText || !request.checked ? request.value : adapt(replica.input, request.value, true);
-      const output = await callByMail(agent, replica, `[${tagOf(skill.name)}]`, {
-        ...request,
-        value,
-        timeoutMs,
-      });
-      if (request.onItem === undefined) return output;
-      if (!Array.isArray(output))
-        throw new AmpError('AMP-1407', `The skill ${skill.name} of ${replica.name} is no stream.`);
-      for (const item of output) await request.onItem(item);
-      return undefined;
+      return callByMail(agent, replica, `[${tagOf(skill.name)}]`, { ...request, value, timeoutMs });
     },
   });
 }

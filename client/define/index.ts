@@ -4,6 +4,7 @@
  * @example
  * export const counter = defineAgent({ name: 'counter', skills: [count.handle(({ text }) => ({ words: 3 }))] });
  */
+export { callByMail } from './call-by-mail.ts';
 export { defineAgent } from './define-agent.ts';
 export { defineSkill, defineTopic } from './define-skill.ts';
 export { aFunction, checkOptions, fail } from './options.ts';

@@ -103,11 +103,14 @@ class SkillCaller:
             rebuilt = declared.__new__(declared, error.facts["reason"])
             vars(rebuilt).update(error.facts["data"] if isinstance(error.facts["data"], dict) else {})
             raise rebuilt from error
-        return (
-            None
-            if skill.is_stream
-            else parse(f"The output of {skill.name} from {worker.name}", skill.output, output, True)
-        )
+        if not skill.is_stream:
+            return parse(f"The output of {skill.name} from {worker.name}", skill.output, output, True)
+        # By mail, the items arrive as one list.
+        if not isinstance(output, list | None):
+            raise AmpError("AMP-1407", f"The skill {skill.name} of {worker.name} is no stream.")
+        for item in output or []:
+            await on_item(item)
+        return None
 
     async def _call_replicas(
         self, skill: Skill[Any, Any], request: Request, options: CallOptions, given: Any = None
@@ -141,13 +144,7 @@ class SkillCaller:
                 own.value = drop_unknown(
                     replica.record.get("input", {}), drop_nulls(json_schema(skill.input), request.value)
                 )
-            output = await self._by_mail(replica, f"[skill:{skill.name}]", own)
-            if request.on_item is not None:
-                if not isinstance(output, list):
-                    raise AmpError("AMP-1407", f"The skill {skill.name} of {replica.name} is no stream.")
-                for item in output:
-                    await request.on_item(item)
-            return output
+            return await self._by_mail(replica, f"[skill:{skill.name}]", own)
 
         activity(connection.name, f"→ call {skill.name}")
         return await call_replicas(connection, self.outgoing, request, list_replicas, by_mail, skip)

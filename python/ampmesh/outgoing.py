@@ -30,7 +30,7 @@ _TROUBLES = {
     "silent": "it does not answer",
     "offline": "it is not connected",
     "unreachable": "its node cannot be reached",
-    "restarted": "its process has ended",
+    "restarted": "it has ended or lost the call",
     "unsupported": "a node on the way no longer takes calls",
 }
 

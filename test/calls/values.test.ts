@@ -6,7 +6,13 @@ import { describe, expect, test } from 'vitest';
 import { z } from 'zod';
 import * as mini from 'zod/mini';
 import * as z3 from 'zod/v3';
-import { type AgentDefinition, defineAgent, defineSkill, listTools } from '../../client/index.ts';
+import {
+  type AgentDefinition,
+  connectAgent,
+  defineAgent,
+  defineSkill,
+  listTools,
+} from '../../client/index.ts';
 
 const box = z.object({ value: z.unknown() });
 const echo = defineSkill({ name: 'echo', description: 'Repeats its input', input: box, output: box });
@@ -251,3 +257,14 @@ describe('a stream', () => {
       ).toThrow('stream: true');
     }));
 });
+
+test('a stream whose worker replies with a list loses no item, and one with another reply fails', () =>
+  testMesh(async ({ user, addresses, sleep }) => {
+    const spread = defineSkill({ name: 'spread', description: 'Lists items', input: box, stream: true });
+    const capabilities = [{ text: spread.description, tags: ['skill:spread', 'amp/calls'] }];
+    const worker = await connectAgent({ nodes: addresses, name: 'plain', capabilities });
+    worker.calls.serve('spread', ({ value }) => Object(value).value);
+    await sleep(3_000);
+    expect(await Array.fromAsync(user.stream(spread, { value: ['a', 'b'] }))).toEqual(['a', 'b']);
+    await expect(Array.fromAsync(user.stream(spread, { value: 'a' }))).rejects.toThrow('is no stream');
+  }));

@@ -208,6 +208,7 @@ describe('checking an output schema of a stranger', () => {
     ['not-checkable', { type: 'no such type' }, {}],
   ] as const)('%s: %j', (verdict, schema, content) => {
     expect(checkContent(schema, content)).toBe(verdict);
+    expect(checkContent(schema, { 'amp/call': JSON.stringify({ value: content }) })).toBe('not-checkable');
   });
 });
 
