@@ -5,7 +5,7 @@
 
 import {
   type CallToolResult,
-  Client,
+  type Client,
   type Progress,
   ProtocolError,
   SdkError,
@@ -16,25 +16,25 @@ import {
 } from '@modelcontextprotocol/client';
 import { StdioClientTransport } from '@modelcontextprotocol/client/stdio';
 import { toText } from '../../../client/internal.ts';
-import { proxyFetch, readProjectVersion } from '../../../node/internal.ts';
+import { proxyFetch } from '../../../node/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { oneLine } from '../../../protocol/fence.ts';
 import { errorTextOf } from '../../jobs/job/index.ts';
 import type { AgentTool, ToolResult } from '../agent/index.ts';
 import type { ToolEntry } from '../agent-file/agent-fields.ts';
 import type { Secrets } from '../agent-file/read-agent-file.ts';
+import { restoreIntegers } from './exact-integers.ts';
+import { type McpSession, openMcpConnection } from './mcp-connection.ts';
 
-/** The startup timeout of a server. It is long because `npx` may have to download the server first. */
-const startMs = 120_000;
-/** The JSON-RPC error code for an unsupported protocol revision. Over HTTP it appears in the error's text. */
-const unsupportedVersionCode = '-32022';
+/** The SDK probes the revision of its own class in a second process, and that of a subclass in the same one. */
+class SingleProcessTransport extends StdioClientTransport {}
 
 const linkedMax = { count: 16, bytes: 2 ** 20 };
 const tooMuch = 'a result includes at most 16 resources and 1 MiB';
 const resourcesMs = 30_000;
 
 interface ToolListener {
-  /** The server sent `notifications/tools/list_changed`, and these are its tools now. */
+  /** The server has announced a change or has restarted, and these are its tools now. */
   onChange(tools: readonly AgentTool[]): void;
   onProblem(problem: string): void;
   /** Results keep the server's own content. */
@@ -55,80 +55,53 @@ export async function openMcpTools(
   const [env, ownHeaders] = [entry.env, entry.headers].map((all = {}) =>
     Object.fromEntries(Object.entries(all).map(([name, value]) => [name, secrets.read(value) ?? value])),
   ) as [Record<string, string>, Record<string, string>];
-  let connected: Promise<Client> | undefined;
+  const isHttp = /^https?:\/\//.test(command);
   let lastWords = '';
+  const { use: useSession, close } = openMcpConnection({
+    createTransport,
+    isHttp,
+    onChange: (tools) => listener?.onChange(tools.map(toAgentTool)),
+    onProblem: (error) =>
+      listener?.onProblem(
+        secrets.hide(`could not read the changed tools of ${command}: ${errorTextOf(error)}`),
+      ),
+  });
 
   function createTransport() {
-    if (/^https?:\/\//.test(command)) {
+    if (isHttp) {
       const headers = { ...(key === undefined ? {} : { authorization: `Bearer ${key}` }), ...ownHeaders };
       return new StreamableHTTPClientTransport(new URL(command), {
         requestInit: { headers },
         fetch: proxyFetch,
       });
     }
-    const transport = new StdioClientTransport({ command, args, env, cwd: folder, stderr: 'pipe' });
+    const transport = new SingleProcessTransport({ command, args, env, cwd: folder, stderr: 'pipe' });
     transport.stderr?.on('data', (piece) => {
       lastWords = secrets.hide(`${lastWords}${piece}`).slice(-600);
     });
     return transport;
   }
 
-  function onChanged(error: Error | null, tools: readonly Tool[] | null): void {
-    if (tools !== null) listener?.onChange(tools.map(toAgentTool));
-    else
-      listener?.onProblem(
-        secrets.hide(`could not read the changed tools of ${command}: ${errorTextOf(error)}`),
-      );
-  }
-
-  function toAgentTool({ name, description = '', inputSchema, outputSchema, annotations }: Tool): AgentTool {
+  function toAgentTool(tool: Tool): AgentTool {
+    const { name, description = '', inputSchema, outputSchema } = tool;
     const { $schema: _, ...input } = inputSchema;
     return {
       name,
       description,
       input,
       output: outputSchema,
-      isWrite: annotations?.readOnlyHint !== true,
+      isWrite: !isReadOnly(tool),
       async run(given, use) {
-        const { data, content, ...result } = await call(name, given, use);
+        const { data, content, ...result } = await call(tool, given, use);
         if (listener?.isRelayed) return { ...result, data, content };
         return outputSchema === undefined ? result : { ...result, data };
       },
     };
   }
 
-  function connect(): Promise<Client> {
-    if (connected !== undefined) return connected;
-    async function open(mode: 'legacy' | 'auto'): Promise<Client> {
-      const client = new Client(
-        { name: 'ampmesh', version: readProjectVersion() },
-        { versionNegotiation: { mode }, listChanged: { tools: { debounceMs: 0, onChanged } } },
-      );
-      await client.connect(createTransport(), { timeout: startMs });
-      client.onclose = () => {
-        if (connected === mine) connected = undefined;
-      };
-      return client;
-    }
-    // Negotiation starts a stdio server twice, so it is used only for servers that refuse the older handshake.
-    const mine: Promise<Client> = open('legacy').catch((error: unknown) => {
-      if (error instanceof ProtocolError || errorTextOf(error).includes(unsupportedVersionCode))
-        return open('auto');
-      throw error;
-    });
-    connected = mine;
-    return mine;
-  }
-
-  async function close(): Promise<void> {
-    const closing = connected;
-    connected = undefined;
-    // A client that failed to connect has already closed itself.
-    await (await closing?.catch(() => undefined))?.close();
-  }
-
+  /** `permitted` is the tool as it was when the call passed its approval rules. */
   async function call(
-    name: string,
+    permitted: Tool,
     input: Record<string, unknown>,
     use: Parameters<AgentTool['run']>[1],
     isRepeat = false,
@@ -137,7 +110,8 @@ export async function openMcpTools(
       callContext: { signal },
       onProgress,
     } = use;
-    const connection = connect();
+    const { name } = permitted;
+    let session: McpSession | undefined;
     let isSent = false;
     const onprogress = ({ progress, total, message }: Progress) =>
       onProgress?.({
@@ -145,43 +119,62 @@ export async function openMcpTools(
         ...(total !== undefined && { total }),
         ...(message && { message: secrets.hide(oneLine(message, 1_000)) }),
       });
-    try {
-      const client = await connection;
+
+    async function send(opened: McpSession): Promise<ToolResult> {
+      session = opened;
+      const { client } = opened;
+      const tools = await (isReadOnly(permitted) ? opened.confirmTools() : opened.listTools());
+      const tool = tools.find((one) => one.name === name);
+      if (isReadOnly(permitted) && !isReadOnly(tool))
+        return {
+          text: `The call was not sent, because the server no longer lists ${name} as read-only.`,
+          isError: true,
+        };
+      // The tool has done its work when a result arrives, so a mismatch with its schema must not fail the call.
+      const { outputSchema: _, ...toolDefinition } = tool ?? permitted;
       isSent = true;
       // The SDK requests progress only if there is a listener. Each notification restarts the timeout.
-      const result = await client.callTool(
-        { name, arguments: input },
-        { signal, timeout: entry.timeout * 1_000, onprogress, resetTimeoutOnProgress: true },
+      const result = restoreIntegers(
+        await client.callTool(
+          { name, arguments: input },
+          {
+            signal,
+            timeout: entry.timeout * 1_000,
+            onprogress,
+            resetTimeoutOnProgress: true,
+            toolDefinition,
+          },
+        ),
       );
       // A link reaches beyond the tools that `only` names.
       const whole = entry.only === undefined ? await addResources(client, result, signal) : result;
       return JSON.parse(
         JSON.stringify(readResult(whole), (_, one) => (typeof one === 'string' ? secrets.hide(one) : one)),
       );
+    }
+
+    try {
+      return await useSession(send);
     } catch (error) {
       const isLate = error instanceof SdkError && error.code === SdkErrorCode.RequestTimeout;
+      const status = error instanceof SdkHttpError ? error.status : undefined;
+      const isRefused = error instanceof ProtocolError || (status !== undefined && status < 500);
+      // Only the session is replaced: the calls of others go on.
+      const isSessionLost = status !== 429 && !(error instanceof ProtocolError) && !isLate && !signal.aborted;
+      if (isSessionLost) session?.retire();
       // A restarted server answers an unknown session with 404, and has not run the call (MCP, "Session Management").
-      if (error instanceof SdkHttpError && error.status === 404) {
-        // Other calls may still wait for their own 404, so the old client stays open for them.
-        if (connected === connection) connected = undefined;
-        const stale = connection.catch(() => undefined);
-        setTimeout(async () => (await stale)?.close(), entry.timeout * 1_000).unref();
-        if (!isRepeat) return call(name, input, use, true);
-        throw new Error(secrets.hide(errorTextOf(error)));
-      }
-      if (!isSent || (!isLate && !signal.aborted && !(error instanceof ProtocolError))) await close();
+      if (status === 404 && !isRepeat) return call(permitted, input, use, true);
       const reason = secrets.hide(
         isLate ? `It reported no progress for ${entry.timeout} s` : errorTextOf(error),
       );
       // Only an error response proves that the server did not complete the call.
-      if (isSent && !(error instanceof ProtocolError))
-        return { text: reason, isError: true, isUnknown: true };
+      if (isSent && !isRefused) return { text: reason, isError: true, isUnknown: true };
       throw new Error(reason);
     }
   }
 
   try {
-    return { tools: (await (await connect()).listTools()).tools.map(toAgentTool), close };
+    return { tools: (await useSession((session) => session.listTools())).map(toAgentTool), close };
   } catch (error) {
     await close();
     const said = lastWords === '' ? '' : ` It said: ${oneLine(lastWords, 600)}`;
@@ -193,6 +186,8 @@ export async function openMcpTools(
     );
   }
 }
+
+const isReadOnly = (tool: Tool | undefined) => tool?.annotations?.readOnlyHint === true;
 
 /** Splits a command line at spaces outside quotes. No shell is involved, so `$`, `*` and `\` are literal. */
 function splitWords(line: string): readonly string[] {
