@@ -35,6 +35,8 @@ export interface Work extends WorkHand {
   readonly known?: unknown;
   /** For a follow-up: the earlier turns, each as `{ role, text }`. */
   readonly conversation?: unknown;
+  /** For a task of an A2A caller: the id that the tasks of one conversation share. */
+  readonly contextId?: string | undefined;
   /** The git commit that the requester has checked out, if it named one. */
   readonly baseCommit?: string | undefined;
   /** The skills named in the call, or the single skill of this part of a team's job. */
@@ -164,6 +166,7 @@ export function serveWork(agent: Agent, handler: WorkHandler, init: ServeWorkIni
         attachments: award.attachments ?? [],
         known: award.ext?.known,
         conversation: award.context?.conversation,
+        contextId: [Object(award.context?.a2a).contextId].find((one) => typeof one === 'string'),
         baseCommit: readBaseCommit(award),
         // Progress reports are best effort.
         progress: (share) => void progress(share).catch(() => undefined),

@@ -12,6 +12,21 @@ export function partOfFile({ sha256, name, mediaType }: FileReference, origin: s
   return { url: `${origin}/blobs/${sha256}?from=${from}`, filename: name, mediaType };
 }
 
+/** A streamed artifact has one part for each chunk, which may end inside a word. So adjacent texts become one. */
+export function joinChunks(parts: readonly Part[]): readonly Part[] {
+  const joined: Part[] = [];
+  for (const part of parts) {
+    const last = joined.at(-1);
+    if (last?.content?.$case === 'text' && part.content?.$case === 'text' && last.filename === part.filename)
+      joined[joined.length - 1] = {
+        ...last,
+        content: { $case: 'text', value: last.content.value + part.content.value },
+      };
+    else joined.push(part);
+  }
+  return joined;
+}
+
 /**
  * Converts all parts except file bytes. A single object stays structured; anything else is joined into one text. URLs
  * are passed on and never fetched.

@@ -2,6 +2,7 @@
  * Wraps an external A2A agent as a worker. The skills of its agent card become capabilities, and each task is forwarded
  * to it.
  */
+import { hash } from 'node:crypto';
 import { readFileSync, statSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -28,7 +29,7 @@ import { oneLine } from '../../../protocol/fence.ts';
 import type { AgentSeat } from '../../host/agent-kind.ts';
 import { createFileNames } from '../../host/file-names.ts';
 import { readSavedText } from '../../host/settings-file.ts';
-import { contentOfParts, partOfContent } from './a2a-parts.ts';
+import { contentOfParts, joinChunks, partOfContent } from './a2a-parts.ts';
 import type { OutsideRequest, OutsideWorker } from './worker-types.ts';
 
 /** Timeout for fetching an agent card or cancelling a task. */
@@ -113,6 +114,8 @@ async function sendTask(
   ];
   const message = {
     messageId: `${work.id}-${work.fencing}`,
+    // Callers choose their ids, so the sender is part of the context: nobody can continue another's conversation.
+    contextId: work.contextId && hash('sha256', `${work.from} ${work.contextId}`).slice(0, 32),
     role: 'ROLE_USER',
     parts,
     metadata: {
@@ -150,7 +153,7 @@ async function sendTask(
   const said = task.status?.message?.parts ?? [];
   if (!isIn(TaskState.TASK_STATE_COMPLETED))
     throw new Error(`${TaskState[task.status?.state ?? 0]}: ${JSON.stringify(contentOfParts(said))}`);
-  return task.artifacts.length > 0 ? task.artifacts.flatMap((artifact) => artifact.parts) : said;
+  return task.artifacts.length > 0 ? task.artifacts.flatMap((artifact) => joinChunks(artifact.parts)) : said;
 }
 
 function readResult(parts: readonly Part[], out: string): TeamContent {

@@ -31,6 +31,7 @@ export interface OutsideRequest extends TaskFolder {
     | 'revise'
     | 'known'
     | 'conversation'
+    | 'contextId'
     | 'signal'
   >;
   /** The content as text, whatever it is. */
