@@ -1,22 +1,41 @@
 /** `POST /mcp`: Streamable HTTP without sessions. The token and the name in the URL identify the assistant. */
 import { toNodeHandler } from '@modelcontextprotocol/node';
-import { createMcpHandler } from '@modelcontextprotocol/server';
+import { createMcpHandler, type RequestId } from '@modelcontextprotocol/server';
 import type { IntegrationHandler } from '../../node/http/integrations.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { accessOfCall, type Callers } from '../callers/callers.ts';
-import { openAssistant } from './assistant.ts';
+import { type Assistant, openAssistant } from './assistant.ts';
 import { createAssistantServer } from './server.ts';
 
 export function openMcpIntegration(callers: Callers): IntegrationHandler {
   const assistantOf = callers.keep('mcp', openAssistant);
+  const running = new Set<{ assistant: Assistant; id: RequestId; cancel(): Promise<void> }>();
   return async (request, response) => {
     const { name } = request.query;
     if (name !== undefined && (typeof name !== 'string' || !/^[\p{L}\p{N}@._-]{1,64}$/u.test(name)))
       throw new AmpError('AMP-1502', 'A name has up to 64 alphanumeric characters, "@", ".", "_" and "-".');
     const assistant = await assistantOf(response, name);
-    const handler = createMcpHandler(() =>
-      createAssistantServer({ assistant, access: accessOfCall(response) }),
-    );
+    const handler = createMcpHandler(({ era }) => {
+      const server = createAssistantServer({
+        assistant,
+        access: accessOfCall(response),
+        onCall(id) {
+          if (era !== 'legacy' || response.closed) return;
+          const call = { assistant, id, cancel: () => server.close() };
+          running.add(call);
+          response.once('close', () => running.delete(call));
+        },
+      });
+      // Before revision 2026-07-28, a cancellation is a request of its own, which another server instance gets.
+      server.server.setNotificationHandler('notifications/cancelled', async ({ params }) => {
+        const calls = [...running].filter(
+          (one) => one.assistant === assistant && one.id === params.requestId,
+        );
+        // Two clients with the same token and name may use the same id.
+        if (calls.length === 1) await calls[0]!.cancel();
+      });
+      return server;
+    });
     await toNodeHandler(handler)(request, response);
   };
 }

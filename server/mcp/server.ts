@@ -1,6 +1,11 @@
 /** The MCP server of one assistant, for one connection or one HTTP request. */
 import { isUtf8 } from 'node:buffer';
-import { McpServer, ResourceTemplate, type ServerContext } from '@modelcontextprotocol/server';
+import {
+  McpServer,
+  type RequestId,
+  ResourceTemplate,
+  type ServerContext,
+} from '@modelcontextprotocol/server';
 import type { BoardSession } from '../../apps/build/board/index.ts';
 import { readSmallFile } from '../../apps/host/fetch-file.ts';
 import type { Agent } from '../../client/connection/index.ts';
@@ -32,6 +37,8 @@ export interface McpServerInit {
   readonly disk?: AssistantDisk;
   /** The task board of the assistant's repository; over stdio only. */
   readonly openBoard?: (() => Promise<BoardSession>) | undefined;
+  /** Called when a tool call begins. */
+  readonly onCall?: (id: RequestId) => void;
   readonly afterCall?: (() => void) | undefined;
   /** Lines for the end of the next answer. */
   readonly notices?: string[];
@@ -65,6 +72,7 @@ export function createAssistantServer(init: McpServerInit): McpServer {
     server.registerTool(name, { description, inputSchema, annotations }, async (given, context) => {
       const allowed = access === undefined ? undefined : authorize(access, `tool ${name}`);
       if (allowed?.ok === false) throw new AmpError(allowed.refusal.code, allowed.refusal.message);
+      init.onCall?.(context.mcpReq.id);
       const lines = await run(given, await openCall(init, context));
       init.afterCall?.();
       if ('content' in lines) return lines;
