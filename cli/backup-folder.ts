@@ -27,7 +27,7 @@ const agentsFolder = 'home-agents';
 const isDatabase = (path: string) => /\.sqlite$|^agent\.db$/.test(basename(path));
 /** Files that belong to an open database, and unfinished ones. */
 const isTransient = (name: string) =>
-  /^(snapshot-|backup\.json$)|\.(partial|sqlite-\w+|sqlite\.pid|db-\w+|db\.pid)$/.test(name);
+  /^(snapshot-|backup\.json$)|\.(partial|sqlite-\w+|sqlite\.(pid|open)|db-\w+|db\.pid)$/.test(name);
 /** The node's file of settings, where it has one. */
 export const savedConfigFile = 'ampmesh.yaml';
 

@@ -147,7 +147,7 @@ async function startOnce(init: NodeInit, hooks: NodeHooks): Promise<StartedNode>
   mkdirSync(init.data, { recursive: true, mode: 0o700 });
   // Open the blob store first: on a full disk it frees the space that the database needs.
   const blobs = createBlobStore({ folder: join(init.data, 'blobs'), bytesMax: init.blobStoreBytesMax });
-  const store = openSqliteStore({ file: join(init.data, 'node.sqlite') });
+  const store = openSqliteStore({ file: join(init.data, 'node.sqlite'), onDamage: init.onFatal });
   try {
     prepareMemory(store);
     return await startOn({ store, blobs }, init, hooks);

@@ -21,8 +21,9 @@ import { dirname } from 'node:path';
 import { DatabaseSync, type StatementSync } from 'node:sqlite';
 import { AmpError } from '../../protocol/errors.ts';
 import type { Store, StoredRow, StoreValue, Write } from '../../protocol/ports.ts';
-import { readPackageInfo } from '../package-info.ts';
+import { checkStoreFile } from './check-store-file.ts';
 import { migrateStore } from './store-formats.ts';
+import { removeMark, takeMark, writeMark } from './store-marks.ts';
 
 /** SQLite application id ("ampm"), which prevents writing to another program's database. */
 const applicationId = 0x61_6d_70_6d;
@@ -31,8 +32,8 @@ const schemaVersion = 1;
 const walBytesMax = 64 * 1024 * 1024;
 /** Rewriting this much takes a second or two. A larger file reuses its free pages until `ampmesh compact`. */
 const quickCompactionBytesMax = 128 * 1024 * 1024;
-/** Checking a file of this size takes no noticeable time. */
-const alwaysCheckedBytesMax = 16 * 1024 * 1024;
+/** SQLite's default. */
+const checkpointPages = 1_000;
 /** SQLITE_BUSY and SQLITE_LOCKED: another process has the file open. */
 const busyCodes = new Set([5, 6]);
 /** SQLITE_FULL. Unlike after an I/O error, the file is known to be unchanged. */
@@ -54,6 +55,11 @@ export interface SqliteStoreInit {
    * unchanged since it was closed without an error is not checked.
    */
   readonly checkOnOpen?: boolean;
+  /**
+   * With this, a large file is checked after a crash while it is already in use. If it is damaged, this function is
+   * called, all later commits fail, and the next open refuses the file.
+   */
+  readonly onDamage?: ((error: unknown) => void) | undefined;
   /** Accept commits again after a full disk has refused one. Only for callers that handle each failed commit. */
   readonly survivesFullDisk?: boolean;
 }
@@ -83,20 +89,54 @@ export function openSqliteStore(init: SqliteStoreInit): SqliteStore {
       file: init.file,
       pid: process.pid,
     });
-  const { database, passed } = openDatabase(init);
+  const { database, passed, isCheckDue } = openDatabase(init);
   const realPath = realpathSync(init.file);
   const statements = prepareStatements(database);
   let isOpen = true;
   /** After a failed commit the file's state is unknown: nothing more is written by this process. */
   let failure: AmpError | undefined;
   let hasReadFailed = false;
+  let cancelCheck: (() => void) | undefined;
+
+  /** Without checkpoints, commits go only to the log, so the file stays as it is. */
+  function startCheck(): void {
+    database.exec('PRAGMA wal_checkpoint(TRUNCATE); PRAGMA wal_autocheckpoint = 0');
+    cancelCheck = checkStoreFile(realPath, (hasPassed) => {
+      try {
+        endCheck(hasPassed);
+      } catch (error) {
+        init.onDamage?.(error);
+      }
+    });
+  }
+
+  /** The other process may have failed for another reason, so this one confirms the damage. */
+  function endCheck(hasPassed: boolean): void {
+    if (cancelCheck === undefined) return;
+    cancelCheck();
+    cancelCheck = undefined;
+    try {
+      if (!hasPassed) checkIntegrity(database, init.file);
+    } catch (cause) {
+      failure = distrust(explainFailure(init.file, cause));
+      throw failure;
+    }
+    passed.add('integrity');
+    database.exec(`PRAGMA wal_autocheckpoint = ${checkpointPages}`);
+  }
+
+  /** After any failure, the next open checks the file before it uses it. */
+  function distrust(error: AmpError): AmpError {
+    removeMark(init.file, 'open');
+    return error;
+  }
 
   function reading<T>(read: () => T): T {
     try {
       return read();
     } catch (cause) {
       hasReadFailed = true;
-      throw storeFailed(init.file, cause);
+      throw distrust(explainFailure(init.file, cause));
     }
   }
 
@@ -113,7 +153,7 @@ export function openSqliteStore(init: SqliteStoreInit): SqliteStore {
       const error = storeFailed(init.file, cause);
       rollBack(database);
       const isUndone = sqliteCode(cause) === fullCode && !database.isTransaction;
-      if (!isUndone || init.survivesFullDisk !== true) failure = error;
+      if (!isUndone || init.survivesFullDisk !== true) failure = distrust(error);
       throw error;
     }
   }
@@ -122,8 +162,10 @@ export function openSqliteStore(init: SqliteStoreInit): SqliteStore {
     file: init.file,
     commit,
     checkOnce(name, check) {
-      if (!passed.has(name)) check();
+      if (passed.has(name)) return;
+      check();
       passed.add(name);
+      if (init.onDamage !== undefined) writeMark(init.file, 'open', passed);
     },
     bytes: () =>
       statSync(init.file).size + (statSync(`${init.file}-wal`, { throwIfNoEntry: false })?.size ?? 0),
@@ -136,7 +178,10 @@ export function openSqliteStore(init: SqliteStoreInit): SqliteStore {
         throw storeFailed(file, cause);
       }
     },
-    compact: () => reading(() => database.exec('VACUUM; PRAGMA wal_checkpoint(TRUNCATE)')),
+    compact() {
+      endCheck(false);
+      reading(() => database.exec('VACUUM; PRAGMA wal_checkpoint(TRUNCATE)'));
+    },
     compactIfSparse() {
       const read = (name: string) => Number(database.prepare(`PRAGMA ${name}`).get()?.[name]);
       const usedBytes = (read('page_count') - read('freelist_count')) * read('page_size');
@@ -160,12 +205,16 @@ export function openSqliteStore(init: SqliteStoreInit): SqliteStore {
       if (!isOpen) return;
       isOpen = false;
       openStores.delete(realPath);
+      cancelCheck?.();
+      removeMark(init.file, 'open');
       database.close();
-      if (failure === undefined && !hasReadFailed) markClosed(init.file, passed);
+      if (failure === undefined && !hasReadFailed) writeMark(init.file, 'closed', passed);
     },
   };
   try {
     migrateStore(store, init.file);
+    if (init.onDamage !== undefined) writeMark(init.file, 'open', passed);
+    if (isCheckDue) reading(startCheck);
   } catch (error) {
     store.close();
     throw error;
@@ -201,7 +250,7 @@ function findOpenStore(file: string): SqliteStore | undefined {
   return existsSync(file) ? openStores.get(realpathSync(file)) : undefined;
 }
 
-function openDatabase(init: SqliteStoreInit): { database: DatabaseSync; passed: Set<string> } {
+function openDatabase(init: SqliteStoreInit) {
   createPrivateFile(init.file);
   let database: DatabaseSync | undefined;
   try {
@@ -211,18 +260,20 @@ function openDatabase(init: SqliteStoreInit): { database: DatabaseSync; passed: 
     // On macOS, plain fsync leaves data in the drive's cache. Other systems ignore these two settings.
     database.exec('PRAGMA fullfsync = ON; PRAGMA checkpoint_fullfsync = ON');
     database.exec(`PRAGMA journal_size_limit = ${walBytesMax}; BEGIN IMMEDIATE; COMMIT`);
-    const passed = takeClosedMark(init.file);
-    if (init.checkOnOpen ?? !passed.has('integrity')) {
+    const marked = takeMark(init.file);
+    const passed = marked ?? new Set<string>();
+    const mayDefer = marked !== undefined && init.onDamage !== undefined;
+    if (init.checkOnOpen ?? !(passed.has('integrity') || mayDefer)) {
       checkIntegrity(database, init.file);
       passed.add('integrity');
     }
     createSchema(database, init.file);
     writeOwner(init.file);
     syncFolder(init.file);
-    return { database, passed };
+    return { database, passed, isCheckDue: mayDefer && !passed.has('integrity') };
   } catch (cause) {
     database?.close();
-    throw explainOpenFailure(init.file, cause);
+    throw explainFailure(init.file, cause);
   }
 }
 
@@ -234,28 +285,6 @@ function createPrivateFile(file: string): void {
   } catch (cause) {
     throw storeFailed(file, cause);
   }
-}
-
-function markClosed(file: string, passed: ReadonlySet<string>): void {
-  try {
-    if (statSync(file).size > alwaysCheckedBytesMax)
-      writeFileSync(`${file}.closed`, [describeFile(file), ...passed].join('\n'), { mode: 0o600 });
-  } catch {
-    // Without the mark, as on a full disk, the next open checks the file.
-  }
-}
-
-/** Returns the checks that the file has passed, if it is as it was closed. The open after a crash finds no mark. */
-function takeClosedMark(file: string): Set<string> {
-  const mark = `${file}.closed`;
-  const [described, ...passed] = existsSync(mark) ? readFileSync(mark, 'utf8').split('\n') : [];
-  rmSync(mark, { force: true });
-  return new Set(passed.length > 0 && described === describeFile(file) ? passed : []);
-}
-
-function describeFile(file: string): string {
-  const { ino, size, mtimeMs } = statSync(file);
-  return `${readPackageInfo().version} ${ino} ${size} ${mtimeMs}`;
 }
 
 function checkIntegrity(database: DatabaseSync, file: string): void {
@@ -301,7 +330,7 @@ function syncFolder(file: string): void {
   }
 }
 
-function explainOpenFailure(file: string, cause: unknown): AmpError {
+function explainFailure(file: string, cause: unknown): AmpError {
   if (cause instanceof AmpError) return cause;
   const code = sqliteCode(cause);
   if (busyCodes.has(code)) {

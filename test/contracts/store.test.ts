@@ -150,7 +150,7 @@ describe('SqliteStore', () => {
     reopened.checkOnce('passing', passing);
     expect(passing).toHaveBeenCalledOnce();
     expect(() => reopened.checkOnce('failing', failing)).toThrow('refused');
-    // A crash now would leave no mark.
+    // A crash now would leave no mark of a clean stop.
     expect(fs.existsSync(`${file}.closed`)).toBe(false);
     reopened.close();
 
@@ -158,6 +158,50 @@ describe('SqliteStore', () => {
     expect(() => openSqliteStore({ file })).toThrow(/AMP-1303/);
     expect(prepare).toHaveBeenCalledWith(expect.stringContaining('quick_check'));
   });
+
+  it.each([false, true])(
+    'after a crash, opens a large file at once and checks it meanwhile (damaged: %s)',
+    async (isDamaged) => {
+      const file = join(folder, `crashed-${isDamaged}.sqlite`);
+      const onDamage = vi.fn();
+      const store = openSqliteStore({ file, onDamage });
+      const write = (key: string, mebibytes: number) => [
+        { bucket: 'b', key, value: new Uint8Array(mebibytes * 2 ** 20) },
+      ];
+      store.commit(Array.from({ length: 4_500 }, (_, at) => write(`k${at}`, 2 ** -8)).flat());
+      const check = vi.fn();
+      store.checkOnce('rows', check);
+      const mark = fs.readFileSync(`${file}.open`);
+      store.close();
+      fs.rmSync(`${file}.closed`);
+      writeFileSync(`${file}.open`, mark);
+      if (isDamaged) writeFileSync(file, fs.readFileSync(file).fill(0xff, 2 ** 20, 2 ** 21));
+
+      const [prepare, exec] = [
+        vi.spyOn(DatabaseSync.prototype, 'prepare'),
+        vi.spyOn(DatabaseSync.prototype, 'exec'),
+      ];
+      for (const spy of [prepare, exec]) onTestFinished(() => spy.mockRestore());
+      const reopened = openSqliteStore({ file, onDamage });
+      reopened.checkOnce('rows', check);
+      expect(check).toHaveBeenCalledOnce();
+      expect(prepare).not.toHaveBeenCalledWith(expect.stringContaining('quick_check'));
+      if (isDamaged) {
+        await vi.waitUntil(() => onDamage.mock.calls.length > 0, 30_000);
+        expect(() => reopened.commit(write('small', 0))).toThrow(/AMP-1303/);
+      } else {
+        reopened.commit(write('new', 8));
+        await vi.waitUntil(
+          () => exec.mock.calls.some(([sql]) => sql.endsWith('wal_autocheckpoint = 1000')),
+          30_000,
+        );
+        expect(prepare).not.toHaveBeenCalledWith(expect.stringContaining('quick_check'));
+      }
+      reopened.close();
+      if (isDamaged) expect(() => openSqliteStore({ file, onDamage })).toThrow(/AMP-1303/);
+      expect(onDamage).toHaveBeenCalledTimes(Number(isDamaged));
+    },
+  );
 
   it("refuses a damaged file, a stranger's database and one of a later version", () => {
     const damaged = join(folder, 'damaged.sqlite');
