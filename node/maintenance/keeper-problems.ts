@@ -27,6 +27,7 @@ export function findKeeperProblems(keeping: ReplicationModule): readonly Problem
     findPendingRestore,
     findSecondGroups,
     findStoreProblems,
+    findOldServer,
     findPartitionProblems,
   ].flatMap((find) => find(keeping));
   const machine = keeping.made?.machine;
@@ -84,6 +85,17 @@ function findStoreProblems(keeping: ReplicationModule): readonly Problem[] {
     `${offlineCount} of the ${replicaCount} NATS servers that store jobs and queues ${offlineCount === 1 ? 'is' : 'are'} offline.`,
     'Start or replace the missing servers.',
   );
+}
+
+/** Before 2.12, NATS creates a stream only while a server is online for each of its replicas. */
+function findOldServer(keeping: ReplicationModule): readonly Problem[] {
+  const { group, external } = keeping.made?.machine ?? {};
+  const version = external?.serverVersion;
+  if (version === undefined || (group?.external?.replicaCount ?? 1) === 1) return [];
+  const [major = 0, minor = 0] = version.split('.').map(Number);
+  if (major > 2 || minor >= 12) return [];
+  const what = `With NATS ${version}, one stopped server can block files and new partitions.`;
+  return [{ kind: 'keepers', level: 'note', what, todo: 'Upgrade every NATS server to 2.12 or later.' }];
 }
 
 function findPartitionProblems(keeping: ReplicationModule): readonly Problem[] {

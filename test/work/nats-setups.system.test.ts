@@ -198,6 +198,18 @@ describe.runIf(hasNats)('a NATS set-up', () => {
     expect((await queue.stats()).waiting).toBe(2);
   });
 
+  test('with a cluster older than 2.12 gets a note from doctor', async () => {
+    const { mesh, startNats } = createMesh();
+    const workStore = await startNats({ serverCount: 3 });
+    const node = await mesh.start({ workStore });
+    await (await mesh.attach(node, 'asker')).queue('kept').add(1);
+    const connection = await connect({ servers: workStore.split(',') });
+    onTestFinished(() => connection.close());
+    const isOld = /^2\.(\d|1[01])\./.test(connection.info!.version);
+    const { code, text } = await runCommand(node, 'doctor');
+    expect([code, text.includes('2.12 or later')]).toEqual([0, isOld]);
+  });
+
   test('whose account requires max_bytes stores tasks and files', async () => {
     const { mesh, startNats } = createMesh();
     await expectRoundTrip(mesh, await startNats({ config: inAccount('max_bytes_required: true') }));

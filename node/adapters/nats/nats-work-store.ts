@@ -230,6 +230,7 @@ export class NatsWorkStore implements WorkStore {
       firstIndex: state?.first_seq ?? 0,
       lastIndex: state?.last_seq ?? 0,
       replicaCount,
+      serverVersion: connection.info?.version,
       offlineCount:
         cluster?.replicas?.filter(({ offline, active }) => offline || active > silentNanos).length ?? 0,
       bytes,

@@ -69,6 +69,10 @@ export class ExternalStore {
     return this.#import.openGroup;
   }
 
+  get serverVersion(): string | undefined {
+    return this.#caller.status?.serverVersion;
+  }
+
   describe(standbyCount: number): ExternalLog {
     const { replicaCount, offlineCount } = this.#caller.status ?? {};
     return { standbyCount, replicaCount, offlineCount };

@@ -50,6 +50,8 @@ export interface StoreStatus {
   /** How many servers store the log, and how many of them are offline. */
   readonly replicaCount: number;
   readonly offlineCount: number;
+  /** The release of the server that this node is connected to. */
+  readonly serverVersion?: string | undefined;
   /** The size of the log, and its quota. */
   readonly bytes: number;
   readonly bytesMax: number;
