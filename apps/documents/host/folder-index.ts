@@ -48,6 +48,8 @@ export interface FolderIndexInit {
     open(): (path: string) => string | undefined;
     /** Subfolders that have the files of a missing private folder, with the name of its share. */
     findMoved?(listing: Listing): ReadonlyMap<string, string>;
+    /** Copies of private folders. They are shared, because only their owner knows whether that is meant. */
+    findCopies?(listing: Listing): readonly { readonly name: string; readonly path: string }[];
     readonly watched: string;
   };
   /** With this, a folder that is missing or not mounted keeps its index, and is not searched until it returns. */
@@ -248,6 +250,10 @@ export class FolderIndex {
         moved?.has(path)
           ? `leaves out ${path}, which has the files of the missing private folder ${moved.get(path)}. If it has moved there, run \`ampmesh add\` with that path.`
           : `leaves out ${path}, which is private as ${shareOf!(path)}. Only \`ampmesh access set --open\` ends that.`,
+      );
+    for (const { name, path } of privateFolders?.findCopies?.(listing) ?? [])
+      this.#report(
+        `shares ${path} with the whole mesh, although it has the files of the private folder ${name}. Move that copy away, or leave it out with --exclude.`,
       );
     return listing;
   }

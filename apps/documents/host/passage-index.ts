@@ -9,6 +9,7 @@ import {
   openingCharsMax,
   type UnreadFile,
 } from '../client/index.ts';
+import { isErasing } from './erase-text.ts';
 import type { HiddenNotice } from './extract/extracted.ts';
 import { Database } from './search/database.ts';
 import { findFurniture } from './search/find-furniture.ts';
@@ -88,8 +89,14 @@ export class PassageIndex {
   /** `file` may be `:memory:`. */
   constructor(file: string) {
     this.db = new Database(file, schema);
-    this.vectors = new PassageVectors(this.db);
-    this.names = new NameIndex(this.db);
+    try {
+      if (isErasing(this.db)) this.db.exec('PRAGMA secure_delete = ON');
+      this.vectors = new PassageVectors(this.db);
+      this.names = new NameIndex(this.db);
+    } catch (error) {
+      this.db.close();
+      throw error;
+    }
   }
 
   /** The number of passages, including copies and page furniture. */

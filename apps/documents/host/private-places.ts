@@ -5,7 +5,7 @@ import type { AudienceRule } from '../../../protocol/privacy/index.ts';
 import { folderOfAgent } from '../../host/agent-home.ts';
 import { listSharedFolders } from './access-log.ts';
 import { readAudienceFile } from './audience-file.ts';
-import { findHolders, markFileOf } from './folder-presence.ts';
+import { findHolders, hasSameFiles, markFileOf } from './folder-presence.ts';
 import { type Listing, listFolder } from './list-folder.ts';
 
 /** One JSON string on each line: the paths that the share has had, and the identities of the folders there. */
@@ -61,6 +61,23 @@ export function findMovedPrivate(listing: Listing, own: string): ReadonlyMap<str
         findHolders(listing, markFileOf(folderOfAgent(name))).map((path) => [path, name] as const),
       ),
   );
+}
+
+/** The private shares whose files `listing` also has, each with the folder that holds the copy. */
+export function findPrivateCopies(
+  listing: Listing,
+  folder: string,
+): readonly { name: string; path: string }[] {
+  // Inside a private folder, these are the originals, which their owner has opened.
+  if (findEnclosingRule(folder) !== undefined) return [];
+  return listSharedFolders()
+    .filter((name) => readRule(name)?.audience !== undefined)
+    .flatMap((name) => {
+      const markFile = markFileOf(folderOfAgent(name));
+      if (!hasSameFiles(listing, markFile)) return [];
+      const holders = findHolders(listing, markFile);
+      return (holders.length > 0 ? holders : [folder]).map((path) => ({ name, path }));
+    });
 }
 
 /** The rule of the private share that is or contains `folder`. */

@@ -13,11 +13,19 @@ import { openAccessLog } from './access-log.ts';
 import { announceRecords, describeDocuments, type SummaryKind } from './announce-summary.ts';
 import { openAudienceFile } from './audience-file.ts';
 import { describeShare } from './describe-share.ts';
+import { eraseRemoved, isErasing, makeErasing, rewriteIndex } from './erase-text.ts';
 import type { Converters } from './extract/extracted.ts';
 import { FolderIndex } from './folder-index.ts';
 import { markFileOf } from './folder-presence.ts';
 import { PassageIndex } from './passage-index.ts';
-import { findEnclosingRule, findMovedPrivate, openPrivatePlaces, rememberPlace } from './private-places.ts';
+import {
+  findEnclosingRule,
+  findMovedPrivate,
+  findPrivateCopies,
+  openPrivatePlaces,
+  rememberPlace,
+} from './private-places.ts';
+import { isDamage } from './search/database.ts';
 import { shareFiles } from './share-files.ts';
 
 export interface Knowledge {
@@ -70,6 +78,7 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
   const log = openAccessLog(seat.folder, knowledge.keepLogDays);
   const choice = chooseEmbedder(agent.nodeFeatures ?? [], knowledge.embeddings);
   const index = openIndex(join(seat.folder, 'documents-2.db'), warn);
+  if (isPrivate() && index.size === 0) makeErasing(index.db);
   const ready = Promise.withResolvers<void>();
   let version = index.version();
   let stamps = index.stamps();
@@ -110,7 +119,6 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
       ready.resolve();
   }
 
-  /** Deleted rows stay in the full-text tables and in free pages until these are rewritten. */
   function forgetRemovedText(): void {
     const before = stamps;
     stamps = index.stamps();
@@ -119,9 +127,10 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
     if (folderIndex.hasRead) leftOutBefore = leftOut;
     if (!hasPrivateText || [...before].every(([file, stamp]) => stamps.get(file) === stamp)) return;
     if (isPrivate()) audience.raise();
-    for (const table of ['words', 'covers'])
-      index.db.exec(`INSERT INTO ${table}(${table}) VALUES('optimize')`);
-    index.db.exec('VACUUM; PRAGMA wal_checkpoint(TRUNCATE)');
+    // An open folder seldom loses private text, so it keeps the smaller kind of index.
+    if (isErasing(index.db)) eraseRemoved(index.db);
+    else if (isPrivate()) makeErasing(index.db);
+    else rewriteIndex(index.db);
   }
 
   function onChange(): void {
@@ -157,6 +166,7 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
     privateFolders: {
       open: openPrivatePlaces,
       findMoved: (listing) => findMovedPrivate(listing, seat.folder),
+      findCopies: (listing) => (isPrivate() ? [] : findPrivateCopies(listing, knowledge.folder)),
       watched: folderOfAgents(),
     },
     presence: {
@@ -214,6 +224,8 @@ function openIndex(file: string, warn: AgentSeat['warn']): PassageIndex {
   try {
     return open();
   } catch (error) {
+    if (!isDamage(error))
+      throw new AmpError('AMP-1301', `${file} could not be used: ${reasonOf(error)}.`, { file }, error);
     warn(`builds its index again: ${reasonOf(error)}`);
     for (const ending of ['', '-wal', '-shm']) rmSync(`${file}${ending}`, { force: true });
     return open();

@@ -2,7 +2,7 @@
 import { existsSync, rmSync } from 'node:fs';
 import type { ListedFile } from './list-folder.ts';
 import type { PassageIndex } from './passage-index.ts';
-import { Database } from './search/database.ts';
+import { Database, isDamage, sqliteCodeOf } from './search/database.ts';
 
 interface EarlierRow {
   readonly file: string;
@@ -38,7 +38,8 @@ export function* importEarlierIndex(
   try {
     yield* copyFiles(new Database(path, ''), index, listed);
   } catch (error) {
-    remove();
+    // Up to SQLITE_ERROR, the content is at fault. After a full disk, the next start resumes the import.
+    if (isDamage(error) || sqliteCodeOf(error) <= 1) remove();
     throw error;
   }
   remove();

@@ -62,3 +62,11 @@ export class Database {
     return statement;
   }
 }
+
+/** SQLITE_CORRUPT and SQLITE_NOTADB. A full disk, a lock or a missing permission says nothing about a file's content. */
+const damageCodes = [11, 26];
+
+/** The primary result code of an SQLite error. */
+export const sqliteCodeOf = (error: unknown) => Number(Object(error).errcode ?? 0) & 0xff;
+
+export const isDamage = (error: unknown) => damageCodes.includes(sqliteCodeOf(error));

@@ -1,0 +1,49 @@
+/** Erases removed text from an index file. By default it would stay in the full-text tables and in free pages. */
+import { basename, extname } from 'node:path';
+import type { Database } from './search/database.ts';
+import { toIndexText, tokenizer } from './search/words.ts';
+
+interface Row {
+  readonly id: number;
+  readonly file: string;
+  readonly title: string;
+  readonly parents: string | null;
+  readonly heading: string | null;
+  readonly text: string;
+}
+
+/** Whether the index overwrites what it deletes. */
+export const isErasing = (db: Database) =>
+  db.count("SELECT count(*) FROM sqlite_schema WHERE name = 'words_content'") > 0;
+
+/**
+ * From now on, the index overwrites what it deletes. FTS5 can remove a row's words in place only if it stores their
+ * text, so `words` is built again with it, once.
+ */
+export function makeErasing(db: Database): void {
+  if (isErasing(db)) return;
+  db.exec('PRAGMA secure_delete = ON');
+  db.inTransaction(() => {
+    db.exec(`DROP TABLE words; CREATE VIRTUAL TABLE words USING fts5(text, ${tokenizer});
+      INSERT INTO words (words, rank) VALUES ('secure-delete', 1)`);
+    const sql = `SELECT passages.id, file, title, parents, heading, text FROM passages
+      JOIN documents ON documents.id = document WHERE vector NOT NULL ORDER BY passages.id`;
+    for (const { id, file, title, parents, heading, text } of db.iterate<Row>(sql)) {
+      const ownTitle = title === basename(file, extname(file)) ? '' : title;
+      const indexed = toIndexText([file, ownTitle, ...JSON.parse(parents ?? '[]'), heading, text].join('\n'));
+      db.run('INSERT INTO words (rowid, text) VALUES (?, ?)', id, indexed);
+    }
+  });
+  rewriteIndex(db);
+}
+
+/** Completes the erasure in an index that {@link isErasing}. It writes little more than the names of the documents. */
+export function eraseRemoved(db: Database): void {
+  db.exec("INSERT INTO covers (covers) VALUES ('optimize'); PRAGMA wal_checkpoint(TRUNCATE)");
+}
+
+/** Erases by writing the whole file again. */
+export function rewriteIndex(db: Database): void {
+  for (const table of ['words', 'covers']) db.exec(`INSERT INTO ${table} (${table}) VALUES ('optimize')`);
+  db.exec('VACUUM; PRAGMA wal_checkpoint(TRUNCATE)');
+}

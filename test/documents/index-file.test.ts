@@ -1,0 +1,79 @@
+/** What happens to a folder's index file: on a full disk, after an edit of private text, and with a private folder's copy. */
+import { cpSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { DatabaseSync } from 'node:sqlite';
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
+import type { Knowledge } from '../../apps/documents/host/serve-folder.ts';
+import { folderOfAgent } from '../../apps/host/agent-home.ts';
+import { nodesInProcess, until } from '../harness/nodes.ts';
+import { startOwner, writeFiles } from './owners.ts';
+
+const mesh = nodesInProcess();
+beforeAll(() => mesh.start());
+afterAll(() => mesh.stop());
+
+async function start(name: string, more: Partial<Knowledge> = {}) {
+  vi.stubEnv('AMPMESH_HOME', join(mesh.folder, 'home'));
+  const agent = await mesh.attach(mesh.nodes[0]!, name);
+  return startOwner(agent, folderOfAgent(name), { folder: join(mesh.folder, name), ...more });
+}
+
+test('a full disk leaves the index as it is, and only a damaged one is built again', async () => {
+  writeFiles(join(mesh.folder, 'legal'), { 'lease.md': 'The lease runs for 24 months.' });
+  await (await start('legal')).stop();
+  const file = join(folderOfAgent('legal'), 'documents-2.db');
+  const before = readFileSync(file);
+  const exec = vi.spyOn(DatabaseSync.prototype, 'exec').mockImplementation(() => {
+    // SQLITE_IOERR_SHMSIZE, which a full disk causes when the log is opened.
+    throw Object.assign(new Error('disk I/O error'), { errcode: 4_874 });
+  });
+  await expect(start('legal').finally(() => exec.mockRestore())).rejects.toThrow('disk I/O error');
+  expect(readFileSync(file).equals(before)).toBe(true);
+  writeFileSync(file, before.fill(7));
+  const rebuilt = await start('legal');
+  onTestFinished(rebuilt.stop);
+  expect([rebuilt.warnings, (await rebuilt.source.search('lease')).length]).toEqual([
+    [expect.stringContaining('builds its index again')],
+    1,
+  ]);
+});
+
+test('an edit in a private folder erases the old text without rewriting the index', async () => {
+  const write = (word: string) =>
+    writeFiles(join(mesh.folder, 'staff'), {
+      'ana.md': `Ana is treated for ${word}.`,
+      'bo.md': 'Bo has a parrot.',
+    });
+  write('zygomycosis');
+  // An index of an open folder has the layout of earlier releases.
+  await (await start('staff')).stop();
+  const owner = await start('staff', { with: ['finance'] });
+  onTestFinished(owner.stop);
+  const home = folderOfAgent('staff');
+  const isStored = (text: string) =>
+    readdirSync(home).some(
+      (name) => statSync(join(home, name)).isFile() && readFileSync(join(home, name)).includes(text),
+    );
+  write('xerophthalmia');
+  await until(() => isStored('xerophthalmi') && !isStored('ygomycosi'));
+  const exec = vi.spyOn(DatabaseSync.prototype, 'exec');
+  onTestFinished(() => exec.mockRestore());
+  write('quinsy');
+  await until(() => isStored('quinsy') && !isStored('erophthalmi'));
+  expect(exec.mock.calls.filter(([sql]) => /VACUUM|words/.test(sql))).toEqual([]);
+  expect(await owner.source.search('parrot')).toMatchObject([{ file: 'bo.md' }]);
+});
+
+test('an open share warns of a copy of a private folder', async () => {
+  const payroll = writeFiles(join(mesh.folder, 'payroll'), {
+    'may.md': 'Ana earns 4,100.',
+    'june.md': 'Ana earns 4,300.',
+  });
+  onTestFinished((await start('payroll', { with: ['finance'] })).stop);
+  cpSync(payroll, join(writeFiles(join(mesh.folder, 'office'), { 'tea.md': 'Tea is free.' }), 'old'), {
+    recursive: true,
+  });
+  const office = await start('office');
+  onTestFinished(office.stop);
+  expect(office.warnings).toEqual([expect.stringMatching(/office.old .*private folder payroll/)]);
+});
