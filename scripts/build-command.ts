@@ -133,6 +133,8 @@ export async function buildCommand(folder: string, isPublished = false): Promise
     target: 'node22',
     minifyWhitespace: true,
     minifySyntax: true,
+    // Node.js prints the whole line in which an uncaught error was made.
+    lineLimit: 160,
     legalComments: 'none',
     external,
     // Its default file loads its parts in a way that no bundler follows.

@@ -38,6 +38,7 @@ export async function startOwnNode(
   const data = join(dirname(folderOfAgents()), 'agents-node');
   const flags = findMeshFlags() ?? ['--name', 'agents', '--data', data, '--port', '0', ...standaloneFlags];
   if (listLocalNodes().length > 0) return async () => undefined;
+  note('Starting a node…');
   const { node, isOwn, stop } = await startLocalNode(flags, {
     logFile: join(data, 'log'),
     isLasting: false,

@@ -78,6 +78,7 @@ export async function up(given: string | undefined, flags: UpFlags): Promise<voi
   const fromShell = Object.entries(process.env).filter(([name]) => savedVariables.test(name));
   const variables = { ...(Object.fromEntries(fromShell) as Record<string, string>), ...secrets };
   const { mesh, address, switch: maySwitch = false } = flags;
+  if (flags.json !== true) note(link === undefined ? 'Starting the node…' : 'Joining the mesh…');
   await saveVariables(flags.env);
   const chosen = await chooseMesh({ link, settings: wanted, variables, mesh, address, maySwitch, stopNode });
   await saveServiceVariables(variables);

@@ -40,6 +40,7 @@ test('the first program runs with one command, outside a project and without a n
     alone('first'),
   );
   expect([code, stdout], stderr).toEqual([0, 'reader: counter {"words":3}\n']);
+  expect(stderr).toMatch(/^Loading first.ts…\nStarting a node…\n/);
   expect(stderr).toContain('reader → counter award');
 });
 
@@ -120,8 +121,9 @@ test('a new project and the guide’s programs compile and pass their tests', {
 test('the service keeps a file’s agents running', { timeout: 240_000 }, async () => {
   cpSync(example('agents/first.ts'), inFolder('agents.ts'));
   const run = (...words: string[]) => launch([...ampmesh, ...words], alone('service')).ended;
-  await run('up', ...(await ownPortFlags()));
+  const { stderr } = await run('up', ...(await ownPortFlags()));
   try {
+    expect(stderr).toMatch(/^Starting/);
     expect((await run('add', 'agents.ts')).code).toBe(0);
     await until(async () => (await run('logs', 'agents')).stdout.includes('counter {"words":3}'));
   } finally {

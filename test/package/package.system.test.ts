@@ -100,6 +100,15 @@ test('table queries and Parquet files need no further installation', async () =>
   }
 }, 180_000);
 
+test('an uncaught error of the client prints a few lines', async () => {
+  const program = `import { readAgentKey } from 'ampmesh/client'; await readAgentKey('no key');`;
+  const { status, stderr } = spawnSync(process.execPath, ['--input-type=module', '-e', program], {
+    cwd: home,
+    encoding: 'utf8',
+  });
+  expect([status, stderr.length < 3_000], stderr.slice(0, 3_000)).toEqual([1, true]);
+});
+
 test('the README and all pages that it leads to are packed', () => {
   const pages = new Set(['README.md']);
   for (const page of pages) {

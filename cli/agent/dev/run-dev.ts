@@ -35,6 +35,7 @@ export async function runDev(paths: readonly string[], init: DevInit): Promise<v
       'AMP-1502',
       `${paths.join(', ')} has no agents. "ampmesh agent new NAME --typescript" writes some.`,
     );
+  if (!init.quiet) note(`Loading ${paths.join(', ')}…`);
   const { node, token, tokenFile, signal } = init;
   const given = { AMPMESH_NODE: node, AMPMESH_TOKEN: token, AMPMESH_TOKEN_FILE: tokenFile };
   for (const [name, value] of Object.entries(given)) if (value !== undefined) process.env[name] = value;
