@@ -246,7 +246,7 @@ function showTurn(turn: ChatTurn, isJson: boolean): void {
     partial: answer?.needsInput ? [] : ['Partly answered.', ...(answer?.open ?? [])],
     'not-found': ['No shared document answers this.'],
     stopped: ['Stopped. The text is unfinished and unchecked.'],
-    failed: [error ?? ''],
+    failed: error === undefined ? ['An agent or its LLM failed.', ...(answer?.open ?? [])] : [error],
     erased: ['This answer came from a private folder, and has been erased.'],
     running: ['The node stopped sending this answer. /open 1 shows it again.'],
   }[answer?.outcome ?? state];

@@ -322,9 +322,12 @@ export function describeEnd({ result, answer, files, lost, earlier }: AskOutcome
   const aside = answer.parts.filter(
     (part) => !used.has(part.contribution.id) && !answer.text.includes(part.text),
   );
-  const hasFailed = answer.parts.length === 0 && result.unmet.some(({ reason }) => reason !== undefined);
-  const notAnswered = hasFailed ? 'Not answered, because an agent or its LLM failed:' : 'Not found.';
-  const verdict = answer.outcome === 'not-found' ? notAnswered : 'Partly answered.';
+  const verdict = {
+    failed: 'Not answered, because an agent or its LLM failed:',
+    'not-found': 'Not found.',
+    partial: 'Partly answered.',
+    answered: 'Partly answered.',
+  }[answer.outcome];
   const isPassagesOnly =
     answer.parts.length > 0 &&
     answer.parts.every(({ contribution }) => contribution.meets[0]?.startsWith(passagesPart));

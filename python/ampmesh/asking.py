@@ -33,8 +33,8 @@ class Answer:
     is_complete: bool
     open: list[str]
     """Missing or disputed parts, one line each."""
-    outcome: Literal["answered", "partial", "not-found"] = "answered"
-    """`not-found`: the shared documents do not hold the answer."""
+    outcome: Literal["answered", "partial", "not-found", "failed"] = "answered"
+    """`not-found`: the shared documents do not hold the answer. `failed`: an agent or its LLM failed."""
     confidence: float | None = None
     """For a voted answer: the estimated probability that it is right, or `None` with too little evidence."""
 

@@ -350,3 +350,12 @@ test('a file that matches only weakly gets a free place in the first prompt', ()
       expect(calls[0]!.prompt).toContain('We move out');
     },
   ));
+
+test('an LLM that does not answer is a failure, and says nothing about the documents', () =>
+  research(
+    () => Promise.reject(new Error('connect ECONNREFUSED')),
+    async ({ ask }) => {
+      await share('legal', lease);
+      expect((await ask(question)).outcome).toBe('failed');
+    },
+  ));

@@ -24,6 +24,16 @@ test.each([
   expect(gaps.includes(notFound)).toBe(isNotFound);
 });
 
+test('a search that reached no owner does not claim that nothing is there', () => {
+  expect(describeGaps({ ...empty, unanswered: offline })).toEqual([
+    'archive was not searched: it is offline.',
+  ]);
+  expect(describeGaps({ ...empty, asked: 2, owners: 2, unanswered: offline })).toEqual([
+    expect.stringContaining('archive'),
+    notFound,
+  ]);
+});
+
 test('the notice about unread files names their owner', () => {
   const gaps = describeGaps({ ...empty, unreadFiles: 1, unreadBy: [{ agent, name: 'legal', count: 1 }] });
   expect(gaps).toContain('legal could not read 1 of its files.');

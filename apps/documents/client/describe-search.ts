@@ -36,12 +36,13 @@ export function describeGaps(result: SearchResult): readonly string[] {
   const filters = Object.entries(unmatchedFilter ?? {}).map(
     ([key, value]) => `${key} "${oneLine(value, 100)}"`,
   );
+  const isUnsearched = result.passages.length === 0 && unanswered.length >= Math.max(1, result.asked);
   return [
     ...(filters.length > 0
       ? [`No file matches the filter ${filters.join(' and ')}, so nothing was searched.`]
       : []),
-    ...(filters.length + withheld.length > 0 || hasRelevantPassage(result) ? [] : [notFound]),
     ...describeLimits(result),
+    ...(filters.length + withheld.length > 0 || isUnsearched || hasRelevantPassage(result) ? [] : [notFound]),
     ...withheld.map(
       ({ name }) =>
         `${oneLine(name, 64)} may have relevant documents, but shares only answers, not passages. Ask that agent a question.`,

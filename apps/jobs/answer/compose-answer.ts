@@ -46,8 +46,11 @@ export interface AnswerPart {
 }
 
 export interface JobAnswer {
-  /** `partial`: something in `open` is missing. `not-found`: nobody answered, or the documents do not hold the answer. */
-  readonly outcome: 'answered' | 'partial' | 'not-found';
+  /**
+   * `partial`: something in `open` is missing. `not-found`: nobody answered, or the documents do not hold the answer.
+   * `failed`: there is no answer, because an agent or its LLM failed.
+   */
+  readonly outcome: 'answered' | 'partial' | 'not-found' | 'failed';
   /** Markdown. Empty if no agent contributed. */
   readonly text: string;
   /** The start of `text`, without the sources and notes that code adds. */
@@ -110,8 +113,9 @@ export function composeAnswer(result: JobFacts, init: ComposeInit = {}): JobAnsw
   const text = [body, ...footer].filter((one) => one !== '').join('\n\n');
   const open = listOpen(result);
   const isNotFound = parts.length === 0 || team?.outcome?.isNotFound === true;
+  const hasFailed = parts.length === 0 && result.unmet.some(({ reason }) => reason !== undefined);
   return {
-    outcome: isNotFound ? 'not-found' : open.length > 0 ? 'partial' : 'answered',
+    outcome: hasFailed ? 'failed' : isNotFound ? 'not-found' : open.length > 0 ? 'partial' : 'answered',
     text,
     body,
     parts,

@@ -24,6 +24,7 @@ export function drawHow(
   const result = {
     answered: 'Your answer',
     partial: 'A partial answer',
+    failed: 'Failed',
     'not-found': 'No answer in the documents',
   }[outcome];
   return div(

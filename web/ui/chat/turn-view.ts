@@ -321,12 +321,12 @@ function AnswerView({
   return [
     h(Prose, { text: body, files, cite }),
     needsInput && notice('busy', 'inbox', 'Please reply, so that the work can go on.'),
-    outcome === 'partial' &&
+    (outcome === 'partial' || outcome === 'failed') &&
       !needsInput &&
       notice(
         'warning',
         'warning',
-        strong('Partly answered'),
+        strong(outcome === 'failed' ? 'An agent or its LLM failed' : 'Partly answered'),
         ul(
           '',
           open.map((line) => li('', line)),

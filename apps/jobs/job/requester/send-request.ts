@@ -75,8 +75,8 @@ export async function nobodyOffered(
   const hasOwners =
     searchNotes.includes(notFound) && (await findOwners(agent, query).catch(() => [])).length > 0;
   const searched = [
-    ...(hasOwners ? [`${notFound} \`ampmesh search\` shows the nearest passages.`] : []),
     ...searchNotes.filter((note) => note !== notFound),
+    ...(hasOwners ? [`${notFound} \`ampmesh search\` shows the nearest passages.`] : []),
   ];
   const unread =
     files.length === 0 || troubles.length > 0
