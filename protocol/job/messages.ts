@@ -110,6 +110,8 @@ const evidenceSchema = z.object({
   /** The file of another source, which this one's file names. With `isLikelyChange`, it seems to amend or replace it. */
   refersTo: z.string().optional(),
   isLikelyChange: z.boolean().optional(),
+  /** It names that file only further down and without a number, as a handbook does. */
+  isInPassing: z.boolean().optional(),
   /** What could not be read in the file. */
   notices: lines.optional(),
   /** For a text that an LLM wrote from a file: its numbers, dates and quotations that the file lacks. */

@@ -2,10 +2,15 @@
 import { mkdirSync, mkdtempSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { findOwners } from '../../apps/documents/client/index.ts';
 import { listFolder } from '../../apps/documents/host/list-folder.ts';
-import type { ModelRequest } from '../../apps/llm/agent/index.ts';
+import { composeAnswer } from '../../apps/jobs/answer/index.ts';
+import { ask } from '../../apps/jobs/ask/index.ts';
+import { type ModelRequest, serveModel } from '../../apps/llm/agent/index.ts';
 import { type Strategy, startTeam } from '../../cli/eval/strategies.ts';
+import { nodesInProcess, until } from '../harness/nodes.ts';
+import { startOwner } from './owners.ts';
 
 const current = {
   'fp.md': '# Finance Policy FP-2\n\nSupplier invoices above the threshold of £1,000 need director approval.',
@@ -13,12 +18,17 @@ const current = {
     '# Travel and Subsistence Policy\n\n## 1. Rail\n\nBook second class.\n\n## 2. Hotels\n\nThe hotel limit is 110 euros a night.',
   'norlund.md':
     '# Supply Agreement\n\nContract no. SA-2023-118 with Norlund Packaging.\n\n## 12. Termination\n\nWe must give Norlund 120 days of notice.',
+  'cleaning.md': '# Cleaning Contract\n\nNo. 2025/114.\n\n## Hours\n\nSparkle cleans the offices on Mondays.',
+  'leave.md': '# Annual Leave Policy\n\nStaff get 27 days of annual leave a year.',
+  'handbook.md':
+    '# Handbook\n\nWelcome.\n\n## Time off\n\nSee the Annual Leave Policy. Ask for days of leave 14 days ahead.\n\n## Sickness\n\nCall your manager.',
   'parking.md': '# Parking\n\nA staff parking permit costs 35 euros.',
   'm7.txt': 'Memo 7, 3 March 2026\nThe bicycle allowance is £150 a year.',
 };
 const amendments = {
   'm14.md': 'Memo 14, 2 April 2026\nThe threshold in FP-2 becomes £2,500.',
   'm19.md': 'Memo 19, 8 July 2026\nMemo 14 is withdrawn after the audit. Use £750 from today.',
+  'scan7.md': 'Variation of 2025/114\n\nIn future, a crew will come each Friday instead.',
   'm12.txt': 'Memo 12, 9 September 2026\nThe figure in Memo 7 is reduced to £135.',
   'memo-14.txt':
     'MEMO, 12 May 2026\n\nThe ceiling in section 2 of the Travel and Subsistence Policy becomes 145 euros a night.',
@@ -80,6 +90,37 @@ test.each([true, false])(
     );
   },
 );
+
+test('an amendment that shares only the contract’s number reaches an LLM without tools', async () => {
+  expect(await readFirstPrompt('When does Sparkle clean the offices?', false)).toContain('each Friday');
+});
+
+test('a handbook that names a policy in passing reaches the LLM, but causes no warning', async () => {
+  const mesh = nodesInProcess();
+  onTestFinished(mesh.stop);
+  const node = await mesh.start();
+  const [asker, office] = [
+    await mesh.attach(node, 'asker'),
+    await mesh.attach(node, 'office', [{ text: 'Annual leave' }]),
+  ];
+  const owner = await startOwner(office, join(mesh.folder, 'home'), { folder });
+  onTestFinished(owner.stop);
+  async function call({ prompt, schema }: ModelRequest) {
+    prompts.push(prompt);
+    return {
+      text: schema ? '{"action":"answer"}' : 'Staff get 27 days of annual leave a year.',
+      tokenCount: 1,
+    };
+  }
+  onTestFinished(
+    serveModel(office, { can: 'Annual leave', models: [{ name: 'scripted', tools: true, call }] }),
+  );
+  await until(async () => (await findOwners(asker, 'annual leave')).length > 0);
+  const { text } = composeAnswer(await ask(asker, { query: 'How many days of annual leave do staff get?' }));
+  expect(prompts.at(-1)).toContain('14 days ahead');
+  expect(text).toContain('leave.md');
+  expect(text).not.toContain('may change');
+});
 
 test('recycle bins, conflict copies and libraries are not shared', async () => {
   expect((await readFirstPrompt('staff parking permit', true)).match(/costs \d+|library/g)).toEqual([

@@ -2,6 +2,7 @@
  * The result type of text extraction, and the interface through which an LLM agent uses extraction without importing
  * its libraries.
  */
+import type { QueryRequest, TableResult } from './file-schemas.ts';
 import type { Excerpt, ScoredExcerpt } from './passage.ts';
 
 export interface UnreadFile {
@@ -25,6 +26,8 @@ export interface AttachmentReader {
   extract(name: string, bytes: Uint8Array): Promise<Extracted>;
   /** Whether `extract` can read the text in images. */
   hasOcr?(): boolean;
+  /** Runs a SQL query over an attached table. @throws Error whose message tells the caller what to change */
+  query?(bytes: Uint8Array, request: QueryRequest): Promise<TableResult>;
   /** The best first. */
   search(excerpts: readonly Excerpt[], query: string): Promise<readonly ScoredExcerpt[]>;
 }

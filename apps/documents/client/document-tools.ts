@@ -19,7 +19,13 @@ import {
   queryTable,
   readDocument,
 } from './file-requests.ts';
-import { readPassagesMax, resultRowsMax, tableName } from './file-schemas.ts';
+import {
+  type QueryRequest,
+  readPassagesMax,
+  resultRowsMax,
+  type TableResult,
+  tableName,
+} from './file-schemas.ts';
 import { findReferences } from './find-references.ts';
 import { isSameFile } from './later-versions.ts';
 import { citePassage, describeContext, type Passage } from './passage.ts';
@@ -34,7 +40,18 @@ export interface DocumentToolResult {
   readonly limits?: readonly string[];
 }
 
+/** A file that came with the request. */
+export interface AttachedFile {
+  readonly name: string;
+  query(request: QueryRequest): Promise<TableResult>;
+}
+
+/** Stands in the place of an owner's name. */
+export const attachedAuthor = 'attached';
+
 export interface DocumentToolContext extends OwnerAccess {
+  /** These come before shared files of the same name, unless a call names an owner. */
+  readonly attached?: readonly AttachedFile[] | undefined;
   readonly agent: Agent;
   /** The number of passages that one result may have. It follows from the LLM's context window. */
   readonly passagesMax: number;
@@ -78,7 +95,7 @@ export const documentTools = {
       // A filter asks for certain files only.
       const isFiltered = Object.values(filter).some((one) => one !== undefined);
       const references = await findReferences(context.agent, query, isFiltered ? [] : best, context);
-      const changes = references.filter(({ reference }) => reference?.isLikelyChange).slice(0, 1);
+      const changes = references.filter(({ reference }) => reference?.isLikelyChange);
       const further = changes.filter(({ text }) => !result.passages.some((one) => one.text === text));
       return {
         sources: [...result.passages, ...further].map(toEvidence),
@@ -125,6 +142,10 @@ export const documentTools = {
       offset: number,
     },
     async run(request, context) {
+      if (findAttached(request, context) !== undefined)
+        throw new Error(
+          `${request.file} is attached. Use the text that came with the request, or query_table for a table. For a shared file, name its owner`,
+        );
       // Short sections make short passages, so more of them may fit.
       const limit = Math.min(readPassagesMax, 4 * context.passagesMax);
       const { passages: all, matchCount } = await withLabel(request, (one) =>
@@ -153,6 +174,7 @@ export const documentTools = {
       'Run a SQL SELECT (DuckDB) over all rows of a shared CSV file or sheet. The table is named t.',
     shape: { file: z.string(), sql: z.string(), sheet: text, owner: text },
     async run(request, context) {
+      const attached = findAttached(request, context);
       const {
         agent,
         name,
@@ -162,8 +184,20 @@ export const documentTools = {
         columns,
         rows,
         isCut,
-        notices = [],
-      } = await withLabel(request, (one) => queryTable(context.agent, one, context));
+        notices: ofTable = [],
+      } = attached === undefined
+        ? await withLabel(request, (one) => queryTable(context.agent, one, context))
+        : {
+            ...(await attached.query({ ...request, file: attached.name })),
+            agent: undefined,
+            name: attachedAuthor,
+            version: undefined,
+          };
+      const isNamesake = attached === undefined && findAttached({ file }, context) !== undefined;
+      const notices = [
+        ...(isNamesake ? [`This is the file that ${name} shares, not the attached one.`] : []),
+        ...ofTable,
+      ];
       const shown = rows.slice(0, context.passagesMax * filesPerPassage);
       const lines = [columns, ...shown].map((row) => row.map((value) => value ?? 'NULL').join(' | '));
       const isPartial = isCut || shown.length < rows.length;
@@ -182,7 +216,7 @@ export const documentTools = {
             }),
             ...{
               by: name,
-              owner: agent,
+              ...(agent && { owner: agent }),
               file,
               place,
               text: `${lines.join('\n')}\n(${count}; ${schema})${notices.map((one) => `\nNote: ${one}`).join('')}`,
@@ -200,6 +234,24 @@ export const documentTools = {
     },
   }),
 };
+
+/** An LLM may write the name as its prompt labels it: "file NAME, 4 lines" or "attached: NAME". */
+function findAttached(
+  { file, owner = attachedAuthor }: { readonly file: string; readonly owner?: string | undefined },
+  { attached = [] }: DocumentToolContext,
+): AttachedFile | undefined {
+  if (owner !== attachedAuthor) return undefined;
+  const bare = file.replace(/^(?:attached: |file )|, \d+ lines$/g, '').toLowerCase();
+  const exact = attached.filter(({ name }) => name === file);
+  const found =
+    exact.length > 0
+      ? exact
+      : attached.filter(({ name }) =>
+          [name, name.replace(/^.*\//, '')].some((one) => one.toLowerCase() === bare),
+        );
+  if (found.length > 1) throw new Error(`Several attached files are named ${file}`);
+  return found[0];
+}
 
 /** LLMs often copy a file's name from a source's label, which begins with the owner. */
 function withLabel<Request extends { readonly file: string }, Result>(
@@ -243,6 +295,7 @@ export function toEvidence(passage: Passage): Evidence {
     ...(opening && !tableName.test(file) && { opening: oneLine(opening, openingShownChars) }),
     ...(refersTo && { refersTo }),
     ...(reference?.isLikelyChange && { isLikelyChange: true }),
+    ...(reference?.isInPassing && { isInPassing: true }),
   };
 }
 

@@ -17,8 +17,8 @@ const [mentionMin, alikeMax] = [0.4, 3];
 const [furtherHopsMax, furtherMentionMin] = [2, 0.9];
 
 /**
- * Returns passages of files that refer to the best of `passages`, each with `refersTo`. For each of those documents, at
- * most one file keeps `isLikelyChange`. Words of a restricted passage go only to its own owner.
+ * Returns passages of files that refer to the best of `passages`, each with `refersTo`. For each of those documents,
+ * `isLikelyChange` stays with the best file, and with those that name its number. Words of a restricted passage go only to its own owner.
  */
 export async function findReferences(
   agent: Agent,
@@ -62,18 +62,20 @@ export async function findReferences(
         !isNaming(best!) && !matches.some((one) => one.file === best!.file && one.agent === best!.agent),
     );
     const naming = good.filter(
-      ([best]) => isNaming(best!) && best!.score >= shareOfBestMin * others[0]!.score,
+      ([best]) => isByNumber(best!) || (isNaming(best!) && best!.score >= shareOfBestMin * others[0]!.score),
     );
     const files = [
       ...naming.slice(0, fileCounts[at]),
       ...alike.slice(0, naming.length > 0 || at > 0 ? 1 : alikeMax),
     ];
     const isOriginal = (one: Passage) => isEarlierByText(toHead(one), toHead(anchor));
-    const likely = files.findIndex(([best]) => best!.reference?.isLikelyChange && !isOriginal(best!));
+    const likely = files
+      .filter(([best]) => best!.reference?.isLikelyChange && !isOriginal(best!))
+      .filter(([best], rank) => rank === 0 || isByNumber(best!));
     return files.flatMap((own, rank) =>
       own.slice(0, isNaming(own[0]!) && rank < 2 ? 2 : 1).map(({ reference, ...one }) => ({
         ...one,
-        ...(reference && { reference: { ...reference, isLikelyChange: rank === likely } }),
+        ...(reference && { reference: { ...reference, isLikelyChange: likely.includes(own) } }),
         ...(isNaming({ reference }) && { refersTo: file }),
       })),
     );
@@ -96,6 +98,8 @@ export async function findReferences(
 }
 
 const isNaming = ({ reference }: Pick<Passage, 'reference'>) => (reference?.mention ?? 0) >= mentionMin;
+/** Only a number or a code is surer than a title. */
+const isByNumber = ({ reference }: Passage) => (reference?.mention ?? 0) > furtherMentionMin;
 const isSurelyNaming = ({ reference }: Passage) => (reference?.mention ?? 0) >= furtherMentionMin;
 
 const toHead = ({ file, title = '', text, opening = text }: Passage) => ({ file, title, opening });

@@ -42,6 +42,8 @@ export {
   unsourcedReason,
 } from './describe-search.ts';
 export {
+  type AttachedFile,
+  attachedAuthor,
   type DocumentTool,
   type DocumentToolContext,
   type DocumentToolResult,

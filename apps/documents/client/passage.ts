@@ -58,7 +58,13 @@ export interface ScoredExcerpt extends Excerpt {
   /** The first lines of the file, which say what it is and when it applies. Absent if `text` has them. */
   readonly opening?: string | undefined;
   /** In a search with `about`: how surely the file names that document, from 0 to 1, and whether it seems to change it. */
-  readonly reference?: { readonly mention: number; readonly isLikelyChange: boolean } | undefined;
+  readonly reference?:
+    | {
+        readonly mention: number;
+        readonly isLikelyChange: boolean;
+        readonly isInPassing?: boolean | undefined;
+      }
+    | undefined;
 }
 
 /** The document whose amendments a search looks for. */
@@ -234,7 +240,9 @@ export const excerptSchema = placeSchema.extend({
     .optional(),
   link: z.string().max(nameCharsMax).optional(),
   opening: z.string().max(openingCharsMax).optional(),
-  reference: z.object({ mention: z.number(), isLikelyChange: z.boolean() }).optional(),
+  reference: z
+    .object({ mention: z.number(), isLikelyChange: z.boolean(), isInPassing: z.boolean().optional() })
+    .optional(),
 });
 export const referredSchema = z.object({
   file: z.string().max(4_096),

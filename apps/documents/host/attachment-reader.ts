@@ -1,14 +1,16 @@
-/** Gives LLM agents the extraction and the full-text search that shared folders use. */
+/** Gives LLM agents the extraction, the full-text search and the table queries that shared folders use. */
 import type { AttachmentReader } from '../client/index.ts';
 import { extractDocument } from './extract/extract-document.ts';
 import { listOcrLanguages } from './extract/run-tool.ts';
 import { PassageIndex } from './passage-index.ts';
 import { searchPassages } from './search/search-passages.ts';
+import { queryFile } from './tables/query-file.ts';
 
 /** It searches by words: embedding a long file would take longer than the question is worth. */
 export const attachmentReader: AttachmentReader = {
   extract: extractDocument,
   hasOcr: () => listOcrLanguages().length > 0,
+  query: queryFile,
   async search(excerpts, query) {
     const index = new PassageIndex(':memory:');
     try {

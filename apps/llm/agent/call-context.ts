@@ -3,6 +3,7 @@
 import type { FileReference } from '../../../protocol/messages.ts';
 import type { Delegation, GuestLimits } from '../../../protocol/privacy/index.ts';
 import { toReaderKey } from '../../../protocol/shared-models.ts';
+import type { AttachedFile } from '../../documents/client/index.ts';
 import type { Spending } from '../../jobs/job/index.ts';
 
 /** The job, task or ballot on whose behalf LLM and tool calls are made. */
@@ -41,6 +42,8 @@ export interface CallContext {
   readonly guest?: GuestLimits;
   /** The document or tool whose untrusted text the LLM has read, if any. */
   readonly origin?: string | undefined;
+  /** The files of the job or task, for the document tools. */
+  readonly attached?: readonly AttachedFile[] | undefined;
   /** Set only when the call is for a part of a job. */
   readonly job?: { readonly files: readonly FileReference[] };
 }

@@ -10,6 +10,7 @@ import type { AgentLoop } from './agent-loop.ts';
 import { ballotForm } from './answers.ts';
 import type { ModelAgentInit } from './assemble-agent-loop.ts';
 import type { CallContext } from './call-context.ts';
+import { toAttachedFiles } from './documents/attached-files.ts';
 import { gatherTaskMaterial } from './documents/task-material.ts';
 import { lineAfter, signalWords } from './job-prompt.ts';
 import { digestJson } from './journal.ts';
@@ -68,8 +69,9 @@ export function createModelWorker(
       work.attachments,
       ...(init.documents ? [init.documents.version()] : []),
     ]);
+    const attached = toAttachedFiles(work.attachments, (file) => agent.blobs.get(file, work.from), init);
     const text = await withRetries(callContext.signal, () =>
-      agentLoop.write({ step, blocks, onText: streamTo(work) }, { ...callContext, origin }),
+      agentLoop.write({ step, blocks, onText: streamTo(work) }, { ...callContext, origin, attached }),
     );
     const why = lineAfter(signalWords.cannot, text);
     if (why !== undefined) throw new Error(`says that it cannot do it: ${why}`);

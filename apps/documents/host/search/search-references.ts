@@ -65,28 +65,44 @@ export async function searchReferences(
 
   const files = [...Map.groupBy(withStarts(index, others), ({ document }) => document).values()].map(
     (passages) => {
-      const has = (stem: string) => passages.some(({ stems }) => hasTerm(stems, { stem }));
       // Each contract has its own "Amendment 1".
       const isNamesake = (key: string) =>
         key === serial &&
         passages.some(({ excerpt }) => [excerpt.title, excerpt.text].some((one) => readSerial(one) === key));
-      const byKey = Math.max(
-        0,
-        ...keys.filter(({ text, stem }) => has(stem) && !isNamesake(text)).map(({ certainty }) => certainty),
-      );
-      const byTitle = Math.max(...titles.map((title) => measureTitle(title, passages)));
+      function measureNaming(some: readonly Candidate[]) {
+        const has = (stem: string) => some.some(({ stems }) => hasTerm(stems, { stem }));
+        const named = keys.filter(({ text, stem }) => has(stem) && !isNamesake(text));
+        return {
+          byKey: Math.max(0, ...named.map(({ certainty }) => certainty)),
+          byTitle: Math.max(...titles.map((title) => measureTitle(title, some))),
+        };
+      }
+      const { byKey, byTitle } = measureNaming(passages);
+      const atStart = measureNaming(passages.toSorted((a, b) => a.id - b.id).slice(0, 1));
+      // An amendment names its subject first. A handbook names many documents, each in the section on that topic.
+      const isInPassing =
+        passages.length > 2 &&
+        byKey <= certainties.title &&
+        (atStart.byKey < byKey || byKey === 0) &&
+        (atStart.byTitle < byTitle || byTitle < 0.95);
       const matches = passages.map((candidate) => ({
         candidate,
         topic: scoreMatch(index, candidate, terms, vector),
       }));
-      return { byTitle, byKey, matches };
+      return { byTitle, byKey, isInPassing, matches };
     },
   );
   // A title such as "Service agreement" fits many documents.
   const titledCount = files.filter(({ byTitle }) => byTitle > 0.95).length;
-  const ranked = files.map(({ byTitle, byKey, matches }) => {
+  const ranked = files.map(({ byTitle, byKey, isInPassing, matches }) => {
     const mention = Math.max(byKey, certainties.titleWords * byTitle * rarityOf(titledCount) ** 1.5);
-    return { mention, byKey, matches, rank: rankOf(mention, Math.max(...matches.map(({ topic }) => topic))) };
+    return {
+      mention,
+      byKey,
+      isInPassing,
+      matches,
+      rank: rankOf(mention, Math.max(...matches.map(({ topic }) => topic))),
+    };
   });
   // A replacement may name nothing, so files that are merely alike do not compete with those that do.
   const groups = Map.groupBy(
@@ -95,7 +111,7 @@ export async function searchReferences(
   );
   return [...groups.values()]
     .flatMap((group) => group.slice(0, filesMax))
-    .flatMap(({ mention, byKey, matches }) => {
+    .flatMap(({ mention, byKey, isInPassing, matches }) => {
       const best = matches
         .sort((a, b) => b.topic - a.topic)
         .slice(0, 2 * passagesPerFileMax)
@@ -117,12 +133,14 @@ export async function searchReferences(
           : isNamed
             ? 0.4
             : 1;
-      const isLikelyChange = mention >= likelyMentionMin && topic >= topicMin;
+      // Keywords cannot recognise a topic in other words, so without an embedding the document's number must do.
+      const isByNumber = vector === undefined && byKey > certainties.title;
+      const isLikelyChange = isByNumber || (mention >= likelyMentionMin && topic >= topicMin);
       const score = Math.round(1_000 * Math.min(1, rank)) / 1_000;
       return best.map(({ candidate }) => ({
         ...candidate.excerpt,
         score,
-        reference: { mention, isLikelyChange },
+        reference: { mention, isLikelyChange, ...(isInPassing && { isInPassing }) },
       }));
     })
     .sort((a, b) => b.score - a.score);

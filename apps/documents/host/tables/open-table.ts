@@ -15,6 +15,7 @@ import {
 } from '../../files/table/table.ts';
 import { isTotalLabel, watchTotals } from '../../files/table/totals.ts';
 import { unpack } from '../../files/table/unpack.ts';
+import { describeHiddenTotals } from './hidden-totals.ts';
 import { addRowContext } from './row-context.ts';
 
 type Row = readonly string[];
@@ -80,6 +81,7 @@ export function openTable(name: string, bytes: Buffer, wanted: string | undefine
   const mayBeCover = wanted === undefined && found.length > 1 && layout.columns.length === 1;
   const context = addRowContext(read, layout);
   const warnings = [
+    ...describeHiddenTotals(layout),
     ...context.warnings,
     ...layout.warnings.map((warning) => warning.replace('; save each as a file', '')),
     ...(hiddenCount > 0
@@ -164,7 +166,10 @@ function openLargeTable(given: Buffer): OpenTable {
   const { frame, width, columns } = layout;
   const [notes, warnings] = [
     [...frame.notes, ...quoteAbove(records, layout)],
-    frame.header === null ? ['No header was found.'] : [],
+    [
+      ...describeHiddenTotals(layout, layout.rows.numbers.filter((number) => number <= first.length).length),
+      ...(frame.header === null ? ['No header was found.'] : []),
+    ],
   ];
   const totals = { records: [] as Row[], numbers: [] as number[] };
   const amounts = columns.flatMap(({ at, column: { form } }) =>

@@ -1,7 +1,7 @@
 /** Runs a query over one table in a process of its own, so that no query can block the owner or exhaust its memory. */
 import { fork } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { extname, join } from 'node:path';
 import type { QueryRequest, TableResult } from '../../client/index.ts';
@@ -20,17 +20,27 @@ const waitingMax = 8;
 let queue: Promise<unknown> = Promise.resolve();
 let waitingCount = 0;
 
-/** Queries run one at a time. @throws Error whose message tells the caller what to change */
-export function queryFile(path: string, request: QueryRequest): Promise<TableResult> {
+/** `file` is a path, or the content of `request.file`. Queries run one at a time. @throws Error whose message tells the caller what to change */
+export function queryFile(file: string | Uint8Array, request: QueryRequest): Promise<TableResult> {
   if (waitingCount >= waitingMax) return Promise.reject(new Error('it is busy with other queries'));
   waitingCount += 1;
-  const result = queue.then(() => runProcess(path, request)).finally(() => waitingCount--);
+  const result = queue.then(() => queryInScratch(file, request)).finally(() => waitingCount--);
   queue = Promise.allSettled([result]);
   return result;
 }
 
-async function runProcess(path: string, request: QueryRequest): Promise<TableResult> {
+async function queryInScratch(file: string | Uint8Array, request: QueryRequest): Promise<TableResult> {
   const scratch = await mkdtemp(join(tmpdir(), 'ampmesh-table-'));
+  try {
+    const path = typeof file === 'string' ? file : join(scratch, `attached${extname(request.file)}`);
+    if (typeof file !== 'string') await writeFile(path, file);
+    return await runProcess({ ...request, path, scratch });
+  } finally {
+    await rm(scratch, { recursive: true, force: true });
+  }
+}
+
+async function runProcess(query: TableQuery): Promise<TableResult> {
   const program = new URL(`./query-worker${extname(import.meta.url)}`, import.meta.url);
   const child = fork(program, {
     env: {},
@@ -44,11 +54,11 @@ async function runProcess(path: string, request: QueryRequest): Promise<TableRes
     reply = message;
     child.kill('SIGKILL');
   });
-  child.send({ ...request, path, scratch } satisfies TableQuery);
-  await once(child, 'close').finally(() => rm(scratch, { recursive: true, force: true }));
+  child.send(query);
+  await once(child, 'close');
   if (reply === undefined)
     throw new Error(`the query was stopped: it may take ${timeMsMax / 1_000} s and 1 GB`);
   if ('problem' in reply)
-    throw new Error(reply.problem.replaceAll(path, request.file).replaceAll(scratch, ''));
+    throw new Error(reply.problem.replaceAll(query.path, query.file).replaceAll(query.scratch, ''));
   return reply.result;
 }

@@ -5,8 +5,10 @@
 import { countOf } from '../../../../protocol/count-of.ts';
 import { oneLine } from '../../../../protocol/fence.ts';
 import { countFilled } from '../../files/table/frame.ts';
+import { readNumber } from '../../files/table/numbers.ts';
 import { labelOf } from '../../files/table/rows.ts';
 import { type Layout, type Records, typeColumns } from '../../files/table/table.ts';
+import { isNear } from '../../files/table/totals.ts';
 
 type Row = readonly string[];
 
@@ -59,21 +61,40 @@ function quoteSome(opening: string, texts: readonly string[]): readonly string[]
 
 /** For each row, the nearest heading above it: a line with one text, before a line with several cells. */
 function findSections(
-  { records }: Records,
-  { frame, columns }: Layout,
+  { records, offset = 0 }: Records,
+  { frame, columns, totals }: Layout,
   places: readonly number[],
 ): readonly string[] {
+  const totalPlaces = new Set(totals.numbers.map((number) => number - offset - 1));
   const filledAt = (at: number) => countFilled(records[at] ?? []);
   const isHeading = (at: number) =>
     filledAt(at) === 1 &&
     /\p{L}{2}/u.test(labelOf(records[at]!)) &&
     (filledAt(at + 1) || filledAt(at + 2)) > 1 &&
-    (at === frame.first || filledAt(at - 1) === 0 || columns.length >= wideColumnsMin);
-  let [next, heading] = [frame.first, ''];
-  return places.map((place) => {
-    for (; next <= place; next += 1) if (isHeading(next)) heading = labelOf(records[next]!);
-    return heading;
-  });
+    (at === frame.first ||
+      filledAt(at - 1) === 0 ||
+      totalPlaces.has(at - 1) ||
+      columns.length >= wideColumnsMin);
+  const amount = columns.find(({ column }) => column.type === 'number');
+  const { form, values } = amount?.column ?? {};
+  const headings: string[] = [];
+  let section = { heading: '', start: 0, sum: 0, end: Infinity };
+  const close = () => headings.fill('', Math.min(section.end, headings.length));
+  for (let at = frame.first; headings.length < places.length || totalPlaces.has(at); at += 1) {
+    if (isHeading(at)) {
+      close();
+      section = { heading: labelOf(records[at]!), start: headings.length, sum: 0, end: Infinity };
+    }
+    // A section ends at the last row that sums it up.
+    if (totalPlaces.has(at) && form?.kind === 'number') {
+      const total = readNumber(records[at]![amount!.at] ?? '', form.mark);
+      if (isNear(total, section.sum, headings.length - section.start)) section.end = headings.length;
+    }
+    if (at < places[headings.length]! || headings.length === places.length) continue;
+    section.sum += values?.[headings.length] || 0;
+    headings.push(section.heading);
+  }
+  return close();
 }
 
 function resolveDittoMarks(given: readonly Row[], columns: Layout['columns']) {

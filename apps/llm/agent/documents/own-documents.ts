@@ -31,8 +31,8 @@ export function createDocumentTools(
     defineTool(
       { name, description, isWrite: false, isConfined: true },
       shape,
-      async (input, { callContext: { signal, delegation } }) =>
-        describeToolResult(await run(input, { agent, own, signal, delegation, passagesMax: 8 })),
+      async (input, { callContext: { signal, delegation, attached } }) =>
+        describeToolResult(await run(input, { agent, own, signal, delegation, attached, passagesMax: 8 })),
     ),
   );
 }

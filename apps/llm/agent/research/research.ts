@@ -19,6 +19,7 @@ import {
 } from '../../../documents/client/index.ts';
 import { errorTextOf } from '../../../jobs/job/index.ts';
 import { readWindow } from '../calling/fit-context-window.ts';
+import { canQuery } from '../documents/attached-files.ts';
 import { countTokens } from '../prompt.ts';
 import { type Member, teamOf } from '../team/member.ts';
 import { type AgentTool, defineTool } from '../tools/tool.ts';
@@ -39,11 +40,16 @@ const weakPassagesMax = 3;
 const afterFailure =
   'Correct the call and send it again, unless the sources above already answer the request.';
 
+/** The job's attached files that `query_table` can read. */
+export const listAttachedTables = ({ job, init }: Member) =>
+  job.space.view().files.filter((file) => canQuery(file, init));
+
 /** Whether this member researches. One whose own documents must not leave it as passages does not. */
 export async function canResearch(member: Member): Promise<boolean> {
   const { research, vote, each, isFrugal } = teamOf(member);
   const { models, documents } = member.init;
-  if (research === undefined || (vote ?? each ?? isFrugal) !== undefined || documents?.share === 'answers')
+  const hasMaterial = research !== undefined || listAttachedTables(member).length > 0;
+  if (!hasMaterial || (vote ?? each ?? isFrugal) !== undefined || documents?.share === 'answers')
     return false;
   const able = models
     .filter(({ isFallback }) => !isFallback)
@@ -129,7 +135,14 @@ const furtherRules = [
 /** What changes from one question to the next. It follows the rules, so that a server can cache those. */
 export function describeOccasion(member: Member): string {
   const { owners = [] } = teamOf(member).research ?? {};
-  return `Today is ${new Date().toLocaleDateString('sv')}.${owners.length === 0 ? '' : ` The documents include those of ${oneLine(owners.join(', '), 500)}.`}`;
+  const tables = listAttachedTables(member).map(({ name }) => name);
+  return [
+    `Today is ${new Date().toLocaleDateString('sv')}.`,
+    ...(owners.length === 0 ? [] : [`The documents include those of ${oneLine(owners.join(', '), 500)}.`]),
+    ...(tables.length === 0
+      ? []
+      : [`query_table also reads the attached ${oneLine(tables.join(', '), 500)}; give no owner for that.`]),
+  ].join(' ');
 }
 
 /** The rules for an answer from documents. */
@@ -177,6 +190,7 @@ export async function createResearchTools(
       async (input, { callContext }) => {
         const context: DocumentToolContext = {
           ...askOwnersFor(member),
+          attached: callContext.attached,
           passagesMax,
           signal: callContext.signal,
         };

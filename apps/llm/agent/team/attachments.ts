@@ -1,7 +1,7 @@
 /** A job's attached files as prompt material: whole when they fit the context window, otherwise searched or as items. */
 import { oneLine } from '../../../../protocol/fence.ts';
 import type { Evidence, ItemKind } from '../../../../protocol/job/messages.ts';
-import { citePassage, type UnreadFile } from '../../../documents/client/index.ts';
+import { attachedAuthor, citePassage, type UnreadFile } from '../../../documents/client/index.ts';
 import { fitsContextWindow } from '../calling/fit-context-window.ts';
 import {
   type Attachment,
@@ -19,6 +19,7 @@ import { type Member, teamOf } from './member.ts';
 const sectionTokens = 2_000;
 /** Files of up to this many sections are read whole. Longer ones are searched first. */
 const readSectionsMax = 4;
+const firstRowsTokens = 400;
 
 /** Each file is extracted once per job and member. */
 const opened = new WeakMap<Member, Promise<readonly Attachment[]>>();
@@ -55,8 +56,21 @@ export async function searchLongFiles(member: Member): Promise<Evidence[] | unde
   if (tokenCount <= readSectionsMax * sectionTokens || all.some(({ block }) => block?.image))
     return undefined;
   const found = await searchAttachments(all, member.job.space.view().goal, member.init);
-  const evidence = found.map((one) => ({ by: 'attached', place: citePassage(one), text: one.text }));
+  const evidence = found.map((one) => ({ by: attachedAuthor, place: citePassage(one), text: one.text }));
   return evidence.length === 0 ? undefined : evidence;
+}
+
+/** The first rows of each attached file, for an LLM that queries the rest. */
+export async function listFirstRows(member: Member): Promise<Evidence[]> {
+  const all = await openAttachments(member);
+  return all.map(({ file, block }) => ({
+    by: attachedAuthor,
+    place: `${oneLine(file.name, 200)}, only its first rows`,
+    text: clipToTokens(
+      block?.text.slice(0, 4 * sectionTokens) ?? '',
+      Math.ceil(firstRowsTokens / all.length),
+    ).replace(/\n.*$/, ''),
+  }));
 }
 
 /** `file` is the position of the item's file among the attachments. */

@@ -17,7 +17,7 @@ import {
 } from '../../../documents/client/index.ts';
 import { calculationAuthor } from '../research/calculate.ts';
 import type { Notebook } from '../research/notebook.ts';
-import { describeResearch, isSmallLlm } from '../research/research.ts';
+import { describeResearch, isSmallLlm, listAttachedTables } from '../research/research.ts';
 import { readAttachments } from './attachments.ts';
 import { generalWord, missingWord, readControlLines, researchRules } from './control-lines.ts';
 import { type Member, teamOf } from './member.ts';
@@ -64,7 +64,15 @@ export async function checkDraft(member: Member, draft: string, material: Materi
   ];
   const texts = sources.map(verifiedTextOf);
   // With attachments or a split plan, the LLM may compute and conclude things that no text states.
-  const isChecked = files.length === 0 && (plan?.action === 'answer' || plan?.action === 'gather');
+  const isDirect = plan?.action === 'answer' || plan?.action === 'gather';
+  const isChecked = files.length === 0 && isDirect;
+  // With tables it has tools for that, so its numbers are checked. It need not cite a file that it has read whole.
+  const isFromTables =
+    isDirect &&
+    needsCitations &&
+    !lines.isGeneral &&
+    files.length > 0 &&
+    files.length === listAttachedTables(member).length;
   const isRefusal = lines.missing !== undefined && listCitations(lines.text).length === 0;
   const mayCite = isChecked && needsCitations && !lines.isGeneral && !isRefusal;
   const text = mayCite ? addCitations(lines.text, { sources: texts, background: asked }) : lines.text;
@@ -98,9 +106,10 @@ export async function checkDraft(member: Member, draft: string, material: Materi
     ...(toolUse?.quotable ?? []),
     ...texts.filter((_, at) => sources[at]!.context === undefined && sources[at]!.place !== undefined),
   ];
-  const checked = isFromDocuments
-    ? checkOnce(member, text, { sources: texts, background: [...known, today], needsCitations, quotable })
-    : undefined;
+  const checked =
+    isFromDocuments || isFromTables
+      ? checkOnce(member, text, { sources: texts, background: [...known, today], needsCitations, quotable })
+      : undefined;
   const faults: readonly CitationFault[] = checked
     ? checked.faults
     : (hasTexts && !isGeneral
@@ -127,9 +136,12 @@ export async function checkDraft(member: Member, draft: string, material: Materi
       (cited.length > 0 ? isSmall && isRephrased : needsCitations ? background.length === 0 : isRephrased));
   const uncitedCount =
     isFromDocuments && needsCitations ? countUncited(text, { sources: texts, background: asked }) : 0;
-  const unsourcedOperands = isFromDocuments
-    ? cited.flatMap((number) => checkOperands(sources, number - 1, [...asked, today]))
-    : [];
+  const unsourcedOperands =
+    isFromDocuments || isFromTables
+      ? cited.flatMap((number) =>
+          checkOperands(sources, number - 1, [...asked, ...files.map((one) => one.text), today]),
+        )
+      : [];
   return {
     ...lines,
     text,

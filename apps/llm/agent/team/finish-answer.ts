@@ -6,6 +6,7 @@ import { oneLine } from '../../../../protocol/fence.ts';
 import { type Evidence, type Gap, jobMessage, type TeamOutcome } from '../../../../protocol/job/messages.ts';
 import { teamAnswer } from '../../../../protocol/job/team.ts';
 import {
+  attachedAuthor,
   findFacts,
   findLaterVersions,
   hasRivalFigure,
@@ -96,7 +97,7 @@ async function judgeDraft(member: Member, draft: Draft): Promise<{ text: string;
     ...(unreadTurns > 0
       ? [`The LLM did not get the first ${unreadTurns} messages of this long conversation.`]
       : []),
-    ...(plan?.passages === undefined ? [] : [searchedNote]),
+    ...(plan?.passages === undefined || sources.some(isAttachedQuery) ? [] : [searchedNote]),
   ];
   // Without a plan, the lead had nothing to read.
   const isNotFound = checked.isUngrounded || plan === undefined;
@@ -119,6 +120,9 @@ async function judgeDraft(member: Member, draft: Draft): Promise<{ text: string;
   };
 }
 
+/** A query has read all rows. */
+const isAttachedQuery = ({ by, file }: Evidence) => by === attachedAuthor && file !== undefined;
+
 function describeUnusedVersions(
   answer: string,
   seen: readonly Evidence[],
@@ -129,8 +133,9 @@ function describeUnusedVersions(
   const figures = findFacts(answer);
   const isRival = (at: number) =>
     seen.some((one) => isSameFile(one, seen[at]!) && hasRivalFigure(figures, one.text));
+  const isInPassing = (at: number) => seen.some((one) => isSameFile(one, seen[at]!) && one.isInPassing);
   return findLaterVersions(seen)
-    .filter(({ later, isReference }) => !isReference || isRival(later))
+    .filter(({ later, isReference }) => !isReference || (isRival(later) && !isInPassing(later)))
     .filter(({ earlier, later }) => isUsed(earlier) && !isUsed(later))
     .map(({ earlier, later, isReference }) => {
       const [unused, cited] = [seen[later]!.file, seen[earlier]!.file];

@@ -14,10 +14,17 @@ import { isPrivateJob } from '../../../../protocol/privacy/index.ts';
 import { notFound } from '../../../documents/client/index.ts';
 import { errorTextOf } from '../../../jobs/job/index.ts';
 import { findPart } from '../part-order.ts';
-import { canResearch, listWeakPassages } from '../research/research.ts';
+import { canResearch, listAttachedTables, listWeakPassages } from '../research/research.ts';
 import { answerByVote } from './answer-by-vote.ts';
 import { answerFromItemVotes } from './answer-from-item-votes.ts';
-import { fitsWindow, listItems, listUnreadable, readAttachments, searchLongFiles } from './attachments.ts';
+import {
+  fitsWindow,
+  listFirstRows,
+  listItems,
+  listUnreadable,
+  readAttachments,
+  searchLongFiles,
+} from './attachments.ts';
 import { readConflict, readControlLines } from './control-lines.ts';
 import { finishAnswer, gap, reopenDraft } from './finish-answer.ts';
 import { isNotFound } from './grounding.ts';
@@ -170,7 +177,14 @@ async function makePlan(member: Member, signal: AbortSignal): Promise<TeamPlan> 
     plan.action !== 'each' &&
     (facts.team.voting ?? facts.team.vote) === undefined
   ) {
-    const passages = plan.action === 'split' ? undefined : await searchLongFiles(member);
+    // An LLM that has not chosen to read every row gets the first ones, and queries the tables.
+    const isQueried =
+      plan.by === 'model' &&
+      plan.action === 'answer' &&
+      listAttachedTables(member).length === files.length &&
+      (await canResearch(member));
+    const passages =
+      plan.action === 'split' ? undefined : await (isQueried ? listFirstRows : searchLongFiles)(member);
     plan = {
       ...plan,
       tasks: [],

@@ -11,6 +11,7 @@ import type { TeamView } from '../../../../protocol/job/team.ts';
 import { BudgetUsedUp, type GrantedCall, type Membership, withRetries } from '../../../jobs/job/index.ts';
 import type { AgentLoop, Thought } from '../agent-loop.ts';
 import type { ModelAgentInit } from '../assemble-agent-loop.ts';
+import { toAttachedFiles } from '../documents/attached-files.ts';
 import { callContextForJob, type JobCallContext } from '../job-call-context.ts';
 import type { Block } from '../prompt.ts';
 import { withSharedSteps } from '../shared-steps.ts';
@@ -110,6 +111,7 @@ export function writeText(
 export function contextOf(member: Member, granted: GrantedCall): JobCallContext {
   return {
     ...callContextForJob(granted, member.loop.journal, member.init.onNote),
+    attached: toAttachedFiles(granted.view.files, member.job.read, member.init),
     ...(member.origin !== undefined && { origin: member.origin }),
     onSharedModel(writtenBy) {
       member.writtenBy = (member.writtenBy ?? new Set<string>()).add(writtenBy);

@@ -21,6 +21,7 @@ import {
   describeResearch,
   isLongTable,
   isSmallLlm,
+  listAttachedTables,
   listWeakPassages,
   softenNotFound,
 } from '../research/research.ts';
@@ -134,11 +135,15 @@ export async function writeAnswer(member: Member, task: AnswerTask, signal: Abor
     isResearch = wantsResearch;
     return writeDraft(member, { ...task, ...(sources && { sources }) }, { isResearch, sender, signal });
   }
-  if (teamOf(member).plan?.action === 'each' || !(await canResearch(member))) return write(false);
+  const { plan } = teamOf(member);
+  // Results for the sections of a table do not give its exact totals.
+  const hasTables = listAttachedTables(member).length > 0;
+  const isFromItems = plan?.action === 'each' && !(hasTables && plan.each === 'section');
+  if (isFromItems || !(await canResearch(member))) return write(false);
   const weak = await listWeakPassages(member);
   const first = weak.length > 0 ? listEvidence(member, weak) : listEvidence(member);
   // From a few rows of a long table, an LLM would give one row's value as the total.
-  const isLookup = task.sources === undefined && first.length > 0 && !isLongTable(first[0]!);
+  const isLookup = task.sources === undefined && first.length > 0 && !hasTables && !isLongTable(first[0]!);
   const tried = isLookup && (await isSmallLlm(member)) ? await write(false, first) : undefined;
   if (tried !== undefined && (await isGrounded(member, tried))) return tried;
   // Where passages match, "the text does not say" is better than what a small LLM invents after a failed search.

@@ -1,0 +1,161 @@
+/**
+ * Finds totals that the table reader has kept as data, at any depth and with any label: rows that equal the sum of their
+ * neighbours, more often or more exactly than chance explains.
+ */
+import { oneLine } from '../../../../protocol/fence.ts';
+import type { Column } from '../../files/table/column.ts';
+import type { Layout } from '../../files/table/table.ts';
+
+interface Amounts {
+  readonly values: Float64Array;
+  /** The unit of the last written digit. */
+  readonly unit: number;
+  readonly counts: ReadonlyMap<number, number>;
+}
+
+interface Match {
+  readonly row: number;
+  /** The probability that a row of data fits its neighbours as well. */
+  readonly chance: number;
+}
+
+/** These bound the time. A table's totals already show in its first rows. */
+const limits = { rows: 4_000, columns: 24, keys: 8, parts: 300 } as const;
+/** The accepted probability of a false notice, for each order of the rows. */
+const falseNoticeMax = 0.002;
+/** A likelier match is no evidence, and its parts remain available to other rows. */
+const matchChanceMax = 0.1;
+const namedMax = 3;
+
+/** One notice, if the table seems to have such rows. `rowCount` limits the search to the first rows. */
+export function describeHiddenTotals(
+  { columns, rows }: Layout,
+  rowCount = rows.records.length,
+): readonly string[] {
+  const all = Array.from({ length: Math.min(rowCount, limits.rows) }, (_, row) => row);
+  const typed = columns.map(({ column }) => column);
+  const amounts = listAmounts(typed, all.length);
+  // In a table with one row for each place and year, the neighbours of a total are the rows of the same year.
+  const keys = typed.filter(
+    ({ distinctCount }) => distinctCount > 1 && distinctCount <= rows.records.length / 3,
+  );
+  const orders = [
+    [all],
+    ...keys.slice(0, limits.keys).map(({ cells }) => [...Map.groupBy(all, (row) => cells[row]).values()]),
+  ];
+  for (const groups of amounts.length === 0 ? [] : orders) {
+    const found = [groups, groups.map((group) => group.toReversed())]
+      .flatMap((directed) =>
+        keepSignificant(
+          directed.flatMap((group) => findMatches(amounts, group)),
+          all.length,
+        ),
+      )
+      .map(({ row }) => row);
+    if (found.length === 0) continue;
+    const named = [...new Set(found)]
+      .sort((a, b) => a - b)
+      .slice(0, namedMax)
+      .map((row) => {
+        const label = rows.records[row]!.filter((cell) => /\p{L}/u.test(cell))
+          .slice(0, 3)
+          .join(', ');
+        return `row ${rows.numbers[row]}${label && ` (“${oneLine(label, 60)}”)`}`;
+      });
+    return [
+      `Some rows equal the sum of their neighbours, such as ${named.join(', ')}. They seem to be totals, so a sum over all rows counts values several times. Select the rows of one level.`,
+    ];
+  }
+  return [];
+}
+
+/** Columns with the same values would make one coincidence count several times. */
+function listAmounts(columns: readonly Column[], rowCount: number): readonly Amounts[] {
+  const numbers = columns.flatMap(({ type, values, distinctCount }) =>
+    type === 'number' && values !== null && distinctCount > 2
+      ? [values.slice(0, rowCount).map((one) => one || 0)]
+      : [],
+  );
+  const distinct = new Map(numbers.slice(0, limits.columns).map((values) => [values.join(), values]));
+  return [...distinct.values()].map((values) => {
+    const fits = (unit: number) =>
+      values.every((one) => Math.abs(one / unit - Math.round(one / unit)) < 1e-3);
+    const counts = new Map<number, number>();
+    for (const one of values) counts.set(one, (counts.get(one) ?? 0) + 1);
+    return { values, counts, unit: [1e3, 100, 10, 1, 0.1, 0.01, 1e-3].find(fits) ?? 1e-4 };
+  });
+}
+
+/** Compares each row with the rows before it. A total replaces its parts, so that the next level can be found. */
+function findMatches(amounts: readonly Amounts[], order: readonly number[]): readonly Match[] {
+  const open: number[] = [];
+  const matches: Match[] = [];
+  for (const row of order) {
+    const fits = amounts.flatMap((column) => fitParts(column, row, open) ?? []);
+    const [best] = [...Map.groupBy(fits, ({ count }) => count)]
+      .map(([count, same]) => ({
+        count,
+        chance: combineChances(
+          same.map(({ chance }) => chance),
+          amounts.length,
+        ),
+      }))
+      .sort((a, b) => a.chance - b.chance);
+    if (best !== undefined && best.chance < matchChanceMax) {
+      matches.push({ row, chance: best.chance });
+      open.length -= best.count;
+    }
+    open.push(row);
+  }
+  return matches;
+}
+
+/** The number of the last `open` rows that add up to `row` in one column, within rounding. */
+function fitParts({ values, unit, counts }: Amounts, row: number, open: readonly number[]) {
+  const total = values[row]!;
+  let [sum, size, largest, filled, step] = [0, 0, 0, 0, Math.round(Math.abs(total) / unit)];
+  let best: { count: number; chance: number } | undefined;
+  for (
+    let count = 1;
+    count <= Math.min(open.length, limits.parts) && size <= 3 * Math.abs(total);
+    count += 1
+  ) {
+    const part = values[open[open.length - count]!]!;
+    if (part === 0) continue;
+    sum += part;
+    size += Math.abs(part);
+    largest = Math.max(largest, Math.abs(part));
+    filled += 1;
+    step = greatestDivisor(step, Math.round(Math.abs(part) / unit));
+    const error = Math.abs(total - sum);
+    if (filled < 2 || error > unit * Math.sqrt(filled)) continue;
+    // Sums are about one part apart, and round numbers meet more often. The largest part may just repeat `total`.
+    const chance = (2 * error + step * unit) / ((size - largest) / (filled - 1));
+    if (chance < (best?.chance ?? 1)) best = { count, chance };
+  }
+  // A price that recurs is data, even if two others happen to add up to it. A total recurs once if it has a single part.
+  return best && { ...best, chance: Math.max(best.chance, (counts.get(total)! - 2) / values.length) };
+}
+
+/** The chance that some of `columnCount` columns fit as well. Columns are seldom independent, so further ones count half. */
+function combineChances(chances: readonly number[], columnCount: number): number {
+  const factors = chances
+    .toSorted((a, b) => a - b)
+    .map((chance, at) => (chance * (columnCount - at)) / (at + 1));
+  return factors.reduce((all, factor) => all * Math.min(1, Math.sqrt(factor)));
+}
+
+/** The best matches, if so many would be unlikely among `rowCount` rows of data. It bounds the Poisson tail. */
+function keepSignificant(matches: readonly Match[], rowCount: number): readonly Match[] {
+  const sorted = matches.toSorted((a, b) => a.chance - b.chance);
+  let logFactorial = 0;
+  const isSignificant = sorted.map(({ chance }, at) => {
+    logFactorial += Math.log(at + 1);
+    return (at + 1) * Math.log(chance * rowCount) - logFactorial < Math.log(falseNoticeMax);
+  });
+  return sorted.slice(0, isSignificant.lastIndexOf(true) + 1);
+}
+
+function greatestDivisor(a: number, b: number): number {
+  return b === 0 || a === 1 ? a : greatestDivisor(b, a % b);
+}
