@@ -100,7 +100,7 @@ export async function runHistoryBench({
     const stepMs = askedCount * questionEveryMs;
     const stores = globSync('long/**/{*.sqlite,agent.db}', { cwd: folder }).map((file) => join(folder, file));
     for (const file of stores) multiplyHistory(file, { mesh: meshId, factor, stepMs });
-    // The stores were changed from outside, so this start checks them as after a crash.
+    // The stores were changed from outside, so this start waits for their check.
     const recoveryCpuMs = await withMesh('long', async ({ agent, startCpuMs }) => {
       for (const space of [first.space, backdate(first.space, (factor - 1) * stepMs)])
         if (!JSON.stringify(await agent.query('space', space)).includes(String(first.deliverable!.content)))

@@ -3,6 +3,8 @@ import { cpSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node
 import { join } from 'node:path';
 import { DatabaseSync } from 'node:sqlite';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
+import { eraseRemoved, makeErasing } from '../../apps/documents/host/erase-text.ts';
+import { PassageIndex } from '../../apps/documents/host/passage-index.ts';
 import type { Knowledge } from '../../apps/documents/host/serve-folder.ts';
 import { folderOfAgent } from '../../apps/host/agent-home.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';
@@ -76,4 +78,32 @@ test('an open share warns of a copy of a private folder', async () => {
   const office = await start('office');
   onTestFinished(office.stop);
   expect(office.warnings).toEqual([expect.stringMatching(/office.old .*private folder payroll/)]);
+});
+
+test('no text outlives many edits, also where SQLite has moved its row', () => {
+  const file = join(mesh.folder, 'edited.db');
+  const index = new PassageIndex(file);
+  onTestFinished(() => index.close());
+  makeErasing(index.db);
+  index.db.exec('PRAGMA synchronous = OFF');
+  const versions = new Map<number, number>();
+  let state = 1;
+  const random = (count: number) => {
+    state = (state * 48_271) % 2_147_483_647;
+    return state % count;
+  };
+  for (let version = 0; version < 400; version++) {
+    const number = random(100);
+    const write = () => ({ file: `${number}.md`, text: `secret${version}x `.repeat(1 + random(80)) });
+    index.put(`${number}.md`, '', { excerpts: Array.from({ length: 1 + random(5) }, write), unread: [] });
+    versions.set(number, version);
+  }
+  eraseRemoved(index.db);
+  const stored = new Set(
+    readFileSync(file, 'latin1')
+      .match(/(?<=secret)\d+(?=x)/g)!
+      .map(Number),
+  );
+  expect(stored).toEqual(new Set(versions.values()));
+  expect(index.db.column('PRAGMA integrity_check')).toEqual(['ok']);
 });

@@ -40,12 +40,16 @@ test('small, round and repeated amounts that add up by chance get no notice', ()
   const random = createRandom(2);
   const amounts = [
     () => random(9),
+    () => random(400) / 1_000,
     () => 50 * random(20),
     () => random(10 ** random(5)),
     () => [999, 1_998, 499, 2_997][random(4) - 1],
   ];
   const tables = Array.from({ length: 120 }, (_, at) =>
-    Array.from({ length: 5 + random(200) }, (_, row) => `item ${row},${random(4)},${amounts[at % 4]!()}`),
+    Array.from(
+      { length: 5 + random(200) },
+      (_, row) => `item ${row},${random(4)},${amounts[at % amounts.length]!()}`,
+    ),
   );
   expect(
     tables.filter((rows) => findNotice(`item,shelf,amount\n${rows.join('\n')}`)).length,

@@ -2,7 +2,7 @@
  * The package as people install it: packed from a clean copy, unpacked into an empty folder, and used there.
  * The long tier has npm install it from the last commit as well, with all that it depends on.
  */
-import { execFile, spawn } from 'node:child_process';
+import { execFile, spawn, spawnSync } from 'node:child_process';
 import {
   cpSync,
   globSync,

@@ -1,4 +1,5 @@
 /** Erases removed text from an index file. By default it would stay in the full-text tables and in free pages. */
+import { readSync, writeSync } from 'node:fs';
 import { basename, extname } from 'node:path';
 import type { Database } from './search/database.ts';
 import { toIndexText, tokenizer } from './search/words.ts';
@@ -11,6 +12,10 @@ interface Row {
   readonly heading: string | null;
   readonly text: string;
 }
+
+/** For each type of b-tree page, the size of its header. Every other page begins with a zero byte. */
+const headerBytes: Readonly<Record<number, number>> = { 2: 12, 5: 12, 10: 8, 13: 8 };
+const pagesPerRead = 256;
 
 /** Whether the index overwrites what it deletes. */
 export const isErasing = (db: Database) =>
@@ -40,10 +45,34 @@ export function makeErasing(db: Database): void {
 /** Completes the erasure in an index that {@link isErasing}. It writes little more than the names of the documents. */
 export function eraseRemoved(db: Database): void {
   db.exec("INSERT INTO covers (covers) VALUES ('optimize'); PRAGMA wal_checkpoint(TRUNCATE)");
+  clearUnallocated(db);
 }
 
 /** Erases by writing the whole file again. */
 export function rewriteIndex(db: Database): void {
   for (const table of ['words', 'covers']) db.exec(`INSERT INTO ${table} (${table}) VALUES ('optimize')`);
   db.exec('VACUUM; PRAGMA wal_checkpoint(TRUNCATE)');
+}
+
+/**
+ * When SQLite moves a row to another page, a copy may stay in the page's unallocated region, where `secure_delete` does
+ * not reach it. That region lies between the cell pointers and the cells ("Database File Format", 1.6), and is never read.
+ */
+function clearUnallocated(db: Database): void {
+  const pageBytes = db.count('PRAGMA page_size');
+  const [pages, zeros] = [Buffer.alloc(pagesPerRead * pageBytes), Buffer.alloc(pageBytes)];
+  // The first page has only the schema.
+  for (let position = pageBytes, length = pages.length; length === pages.length; position += length) {
+    length = readSync(db.descriptor, pages, 0, pages.length, position);
+    for (let page = 0; page < length; page += pageBytes) {
+      const header = headerBytes[pages[page]!];
+      if (header === undefined) continue;
+      const from = page + header + 2 * pages.readUInt16BE(page + 3);
+      const count = page + pages.readUInt16BE(page + 5) - from;
+      if (count > 0 && !pages.subarray(from, from + count).equals(zeros.subarray(0, count)))
+        writeSync(db.descriptor, zeros, 0, count, position + from);
+    }
+  }
+  // Cached pages would bring the copies back.
+  db.exec('PRAGMA shrink_memory');
 }

@@ -1,9 +1,11 @@
 /** A SQLite database that prepares each statement once. */
+import { closeSync, openSync } from 'node:fs';
 import { DatabaseSync, type SQLInputValue, type StatementSync } from 'node:sqlite';
 
 export class Database {
   readonly #db: DatabaseSync;
   readonly #statements = new Map<string, StatementSync>();
+  #descriptor: number | undefined;
 
   constructor(file: string, schema: string) {
     this.#db = new DatabaseSync(file);
@@ -52,8 +54,15 @@ export class Database {
     }
   }
 
+  /** A descriptor of the file. It stays open, because closing one releases the process's locks on the file. */
+  get descriptor(): number {
+    this.#descriptor ??= openSync(this.#db.location()!, 'r+');
+    return this.#descriptor;
+  }
+
   close(): void {
     this.#db.close();
+    if (this.#descriptor !== undefined) closeSync(this.#descriptor);
   }
 
   #prepare(sql: string): StatementSync {

@@ -79,7 +79,7 @@ function listAmounts(columns: readonly Column[], rowCount: number): readonly Amo
   const distinct = new Map(numbers.slice(0, limits.columns).map((values) => [values.join(), values]));
   return [...distinct.values()].map((values) => {
     const fits = (unit: number) =>
-      values.every((one) => Math.abs(one / unit - Math.round(one / unit)) < 1e-3);
+      values.every((one) => Math.abs(one - unit * Math.round(one / unit)) <= 1e-12 * Math.abs(one));
     const counts = new Map<number, number>();
     for (const one of values) counts.set(one, (counts.get(one) ?? 0) + 1);
     return { values, counts, unit: [1e3, 100, 10, 1, 0.1, 0.01, 1e-3].find(fits) ?? 1e-4 };
@@ -130,7 +130,7 @@ function fitParts({ values, unit, counts }: Amounts, row: number, open: readonly
     const error = Math.abs(total - sum);
     if (filled < 2 || error > unit * Math.sqrt(filled)) continue;
     // Sums are about one part apart, and round numbers meet more often. The largest part may just repeat `total`.
-    const chance = (2 * error + step * unit) / ((size - largest) / (filled - 1));
+    const chance = (2 * error + Math.max(1, step) * unit) / ((size - largest) / (filled - 1));
     if (chance < (best?.chance ?? 1)) best = { count, chance };
   }
   // A price that recurs is data, even if two others happen to add up to it. A total recurs once if it has a single part.
