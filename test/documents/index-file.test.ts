@@ -87,7 +87,8 @@ test('no text outlives many edits, also where SQLite has moved its row', () => {
   makeErasing(index.db);
   index.db.exec('PRAGMA synchronous = OFF');
   const versions = new Map<number, number>();
-  let state = 1;
+  // With this seed, SQLite leaves a copy of a deleted row.
+  let state = 2;
   const random = (count: number) => {
     state = (state * 48_271) % 2_147_483_647;
     return state % count;
