@@ -150,7 +150,9 @@ async function startOnce(init: NodeInit, hooks: NodeHooks): Promise<StartedNode>
   const store = openSqliteStore({ file: join(init.data, 'node.sqlite'), onDamage: init.onFatal });
   try {
     prepareMemory(store);
-    return await startOn({ store, blobs }, init, hooks);
+    const node = await startOn({ store, blobs }, init, hooks);
+    store.startDueCheck();
+    return node;
   } catch (error) {
     store.close();
     throw error;

@@ -68,6 +68,8 @@ export interface SqliteStore extends Store {
   readonly file: string;
   /** Runs a check of all rows, unless a large file has passed it and only this release has written to it since. */
   checkOnce(name: string, check: () => void): void;
+  /** Begins the check that `onDamage` has put off. Call it after the start, which competes with it for the disk. */
+  startDueCheck(): void;
   /** Returns the size on disk, including the write-ahead log. */
   bytes(): number;
   /** Writes a consistent copy of all committed data to a new file. */
@@ -161,6 +163,9 @@ export function openSqliteStore(init: SqliteStoreInit): SqliteStore {
   const store: SqliteStore = {
     file: init.file,
     commit,
+    startDueCheck() {
+      if (isCheckDue && !passed.has('integrity') && cancelCheck === undefined) reading(startCheck);
+    },
     checkOnce(name, check) {
       if (passed.has(name)) return;
       check();
@@ -214,7 +219,6 @@ export function openSqliteStore(init: SqliteStoreInit): SqliteStore {
   try {
     migrateStore(store, init.file);
     if (init.onDamage !== undefined) writeMark(init.file, 'open', passed);
-    if (isCheckDue) reading(startCheck);
   } catch (error) {
     store.close();
     throw error;
@@ -270,7 +274,7 @@ function openDatabase(init: SqliteStoreInit) {
     createSchema(database, init.file);
     writeOwner(init.file);
     syncFolder(init.file);
-    return { database, passed, isCheckDue: mayDefer && !passed.has('integrity') };
+    return { database, passed, isCheckDue: mayDefer };
   } catch (cause) {
     database?.close();
     throw explainFailure(init.file, cause);

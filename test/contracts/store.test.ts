@@ -184,6 +184,7 @@ describe('SqliteStore', () => {
       for (const spy of [prepare, exec]) onTestFinished(() => spy.mockRestore());
       const reopened = openSqliteStore({ file, onDamage });
       reopened.checkOnce('rows', check);
+      reopened.startDueCheck();
       expect(check).toHaveBeenCalledOnce();
       expect(prepare).not.toHaveBeenCalledWith(expect.stringContaining('quick_check'));
       if (isDamaged) {

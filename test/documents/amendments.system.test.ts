@@ -19,9 +19,9 @@ const current = {
   'norlund.md':
     '# Supply Agreement\n\nContract no. SA-2023-118 with Norlund Packaging.\n\n## 12. Termination\n\nWe must give Norlund 120 days of notice.',
   'cleaning.md': '# Cleaning Contract\n\nNo. 2025/114.\n\n## Hours\n\nSparkle cleans the offices on Mondays.',
-  'leave.md': '# Annual Leave Policy\n\nStaff get 27 days of annual leave a year.',
+  'leave.md': '# Annual Leave Policy\n\nIt applies to all. Staff get 27 days of annual leave a year.',
   'handbook.md':
-    '# Handbook\n\nWelcome.\n\n## Time off\n\nSee the Annual Leave Policy. Ask for days of leave 14 days ahead.\n\n## Sickness\n\nCall your manager.',
+    '# Handbook\n\nWelcome.\n\n## Time off\n\nSee the Annual Leave Policy. Ask for holidays 14 days ahead.\n\n## Sickness\n\nCall your manager.',
   'parking.md': '# Parking\n\nA staff parking permit costs 35 euros.',
   'm7.txt': 'Memo 7, 3 March 2026\nThe bicycle allowance is £150 a year.',
 };
@@ -116,7 +116,7 @@ test('a handbook that names a policy in passing reaches the LLM, but causes no w
     serveModel(office, { can: 'Annual leave', models: [{ name: 'scripted', tools: true, call }] }),
   );
   await until(async () => (await findOwners(asker, 'annual leave')).length > 0);
-  const { text } = composeAnswer(await ask(asker, { query: 'How many days of annual leave do staff get?' }));
+  const { text } = composeAnswer(await ask(asker, { query: 'How many days a year do staff get?' }));
   expect(prompts.at(-1)).toContain('14 days ahead');
   expect(text).toContain('leave.md');
   expect(text).not.toContain('may change');

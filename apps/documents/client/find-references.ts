@@ -116,6 +116,7 @@ function describeSubject(question: string, { heading = '', title, text }: Passag
       .map((word) => word.slice(0, 5)),
   );
   const sentences = text
+    .replaceAll(/^#.*\n/gm, '')
     .split(/(?<=[.!?。])\s+|\n(?=[-*#|\d]|\n)|\n(?=.*\|)/)
     .filter((one) => !one.startsWith('#'));
   const rate = (sentence: string) =>
