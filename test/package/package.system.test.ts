@@ -105,7 +105,11 @@ test('npm chooses the tested network libraries, and one copy of their interface'
   const empty = join(folder, 'resolved');
   mkdirSync(empty);
   writeFileSync(join(empty, 'package.json'), '{}');
-  await run('npm', ['install', '--package-lock-only', '--no-audit', globSync(join(folder, '*.tgz'))[0]!], empty);
+  await run(
+    'npm',
+    ['install', '--package-lock-only', '--no-audit', globSync(join(folder, '*.tgz'))[0]!],
+    empty,
+  );
   function listLibraries(where: string): string[] {
     const { packages } = JSON.parse(readFileSync(join(where, 'package-lock.json'), 'utf8'));
     return Object.entries<{ version: string }>(packages)

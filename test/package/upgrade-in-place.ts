@@ -27,7 +27,10 @@ export async function expectUpgradeInPlace(installed: string): Promise<void> {
   expect(before).toContain('client defineAgent');
   expect(now!.split('\n')).toEqual(expect.arrayContaining(before!.split('\n')));
 
-  await evaluate(source, `await (await import('./scripts/build-command.ts')).buildCommand(${JSON.stringify(place)}, true)`);
+  await evaluate(
+    source,
+    `await (await import('./scripts/build-command.ts')).buildCommand(${JSON.stringify(place)}, true)`,
+  );
   machine.command = join(place, 'cli/ampmesh.js');
   const flags = await ownPortFlags();
   await machine.run('up', ...flags);
