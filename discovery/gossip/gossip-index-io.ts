@@ -111,3 +111,10 @@ export type GossipIndexEffect =
   | SetTimer
   | Persist
   | Ignored;
+
+/** The names of the timers that the index sets itself. */
+export const timers = {
+  repair: 'gossip-index/repair',
+  expiry: 'gossip-index/expiry',
+  antiEntropy: 'gossip-index/anti-entropy',
+} as const;

@@ -18,11 +18,12 @@ import { SequenceMemory } from '../sequence-memory.ts';
 import type { SealedAnnex } from '../vector-annex.ts';
 import { AntiEntropy } from './anti-entropy.ts';
 import { BucketDigests } from './bucket-digests.ts';
-import type {
-  GossipIndexComponents,
-  GossipIndexEffect,
-  GossipIndexInit,
-  GossipIndexInput,
+import {
+  type GossipIndexComponents,
+  type GossipIndexEffect,
+  type GossipIndexInit,
+  type GossipIndexInput,
+  timers,
 } from './gossip-index-io.ts';
 import { type HeldRecord, KnownNodes } from './known-nodes.ts';
 import { beaconTimer, OwnBeacons } from './own-beacons.ts';
@@ -33,12 +34,6 @@ import { RecordVectors } from './record-vectors.ts';
 export const recordBucket = 'discovery/capability';
 export const annexBucket = 'discovery/annex';
 export const sequenceBucket = 'discovery/sequence';
-
-const timers = {
-  repair: 'gossip-index/repair',
-  expiry: 'gossip-index/expiry',
-  antiEntropy: 'gossip-index/anti-entropy',
-} as const;
 
 export class GossipIndex implements Machine<GossipIndexInput, GossipIndexEffect> {
   readonly #components: GossipIndexComponents;
