@@ -2,7 +2,7 @@
 import fc from 'fast-check';
 import { beforeAll, expect, test } from 'vitest';
 import { z } from 'zod';
-import { createAgentKey, defineAgent, defineSkill, type Self, startAgents } from '../../client/index.ts';
+import { createAgentKey, defineAgent, defineSkill, type RunningAgent, startAgents } from '../../client/index.ts';
 import { fromRoot, untilAble, useIntegrationMesh } from '../integrations/integration-mesh.ts';
 import { readFirstSeed } from '../tiers.ts';
 import { installWheel } from './venv.ts';
@@ -12,7 +12,7 @@ const box = z.object({ value: z.unknown() });
 const skillOf = (name: string) =>
   defineSkill({ name, description: 'Repeats its input', input: box, output: box });
 const seed = readFirstSeed(1);
-let self: Self;
+let self: RunningAgent;
 let receivedCount = 0;
 
 beforeAll(async () => {

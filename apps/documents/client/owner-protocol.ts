@@ -166,7 +166,7 @@ export function serveDocuments(agent: Agent, source: DocumentSource): () => void
     const { type, to, from, name = from, id: parent } = message;
     if (type !== 'question' || to !== agent.did || typeof message.content !== 'object') return;
     if (message.content[mark] === undefined) return;
-    const content = await respond(from, name, message.content);
+    const content = await respond(from as Did, name, message.content);
     const ext = { [expressMark]: true, ...(content[mark].isRestricted && { [privateMark]: true }) };
     await sendOrReport(agent, { type: 'answer', to: from, parent, content, ttlMs: replyTtlMs, ext });
   });
@@ -239,7 +239,7 @@ export async function askOwner(
     : { credential: (await readRequesterIdentity(agent))?.credential };
   const value = { [mark]: request, [proofMark]: proof };
   const late = `no reply within ${timeoutMs / 1_000} s`;
-  const isIdempotent = !('kind' in request && isNoteRequest(request.kind));
+  const isIdempotent = !isNoteRequest(request.kind ?? 'search');
   const byMail = (_: unknown, leftMs: number) =>
     askByMail(agent, owner, value, { timeoutMs: leftMs, signal });
   const answer = await agent.calls
