@@ -4,7 +4,7 @@ import { dirname, join, resolve } from 'node:path';
 import { parse } from 'yaml';
 import * as z from 'zod';
 import { AmpError } from '../protocol/errors.ts';
-import { readFinalAnswer } from '../protocol/selection/index.ts';
+import { hasAnswer, holdsText, readFinalAnswer } from '../protocol/selection/index.ts';
 import { decodeSavedText } from '../protocol/text/index.ts';
 import { meanOf } from './statistics.ts';
 
@@ -109,38 +109,29 @@ export function parseCases(
 /** The result of each of the case's checks. */
 export function checkAnswer({ expect, avoid, answers }: EvalCase, text: string): readonly boolean[] {
   return [
-    ...expect.map((words) => holds(text, words)),
-    ...avoid.map((words) => !holds(text, words)),
-    ...(answers.length === 0 ? [] : [answers.some((words) => holds(text, words))]),
+    ...expect.map((words) => holdsText(text, words)),
+    ...avoid.map((words) => !holdsText(text, words)),
+    ...(answers.length === 0 ? [] : [answers.some((words) => holdsText(text, words))]),
   ];
 }
 
+/** An answer that the reply marks as such, or gives as JSON, counts wherever it is. */
 export function isRight(one: EvalCase, text: string): boolean {
+  const kind = readFinalAnswer({ text: '' }, text)?.kind;
+  if (one.answers.length > 0 && (kind === 'marked' || kind === 'data')) return scoreReply(one, text) === 1;
   return (
     checkAnswer(one, text.slice(0, scoredChars)).every(Boolean) &&
-    !one.avoid.some((words) => holds(text, words))
+    !one.avoid.some((words) => holdsText(text, words))
   );
 }
 
 /** `answers` must be in the final answer, because the reasoning may name several. `expect` and `avoid` apply to all of the reply. */
 export function scoreReply(one: EvalCase, reply: string): number {
   const question = { text: one.ask, options: one.options };
-  const final = readFinalAnswer(question, reply);
-  const isAnswer = (answer: string) => {
-    const wanted = final?.isOption ? readFinalAnswer(question, answer)?.value : undefined;
-    if (wanted !== undefined || one.options !== undefined)
-      return wanted === final?.value && wanted !== undefined;
-    return checkAnswer({ ...one, expect: [], avoid: [], answers: [answer] }, final?.text ?? '')[0];
-  };
+  const isAnswer = (answer: string) => hasAnswer(question, reply, answer);
   const checks = [
     ...checkAnswer({ ...one, answers: [] }, reply),
     ...(one.answers.length > 0 ? [one.answers.some(isAnswer)] : []),
   ];
   return meanOf(checks.map(Number));
-}
-
-/** As whole words, in any case: "142" does not hold "42". */
-function holds(text: string, words: string): boolean {
-  const escaped = words.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&');
-  return new RegExp(`(?<![\\p{Script=Latin}\\d])${escaped}(?![\\p{Script=Latin}\\d])`, 'iu').test(text);
 }

@@ -50,6 +50,7 @@ interface AskFlags {
   readonly options?: readonly string[];
   readonly byzantine?: boolean;
   readonly each?: ItemKind;
+  readonly columns?: readonly string[];
   readonly json?: boolean;
 }
 
@@ -121,6 +122,11 @@ Exit codes: 0 complete; 1 something is missing or could not be read, or an agent
         'run the request once for each attached file, or for each section or line of those files',
       ).choices(itemKinds),
     )
+    .option(
+      '--columns <names>',
+      'in a vote on each row of a table, the only columns that the LLMs read, separated by commas',
+      splitLabels,
+    )
     .option('--budget <limits>', 'one or more limits on LLM use, such as tokens=200000,cost=0.50,calls=40')
     .option('--fresh', 'ignore cached answers')
     .option(
@@ -143,6 +149,11 @@ Exit codes: 0 complete; 1 something is missing or could not be read, or an agent
 async function runCommand(said: string | undefined, flags: AskFlags): Promise<void> {
   const vote = flags.vote === undefined ? flags.options && 'auto' : parseVote(flags.vote);
   const isLabelling = vote !== undefined && flags.each !== undefined && flags.continue !== true;
+  if (flags.columns !== undefined && (!isLabelling || flags.detach === true))
+    throw new AmpError(
+      'AMP-1502',
+      '--columns needs --each line and --vote or --options, and cannot be used with --detach.',
+    );
   const seconds =
     readSpanMs('--timeout', flags.timeout ?? (flags.detach === true ? '1d' : isLabelling ? '20d' : '1h'))! /
     1_000;
@@ -227,7 +238,11 @@ async function runCommand(said: string | undefined, flags: AskFlags): Promise<vo
     };
     if (isLabelling) {
       const { runLabels } = await import('../labels/run-labels.ts');
-      process.exitCode = await runLabels({ ...init, isFresh: flags.fresh === true });
+      process.exitCode = await runLabels({
+        ...init,
+        itemColumns: flags.columns,
+        isFresh: flags.fresh === true,
+      });
       return;
     }
     const outcome = await runAsk(init);

@@ -1,6 +1,6 @@
 /** Runs every case through every strategy, and compares each strategy with the first, paired by question. */
 
-import { type EvalCase, isRight } from '../../analysis/cases.ts';
+import { type EvalCase, isRight, scoreReply } from '../../analysis/cases.ts';
 import { comparePairs, wilsonInterval } from '../../analysis/intervals.ts';
 import { drawPlot } from '../../analysis/plot.ts';
 import { meanOf, quantileOf } from '../../analysis/statistics.ts';
@@ -55,8 +55,16 @@ export async function runEval({
             'AMP-1502',
             `The recording lacks a call for "${one.ask}" (${strategy}). Add it with --record.`,
           );
+        // A vote delivers its winning reply as it is, with the final answer last.
+        const isVotedRight = strategy.startsWith('vote') && scoreReply(one, text) === 1;
         answers.push({
-          ...{ strategy, question: one.ask, answer: text, end, isRight: text !== '' && isRight(one, text) },
+          ...{
+            strategy,
+            question: one.ask,
+            answer: text,
+            end,
+            isRight: text !== '' && (isVotedRight || isRight(one, text)),
+          },
           calls: used.calls - before.calls,
           tokens: used.tokens - before.tokens,
           latencyMs: Date.now() - before.atMs + used.replayedMs - before.replayedMs,

@@ -89,7 +89,14 @@ export async function tryAgents(
       return {
         did,
         name,
-        ...(reply ? { score: scoreReply(one, readableText(reply.content)) } : { score: undefined, problem }),
+        ...(reply
+          ? {
+              score: scoreReply(
+                one,
+                typeof reply.content === 'string' ? reply.content : readableText(reply.content),
+              ),
+            }
+          : { score: undefined, problem }),
       };
     });
     await record(

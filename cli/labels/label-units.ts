@@ -4,6 +4,8 @@ import { addSpending, errorTextOf, findRemainder } from '../../apps/jobs/job/ind
 import { type Agent, type AskInit, ask, composeAnswer, type Spending } from '../../client/index.ts';
 import { type LabelledItem, resultsFile } from '../../protocol/job/labels.ts';
 import type { Unit } from './list-units.ts';
+import type { ProgressFile } from './progress-file.ts';
+import { watchReplies } from './watch-replies.ts';
 
 export interface LabelRun {
   /** Connects a requester. Each job gets its own, so that none depends on a node that has gone. */
@@ -11,11 +13,15 @@ export interface LabelRun {
   readonly request: Omit<AskInit, 'files' | 'budget' | 'signal'>;
   readonly budget: Spending | undefined;
   readonly signal: AbortSignal;
+  /** Keeps each reply as it arrives, so that a later job does not ask for it again. */
+  readonly replies?: Pick<ProgressFile, 'listReplies' | 'saveReply'>;
+  /** Receives a unit whose items have a `problem`. A later job may still finish it. */
+  readonly onFlawed?: (unit: Unit, items: readonly LabelledItem[]) => void;
   readonly onDone: (results: ReadonlyMap<Unit, readonly LabelledItem[]>) => void;
   readonly onProblem: (problem: string) => void;
 }
 
-/** An interruption loses the work of the running jobs, and every job costs a round of bids. */
+/** Every job costs a round of bids, and its voters recount all of its items after each reply. */
 const batchSize = 40;
 /** While one job waits for its last voter, the other voters work on the next jobs. */
 const jobsAtOnce = 3;
@@ -35,20 +41,25 @@ export async function labelUnits(units: readonly Unit[], run: LabelRun): Promise
       const left = budget && findRemainder(budget, spent);
       if (Object.values(left ?? {}).includes(0)) return run.onProblem('The budget is spent.');
       const batch = open.splice(0, batchSize);
+      const decided = new Map<Unit, LabelledItem[]>();
       const job = await runBatch(
         batch.map(({ unit }) => unit),
         run,
-        left,
+        { budget: left, decided },
       ).catch((error: unknown) => {
         if (!signal.aborted) run.onProblem(errorTextOf(error));
-        return { results: new Map<Unit, LabelledItem[]>(), spent: {}, hasNoVoter: false };
+        return { flawed: new Map<Unit, LabelledItem[]>(), spent: {}, hasNoVoter: false };
       });
       spent = addSpending(spent, job.spent);
-      if (job.results.size > 0) run.onDone(job.results);
-      const missed = batch.filter(({ unit }) => !job.results.has(unit));
+      if (decided.size > 0) run.onDone(decided);
+      for (const [unit, items] of job.flawed) run.onFlawed?.(unit, items);
+      // Voters that stayed have all tried a flawed unit. If they gave up, it must not stop them again before the others.
+      const missed = batch
+        .filter(({ unit }) => !decided.has(unit) && (job.hasNoVoter || !job.flawed.has(unit)))
+        .sort((a, b) => Number(job.flawed.has(a.unit)) - Number(job.flawed.has(b.unit)));
       open.push(...missed.filter((one) => ++one.attempts < attemptsMax));
       // Voters that gave up have retried their LLMs already.
-      failures = job.results.size > 0 ? 0 : job.hasNoVoter ? failuresMax : failures + 1;
+      failures = missed.length < batch.length ? 0 : job.hasNoVoter ? failuresMax : failures + 1;
       if (failures > 0 && failures < failuresMax && !signal.aborted)
         await new Promise((resolve) => setTimeout(resolve, pauseMs));
     }
@@ -59,7 +70,12 @@ export async function labelUnits(units: readonly Unit[], run: LabelRun): Promise
   return spent;
 }
 
-async function runBatch(units: readonly Unit[], run: LabelRun, budget: Spending | undefined) {
+/** Adds each finished unit to `decided`, which therefore has them also if the job fails. */
+async function runBatch(
+  units: readonly Unit[],
+  run: LabelRun,
+  { budget, decided }: { readonly budget: Spending | undefined; readonly decided: Map<Unit, LabelledItem[]> },
+) {
   const agent = await run.connect();
   try {
     const lines = units.flatMap((unit) => ('text' in unit ? unit.text.replaceAll(/\s*[\r\n]\s*/g, ' ') : []));
@@ -68,7 +84,13 @@ async function runBatch(units: readonly Unit[], run: LabelRun, budget: Spending 
         ? [agent.blobs.put('items.txt', 'text/plain', new TextEncoder().encode(lines.join('\n')))]
         : units.flatMap((unit) => ('file' in unit ? upload(agent, unit.file) : [])),
     );
-    const result = await ask(agent, { ...run.request, files, signal: run.signal, ...(budget && { budget }) });
+    const result = await ask(agent, {
+      ...run.request,
+      ...watchReplies(units, run.replies, decided),
+      files,
+      signal: run.signal,
+      ...(budget && { budget }),
+    });
     const answer = result.contributions.findLast(({ attachments }) =>
       attachments.some(({ name }) => name === resultsFile),
     );
@@ -81,7 +103,7 @@ async function runBatch(units: readonly Unit[], run: LabelRun, budget: Spending 
       .flatMap((line) => (line === '' ? [] : JSON.parse(line)));
     if (rows.some(({ votes }) => votes === undefined))
       throw new Error('The leading agent runs an earlier release, which cannot vote on items.');
-    const results = new Map<Unit, LabelledItem[]>();
+    const flawed = new Map<Unit, LabelledItem[]>();
     for (const [at, unit] of units.entries()) {
       const own =
         'text' in unit
@@ -89,21 +111,22 @@ async function runBatch(units: readonly Unit[], run: LabelRun, budget: Spending 
               .filter(({ item }) => item === `items.txt, line ${at + 1}`)
               .map((row) => ({ ...row, item: unit.place, text: unit.text }))
           : rows.filter(({ file }) => file === at);
-      if (own.length > 0 && own.every(({ result: label }) => label !== null)) results.set(unit, own);
+      if (own.some(({ problem }) => problem !== undefined)) flawed.set(unit, own);
+      else if (own.length > 0 && own.every(({ result: label }) => label !== null)) decided.set(unit, own);
     }
     const problems = [
       // The lead's list of missing items names the lines of this batch, not those of the user's file.
       ...(rows.length === 0
         ? composeAnswer(result).open
         : (result.view.team?.outcome?.missing ?? []).map(
-            ({ reason }) => `Some items got no label: ${reason}`,
+            ({ reason }) => `Some items have a problem: ${reason}`,
           )),
       ...(result.view.team?.outcome?.notes ?? []),
     ];
     if (!run.signal.aborted) for (const problem of problems) run.onProblem(problem);
     const { team, gaveUps } = result.view;
     const hasNoVoter = team?.bids.every((bid) => gaveUps.some((one) => one.agent === bid.agent)) === true;
-    return { results, spent: addSpending({}, result.spent ?? {}), hasNoVoter };
+    return { flawed, spent: addSpending({}, result.spent ?? {}), hasNoVoter };
   } finally {
     agent.close();
   }

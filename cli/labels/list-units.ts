@@ -8,7 +8,7 @@ import {
 } from '../../apps/documents/files/attachments.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { ItemKind } from '../../protocol/job/messages.ts';
-import { isTableName, readRows } from './read-rows.ts';
+import { isTableName, readItemRows } from './read-rows.ts';
 
 /** The name and the value of each column of a table's row. */
 type Cells = ReadonlyMap<string, string>;
@@ -19,31 +19,37 @@ export type Unit = { readonly place: string; readonly digest: string } & (
   | { readonly file: AttachedFile }
 );
 
+interface UnitsInit {
+  readonly kind: ItemKind;
+  /** The columns of a table that the LLMs read. @default all */
+  readonly columns?: readonly string[] | undefined;
+  readonly note: (line: string) => void;
+}
+
 export const unitsMax = 20_000;
 /** 20,000 lines of 5 KB. */
 const fileBytesMax = 100 * 2 ** 20;
 
 /** @throws AmpError AMP-1502 for a file that cannot be read, and for too many or no items */
-export async function listUnits(
-  paths: readonly string[],
-  kind: ItemKind,
-  note: (line: string) => void,
-): Promise<readonly Unit[]> {
+export async function listUnits(paths: readonly string[], init: UnitsInit): Promise<readonly Unit[]> {
   const units: Unit[] = [];
+  function add(unit: Unit): void {
+    if (units.push(unit) > unitsMax) throw tooMany();
+  }
   for (const file of checkAttachments(paths, unitsMax)) {
     if (file.bytes > fileBytesMax)
       throw new AmpError('AMP-1502', `${file.path} is larger than ${fileBytesMax / 2 ** 20} MiB. Split it.`);
     const bytes = readFileSync(file.path);
-    if (kind !== 'line') units.push({ place: file.name, digest: hash('sha256', bytes), file });
-    else
-      for (const [place, text, cells] of await listLines(file, bytes, note))
-        if (text.trim() !== '')
-          units.push({ place: `${file.name}, ${place}`, digest: hash('sha256', text), text, cells });
-    if (units.length > unitsMax)
+    if (init.columns !== undefined && (init.kind !== 'line' || !isTable(file.name, bytes)))
       throw new AmpError(
         'AMP-1502',
-        `One run labels at most ${unitsMax.toLocaleString('en')} items. Split the input.`,
+        `--columns needs --each line and a table, which ${file.name} is not read as.`,
       );
+    if (init.kind !== 'line') add({ place: file.name, digest: hash('sha256', bytes), file });
+    else
+      for await (const [place, text, cells] of listLines(file, bytes, init))
+        if (text.trim() !== '')
+          add({ place: `${file.name}, ${place}`, digest: hash('sha256', text), text, cells });
   }
   if (units.length === 0) throw new AmpError('AMP-1502', 'The attached files have no items.');
   return units;
@@ -52,20 +58,55 @@ export async function listUnits(
 /** Excel's format "Unicode Text": a `.txt` file in UTF-16, with tabs between its cells. */
 const isUnicodeText = (bytes: Buffer) => /^\ufeff[^\t\r\n]+\t/.test(bytes.toString('utf16le', 0, 1_000));
 
-async function listLines(
+const isTable = (name: string, bytes: Buffer) => isTableName(name) || isUnicodeText(bytes);
+const tooMany = () =>
+  new AmpError('AMP-1502', `One run labels at most ${unitsMax.toLocaleString('en')} items. Split the input.`);
+
+/** Counts lines in the bytes, because a parsed file takes many times its size. Titles and totals may add some. */
+function hasTooManyLines(name: string, bytes: Buffer): boolean {
+  if (!/^[^.]*$|\.(?:txt|log|md|jsonl|ndjson|csv|tsv)$/i.test(name)) return false;
+  const [quote, hasQuotes] = [0x22, isTable(name, bytes)];
+  const step = bytes[0] === 0xff && bytes[1] === 0xfe ? 2 : 1;
+  let [count, isQuoted, isFilled] = [0, false, false];
+  for (let at = 0; at + step <= bytes.length && count <= 2 * unitsMax; at += step) {
+    const code = step === 1 ? bytes[at]! : bytes.readUInt16LE(at);
+    if (code === quote && hasQuotes) isQuoted = !isQuoted;
+    else if ((code === 0x0a || code === 0x0d) && !isQuoted)
+      [count, isFilled] = [count + Number(isFilled), false];
+    // Spreadsheets save empty rows as commas or semicolons.
+    else isFilled ||= code > 0x20 && code !== 0x2c && code !== 0x3b;
+  }
+  return count > 2 * unitsMax;
+}
+
+async function* listLines(
   { path, name }: AttachedFile,
   bytes: Buffer,
-  note: (line: string) => void,
-): Promise<(readonly [place: string, text: string, cells?: Cells | undefined])[]> {
-  if (isTableName(name) || isUnicodeText(bytes)) {
-    const [columns = [], ...rows] = readRows(path, bytes);
+  { columns: wanted, note }: UnitsInit,
+): AsyncGenerator<readonly [place: string, text: string, cells?: Cells | undefined]> {
+  if (hasTooManyLines(name, bytes)) throw tooMany();
+  if (isTable(name, bytes)) {
+    const { columns, headerAt, rows, totals } = readItemRows(path, bytes);
+    const findColumn = (given: string) => {
+      const at = columns.findIndex((column) => column.trim().toLowerCase() === given.toLowerCase());
+      if (at >= 0) return at;
+      throw new AmpError(
+        'AMP-1502',
+        `${name} has no column "${given}". It has ${columns.join(', ').slice(0, 500)}.`,
+      );
+    };
+    const chosen = wanted?.map(findColumn);
     note(
-      `Each row of ${name} is one item. Its first row names the columns: ${columns.join(', ').slice(0, 200)}`,
+      `Each row of ${name} is one item. ${headerAt === 0 ? 'Its first row' : `Row ${headerAt + 1}`} names the columns: ${columns.join(', ').slice(0, 200)}`,
     );
+    if (totals.length > 0)
+      note(`These rows of ${name} are totals, and no items: ${totals.join(', ').slice(0, 200)}`);
     const describe = (row: readonly string[]) =>
-      columns.length === 1
-        ? row[0]!
-        : row.flatMap((cell, at) => (cell === '' ? [] : `${columns[at] ?? ''}: ${cell}`)).join('; ');
+      (chosen ?? columns).length === 1
+        ? (row[chosen?.[0] ?? 0] ?? '')
+        : (chosen ?? [...row.keys()])
+            .flatMap((at) => (row[at] ? `${columns[at] ?? ''}: ${row[at]}` : []))
+            .join('; ');
     const cellsOf = (row: readonly string[]) =>
       columns.length === 1
         ? undefined
@@ -75,7 +116,16 @@ async function listLines(
               row[at] ?? '',
             ]),
           );
-    return rows.map((row, at) => [`row ${at + 2}`, describe(row), cellsOf(row)] as const);
+    const empty = rows.filter(({ cells }) => describe(cells).trim() === '' && cells.join('').trim() !== '');
+    if (empty.length > 0)
+      note(
+        `These rows of ${name} are empty in the chosen columns, and no items: ${empty
+          .map(({ number }) => number)
+          .join(', ')
+          .slice(0, 200)}`,
+      );
+    for (const { number, cells } of rows) yield [`row ${number}`, describe(cells), cellsOf(cells)];
+    return;
   }
   const { readAttachment } = await import('../../apps/llm/agent/index.ts');
   const { attachmentReader } = await import('../../apps/documents/host/attachment-reader.ts');
@@ -92,7 +142,11 @@ async function listLines(
   const problem = unread.find(({ isMinor }) => !isMinor);
   if (block === undefined || problem !== undefined)
     throw new AmpError('AMP-1502', `${path} cannot be read whole: it ${problem?.reason ?? 'has no text'}.`);
-  return block.text.split(/\r\n?|\n/).map((text, at) => [`line ${at + 1}`, text] as const);
+  let number = 0;
+  for (const [, text = ''] of block.text.matchAll(/([^\r\n]*)(?:\r\n?|\n|$)/g)) {
+    number += 1;
+    if (text !== '') yield [`line ${number}`, text];
+  }
 }
 
 /** Appends the columns of the attached tables to the rows of `labels.csv`, so that a person can join the two. */

@@ -1,11 +1,41 @@
 /** Reads a table of items or labels as text cells, however a spreadsheet has saved it. */
-import { readRecords, tableBytesMax } from '../../apps/documents/files/table/table.ts';
+import {
+  layOutTable,
+  type Records,
+  readRecords,
+  tableBytesMax,
+} from '../../apps/documents/files/table/table.ts';
 import { AmpError } from '../../protocol/errors.ts';
 
 export const isTableName = (name: string) => /\.(?:csv|tsv|xlsx|xls|ods)$/i.test(name);
 
 /** @throws AmpError AMP-1502 if the file is not one table, or if rows could be misread */
-export function readRows(path: string, bytes: Uint8Array): readonly (readonly string[])[] {
+export function readRows(path: string, bytes: Uint8Array): Records['records'] {
+  return joinSingleColumn(readOneTable(path, bytes));
+}
+
+/** The rows below the header, without totals. `number` counts from 1, as a spreadsheet does. @throws as `readRows` */
+export function readItemRows(path: string, bytes: Uint8Array) {
+  const table = readOneTable(path, bytes);
+  const layout = table && table.records.length > 0 ? layOutTable(table) : undefined;
+  const { start = 0, first = 0, header } = layout?.frame ?? {};
+  // In a single column with commas, the name above looks like a title too. But its rows differ in width, and a
+  // space follows their commas.
+  const isTitled =
+    start > 0 &&
+    first > start &&
+    header?.some((name) => name.startsWith(' ')) === false &&
+    table!.records.slice(start).every((row) => row.length === header.length || row.join('').trim() === '');
+  const [records, headerAt] = isTitled ? [table!.records, start] : [joinSingleColumn(table), 0];
+  const columns = records[headerAt] ?? [];
+  const totals = new Set(columns.length > 1 ? layout?.totals.numbers : []);
+  const rows = records
+    .map((cells, at) => ({ cells, number: at + 1 }))
+    .filter(({ number }) => number > headerAt + 1 && !totals.has(number));
+  return { columns, headerAt, rows, totals: [...totals] };
+}
+
+function readOneTable(path: string, bytes: Uint8Array): Records | undefined {
   const fail = (problem: string): never => {
     throw new AmpError('AMP-1502', `${path} ${problem}`, { file: path });
   };
@@ -13,10 +43,15 @@ export function readRows(path: string, bytes: Uint8Array): readonly (readonly st
   const found = readRecords({ bytes });
   if ('refused' in found) return fail(`${found.refused}.`);
   const [table, ...others] = found.filter(({ records }) => records.length > 0);
-  if (table === undefined) return [];
+  if (table === undefined) return undefined;
   if (others.length > 0) fail('has several sheets. Save the one that you mean as a file of its own.');
-  const { records, warnings = [], delimiter } = table;
+  const { warnings = [] } = table;
   if (warnings.length > 0) fail(`cannot be read reliably. ${warnings.join(' ')}`);
-  // In a single column, a delimiter is part of the text.
-  return records[0]!.length === 1 ? records.map((row) => [row.join(delimiter ?? ' ')]) : records;
+  return table;
+}
+
+/** In a single column, a delimiter is part of the text. */
+function joinSingleColumn(table: Records | undefined): Records['records'] {
+  const { records = [], delimiter = ' ' } = table ?? {};
+  return records[0]?.length === 1 ? records.map((row) => [row.join(delimiter)]) : records;
 }

@@ -20,10 +20,10 @@ import { withFolderLock } from '../ask/lock-folder.ts';
 import { exitCodes } from '../exit.ts';
 import type { AskCommandInit } from '../run-ask.ts';
 import { json, note, print, table } from '../screen.ts';
-import { findCheckedLabels } from './checked-labels.ts';
 import { labelUnits } from './label-units.ts';
 import { appendInputColumns, listUnits, type Unit } from './list-units.ts';
 import { openProgressFile } from './progress-file.ts';
+import { type Edits, readEdits } from './read-edits.ts';
 
 /** The summary lists this many of the most frequent labels. */
 const labelsShown = 12;
@@ -32,18 +32,23 @@ const sureMin = 0.8;
 
 /** Resolves with the exit code. */
 export async function runLabels(
-  init: AskCommandInit & { readonly signal: AbortSignal; readonly isFresh: boolean },
+  init: AskCommandInit & {
+    readonly signal: AbortSignal;
+    readonly isFresh: boolean;
+    readonly itemColumns?: readonly string[] | undefined;
+  },
 ): Promise<number> {
   const { intent, out, team = {}, agents, needs, budget } = init;
   const { vote, options, each } = team;
   const tell = init.write === undefined ? () => undefined : note;
-  const units = await listUnits(init.attach, each!, tell);
+  const units = await listUnits(init.attach, { kind: each!, columns: init.itemColumns, note: tell });
   const run = hash('sha256', JSON.stringify([intent, vote, options, each, agents]));
   const progress = openProgressFile(out, run, init.isFresh);
   const resumedCount = units.filter(progress.find).length;
   if (resumedCount > 0)
     tell(`Continuing: ${resumedCount} of ${units.length} are done already. --fresh starts again.`);
-  const checked = init.isFresh ? undefined : findCheckedLabels(out, { text: intent, options }, units);
+  const edits = init.isFresh ? undefined : readEdits(out, { text: intent, options });
+  const checked = edits?.findChecked(units);
   if (checked?.size) tell(`Keeping ${countOf(checked.size, 'label')} that you have corrected or checked.`);
   const findDone = (unit: Unit) => checked?.get(unit) ?? progress.find(unit);
   const open = units.filter((unit) => findDone(unit) === undefined);
@@ -57,7 +62,10 @@ export async function runLabels(
   forgetLastAsked();
   const timeout = AbortSignal.timeout(Math.min(2 ** 31 - 1, init.deadlineMs));
   const problems = new Set<string>();
+  const flawed = new Map<Unit, readonly LabelledItem[]>();
   const spent = await labelUnits(open, {
+    replies: progress,
+    onFlawed: (unit, items) => void flawed.set(unit, items),
     ...{ connect, budget, signal: AbortSignal.any([init.signal, timeout]) },
     request: {
       query: intent,
@@ -79,10 +87,13 @@ export async function runLabels(
     },
   });
   const unlabelled = { file: 0, result: null, confidence: null, isTied: false, votes: [], missing: [] };
-  const items = units.flatMap(
-    (unit): readonly LabelledItem[] =>
-      findDone(unit) ?? [{ ...unlabelled, item: unit.place, text: 'text' in unit ? unit.text : '' }],
-  );
+  const items = units
+    .flatMap(
+      (unit): readonly LabelledItem[] =>
+        findDone(unit) ??
+        flawed.get(unit) ?? [{ ...unlabelled, item: unit.place, text: 'text' in unit ? unit.text : '' }],
+    )
+    .map((item) => edits?.correct(item) ?? item);
   const counts = summarise(items);
   const isComplete = doneCount === units.length;
   const summary = {
@@ -93,11 +104,13 @@ export async function runLabels(
     problems: [...problems],
   };
   const files =
-    doneCount === 0 ? [] : await withFolderLock(out, () => writeResults(init, units, items, summary));
+    counts.labelledCount === 0
+      ? []
+      : await withFolderLock(out, () => writeResults(init, { units, items, edits }, summary));
   if (isComplete) progress.remove();
   if (init.write === undefined) print(json({ ...summary, files }));
   else {
-    if (doneCount > 0)
+    if (files.length > 0)
       print(
         table(
           ['label', 'items'],
@@ -107,8 +120,11 @@ export async function runLabels(
         ),
       );
     note(
-      `${counts.labelledCount} of ${countOf(items.length, 'item')} are labelled.${isComplete ? '' : ' Run the same command again to label the rest.'}`,
-      ...(doneCount === 0 ? [] : describeDoubt(counts, files[0]!)),
+      `${counts.labelledCount} of ${countOf(items.length, 'item')} are labelled.${counts.labelledCount === items.length ? '' : ' Run the same command again to label the rest.'}`,
+      ...(counts.problemCount > 0 && files.length > 0
+        ? [`The column "problem" says what went wrong with ${countOf(counts.problemCount, 'item')}.`]
+        : []),
+      ...(files.length === 0 ? [] : describeDoubt(counts, files[0]!)),
       ...(describeAmounts(spent) === '' ? [] : [`Spent: ${describeAmounts(spent)}.`]),
       ...files.map((file) => `  ${file}`),
     );
@@ -133,6 +149,7 @@ function summarise(items: readonly LabelledItem[]) {
     labels: Object.fromEntries(byLabel.map(([label, own]) => [label, own.length])),
     dissentCount: count(({ votes }) => votes.length > 1),
     singleVoterCount: count(({ votes }) => votes.flatMap(({ by }) => by).length === 1),
+    problemCount: items.filter(({ problem }) => problem !== undefined).length,
     tiedCount: count(({ isTied }) => isTied),
     missingVoterCount: count(({ missing }) => missing.length > 0),
     /** `null` if there is too little evidence for a confidence. */
@@ -166,8 +183,11 @@ function describeDoubt(counts: ReturnType<typeof summarise>, csv: string): reado
 /** Moves the previous result away first, because a person may have edited it. */
 async function writeResults(
   { out, intent, team, write }: AskCommandInit,
-  units: readonly Unit[],
-  items: readonly LabelledItem[],
+  {
+    units,
+    items,
+    edits,
+  }: { units: readonly Unit[]; items: readonly LabelledItem[]; edits: Edits | undefined },
   summary: object,
 ) {
   const earlier = await keepEarlier(out);
@@ -178,11 +198,9 @@ async function writeResults(
     string,
     string,
   ];
+  const rows = appendInputColumns(listLabelRows(items, { text: intent, options: team?.options }), units);
   const contents = [
-    [
-      csv,
-      writeLabels(appendInputColumns(listLabelRows(items, { text: intent, options: team?.options }), units)),
-    ],
+    [csv, writeLabels(edits?.appendColumns(rows) ?? rows)],
     [lines, items.map(({ file: _, ...item }) => `${JSON.stringify(item)}\n`).join('')],
     [job, `${JSON.stringify({ job: makeId(), ...summary, written: [csv, lines] }, null, 2)}\n`],
   ] as const;

@@ -2,7 +2,9 @@
 import {
   type EvidenceSource,
   isProof,
+  isSameTask,
   type JudgedQuestion,
+  judgedMin,
   type Quality,
 } from '../../protocol/selection/index.ts';
 import { cosine, lengthOf } from '../vector-index.ts';
@@ -21,6 +23,12 @@ import type { TeamRecord } from './team-record.ts';
 /** An agent as it is now. `id` is its DID, or what {@link modelId} returns. */
 export interface Assessed extends Edition {
   readonly id: string;
+}
+
+/** The task of a request, and the number of its labels if it has any. */
+export interface AssessedTask {
+  readonly task?: string | undefined;
+  readonly labelCount?: number | undefined;
 }
 
 /** What an agent is good at, for people. */
@@ -58,8 +66,15 @@ export type ReputationRule = (
 
 /** A vote's weights are log odds, which need an estimate strictly between 0 and 1. */
 const estimateMin = 0.001;
-/** An agent's newest grades give its share of right answers to within 3 %. Older ones would only cost time. */
-const gradesMax = 1_000;
+/**
+ * An agent's newest grades in a task give its share of right answers to within 3 %. Older ones would only cost time.
+ * Known answers have a limit of their own, so that daily ratings do not displace them.
+ */
+const gradesMax = { ofTask: 1_000, all: 4_000 } as const;
+/** A task's share of right answers starts from the agent's share in other tasks, with at most this weight. */
+const taskPrior = 10;
+/** A request without a task gets no confidence unless a judged one is at least this similar. */
+const familiarMin = 0.2;
 /** The newest judged questions from which a vote is planned. */
 const judgedMax = 500;
 const curvePoints = 20;
@@ -72,6 +87,8 @@ export const modelId = (name: string): string => `model:${name}`;
 export class GradeBook {
   /** Oldest first. */
   readonly #grades = new Map<string, Grade[]>();
+  /** The number of grades by agent, task and whether they are known answers. */
+  readonly #counts = new Map<string, number>();
   readonly #weights: EvidenceWeights | undefined;
   readonly #rule: ReputationRule | undefined;
 
@@ -81,21 +98,28 @@ export class GradeBook {
   }
 
   add(job: GradedJob, record: Pick<TeamRecord, 'members' | 'score' | 'source'>): void {
-    for (const { agent, model, score, answer, edition, version } of record.members) {
+    for (const { agent, model, score, answer, label, edition, version } of record.members) {
       const id = model === undefined ? agent : modelId(model);
       const grades = this.#grades.get(id) ?? [];
       this.#grades.set(id, grades);
-      if (grades.length === gradesMax && job.at < grades[0]!.job.at) continue;
       // Before release 0.5.0, the members shared the team's score.
       const grade = {
         job,
         score: record.source === undefined ? record.score : score,
         answer,
+        label,
         edition,
         version,
       };
       grades.splice(countUntil(grades, job.at), 0, grade);
-      if (grades.length > gradesMax) grades.shift();
+      const isFull = this.#count(id, job, 1) > gradesMax.ofTask;
+      if (!isFull && grades.length <= gradesMax.all) continue;
+      const oldest = grades.findIndex(({ job: other }) =>
+        isFull
+          ? other.task === job.task && isKnown(other) === isKnown(job)
+          : !isKnown(other) && other !== job,
+      );
+      this.#count(id, grades.splice(Math.max(0, oldest), 1)[0]!.job, -1);
     }
   }
 
@@ -103,9 +127,18 @@ export class GradeBook {
     for (const { agent, model } of members) {
       const id = model === undefined ? agent : modelId(model);
       const left = this.#grades.get(id)?.filter((grade) => grade.job !== job) ?? [];
+      this.#count(id, job, left.length - (this.#grades.get(id)?.length ?? 0));
       if (left.length === 0) this.#grades.delete(id);
       else this.#grades.set(id, left);
     }
+  }
+
+  #count(id: string, job: GradedJob, change: number): number {
+    const key = `${id} ${job.task} ${isKnown(job)}`;
+    const count = (this.#counts.get(key) ?? 0) + change;
+    if (count > 0) this.#counts.set(key, count);
+    else this.#counts.delete(key);
+    return count;
   }
 
   has(id: string): boolean {
@@ -121,14 +154,30 @@ export class GradeBook {
     return [...this.#grades.keys()];
   }
 
-  /** Each agent's quality on requests near `topic`, and the judged questions that any of them answered. */
-  assess(agents: readonly Assessed[], topic: Int8Array | undefined, nowMs: number) {
+  /** Each agent's quality in a task, on requests near `topic`, and the judged questions that any of them answered. */
+  assess(
+    agents: readonly Assessed[],
+    topic: Int8Array | undefined,
+    nowMs: number,
+    { task, labelCount }: AssessedTask = {},
+  ) {
     const nearnessOf = topic && measureNearness(topic);
     const weighed = agents.map((agent) => this.#weigh(agent, nowMs));
-    const qualities: readonly Quality[] = weighed.map((own) => this.#estimate(own, nowMs, nearnessOf));
+    const isOwn = ({ grade }: Weighed) => isSameTask(grade.job.task, task);
+    const qualities: readonly Quality[] = weighed.map((all) =>
+      this.#estimate(task === undefined ? all : focusOn(all, isOwn), nowMs, nearnessOf),
+    );
+    const isFamiliar = ({ grade: { job } }: Weighed) =>
+      isProof(job.source) &&
+      (task !== undefined || !nearnessOf || !job.topic() || nearnessOf(job) >= familiarMin);
     return {
       qualities,
-      listJudged: (positions: readonly number[]) => listJudged(positions.map((at) => weighed[at]!)),
+      listJudged(positions: readonly number[]): readonly JudgedQuestion[] {
+        const own = positions.map((at) => weighed[at]!.filter(isOwn));
+        const judged = own.some((grades) => grades.some(isFamiliar)) ? listJudged(own, labelCount) : [];
+        if (judged.reduce((sum, { weight }) => sum + weight, 0) >= judgedMin) return judged;
+        return listJudged(positions.map((at) => weighed[at]!)).map((one) => ({ ...one, isForeign: true }));
+      },
     };
   }
 
@@ -184,6 +233,16 @@ export class GradeBook {
   }
 }
 
+const isKnown = ({ source }: GradedJob) => source === 'known';
+
+/** Lowers the weight of other tasks' grades as those of this task grow. */
+function focusOn(all: readonly Weighed[], isOwn: (one: Weighed) => boolean): readonly Weighed[] {
+  const own = tally(all.filter(isOwn)).count;
+  const others = tally(all).count - own;
+  const share = 1 / (1 + (Math.min(1, own / taskPrior) ** 2 * others) / taskPrior);
+  return all.map((one) => (isOwn(one) ? one : { ...one, weight: one.weight * share }));
+}
+
 const topicLengths = new WeakMap<Int8Array, number>();
 
 /** Returns the cosine similarity of a job's request and `topic`. Every request is compared with thousands of jobs. */
@@ -219,7 +278,12 @@ function countUntil(grades: readonly Grade[], at: number): number {
 }
 
 /** Only known answers and ratings count: corrections and checks are not a fair sample of all questions. */
-function listJudged(weighed: readonly (readonly Weighed[])[]): readonly JudgedQuestion[] {
+function listJudged(
+  weighed: readonly (readonly Weighed[])[],
+  labelCount?: number,
+): readonly JudgedQuestion[] {
+  const answerOf = ({ answer = 0, label = -1 }: Grade) =>
+    labelCount === undefined ? answer : label < labelCount ? label : -1;
   const byJob = new Map<GradedJob, (Weighed | undefined)[]>();
   for (const [at, own] of weighed.entries())
     for (const one of own) {
@@ -240,7 +304,8 @@ function listJudged(weighed: readonly (readonly Weighed[])[]): readonly JudgedQu
       );
       return {
         weight: Math.round(weight * 1_000) / 1_000,
-        answers: grades.map((grade) => (grade === undefined ? null : (grade.answer ?? 0))),
+        answers: grades.map((grade) => (grade === undefined ? null : answerOf(grade))),
+        ...(labelCount !== undefined && { labelCount }),
         scores: grades.map((grade) => grade?.score ?? null),
       };
     });

@@ -7,7 +7,13 @@
  * history.grades.assess([{ id: agent }], topic, nowMs).qualities; // [{ mean, evidence, … }]
  */
 export { detectRoles, type ObservedConduct, type RoleFinding } from './detect-roles.ts';
-export { type Assessed, modelId, type ReputationRule, type TrackRecord } from './grade-book.ts';
+export {
+  type Assessed,
+  type AssessedTask,
+  modelId,
+  type ReputationRule,
+  type TrackRecord,
+} from './grade-book.ts';
 export { type EvidenceWeights, evidenceWeights } from './quality.ts';
 export {
   askerWeightMax,
@@ -19,6 +25,7 @@ export {
   teamRecordHalfLifeMs,
 } from './team-history.ts';
 export {
+  ageMaxOf,
   decodeTeamRecord,
   questionKind,
   type SealedTeamRecord,

@@ -17,6 +17,7 @@ export interface GradedJob {
   topic(): Int8Array | undefined;
   /** The subject that a case with a known answer names. */
   readonly subject: string | undefined;
+  readonly task?: string | undefined;
 }
 
 export interface Grade extends Edition {
@@ -25,6 +26,8 @@ export interface Grade extends Edition {
   readonly score: number | undefined;
   /** A number that the job's equal answers share, or -1 for a reply without a final answer. */
   readonly answer: number | undefined;
+  /** The position of its label, in a task with fixed labels. */
+  readonly label?: number | undefined;
 }
 
 /** What an agent was when it answered. */
@@ -73,6 +76,10 @@ export interface Weighed {
   weight: number;
 }
 
+/** A known answer holds until its agent changes. */
+const isLasting = ({ job, edition, version }: Grade) =>
+  job.source === 'known' && (edition ?? version) !== undefined;
+
 /** Weighs one agent's grades, which come oldest first. `current` is what the agent is now. */
 export function weighGrades(
   grades: readonly Grade[],
@@ -83,7 +90,8 @@ export function weighGrades(
   const all = grades
     .map((grade) => ({
       grade,
-      weight: weights[grade.job.source] * fade(nowMs - grade.job.at, gradeHalfLifeMs),
+      weight:
+        weights[grade.job.source] * (isLasting(grade) ? 1 : fade(nowMs - grade.job.at, gradeHalfLifeMs)),
     }))
     .filter(({ weight }) => weight > 0);
   const differs = (then?: string, now?: string) => then !== undefined && now !== undefined && then !== now;

@@ -12,7 +12,7 @@ import { type EvidenceSource, evidenceSources } from '../../protocol/selection/i
 import type { Verified } from '../../protocol/signing.ts';
 import { GradeBook, type ReputationRule } from './grade-book.ts';
 import { type EvidenceWeights, type GradedJob, ownNode } from './quality.ts';
-import { questionKind, type SealedTeamRecord, type TeamRecord, teamRecordAgeMaxMs } from './team-record.ts';
+import { ageMaxOf, questionKind, type SealedTeamRecord, type TeamRecord } from './team-record.ts';
 
 /** The half-life of a team record's weight. It is the same as for reputation. */
 export const teamRecordHalfLifeMs = 7 * 24 * 3_600_000;
@@ -74,7 +74,7 @@ type UnusedRecord = readonly [id: string, asker: string, coalition: string, at: 
 
 type TeamRecordFacts = Pick<
   TeamRecord,
-  'kind' | 'members' | 'talk' | 'proposals' | 'score' | 'at' | 'source' | 'topic' | 'subject'
+  'kind' | 'members' | 'talk' | 'proposals' | 'score' | 'at' | 'source' | 'topic' | 'subject' | 'task'
 >;
 
 interface Stored {
@@ -168,16 +168,16 @@ export function createTeamHistory(init: TeamHistoryInit = {}): TeamHistory {
     const earlier = seen.get(key);
     if (earlier !== undefined && earlier.play.at >= play.at) return ignore('duplicate');
     if (play.at > atMs) return ignore('from-the-future');
-    if (play.at + teamRecordAgeMaxMs <= atMs) return ignore('old');
+    if (play.at + ageMaxOf(play) <= atMs) return ignore('old');
     const job = readGradedJob(play);
     const weight = earlier?.weight ?? weighAsker(play.asker as Did, play.at, atMs);
     // The requester has rated the work since, so its later record replaces the earlier one.
     if (earlier !== undefined) countPlay(earlier.play, weight, -1);
     const gone = earlier !== undefined ? [forget(key)] : seen.size >= teamRecordsMax ? evict() : [];
-    const { kind, members, talk, proposals, score, at, source, topic, subject } = play;
+    const { kind, members, talk, proposals, score, at, source, topic, subject, task } = play;
     seen.set(key, {
       id,
-      play: { kind, members, talk, proposals, score, at, source, topic, subject },
+      play: { kind, members, talk, proposals, score, at, source, topic, subject, task },
       weight,
       job,
     });
@@ -188,7 +188,7 @@ export function createTeamHistory(init: TeamHistoryInit = {}): TeamHistory {
   }
 
   function readGradedJob(play: TeamRecord): GradedJob | undefined {
-    const { asker, node, at, subject, members } = play;
+    const { asker, node, at, subject, task, members } = play;
     const source = (play.source ?? 'finished') as EvidenceSource;
     const isGraded = play.source === undefined || members.some(({ score }) => score !== undefined);
     if (!isGraded || !evidenceSources.includes(source)) return undefined;
@@ -197,7 +197,7 @@ export function createTeamHistory(init: TeamHistoryInit = {}): TeamHistory {
     let embedded: Int8Array | undefined;
     // Embedding every stored request would slow the node's start.
     const topic = () => (embedded ??= init.topicOf?.(request));
-    return { source, at, rater: asker, node: isOwn ? ownNode : (node?.id ?? ''), topic, subject };
+    return { source, at, rater: asker, node: isOwn ? ownNode : (node?.id ?? ''), topic, subject, task };
   }
 
   function forget(key: string): Persist {
@@ -270,7 +270,7 @@ export function createTeamHistory(init: TeamHistoryInit = {}): TeamHistory {
       if (good + bad < evidenceMin) tallies.delete(key);
     }
     const gone = [...seen]
-      .filter(([, { play }]) => play.at + teamRecordAgeMaxMs <= atMs)
+      .filter(([, { play }]) => play.at + ageMaxOf(play) <= atMs)
       .map(([key]) => forget(key));
     const count = before - tallies.size;
     if (count === 0 && gone.length === 0) return ignore('nothing-to-prune');
@@ -284,9 +284,10 @@ function isUsed({ play, job }: Stored, graded: ReadonlySet<GradedJob>): boolean 
   return play.kind !== questionKind || (job !== undefined && graded.has(job));
 }
 
-/** Oldest first: records that no estimate uses, then those of other nodes, so that a flood spares this node's own. */
+/** Oldest first: unused records, then other nodes', so that a flood spares this node's own. Its known answers go last. */
 function chooseEvicted(records: ReadonlyMap<string, Stored>, graded: ReadonlySet<GradedJob>) {
-  const rankOf = (one: Stored) => (!isUsed(one, graded) ? 0 : one.job?.node === ownNode ? 2 : 1);
+  const rankOf = (one: Stored) =>
+    !isUsed(one, graded) ? 0 : one.job?.node === ownNode ? 2 + Number(one.job.source === 'known') : 1;
   return [...records]
     .sort(([, a], [, b]) => rankOf(a) - rankOf(b) || a.play.at - b.play.at)
     .slice(0, evictedCount);

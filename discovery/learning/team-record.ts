@@ -19,6 +19,12 @@ const nodeDomain = 'amp/1/play-node';
 /** Older records are ignored. With a half-life of 7 days, their weight has fallen to 1/20. */
 export const teamRecordAgeMaxMs = 30 * 24 * 3_600_000;
 
+/** Known answers do not expire if their record says what an agent was, because a change then shows. */
+export function ageMaxOf({ source, members }: Pick<TeamRecord, 'source' | 'members'>): number {
+  const isLasting = source === 'known' && members.some(({ edition, version }) => edition ?? version);
+  return isLasting ? Infinity : teamRecordAgeMaxMs;
+}
+
 const signature = z.string().regex(/^[A-Za-z0-9_-]{86}$/, 'is not valid base64url of 64 bytes');
 
 const memberSchema = z.strictObject({
@@ -28,6 +34,8 @@ const memberSchema = z.strictObject({
   score: f.share.optional(),
   /** In a vote: a number that equal answers share. 0 is the delivered answer, and -1 a reply without a final answer. */
   answer: z.int().min(-1).max(64).optional(),
+  /** In a task with fixed labels: the position of its label, in alphabetical order. */
+  label: z.int().min(0).max(64).optional(),
   /** For an LLM agent: the digest of its models and instructions, from its bid. */
   edition: f.name.optional(),
   /** For any other agent: a digest of its announced versions. */
@@ -55,6 +63,8 @@ export const teamRecordSchema = z.strictObject({
   source: f.name.optional(),
   /** The embedded request in base64url, one byte per dimension. Only a request to the whole mesh has it. */
   topic: z.string().max(1_400).optional(),
+  /** A digest that the requests of one task share. */
+  task: f.name.optional(),
   /** The subject of a case with a known answer. */
   subject: f.name.optional(),
   /** The requester's node, and its signature of `asker`, `coalition` and `at`. */
@@ -95,7 +105,7 @@ export function decodeTeamRecord(
     return refuse('AMP-1105', `The team record is for mesh ${body.mesh}.`, 'mesh');
   if (body.at > context.nowMs + limits.clockSkewMs)
     return refuse('AMP-1012', 'The team record is dated in the future.', 'at');
-  if (body.at + teamRecordAgeMaxMs <= context.nowMs)
+  if (body.at + ageMaxOf(body) <= context.nowMs)
     return refuse('AMP-1602', 'The team record is older than 30 days.', 'at');
   if (body.members.some((member) => member.agent === body.asker))
     return refuse('AMP-1603', 'An agent cannot rate its own work.', 'members');

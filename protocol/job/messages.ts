@@ -117,6 +117,11 @@ const evidenceSchema = z.object({
 });
 export type Evidence = z.infer<typeof evidenceSchema>;
 
+/** The position of an item's file among the attachments, and its own position in that file. */
+const itemPlaceSchema = z.tuple([z.int().min(0), z.int().min(0)]);
+const savedReplySchema = z.object({ place: itemPlaceSchema, by: line, text: z.string() });
+export type SavedReply = z.infer<typeof savedReplySchema>;
+
 const briefSchema = z.object({
   /** The best first. */
   bids: z.array(bidSchema).max(teamSizeMax),
@@ -145,6 +150,8 @@ const briefSchema = z.object({
   voting: votePlanSchema.optional(),
   /** The labels that a voter chooses from. */
   options: z.array(line).max(teamSizeMax).optional(),
+  /** Voters' replies to items, from a job that was interrupted. Their LLMs are not asked again. */
+  savedReplies: z.array(savedReplySchema).optional(),
   /** Every bidder answers, and nobody votes: the requester knows the right answer. */
   isTrial: z.boolean().optional(),
   /** The request was not for the whole mesh, so its team record says nothing about it. */
@@ -268,6 +275,8 @@ const itemSchema = evidenceSchema
     /** Absent for an item of the plan. */
     batch: z.string().optional(),
     isFailed: z.boolean().optional(),
+    /** In a vote. */
+    place: itemPlaceSchema.optional(),
   });
 
 const teamNoteSchema = z.object({

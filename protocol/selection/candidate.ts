@@ -19,6 +19,9 @@ export const priorStrength = 4;
 /** An agent is proven once `proof` reaches this. */
 export const provenMin = 10;
 
+/** With fewer judged questions, a replay or a calibration would mostly measure chance. */
+export const judgedMin = 30;
+
 export interface Candidate {
   readonly name: string;
   /** How well its capability, instructions or documents match the request, from 0 to about 1. */
@@ -43,4 +46,8 @@ export interface JudgedQuestion {
   readonly answers: readonly (number | null)[];
   /** From 0 to 1, or `null` if unknown. */
   readonly scores: readonly (number | null)[];
+  /** Set in a task with fixed labels. `answers` are then their positions in alphabetical order. */
+  readonly labelCount?: number;
+  /** It belongs to another task than the request, so it says nothing about the confidence. */
+  readonly isForeign?: boolean;
 }

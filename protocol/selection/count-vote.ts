@@ -2,6 +2,14 @@
 import * as z from 'zod';
 import { weightMax } from '../decisions/records.ts';
 
+/** Both have an entry for each label, in alphabetical order. */
+const labelWeightsSchema = z.object({
+  bias: z.array(z.int()).max(32),
+  /** `pairs[a][b]` is added to the label b for each voter that chose a. */
+  pairs: z.array(z.array(z.int()).max(32)).max(32),
+});
+export type LabelWeights = z.infer<typeof labelWeightsSchema>;
+
 export const votePlanSchema = z.object({
   /** One for each voter, in the order in which they are asked. The certificate has the same numbers. */
   weights: z.array(z.int().min(1).max(weightMax)).max(32),
@@ -10,12 +18,16 @@ export const votePlanSchema = z.object({
    * winner. Without it, every voter is asked.
    */
   caution: z.number().min(0).max(1).optional(),
+  /** They affect the winner, but not who is asked, on which voters of earlier releases must agree. */
+  labels: labelWeightsSchema.optional(),
   /** Turns a count into the log odds that its winner is right. Absent if there are too few known answers. */
   calibration: z
     .object({
       base: z.number(),
       perSupport: z.number(),
       perDissent: z.number(),
+      /** Added for the winning label. `null` if it has won too seldom to say. */
+      perLabel: z.array(z.number().nullable()).max(32).optional(),
       /** Whether each voter has a record. */
       isProven: z.array(z.boolean()).max(32),
     })
@@ -26,7 +38,7 @@ export type VotePlan = z.infer<typeof votePlanSchema>;
 /** A weight of this size is one unit of log odds. */
 export const weightUnit = 100;
 
-/** Each voter's answer, as a number that equal answers share. `null`: it gave none. `undefined`: it was not asked. */
+/** Each voter's answer, as a number that equal answers share, or its label's position. `null`: it gave none. `undefined`: it was not asked. */
 export type Choices = readonly (number | null | undefined)[];
 
 export interface VoteCount {
@@ -54,6 +66,25 @@ export function countVote(weights: readonly number[], choices: Choices): VoteCou
   return { winner, support, rival, dissent: total - support };
 }
 
+/** The weight of an answer: that of its voters, and what is known about its label. */
+export function weighAnswer({ weights, labels }: VotePlan, choices: Choices, answer: number): number {
+  let sum = labels?.bias[answer] ?? 0;
+  for (let at = 0; at < choices.length; at++)
+    sum += (choices[at] === answer ? weights[at]! : 0) + (labels?.pairs[choices[at] ?? -1]?.[answer] ?? 0);
+  return sum;
+}
+
+/** The stated answer with the most weight. Of equal ones, that of the earlier voter. */
+export function findWinner(plan: VotePlan, choices: Choices): number | undefined {
+  let [winner, most] = [undefined as number | undefined, -Infinity];
+  for (const choice of choices) {
+    if (choice === null || choice === undefined || choice === winner) continue;
+    const weight = weighAnswer(plan, choices, choice);
+    if (weight > most) [winner, most] = [choice, weight];
+  }
+  return winner;
+}
+
 /** The voters to ask now, by position: the fewest whose agreement would end the vote. None if it is over. */
 export function listNextVoters({ weights, caution }: VotePlan, choices: Choices): readonly number[] {
   if (caution === undefined) return [...weights.keys()].filter((at) => choices[at] === undefined);
@@ -79,15 +110,17 @@ export function weighDoubt(weights: readonly number[], choices: Choices, winner:
 }
 
 /** The probability that the winner is right, or `undefined` if the record of its supporters is too short to say. */
-export function estimateConfidence({ weights, calibration }: VotePlan, choices: Choices): number | undefined {
-  const { winner } = countVote(weights, choices);
+export function estimateConfidence(plan: VotePlan, choices: Choices): number | undefined {
+  const { weights, calibration } = plan;
+  const winner = findWinner(plan, choices);
   if (calibration === undefined || winner === undefined) return undefined;
-  const { base, perSupport, perDissent, isProven } = calibration;
+  const { base, perSupport, perDissent, perLabel, isProven } = calibration;
+  const ofLabel = perLabel === undefined ? 0 : perLabel[winner];
   const proven = weights.reduce(
     (sum, weight, at) => (choices[at] === winner && isProven[at] ? sum + weight : sum),
     0,
   );
-  if (proven === 0) return undefined;
+  if (proven === 0 || typeof ofLabel !== 'number') return undefined;
   const doubt = weighDoubt(weights, choices, winner);
-  return 1 / (1 + Math.exp(-base - (perSupport * proven + perDissent * doubt) / weightUnit));
+  return 1 / (1 + Math.exp(-base - ofLabel - (perSupport * proven + perDissent * doubt) / weightUnit));
 }

@@ -1,5 +1,14 @@
 /** Finds the final answer in each of several independent replies, and groups the replies that agree. It needs no LLM. */
 import { oneLine } from '../fence.ts';
+import {
+  findData,
+  findMarkedAnswer,
+  isSameData,
+  isSameValue,
+  listCodeBlocks,
+  listValues,
+} from './marked-answers.ts';
+import { isSameNumber, listNumbers, readBareNumber, type StatedNumber } from './numbers.ts';
 
 export interface AnswerGroup<Reply> {
   /** The final answer of the group's first reply. */
@@ -7,6 +16,8 @@ export interface AnswerGroup<Reply> {
   readonly replies: readonly Reply[];
   /** True for a listed option, a number or one word. Two such groups really differ; two sentences may mean the same. */
   readonly isExact: boolean;
+  /** Code or long prose. Two such replies agree only if they are identical. */
+  readonly isOpenEnded: boolean;
 }
 
 /** A request, with the fixed labels that its answer must be one of. */
@@ -16,11 +27,14 @@ export interface Asked {
 }
 
 export interface FinalAnswer {
-  /** The line or sentence of the reply that states it. */
+  /** `marked`: the reply has it in a tag, a box or a JSON field. `data`: JSON. `open`: code or long prose. */
+  readonly kind: 'option' | 'marked' | 'data' | 'open' | 'sentence';
+  /** The part of the reply that states it. */
   readonly text: string;
-  /** The option or the number that it names. */
+  /** The option that it names. For `open`, the code or the whole reply. */
   readonly value?: string;
-  readonly isOption?: true;
+  readonly number?: StatedNumber | undefined;
+  readonly data?: object;
 }
 
 /** A longer last line contains reasoning, and only its last sentence counts. */
@@ -29,21 +43,60 @@ const bareLineMax = 80;
 const closingSentences = 3;
 const closingCharsMax = 1_000;
 const labelLengthMax = 200;
+/** A longer reply is prose, unless it ends with a short statement or a number. */
+const shortReplyMax = 300;
 const sentences = new Intl.Segmenter('en', { granularity: 'sentence' });
 
 /** Returns `undefined` if the reply is empty, or if the question lists options and the reply chooses none. */
 export function readFinalAnswer(
   { text: question, options: labels }: Asked,
-  reply: string,
+  whole: string,
 ): FinalAnswer | undefined {
-  const line = reply.trim().split('\n').at(-1)!.trim();
+  const reply = whole.split('</think>').at(-1)!.trim();
+  const lines = reply.split('\n').map((one) => one.trim());
+  const marked = findMarkedAnswer(reply);
+  const data = findData(marked ?? reply);
   if (labels !== undefined)
-    return labels.includes(line) ? { text: line, value: line, isOption: true } : undefined;
+    return readLabel(labels, [lines.at(-1)!, ...(data ? listValues(data) : [marked ?? ''])]);
   const options = listOptions(question);
-  if (options.size > 0) return readChoice(options, reply);
+  if (options.size > 0) {
+    const choice = readChoice(options, reply) ?? (marked ? readChoice(options, marked) : undefined);
+    if (choice !== undefined || data === undefined) return choice;
+  }
+  if (marked !== undefined && data === undefined)
+    return {
+      kind: 'marked',
+      text: marked,
+      number: /^[[({'"]/.test(marked) ? undefined : findNumber(question, marked),
+    };
+  // The closing mark of a formula or a code block states nothing.
+  const line = lines.findLast((one) => !/^(?:```|\$\$$|\\]$)/.test(one) && one !== '') ?? '';
   const text = line.length <= bareLineMax ? line : listLastSentences(line).at(-1)!;
-  const value = findNumber(question, text);
-  return text === '' ? undefined : { text, ...(value !== undefined && { value }) };
+  const number = findNumber(question, text);
+  // JSON in the middle of a reply may be a step towards the number that ends it.
+  const endsInBlock = /(?:```|[\]}])$/.test(reply);
+  if (marked !== undefined) return { kind: 'marked', text: marked, ...(data && { data }) };
+  if (data !== undefined && (endsInBlock || number === undefined))
+    return { kind: 'data', text: JSON.stringify(data), data };
+  if (text === '') return undefined;
+  const code = listCodeBlocks(reply).join('').trim();
+  const isCode =
+    code !== '' && !readBareNumber(code) && (endsInBlock || (!number && text.split(' ').length > 4));
+  if (isCode) return { kind: 'open', text: endsInBlock ? code : text, value: code.replaceAll(/\s+$/gm, '') };
+  const isSigned = lines.length > 2 && lines.slice(-3, -1).some((one) => /^\D{1,30},$/.test(one));
+  const isLong = reply.length > shortReplyMax && (text.length > bareLineMax || /[!?]$/.test(text));
+  if (number === undefined && (isSigned || isLong)) return { kind: 'open', text, value: reply };
+  return { kind: 'sentence', text, number };
+}
+
+/** The first of the texts that is a label, apart from its case, emphasis and full stop. */
+function readLabel(labels: readonly string[], texts: readonly string[]): FinalAnswer | undefined {
+  const keyOf = (text: string) => text.replaceAll(/[*`"]|\.$/g, '').toLowerCase();
+  for (const text of texts) {
+    const value = labels.includes(text) ? text : labels.find((label) => text && keyOf(label) === keyOf(text));
+    if (value !== undefined) return { kind: 'option', text, value };
+  }
+  return undefined;
 }
 
 function readChoice(options: ReadonlyMap<string, string>, reply: string): FinalAnswer | undefined {
@@ -58,7 +111,7 @@ function readChoice(options: ReadonlyMap<string, string>, reply: string): FinalA
   ];
   for (const text of candidates.reverse()) {
     const value = findOption(options, text);
-    if (value !== undefined) return { text, value, isOption: true };
+    if (value !== undefined) return { kind: 'option', text, value };
   }
   return undefined;
 }
@@ -70,7 +123,7 @@ function listLastSentences(text: string): readonly string[] {
 }
 
 /**
- * Two answers agree if they name the same option or number, or if one only adds words of the question: "Tokyo" and "The
+ * Two answers agree if they have the same option, number, JSON or code, or if one only adds words of the question: "Tokyo" and "The
  * capital of Japan is Tokyo." A reply without a final answer is in no group.
  *
  * @returns the groups, the largest first
@@ -87,30 +140,53 @@ export function groupAnswers<Reply>(
   });
   const groups: (typeof stated)[] = [];
   for (const one of stated.toSorted((a, b) => a.tokens.length - b.tokens.length)) {
-    const group = groups.find(
-      ([first]) =>
-        (first!.value !== undefined && first!.value === one.value && isBare(first!)) ||
-        (!one.isOption && isRestated(first!.tokens, one.tokens, asked)),
-    );
+    const group = groups.find(([first]) => agrees(first!, one, asked));
     if (group === undefined) groups.push([one]);
     else group.push(one);
   }
+  const labels = new Set<string>();
   return groups
     .map((group) => ({ shortest: group[0]!, members: stated.filter((one) => group.includes(one)) }))
     .sort(
       (a, b) =>
         b.members.length - a.members.length || stated.indexOf(a.members[0]!) - stated.indexOf(b.members[0]!),
     )
-    .map(({ shortest, members }) => ({
-      label: shortest.isOption ? shortest.value! : oneLine(members[0]!.text, labelLengthMax),
-      replies: members.map(({ reply }) => reply),
-      isExact: isBare(shortest),
-    }));
+    .map(({ shortest, members }, at) => {
+      const { kind, value = '' } = shortest;
+      const text = kind === 'option' || kind === 'open' ? value : members[0]!.text;
+      const label = kind === 'option' ? text : oneLine(text, labelLengthMax).trim();
+      // The options of a ballot must differ, also if two long answers begin alike.
+      const isUsable = label !== '' && !labels.has(label);
+      labels.add(label);
+      return {
+        label: isUsable ? label : `Answer ${at + 1}: ${oneLine(label, labelLengthMax - 20)}`.trim(),
+        replies: members.map(({ reply }) => reply),
+        isExact: isBare(shortest),
+        isOpenEnded: kind === 'open',
+      };
+    });
 }
 
-/** Sentences with the same number may still differ, as "45 days" and "45 months" do. A bare number agrees with both. */
-function isBare(answer: FinalAnswer & { readonly tokens: readonly string[] }): boolean {
-  return answer.isOption === true || answer.tokens.length === 1;
+type Stated = FinalAnswer & { readonly tokens: readonly string[] };
+
+/** `short` has no more words than `long`. */
+function agrees(short: Stated, long: Stated, asked: ReadonlySet<string>): boolean {
+  const kinds = [short.kind, long.kind];
+  if (kinds.includes('option') || kinds.includes('open')) return short.value === long.value;
+  if (short.data && long.data && isSameData(short.data, long.data)) return true;
+  if (kinds.includes('data')) return false;
+  // Sentences with the same number may still differ, as "45 days" and "45 months" do. A bare number agrees with both.
+  if (short.number && long.number && [short, long].some(({ text }) => readBareNumber(text)))
+    return isSameNumber(short.number, long.number);
+  if (kinds.includes('marked') && isSameValue(short.text, long.text)) return true;
+  if (kinds.every((kind) => kind === 'marked') && isBare(long)) return false;
+  return isRestated(short.tokens, long.tokens, asked);
+}
+
+function isBare({ kind, text, tokens }: Stated): boolean {
+  if (kind === 'option' || kind === 'data' || kind === 'open') return kind !== 'open';
+  const isLiteral = kind === 'marked' && /^[[({'"]|^\S*$/.test(text);
+  return isLiteral || tokens.length === 1 || readBareNumber(text) !== undefined;
 }
 
 /** The texts of a list such as "(A) … (B) …" or "A. …", by letter. Empty unless the letters run from A to at least B. */
@@ -146,13 +222,10 @@ function findOption(options: ReadonlyMap<string, string>, sentence: string): str
 }
 
 /** The only number of a text that the question does not contain, with its sign. */
-function findNumber(question: string, text: string): string | undefined {
-  const numbersOf = (words: string) =>
-    (words.match(/(?:(?<![\p{L}\p{N}])[-−])?\.?\p{N}+(?:[.,]\p{N}+)*/gu) ?? []).map((number) =>
-      number.replace('−', '-'),
-    );
-  const [given, stated] = [new Set(numbersOf(question)), new Set(numbersOf(text))];
-  const found = stated.size === 1 ? [...stated] : [...stated].filter((number) => !given.has(number));
+function findNumber(question: string, text: string): StatedNumber | undefined {
+  const stated = [...new Map(listNumbers(text).map((number) => [number.key, number])).values()];
+  const given = new Set(stated.length > 1 ? listNumbers(question).map(({ key }) => key) : []);
+  const found = stated.filter(({ key }) => !given.has(key));
   return found.length === 1 ? found[0] : undefined;
 }
 

@@ -80,6 +80,6 @@ function addDerivatives(
     }
   }
   for (let row = 0; row < count; row++)
-    for (let column = 0; column < count; column++)
+    for (let column = 0; column < count && expected[row] !== 0; column++)
       curvature[row * count + column]! -= weight * expected[row]! * expected[column]!;
 }

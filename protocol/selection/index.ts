@@ -8,6 +8,7 @@
 export {
   type Candidate,
   type JudgedQuestion,
+  judgedMin,
   priorStrength,
   provenMin,
   type Quality,
@@ -32,6 +33,8 @@ export {
 } from './count-vote.ts';
 export { type EvidenceSource, evidenceSources, isProof, learningFeature } from './evidence-source.ts';
 export { type AnswerGroup, type Asked, groupAnswers, readFinalAnswer } from './final-answers.ts';
+export { identifyTask, isSameTask, sortLabels } from './identify-task.ts';
+export { hasAnswer, holdsText } from './match-answer.ts';
 export { type PlannedVote, planEqualVote, planVote, type VoteRule } from './plan-vote.ts';
 export { type SelectionPolicy, selectAgents } from './select-agents.ts';
 export { type ReplyTally, tallyReplies } from './tally-replies.ts';

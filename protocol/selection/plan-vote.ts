@@ -4,16 +4,17 @@
  * that keeps the quality, and to calibrate the confidence.
  */
 import { weightMax } from '../decisions/records.ts';
-import { type Candidate, type JudgedQuestion, provenMin } from './candidate.ts';
+import { type Candidate, type JudgedQuestion, judgedMin, provenMin } from './candidate.ts';
 import {
   type Choices,
-  countVote,
+  findWinner,
   listNextVoters,
   type VotePlan,
   weighDoubt,
   weightUnit,
 } from './count-vote.ts';
-import { type Alternative, type Example, fitLogit, predictLogit } from './fit-logit.ts';
+import { fitLabels } from './fit-labels.ts';
+import { type Alternative, type Example, fitLogit, type Prior, predictLogit } from './fit-logit.ts';
 
 export interface PlannedVote extends VotePlan {
   /** The positions of the voters among the candidates, in the order in which they are asked. */
@@ -34,18 +35,20 @@ const lossMax = 0.003;
 /** A voter below this weight is invited only as a substitute, until the team has `teamMin` members. */
 const [weightMin, teamMin] = [5, 3];
 const cautions = [0, 0.15, 0.3, 0.45, 0.6, 0.8, 1];
-/** With fewer judged questions, a replay or a calibration would mostly measure chance. */
-const judgedMin = 30;
+/** A label gets a confidence once it has won this many judged questions. */
+const labelWinsMin = 5;
 /** A call to a free model still takes time. It costs this share of the dearest voter's price. */
 const callCostShare = 0.02;
 
 export const planVote: VoteRule = (candidates, judged) => {
-  const examples = judged.map(toExample);
-  const fitted = fitLogit(examples, [
-    ...listPriorWeights(candidates).map((mean) => ({ mean, deviation: weightDeviation, min: 0 })),
-    { mean: 1, deviation: 2 },
-  ]);
-  const weights = adjustToSubject(candidates, fitted);
+  const labelCount = judged[0]?.labelCount;
+  const priors = listPriorWeights(candidates, Math.max(chance, 1 / (labelCount ?? Infinity))).map((mean) => ({
+    mean,
+    deviation: weightDeviation,
+    min: 0,
+  }));
+  const { weights, labels, oddsOf } =
+    labelCount === undefined ? fitAnswers(candidates, judged, priors) : fitTask(judged, labelCount, priors);
   const byWeight = [...candidates.keys()]
     .sort((a, b) => weights[b]! - weights[a]!)
     .filter((at, place) => place < teamMin || weights[at]! >= weightMin);
@@ -53,6 +56,7 @@ export const planVote: VoteRule = (candidates, judged) => {
     order,
     weights: order.map((at) => weights[at]!),
     caution,
+    ...(labels && { labels }),
   });
   const priceMax = Math.max(...candidates.map(({ price }) => price));
   const costs = candidates.map(({ price }) => callCostShare + (price === 0 ? 0 : price / priceMax));
@@ -60,15 +64,7 @@ export const planVote: VoteRule = (candidates, judged) => {
   const isProven = candidates.map(({ quality }) => quality.proof >= provenMin);
   const replayable = judged.flatMap((question, at) =>
     question.answers.every((answer, voter) => answer !== null || !isProven[voter])
-      ? [
-          {
-            question,
-            odds: predictAnswers(question, examples[at]!, [
-              ...weights.map((one) => one / weightUnit),
-              fitted.at(-1)!,
-            ]),
-          },
-        ]
+      ? [{ question, odds: oddsOf(at) }]
       : [],
   );
   const orders = byValue.every((at, place) => at === byWeight[place]) ? [byWeight] : [byValue, byWeight];
@@ -94,13 +90,48 @@ export const planEqualVote: VoteRule = (candidates, judged) =>
 const logit = (share: number) => Math.log(share / (1 - share));
 const sumWeights = (all: readonly { weight: number }[]) => all.reduce((sum, { weight }) => sum + weight, 0);
 
+interface Fit extends Pick<VotePlan, 'labels'> {
+  readonly weights: readonly number[];
+  /** The fitted probability of each answer to a judged question. It varies less than the known result. */
+  oddsOf(position: number): ReadonlyMap<number | undefined, number>;
+}
+
+const toWeight = (logOdds: number) => Math.min(weightMax, Math.max(1, Math.round(logOdds * weightUnit)));
+
+function fitAnswers(
+  candidates: readonly Candidate[],
+  judged: readonly JudgedQuestion[],
+  priors: readonly Prior[],
+): Fit {
+  const examples = judged.map(toExample);
+  const fitted = fitLogit(examples, [...priors, { mean: 1, deviation: 2 }]);
+  const weights = adjustToSubject(candidates, fitted);
+  const adjusted = [...weights.map((one) => one / weightUnit), fitted.at(-1)!];
+  return {
+    weights,
+    oddsOf(position) {
+      const shares = predictLogit(examples[position]!.alternatives, adjusted);
+      return new Map(listAnswers(judged[position]!).map((answer, at) => [answer, shares[at]!]));
+    },
+  };
+}
+
+function fitTask(judged: readonly JudgedQuestion[], labelCount: number, priors: readonly Prior[]): Fit {
+  const { weights, labels, shares } = fitLabels(judged, labelCount, priors);
+  return {
+    weights: weights.map(toWeight),
+    labels,
+    oddsOf: (position) => new Map(shares[position]!.entries()),
+  };
+}
+
 /** The log odds of each agent's own record. Once any agent is proven, copies of one model share a single weight. */
-function listPriorWeights(candidates: readonly Candidate[]): readonly number[] {
+function listPriorWeights(candidates: readonly Candidate[], guessed: number): readonly number[] {
   const isAnyProven = candidates.some(({ quality }) => quality.proof >= provenMin);
   return candidates.map(({ quality, model }) => {
     const copies =
       isAnyProven && model !== undefined ? candidates.filter((one) => one.model === model).length : 1;
-    return Math.max(0, logit(quality.overall) - logit(chance)) / copies;
+    return Math.max(0, logit(quality.overall) - logit(guessed)) / copies;
   });
 }
 
@@ -110,8 +141,7 @@ function adjustToSubject(candidates: readonly Candidate[], fitted: readonly numb
   const usual = gains.reduce((sum, gain) => sum + gain, 0) / gains.length;
   return gains.map((gain, at) => {
     const clear = Math.sign(gain - usual) * Math.max(0, Math.abs(gain - usual) - subjectNoise);
-    const weight = fitted[at]! + Math.min(1, fitted[at]!) * clear;
-    return Math.min(weightMax, Math.max(1, Math.round(weight * weightUnit)));
+    return toWeight(fitted[at]! + Math.min(1, fitted[at]!) * clear);
   });
 }
 
@@ -135,14 +165,6 @@ function toExample(question: JudgedQuestion): Example {
   return { weight, alternatives: [...given, { features: [[answers.length, 1]], mayBeRight: !isAnyRight }] };
 }
 
-/** The fitted probability of each answer. It varies less than the known result, so it compares plans better. */
-function predictAnswers(question: JudgedQuestion, { alternatives }: Example, weights: readonly number[]) {
-  const shares = predictLogit(alternatives, weights);
-  return new Map<number | undefined, number>(
-    listAnswers(question).map((answer, at) => [answer, shares[at]!]),
-  );
-}
-
 /** The answers that a plan would have collected for a judged question. */
 function replay(plan: PlannedVote, { answers }: JudgedQuestion): Choices {
   const choices: Choices[number][] = plan.order.map((at) => (answers[at] === null ? null : undefined));
@@ -162,7 +184,7 @@ function chooseCheapest(
     let [right, cost] = [0, 0];
     for (const { question, odds } of replayable) {
       const choices = replay(plan, question);
-      right += question.weight * (odds.get(countVote(plan.weights, choices).winner) ?? 0);
+      right += question.weight * (odds.get(findWinner(plan, choices)) ?? 0);
       for (let place = 0; place < choices.length; place++)
         if (choices[place] !== undefined) cost += question.weight * costs[plan.order[place]!]!;
     }
@@ -178,16 +200,24 @@ function withConfidence(
   judged: readonly JudgedQuestion[],
   isProven: readonly boolean[],
 ): PlannedVote {
+  const wins = Array<number>(judged[0]?.labelCount ?? 0).fill(0);
   const examples = judged.flatMap((question): Example[] => {
+    if (question.isForeign) return [];
     const choices = replay(plan, question);
-    const { winner, support } = countVote(plan.weights, choices);
+    const winner = findWinner(plan, choices);
+    const support = plan.weights.reduce(
+      (sum, weight, at) => (choices[at] === winner ? sum + weight : sum),
+      0,
+    );
     const score = question.scores[plan.order[choices.indexOf(winner)]!];
     if (winner === undefined || score === null || score === undefined) return [];
     const asked = plan.order.map((at, place) => (question.answers[at] === null ? undefined : choices[place]));
+    if (wins.length > 0) wins[winner]! += question.weight;
     const features = [
       [0, 1],
       [1, support / weightUnit],
       [2, weighDoubt(plan.weights, asked, winner) / weightUnit],
+      ...(wins.length > 0 ? [[3 + winner, 1] as const] : []),
     ] as const;
     const alternatives = [
       { features, mayBeRight: score >= 0.5 },
@@ -196,13 +226,21 @@ function withConfidence(
     return [{ weight: question.weight, alternatives }];
   });
   if (sumWeights(examples) < judgedMin) return plan;
-  const [base, perSupport, perDissent] = fitLogit(examples, [
+  const [base, perSupport, perDissent, ...offsets] = fitLogit(examples, [
     { mean: -0.5, deviation: 2 },
     { mean: 0.5, deviation: 0.5, min: 0 },
     { mean: -0.5, deviation: 0.5 },
-  ]) as [number, number, number];
+    ...wins.map(() => ({ mean: 0, deviation: 1.5 })),
+  ]) as [number, number, number, ...number[]];
+  const perLabel = offsets.map((offset, at) => (wins[at]! < labelWinsMin ? null : offset));
   return {
     ...plan,
-    calibration: { base, perSupport, perDissent, isProven: plan.order.map((at) => isProven[at]!) },
+    calibration: {
+      base,
+      perSupport,
+      perDissent,
+      ...(wins.length > 0 && { perLabel }),
+      isProven: plan.order.map((at) => isProven[at]!),
+    },
   };
 }

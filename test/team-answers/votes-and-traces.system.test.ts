@@ -12,14 +12,14 @@ interface Agreement {
   readonly messages: readonly { readonly proposed: { readonly value: object } }[];
 }
 
-test('a majority of equal answers is signed without a further call, and the answer comes first', () =>
+test('a majority of equal answers is signed without a further call, and the reply is not rewritten', () =>
   inTeamWorld(
     { roles: copiesOf(5), reply: ({ by }) => (by < 'member-3' ? 'Six sevens.\n**42**' : `I guess.\n${by}`) },
     async ({ ask, calls }) => {
       const { end, text } = await ask('What is 6 times 7?', { vote: 5 });
       expect([end, calls.length]).toEqual(['complete', 5]);
       expect(text).toMatch(
-        /^\*\*42\*\*\n\nSix sevens\.\n\nVote: .*\(3 votes.*Dissent: “member-3” \(1 vote;/s,
+        /^Six sevens\.\n\*\*42\*\*\n\nVote: .*\(3 votes.*Dissent: “member-3” \(1 vote;/s,
       );
       await expect(ask('And 7 times 8?', { vote: 6 })).rejects.toThrow('needs 6 LLM agents, and 5 bid');
     },

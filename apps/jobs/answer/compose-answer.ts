@@ -90,7 +90,9 @@ export function composeAnswer(result: JobFacts, init: ComposeInit = {}): JobAnsw
     written === undefined ? [...new Set([...speaker, ...askedFor, ...rest])] : [written, ...late];
   const texts = new Map(
     ranked.map(({ part }) => {
-      const text = readableText(part.content);
+      // The winning reply of a vote stays as it is, also if it is JSON.
+      const isVoted = part === written && result.view.team?.plan?.action === 'vote';
+      const text = isVoted && typeof part.content === 'string' ? part.content : readableText(part.content);
       return [part.id, init.rewrite?.(text, part) ?? text];
     }),
   );

@@ -214,6 +214,8 @@ export async function openModel(
       const facts = {
         ...(isRetryable && responseHeaders?.['x-should-retry'] !== 'false' ? {} : { isFinal: true }),
         ...(retryAfterMs === undefined ? {} : { retryAfterMs }),
+        // The server works, but not for this prompt.
+        ...([400, 413, 422].includes(statusCode ?? 0) && { isRefused: true }),
       };
       const said = statusCode === undefined ? 'cannot be reached' : `answered ${statusCode}`;
       const unreached =

@@ -76,8 +76,7 @@ export async function startRecordedMesh(
       });
       const { leads, vote, bids } = reportTeam(result.view)!;
       const { body } = composeAnswer(result);
-      // A voted answer starts with its final answer.
-      const score = scoreReply(one, vote === undefined ? body : body.split('\n\n')[0]!);
+      const score = scoreReply(one, body);
       return {
         ...{
           score,

@@ -116,6 +116,8 @@ const experienceFilter = z
     agents: z.array(f.did).max(1_000),
     bids: z.array(bidFactsSchema).optional(),
     vote: z.union([z.int().min(1).max(teamSizeMax), z.literal('auto')]).optional(),
+    task: f.name.optional(),
+    labelCount: z.int().min(2).max(teamSizeMax).optional(),
   })
   .refine(({ agents, bids = agents }) => bids.length === agents.length);
 

@@ -4,7 +4,7 @@ import type { JobView } from '../../../protocol/job/job-view.ts';
 import { listCurrent } from '../../../protocol/job/roles.ts';
 import { type TeamView, teamAnswer } from '../../../protocol/job/team.ts';
 import type { EdgeMessageOf } from '../../../protocol/messages.ts';
-import { type EvidenceSource, groupAnswers } from '../../../protocol/selection/index.ts';
+import { type EvidenceSource, groupAnswers, sortLabels } from '../../../protocol/selection/index.ts';
 import { contentText } from './team-record.ts';
 
 type Members = TeamRecord['members'];
@@ -47,7 +47,15 @@ function gradeVoters(view: JobView, { plan, poll, verdict, options }: TeamView):
   const members = replies.map((reply) => {
     const at = others.findIndex((group) => group.replies.includes(reply));
     const answer = winner?.replies.includes(reply) ? 0 : at < 0 ? -1 : at + 1;
-    return { agent: reply.author, skills: [], answer, ...(isClear && { score: Number(answer === 0) }) };
+    const stated = groups.find((group) => group.replies.includes(reply));
+    const label = options && stated && { label: sortLabels(options).indexOf(stated.label) };
+    return {
+      agent: reply.author,
+      skills: [],
+      answer,
+      ...label,
+      ...(isClear && { score: Number(answer === 0) }),
+    };
   });
   return { source: isClear ? 'vote' : 'finished', members };
 }

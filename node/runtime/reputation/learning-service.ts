@@ -6,6 +6,7 @@
 
 import type { CapabilityRecord } from '../../../discovery/capability-record.ts';
 import {
+  type AssessedTask,
   createTeamHistory,
   decodeTeamRecord,
   type Expectation,
@@ -37,6 +38,7 @@ import { isPrivateJob } from '../../../protocol/privacy/index.ts';
 import {
   type BidFacts,
   chooseAgents,
+  identifyTask,
   priorStrength,
   type Quality,
   type Selection,
@@ -90,7 +92,7 @@ export interface LearningService {
 }
 
 /** The bids of the agents, in their order, if the requester wants a choice among them. */
-export interface ExperienceOptions {
+export interface ExperienceOptions extends AssessedTask {
   readonly bids?: readonly BidFacts[] | undefined;
   readonly vote?: number | 'auto' | undefined;
 }
@@ -198,8 +200,10 @@ export function createLearningService(components: LearningServiceComponents): Le
     if (view.team.each !== undefined) return;
     const { goal, members, ...seen } = observed;
     const isListed = !isPrivateJob(view) && view.team.isUnlisted !== true;
+    const task = !isPrivateJob(view) && identifyTask({ text: goal, options: view.team.options });
     noteTeamRecord(by, space, {
       ...seen,
+      ...(task && { task }),
       ...gradeJob(view, view.team, members),
       kind: questionKind,
       ...(isListed && { topic: toBase64Url(Uint8Array.from(embed(goal))) }),
@@ -223,7 +227,7 @@ export function createLearningService(components: LearningServiceComponents): Le
     const play = stored.find(by.did, space);
     if (play === undefined) return;
     const { score, subject = play.subject } = judgement;
-    const { kind, talk, proposals, topic, at } = play;
+    const { kind, talk, proposals, topic, task, at } = play;
     const { source, members } = regrade(play.members, judgement);
     const isSame = members.every((member, place) => member.score === play.members[place]!.score);
     if (isSame && source === play.source) return;
@@ -236,6 +240,7 @@ export function createLearningService(components: LearningServiceComponents): Le
       members,
       ...(topic && { topic }),
       ...(subject && { subject }),
+      ...(task && { task }),
     };
     const note = () => noteTeamRecord(by, space, seen);
     // A team record can only be replaced by one with a later timestamp.
@@ -318,7 +323,7 @@ export function createLearningService(components: LearningServiceComponents): Le
   function experience(
     task: string,
     asked: readonly Did[],
-    { bids, vote }: ExperienceOptions = {},
+    { bids, vote, ...wanted }: ExperienceOptions = {},
   ): Experience {
     const nowMs = core.clock.nowMs();
     const kind = nearestKind(task);
@@ -329,7 +334,7 @@ export function createLearningService(components: LearningServiceComponents): Le
       if (edition !== undefined && book.grades.has(id)) editions.set(id, edition);
       return assess(id);
     });
-    const { qualities, listJudged } = book.grades.assess(assessed, embed(task), nowMs);
+    const { qualities, listJudged } = book.grades.assess(assessed, embed(task), nowMs, wanted);
     const pairs = (kind === undefined ? [] : asked.slice(0, pairedMax))
       .flatMap((a, at, all) =>
         all.slice(at + 1).map((b) => ({ a, b, synergy: book.synergy(kind!, a, b, nowMs) })),
@@ -414,7 +419,8 @@ export function createLearningService(components: LearningServiceComponents): Le
   };
 }
 
-type Observed = Omit<ObservedTeamRecord, 'goal'> & Pick<TeamRecord, 'kind' | 'source' | 'topic' | 'subject'>;
+type Observed = Omit<ObservedTeamRecord, 'goal'> &
+  Pick<TeamRecord, 'kind' | 'source' | 'topic' | 'subject' | 'task'>;
 
 const kindsMax = 2_000;
 const provablyBad = new Set<string>(['AMP-1001', 'AMP-1101', 'AMP-1601', 'AMP-1603']);

@@ -19,7 +19,7 @@ export interface LoadComponents {
 export function* loadRecords<Body extends { readonly mesh: string; readonly at: number }>(
   { core, onHeld }: LoadComponents,
   bucket: string,
-  ageMaxMs: number,
+  ageMaxMs: number | ((body: Body) => number),
   rows: Iterable<StoredRow> = walkRows(core.store, bucket),
 ): Generator<Verified<SealedBytes<Body>>> {
   const nowMs = core.clock.nowMs();
@@ -30,7 +30,7 @@ export function* loadRecords<Body extends { readonly mesh: string; readonly at: 
     if (body === undefined) core.countIgnored(bucket, 'AMP-1601');
     else if (body.mesh !== core.mesh) core.countIgnored(bucket, 'AMP-1105');
     else if (body.at > nowMs + limits.clockSkewMs) core.countIgnored(bucket, 'AMP-1012');
-    else if (body.at + ageMaxMs <= nowMs) expired.push(id);
+    else if (body.at + (typeof ageMaxMs === 'number' ? ageMaxMs : ageMaxMs(body)) <= nowMs) expired.push(id);
     else {
       onHeld(id, true);
       yield { id, bytes, body } as Verified<SealedBytes<Body>>;

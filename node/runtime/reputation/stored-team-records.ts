@@ -3,11 +3,11 @@
  * has a stub for each of the others, which is enough to replace it, to expire it and to offer it to other nodes.
  */
 import {
+  ageMaxOf,
   questionKind,
   type SealedTeamRecord,
   type TeamHistory,
   type TeamRecord,
-  teamRecordAgeMaxMs,
   teamRecordBucket,
 } from '../../../discovery/learning/index.ts';
 import type { StoredRow } from '../../../protocol/ports.ts';
@@ -31,7 +31,7 @@ export function openStoredTeamRecords(parts: LoadComponents, book: TeamHistory) 
   /** After a failed start, a manifest would hide the records that were not read. */
   let isLoaded = false;
   const decode = (rows: Iterable<StoredRow>) =>
-    loadRecords<TeamRecord>(parts, teamRecordBucket, teamRecordAgeMaxMs, rows);
+    loadRecords<TeamRecord>(parts, teamRecordBucket, ageMaxOf, rows);
 
   function* rowsOf(ids: readonly string[]): Generator<StoredRow> {
     for (const key of ids) {

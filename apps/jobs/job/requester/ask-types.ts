@@ -5,7 +5,7 @@ import type { Did } from '../../../../protocol/brand.ts';
 import type { AskOptions } from '../../../../protocol/job/ask-options.ts';
 import type { JobEnd, Unmet } from '../../../../protocol/job/job-over.ts';
 import type { Contribution, JobView } from '../../../../protocol/job/job-view.ts';
-import type { ItemKind, Turn } from '../../../../protocol/job/messages.ts';
+import type { ItemKind, SavedReply, Turn } from '../../../../protocol/job/messages.ts';
 import type { JobOffer } from '../../../../protocol/job/offer.ts';
 import type { ContextScore } from '../../../../protocol/job/roles.ts';
 import type { FileReference } from '../../../../protocol/messages.ts';
@@ -72,6 +72,8 @@ export interface AskInit extends AskOptions {
   readonly isByzantine?: boolean | undefined;
   /** Apply the request to each attached file, section or line. The members divide the items among themselves. */
   readonly each?: ItemKind | undefined;
+  /** With `each` and `vote`: the replies that an interrupted job has collected. */
+  readonly savedReplies?: readonly SavedReply[] | undefined;
   readonly onOffer?: (offer: JobOffer) => void;
   /** Called once for each agent that needs time to decide whether it can help. */
   readonly onJudging?: (name: string, doing?: string) => void;

@@ -189,6 +189,7 @@ function writeBrief(
     ...(isUnlisted && { isUnlisted: true }),
     ...(isByzantine && { isByzantine }),
     ...(each && { each }),
+    ...(init.savedReplies?.length && { savedReplies: [...init.savedReplies] }),
     ...(isFrugal && { isFrugal }),
     ...(init.onText && { isStreamed: true }),
   };

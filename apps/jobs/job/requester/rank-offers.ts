@@ -9,6 +9,7 @@ import type { JobOffer } from '../../../../protocol/job/offer.ts';
 import {
   type BidFacts,
   chooseAgents,
+  identifyTask,
   priorStrength,
   type Quality,
   type Selection,
@@ -118,7 +119,7 @@ function partOf({ agent, provides, suffices }: Rival): string {
 /** If the node fails, or runs an earlier release, the default rules choose without any record. */
 async function askNode(
   agent: Pick<Agent, 'query'>,
-  init: Pick<AskInit, 'query' | 'conversation' | 'onProblem'>,
+  init: Pick<AskInit, 'query' | 'conversation' | 'options' | 'each' | 'onProblem'>,
   facts: readonly (BidFacts & { readonly agent: Did })[],
   vote: AskInit['vote'],
 ): Promise<Selection & { readonly qualities: readonly Quality[] }> {
@@ -127,6 +128,8 @@ async function askNode(
     agents: facts.map((one) => one.agent),
     bids: facts.map(({ agent: _, ...bid }) => bid),
     vote,
+    task: identifyTask({ text: init.query, options: init.options }, init.each !== undefined),
+    labelCount: init.options?.length,
   };
   const found = await agent
     .query('experience', request, JSON.parse(JSON.stringify(filter)))

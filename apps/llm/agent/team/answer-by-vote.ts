@@ -4,7 +4,6 @@ import { compareText } from '../../../../protocol/bytes.ts';
 import type { Gap, Subtask, TeamPlan } from '../../../../protocol/job/messages.ts';
 import {
   type ReplyTally,
-  readFinalAnswer,
   tallyReplies,
   type VotePlan,
   weightUnit,
@@ -12,11 +11,12 @@ import {
 import { textOf } from '../job-prompt.ts';
 import { describeAttachments, fitsWindow } from './attachments.ts';
 import { readControlLines } from './control-lines.ts';
+import { extractFiles } from './files.ts';
 import { gap } from './finish-answer.ts';
 import { findResult, type Member, nameOf, teamOf } from './member.ts';
 import { runSubtasks } from './subtasks.ts';
 import { headOf, holdVote } from './votes.ts';
-import type { Draft } from './write-answer.ts';
+import { type Draft, notRun } from './write-answer.ts';
 
 export async function answerByVote(member: Member, { tasks }: TeamPlan, signal: AbortSignal): Promise<Draft> {
   const { voting = { weights: tasks.map(() => weightUnit) }, isTrial, options } = teamOf(member);
@@ -46,18 +46,18 @@ export async function answerByVote(member: Member, { tasks }: TeamPlan, signal: 
   const { files } = member.job.space.view();
   if (files.length > 0 && !(await fitsWindow(member, await describeAttachments(member))))
     gaps.push(gap('Reading all of the files', 'they exceed the context window'));
+  if (replies.some((reply) => extractFiles(reply).hasCode)) limits.push(notRun);
   const draft = { text: replies[0]!, sources: teamOf(member).passages ?? [], gaps, limits };
   if (isTrial === true) return draft;
   if (tally.answers.length === 0)
     return { ...draft, gaps: [...gaps, gap('A decision', 'no voter chose one of the options')] };
+  if (tally.isIncomparable && replies.length > 1) {
+    const best = tasks[tally.answers[0]!.voters[0]!]!;
+    const note = `No vote was held, because code and long texts cannot be compared. This is the reply of ${nameOf(member, best.agent)}, which ranks highest.`;
+    return { ...draft, text: replyOf(best)!, limits: [...limits, note] };
+  }
   const decided = await decideAmong(member, tasks, { voting, tally }, signal);
-  const reply = decided.reply.trim();
-  const final = readFinalAnswer(question, reply)?.text ?? reply;
-  const at = reply.lastIndexOf(final);
-  const rest = `${reply.slice(0, at)}${reply.slice(at + final.length)}`.trim();
-  // The final answer moves to the front, unless it is the end of a code block.
-  const text = rest === '' || final.startsWith('```') ? reply : `${final}\n\n${rest}`;
-  return { ...draft, text, gaps: [...decided.gaps, ...gaps] };
+  return { ...draft, text: decided.reply.trim(), gaps: [...decided.gaps, ...gaps] };
 }
 
 /** Each voter signs its own answer. Only if the answers cannot be compared does each read them all first. */
@@ -84,7 +84,7 @@ async function decideAmong(
       (a, b) => b.evidence.length - a.evidence.length || compareText(a.evidence[0]!.by, b.evidence[0]!.by),
     );
   const stated = tally.answers.flatMap(({ label, voters }) =>
-    voters.map((at) => ({ did: tasks[at]!.agent as Did, label, weight: voting.weights[at]! })),
+    voters.map((at) => ({ did: tasks[at]!.agent as Did, label, weight: tally.weights[at]! })),
   );
   // The lead must be a voter of its own ballot. Without an answer it abstains, and its weight is negligible.
   const hasAnswered = stated.some(({ did }) => did === self);

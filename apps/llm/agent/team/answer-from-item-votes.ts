@@ -1,5 +1,6 @@
 /** The lead's part in a vote on many items: it waits until every item is decided, and writes the table. */
 import {
+  describeVotes,
   type LabelledItem,
   labelsFile,
   listLabelRows,
@@ -28,23 +29,15 @@ export async function answerFromItemVotes(
   await untilSpace(member, signal, () => tallyAll().every(({ next }) => next.length === 0));
   const { bids, options, items: notes } = teamOf(member);
   const tallies = tallyAll();
-  const labelled = all.map(({ label: item, text, file }, at): LabelledItem => {
-    const { answers = [], confidence, isTied = false, missing = [] } = tallies[at] ?? {};
-    const votes = answers.map(({ label, voters }) => ({
-      label,
-      by: voters.map((place) => bids[place]!.name),
-    }));
-    return {
+  const byItem = Map.groupBy(notes, ({ index }) => index);
+  const labelled = all.map(
+    ({ label: item, text, file }, at): LabelledItem => ({
       item,
       file,
       text,
-      result: votes[0]?.label ?? null,
-      confidence: confidence ?? null,
-      isTied,
-      votes,
-      missing: missing.map((place) => bids[place]!.name),
-    };
-  });
+      ...describeVotes(tallies[at], bids, byItem.get(at)),
+    }),
+  );
   const { goal, gaveUps } = job.space.view();
   const put = (name: string, type: string, text: string) =>
     job.agent.blobs.put(name, type, new TextEncoder().encode(text));
@@ -61,6 +54,7 @@ export async function answerFromItemVotes(
         ),
       ];
   const left = labelled.filter(({ result }) => result === null).map(({ item }) => item);
+  const cut = labelled.filter(({ result, problem }) => result !== null && problem !== undefined);
   const failure =
     notes.findLast(({ isFailed }) => isFailed)?.text ?? gaveUps.at(-1)?.reason ?? 'no voter answered';
   const reason = all.length > itemsMax ? `one job has at most ${itemsMax} items` : failure;
@@ -77,7 +71,14 @@ export async function answerFromItemVotes(
       ...(rest > 0 ? ['', `The other ${rest} are in ${labelsFile}.`] : []),
     ].join('\n'),
     sources: [],
-    gaps: left.length === 0 ? [] : [gap(`${left.length} of ${all.length} items: ${left.join('; ')}`, reason)],
+    gaps: [
+      ...(left.length === 0
+        ? []
+        : [gap(`${left.length} of ${all.length} items: ${left.join('; ')}`, reason)]),
+      ...(cut.length === 0
+        ? []
+        : [gap(`All of ${cut.map(({ item }) => item).join('; ')}`, cut[0]!.problem!)]),
+    ],
     limits: gaveUps.map(
       ({ agent, reason: why }) => `${bids.find((bid) => bid.agent === agent)?.name} stopped voting: ${why}`,
     ),

@@ -62,7 +62,7 @@ export async function searchLongFiles(member: Member): Promise<Evidence[] | unde
 /** `file` is the position of the item's file among the attachments. */
 export type Item = QuotedText & { readonly file: number };
 
-/** Every member computes the same list. A file that is longer than a section is always divided. */
+/** Every member computes the same list. A file that is longer than a section is divided, unless it gets one vote. */
 export async function listItems(member: Member, kind: ItemKind): Promise<readonly Item[]> {
   const blocks = await readAttachments(member);
   return member.job.space.view().files.flatMap((file, at) => {
@@ -75,7 +75,8 @@ export async function listItems(member: Member, kind: ItemKind): Promise<readonl
         .split(/\r\n?|\n/)
         .map((text, index) => ({ label: `${name}, line ${index + 1}`, text, file: at }))
         .filter(({ text }) => text.trim() !== '');
-    const sections = splitSections(block.text);
+    const isWhole = kind === 'file' && teamOf(member).voting !== undefined;
+    const sections = isWhole ? [block.text] : splitSections(block.text);
     let page: string | undefined;
     return sections.map((text, index) => {
       const pages = [...text.matchAll(/^\[page (\d+)\]$/gm)].map((match) => match[1]);

@@ -2,11 +2,12 @@
  * A vote on each of many items. Every member reads the results in the space and works out whether an item still needs
  * its answer, so nobody dispatches. A member whose heartbeat has stopped is skipped.
  */
+import { AmpError } from '../../../../protocol/errors.ts';
 import { itemsMax, type TeamPlan } from '../../../../protocol/job/messages.ts';
 import { runningIntentions } from '../../../../protocol/job/roles.ts';
 import { type ReplyTally, tallyReplies } from '../../../../protocol/selection/index.ts';
 import { BudgetUsedUp, errorTextOf } from '../../../jobs/job/index.ts';
-import { type Item, listItems } from './attachments.ts';
+import { fitsWindow, type Item, listItems } from './attachments.ts';
 import { chooseLabel, describeLine } from './choose-label.ts';
 import { type Member, postNote, teamOf, think, untilSpace } from './member.ts';
 import { describeBackground, userWords } from './prompts.ts';
@@ -14,12 +15,13 @@ import { describeBackground, userWords } from './prompts.ts';
 const workId = 'items';
 /** A voter that has not begun by then is skipped. */
 const beginMs = 15_000;
-/** A member whose LLM fails this often in a row leaves the rest to others. */
+/** A member whose LLM fails this often in a row leaves the rest to others. A refusal of one item does not count. */
 const failuresMax = 3;
+const cutNotice = 'Only its beginning was read, because it exceeds the context window.';
 
 /** Answers the items that need this member's answer, until every item is decided. */
 export async function voteOnItems(member: Member, plan: TeamPlan): Promise<void> {
-  const { job, self, loop } = member;
+  const { job, self } = member;
   const place = teamOf(member).bids.findIndex(({ agent }) => agent === self);
   const release = job.hold([workId]);
   try {
@@ -35,26 +37,22 @@ export async function voteOnItems(member: Member, plan: TeamPlan): Promise<void>
       });
       if (index < 0) return;
       tried.add(index);
-      const blocks = [...(await describeBackground(member)), userWords(member)];
-      const step = `item ${index}`;
-      const rule = 'Do this for the one item above. End with your final answer alone on the last line.';
-      const reply =
-        teamOf(member).options === undefined
-          ? think(member, job.signal, (context) =>
-              loop.write({ step, blocks: [...blocks, items[index]!, rule] }, context),
-            )
-          : chooseLabel(member, step, [
-              ...blocks,
-              plan.each === 'line' ? describeLine(items[index]!.text) : items[index]!,
-            ]);
-      const item = await reply.then(
-        (text) => ({ index, text }),
+      const { file } = items[index]!;
+      const id = {
+        index,
+        place: [file, index - items.findIndex((one) => one.file === file)] as [number, number],
+      };
+      const item = await answerItem(member, plan, items[index]!, id).then(
+        (reply) => {
+          failures = 0;
+          return { ...id, ...reply };
+        },
         (error: unknown) => {
           if (job.signal.aborted || error instanceof BudgetUsedUp) throw error;
-          return { index, text: errorTextOf(error), isFailed: true };
+          if (!(error instanceof AmpError && error.facts.isRefused === true)) failures += 1;
+          return { ...id, text: errorTextOf(error), isFailed: true };
         },
       );
-      failures = 'isFailed' in item ? failures + 1 : 0;
       await postNote(member, { item });
       if (failures >= failuresMax)
         throw new Error(`its LLM failed on ${failuresMax} items in a row: ${item.text}`);
@@ -64,6 +62,26 @@ export async function voteOnItems(member: Member, plan: TeamPlan): Promise<void>
   } finally {
     release();
   }
+}
+
+async function answerItem(
+  member: Member,
+  { each }: TeamPlan,
+  item: Item,
+  { index, place }: { readonly index: number; readonly place: readonly number[] },
+): Promise<{ readonly text: string; readonly notices?: string[] }> {
+  const { job, loop } = member;
+  const { options, savedReplies = [] } = teamOf(member);
+  const saved = savedReplies.find((one) => one.by === job.agent.name && String(one.place) === String(place));
+  if (saved !== undefined) return { text: saved.text };
+  const material = options !== undefined && each === 'line' ? describeLine(item.text) : item;
+  const blocks = [...(await describeBackground(member)), userWords(member), material];
+  const step = `item ${index}`;
+  const rule = 'Do this for the one item above. End with your final answer alone on the last line.';
+  const text = await (options === undefined
+    ? think(member, job.signal, (context) => loop.write({ step, blocks: [...blocks, rule] }, context))
+    : chooseLabel(member, step, blocks));
+  return (await fitsWindow(member, blocks)) ? { text } : { text, notices: [cutNotice] };
 }
 
 /** Returns a function that gives each item's tally. An item is counted again only when its replies have changed. */

@@ -49,7 +49,7 @@ const repeatedCharsMax = 300;
 const keepFilesRule = `Files in the sources are delivered as they are: do not repeat them unless they need a fix. ${fileRule}`;
 /** Without any instruction, a small LLM retells its passages and buries the answer. */
 const briefRule = 'Answer from the text above. If one short sentence is enough, write only that.';
-const notRun = 'The code in this answer was not run or tested.';
+export const notRun = 'The code in this answer was not run or tested.';
 
 /** The passages of the requester's search, then every result of another part or subtask, then the sources of those. */
 export function listEvidence(
@@ -322,7 +322,8 @@ export async function toAnswer(
   const footer = [links && `Files: ${links}`, hasCode ? notRun : ''].filter((one) => one !== '');
   // A revised draft may repeat the footer of its earlier version.
   const body = own.text.split('\n\n').filter((one) => !footer.includes(one.trim()));
-  const content = [body.join('\n\n'), ...inline.map(writeInline), ...footer]
+  const isVoted = teamOf(member).plan?.action === 'vote';
+  const content = (isVoted ? [draft] : [body.join('\n\n'), ...inline.map(writeInline), ...footer])
     .filter((one) => one !== '')
     .join('\n\n');
   const references = results.map(({ id }) => id);
