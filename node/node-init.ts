@@ -1,6 +1,7 @@
 import type { Did } from '../protocol/brand.ts';
 import { isDid } from '../protocol/did.ts';
 import { AmpError } from '../protocol/errors.ts';
+import type { RouterSettings } from '../protocol/shared-models.ts';
 import type { EmbedderChoice } from './adapters/embedders/index.ts';
 import type { TimeSource } from './adapters/system-clock.ts';
 import type { OpenIntegrations } from './http/integrations.ts';
@@ -13,7 +14,12 @@ import type { VoteFault } from './runtime/decisions/index.ts';
 import type { IndexChoice } from './runtime/discovery/index.ts';
 import type { LearningRules } from './runtime/reputation/index.ts';
 
-export interface NodeInit extends TlsSettings, ModelSettings, MaintenanceSettings, ObservabilitySettings {
+export interface NodeInit
+  extends RouterSettings,
+    TlsSettings,
+    ModelSettings,
+    MaintenanceSettings,
+    ObservabilitySettings {
   readonly name: string;
   /** The node's data folder. */
   readonly data: string;

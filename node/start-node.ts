@@ -303,7 +303,7 @@ async function startOn(
   const scheduler = createModelService({ ...metrics, note: (event) => peer.events.note(event) }, modelRules);
   const models = await createModelSharing(
     { peer, transport, keys, store, scheduler, nameOf: (node) => mesh.nameOf(node) },
-    { ...init, meshId },
+    { ...init, meshId, routerSettings: () => init },
   );
   peer.agents.serveSlots(models);
   const parts: NodeParts = {

@@ -34,6 +34,9 @@ export function findHostedApi(url: string): HostedApi | undefined {
   return (Object.keys(hostedApis) as HostedApi[]).find((api) => hostedApis[api].test(host));
 }
 
+/** The error with which OpenAI's reasoning models refuse the older name of the limit, also behind a gateway. */
+export const maxTokensRefusal = /max_tokens\b.*max_completion_tokens/;
+
 export const modelHeaders = {
   /** In a request: `background` lets all other calls go first. */
   priority: 'x-ampmesh-priority',
@@ -41,7 +44,33 @@ export const modelHeaders = {
   readers: 'x-ampmesh-readers',
   /** In a response, percent-encoded: the machine that ran the model. */
   machine: 'x-ampmesh-machine',
+  /** In a request to the router: the name of its task. */
+  task: 'x-ampmesh-task',
+  /** In the router's response: the id for feedback, the chosen model (percent-encoded), and the confidence. */
+  completion: 'x-ampmesh-completion',
+  model: 'x-ampmesh-model',
+  confidence: 'x-ampmesh-confidence',
 } as const;
+
+/** The router's model names, after `ampmesh:`. */
+export const autoVariants = ['auto', 'auto-cheap', 'auto-vote'] as const;
+export type AutoVariant = (typeof autoVariants)[number];
+
+export interface RouterSettings {
+  /** The shared models that may get the prompts of `ampmesh:auto`. @default none */
+  readonly routerModels?: readonly string[];
+  /** The share of rated requests that then also go to the other models. @default 0 */
+  readonly routerExplore?: number;
+  /** `topics`: the evidence that other nodes get includes the embedding of the request. @default 'scores' */
+  readonly routerEvidence?: 'scores' | 'topics';
+}
+
+/** `bestCost` is what the model with the best record would have cost for the same tokens. */
+export interface RouterSavings {
+  readonly requests: number;
+  readonly cost: number;
+  readonly bestCost: number;
+}
 
 const amount = z.number().min(0).max(1e9);
 

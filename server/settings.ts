@@ -157,6 +157,25 @@ export const settings: Readonly<Record<SettingName, Setting>> = {
     fallback: [],
     about: 'hosts to which the node may send A2A push notifications, each as `host` or `host:port`',
   },
+  routerModels: {
+    kind: 'list',
+    fallback: [],
+    about:
+      'shared models that may get the prompts of `ampmesh:auto`. Write `MODEL` for one that this node shares, and `MODEL@DID` for one of the node with that DID. The name `*` means every model',
+  },
+  routerExplore: {
+    kind: 'share',
+    fallback: 0,
+    about:
+      'share of the requests to `ampmesh:auto` that also go to the other allowed models once they get feedback',
+  },
+  routerEvidence: {
+    kind: 'choice',
+    fallback: 'scores',
+    choices: ['scores', 'topics'],
+    about:
+      'what other nodes learn from feedback on `ampmesh:auto`. With `topics`, they also get the embedding of the request, and the choice depends on its subject',
+  },
   otlpUrl: {
     kind: 'text',
     fallback: '',

@@ -2,8 +2,10 @@
 
 import type { Command } from 'commander';
 import { rateAnswer, readAgentKey } from '../../client/index.ts';
+import { readView } from '../../node/local/node-client.ts';
 import { countOf } from '../../protocol/count-of.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { printableLine } from '../../protocol/printable.ts';
 import { openAnswerFiles } from '../answer-cache/answer-files.ts';
 import { findAsked } from '../answer-cache/cached-ask.ts';
 import { addFeedback } from '../answer-cache/own-feedback.ts';
@@ -11,6 +13,7 @@ import { type AgentFlags, asAgent, findMembers } from '../as-agent.ts';
 import { readCases } from '../eval/cases.ts';
 import { judgeTrial, scoreCase } from '../eval/trial.ts';
 import type { TrialFlags } from '../eval/trial-of-all.ts';
+import { findNodes } from '../find-nodes.ts';
 import { splitLabels } from '../labels/split-labels.ts';
 import { addNodeFlags } from '../node-flags.ts';
 import { json, note, print } from '../screen.ts';
@@ -18,7 +21,7 @@ import { json, note, print } from '../screen.ts';
 export function addRateCommands(program: Command): void {
   addNodeFlags(
     program
-      .command('rate <score>')
+      .command('rate [score]')
       .summary('rate the last answer; ratings affect which agents are chosen later'),
   )
     .addHelpText(
@@ -27,12 +30,19 @@ export function addRateCommands(program: Command): void {
   ampmesh rate good
   ampmesh rate bad                 also removes the answer from the cache
   ampmesh rate 0.7 --job <id>
+  ampmesh rate bad --completion chatcmpl-abc    a reply of the model ampmesh:auto
+  ampmesh rate --completion chatcmpl-abc --answer 42
 `,
     )
     .option(
       '--job <id>',
       'id of the job to rate (default: your last job). The id is in the file job.json, in the folder of the answer',
     )
+    .option(
+      '--completion <id>',
+      'id of a completion that the model ampmesh:auto gave, to rate it instead of a job',
+    )
+    .option('--answer <text>', 'the right answer to that completion, instead of a score')
     .action(rate);
   addNodeFlags(
     program
@@ -80,10 +90,49 @@ cases.yaml is a list; a good answer contains the words in "expect" and none of t
     });
 }
 
-async function rate(said: string, flags: AgentFlags & { readonly job?: string }): Promise<void> {
-  const score = said === 'good' ? 1 : said === 'bad' ? 0 : Number(said.trim() || Number.NaN);
-  if (!(score >= 0 && score <= 1))
-    throw new AmpError('AMP-1502', `The score must be good, bad or a number from 0 to 1, not "${said}".`);
+interface RateFlags extends AgentFlags {
+  readonly job?: string;
+  readonly completion?: string;
+  readonly answer?: string;
+}
+
+function readScore(text: string): number {
+  const score = text === 'good' ? 1 : text === 'bad' ? 0 : Number(text.trim() || Number.NaN);
+  if (score >= 0 && score <= 1) return score;
+  throw new AmpError('AMP-1502', `The score must be good, bad or a number from 0 to 1, not "${text}".`);
+}
+
+async function rateCompletion(given: string | undefined, flags: RateFlags): Promise<void> {
+  const feedback = {
+    id: flags.completion,
+    answer: flags.answer,
+    score: given === undefined ? given : readScore(given),
+  };
+  const taken = await readView<{ scores: Record<string, number | null> }>(
+    findNodes(flags, 'agent')[0]!,
+    '/v1/feedback',
+    {
+      method: 'POST',
+      body: JSON.stringify(feedback),
+    },
+  );
+  const scores = Object.entries(taken.scores).map(
+    ([model, score]) => `${printableLine(model)} ${score ?? 'unknown'}`,
+  );
+  print(flags.json === true ? json(taken) : `Recorded the scores: ${scores.join(', ')}.`);
+}
+
+async function rate(given: string | undefined, flags: RateFlags): Promise<void> {
+  if (
+    (given === undefined) === (flags.answer === undefined) ||
+    (flags.completion === undefined ? flags.answer : flags.job) !== undefined
+  )
+    throw new AmpError(
+      'AMP-1502',
+      'Give a score: good, bad or a number from 0 to 1. With --completion, give either a score or --answer, and no --job.',
+    );
+  if (flags.completion !== undefined) return rateCompletion(given, flags);
+  const score = readScore(given!);
   const found = findAsked(flags.job);
   await asAgent(flags, found && (await readAgentKey(found.key)), async (agent) => {
     if (found?.mesh !== agent.mesh)

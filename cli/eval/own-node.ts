@@ -28,6 +28,7 @@ export async function startOwnNode(rules?: LearningRules) {
   const nodes = [{ url: node.agentUrl, token: node.agentToken }];
   return {
     data,
+    peer: node.peer,
     connect: async (name: string, can?: string) =>
       connectAgent({
         nodes,

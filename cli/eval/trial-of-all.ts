@@ -5,6 +5,7 @@ import { meanOf } from '../../analysis/statistics.ts';
 import { countOf } from '../../protocol/count-of.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { printableLine } from '../../protocol/printable.ts';
+import { describeVerdict, verdictCasesMin } from '../../protocol/selection/index.ts';
 import { type AgentFlags, asAgent, findMembers } from '../as-agent.ts';
 import { exitCodes } from '../exit.ts';
 import { openLearnedRows } from '../labels/learned-rows.ts';
@@ -12,6 +13,7 @@ import { readLabelCases } from '../labels/read-corrections.ts';
 import { isTableName } from '../labels/read-rows.ts';
 import { json, note, print, table } from '../screen.ts';
 import { readCases } from './cases.ts';
+import { judgeTrialVote, type TriedCase } from './trial-verdict.ts';
 import { type AgentScore, tryAgents } from './try-agents.ts';
 
 export interface TrialFlags extends AgentFlags {
@@ -44,6 +46,7 @@ export async function runTrialOfAll(flags: TrialFlags): Promise<void> {
   const source = flags.learn !== true ? undefined : isOnlyCorrections ? 'correction' : 'known';
   const tell = (line: string) => void (flags.json === true || note(line));
   const scored: Scored[] = [];
+  const tried: TriedCase[] = [];
   const problems = new Set<string>();
   const report = (problem: string) =>
     void (problems.has(problem) || tell([...problems.add(problem)].at(-1)!));
@@ -73,6 +76,7 @@ export async function runTrialOfAll(flags: TrialFlags): Promise<void> {
           return [];
         });
         if (stop.signal.aborted) return;
+        tried.push({ one, scores });
         scored.push(...scores.map((score) => ({ ...score, subject: one.subject })));
         for (const { name, problem } of scores) if (problem !== undefined) report(`${name}: ${problem}`);
         failures = scores.some(({ score }) => score !== undefined) ? 0 : failures + 1;
@@ -88,11 +92,22 @@ export async function runTrialOfAll(flags: TrialFlags): Promise<void> {
     answeredCount === cases.length && agents.every(({ unansweredCount }) => unansweredCount === 0);
   process.exitCode = stop.signal.aborted ? exitCodes.interrupted : isWhole ? exitCodes.ok : exitCodes.failure;
   const isLearned = source !== undefined && answeredCount > 0;
+  const verdict = isOnlyCorrections ? undefined : judgeTrialVote(tried);
   if (flags.json === true)
     return print(
-      json({ caseCount: cases.length, answeredCount, isLearned, agents, problems: [...problems] }),
+      json({
+        caseCount: cases.length,
+        answeredCount,
+        isLearned,
+        agents,
+        verdict: verdict ?? null,
+        problems: [...problems],
+      }),
     );
   if (agents.length > 0) printScores(agents);
+  if (verdict !== undefined) print('', printableLine(describeVerdict(verdict), 1_000));
+  else if (agents.length > 1 && !isOnlyCorrections)
+    note(`A verdict on voting needs ${verdictCasesMin} cases that several LLM agents have all answered.`);
   note(
     `${answeredCount} of ${countOf(cases.length, 'case')} got an answer. ${isLearned ? 'The mesh has recorded the scores; `ampmesh agents` shows them.' : answeredCount > 0 ? 'Nothing was recorded: add --learn.' : ''}`,
     ...(isOnlyCorrections

@@ -25,6 +25,9 @@ export interface AgentScore {
   readonly score: number | undefined;
   readonly problem?: string;
   readonly isProgram?: true;
+  /** An LLM agent's reply, and its price. */
+  readonly reply?: string;
+  readonly price?: number;
 }
 
 /** @throws AmpError AMP-1406 if no agent offers; AMP-1007 if the node cannot record scores */
@@ -82,22 +85,13 @@ export async function tryAgents(
       onOffer,
     });
     const { team, gaveUps } = result.view;
-    const scores = (team?.bids ?? []).map(({ agent: did, name }) => {
+    const scores = (team?.bids ?? []).map(({ agent: did, name, price }) => {
       const task = team!.plan?.tasks.find((subtask) => subtask.agent === did)?.id ?? '';
       const reply = result.contributions.find(({ author, meets }) => author === did && meets.includes(task));
       const problem = gaveUps.find((failure) => failure.agent === did)?.reason ?? 'it did not answer';
-      return {
-        did,
-        name,
-        ...(reply
-          ? {
-              score: scoreReply(
-                one,
-                typeof reply.content === 'string' ? reply.content : readableText(reply.content),
-              ),
-            }
-          : { score: undefined, problem }),
-      };
+      if (reply === undefined) return { did, name, score: undefined, problem };
+      const text = typeof reply.content === 'string' ? reply.content : readableText(reply.content);
+      return { did, name, price, reply: text, score: scoreReply(one, text) };
     });
     await record(
       result,

@@ -89,6 +89,8 @@ export class GradeBook {
   readonly #grades = new Map<string, Grade[]>();
   /** The number of grades by agent, task and whether they are known answers. */
   readonly #counts = new Map<string, number>();
+  /** Grows with every change, so that a caller can cache its estimates. */
+  version = 0;
   readonly #weights: EvidenceWeights | undefined;
   readonly #rule: ReputationRule | undefined;
 
@@ -134,6 +136,7 @@ export class GradeBook {
   }
 
   #count(id: string, job: GradedJob, change: number): number {
+    this.version += 1;
     const key = `${id} ${job.task} ${isKnown(job)}`;
     const count = (this.#counts.get(key) ?? 0) + change;
     if (count > 0) this.#counts.set(key, count);
@@ -148,6 +151,24 @@ export class GradeBook {
   /** The jobs that still have a grade here. */
   listJobs(): ReadonlySet<GradedJob> {
     return new Set([...this.#grades.values()].flat().map(({ job }) => job));
+  }
+
+  /** The tasks, the most judged first. `ids` are the agents that answered at least half as often as the busiest. */
+  listTasks(): readonly (AssessedTask & { readonly ids: readonly string[] })[] {
+    const proofs = [...this.#grades].flatMap(([id, grades]) =>
+      grades
+        .filter(({ job, score }) => isProof(job.source) && score !== undefined)
+        .map((grade) => ({ id, grade })),
+    );
+    return [...Map.groupBy(proofs, ({ grade }) => grade.job.task)]
+      .sort(([, a], [, b]) => b.length - a.length)
+      .map(([task, own]) => {
+        const byId = [...Map.groupBy(own, ({ id }) => id)];
+        const most = byId.reduce((max, [, some]) => Math.max(max, some.length), 0);
+        const last = own.reduce((max, { grade }) => Math.max(max, grade.label ?? -1), -1);
+        const ids = byId.filter(([, some]) => 2 * some.length >= most).map(([id]) => id);
+        return { task, ids, labelCount: last < 0 ? undefined : Math.max(2, last + 1) };
+      });
   }
 
   listIds(): readonly string[] {

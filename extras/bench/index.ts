@@ -205,6 +205,10 @@ export const benches: Readonly<Record<string, Bench>> = {
     run: async (flags) =>
       (await import('./experience.ts')).runExperienceBench(ifTiny(flags, { seedCount: 3, peerSeedCount: 1 })),
   },
+  replay: {
+    about: 'votes and ampmesh:auto on the public recordings in --data, without jobs',
+    run: async (flags) => (await import('./recorded/replay.ts')).runReplayBench(flags),
+  },
   recorded: {
     about: 'selection and votes on the recorded replies of real LLMs in --data, against the best member',
     run: async (flags) => (await import('./recorded/recorded.ts')).runRecordedBench(flags),

@@ -74,6 +74,16 @@ function readRefusal(node: NodeAccess, status: number, text: string): AmpError {
   if (text.startsWith('{')) {
     const { code, error } = JSON.parse(text) as { readonly code?: string; readonly error?: unknown };
     if (code !== undefined && isErrorCode(code)) return new AmpError(code, String(error), facts);
+    // The routes under `/v1` have OpenAI's shape.
+    const inner = Object(error);
+    if (isErrorCode(String(inner.code)))
+      return new AmpError(
+        inner.code,
+        String(inner.message).replace(`${inner.code} `, ''),
+        facts,
+        undefined,
+        '',
+      );
   }
   return new AmpError('AMP-1503', `The node ${node.name} answers ${status}: ${text.slice(0, 300)}.`, facts);
 }

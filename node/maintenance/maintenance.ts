@@ -59,6 +59,9 @@ export interface MaintenanceSettings {
 
 /** Settings that take effect without a restart. */
 const liveSettings = [
+  'routerModels',
+  'routerExplore',
+  'routerEvidence',
   'gates',
   'wakeThreshold',
   'bootstrap',

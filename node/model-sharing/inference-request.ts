@@ -63,12 +63,11 @@ export function findForbiddenField({ background, models }: RequestFields): strin
 export function limitAnswer(
   route: InferenceRoute,
   fields: RequestFields,
-  url: string,
+  refusesMaxTokens: boolean,
   tokens: number | undefined,
 ) {
   // OpenAI's reasoning models refuse the older name, and Ollama ignores the newer one.
-  const isRenamed =
-    route === '/chat/completions' && /(^|\.)(openai\.com|azure\.com)$/.test(new URL(url).hostname);
+  const isRenamed = route === '/chat/completions' && refusesMaxTokens;
   if (isRenamed && 'max_tokens' in fields) {
     fields.max_completion_tokens ??= fields.max_tokens;
     delete fields.max_tokens;

@@ -1,6 +1,7 @@
 /** A node's shared models: the servers that its agents register, and the calls of its clients. */
 import * as z from 'zod';
 import type { NodeId } from '../../protocol/brand.ts';
+import { toBase64Url, utf8 } from '../../protocol/bytes.ts';
 import { FairShare } from '../../protocol/fair-share.ts';
 import type { EdgeMessageOf } from '../../protocol/messages.ts';
 import { budgetStateSchema } from '../../protocol/model-budgets.ts';
@@ -11,6 +12,7 @@ import {
   isSameModel,
   type ModelServer,
   meshModelPrefix,
+  type RouterSettings,
   type SharedModel,
   toReaderKey,
   type UsageReport,
@@ -21,6 +23,8 @@ import type { ModelService } from '../llm-scheduler/index.ts';
 import type { Access } from '../permissions/index.ts';
 import type { MeshPeer } from '../runtime/mesh-peer.ts';
 import { type LocalAgent, sendError } from '../runtime/presence/index.ts';
+import { createAutoRouter } from './auto/auto-router.ts';
+import { openSavings } from './auto/savings.ts';
 import { createCallerIdentities } from './callers.ts';
 import { type CatalogEntry, createCatalog } from './catalog.ts';
 import { parseRequest, type RequestFields } from './inference-request.ts';
@@ -43,6 +47,8 @@ interface ModelSharingInit {
   readonly meshId: string;
   readonly name: string;
   readonly onFatal: (error: unknown) => void;
+  /** A reload may change them. */
+  readonly routerSettings: () => RouterSettings;
 }
 
 export interface Caller {
@@ -170,7 +176,18 @@ export async function createModelSharing(parts: ModelSharingComponents, init: Mo
     return route({ route: path, body, fields, credential, isBackground, signal, listServers });
   }
 
+  const savings = openSavings(store, (error) => void (isStopped || init.onFatal(error)));
+  const auto = createAutoRouter({
+    ...{ self: peer.self, settings: init.routerSettings, savings, learning: () => peer.learning },
+    listServers: (access) => catalog().filter(mayCall(access)),
+    forward: (path, fields, caller) => forward(path, Buffer.from(JSON.stringify(fields)), fields, caller),
+    secret: toBase64Url(parts.keys.sign(peer.self, utf8('amp/1/router-task'))),
+    onProblem: (problem) => peer.events.note({ kind: 'door-problem', reason: String(problem) }),
+  });
+
   return {
+    auto,
+    readSavings: savings.read,
     parseRequest,
     forward: forward as (...call: Parameters<typeof forward>) => Promise<ForwardedReply>,
     isShared: (name: string) => name.startsWith(meshModelPrefix) || findServers(name, listAll()).length > 0,
@@ -225,6 +242,7 @@ export async function createModelSharing(parts: ModelSharingComponents, init: Mo
       tunnels.stop();
       // The calls that this ends book what they have used.
       await new Promise((resolve) => setTimeout(resolve, ledgers.size === 0 ? 0 : 50));
+      savings.flush();
       isStopped = true;
       flush();
     },

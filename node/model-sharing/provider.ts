@@ -10,6 +10,7 @@ import {
   inferenceRoutes,
   type ModelFacts,
   type ModelServer,
+  maxTokensRefusal,
 } from '../../protocol/shared-models.ts';
 import type { ModelService } from '../llm-scheduler/index.ts';
 import type { CallerIdentities } from './callers.ts';
@@ -51,6 +52,8 @@ interface Call {
   readonly model: ModelFacts;
   readonly allowance: Allowance;
   readonly signal: AbortSignal;
+  /** The models that have refused `max_tokens`, by their server's URL and their name. */
+  readonly refusingMaxTokens: Set<string>;
   /** What it has used so far. It is absent until the LLM server is called. */
   used?: TokenCounts;
   isComplete?: boolean;
@@ -66,6 +69,7 @@ const mayCall = (server: ModelServer, identity: Identity) =>
 
 export function createProvider(parts: ProviderComponents): OnRequest {
   const { servers, scheduler, identities } = parts;
+  const refusingMaxTokens = new Set<string>();
 
   /** Returns the call's server and caller, or refuses it. */
   function admit(stream: ServerHttp2Stream, head: CallHead, from: NodeId) {
@@ -139,7 +143,7 @@ export function createProvider(parts: ProviderComponents): OnRequest {
       const allowance = await granted.promise;
       if (allowance === undefined || closed.signal.aborted) return;
       inform(stream, 100, server);
-      call = { stream, route, head, server, model, allowance, signal: closed.signal };
+      call = { stream, route, head, server, model, allowance, signal: closed.signal, refusingMaxTokens };
       await run(call, ledger);
     } finally {
       const { used, isComplete } = call ?? {};
@@ -178,7 +182,8 @@ async function run(call: Call, ledger: Ledger): Promise<void> {
   const forbidden = findForbiddenField(fields);
   if (forbidden !== undefined) return refuse(stream, 400, 'AMP-1502', forbidden);
   fields.model = model.name;
-  limitAnswer(route, fields, server.url, allowance.outputMax);
+  const modelKey = `${server.url} ${model.name}`;
+  limitAnswer(route, fields, call.refusingMaxTokens.has(modelKey), allowance.outputMax);
   if (server.budget !== undefined) ledger.flush();
 
   const { stream_options } = fields;
@@ -188,10 +193,17 @@ async function run(call: Call, ledger: Ledger): Promise<void> {
   let status = 0;
   try {
     let response = await post(server, route, JSON.stringify(fields), signal);
-    // Some servers do not know `stream_options`.
-    if (hidesUsage && [400, 422].includes(response.statusCode!)) {
-      response.resume();
-      response = await post(server, route, JSON.stringify({ ...fields, stream_options }), signal);
+    let refusal: Buffer | undefined;
+    while ([400, 422].includes(response.statusCode!)) {
+      refusal = await readAll(response, requestBytesMax);
+      if ('max_tokens' in fields && route === '/chat/completions' && maxTokensRefusal.test(String(refusal))) {
+        call.refusingMaxTokens.add(modelKey);
+        limitAnswer(route, fields, true, allowance.outputMax);
+      } else if (hidesUsage && fields.stream_options !== stream_options) {
+        // Some servers do not know `stream_options`.
+        fields.stream_options = stream_options;
+      } else break;
+      [response, refusal] = [await post(server, route, JSON.stringify(fields), signal), undefined];
     }
     status = response.statusCode!;
     // The reply to a wrong key often quotes a part of it.
@@ -204,7 +216,7 @@ async function run(call: Call, ledger: Ledger): Promise<void> {
         `The server of ${model.name} answered ${status}. Its owner must check its key and URL.`,
       );
     }
-    answer = readAnswer(response, server, hidesUsage);
+    answer = readAnswer(response, server, hidesUsage, refusal);
     const { 'content-type': type, 'retry-after': retryAfter } = response.headers;
     await relay(
       stream,

@@ -49,14 +49,20 @@ export async function post(
   });
 }
 
-/** Texts are Latin-1, which keeps every byte as it is. */
-export function readAnswer(response: IncomingMessage, { headers }: ModelServer, hidesUsage: boolean) {
+/** Texts are Latin-1, which keeps every byte as it is. `read` is the body, if the caller has read it already. */
+export function readAnswer(
+  response: IncomingMessage,
+  { headers }: ModelServer,
+  hidesUsage: boolean,
+  read?: Buffer,
+) {
   const secrets = Object.entries(headers)
     .flatMap(([name, value]) => (name === 'anthropic-version' ? [] : value))
     .map((value) => value.replace(/^Bearer /, ''))
     .filter((value) => value.length >= secretLengthMin);
   const hide = (text: string) => secrets.reduce((rest, secret) => rest.replaceAll(secret, '***'), text);
-  const isStream = response.headers['content-type']?.startsWith('text/event-stream') === true;
+  const isStream =
+    read === undefined && response.headers['content-type']?.startsWith('text/event-stream') === true;
   const seen: { usage?: TokenCounts | undefined; isPartial?: boolean; estimate: number } = { estimate: 0 };
 
   /** Returns false for an event that has nothing but a usage that the caller did not ask for. */
@@ -96,7 +102,7 @@ export function readAnswer(response: IncomingMessage, { headers }: ModelServer, 
   }
 
   async function* readWhole(): AsyncGenerator<string> {
-    const text = (await readAll(response, answerBytesMax)).toString('latin1');
+    const text = (read ?? (await readAll(response, answerBytesMax))).toString('latin1');
     seen.estimate = Math.ceil(text.length / 4);
     readUsage(text);
     yield hide(text);

@@ -73,7 +73,10 @@ export function toErrorBody(status: number, code: ErrorCode, message: string) {
 }
 
 /** @throws Error beyond `bytesMax` */
-export async function readAll(chunks: AsyncIterable<Buffer>, bytesMax: number): Promise<Buffer> {
+export async function readAll(
+  chunks: AsyncIterable<Buffer> | Iterable<Buffer>,
+  bytesMax: number,
+): Promise<Buffer> {
   const all: Buffer[] = [];
   let bytes = 0;
   for await (const chunk of chunks) {

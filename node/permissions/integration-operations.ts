@@ -21,6 +21,7 @@ export const integrationRoutes = {
   'POST /v1/embeddings': { ...ask, integration: 'openai' },
   'POST /v1/responses': { ...ask, integration: 'openai' },
   'POST /v1/messages': { ...ask, integration: 'openai' },
+  'POST /v1/feedback': { ...ask, integration: 'openai' },
   'POST /shared-models/lead': { ...ask, integration: 'lead' },
   ...pageFileRoutes,
   ...pageRoutes,

@@ -31,6 +31,7 @@ export const pageRoutes = {
   'POST /page/original': ask,
   'GET /page/agents': ask,
   'GET /page/track-records': ask,
+  'GET /page/proof': ask,
   'GET /page/agents/:id': ask,
   'GET /page/jobs': ask,
   'GET /page/jobs/:id': ask,

@@ -34,6 +34,7 @@ export {
 export { type EvidenceSource, evidenceSources, isProof, learningFeature } from './evidence-source.ts';
 export { type AnswerGroup, type Asked, groupAnswers, readFinalAnswer } from './final-answers.ts';
 export { identifyTask, isSameTask, sortLabels } from './identify-task.ts';
+export { describeVerdict, judgeVote, type VoteVerdict, verdictCasesMin } from './judge-vote.ts';
 export { hasAnswer, holdsText } from './match-answer.ts';
 export { type PlannedVote, planEqualVote, planVote, type VoteRule } from './plan-vote.ts';
 export { type SelectionPolicy, selectAgents } from './select-agents.ts';

@@ -166,7 +166,7 @@ function toExample(question: JudgedQuestion): Example {
 }
 
 /** The answers that a plan would have collected for a judged question. */
-function replay(plan: PlannedVote, { answers }: JudgedQuestion): Choices {
+export function replay(plan: PlannedVote, { answers }: JudgedQuestion): Choices {
   const choices: Choices[number][] = plan.order.map((at) => (answers[at] === null ? null : undefined));
   for (let next = listNextVoters(plan, choices); next.length > 0; next = listNextVoters(plan, choices))
     for (const place of next)

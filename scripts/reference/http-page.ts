@@ -31,6 +31,7 @@ const descriptions: Readonly<Record<ApiRoute, string>> = {
   'GET /.well-known/agent-card.json': 'The [A2A](../a2a.md) agent card.',
   'POST /v1/completions': 'Forward a text completion to a [shared model](../sharing.md).',
   'POST /v1/embeddings': 'Forward a request for embeddings to a shared model.',
+  'POST /v1/feedback': 'Give a completion of `ampmesh:auto` a score, or its right answer.',
   'POST /v1/messages': "Forward a request of Anthropic's Messages API to a shared model.",
   'POST /v1/responses': "Forward a request of OpenAI's Responses API to a shared model.",
   'GET /shared-models':

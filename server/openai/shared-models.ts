@@ -6,6 +6,7 @@ import type { IntegrationHandler } from '../../node/http/integrations.ts';
 import { type ForwardedReply, type ModelSharing, toErrorBody } from '../../node/model-sharing/index.ts';
 import type { Access } from '../../node/permissions/index.ts';
 import {
+  autoVariants,
   inferenceRoutes,
   isSameModel,
   modelHeaders,
@@ -13,7 +14,14 @@ import {
 } from '../../protocol/shared-models.ts';
 
 const readBytes = promisify(express.raw({ limit: '24mb', type: () => true }));
-const passedHeaders = ['content-type', 'retry-after', 'x-should-retry'];
+const passedHeaders = [
+  'content-type',
+  'retry-after',
+  'x-should-retry',
+  modelHeaders.completion,
+  modelHeaders.model,
+  modelHeaders.confidence,
+];
 /** Such names belong to the team models, whatever a server calls its own. */
 const teamModel = /^ampmesh($|[/:-])/;
 
@@ -21,7 +29,16 @@ export function withSharedModels(models: ModelSharing, team: IntegrationHandler)
   return async (request, response) => {
     const access = response.locals.access as Access;
     if (request.method !== 'POST') {
-      const listed = toModelObjects(await models.list(access));
+      const routed = models.auto.isOffered(access) ? autoVariants : [];
+      const listed = [
+        ...routed.map((variant) => ({
+          id: `ampmesh:${variant}`,
+          object: 'model',
+          created: 0,
+          owned_by: 'ampmesh',
+        })),
+        ...toModelObjects(await models.list(access)),
+      ];
       const name = [request.params.name ?? []]
         .flat()
         .join('/')
@@ -37,9 +54,17 @@ export function withSharedModels(models: ModelSharing, team: IntegrationHandler)
     const fields = models.parseRequest(body);
     if (fields === undefined)
       return refuse(response, `Send JSON of at most 24 MB: ${problem ?? 'the body is no JSON object'}.`);
+    if (request.route.path === '/v1/feedback') {
+      const taken = models.auto.takeFeedback(fields, access);
+      if (taken.ok) return void response.json(taken.value);
+      const { code, message } = taken.refusal;
+      const status = code === 'AMP-2404' ? 404 : 400;
+      return void response.status(status).json(toErrorBody(status, code, message));
+    }
     const name = String(fields.model);
+    const variant = autoVariants.find((one) => name === `ampmesh:${one}`);
     const isShared = access.limits === undefined && !teamModel.test(name) && models.isShared(name);
-    if (!isShared && route === '/chat/completions') {
+    if (!isShared && variant === undefined && route === '/chat/completions') {
       request.body = fields;
       return team(request, response);
     }
@@ -49,7 +74,10 @@ export function withSharedModels(models: ModelSharing, team: IntegrationHandler)
     response.once('close', () => closed.abort());
     try {
       const caller = { access, signal: closed.signal, ...readOptions(request) };
-      await relay(await models.forward(route, body, fields, caller), response, closed.signal);
+      const reply = await (variant === undefined
+        ? models.forward(route, body, fields, caller)
+        : models.auto.route(variant, { route, fields, caller }, body, request.get(modelHeaders.task)));
+      await relay(reply, response, closed.signal);
     } catch (error) {
       if (closed.signal.aborted) return;
       if (!response.headersSent) throw error;

@@ -1,8 +1,9 @@
 /** Agents with what they announce to the whole mesh, their record and their costs. */
+import type { IntegrationHost } from '../../node/http/integrations.ts';
 import { type Observability, type Spent, sumSpent } from '../../node/observability/index.ts';
 import { authorize } from '../../node/permissions/index.ts';
 import type { Did } from '../../protocol/brand.ts';
-import type { AgentDetail, ShownAgents, ShownTrackRecord } from './browser/api-types.ts';
+import type { AgentDetail, ShownAgents, ShownProof, ShownTrackRecord } from './browser/api-types.ts';
 import { type JobViews, maySeeMessages } from './jobs.ts';
 import { loadOfAgent } from './nodes.ts';
 import type { PageViewer } from './person.ts';
@@ -59,6 +60,32 @@ export function showTrackRecords({ peer }: Observability): readonly ShownTrackRe
       return name === undefined ? [] : [{ ...record, name, did: agent }];
     })
     .sort((a, b) => b.quality - a.quality);
+}
+
+/** Cross-validation takes up to a second, so its result is kept for this long. */
+const proofFreshMs = 60_000;
+
+export function openProof({ observability: { peer }, models }: IntegrationHost) {
+  let known = { version: -1, atMs: -Infinity, verdicts: [] as ShownProof['verdicts'] };
+  return async ({ access }: PageViewer): Promise<ShownProof> => {
+    const { version } = peer.learning.book.grades;
+    if (
+      version !== known.version &&
+      (known.verdicts.length === 0 || Date.now() > known.atMs + proofFreshMs)
+    ) {
+      const shared = await models.list(access);
+      const names = new Map<string, string | undefined>(
+        peer.attachments().map(({ agent, name }) => [agent, name]),
+      );
+      const members = peer.learning.listTrackRecords().flatMap(({ agent = '', model }) => {
+        const name = model ?? names.get(agent);
+        const price = shared.find((one) => one.name === model)?.price;
+        return name === undefined ? [] : { agent, model, name, price: price && (price.in + price.out) / 2 };
+      });
+      known = { version, atMs: Date.now(), verdicts: peer.learning.proveVotes(members) };
+    }
+    return { verdicts: known.verdicts, savings: models.readSavings() };
+  };
 }
 
 export function showAgent(

@@ -15,7 +15,7 @@ import { matchSchema } from '../../protocol/decode.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { accessOfCall, type Callers } from '../callers/callers.ts';
 import { fileOrderSchema, openAgentFolder } from './agent-folder.ts';
-import { showAgent, showAgents, showTrackRecords } from './agents.ts';
+import { openProof, showAgent, showAgents, showTrackRecords } from './agents.ts';
 import { listBoards, showBoard } from './boards.ts';
 import { chatActSchema } from './chat/chats.ts';
 import { streamChat } from './chat/stream-chat.ts';
@@ -74,6 +74,7 @@ export function openPageIntegration(
     'POST /page/original': async (viewer, request) =>
       sendOriginal(viewer, await read(request, originalSchema), request.res!),
     'GET /page/track-records': () => showTrackRecords(observability),
+    'GET /page/proof': openProof(host),
     'GET /page/agents': (viewer) => showAgents(observability, viewer, { traffic, people }),
     'GET /page/agents/:id': (viewer, { params }) => showAgent(observability, viewer, jobs, String(params.id)),
     'GET /page/jobs': (viewer) => jobs.list(viewer).map((head) => jobs.summarise(viewer, head)),

@@ -11,13 +11,14 @@ import { openSecrets } from '../../apps/llm/agent-file/read-agent-file.ts';
 import { createModelShareKind } from '../../apps/llm/sharing/model-share.ts';
 import type { ModelShareSettings } from '../../apps/llm/sharing/share-settings.ts';
 import { connectAgent, createAgentKey, type SharedModel } from '../../client/index.ts';
+import type { RouterSettings } from '../../protocol/shared-models.ts';
 import { openIntegrations } from '../../server/integrations.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';
 
 type Json = ReturnType<typeof JSON.parse>;
 
-export function useScene() {
-  const mesh = nodesInProcess({ openIntegrations });
+export function useScene(settings: RouterSettings = {}) {
+  const mesh = nodesInProcess({ openIntegrations, ...settings });
   const endings: (() => unknown)[] = [];
   const tokens: Record<string, string> = {};
   const warnings: string[] = [];

@@ -14,6 +14,7 @@ import { costText, counted, hasSpent, inPercent, usageText } from './parts/forma
 import { usePolled } from './parts/node-calls.ts';
 import { badge, card, div, h1, labelled, loading, pageLink, para, rowsTable, small } from './parts/tags.ts';
 import { useFirst } from './parts/widgets.ts';
+import { Proof } from './proof.ts';
 import { TrackRecords } from './track-records.ts';
 
 const loadBadge = ({ load }: ShownAgent) =>
@@ -72,6 +73,7 @@ export function AgentsView({ now, node }: { readonly now: ShownNow; readonly nod
         : rows.length > 0 && rowsTable(['Agent', 'State', 'Node', 'Skill', 'LLM cost on this node'], rows),
       more,
     ),
+    node === null && h(Proof, {}),
     node === null && h(TrackRecords, { did: undefined }),
     node === null && now.me.may.includes('operate') && h(FolderCard, null),
   ];

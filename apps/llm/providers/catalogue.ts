@@ -6,7 +6,7 @@ const windowTokensMax = 272_000;
 /** The current models of OpenAI, Anthropic and Google have at least this, and a new one is not in the catalogue yet. */
 const unknownWindowTokens = 128_000;
 
-/** Prices are US dollars. Returns nothing for a server of the user's own, whatever its model is called. */
+/** Prices are US dollars, at the moment when they are read: some depend on the hour. A server of the user's own has none. */
 export async function lookUpModel(
   url: string,
   name: string,
@@ -17,11 +17,9 @@ export async function lookUpModel(
   if (api === undefined && !url.startsWith('https:')) return {};
   const { calcPrice } = await import('@pydantic/genai-prices');
   const usage = { input_tokens: 1_000, output_tokens: 1_000 };
-  const found = calcPrice(
-    usage,
-    name.replace(/^models\//, ''),
-    api ? { providerId: api } : { providerApiUrl: url },
-  );
+  const calculate = () =>
+    calcPrice(usage, name.replace(/^models\//, ''), api ? { providerId: api } : { providerApiUrl: url });
+  const found = calculate();
   // The library guesses the provider from the model's name if it does not know the address.
   if (found === null || (api === undefined && !new RegExp(found.provider.api_pattern).test(url)))
     return api === undefined ? {} : { window: unknownWindowTokens };
@@ -29,6 +27,13 @@ export async function lookUpModel(
   const perMillion = (price: number) => Number((price * 1_000).toPrecision(6));
   return {
     ...(window && { window: Math.min(window, windowTokensMax) }),
-    price: { in: perMillion(found.input_price), out: perMillion(found.output_price) },
+    price: {
+      get in() {
+        return perMillion((calculate() ?? found).input_price);
+      },
+      get out() {
+        return perMillion((calculate() ?? found).output_price);
+      },
+    },
   };
 }

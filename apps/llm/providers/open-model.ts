@@ -11,6 +11,7 @@ import {
   findHostedApi,
   type HostedApi,
   isSameModel,
+  maxTokensRefusal,
   meshModelPrefix,
   modelHeaders,
 } from '../../../protocol/shared-models.ts';
@@ -48,7 +49,7 @@ const queueMs = 3_600_000;
 const timerMsMax = 2 ** 31 - 1;
 
 const refusals = {
-  max_tokens: /max_tokens\b.*max_completion_tokens/,
+  max_tokens: maxTokensRefusal,
   temperature: /\btemperature\W.*(not support|deprecated)|unsupported.*\btemperature\b/i,
   seed: /(unsupported|unknown).{0,20}\bseed\b/i,
 };

@@ -178,7 +178,8 @@ function keepShared(
     }
     await announceOffer();
     onHealth?.({ summary: describeModelShare(server), problem: undefined });
-    return server.isHosted ? pollMs.hosted : pollMs.local;
+    // Prices change on the hour or the half hour, so a poll follows each of those at once.
+    return server.isHosted ? pollMs.hosted - (Date.now() % pollMs.hosted) + 100 : pollMs.local;
   }
 
   function poll(): void {

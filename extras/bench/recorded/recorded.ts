@@ -18,7 +18,7 @@ const [llama8, llama70, flash, pro] = [
   'gemini-1.5-flash-002',
   'gemini-1.5-pro-002',
 ];
-const pools = {
+export const pools = {
   small: [
     llama8,
     'Phi-3-mini-4k-instruct',
@@ -51,7 +51,7 @@ const pools = {
   subjects: ['mathstral-7B', 'Yi-34B'],
 };
 type Pool = keyof typeof pools;
-const proPrice = 15;
+export const proPrice = 15;
 const sureMin = 0.8;
 const sources = ['vote', 'known', 'rating', 'correction', 'check'] as const;
 type Source = (typeof sources)[number];
@@ -275,7 +275,7 @@ function compare(setting: Setting, pool: Pool, answers: readonly { readonly scor
 
 const marginOf = (values: readonly number[]) => describe(values).interval.high - meanOf(values);
 
-function shuffle<Item>(items: readonly Item[], seed: number): Item[] {
+export function shuffle<Item>(items: readonly Item[], seed: number): Item[] {
   const random = createRandom(seed);
   return items
     .map((item) => ({ item, lot: random() }))

@@ -1,5 +1,5 @@
 /** Two nodes as processes. The second shares servers, and the first is called. */
-import { mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -25,11 +25,13 @@ export async function startBenchMesh(flags: readonly string[] = []) {
   async function stop(): Promise<void> {
     for (const end of endings.splice(0).reverse()) await end();
   }
+  const configOf = (name: string) => join(folder, `${name}.yaml`);
   async function start(name: string, bootstrap: readonly string[]) {
     // The nodes use the user's copy of the embedding model, and the user's commands do not find them.
     const data = join(folder, name);
     linkModel(join(data, 'home'));
-    const node = await spawnNode({ name, data, mesh: 'bench', bootstrap, flags }).catch(
+    writeFileSync(configOf(name), '{}');
+    const node = await spawnNode({ name, data, mesh: 'bench', bootstrap, flags: [...flags, '--config', configOf(name)] }).catch(
       async (error: unknown) => {
         await stop();
         throw error;
@@ -46,7 +48,7 @@ export async function startBenchMesh(flags: readonly string[] = []) {
     home === undefined ? delete process.env.AMPMESH_HOME : Object.assign(process.env, { AMPMESH_HOME: home }),
   );
   return {
-    ...{ folder, near, far, stop },
+    ...{ folder, near, far, stop, configOf },
     atEnd: (end: () => unknown) => void endings.push(end),
     share(kind: AgentKind): void {
       const stopped = new AbortController();

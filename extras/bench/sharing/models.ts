@@ -11,6 +11,7 @@ import { openSecrets } from '../../../apps/llm/agent-file/read-agent-file.ts';
 import { createModelShareKind } from '../../../apps/llm/sharing/model-share.ts';
 import { fetchModels } from '../../../client/models/index.ts';
 import { readView } from '../../../node/local/node-client.ts';
+import { modelHeaders } from '../../../protocol/shared-models.ts';
 import {
   atLeast,
   atMost,
@@ -85,32 +86,37 @@ async function shareServers(
   return servers;
 }
 
-/** The three ways take turns, so that a change of the machine's load hits all. */
+/** The ways take turns, so that a change of the machine's load hits all. */
 async function measureOverhead(
   mesh: BenchMesh,
   { callCount, streamCount, streamTokens }: Size,
 ): Promise<BenchPart> {
   const { url } = (await shareServers(mesh, 'paced', [tokenMs], streamCount))[0]!;
   const proxy = await startLiteLlm(mesh, url);
-  const targets = [{ url, key: 'none' }, targetOf(mesh), ...(proxy === undefined ? [] : [proxy])];
-  const ways = targets.map((target) => ({ target, firstMs: [] as number[], rates: [] as number[] }));
+  await teachRouter(mesh, callCount);
+  const targets = [{ url, key: 'none' }, targetOf(mesh), targetOf(mesh), ...(proxy === undefined ? [] : [proxy])];
+  const ways = targets.map((target, at) => ({ target, model: at === 2 ? 'ampmesh:auto' : 'paced', firstMs: [] as number[], rates: [] as number[] }));
   for (let turn = -callCount; turn < callCount; turn += 1)
-    for (const { target, firstMs } of ways) {
-      const ms = await timeStream(target, 'paced', 1);
+    for (const { target, model, firstMs } of ways) {
+      const ms = await timeStream(target, model, 1);
       if (turn >= 0) firstMs.push(ms);
     }
-  for (const { target, rates } of ways) {
+  for (const { target, model, rates } of ways) {
     const startedAtMs = performance.now();
-    await Promise.all(Array.from({ length: streamCount }, () => timeStream(target, 'paced', streamTokens)));
+    await Promise.all(Array.from({ length: streamCount }, () => timeStream(target, model, streamTokens)));
     rates.push((streamCount * streamTokens * 1_000) / (performance.now() - startedAtMs));
   }
-  const [direct, own, other] = ways.map(({ firstMs, rates }) => ({ ms: medianOf(firstMs), rate: rates[0]! }));
+  const [direct, own, routed, other] = ways.map(({ firstMs, rates }) => ({ ms: medianOf(firstMs), rate: rates[0]! }));
   const addedMs = round(own!.ms - direct!.ms);
+  const routedMs = round(routed!.ms - direct!.ms);
+  const routedName = 'added time of ampmesh:auto, against LiteLLM’s';
   const name = 'added time to the first token, against LiteLLM’s';
   return {
     figures: {
       directFirstTokenMs: round(direct!.ms),
       addedFirstTokenMs: addedMs,
+      routerAddedFirstTokenMs: routedMs,
+      routerTokensPerSecond: round(routed!.rate),
       directTokensPerSecond: round(direct!.rate),
       tokensPerSecond: round(own!.rate),
       ...(other && {
@@ -122,6 +128,7 @@ async function measureOverhead(
       other
         ? atMost(name, round(addedMs / (other.ms - direct!.ms)), 1)
         : skippedGoal(name, '<= 1', 'pip install "litellm[proxy]"'),
+      other ? atMost(routedName, round(routedMs / (other.ms - direct!.ms)), 0.5) : skippedGoal(routedName, '<= 0.5', 'pip install "litellm[proxy]"'),
       atLeast(
         `token rate of ${streamCount} streams, against direct calls`,
         round(own!.rate / direct!.rate),
@@ -129,6 +136,21 @@ async function measureOverhead(
       ),
     ],
   };
+}
+
+/** Lets the router choose among three models, and gives it ratings to weigh. */
+async function teachRouter(mesh: BenchMesh, count: number): Promise<void> {
+  for (const model of ['paced-b', 'paced-c']) await shareServers(mesh, model, [tokenMs], 100);
+  const { node } = (await listAt(mesh, 'paced'))[0]!;
+  const post = (path: string, body: object) =>
+    readView(mesh.near, path, { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) });
+  writeFileSync(mesh.configOf('near'), JSON.stringify({ routerModels: [`*@${node}`] }));
+  await post('/upkeep', { chore: 'reload' });
+  for (let at = 0; at < count; at++) {
+    const response = await openStream(targetOf(mesh), 'ampmesh:auto', 1);
+    await once(response.resume(), 'end');
+    await post('/v1/feedback', { id: response.headers[modelHeaders.completion], score: Number(at % 4 > 0) });
+  }
 }
 
 /** One worker with its default settings, and without a database. */

@@ -42,12 +42,14 @@ import {
   priorStrength,
   type Quality,
   type Selection,
+  type VoteVerdict,
 } from '../../../protocol/selection/index.ts';
 import { hashObject } from '../../../protocol/signing.ts';
 import { encodePacket } from '../core/index.ts';
 import type { LocalAgent } from '../presence/index.ts';
 import { gradeJob, type Judgement, regrade } from './grade-job.ts';
 import type { AppliedRules } from './learning-rules.ts';
+import { proveVotes } from './prove-votes.ts';
 import { openStoredTeamRecords, type TeamManifest } from './stored-team-records.ts';
 import {
   contentText,
@@ -79,6 +81,20 @@ export interface LearningService {
   rankFactorOf(agent: Did): number;
   /** Returns what team history predicts for these agents on a task, for choosing a team. */
   experience(task: string, agents: readonly Did[], options?: ExperienceOptions): Experience;
+  /** The evidence on shared models in a task. With `text`, that on similar requests counts most. */
+  assessModels(
+    names: readonly string[],
+    task: string,
+    text?: string,
+  ): ReturnType<TeamHistory['grades']['assess']>;
+  /** Applies this node's selection rules. */
+  choose(input: Parameters<typeof chooseAgents>[0]): Selection;
+  /** Records the feedback on a completion of this node's router. With `text`, the record has its embedding. */
+  noteCompletion(id: string, seen: Pick<TeamRecord, 'task' | 'members'> & { readonly text?: string }): void;
+  /** Compares the vote of these agents and shared models with the best of them. A price defaults to the latest bid's. */
+  proveVotes(
+    members: readonly { agent: string; model: string | undefined; name: string; price: number | undefined }[],
+  ): readonly VoteVerdict[];
   /** The agent's share of right answers, or `undefined` if none of its answers was judged. */
   judgedQualityOf(agent: string): number | undefined;
   /** What an agent is good at, or `undefined` without evidence. */
@@ -142,8 +158,9 @@ export function createLearningService(components: LearningServiceComponents): Le
     },
   });
   const stored = openStoredTeamRecords(components, book);
-  /** The edition in each graded agent's latest bid. */
+  /** The edition and the price in each graded agent's latest bid. */
   const editions = new Map<string, string>();
+  const prices = new Map<string, number>();
   const { answered, rankFactorOf } = watchDrift(components);
   const roleWatch = watchRoles();
   const kindVectors = new Map<string, Int8Array>();
@@ -242,16 +259,28 @@ export function createLearningService(components: LearningServiceComponents): Le
       ...(subject && { subject }),
       ...(task && { task }),
     };
-    const note = () => noteTeamRecord(by, space, seen);
-    // A team record can only be replaced by one with a later timestamp.
-    if (core.clock.nowMs() > at) note();
-    else core.timers.apply('rating', { type: 'set-timer', timer: space, dueAtMs: at + 2 }, note);
+    noteAfter(at, space, () => noteTeamRecord(by, space, seen));
   }
 
-  function noteTeamRecord(by: LocalAgent, space: string, seen: Observed): void {
+  const noteCompletion: LearningService['noteCompletion'] = (id, { text, ...seen }) => {
+    const topic = text !== undefined && { topic: toBase64Url(Uint8Array.from(embed(text))) };
+    const form = { kind: questionKind, talk: 'direct', proposals: 'rival', source: 'rating' } as const;
+    const note = () =>
+      noteTeamRecord(undefined, id, { ...seen, ...topic, ...form, score: seen.members[0]?.score ?? 0 });
+    noteAfter(book.playOf(core.self, id)?.at ?? -1, id, note);
+  };
+
+  /** A team record can only be replaced by one with a later timestamp. */
+  function noteAfter(atMs: number, timer: string, note: () => void): void {
+    if (core.clock.nowMs() > atMs) note();
+    else core.timers.apply('rating', { type: 'set-timer', timer, dueAtMs: atMs + 2 }, note);
+  }
+
+  /** Without `by`, the node itself is the requester. */
+  function noteTeamRecord(by: LocalAgent | undefined, space: string, seen: Observed): void {
     if (seen.members.length === 0) return;
-    const asker = by.did;
-    if (!by.isHosted && !by.attachment.scopes.includes('records'))
+    const asker = by?.did ?? core.self;
+    if (by?.isHosted === false && !by.attachment.scopes.includes('records'))
       return core.countIgnored('playbook', 'no-scope');
     const draft: TeamRecordDraft = {
       record: 'play',
@@ -261,7 +290,9 @@ export function createLearningService(components: LearningServiceComponents): Le
       ...seen,
       cost: 0,
       at: core.clock.nowMs(),
-      ...(by.isHosted ? {} : { key: by.attachment.sessionKey, attachment: by.attachment }),
+      ...(by === undefined || by.isHosted
+        ? {}
+        : { key: by.attachment.sessionKey, attachment: by.attachment }),
     };
     const play = sealTeamRecord({ ...draft, node: signAsNode(draft, core.keys, core.self) }, core.keys);
     if (!step({ type: 'play-received', atMs: core.clock.nowMs(), play })) return;
@@ -329,9 +360,10 @@ export function createLearningService(components: LearningServiceComponents): Le
     const kind = nearestKind(task);
     const roles = roleWatch.listRoles();
     const assessed = asked.map((agent, at) => {
-      const { sharedModel: model, edition } = bids?.[at] ?? {};
+      const { sharedModel: model, edition, price } = bids?.[at] ?? {};
       const id = model === undefined ? agent : modelId(model);
       if (edition !== undefined && book.grades.has(id)) editions.set(id, edition);
+      if (price !== undefined && book.grades.has(id)) prices.set(id, price);
       return assess(id);
     });
     const { qualities, listJudged } = book.grades.assess(assessed, embed(task), nowMs, wanted);
@@ -415,7 +447,28 @@ export function createLearningService(components: LearningServiceComponents): Le
 
   return {
     ...{ book, rated, dissolved, answered, rankFactorOf, experience, judgePublished, admitRecord, start },
-    ...{ judgedQualityOf, trackRecordOf, listTrackRecords, saveManifest: stored.save },
+    ...{
+      judgedQualityOf,
+      trackRecordOf,
+      listTrackRecords,
+      saveManifest: stored.save,
+      choose,
+      noteCompletion,
+    },
+    assessModels: (names, task, text) =>
+      book.grades.assess(
+        names.map(modelId).map(assess),
+        text === undefined ? undefined : embed(text),
+        core.clock.nowMs(),
+        { task },
+      ),
+    proveVotes(members) {
+      const assessed = members.map(({ agent, model, name, price }) => {
+        const id = model === undefined ? agent : modelId(model);
+        return { ...assess(id), name, price: price ?? prices.get(id) ?? 0 };
+      });
+      return proveVotes(book, assessed, core.clock.nowMs());
+    },
   };
 }
 

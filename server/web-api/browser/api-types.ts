@@ -4,6 +4,8 @@ import type { Right } from '../../../node/permissions/index.ts';
 import type { PendingApproval } from '../../../node/runtime/decisions/index.ts';
 import type { TrackRecord } from '../../../node/runtime/reputation/index.ts';
 import type { Envelope, FileReference } from '../../../protocol/messages.ts';
+import type { VoteVerdict } from '../../../protocol/selection/index.ts';
+import type { RouterSavings } from '../../../protocol/shared-models.ts';
 
 export interface ShownNow {
   readonly nowMs: number;
@@ -58,6 +60,12 @@ export interface ShownAgents {
 }
 
 /** `did` is absent for a shared model. */
+/** For each task with enough known answers, the vote beside its best member; and what the router has cost. */
+export interface ShownProof {
+  readonly verdicts: readonly VoteVerdict[];
+  readonly savings: RouterSavings;
+}
+
 export type ShownTrackRecord = TrackRecord & { readonly name: string; readonly did: string | undefined };
 
 export interface ShownAgent {
