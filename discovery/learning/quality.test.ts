@@ -8,6 +8,7 @@ import {
   ownNode,
   weighGrades,
 } from './quality.ts';
+import { ageMaxOf, teamRecordAgeMaxMs } from './team-record.ts';
 
 let raterCount = 0;
 /** `count` grades, of which `share` are good and evenly spread. Each has a rater of its own, unless one is given. */
@@ -92,4 +93,11 @@ test.each([0, 0.6])('grades for similar requests count most, if all share a simi
     estimateQuality(weighed, (job) => shared + (1 - shared) * (job.subject === subject ? 0.4 : 0.05)).mean;
   expect(on('sums')).toBeGreaterThan(0.8);
   expect(on('law')).toBeLessThan(0.4);
+});
+
+test('known answers last for as long as their agent is unchanged', () => {
+  const record = grades(100, 0.9, { source: 'known' }, { edition: 'one' });
+  expect(estimate(record, { edition: 'one' }, 52 * gradeHalfLifeMs).evidence).toBeCloseTo(100);
+  const members = [{ agent: 'a', skills: [], edition: 'one' }];
+  expect([ageMaxOf({ source: 'known', members }), ageMaxOf({ source: 'rating', members })]).toEqual([Infinity, teamRecordAgeMaxMs]);
 });

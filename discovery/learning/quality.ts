@@ -65,6 +65,8 @@ const topics = { step: 0.1, strength: 25, usualStrength: 10 } as const;
 const lapsed = { share: 0.1, max: 2 } as const;
 /** Two means differ if they are this many standard errors apart. */
 const differenceMin = 3;
+/** An application rates thousands of answers in its task, and three standard errors would occur among them by chance. */
+const taskChangeMin = 4;
 /** The least evidence that can contradict other evidence. */
 const contradictionMin = 8;
 /** A change in an agent's results is looked for among this many of its latest grades. */
@@ -213,7 +215,7 @@ function limitDissenters(groups: readonly (readonly Weighed[])[]): void {
 function listBeforeChange(weighed: readonly Weighed[]): readonly Weighed[] {
   const all = tally(weighed);
   let recent: Tally = { good: 0, count: 0 };
-  let change = { at: 0, difference: differenceMin };
+  let change = { at: 0, difference: weighed.at(-1)?.grade.job.task === undefined ? differenceMin : taskChangeMin };
   for (let at = weighed.length - 1; at >= Math.max(0, weighed.length - recentMax); at--) {
     if (weighed[at]!.grade.job.source === 'known') break;
     const one = tally([weighed[at]!]);

@@ -35,6 +35,8 @@ export interface FinalAnswer {
   readonly value?: string;
   readonly number?: StatedNumber | undefined;
   readonly data?: object;
+  /** The first sentence of a reply that ends with no short statement. It answers first, and explains then. */
+  readonly opening?: string | undefined;
 }
 
 /** A longer last line contains reasoning, and only its last sentence counts. */
@@ -85,8 +87,9 @@ export function readFinalAnswer(
   if (isCode) return { kind: 'open', text: endsInBlock ? code : text, value: code.replaceAll(/\s+$/gm, '') };
   const isSigned = lines.length > 2 && lines.slice(-3, -1).some((one) => /^\D{1,30},$/.test(one));
   const isLong = reply.length > shortReplyMax && (text.length > bareLineMax || /[!?]$/.test(text));
-  if (number === undefined && (isSigned || isLong)) return { kind: 'open', text, value: reply };
-  return { kind: 'sentence', text, number };
+  const opening = isLong || text.length > bareLineMax ? listLastSentences(reply.slice(0, closingCharsMax))[0] : undefined;
+  if (number === undefined && (isSigned || isLong)) return { kind: 'open', text, value: reply, opening };
+  return { kind: 'sentence', text, number, opening };
 }
 
 /** The first of the texts that is a label, apart from its case, emphasis and full stop. */

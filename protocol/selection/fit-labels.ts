@@ -6,7 +6,7 @@ import { type Example, fitLogit, type Prior, predictLogit } from './fit-logit.ts
 /** With more labels, a few hundred known answers say nothing about their pairs. */
 const pairedLabelsMax = 8;
 /** How far, in log odds, a label's own weight and that of a pair of labels are expected to lie from 0. */
-const deviations = { bias: 1, pair: 0.3 } as const;
+const deviations = { bias: 1, pair: 0.6 } as const;
 
 export interface LabelFit {
   /** One for each voter, in log odds. */

@@ -61,7 +61,7 @@ export function isSameData(a: unknown, b: unknown, isPart = false, depth = 0): b
   if (typeof a !== 'object' || typeof b !== 'object' || a === null || b === null) return isSameValue(a, b);
   if (Array.isArray(a) !== Array.isArray(b) || depth > depthMax) return false;
   const [left, right] = [new Map(Object.entries(a)), new Map(Object.entries(b))];
-  if (left.size !== right.size && (!isPart || Array.isArray(a))) return false;
+  if (left.size !== right.size && (!isPart || Array.isArray(a) || left.size === 0)) return false;
   const skipsSentences = !isPart && [...left.values()].some((value) => !isSentence(value));
   return [...left].every(
     ([name, value]) =>
@@ -86,7 +86,8 @@ export function isSameValue(a: unknown, b: unknown): boolean {
   if (typeof a === 'object' || typeof b === 'object') return a === b;
   const [left, right] = [readLiteral(String(a)), readLiteral(String(b))];
   const [x, y] = [readBareNumber(left.text), readBareNumber(right.text)];
-  if (left.isQuoted || right.isQuoted) return left.text === right.text;
+  // Spaces at the ends may be part of a literal.
+  if (left.isQuoted || right.isQuoted) return left.text === right.text || left.text === b || a === right.text;
   return x && y ? isSameNumber(x, y) : left.text.toLowerCase() === right.text.toLowerCase();
 }
 

@@ -37,6 +37,11 @@ test.each([
   ['13', '{"reasoning": "broken\nline", "answer": 13}', true],
   ['1', '<answer>[1, 2]</answer>', false],
   ["['a', 'b']", '<answer>["a","b"]</answer>', true],
+  ["'a b '", '{"answer": "a b "}', true],
+  ["'a b'", '{"answer": "\'A B\'"}', false],
+  ['{}', '{"total": 1}', false],
+  ['Tokyo', 'It is Tokyo. The city has been the seat of the emperor and of the government since the end of the shogunate.', true],
+  ['Kyoto', 'Kyoto was the capital for centuries, until the emperor moved at the end of the shogunate. It is Tokyo.', false],
   ['東京', '答えは東京です', true],
   ['5', '<think>Maybe \\boxed{4}</think>\n5', true],
 ])('the answer %j is in the reply %j: %s', (answer, reply, isRight) => {

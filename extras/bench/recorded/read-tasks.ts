@@ -44,7 +44,7 @@ export function readZeroEval(folder: string, models: readonly string[]): Recorde
     (model) => new Map((read(folder, `${model}.json`) as Row[]).map((row) => [row.id, row])),
   );
   const items = [...files[0]!.values()].map(({ id, chat_history: [ask], answer: stated }): RecordedItem => {
-    const [, number] = stated.split('#### ');
+    const [, number] = /^#+ (.+)$/.exec(stated) ?? [];
     const replies = files.map((rows) => rows.get(id)!.output[0]);
     const plain = (text: string) =>
       number === undefined

@@ -126,7 +126,8 @@ async function measureRouter(task: RecordedTask): Promise<BenchPart> {
     })),
     neighbours: replayNeighbours(stream),
     auto: await replayRouter(stream, 'auto', 0),
-    cheap: await replayRouter(stream, 'auto-cheap', 0),
+    exploringAuto: await replayRouter(stream, 'auto', 1),
+    exploringCheap: await replayRouter(stream, 'auto-cheap', 1),
     vote: await replayRouter(stream, 'auto-vote', 0),
     exploringVote: await replayRouter(stream, 'auto-vote', 1),
   };
