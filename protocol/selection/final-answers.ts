@@ -43,6 +43,8 @@ export interface FinalAnswer {
 const bareLineMax = 80;
 /** The answer to a multiple-choice question is looked for in this many sentences at the end of a reply. */
 const closingSentences = 3;
+/** A longer sentence at the end of a paragraph may be a remark, and not its conclusion. */
+const statementMax = 24;
 const closingCharsMax = 1_000;
 const labelLengthMax = 200;
 /** A longer reply is prose, unless it ends with a short statement or a number. */
@@ -84,10 +86,21 @@ export function readFinalAnswer(
   const code = listCodeBlocks(reply).join('').trim();
   const isCode =
     code !== '' && !readBareNumber(code) && (endsInBlock || (!number && text.split(' ').length > 4));
-  if (isCode) return { kind: 'open', text: endsInBlock ? code : text, value: code.replaceAll(/\s+$/gm, '') };
+  if (isCode)
+    return {
+      kind: 'open',
+      text: endsInBlock ? code : text,
+      value: code
+        .split('\n')
+        .map((one) => one.trimEnd())
+        .join('\n'),
+    };
   const isSigned = lines.length > 2 && lines.slice(-3, -1).some((one) => /^\D{1,30},$/.test(one));
   const isLong = reply.length > shortReplyMax && (text.length > bareLineMax || /[!?]$/.test(text));
-  const opening = isLong || text.length > bareLineMax ? listLastSentences(reply.slice(0, closingCharsMax))[0] : undefined;
+  const opening =
+    isLong || (line.length > bareLineMax && text.length > statementMax)
+      ? listLastSentences(reply.slice(0, closingCharsMax))[0]
+      : undefined;
   if (number === undefined && (isSigned || isLong)) return { kind: 'open', text, value: reply, opening };
   return { kind: 'sentence', text, number, opening };
 }

@@ -2,7 +2,7 @@
 import { isSameNumber, readBareNumber } from './numbers.ts';
 
 /** Deeper JSON is compared as text. */
-const depthMax = 32;
+const depthMax = 200;
 const jsonField = /"(?:final_?)?answer"\s*:\s*("(?:[^"\\]|\\[\s\S]){0,2000}"|[-\w.]+)(?=\s*[,}])/gi;
 
 /** The content of the last `<answer>` tag, `\boxed{}` or JSON field `answer`. */
@@ -57,9 +57,9 @@ export function listCodeBlocks(reply: string): readonly string[] {
  * Compares JSON field by field, in any order of the keys. Sentences beside other fields, such as a reason, are skipped,
  * because no two models word them alike. With `isPart`, `b` may have further fields.
  */
-export function isSameData(a: unknown, b: unknown, isPart = false, depth = 0): boolean {
+export function isSameData(a: unknown, b: unknown, isPart = false): boolean {
   if (typeof a !== 'object' || typeof b !== 'object' || a === null || b === null) return isSameValue(a, b);
-  if (Array.isArray(a) !== Array.isArray(b) || depth > depthMax) return false;
+  if (Array.isArray(a) !== Array.isArray(b)) return false;
   const [left, right] = [new Map(Object.entries(a)), new Map(Object.entries(b))];
   if (left.size !== right.size && (!isPart || Array.isArray(a) || left.size === 0)) return false;
   const skipsSentences = !isPart && [...left.values()].some((value) => !isSentence(value));
@@ -67,7 +67,7 @@ export function isSameData(a: unknown, b: unknown, isPart = false, depth = 0): b
     ([name, value]) =>
       right.has(name) &&
       ((skipsSentences && isSentence(value) && isSentence(right.get(name))) ||
-        isSameData(value, right.get(name), isPart, depth + 1)),
+        isSameData(value, right.get(name), isPart)),
   );
 }
 
@@ -107,6 +107,14 @@ const isSentence = (value: unknown) =>
   (value.length > 60 || value.split(' ').length > 3);
 
 function parseJson(text: string): unknown {
+  let depth = 0;
+  for (const [bracket] of text
+    .replaceAll(/\\./gs, '')
+    .replaceAll(/"[^"]*"/g, '')
+    .matchAll(/[[\]{}]/g)) {
+    depth += '[{'.includes(bracket) ? 1 : -1;
+    if (depth > depthMax) return undefined;
+  }
   // A long id must keep its digits.
   const keepDigits = (_name: string, value: unknown, { source = '' } = {}) =>
     typeof value === 'number' && source.length > 15 ? source : value;

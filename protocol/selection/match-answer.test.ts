@@ -40,10 +40,27 @@ test.each([
   ["'a b '", '{"answer": "a b "}', true],
   ["'a b'", '{"answer": "\'A B\'"}', false],
   ['{}', '{"total": 1}', false],
-  ['Tokyo', 'It is Tokyo. The city has been the seat of the emperor and of the government since the end of the shogunate.', true],
-  ['Kyoto', 'Kyoto was the capital for centuries, until the emperor moved at the end of the shogunate. It is Tokyo.', false],
+  [
+    'Tokyo',
+    'It is Tokyo. The city has been the seat of the emperor and of the government since the end of the shogunate.',
+    true,
+  ],
+  [
+    'Kyoto',
+    'Kyoto was the capital for centuries, until the emperor moved at the end of the shogunate. It is Tokyo.',
+    false,
+  ],
+  [
+    '18',
+    'She sells 18 eggs at the market on every day of the week. So she makes 36 dollars each day.',
+    false,
+  ],
   ['東京', '答えは東京です', true],
   ['5', '<think>Maybe \\boxed{4}</think>\n5', true],
 ])('the answer %j is in the reply %j: %s', (answer, reply, isRight) => {
   expect(hasAnswer({ text: 'How much?' }, reply, answer)).toBe(isRight);
+});
+
+test('deeply nested JSON is a wrong answer, and no error', () => {
+  expect(hasAnswer({ text: '' }, `${'['.repeat(50_000)}1${']'.repeat(50_000)}`, '[2]')).toBe(false);
 });

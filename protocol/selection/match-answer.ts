@@ -19,8 +19,12 @@ export function hasAnswer(question: Asked, reply: string, answer: string): boole
   if (isSameValue(final.text, answer)) return true;
   if (final.kind === 'data') return listValues(final.data!).some((value) => holdsText(value, answer));
   // A marked list is one value, and not each of its elements. A quoted answer is meant letter for letter.
-  if (final.kind === 'marked') return !/^[[({]/.test(final.text) && !/^['"]/.test(answer) && holdsText(final.text, answer);
-  return holdsText(final.text, answer) || (!readBareNumber(answer) && holdsText(final.opening ?? '', answer));
+  if (final.kind === 'marked')
+    return !/^[[({]/.test(final.text) && !/^['"]/.test(answer) && holdsText(final.text, answer);
+  return (
+    holdsText(final.text, answer) ||
+    (!(readBareNumber(answer) && final.number) && holdsText(final.opening ?? '', answer))
+  );
 }
 
 /** As whole words or numbers, in any case: "-42", "142" and "42.5" do not hold "42", and "1,250" holds "1250". */

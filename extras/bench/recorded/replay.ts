@@ -129,7 +129,6 @@ async function measureRouter(task: RecordedTask): Promise<BenchPart> {
     exploringAuto: await replayRouter(stream, 'auto', 1),
     exploringCheap: await replayRouter(stream, 'auto-cheap', 1),
     vote: await replayRouter(stream, 'auto-vote', 0),
-    exploringVote: await replayRouter(stream, 'auto-vote', 1),
   };
   const figures: Record<string, number> = {};
   for (const [name, steps] of Object.entries(ways)) {
@@ -146,8 +145,8 @@ async function measureRouter(task: RecordedTask): Promise<BenchPart> {
   return {
     figures,
     goals: [
-      atLeast('gain', round(figures['exploringVote.right']! - figures['best.right']!), -1),
-      atMost('cost', round(figures['exploringVote.cost']!), 70),
+      atLeast('gain', round(figures['vote.right']! - figures['best.right']!), -1),
+      atMost('cost', round(figures['vote.cost']!), 70),
     ],
   };
 }

@@ -23,7 +23,7 @@ export interface RoutedRequest {
 
 export interface WholeReply extends ModelReply {
   readonly reply: ForwardedReply;
-  /** It is no error, and is not cut off. */
+  /** It is no error, and is not cut off. One word counts as whole, because a label is often asked for with `max_tokens: 1`. */
   readonly isUsable: boolean;
   readonly cost: number;
 }
@@ -50,7 +50,7 @@ export async function askWhole(
     const isServed = reply.status < 300;
     return {
       ...{ model, answer: completion.answer, reply: { ...reply, body: [body] } },
-      isUsable: isServed && !completion.isCutOff,
+      isUsable: isServed && (!completion.isCutOff || /^\S+$/.test(completion.answer.trim())),
       cost: isServed ? costOf(model, completion, JSON.stringify(fields).length) : 0,
     };
   } catch (error) {

@@ -141,8 +141,9 @@ export function createAutoRouter(parts: AutoRouterComponents) {
       ];
       savings.add({ requests: 1, cost, bestCost });
       const replies = [{ model, answer: completion.answer }, ...others];
+      // A vote asks its last voters only on hard requests. Judged on those alone, they would look worse than they are.
       const mayExplore =
-        routerExplore > Math.random() && replies.length < models.length && stored === undefined;
+        (isVote || routerExplore > Math.random()) && replies.length < models.length && stored === undefined;
       feedback.remember({
         ...{ id, serverId: completion.id, owner: caller.access.hash, task, text, usesTopics, replies },
         requestBytes: mayExplore ? 2 * body.length : 0,
