@@ -14,6 +14,15 @@ import { BoundedCache } from '../adapters/bounded-cache.ts';
 import type { Access } from '../permissions/index.ts';
 import type { MeshPeer } from '../runtime/mesh-peer.ts';
 
+export interface Caller {
+  readonly access: Access;
+  /** The only servers that may read the request. @default all */
+  readonly readers?: readonly string[] | undefined;
+  readonly isBackground: boolean;
+  /** It must abort when the caller has gone, and also after the answer. */
+  readonly signal: AbortSignal;
+}
+
 const cachedMax = 1_000;
 const renewalMs = 3_600_000;
 

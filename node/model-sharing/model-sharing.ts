@@ -25,7 +25,7 @@ import type { MeshPeer } from '../runtime/mesh-peer.ts';
 import { type LocalAgent, sendError } from '../runtime/presence/index.ts';
 import { createAutoRouter } from './auto/auto-router.ts';
 import { openSavings } from './auto/savings.ts';
-import { createCallerIdentities } from './callers.ts';
+import { type Caller, createCallerIdentities } from './callers.ts';
 import { type CatalogEntry, createCatalog } from './catalog.ts';
 import { parseRequest, type RequestFields } from './inference-request.ts';
 import { type Ledger, openLedger, readUsage } from './ledger.ts';
@@ -49,15 +49,6 @@ interface ModelSharingInit {
   readonly onFatal: (error: unknown) => void;
   /** A reload may change them. */
   readonly routerSettings: () => RouterSettings;
-}
-
-export interface Caller {
-  readonly access: Access;
-  /** The only servers that may read the request. @default all */
-  readonly readers?: readonly string[] | undefined;
-  readonly isBackground: boolean;
-  /** It must abort when the caller has gone, and also after the answer. */
-  readonly signal: AbortSignal;
 }
 
 const statusMs = 2_000;

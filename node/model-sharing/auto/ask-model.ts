@@ -1,7 +1,7 @@
 /** Asks one model for its whole reply, as a vote and exploration need it. */
 import type { InferenceRoute } from '../../../protocol/shared-models.ts';
+import type { Caller } from '../callers.ts';
 import type { RequestFields } from '../inference-request.ts';
-import type { Caller } from '../model-sharing.ts';
 import { type ForwardedReply, toFailure } from '../router.ts';
 import { readAll } from '../wire.ts';
 import type { ModelReply } from './feedback.ts';

@@ -14,9 +14,9 @@ import {
 import { BoundedCache } from '../../adapters/bounded-cache.ts';
 import type { Access } from '../../permissions/index.ts';
 import type { LearningService } from '../../runtime/reputation/index.ts';
+import type { Caller } from '../callers.ts';
 import type { CatalogEntry } from '../catalog.ts';
 import { type RequestFields, readOpening } from '../inference-request.ts';
-import type { Caller } from '../model-sharing.ts';
 import { type ForwardedReply, toFailure } from '../router.ts';
 import { askWhole, costOf, type Forward, type RoutedRequest, type WholeReply } from './ask-model.ts';
 import { type Choice, createModelChooser } from './choose-models.ts';
