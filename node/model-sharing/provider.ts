@@ -183,7 +183,9 @@ async function run(call: Call, ledger: Ledger): Promise<void> {
   if (forbidden !== undefined) return refuse(stream, 400, 'AMP-1502', forbidden);
   fields.model = model.name;
   const modelKey = `${server.url} ${model.name}`;
-  limitAnswer(route, fields, call.refusingMaxTokens.has(modelKey), allowance.outputMax);
+  // OpenAI's own API takes the newer name for every model, which spares the first refusal.
+  const takesNewerName = model.api === 'openai' || call.refusingMaxTokens.has(modelKey);
+  limitAnswer(route, fields, takesNewerName, allowance.outputMax);
   if (server.budget !== undefined) ledger.flush();
 
   const { stream_options } = fields;
