@@ -206,7 +206,17 @@ describe('modules', () => {
 });
 
 /** Lowest first: each may import those before it. */
-const applications = ['host', 'documents', 'jobs', 'workflows', 'llm', 'build', 'swarm', 'launch'];
+const applications = [
+  'patterns',
+  'host',
+  'documents',
+  'jobs',
+  'workflows',
+  'llm',
+  'build',
+  'swarm',
+  'launch',
+];
 
 describe('applications', () => {
   const inApps = sources.filter(({ path }) => path.startsWith('apps/') && !isTest(path));
@@ -273,6 +283,7 @@ describe('untrusted text is escaped', () => {
   /** They speak to the process that started them. */
   const ownProcesses = [
     'extras/bench/swarm-run.ts',
+    'extras/bench/calls/party.ts',
     'extras/bench/ws-driver.ts',
     'extras/bench/ws-relay.ts',
     'extras/bench/baseline/langgraph-server.ts',

@@ -7,11 +7,13 @@ import { toHex, utf8 } from '../../../protocol/bytes.ts';
 /** A frame of the graph holds 32 KiB. */
 export const entryBytesMax = 30_000;
 export const textCharsMax = 600;
+export const outputCharsMax = 1_500;
 export const parentsMax = 8;
 export const startId = 'start';
 
 const id = z.string().regex(/^\w{1,32}$/);
 const text = z.string().max(textCharsMax);
+const output = z.string().max(outputCharsMax);
 const amount = z.number().min(0).exactOptional();
 export const spendingSchema = z.object({ tokens: amount, cost: amount, calls: amount });
 
@@ -25,11 +27,19 @@ export const termsSchema = z.object({
   data: z.unknown().optional(),
   start: z.unknown(),
   startScore: z.number(),
+  startOutput: output.optional(),
+  /** `false`: the score does not depend on a machine's speed or load. */
+  timing: z.boolean().optional(),
+  thorough: z.boolean().optional(),
+  minGain: z.number().min(0).optional(),
+  minGainShare: z.number().min(0).optional(),
   endsAt: z.number(),
   attempts: z.number().optional(),
   target: z.number().optional(),
   budget: spendingSchema.optional(),
   byzantine: z.boolean().optional(),
+  /** The earlier search whose attempts and verdicts it inherits. */
+  continues: id.optional(),
   /** How long others wait for a verifier that has won a bid. */
   leaseMs: z.number().min(1_000).max(86_400_000),
 });
@@ -43,11 +53,16 @@ export const entrySchema = z.discriminatedUnion('kind', [
     idea: text,
     lesson: text.optional(),
     direction: text.optional(),
+    strategy: text.optional(),
+    /** The attempt that it combines or repairs. */
+    source: id.optional(),
     candidate: z.unknown().optional(),
     /** On the scale of `startScore`, whatever the speed of the author's machine. A failed attempt has none. */
     score: z.number().optional(),
     failure: text.optional(),
     diff: z.string().optional(),
+    /** The end of what the scorer, or a failed test, printed. */
+    output: output.optional(),
     isMerge: z.boolean().optional(),
     spent: spendingSchema.optional(),
   }),

@@ -6,10 +6,13 @@ import { AmpError } from '../../../protocol/errors.ts';
 import { oneLine } from '../../../protocol/fence.ts';
 import { addSpending, type Spending } from '../../jobs/job/index.ts';
 import { chooseDirection, chooseParent, type ParentRule } from './choose.ts';
+import { chooseStrategy } from './choose-strategy.ts';
+import { medianOf } from './compare.ts';
 import { type EntryOf, parentsMax } from './entries.ts';
-import { isSameScore, rescale, scoreOf, toText } from './measure.ts';
+import { isSameScore, toOutput, toText } from './measure.ts';
+import { isFar, marginOf, openRuns, scoreOf } from './runs.ts';
 import { type Attempt, isRejected, isTrusted, type SwarmView } from './swarm-view.ts';
-import type { Proposal, SwarmProblem, SwarmWorker, Trail } from './types.ts';
+import type { Assignment, Proposal, SwarmProblem, SwarmWorker, Trail } from './types.ts';
 
 /** All that a worker needs of the mesh. */
 export interface WorkerPort {
@@ -40,11 +43,19 @@ const scannedMax = 200;
 const errorsMax = 3;
 /** Traces fade with the pace of the search: their half-life is the time of this many attempts of one worker. */
 export const halfLifeAttempts = 16;
+/** After this many runs, a member checks that its machine has kept its speed. A clearly worse time makes it check sooner. */
+const speedCheckRuns = { usual: 15, doubtful: 4 };
+const stoppedText = 'It was stopped before its end.';
 const unusableMs = 60_000;
+/** What the workers of each member are doing now. */
+const assignments = new WeakMap<SwarmView, Set<Assignment>>();
 const noTrail: Trail = { tried: 0, improved: 0 };
 
-/** The traces of the parents or of the directions, by name. */
-export function readTrails(marks: readonly SensedMark[], what: 'parent' | 'direction'): Map<string, Trail> {
+/** The traces of the parents, the directions or the strategies, by name. */
+export function readTrails(
+  marks: readonly SensedMark[],
+  what: 'parent' | 'direction' | 'strategy',
+): Map<string, Trail> {
   const trails = new Map<string, Trail>();
   for (const { location, kind, amount } of marks) {
     const name = location.slice(what.length + 1);
@@ -62,13 +73,17 @@ export async function makeAttempts(port: WorkerPort, init: WorkerInit): Promise<
   const directions = worker.directions?.(data) ?? [];
   const shorten = (direction: string) => oneLine(direction, 100);
   const places = directions.map(shorten);
-  const measure = (candidate: unknown) => scoreOf(problem, candidate, data);
+  const runs = openRuns(view, problem);
+  const running = assignments.get(view) ?? new Set<Assignment>();
+  assignments.set(view, running);
   const usable = new WeakSet<Attempt>();
   /** Attempts that this worker could not fetch or reproduce, and authors of unverified ones, with the time of that. */
   const unusable = new Map<string, number>();
   const isAvoided = (key: string) => Date.now() - (unusable.get(key) ?? -Infinity) < unusableMs;
   /** Own improvements, which the best attempt may lack. */
   const gains = new Set<Attempt>();
+  // The workers themselves may have slowed the machine down since the start was measured.
+  let doubtAgeMax = 0;
   let ownBest: Attempt | undefined;
   // Until it has made an attempt, a worker guesses its pace from the time of a measurement.
   let paceMs = Math.max(100, view.terms.leaseMs - 60_000);
@@ -76,23 +91,20 @@ export async function makeAttempts(port: WorkerPort, init: WorkerInit): Promise<
     port.deposit(place, kind, Math.round(Math.min(86_400_000, 100 + paceMs * halfLifeAttempts)));
 
   /** A worker can check an exact score itself, so it need not wait for the verifiers. */
+  const isCredible = (one: Attempt, isChecked = exact) =>
+    !isAvoided(one.id) &&
+    (isTrusted(one, port.agent.node) ||
+      (isChecked && !isRejected(one) && view.countFalseReports(one.author) === 0 && !isAvoided(one.author)));
+
   function listPool(): Attempt[] {
     const pool: Attempt[] = [];
-    const isCredible = (one: Attempt) =>
-      isTrusted(one, port.agent.node) ||
-      (exact && !isRejected(one) && view.countFalseReports(one.author) === 0 && !isAvoided(one.author));
     for (const one of exact ? view.byClaim : view.records)
-      if (
-        one.score !== pool.at(-1)?.score &&
-        isCredible(one) &&
-        !isAvoided(one.id) &&
-        pool.push(one) === poolSize
-      )
-        break;
+      if (one.score !== pool.at(-1)?.score && isCredible(one) && pool.push(one) === poolSize) break;
     return pool;
   }
 
-  async function findParent(trails: ReadonlyMap<string, Trail>) {
+  async function findParent(marks: readonly SensedMark[]) {
+    const trails = readTrails(marks, 'parent');
     for (;;) {
       const best = listPool();
       const options = best.map(({ id, score, status }) => ({
@@ -100,21 +112,35 @@ export async function makeAttempts(port: WorkerPort, init: WorkerInit): Promise<
         isVerified: status === 'verified',
         ...(trails.get(id) ?? noTrail),
       }));
-      const parent = best[rule(options, random)];
-      if (parent === undefined)
+      const chosen = best[rule(options, random)];
+      if (chosen === undefined)
         throw new AmpError(
           'AMP-2405',
           `The rule "parent" must return an index from 0 to ${best.length - 1}.`,
         );
-      if (usable.has(parent)) return { parent, best };
+      const { strategies = [] } = worker;
+      const { parent, assignment } =
+        strategies.length === 0
+          ? { parent: chosen, assignment: undefined }
+          : chooseStrategy({
+              ...{ view, strategies, random, parent: chosen, running: [...running] },
+              trails: readTrails(marks, 'strategy'),
+              // The user's own rule has the last word.
+              mayBuildOn: (one) => init.parent === undefined && isCredible(one, true),
+            });
+      if (assignment !== undefined) running.add(assignment);
+      if (usable.has(parent)) return { parent, best, assignment };
       try {
         await problem.fetch?.(parent.candidate);
-        const score = await measure(parent.candidate);
-        if (exact && !isSameScore(score, parent.score))
+        const score = (await runs.fill(parent, signal)).at(-1)!;
+        if (exact && !isSameScore(score, parent.score)) {
+          runs.forget(parent);
           throw new Error(`it scores ${score} here, not ${parent.score}`);
+        }
         usable.add(parent);
-        return { parent, best };
+        return { parent, best, assignment };
       } catch (error) {
+        running.delete(assignment!);
         signal.throwIfAborted();
         if (parent === view.start)
           throw new AmpError('AMP-1522', `The start fails on this machine: ${toText(error)}`);
@@ -123,15 +149,27 @@ export async function makeAttempts(port: WorkerPort, init: WorkerInit): Promise<
     }
   }
 
-  /** For a noisy score, the median of three pairs of runs. It only decides whether the verifiers look at the attempt. */
-  async function estimate(candidate: unknown, parent: Attempt): Promise<number> {
-    const scores: number[] = [];
-    while (scores.length < 3) {
-      const score = await measure(candidate);
-      if (exact) return score;
-      scores.push(rescale(parent.score, await measure(parent.candidate), score));
+  /** One run. It only decides whether the verifiers look at the attempt. */
+  async function estimate(candidate: unknown, parent: Attempt) {
+    let output: string | undefined;
+    const onOutput = (text: string) => {
+      output = toOutput(text);
+    };
+    try {
+      const measured = await scoreOf(problem, candidate, data, { signal, onOutput });
+      if (exact) return { measured, outcome: { candidate, output, score: measured } };
+      const known = await runs.fill(parent, signal);
+      const isDoubtful = view.gain(measured, medianOf(known)) < 0 && isFar(view, known, measured);
+      const ageMax = isDoubtful ? doubtAgeMax : speedCheckRuns.usual;
+      if (isDoubtful) doubtAgeMax = speedCheckRuns.doubtful;
+      const reference = await runs.refresh(parent, ageMax, signal).catch(() => known);
+      return {
+        measured,
+        outcome: { candidate, output, score: runs.rescale(parent.score, reference, measured) },
+      };
+    } catch (error) {
+      return { outcome: { output, failure: signal.aborted ? stoppedText : toText(error) } };
     }
-    return scores.sort((a, b) => a - b)[1]!;
   }
 
   /** Returns whether it is better than its parent. */
@@ -141,13 +179,10 @@ export async function makeAttempts(port: WorkerPort, init: WorkerInit): Promise<
     more: Partial<EntryOf<'attempt'>>,
   ): Promise<boolean> {
     const { candidate, idea, lesson, diff, failure = 'The worker returned no candidate.' } = proposal;
-    const outcome =
+    const { measured, outcome } =
       candidate === undefined
-        ? { failure: toText(failure) }
-        : await estimate(candidate, parent).then(
-            (score) => ({ candidate, score }),
-            (error: unknown) => ({ failure: toText(error) }),
-          );
+        ? { measured: undefined, outcome: { failure: toText(failure) } }
+        : await estimate(candidate, parent);
     const id = await port.write({
       kind: 'attempt',
       nonce: makeId(),
@@ -160,21 +195,37 @@ export async function makeAttempts(port: WorkerPort, init: WorkerInit): Promise<
       ...more,
     });
     const attempt = view.find(id)!;
-    const isGain = view.gain(attempt.claimed, parent.score) > 0;
+    const isGain = view.beats(attempt.claimed, parent.score);
+    if (measured !== undefined) runs.add(attempt, measured);
     usable.add(attempt);
     if (view.gain(attempt.claimed, (ownBest ?? attempt).claimed) >= 0) ownBest = attempt;
     if (isGain && problem.merge !== undefined) gains.add(attempt);
     return isGain;
   }
 
-  /** Of improvements that were made in parallel, only one becomes the best. The authors of the others merge theirs into it. */
-  async function mergeGains(): Promise<void> {
+  /** Whether its gain is too large to be noise. A merge costs a run. */
+  function standsOut({ claimed, parents }: Attempt): boolean {
+    const parent = view.find(parents[0]!)!;
+    const known = runs.of(parent);
+    return (
+      known.length === 0 ||
+      view.gain(claimed, parent.score) / Math.abs(parent.score) >
+        (2 * marginOf(known)) / Math.abs(medianOf(known))
+    );
+  }
+
+  /**
+   * Of improvements that were made in parallel, only one becomes the best. The authors of the others merge theirs into it.
+   * A worker waits for the verifiers only if it has nothing else to do.
+   */
+  async function mergeGains(isLast: boolean): Promise<void> {
     for (const own of gains) {
-      await port.verified();
+      if (isLast) await port.verified();
       const best = view.best(port.agent.node);
-      if (view.lineage([best]).has(own)) continue;
+      const isUndecided = own.status === 'hypothesis' && view.beats(own.claimed, best.score);
+      if (view.lineage([best]).has(own) || (isUndecided && !isLast)) continue;
       gains.delete(own);
-      if (isRejected(own) || view.lineage([own]).has(best)) continue;
+      if (isRejected(own) || (!exact && !standsOut(own)) || view.lineage([own]).has(best)) continue;
       const merged = await (async () => problem.merge?.(best.candidate, own.candidate))().catch(
         (error: unknown) => ({ failure: toText(error) }),
       );
@@ -187,7 +238,7 @@ export async function makeAttempts(port: WorkerPort, init: WorkerInit): Promise<
   for (let count = 1, errorCount = 0; !signal.aborted && init.mayStart(); count += 1) {
     const startedAtMs = Date.now();
     const marks = await port.sense();
-    const { parent, best } = await findParent(readTrails(marks, 'parent'));
+    const { parent, best, assignment } = await findParent(marks);
     const trails = readTrails(marks, 'direction');
     let direction =
       directions[
@@ -196,12 +247,13 @@ export async function makeAttempts(port: WorkerPort, init: WorkerInit): Promise<
           random,
         )
       ];
-    const markBoth = (kind: keyof Trail) =>
+    const markAll = (kind: keyof Trail) =>
       Promise.all([
         mark(`parent/${parent.id}`, kind),
+        assignment && mark(`strategy/${assignment.strategy}`, kind),
         direction && mark(`direction/${shorten(direction)}`, kind),
       ]);
-    const marked = markBoth('tried');
+    const marked = markAll('tried');
     const isNear = (one: Attempt) =>
       Number(one.parents[0] === parent.id || (!!direction && one.direction === direction));
     const related = view.attempts
@@ -214,7 +266,7 @@ export async function makeAttempts(port: WorkerPort, init: WorkerInit): Promise<
     try {
       proposal = {
         ...(await worker.propose({
-          ...{ data, best, ownBest, related, direction, trails, random, signal },
+          ...{ data, best, ownBest, related, direction, assignment, trails, random, signal },
           parent: { ...parent, candidate: structuredClone(parent.candidate) },
           async announce(chosen) {
             const others = readTrails(await port.sense(), 'direction');
@@ -229,18 +281,25 @@ export async function makeAttempts(port: WorkerPort, init: WorkerInit): Promise<
       };
       errorCount = 0;
     } catch (error) {
+      if (spent === undefined && signal.aborted) running.delete(assignment!);
       if (spent === undefined) signal.throwIfAborted();
       errorCount += 1;
-      proposal = { failure: signal.aborted ? 'It was stopped before its end.' : toText(error) };
+      proposal = { failure: signal.aborted ? stoppedText : toText(error) };
     }
-    const isGain = await publish(proposal, parent, { direction: direction && shorten(direction), spent });
+    const isGain = await publish(proposal, parent, {
+      direction: direction && shorten(direction),
+      strategy: assignment?.strategy,
+      source: assignment?.source?.id,
+      spent,
+    }).finally(() => running.delete(assignment!));
     init.onPublished?.();
     await marked;
     paceMs += (Date.now() - startedAtMs - paceMs) / Math.min(count, halfLifeAttempts);
-    if (isGain) await markBoth('improved');
+    if (isGain) await markAll('improved');
     if (errorCount >= errorsMax)
       throw new AmpError('AMP-1522', `The worker failed ${errorsMax} times in a row: ${proposal.failure}`);
     if (isGain && !exact) await port.verified();
-    await mergeGains();
+    await mergeGains(false);
   }
+  if (!signal.aborted) await mergeGains(true);
 }

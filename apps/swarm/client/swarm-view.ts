@@ -21,6 +21,8 @@ export interface Attempt<Candidate = unknown>
   verdicts: readonly Verdict[];
 }
 
+/** A smaller gain is rounding, or the last step of an optimizer. Whole numbers have neither. */
+const defaultGainShare = 1e-6;
 const phases = ['working', 'verifying', 'left'];
 
 export class SwarmView {
@@ -34,7 +36,7 @@ export class SwarmView {
   readonly records: Attempt[] = [];
   readonly members = new Map<string, EntryOf<'member'> & Origin>();
   readonly ends = new Set<EntryOf<'end'>['reason']>();
-  /** Without merges. */
+  /** Without merges. Like `spent`, it leaves out the searches that this one continues. */
   attemptCount = 0;
   spent: Spending = {};
   readonly #byId = new Map<string, Attempt>();
@@ -55,6 +57,7 @@ export class SwarmView {
       candidate,
       score,
       claimed: score,
+      output: terms.startOutput,
       verdicts: [],
     };
     this.#byId.set(startId, this.start);
@@ -70,6 +73,17 @@ export class SwarmView {
   countFalseReports = (author: string) => this.#falseCounts.get(author) ?? 0;
   /** Positive if `score` is better than `other`. */
   gain = (score: number, other: number) => (this.terms.goal === 'maximize' ? score - other : other - score);
+
+  /** Whether `score` is better than `other` by the smallest gain that counts, or is the first to reach the target. */
+  beats = (score: number, other: number): boolean => {
+    const { minGain, minGainShare, target = Number.NaN } = this.terms;
+    const isWhole = Number.isInteger(score) && Number.isInteger(other);
+    const least = minGain ?? (minGainShare ?? (isWhole ? 0 : defaultGainShare)) * Math.abs(other);
+    const gain = this.gain(score, other);
+    // The factor lets 0.3 - 0.2 count as 0.1.
+    const isEnough = gain > 0 && gain >= least * (1 - 1e-9);
+    return isEnough || (this.gain(score, target) >= 0 && this.gain(other, target) < 0);
+  };
 
   /** The best verified attempt. A `node` also trusts the local attempts of its own agents. */
   best(node?: string): Attempt {
@@ -94,12 +108,13 @@ export class SwarmView {
     return nowMs >= endsAt || this.ends.has('concluded') ? 'time' : undefined;
   }
 
-  add(entry: Entry, origin: Origin): void {
-    if (this.has(origin.id)) return;
+  /** @param isInherited it belongs to an earlier search, of which only the attempts and verdicts count */
+  add(entry: Entry, origin: Origin, isInherited = false): void {
+    if (this.has(origin.id) || (isInherited && entry.kind !== 'attempt' && entry.kind !== 'verdict')) return;
     this.#seen.add(origin.id);
     if (entry.kind === 'end') this.ends.add(entry.reason);
     else if (entry.kind === 'bid') this.#bids.set(entry.attempt, [...this.bidsOn(entry.attempt), origin]);
-    else if (entry.kind === 'attempt') this.#addAttempt(entry, origin);
+    else if (entry.kind === 'attempt') this.#addAttempt(entry, origin, isInherited);
     else if (entry.kind === 'verdict') {
       const all = [...this.verdictsOn(entry.attempt), { ...entry, ...origin }];
       this.#verdicts.set(
@@ -114,13 +129,17 @@ export class SwarmView {
     }
   }
 
-  #addAttempt({ score = Number.NaN, candidate, ...entry }: EntryOf<'attempt'>, origin: Origin): void {
+  #addAttempt(
+    { score = Number.NaN, candidate, ...entry }: EntryOf<'attempt'>,
+    origin: Origin,
+    isInherited: boolean,
+  ): void {
     const status = Number.isNaN(score) ? 'failed' : 'hypothesis';
     const attempt: Attempt = { ...entry, ...origin, candidate, score, claimed: score, status, verdicts: [] };
     this.#byId.set(attempt.id, attempt);
     this.attempts.push(attempt);
-    if (entry.isMerge !== true) this.attemptCount += 1;
-    this.spent = addSpending(this.spent, entry.spent ?? {});
+    if (entry.isMerge !== true && !isInherited) this.attemptCount += 1;
+    if (!isInherited) this.spent = addSpending(this.spent, entry.spent ?? {});
     if (status !== 'failed') this.#insert(this.byClaim, attempt, 'claimed');
     this.#judge(attempt);
   }

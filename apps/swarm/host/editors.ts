@@ -11,12 +11,14 @@ import {
   writeWorkspaceFile,
 } from '../../build/sandbox/index.ts';
 import { describeWorkspace, listFiles } from '../../build/team/builder.ts';
-import { type Builder, isProtected } from '../../build/team/index.ts';
+import type { Builder } from '../../build/team/index.ts';
 import { addSpending, type Spending } from '../../jobs/job/index.ts';
 import { type Block, defineTool } from '../../llm/agent/index.ts';
 import type { Attempt, Proposal } from '../client/index.ts';
+import { openDirections } from './claim-direction.ts';
 import { describeTask, describeTrails, type EditTask } from './describe-task.ts';
 import { lastLineOf } from './read-score.ts';
+import { mayChange } from './repository-terms.ts';
 import { readOutput } from './score-commits.ts';
 
 type Summary = Pick<Proposal, 'idea' | 'lesson'>;
@@ -24,6 +26,8 @@ export interface Editor {
   (task: EditTask): Promise<Summary>;
   /** It runs outside the sandbox. */
   readonly isUnconfined?: boolean;
+  /** It can follow an assignment, such as to repair a failed attempt. */
+  readonly takesStrategies?: boolean;
 }
 
 const summarySchema = z.object({
@@ -41,7 +45,7 @@ function readSummary(line: string): z.infer<typeof summarySchema> {
   }
 }
 
-const briefOf = ({ id, parents, idea, lesson, direction, score, status, failure }: Attempt) => ({
+const briefOf = ({ id, parents, idea, lesson, direction, score, status, failure, output }: Attempt) => ({
   id,
   parents,
   idea,
@@ -50,11 +54,12 @@ const briefOf = ({ id, parents, idea, lesson, direction, score, status, failure 
   score,
   status,
   failure,
+  output,
 });
 
 /** The program gets the attempts as JSON on stdin. The last line of its stdout is its idea. */
 export function editWithProgram(command: string, sandbox: Sandbox | undefined): Editor {
-  return async ({ swarm, parent, best, related, trails, copy, shell, announce }) => {
+  return async ({ swarm, parent, best, related, trails, copy, shell, gpus, announce }) => {
     const { title, goal } = swarm.view.terms;
     const input = JSON.stringify({
       title,
@@ -65,7 +70,7 @@ export function editWithProgram(command: string, sandbox: Sandbox | undefined): 
       traces: Object.fromEntries(trails),
     });
     const { direction, ...summary } = readSummary(
-      lastLineOf(await readOutput(command, { ...shell, sandbox, cwd: copy.path, input: `${input}\n` })),
+      lastLineOf(await readOutput(command, { ...shell, sandbox, gpus, cwd: copy.path, input: `${input}\n` })),
     );
     if (direction) await announce(direction);
     return summary;
@@ -94,12 +99,13 @@ export function editWithAcp(command: string, onNotice: (line: string) => void): 
     if (direction) await task.announce(direction);
     return summary;
   };
-  return Object.assign(edit, { isUnconfined: true });
+  return Object.assign(edit, { isUnconfined: true, takesStrategies: true });
 }
 
 export function editWithLlm(builder: Builder): Editor {
-  return async (task) => {
-    const { swarm, copy, shell, signal, protect, terms } = task;
+  const edit: Editor = async (task) => {
+    const { swarm, copy, shell, gpus, signal, protect, terms } = task;
+    const directions = openDirections(task);
     const cwd = copy.path;
     const { title, budget = {} } = swarm.view.terms;
     let summary: Summary | undefined;
@@ -108,12 +114,12 @@ export function editWithLlm(builder: Builder): Editor {
     const workspace: Workspace = {
       cwd,
       async run(command) {
-        const result = await runShell(command, { ...shell, cwd });
+        const result = await runShell(command, { ...shell, gpus, cwd });
         hasUnseenError ||= result.failure !== undefined;
         return result;
       },
       onWrite(path) {
-        if (isProtected(path, protect)) throw new Error(`${path} is protected.`);
+        if (!mayChange(path, protect, terms.edit)) throw new Error(`${path} is protected.`);
       },
     };
     const head = (name: string, description: string) => ({ name, description, isWrite: false });
@@ -124,7 +130,14 @@ export function editWithLlm(builder: Builder): Editor {
           'Tell the other workers in a few words what you will try. Returns their directions.',
         ),
         { direction: z.string().min(1) },
-        async ({ direction }) => describeTrails(await task.announce(direction)),
+        async ({ direction }) => {
+          const taken = await directions.claim(direction);
+          if (taken === undefined) return describeTrails(await task.announce(direction));
+          hasUnseenError = true;
+          throw new Error(
+            `Refused, because another worker is trying ${JSON.stringify(taken)}. Announce another idea. If yours differs, name the difference.`,
+          );
+        },
       ),
       ...createWorkspaceTools(async (act) => {
         try {
@@ -145,7 +158,7 @@ export function editWithLlm(builder: Builder): Editor {
       ),
     ];
     const files = await listFiles(copy);
-    const editable = files.filter((path) => !isProtected(path, protect));
+    const editable = files.filter((path) => mayChange(path, protect, terms.edit));
     const namedIn = (text: string, among = editable) => among.filter((path) => text.includes(path));
     const usesTools = await builder.canCallTools();
 
@@ -168,7 +181,11 @@ export function editWithLlm(builder: Builder): Editor {
     const changed = namedIn(task.best.map(({ diff }) => diff).join('\n'));
     const blocks: Block[] = [
       ...describeTask(task),
-      ...(await builder.describeFiles(copy, [...namedIn(`${title} ${terms.scorer}`, files), ...changed])),
+      ...(await builder.describeFiles(copy, [
+        ...(terms.edit ?? []),
+        ...namedIn(`${title} ${terms.scorer}`, files),
+        ...changed,
+      ])),
       usesTools
         ? `In your first reply, only call announce and read files. Choose again if another worker has the same direction. Then edit, and call finish last. Make all the tool calls that you can in one reply. ${await describeWorkspace(builder, terms.setup, { cwd, signal })}`
         : 'Reply with one sentence that names one file and your idea, and then the whole new file in one code block.',
@@ -200,6 +217,9 @@ export function editWithLlm(builder: Builder): Editor {
       else if (error.code !== 'AMP-2101' && (error.code !== 'AMP-2102' || 'isAskers' in error.facts))
         throw error;
       return { idea: 'An unfinished change', lesson: error.what };
+    } finally {
+      directions.release();
     }
   };
+  return Object.assign(edit, { takesStrategies: true });
 }

@@ -3,10 +3,13 @@
  * Start reading at `serve-search.ts`.
  */
 export { type Editor, editWithAcp, editWithLlm, editWithProgram } from './editors.ts';
+export { listMetrics } from './read-score.ts';
 export {
   listScorerFiles,
+  mayChange,
   type RepositoryTerms,
   type Revision,
+  repositoryProblems,
   repositoryTermsSchema,
 } from './repository-terms.ts';
 export { openSearchRepository, type SearchRepository } from './search-repository.ts';
