@@ -2,7 +2,7 @@
  * The package as people install it: packed from a clean copy, unpacked into an empty folder, and used there.
  * The long tier has npm install it from the last commit as well, with all that it depends on.
  */
-import { execFile, spawn } from 'node:child_process';
+import { execFile, spawn, spawnSync } from 'node:child_process';
 import {
   cpSync,
   globSync,
@@ -105,7 +105,11 @@ test('npm chooses the tested network libraries, and one copy of their interface'
   const empty = join(folder, 'resolved');
   mkdirSync(empty);
   writeFileSync(join(empty, 'package.json'), '{}');
-  await run('npm', ['install', '--package-lock-only', '--no-audit', globSync(join(folder, '*.tgz'))[0]!], empty);
+  await run(
+    'npm',
+    ['install', '--package-lock-only', '--no-audit', globSync(join(folder, '*.tgz'))[0]!],
+    empty,
+  );
   function listLibraries(where: string): string[] {
     const { packages } = JSON.parse(readFileSync(join(where, 'package-lock.json'), 'utf8'));
     return Object.entries<{ version: string }>(packages)
@@ -123,6 +127,15 @@ test(
   () => expectUpgradeInPlace(join(modules, 'ampmesh')),
   600_000,
 );
+
+test('an uncaught error of the client prints a few lines', async () => {
+  const program = `import { readAgentKey } from 'ampmesh/client'; await readAgentKey('no key');`;
+  const { status, stderr } = spawnSync(process.execPath, ['--input-type=module', '-e', program], {
+    cwd: home,
+    encoding: 'utf8',
+  });
+  expect([status, stderr.length < 3_000], stderr.slice(0, 3_000)).toEqual([1, true]);
+});
 
 test('the README and all pages that it leads to are packed', () => {
   const pages = new Set(['README.md']);
