@@ -17,6 +17,7 @@ export interface GradedJob {
   topic(): Int8Array | undefined;
   /** The subject that a case with a known answer names. */
   readonly subject: string | undefined;
+  readonly task?: string | undefined;
 }
 
 export interface Grade extends Edition {
@@ -25,6 +26,8 @@ export interface Grade extends Edition {
   readonly score: number | undefined;
   /** A number that the job's equal answers share, or -1 for a reply without a final answer. */
   readonly answer: number | undefined;
+  /** The position of its label, in a task with fixed labels. */
+  readonly label?: number | undefined;
 }
 
 /** What an agent was when it answered. */
@@ -62,6 +65,8 @@ const topics = { step: 0.1, strength: 25, usualStrength: 10 } as const;
 const lapsed = { share: 0.1, max: 2 } as const;
 /** Two means differ if they are this many standard errors apart. */
 const differenceMin = 3;
+/** An application rates thousands of answers in its task, and three standard errors would occur among them by chance. */
+const taskChangeMin = 4;
 /** The least evidence that can contradict other evidence. */
 const contradictionMin = 8;
 /** A change in an agent's results is looked for among this many of its latest grades. */
@@ -73,6 +78,10 @@ export interface Weighed {
   weight: number;
 }
 
+/** A known answer holds until its agent changes. */
+const isLasting = ({ job, edition, version }: Grade) =>
+  job.source === 'known' && (edition ?? version) !== undefined;
+
 /** Weighs one agent's grades, which come oldest first. `current` is what the agent is now. */
 export function weighGrades(
   grades: readonly Grade[],
@@ -83,7 +92,8 @@ export function weighGrades(
   const all = grades
     .map((grade) => ({
       grade,
-      weight: weights[grade.job.source] * fade(nowMs - grade.job.at, gradeHalfLifeMs),
+      weight:
+        weights[grade.job.source] * (isLasting(grade) ? 1 : fade(nowMs - grade.job.at, gradeHalfLifeMs)),
     }))
     .filter(({ weight }) => weight > 0);
   const differs = (then?: string, now?: string) => then !== undefined && now !== undefined && then !== now;
@@ -205,7 +215,7 @@ function limitDissenters(groups: readonly (readonly Weighed[])[]): void {
 function listBeforeChange(weighed: readonly Weighed[]): readonly Weighed[] {
   const all = tally(weighed);
   let recent: Tally = { good: 0, count: 0 };
-  let change = { at: 0, difference: differenceMin };
+  let change = { at: 0, difference: weighed.at(-1)?.grade.job.task === undefined ? differenceMin : taskChangeMin };
   for (let at = weighed.length - 1; at >= Math.max(0, weighed.length - recentMax); at--) {
     if (weighed[at]!.grade.job.source === 'known') break;
     const one = tally([weighed[at]!]);

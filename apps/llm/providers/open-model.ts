@@ -11,6 +11,7 @@ import {
   findHostedApi,
   type HostedApi,
   isSameModel,
+  maxTokensRefusal,
   meshModelPrefix,
   modelHeaders,
 } from '../../../protocol/shared-models.ts';
@@ -48,7 +49,7 @@ const queueMs = 3_600_000;
 const timerMsMax = 2 ** 31 - 1;
 
 const refusals = {
-  max_tokens: /max_tokens\b.*max_completion_tokens/,
+  max_tokens: maxTokensRefusal,
   temperature: /\btemperature\W.*(not support|deprecated)|unsupported.*\btemperature\b/i,
   seed: /(unsupported|unknown).{0,20}\bseed\b/i,
 };
@@ -214,6 +215,8 @@ export async function openModel(
       const facts = {
         ...(isRetryable && responseHeaders?.['x-should-retry'] !== 'false' ? {} : { isFinal: true }),
         ...(retryAfterMs === undefined ? {} : { retryAfterMs }),
+        // The server works, but not for this prompt.
+        ...([400, 413, 422].includes(statusCode ?? 0) && { isRefused: true }),
       };
       const said = statusCode === undefined ? 'cannot be reached' : `answered ${statusCode}`;
       const unreached =
