@@ -10,16 +10,25 @@ import { lookUpModel } from '../../apps/llm/providers/catalogue.ts';
 import { openMeshModel } from '../../apps/llm/providers/mesh-model.ts';
 import { openModel } from '../../apps/llm/providers/open-model.ts';
 import { openFileTools } from '../../apps/llm/tools/file-tools.ts';
+import { AmpError } from '../../protocol/errors.ts';
 import { meshModelPrefix } from '../../protocol/shared-models.ts';
 import { type CallModel, type SimModelSettings, toolsModel } from '../../sim/llm/index.ts';
+import { note, progress } from '../screen.ts';
 
 type OpenedModel = Pick<ModelOption, 'call' | 'price'>;
 
 /** The same defaults as in an agent file. */
 const defaults = { silence: 120, window: 8_192 };
 
-/** @param scenario the file that errors about keys name, and from which paths to keys start */
-export function createModelCaller(scenario: string): CallModel {
+const scenarioAdvice =
+  'The server must be running, and must stream its replies (`stream: true`). Check `url`, `name` and `key` under `languageModels` in the scenario.';
+
+/**
+ * @param scenario the file that errors about keys name, and from which paths to keys start
+ * @param slowMs the wait after which a note names the server, once
+ */
+export function createModelCaller(scenario: string, slowMs = 30_000): CallModel {
+  const slowServers = new Set<string>();
   const models = new Map<string, Promise<OpenedModel>>();
   const toolboxes = new Map<string, ReturnType<typeof openFileTools>>();
   const { signal } = new AbortController();
@@ -59,6 +68,16 @@ export function createModelCaller(scenario: string): CallModel {
     return { text: JSON.stringify(result), tokenCount: 0 };
   }
 
+  function noteSlow({ name, url = 'the mesh' }: SimModelSettings): void {
+    const server = `${name} at ${url}`;
+    if (slowServers.has(server)) return;
+    slowServers.add(server);
+    progress('');
+    note(
+      `A call to the model ${server} has waited ${slowMs / 1_000} s. The server is slow or hangs. Still waiting.`,
+    );
+  }
+
   const call: CallModel = async (settings, question) => {
     const { temperature, seed, system = '', prompt, more } = question;
     if (settings.agentFile !== undefined && question.model === toolsModel)
@@ -69,9 +88,20 @@ export function createModelCaller(scenario: string): CallModel {
       ...(temperature !== undefined && { temperature }),
       ...(seed !== undefined && { seed }),
     };
-    const model = await models.get(named)!;
-    const answer = await model.call({ ...more, ...sampling, system, prompt, signal });
-    return { ...answer, ...(model.price && { price: model.price }) };
+    const timer = setTimeout(noteSlow, slowMs, settings);
+    try {
+      const model = await models.get(named)!;
+      const answer = await model.call({ ...more, ...sampling, system, prompt, signal });
+      return { ...answer, ...(model.price && { price: model.price }) };
+    } catch (error) {
+      const isOfScenario = settings.url !== undefined && settings.agentFile === undefined;
+      if (!(isOfScenario && error instanceof AmpError && error.code === 'AMP-1507')) throw error;
+      // Only agent files have the fields `silence` and `timeout`.
+      const what = error.what.replace(/ \(field `\w+`\)/, '');
+      throw new AmpError(error.code, what, error.facts, undefined, scenarioAdvice);
+    } finally {
+      clearTimeout(timer);
+    }
   };
   call.close = async () => {
     const opened = await Promise.allSettled(toolboxes.values());

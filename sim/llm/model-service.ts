@@ -89,8 +89,9 @@ export class SimModelService {
     const server = `${name} at ${url ?? 'the mesh'}`;
     const count = this.#callCounts.get(server) ?? 0;
     if (count >= callsMax) {
-      const what = `The model ${server} was called ${callsMax} times, which is the limit that \`callsMax\` sets. Repeat the command to continue from the recorded answers.`;
-      throw new AmpError('AMP-1507', what, { isFinal: true });
+      const what = `The model ${server} was called ${callsMax} times, which is the limit that \`callsMax\` sets.`;
+      const todo = 'Repeat the command to continue from the recorded answers.';
+      throw new AmpError('AMP-1507', what, { isFinal: true }, undefined, todo);
     }
     this.#callCounts.set(server, count + 1);
   }

@@ -45,6 +45,8 @@ export interface UsedResponses {
   readonly states: Readonly<Record<string, 'complete' | 'cut-off' | 'empty'>>;
   /** By request id. Results of releases up to 0.5.0 have none. */
   readonly usage?: Readonly<Record<string, CallUsage>>;
+  /** Whether each typed reply fit its type, by request id. */
+  readonly validity?: Readonly<Record<string, boolean>>;
 }
 
 export const modelsShape: Shape = {

@@ -48,6 +48,7 @@ export class Thinker {
   readonly #llms = new Map<string, UsedLlm>();
   readonly #states = new Map<string, UsedResponses['states'][string]>();
   readonly #usage = new Map<string, CallUsage>();
+  readonly #validity = new Map<string, boolean>();
 
   constructor(init: ThinkerInit) {
     this.#init = init;
@@ -57,6 +58,15 @@ export class Thinker {
 
   get hasSharedSamples(): boolean {
     return this.#sampler.hasSharedSamples;
+  }
+
+  /** Whether a request contained a promise that was turned into text. */
+  get hasPromiseText(): boolean {
+    return this.transcript.some(({ system, history, prompt }) =>
+      [system, prompt, ...history.map(({ content }) => content)].some((text) =>
+        `${text}`.includes('[object Promise]'),
+      ),
+    );
   }
 
   /** Ids of the responses that the run has used. */
@@ -76,6 +86,7 @@ export class Thinker {
       path: this.#init.path,
       states: Object.fromEntries(this.#states),
       usage: Object.fromEntries(this.#usage),
+      ...(this.#validity.size > 0 && { validity: Object.fromEntries(this.#validity) }),
     };
   }
 
@@ -117,7 +128,10 @@ export class Thinker {
       request: `thought-${++this.#count}`,
       answerMs,
       isSampled: asked.question.seed !== undefined,
-      annotate: (facts) => void Object.assign(call!, facts),
+      annotate: (facts) => {
+        Object.assign(call!, facts);
+        this.#validity.set(id, facts.isValid === true);
+      },
       finish: () => {
         this.#used.add(id);
         const answer = kept ?? this.#await(id, name);
@@ -134,8 +148,9 @@ export class Thinker {
 
   #await(id: string, name: string): RecordedAnswer {
     if (this.#line === undefined) {
-      const what = `${this.#init.path} has no recorded answer of the model ${name} to this prompt. Run \`ampmesh sim run\` to call the model and record the answer.`;
-      throw new CallFailure(new AmpError('AMP-1507', what).message);
+      const what = `${this.#init.path} has no recorded answer of the model ${name} to this prompt.`;
+      const todo = 'Run `ampmesh sim run` to call the model and record the answer.';
+      throw new CallFailure(new AmpError('AMP-1507', what, {}, undefined, todo).message);
     }
     const answer = this.#line.await(id);
     // The failure text comes from another thread and already includes the error code and advice.

@@ -240,6 +240,8 @@ export class OwnCode {
       topology?.kind === 'file' &&
         isolated > 0 &&
         `The edge list ${topology.path} connects only ${peers - isolated} nodes, but \`peers\` is ${peers}. Agents without neighbours (${isolated}) count in all metrics. If that is not intended, remove \`peers\`.`,
+      this.#thinker.hasPromiseText &&
+        'Prompts contain "[object Promise]", so these results are probably invalid. Check for a missing `await`, and see calls.jsonl.',
       this.#thinker.hasSharedSamples &&
         `LLM calls were not independent samples, because ${answersOf(this.#scenario)} was recorded by an earlier version of ampmesh. For independent samples, name a new file under \`answers\`.`,
     ].filter((note) => note !== false);

@@ -3,10 +3,11 @@ import { envelopeTypes } from '../../protocol/messages.ts';
 import { suggest } from '../../protocol/suggest.ts';
 import type { TeamScenario } from '../teams/team-keys.ts';
 import { readAliased } from './deprecated-names.ts';
-import { describeBadResponses } from './llm-responses.ts';
+import { describeBadResponses, describeInvalidReplies } from './llm-responses.ts';
 import type { FinishedRun } from './run-task.ts';
 import { countCensored, groupByPoint, isKnown, sampleReader, typeOf } from './samples.ts';
 import { resolveScenario, type ScenarioAbout, type ScenarioFile } from './scenario-file.ts';
+import { describeSharedNames } from './shared-names.ts';
 import { describePoint } from './summary.ts';
 import { expandGrid } from './sweep.ts';
 
@@ -19,6 +20,8 @@ export function listCaveats(about: ScenarioAbout, runs: readonly FinishedRun[]):
   return [
     describeRefused(runs),
     ...describeBadResponses(runs),
+    describeInvalidReplies(runs),
+    ...describeSharedNames(runs.map(({ task }) => task)),
     describeLyingAgents(runs),
     ...unused.map(
       (name) =>

@@ -72,6 +72,18 @@ export function describeBadResponses(runs: Runs): readonly string[] {
   });
 }
 
+/** Warns of typed replies that did not fit their type. A reply that several runs used counts once. */
+export function describeInvalidReplies(runs: Runs): string | undefined {
+  const typed = new Map(runs.flatMap(({ result }) => Object.entries(result.responses?.validity ?? {})));
+  const count = [...typed.values()].filter((isValid) => !isValid).length;
+  if (count === 0) return undefined;
+  const effect =
+    count === typed.size
+      ? 'The agents used only their fallbacks for these calls, so the results are probably invalid.'
+      : 'Such a reply is sampled again or rejected, which can bias the result.';
+  return `${count} of ${typed.size} distinct typed LLM replies did not fit their type. ${effect} See \`isValid\` in calls.jsonl.`;
+}
+
 /** A response that several runs used counts once. */
 function listRecordings(runs: Runs) {
   const used = runs.flatMap(({ result }) => result.responses ?? []);

@@ -87,6 +87,9 @@ metrics: [score]
   expect(readFileSync(join(out, 'report.html'), 'utf8')).toContain(
     `${results.failed.length} of 8 runs ended with an error`,
   );
+  writeFileSync(own, behaviour("throw new Error('no luck'); else throw new Error('no luck');"));
+  await runExperiment(openScenario(path), { folder: out, seeds: '1..12' });
+  expect(() => openResults(out)).toThrow(/0 of 12 runs succeeded: 10 failed, and 2 did not run.*no luck/);
 });
 
 test('those of a newer version are refused by name', async () => {

@@ -105,8 +105,14 @@ export function openResults(folder: string): OpenedResults {
   const finished = new Set(runs.map(({ task }) => task.key));
   const failed = whole.runs.flatMap((key) => (finished.has(key) ? [] : (store.findFailure(key) ?? [])));
   const missing = whole.runs.length - runs.length - failed.length;
-  if (missing > 0 || runs.length === 0)
-    throw new AmpError('AMP-1903', `${missing} of ${whole.runs.length} runs are not finished.`, { missing });
+  if (missing > 0 || runs.length === 0) {
+    const what =
+      failed.length === 0
+        ? `${missing} of ${whole.runs.length} runs are not finished.`
+        : `${runs.length} of ${whole.runs.length} runs succeeded: ${failed.length} failed, and ${missing} did not run. The first error: ${failed[0]!.what}`;
+    const todo = failed.length === 0 ? undefined : 'Fix the error, and run the experiment again.';
+    throw new AmpError('AMP-1903', what, { missing, failed: failed.length }, undefined, todo);
+  }
   return { record: whole, runs, failed };
 }
 

@@ -7,6 +7,7 @@ import { type FilmPart, filmModel } from '../watch/index.ts';
 import { fingerprintCode } from './code-version.ts';
 import type { RunResult, ScenarioModel } from './model.ts';
 import { resolveScenario, type ScenarioFile } from './scenario-file.ts';
+import { refuseSweptServers } from './shared-names.ts';
 import { expandGrid, type Point } from './sweep.ts';
 
 export interface RunTask {
@@ -56,6 +57,7 @@ export function planRuns(
       tasks.push(program === undefined ? task : { ...task, program });
     }
   }
+  refuseSweptServers(tasks);
   return tasks;
 }
 

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
 import type { CallModel } from '../llm/index.ts';
 import { openScenario } from '../scenario/built-in.ts';
+import { listCaveats } from '../scenario/caveats.ts';
 import { runExperiment } from '../scenario/experiment.ts';
 import { findUsage } from '../scenario/llm-responses.ts';
 
@@ -33,6 +34,7 @@ async function study(bodies: readonly string[], callModel: CallModel, keys: obje
   const lines = summary === undefined ? '' : readFileSync(join(folder, 'calls.jsonl'), 'utf8');
   return {
     ...results,
+    warnings: listCaveats(results.record.about, results.runs).join('\n'),
     calls: lines
       .split('\n')
       .slice(0, -1)
@@ -83,7 +85,7 @@ test.each([
 test('a typed reply is parsed, sampled again if it does not fit, and can be caught', async () => {
   const sent = new Map<string, unknown>();
   const texts = { choice: ['maybe', '{"answer":2}'], object: ['```json\n{"n":3}\n```'], never: [] };
-  const { runs, calls } = await study(
+  const { runs, calls, warnings } = await study(
     [
       `c.measure('choice', await c.llm('choice', { choices: [1, 2], maxTokens: 5, history: [{ role: 'user', content: 'Hi' }] }));
       const schema = { type: 'object', properties: { n: { type: 'number' } }, required: ['n'] };
@@ -99,7 +101,7 @@ test('a typed reply is parsed, sampled again if it does not fit, and can be caug
   expect(runs[0]!.result.metrics).toMatchObject({ choice: 2, object: 3, never: -1 });
   expect(calls.map(({ isValid }) => isValid)).toEqual([false, true, true, false, false, false]);
   expect(sent.get('choice')).toMatchObject({ answerTokensMax: 5, history: [{ role: 'user', text: 'Hi' }] });
-  expect(String(runs[0]!.result.notes)).toContain('isValid');
+  expect(warnings).toMatch(/4 of 6 distinct typed.*isValid/);
 });
 
 test('mistakes end the run with the place in the model', async () => {
@@ -111,12 +113,36 @@ test('mistakes end the run with the place in the model', async () => {
     ["await c.llm('a'); try { Math.random(); } catch {}", /AMP-1905/],
     ['await new Promise(() => {});', /waits for a promise/],
     ["await c.llm('refused').catch(() => 0);", /^No server/],
+    ["[c.llm('a')].join();", /without `await`.*model\.ts:11/],
+    ["JSON.stringify([c.llm('a')]);", /without `await`/],
   ] as const;
   const { failed } = await study(
     mistakes.map(([body]) => body),
     async (_, { prompt }) => (prompt === 'refused' ? Promise.reject(new Error('No server')) : answer('x')),
   );
   expect(failed.map(({ what }) => what)).toEqual(mistakes.map(([, words]) => expect.stringMatching(words)));
+});
+
+test('fallbacks for all replies, promises in prompts and servers with one name get warnings', async () => {
+  const { warnings } = await study(
+    ["await c.llm('Heard ' + c.llm('a', { choices: [1], model: 'llm' }).catch(() => 0), { model: 'llm' });"],
+    async () => answer('x'),
+    { peers: 1, steps: 1, languageModels: { llm, other: { ...llm, url: `${llm.url}/b` } } },
+  );
+  for (const words of [/3 of 3 .* only their fallbacks/, /missing `await`/, /share the model name mock/])
+    expect(warnings).toMatch(words);
+});
+
+test('a sweep over the url of one model name is refused, but a recording replays with another url', async () => {
+  const keys = {
+    parameters: { at: 0, mode: 'stepped', url: llm.url },
+    languageModels: { llm: { ...llm, url: '$url' } },
+    answers: join(root, 'urls.answers.jsonl'),
+  };
+  const urls = [llm.url, `${llm.url}/b`];
+  const run = (url: string[]) => study(["await c.llm('a');"], async (to) => answer(to.url!), keys, { url });
+  await expect(run(urls)).rejects.toThrow(/AMP-1903.*its own model name/);
+  for (const url of urls) expect((await run([url])).calls[0].reply).toBe(llm.url);
 });
 
 test('a Python file and an LLM without a server are refused with advice that fits', async () => {

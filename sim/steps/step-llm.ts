@@ -30,6 +30,10 @@ const attemptsMax = 3;
 /** Ends an exchange that never stops. Repeated calls at temperature 0 do not count towards `callsMax`. */
 const runCallsMax = 1_000_000;
 
+function refuseUnawaited(): never {
+  throw new TypeError('The result of `llm` was used without `await`. Write `await context.llm(…)`');
+}
+
 interface Waiting {
   readonly agent: number;
   /** Waits for the reply in real time, and settles the agent's promise or asks again. */
@@ -37,8 +41,6 @@ interface Waiting {
 }
 
 export class StepLlm {
-  /** Whether a typed reply did not fit its type. */
-  hasInvalidReply = false;
   readonly #module: FreshModule;
   readonly #thinker: Thinker;
   readonly #promises: PromiseRunner;
@@ -105,7 +107,6 @@ export class StepLlm {
           ...(parsed && { value: structuredClone(parsed.value) }),
         });
         if (parsed !== undefined) return resolve(parsed.value);
-        this.hasInvalidReply = true;
         if (left > 1 && thought.isSampled) return attempt(left - 1);
         const why = isCutOff ? 'was cut off at the token limit' : 'does not fit its type';
         invalid.message = `The LLM's reply ${why}: ${JSON.stringify(text.slice(0, 200))}. To continue without it, add \`.catch(() => fallback)\` to the call`;
@@ -114,7 +115,7 @@ export class StepLlm {
       this.#waiting.push({ agent, resume });
     };
     attempt(attemptsMax);
-    return promise;
+    return Object.assign(promise, { [Symbol.toPrimitive]: refuseUnawaited, toJSON: refuseUnawaited });
   }
 
   /**

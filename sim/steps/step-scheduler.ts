@@ -35,8 +35,6 @@ const [livingMax, bornMax] = [2_000_000, 10_000_000];
 const prefetchCount = 64;
 
 const asyncAdvice = 'only a scenario with `languageModels` allows that';
-const invalidReplyNote =
-  'Some typed LLM replies did not fit their type, and were sampled again or rejected. This can bias the result. See `isValid` in calls.jsonl.';
 
 export class StepScheduler {
   readonly state: StepState;
@@ -167,12 +165,7 @@ export class StepScheduler {
         ({ name }) =>
           `Simultaneous agents took more from a cell of the field "${name}" than it had, so it became negative. For a resource that agents compete for, use \`activation: random\`.`,
       );
-    const invalid = this.#llm?.hasInvalidReply ? [invalidReplyNote] : [];
-    return [
-      ...overdrawn,
-      ...invalid,
-      ...(this.#hasLostMail ? ['Messages to removed agents were dropped.'] : []),
-    ];
+    return [...overdrawn, ...(this.#hasLostMail ? ['Messages to removed agents were dropped.'] : [])];
   }
 
   /** The part of the context that the environment and the observer get. */
