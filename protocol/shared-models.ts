@@ -56,10 +56,16 @@ export const modelHeaders = {
 export const autoVariants = ['auto', 'auto-cheap', 'auto-vote'] as const;
 export type AutoVariant = (typeof autoVariants)[number];
 
+/** A sentence that names the router's model for a name such as `auto` or `ampmesh/auto`, or else the empty text. */
+export function suggestAutoModel(name: string): string {
+  const variant = autoVariants.find((one) => one === name.toLowerCase().replace(/^(amp)?mesh[/:_.-]/, ''));
+  return variant === undefined ? '' : ` For the router, use the model "ampmesh:${variant}".`;
+}
+
 export interface RouterSettings {
   /** The shared models that may get the prompts of `ampmesh:auto`. @default none */
   readonly routerModels?: readonly string[];
-  /** The share of rated requests that then also go to the other models. @default 0 */
+  /** The probability that a rated request is also sent to the other models. @default 0 */
   readonly routerExplore?: number;
   /** `topics`: the evidence that other nodes get includes the embedding of the request. @default 'scores' */
   readonly routerEvidence?: 'scores' | 'topics';

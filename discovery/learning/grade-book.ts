@@ -9,6 +9,7 @@ import {
 } from '../../protocol/selection/index.ts';
 import { cosine, lengthOf } from '../vector-index.ts';
 import {
+  contradicts,
   type Edition,
   type EvidenceWeights,
   estimateQuality,
@@ -256,11 +257,11 @@ export class GradeBook {
 
 const isKnown = ({ source }: GradedJob) => source === 'known';
 
-/** Lowers the weight of other tasks' grades as those of this task grow. */
+/** Lowers the weight of other tasks' grades as those of this task grow, and ignores them if they contradict those. */
 function focusOn(all: readonly Weighed[], isOwn: (one: Weighed) => boolean): readonly Weighed[] {
-  const own = tally(all.filter(isOwn)).count;
-  const others = tally(all).count - own;
-  const share = 1 / (1 + (Math.min(1, own / taskPrior) ** 2 * others) / taskPrior);
+  const [own, others] = [tally(all.filter(isOwn)), tally(all.filter((one) => !isOwn(one)))];
+  if (contradicts(own, others)) return all.filter(isOwn);
+  const share = 1 / (1 + (Math.min(1, own.count / taskPrior) ** 2 * others.count) / taskPrior);
   return all.map((one) => (isOwn(one) ? one : { ...one, weight: one.weight * share }));
 }
 

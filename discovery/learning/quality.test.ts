@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { GradeBook } from './grade-book.ts';
 import {
   type Edition,
   estimateQuality,
@@ -54,6 +55,19 @@ test('a decline under the same name replaces the old record, but sorted cases an
     estimate([...grades(200, 0.65, { source: 'known' }), ...grades(25, 0.2, { source: 'known' })]).mean,
   ).toBeGreaterThan(0.55);
   expect(estimate([...grades(200, 0.2), ...grades(25, 1)]).mean).toBeLessThan(0.35);
+});
+
+test('a task keeps its record when another task fails, but not when it declines itself', () => {
+  const book = new GradeBook();
+  function rate(task: string, count: number, share: number) {
+    for (const { job, score = 0 } of grades(count, share, { task, rater: 'router' }))
+      book.add(job, { source: 'rating', score, members: [{ agent: 'a', skills: [], score }] });
+    const { qualities, listJudged } = book.assess([{ id: 'a' }], undefined, 0, { task: 'good' });
+    return { mean: qualities[0]!.mean, judged: listJudged([0]) };
+  }
+  const before = rate('good', 100, 0.95);
+  expect(rate('ids', 40, 0)).toEqual(before);
+  expect(rate('good', 25, 0).mean).toBeLessThan(0.3);
 });
 
 test('one requester cannot outweigh the others', () => {

@@ -2,7 +2,13 @@
  * The one estimate of an agent's quality on similar requests. It weighs the agent's grades, which are its entries in the
  * signed team records, and takes the mean of a beta posterior.
  */
-import { type EvidenceSource, isProof, priorStrength, type Quality } from '../../protocol/selection/index.ts';
+import {
+  type EvidenceSource,
+  isProof,
+  priorStrength,
+  provenMin,
+  type Quality,
+} from '../../protocol/selection/index.ts';
 import { fade } from '../reputation/evidence.ts';
 
 /** What all grades of one team record share. */
@@ -108,7 +114,7 @@ export function weighGrades(
   for (const one of corrected) one.weight *= corrected.length / (corrected.length + unjudged.length);
   const proofs = all.filter(({ grade }) => isProof(grade.job.source));
   limitRaters(proofs);
-  lapse(listBeforeChange(proofs));
+  for (const series of splitByTask(proofs)) lapse(listBeforeChange(series));
   // Proof outweighs agreement and finishing, however much of those there is.
   const proof = tally(proofs).count;
   limitTo(bySource('vote'), votesMax / (1 + proof / priorStrength));
@@ -173,6 +179,17 @@ function measureDifference(a: Tally, b: Tally): number {
   );
 }
 
+/** Whether two sets of grades differ by more than chance. */
+export const contradicts = (a: Tally, b: Tally): boolean => measureDifference(a, b) > differenceMin;
+
+/** A decline in one task says nothing about another that has a record of its own. The other grades form one series. */
+function splitByTask(weighed: readonly Weighed[]): Iterable<readonly Weighed[]> {
+  const byTask = Map.groupBy(weighed, ({ grade }) => grade.job.task);
+  return Map.groupBy(weighed, ({ grade: { job } }) =>
+    byTask.get(job.task)!.length >= provenMin ? job.task : undefined,
+  ).values();
+}
+
 function limitTo(weighed: readonly Weighed[], countMax: number): void {
   const { count } = tally(weighed);
   if (count > countMax) for (const one of weighed) one.weight *= countMax / count;
@@ -194,7 +211,7 @@ function limitRaters(weighed: readonly Weighed[]): void {
   byNode.delete(ownNode);
   limitDissenters([...byNode.values()]);
   const others = [...byNode.values()].flat();
-  if (measureDifference(own, tally(others)) > differenceMin) limitTo(others, own.count / 4);
+  if (contradicts(own, tally(others))) limitTo(others, own.count / 4);
 }
 
 function limitDissenters(groups: readonly (readonly Weighed[])[]): void {
@@ -203,7 +220,7 @@ function limitDissenters(groups: readonly (readonly Weighed[])[]): void {
   for (const group of groups) {
     const own = tally(group);
     const others = without(all, own);
-    if (measureDifference(own, others) > differenceMin) limitTo(group, others.count);
+    if (contradicts(own, others)) limitTo(group, others.count);
   }
 }
 

@@ -14,6 +14,7 @@ import {
   meshModelPrefix,
   type RouterSettings,
   type SharedModel,
+  suggestAutoModel,
   toReaderKey,
   type UsageReport,
 } from '../../protocol/shared-models.ts';
@@ -145,7 +146,8 @@ export async function createModelSharing(parts: ModelSharingComponents, init: Mo
       const names = catalog()
         .filter(isCallable)
         .map(({ model }) => model.name);
-      const why = `No machine that is online shares the model "${name.slice(0, 200)}".${suggest(name, names)}`;
+      const hint = suggestAutoModel(name) || suggest(name, names);
+      const why = `No machine that is online shares the model "${name.slice(0, 200)}".${hint}`;
       return toFailure(why, 404, 'AMP-2701');
     }
     if (!findServers(name).some(isCallable))

@@ -8,6 +8,7 @@ import { type Agent, makeId, reasonOf } from '../../client/connection/index.ts';
 import type { IntegrationHandler } from '../../node/http/integrations.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { parseVote } from '../../protocol/job/ask-options.ts';
+import { suggestAutoModel } from '../../protocol/shared-models.ts';
 import { findAgentByName, listAllAgents } from '../callers/agent-by-name.ts';
 import { askForCaller, type CallerQuestion } from '../callers/ask-for-caller.ts';
 import type { Callers } from '../callers/callers.ts';
@@ -90,7 +91,7 @@ function findModel(agent: Agent, name: string) {
     if (!(error instanceof AmpError && error.facts.isUnknown === true)) throw error;
     throw new AmpError(
       'AMP-2201',
-      `${error.what} No machine that is online shares such a model either.`,
+      `${error.what} No machine that is online shares such a model either.${suggestAutoModel(name)}`,
       error.facts,
     );
   });

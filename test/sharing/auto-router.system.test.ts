@@ -197,6 +197,25 @@ test('a reasoning model behind a gateway refuses max_tokens only once', async ()
   expect(servers.loud!.calls.map(({ body }) => body.max_completion_tokens)).toEqual([undefined, 9, 9]);
 });
 
+test.each(['auto', 'ampmesh/auto'])('the model name %s gets a hint at the router', async (model) => {
+  for (const route of ['chat/completions', 'responses']) {
+    const response = await scene.call(0, `POST /v1/${route}`, { model, messages: [user('Hi')] });
+    expect([response.status, await response.text()]).toEqual([404, expect.stringContaining('ampmesh:auto')]);
+  }
+});
+
+test('an error with status 200 goes to the next model and into the log, and the model soon returns', async () => {
+  const ask = async () => (await chat('auto', 'Sums', [user('Next')])).ampmesh;
+  const [before, events] = [await ask(), [] as unknown[]];
+  scene.mesh.nodes[0]!.peer.events.watch((event) => void events.push(event.reason));
+  servers.wise!.onCall = (call) => answerWith(call, 200, { error: { message: 'overloaded' } });
+  expect((await ask()).model).not.toBe('wise');
+  expect(events).toContainEqual(expect.stringContaining('wise'));
+  reset();
+  await until(async () => (await ask()).model === 'wise');
+  expect((await ask()).confidence).toBeCloseTo(before.confidence);
+});
+
 test('the next model answers if the chosen one fails, and the first error arrives if all do', async () => {
   servers.wise!.onCall = (call) => answerWith(call, 500, { error: 'wise is down' });
   expect((await chat('auto', 'Sums', [user('Next')])).choices[0].message.content).toBe('41');

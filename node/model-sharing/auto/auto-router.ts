@@ -31,6 +31,7 @@ import {
   readText,
 } from './read-completion.ts';
 import type { Savings } from './savings.ts';
+import { watchFailures } from './watch-failures.ts';
 
 export interface AutoRouterComponents {
   readonly self: string;
@@ -56,8 +57,6 @@ interface Outcome {
 
 /** A faulty request would otherwise go to every model. */
 const attemptsMax = 4;
-/** A model whose server failed or is overloaded is asked last for this long. */
-const restMs = 10_000;
 /** A rated request goes to at most this many other models, which have this long. */
 const [exploredMax, exploreMs] = [7, 600_000];
 /** A longer reply is delivered, but only its beginning is read. */
@@ -67,12 +66,11 @@ const textCharsMax = 20_000;
 const digestOf = (...parts: unknown[]) => hash('sha256', JSON.stringify(parts), 'base64url').slice(0, 22);
 
 export function createAutoRouter(parts: AutoRouterComponents) {
-  const { forward, savings } = parts;
+  const { savings } = parts;
+  const { forward, isResting } = watchFailures(parts.forward, parts.onProblem);
   const choose = createModelChooser(parts.learning);
   const feedback = createFeedback(parts.learning, parts.onProblem);
   const conversations = new BoundedCache<string, { model?: string }>(60_000);
-  const rests = new BoundedCache<string, { untilMs: number }>(1_000);
-  const restOf = ({ name }: RoutedModel) => rests.get(name, () => ({ untilMs: 0 }));
   const listAllowed = (access: Access) =>
     parts
       .listServers(access)
@@ -172,8 +170,7 @@ export function createAutoRouter(parts: AutoRouterComponents) {
     choice: Choice,
     kept: string | undefined,
   ): Promise<Outcome> {
-    const rankOf = (model: RoutedModel) =>
-      Date.now() < restOf(model).untilMs ? 2 : Number(model.name !== kept);
+    const rankOf = ({ name }: RoutedModel) => (isResting(name) ? 2 : Number(name !== kept));
     let first: Outcome | undefined;
     for (const model of choice.order.toSorted((a, b) => rankOf(a) - rankOf(b)).slice(0, attemptsMax)) {
       const reply = await forward(
@@ -182,7 +179,6 @@ export function createAutoRouter(parts: AutoRouterComponents) {
         { ...caller, readers: model.readers },
       );
       if (reply.status < 300) return { model, reply, confidence: choice.confidenceOf(model) };
-      if (reply.status >= 500 || reply.status === 429) restOf(model).untilMs = Date.now() + restMs;
       // An unread error would keep its server's slot.
       const failure = { ...reply, body: await Array.fromAsync(reply.body) };
       first ??= { model, reply: failure, confidence: undefined };

@@ -13,6 +13,8 @@ export interface Completion {
   readonly usage: Partial<TokenCounts>;
   /** It stopped at a limit of length, or its stream reported an error. */
   readonly isCutOff: boolean;
+  /** The message of the first error that it reports. */
+  readonly error: string | undefined;
 }
 
 type Json = ReturnType<typeof JSON.parse>;
@@ -38,6 +40,7 @@ export function readCompletion(body: string): Completion {
   const calls = new Map<unknown, ToolCall>();
   const usage: { input?: number; output?: number } = {};
   let [id, text, isCutOff] = [undefined as unknown, '', false];
+  let error: string | undefined;
 
   function addCall(key: unknown, part: Json, input: unknown): void {
     const call = calls.get(key) ?? { id: part.call_id ?? part.id, name: '', input: '' };
@@ -69,6 +72,8 @@ export function readCompletion(body: string): Completion {
     if (Number.isSafeInteger(output) && output >= 0) usage.output = output;
     const end = choice.finish_reason ?? whole.stop_reason ?? event.delta?.stop_reason ?? whole.status;
     isCutOff ||= ['length', 'max_tokens', 'incomplete', 'failed'].includes(end) || Boolean(event.error);
+    const failure = event.error || (event.type === 'error' && event);
+    if (failure) error ??= typeof failure.message === 'string' ? failure.message : JSON.stringify(failure);
   }
   const called = [...calls.values()]
     .map(({ name, input }) => ({ name, arguments: parseJson(input || '{}') ?? input }))
@@ -77,7 +82,7 @@ export function readCompletion(body: string): Completion {
     id: typeof id === 'string' ? id.slice(0, 200) : undefined,
     answer: called.length === 0 ? text : JSON.stringify(called.length === 1 ? called[0] : called),
     mark: String([...calls.values()][0]?.id ?? text.trim()),
-    ...{ usage, isCutOff },
+    ...{ usage, isCutOff, error },
   };
 }
 
