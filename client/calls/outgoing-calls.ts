@@ -163,7 +163,8 @@ export function openOutgoingCalls(link: CallLink) {
       ticker ??= setInterval(tick, tickMs);
       const isKnown =
         worker.instance !== undefined && (Date.now() - worker.heardAt < freshMs || !init.hasAlternative());
-      if (link.isUp() && (init.isIdempotent || isKnown)) send(one);
+      // Only an answered probe clears an earlier failure, which would otherwise end this attempt too.
+      if (link.isUp() && worker.state === 'alive' && (init.isIdempotent || isKnown)) send(one);
       else if (worker.unsent.add(one).size === 1) probe(worker, []);
     });
   }
@@ -198,9 +199,9 @@ export function openOutgoingCalls(link: CallLink) {
   }
 
   function giveUp(one: Attempt, outcome: Parameters<Attempt['end']>[0]): void {
-    const isLate = ('error' in outcome && outcome.error?.kind === 'deadline') || undefined;
+    const reason = 'error' in outcome ? outcome.error?.kind : undefined;
     if (one.worker.sent.has(one.id))
-      link.send({ type: 'call_cancel', id: one.id, to: one.worker.did, isLate });
+      link.send({ type: 'call_cancel', id: one.id, to: one.worker.did, reason });
     one.end(outcome);
   }
 

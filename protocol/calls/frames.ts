@@ -107,7 +107,8 @@ export const callFields = {
     load: f.count.optional(),
     tookMs: f.count.optional(),
   },
-  call_cancel: { id, ...route, isLate: z.boolean().optional() },
+  /** `reason` is the kind of error with which the caller has given up. */
+  call_cancel: { id, ...route, reason: f.name.optional() },
   call_probe: {
     ...route,
     instance: z.string().max(64).optional(),

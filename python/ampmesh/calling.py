@@ -228,7 +228,10 @@ def to_tool(
         from pydantic import Field
 
         default = inspect.Parameter.empty if field.is_required() else field.get_default(call_default_factory=True)
-        annotation = Annotated[(field.annotation, *field.metadata, Field(description=field.description))]
+        # Some frameworks read constraints only from a `Field`.
+        described: Any = Field(description=field.description)
+        described.metadata = list(field.metadata)
+        annotation = Annotated[(field.annotation, described)]
         return inspect.Parameter(name, inspect.Parameter.KEYWORD_ONLY, default=default, annotation=annotation)
 
     text = inspect.Parameter("text", inspect.Parameter.KEYWORD_ONLY, annotation=str)

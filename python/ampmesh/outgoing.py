@@ -124,7 +124,8 @@ class OutgoingCalls:
             self._ticking = connection.spawn(self._tick())
         is_fresh = time.monotonic() - worker.heard_at < FRESH_SECONDS
         is_known = worker.instance is not None and (is_fresh or not one.has_alternative())
-        if connection.is_up and (one.is_idempotent or is_known):
+        # Only an answered probe clears an earlier failure, which would otherwise end this attempt too.
+        if connection.is_up and worker.state == "alive" and (one.is_idempotent or is_known):
             self._send(worker, one)
         else:
             worker.unsent.append(one)
@@ -177,8 +178,7 @@ class OutgoingCalls:
 
     def _give_up(self, worker: Worker, one: Attempt, outcome: Message) -> None:
         if one.id in worker.sent:
-            is_late = outcome.get("error", {}).get("kind") == "deadline"
-            self._post(worker, {"type": "call_cancel", "id": one.id, "isLate": is_late})
+            self._post(worker, {"type": "call_cancel", "id": one.id, "reason": outcome.get("error", {}).get("kind")})
         self._end(worker, one, outcome)
 
     def _probe(self, worker: Worker, attempts: list[Attempt]) -> None:

@@ -162,7 +162,7 @@ export class CallService {
   #send(from: Did, frame: CallFrame, text = JSON.stringify(frame)): void {
     const { local, registry, attachments } = this.#parts.presence;
     const to = frame.to as Did;
-    if (frame.type === 'call_cancel') this.#end(from, to, frame.id, frame.isLate ? 'deadline' : 'cancelled');
+    if (frame.type === 'call_cancel') this.#end(from, to, frame.id, frame.reason ?? 'cancelled');
     const node = registry.locate(to)?.node as NodeId | undefined;
     if (local.get(to) !== undefined || node === this.#core.self) return this.#deliver(from, frame, text);
     if (node === undefined) {
