@@ -43,6 +43,8 @@ const secondMachine = {
 /** The mock lists further models, which answer badly on purpose. */
 const oneModel = { 'add ollama': 'add ollama --only qwen3' };
 
+const complete = `curl -s $OPENAI_BASE_URL/chat/completions -H "authorization: Bearer $OPENAI_API_KEY" --json '{"model":"ampmesh:auto","messages":[{"role":"user","content":"Hello"}]}'`;
+
 /** Guides that need a setup of their own and are not in `guides`, with the file that runs their commands. */
 export const testedElsewhere: Readonly<Record<string, string>> = {
   swarm: 'test/swarm/search.system.test.ts',
@@ -78,6 +80,16 @@ export const guides: Readonly<Record<string, Guide>> = {
       'wc -w': 'wc -w && ampmesh status',
     },
     shows: ['Documents', 'payroll', 'legal', 'shout', 'land'],
+  },
+  'openai-api': {
+    typed: {
+      ...oneModel,
+      'http://127.0.0.1:7700': '$(ampmesh status --json | jq -r .service.node.httpUrl)',
+      '~/.ampmesh': '$AMPMESH_HOME',
+      'chatcmpl-abc': `$(${complete} | jq -r .ampmesh.id)`,
+    },
+    waits: { 'ampmesh rate': 'ampmesh models | grep qwen3' },
+    shows: ['Recorded the scores: qwen3', 'Recorded the scores: qwen3'],
   },
   sharing: {
     files: {
