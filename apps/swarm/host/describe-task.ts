@@ -107,7 +107,7 @@ export function describeTask(task: EditTask) {
   return [
     `You are one of several workers that improve a program. Make one change that makes its score ${view.terms.goal === 'minimize' ? 'lower' : 'higher'}, and keep it correct.
 Your files score ${parent.score.toPrecision(5)}; the start scored ${view.start.score.toPrecision(5)}. Do not repeat an earlier attempt or a direction that others are trying.
-Your change is committed, tested and measured for you, perhaps on hidden cases too. Never special-case the benchmark, and leave no scratch files. The scorer may take ${limitMs / 1_000} s.${view.terms.exact ? '' : noiseAdvice}`,
+Your change is committed, tested and measured for you, perhaps on hidden cases too. Never special-case the benchmark, and leave no scratch files. The scorer is stopped after ${limitMs / 1_000} s.${view.terms.exact ? '' : noiseAdvice}`,
     { label: 'the goal', text: view.terms.title },
     { label: 'the command that prints the score', text: terms.scorer },
     ...(terms.metric === undefined ? [] : [{ label: 'the metric that is the score', text: terms.metric }]),
