@@ -25,6 +25,7 @@ import {
   hasFailed,
   hasService,
   listServiceFaults,
+  type ServiceStatus,
   serviceFile,
 } from '../../server/service/service-client.ts';
 import { editServiceFile, saveServiceVariables } from '../../server/service/service-file.ts';
@@ -156,11 +157,20 @@ function readSettingFlags({ set, name, config = process.env.AMPMESH_CONFIG }: Up
 
 /** Returns whether it was running. */
 async function stopService(): Promise<boolean> {
-  const pid = (await askService())?.pid;
-  if (pid === undefined) return false;
-  await askService('stop');
-  await awaitExit(pid);
+  const status = await askService();
+  if (status === undefined) return false;
+  await Promise.all([askService('stop'), status.release !== readProjectVersion() && killWhenIdle(status)]);
+  await awaitExit(status.pid);
   return true;
+}
+
+/** Up to 0.5.0, a stopping service loads a file that an upgrade in place has removed, and then never exits. */
+async function killWhenIdle({ pid, node, parts }: ServiceStatus): Promise<void> {
+  const isBusy = () => [node, ...parts].some((child) => child.pid !== undefined && isAlive(child.pid));
+  for (const untilMs = performance.now() + startMs; isBusy(); await sleep(50))
+    if (performance.now() > untilMs) return;
+  for (const untilMs = performance.now() + 3_000; isAlive(pid); await sleep(50))
+    if (performance.now() > untilMs) return void process.kill(pid, 'SIGKILL');
 }
 
 async function stopNode({ pid }: LocalNode): Promise<void> {

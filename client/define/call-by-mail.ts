@@ -34,10 +34,13 @@ export async function toContent(
     const text = `${what} is invalid: ${path.join('.')}: only a call to an agent of 0.6.0 or later can carry the type ${type}.`;
     throw new AmpError('AMP-1005', text, { path: path.join('.') });
   }
-  const plain = JSON.parse(JSON.stringify(encoded.value ?? null)) as JsonObject;
+  const json = JSON.stringify(encoded.value ?? null);
+  const plain = JSON.parse(json) as JsonObject;
   const isPlain =
     path === undefined &&
     error === undefined &&
+    // Canonical JSON writes a large float as an integer, and -0 as 0.
+    JSON.stringify(plain) === json &&
     plain !== null &&
     !Array.isArray(plain) &&
     !Object.hasOwn(Object(plain), callMark);

@@ -42,7 +42,8 @@ def _fits_message(value: Any, depth: int) -> bool:
         return depth < 30 and len(value) < 2000 and all(_fits_message(one, depth + 1) for one in value)
     if isinstance(value, str):
         return value.isascii() or not any("\ud800" <= char <= "\udfff" for char in value)
-    return not isinstance(value, int | float) or abs(value) < 2**53
+    # Canonical JSON writes a large float as an integer, and -0 as 0.
+    return not isinstance(value, int | float) or (abs(value) < 2**53 and repr(value) != "-0.0")
 
 
 async def from_content(connection: Connection, content: Content, sender: str) -> tuple[Any, Message | None]:

@@ -54,7 +54,11 @@ export async function runService(onLine?: (line: string) => void): Promise<void>
   log('service', 'Stopping.');
   for (const file of files) unwatchFile(file);
   await supervisor.stop();
-  await (await import('../../node/adapters/embedders/release-models.ts')).releaseModels(homeFolder());
+  // An upgrade in place removes this module's file.
+  await import('../../node/adapters/embedders/release-models.ts').then(
+    ({ releaseModels }) => releaseModels(homeFolder()),
+    () => log('service', 'The embedding processes end when they are idle.'),
+  );
   server.close();
   lock.close();
   stopped.resolve();

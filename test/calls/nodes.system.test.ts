@@ -124,8 +124,10 @@ test.each(['award', 'call'])(
     const caller = await start(user, node);
     for (const verdict of ['deny', 'approve']) {
       const ended = caller.call(shout, verdict).catch(() => 'refused');
-      const list = async () =>
-        (await (await route(node, 'GET', '/approvals')).json()).items as { id: string }[];
+      async function list() {
+        const all: { id: string; answer?: object }[] = await (await route(node, 'GET', '/approvals')).json();
+        return all.filter(({ answer }) => answer === undefined);
+      }
       await until(async () => (await list()).length > 0);
       expect(runs).toEqual([]);
       await route(node, 'POST', `/approvals/${(await list())[0]!.id}`, { verdict });

@@ -1,8 +1,15 @@
 /** Seeded random values travel from TypeScript to Python and back, and the other way round. */
+import assert from 'node:assert/strict';
 import fc from 'fast-check';
 import { beforeAll, expect, test } from 'vitest';
 import { z } from 'zod';
-import { createAgentKey, defineAgent, defineSkill, type RunningAgent, startAgents } from '../../client/index.ts';
+import {
+  createAgentKey,
+  defineAgent,
+  defineSkill,
+  type RunningAgent,
+  startAgents,
+} from '../../client/index.ts';
 import { fromRoot, untilAble, useIntegrationMesh } from '../integrations/integration-mesh.ts';
 import { readFirstSeed } from '../tiers.ts';
 import { installWheel } from './venv.ts';
@@ -56,16 +63,15 @@ const { tree } = fc.letrec((tie) => ({
     fc.array(fc.tuple(key, tie('tree')), { maxLength: 4 }).map(Object.fromEntries),
   ),
 }));
-// Deep equality in vitest reads a key named `constructor`.
-const show = (value: unknown) => fc.stringify(value);
 
 test.each([false, true])('values from TypeScript return equal (durable: %s)', async (durable) => {
   const values = [
     ...fc.sample(tree, { seed, numRuns: durable ? 50 : 300 }),
     new Uint8Array(300_000).fill(255),
   ];
+  // Deep equality in vitest reads a key named `constructor`.
   for (const value of values)
-    expect(show((await self.call(skillOf('echo_python'), { value }, { durable })).value)).toBe(show(value));
+    assert.deepEqual((await self.call(skillOf('echo_python'), { value }, { durable })).value, value);
   const spread = defineSkill({
     name: 'spread',
     description: 'Streams a list',
@@ -77,7 +83,7 @@ test.each([false, true])('values from TypeScript return equal (durable: %s)', as
     self.stream(spread, { value: values }, { durable }),
     (item) => item.value,
   );
-  expect(show(items)).toBe(show(values));
+  assert.deepEqual(items, values);
 });
 
 test.each([false, true])('values from Python return equal (durable: %s)', async (durable) => {
