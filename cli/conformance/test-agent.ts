@@ -166,6 +166,7 @@ async function testVote({ observer, lead, did, query, pass }: TestRun, job: Scri
   decide(lead, job.space.id, {
     ...vote,
     options: labels,
+    topic: { kind: 'job', id: job.space.id },
     deadlineMs: 2 * observer.timeoutMs,
     signal: observer.signal,
   }).catch(() => undefined);

@@ -40,8 +40,9 @@ afterAll(() => {
   rmSync(folder, { recursive: true });
 });
 
-function sim(line: string) {
-  const command = process.env.AMPMESH_TEST_COMMAND ?? join(import.meta.dirname, '../ampmesh.js');
+const fromSource = join(import.meta.dirname, '../ampmesh.js');
+
+function sim(line: string, command = process.env.AMPMESH_TEST_COMMAND ?? fromSource) {
   return promisify(execFile)(process.execPath, [command, 'sim', ...line.split(' ')], { cwd: folder });
 }
 
@@ -85,6 +86,7 @@ test.skipIf(!existsSync(executablePath))(
 
 test('the template with defined agents holds its vote', async () => {
   await sim('new board --template agents');
-  const { points } = JSON.parse((await sim('run board.yaml --seed 1 --json')).stdout);
+  // The build for tests lacks the unbundled client, which simulated agents import.
+  const { points } = JSON.parse((await sim('run board.yaml --seed 1 --json', fromSource)).stdout);
   expect(points[0].metrics.voteMs.mean).toBeGreaterThan(0);
 });
