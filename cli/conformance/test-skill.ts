@@ -1,6 +1,7 @@
 /** The steps of a test run for one typed skill. The proxy plays the caller's node, so that it controls every frame. */
-import { sleep } from '../../client/connection/index.ts';
+
 import { encodeValue } from '../../client/calls/index.ts';
+import { sleep } from '../../client/connection/index.ts';
 import { callByMail } from '../../client/define/index.ts';
 import { checkContent } from '../../node/runtime/reputation/index.ts';
 import { callsFeature, callsTag } from '../../protocol/calls/index.ts';

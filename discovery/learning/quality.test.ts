@@ -113,5 +113,8 @@ test('known answers last for as long as their agent is unchanged', () => {
   const record = grades(100, 0.9, { source: 'known' }, { edition: 'one' });
   expect(estimate(record, { edition: 'one' }, 52 * gradeHalfLifeMs).evidence).toBeCloseTo(100);
   const members = [{ agent: 'a', skills: [], edition: 'one' }];
-  expect([ageMaxOf({ source: 'known', members }), ageMaxOf({ source: 'rating', members })]).toEqual([Infinity, teamRecordAgeMaxMs]);
+  expect([ageMaxOf({ source: 'known', members }), ageMaxOf({ source: 'rating', members })]).toEqual([
+    Infinity,
+    teamRecordAgeMaxMs,
+  ]);
 });

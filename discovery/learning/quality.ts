@@ -232,7 +232,10 @@ function limitDissenters(groups: readonly (readonly Weighed[])[]): void {
 function listBeforeChange(weighed: readonly Weighed[]): readonly Weighed[] {
   const all = tally(weighed);
   let recent: Tally = { good: 0, count: 0 };
-  let change = { at: 0, difference: weighed.at(-1)?.grade.job.task === undefined ? differenceMin : taskChangeMin };
+  let change = {
+    at: 0,
+    difference: weighed.at(-1)?.grade.job.task === undefined ? differenceMin : taskChangeMin,
+  };
   for (let at = weighed.length - 1; at >= Math.max(0, weighed.length - recentMax); at--) {
     if (weighed[at]!.grade.job.source === 'known') break;
     const one = tally([weighed[at]!]);

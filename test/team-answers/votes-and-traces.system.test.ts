@@ -18,9 +18,7 @@ test('a majority of equal answers is signed without a further call, and the repl
     async ({ ask, calls }) => {
       const { end, text } = await ask('What is 6 times 7?', { vote: 5 });
       expect([end, calls.length]).toEqual(['complete', 5]);
-      expect(text).toMatch(
-        /^Six sevens\.\n\*\*42\*\*\n\nVote: .*\(3 votes.*Dissent: “member-3” \(1 vote;/s,
-      );
+      expect(text).toMatch(/^Six sevens\.\n\*\*42\*\*\n\nVote: .*\(3 votes.*Dissent: “member-3” \(1 vote;/s);
       await expect(ask('And 7 times 8?', { vote: 6 })).rejects.toThrow('needs 6 LLM agents, and 5 bid');
     },
   ));

@@ -31,12 +31,16 @@ export async function startBenchMesh(flags: readonly string[] = []) {
     const data = join(folder, name);
     linkModel(join(data, 'home'));
     writeFileSync(configOf(name), '{}');
-    const node = await spawnNode({ name, data, mesh: 'bench', bootstrap, flags: [...flags, '--config', configOf(name)] }).catch(
-      async (error: unknown) => {
-        await stop();
-        throw error;
-      },
-    );
+    const node = await spawnNode({
+      name,
+      data,
+      mesh: 'bench',
+      bootstrap,
+      flags: [...flags, '--config', configOf(name)],
+    }).catch(async (error: unknown) => {
+      await stop();
+      throw error;
+    });
     endings.push(node.kill);
     return node;
   }

@@ -94,8 +94,18 @@ async function measureOverhead(
   const { url } = (await shareServers(mesh, 'paced', [tokenMs], streamCount))[0]!;
   const proxy = await startLiteLlm(mesh, url);
   await teachRouter(mesh, callCount);
-  const targets = [{ url, key: 'none' }, targetOf(mesh), targetOf(mesh), ...(proxy === undefined ? [] : [proxy])];
-  const ways = targets.map((target, at) => ({ target, model: at === 2 ? 'ampmesh:auto' : 'paced', firstMs: [] as number[], rates: [] as number[] }));
+  const targets = [
+    { url, key: 'none' },
+    targetOf(mesh),
+    targetOf(mesh),
+    ...(proxy === undefined ? [] : [proxy]),
+  ];
+  const ways = targets.map((target, at) => ({
+    target,
+    model: at === 2 ? 'ampmesh:auto' : 'paced',
+    firstMs: [] as number[],
+    rates: [] as number[],
+  }));
   for (let turn = -callCount; turn < callCount; turn += 1)
     for (const { target, model, firstMs } of ways) {
       const ms = await timeStream(target, model, 1);
@@ -106,7 +116,10 @@ async function measureOverhead(
     await Promise.all(Array.from({ length: streamCount }, () => timeStream(target, model, streamTokens)));
     rates.push((streamCount * streamTokens * 1_000) / (performance.now() - startedAtMs));
   }
-  const [direct, own, routed, other] = ways.map(({ firstMs, rates }) => ({ ms: medianOf(firstMs), rate: rates[0]! }));
+  const [direct, own, routed, other] = ways.map(({ firstMs, rates }) => ({
+    ms: medianOf(firstMs),
+    rate: rates[0]!,
+  }));
   const addedMs = round(own!.ms - direct!.ms);
   const routedMs = round(routed!.ms - direct!.ms);
   const routedName = 'added time of ampmesh:auto, against LiteLLM’s';
@@ -128,7 +141,9 @@ async function measureOverhead(
       other
         ? atMost(name, round(addedMs / (other.ms - direct!.ms)), 1)
         : skippedGoal(name, '<= 1', 'pip install "litellm[proxy]"'),
-      other ? atMost(routedName, round(routedMs / (other.ms - direct!.ms)), 0.5) : skippedGoal(routedName, '<= 0.5', 'pip install "litellm[proxy]"'),
+      other
+        ? atMost(routedName, round(routedMs / (other.ms - direct!.ms)), 0.5)
+        : skippedGoal(routedName, '<= 0.5', 'pip install "litellm[proxy]"'),
       atLeast(
         `token rate of ${streamCount} streams, against direct calls`,
         round(own!.rate / direct!.rate),
@@ -143,7 +158,11 @@ async function teachRouter(mesh: BenchMesh, count: number): Promise<void> {
   for (const model of ['paced-b', 'paced-c']) await shareServers(mesh, model, [tokenMs], 100);
   const { node } = (await listAt(mesh, 'paced'))[0]!;
   const post = (path: string, body: object) =>
-    readView(mesh.near, path, { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(body) });
+    readView(mesh.near, path, {
+      method: 'POST',
+      headers: { 'content-type': 'application/json' },
+      body: JSON.stringify(body),
+    });
   writeFileSync(mesh.configOf('near'), JSON.stringify({ routerModels: [`*@${node}`] }));
   await post('/upkeep', { chore: 'reload' });
   for (let at = 0; at < count; at++) {

@@ -39,7 +39,9 @@ test('each failing model is reported once a minute, with the number of its failu
   await call(404, ['{}'], 'loud');
   vi.advanceTimersByTime(60_000);
   await call(429);
-  expect(reports).toEqual([/wise.*500/, /loud.*404/, /wise.*429.*30 times/].map((one) => expect.stringMatching(one)));
+  expect(reports).toEqual(
+    [/wise.*500/, /loud.*404/, /wise.*429.*30 times/].map((one) => expect.stringMatching(one)),
+  );
 });
 
 test.each([
@@ -52,5 +54,8 @@ test.each([
 ])('status 200 becomes %i with the body %j', async (status, pieces) => {
   const reply = await watch().call(200, pieces);
   const body = String(await readAll(reply.body, Infinity));
-  expect([reply.status, body]).toEqual([status, status === 200 ? pieces.join('') : expect.stringContaining('busy')]);
+  expect([reply.status, body]).toEqual([
+    status,
+    status === 200 ? pieces.join('') : expect.stringContaining('busy'),
+  ]);
 });
