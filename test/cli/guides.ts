@@ -43,7 +43,7 @@ const secondMachine = {
 /** The mock lists further models, which answer badly on purpose. */
 const oneModel = { 'add ollama': 'add ollama --only qwen3' };
 
-const complete = `curl -s $OPENAI_BASE_URL/chat/completions -H "authorization: Bearer $OPENAI_API_KEY" --json '{"model":"ampmesh:auto","messages":[{"role":"user","content":"Hello"}]}'`;
+const complete = `curl -s $(ampmesh status --json | jq -r .service.node.httpUrl)/v1/chat/completions -H "authorization: Bearer $(cat $AMPMESH_HOME/node/agent-token)" --json '{"model":"ampmesh:auto","messages":[{"role":"user","content":"Hello"}]}'`;
 
 /** Guides that need a setup of their own and are not in `guides`, with the file that runs their commands. */
 export const testedElsewhere: Readonly<Record<string, string>> = {
@@ -84,7 +84,6 @@ export const guides: Readonly<Record<string, Guide>> = {
   'openai-api': {
     typed: {
       ...oneModel,
-      'http://127.0.0.1:7700': '$(ampmesh status --json | jq -r .service.node.httpUrl)',
       '~/.ampmesh': '$AMPMESH_HOME',
       'chatcmpl-abc': `$(${complete} | jq -r .ampmesh.id)`,
     },
