@@ -103,7 +103,7 @@ function describeComparison({ before, after, runs, noise }: Comparison): string 
   return `${showStep(before, after)}${change}${error}`;
 }
 
-export function describeSearch(report: SearchReport): Line[] {
+export function describeSearch(report: SearchReport, { canContinue = true } = {}): Line[] {
   const { measured, holdout, verifierCount, branch, certificateFailure, certificateFile, unverifiedCount } =
     report;
   const list = (title: string, lines: readonly string[]) =>
@@ -163,8 +163,8 @@ export function describeSearch(report: SearchReport): Line[] {
     ),
     '',
     `${countOf(report.attemptCount, 'attempt')} (${report.failedCount} failed), ${countOf(report.nodeCount, 'node')}, ${describeAmounts(report.spent) || 'no LLM call'}. The search ended because ${endTexts[report.endReason]}.`,
-    '"ampmesh build --continue" searches on from here.',
     ...present(
+      canContinue && '"ampmesh build --continue" searches on from here.',
       branch &&
         (report.isImproved
           ? `Review the result, then run: git merge ${branch}`

@@ -134,6 +134,6 @@ async function search(
   if (result.certificate !== undefined) writeFileSync(certificateFile, JSON.stringify(result.certificate));
   const report = { ...summariseSearch(swarm, result), ...(result.certificate && { certificateFile }) };
   if (isJson) print(json({ nodes: nodes.length, link, ...report }));
-  say('', ...describeSearch({ ...report, helped: [] }));
+  say('', ...describeSearch({ ...report, helped: [] }, { canContinue: false }));
   if (!result.isImproved) process.exitCode = exitCodes.failure;
 }
