@@ -24,6 +24,9 @@ const isolated = [
   // They run commands inside the test's process.
   'test/cli/screen.test.ts',
   'test/graph/memory-cli.test.ts',
+  // Playwright makes `closeSync` read the clock, which later simulations would refuse.
+  'extras/test/agents/saas-page.test.ts',
+  'test/integrations/page-and-graph.test.ts',
   // It measures the heap.
   'test/crdt/mutants.test.ts',
 ];

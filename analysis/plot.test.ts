@@ -56,9 +56,10 @@ test('a logarithmic axis covers the intervals, and marks those that reach 0', ()
 });
 
 test('a logarithmic axis is labelled, and intervals have caps', () => {
-  const draw = (xs: number[]) =>
+  const draw = (xs: number[], isLinear = false) =>
     drawPlot({
       ...names,
+      isLinear,
       xName: 'rate',
       lines: [{ name: '', points: xs.map((x) => ({ x, y: 2, low: 1, high: 3 })) }],
     });
@@ -68,6 +69,7 @@ test('a logarithmic axis is labelled, and intervals have caps', () => {
   expect(readTicks([0, 0.005, 0.02, 0.1, 1])).toEqual(['0', '0.005', '0.02', '0.1', '1']);
   expect(draw([0, 0.005, 1])).toContain('log scale after 0');
   expect(readTicks([1, 1.001, 1.002, 2])).toEqual(['1', '2']);
-  expect(draw([1, 2])).not.toContain('log scale');
+  for (const svg of [draw([1, 2]), draw([0.001, 0.8], true), draw([0, 0.005, 1], true)])
+    expect(svg).not.toContain('log scale');
   expect(draw([1, 2]).match(/m-5 0h10/g)).toHaveLength(4);
 });

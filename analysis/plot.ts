@@ -46,6 +46,8 @@ export interface PlotInit {
   readonly labels?: readonly string[];
   /** Both axes are logarithmic. All values must be positive. */
   readonly isLogLog?: boolean;
+  /** The x axis stays linear, however wide its range is. */
+  readonly isLinear?: boolean;
   /** The points are not joined. */
   readonly isScatter?: boolean;
 }
@@ -108,7 +110,14 @@ function labelScale(axis: Axis, more = ''): Axis {
 function placeZero(init: PlotInit): { readonly init: PlotInit; readonly zeroAt?: number } {
   const [first, least = 1, ...rest] = listXs(init.lines);
   const ratio = (rest.at(-1) ?? least) / least;
-  if (first !== 0 || ratio < logRatioMin || init.labels || init.isScatter || init.lines.some(isCurve))
+  if (
+    first !== 0 ||
+    ratio < logRatioMin ||
+    init.isLinear ||
+    init.labels ||
+    init.isScatter ||
+    init.lines.some(isCurve)
+  )
     return { init };
   const zeroAt = least / ratio ** 0.2;
   const move = (points: readonly PlotPoint[] = []) => points.map((one) => ({ ...one, x: one.x || zeroAt }));
@@ -130,7 +139,7 @@ function isCurve(line: PlotLine): boolean {
 
 /** Curves get round ticks. Points get ticks at their values, and a margin. */
 function chooseXAxis(
-  { xName: label, lines, labels, isLogLog, isScatter }: PlotInit,
+  { xName: label, lines, labels, isLogLog, isLinear, isScatter }: PlotInit,
   width: number,
   zeroAt?: number,
 ): Axis {
@@ -140,7 +149,11 @@ function chooseXAxis(
   if (isScatter && !isLogLog)
     return numberAxis(label, { min: Math.min(0, min), max: max + 0.05 * Math.abs(max) }, width / 100);
   const isLog =
-    labels === undefined && min > 0 && max > min && (isLogLog === true || max / min >= logRatioMin);
+    labels === undefined &&
+    !isLinear &&
+    min > 0 &&
+    max > min &&
+    (isLogLog === true || max / min >= logRatioMin);
   const margin = isLog ? (max / min) ** 0.08 : 0.08 * (max - min || 1);
   const shareAt = (x: number) => (isLog ? Math.log(x / min) / Math.log(max / min) : (x - min) / (max - min));
   const ticks: { at: number; text: string }[] = [];

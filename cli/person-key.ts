@@ -1,17 +1,16 @@
 /** The local user's key, which owns their jobs. Copy it to another machine to access the jobs there. */
 
 import { existsSync, linkSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname } from 'node:path';
 import { type AgentKey, createAgentKey, readAgentKey } from '../client/connection/index.ts';
 import { homeFolder } from '../node/local/home-folder.ts';
 import { AmpError } from '../protocol/errors.ts';
 
 /** Made at its first use. @throws AmpError AMP-1502 for a file that holds no key. */
-export async function openPersonKey(): Promise<AgentKey> {
-  const home = homeFolder();
-  const file = join(home, 'key');
+export async function openPersonKey(name = 'key'): Promise<AgentKey> {
+  const file = homeFolder(name);
   if (!existsSync(file)) {
-    mkdirSync(home, { recursive: true, mode: 0o700 });
+    mkdirSync(dirname(file), { recursive: true, mode: 0o700 });
     const draft = `${file}.${crypto.randomUUID()}`;
     writeFileSync(draft, `${await (await createAgentKey()).export()}\n`, { mode: 0o600, flush: true });
     try {

@@ -118,7 +118,7 @@ export async function runAsk(init: AskCommandInit): Promise<AskOutcome> {
       onJudging: (name, doing = 'is deciding whether it can help') => timeline.say(name, doing),
       onProblem: (problem) =>
         timeline.say('asker', problem instanceof Error ? problem.message : String(problem)),
-      onSpace(space) {
+      onLog(space) {
         opened.resolve();
         watching.signal.addEventListener('abort', followJob({ space, say: timeline.say }));
       },

@@ -32,11 +32,21 @@ export function describeTrackRecords(records: readonly (TrackRecord & { readonly
 }
 
 /** Why the job's agents were chosen: the inputs of the selection policy, and each one's part. */
-export function describeChoice({ leads, bids, vote }: NonNullable<EarlierJob['team']>) {
-  const stated = vote?.options.flatMap(({ statedBy }) => statedBy) ?? [];
+export function describeChoice(team: NonNullable<EarlierJob['team']>) {
+  const { leads, bids, vote, facts = [], coalition = [], failedLeads = [] } = team;
+  // In a vote on a contradiction, the agents that stated its sides need not be the voters.
+  const voted = vote?.options.flatMap(({ statedBy, voters }) => voters ?? statedBy) ?? [];
+  const describePart = (name: string) =>
+    [
+      failedLeads.some((one) => one.name === name) ? 'failed to lead' : leads.includes(name) && 'led',
+      facts.some(({ by }) => by === name) && 'gave facts',
+      voted.includes(name) ? 'voted' : coalition.some(({ doneBy }) => doneBy === name) && 'did a subtask',
+    ]
+      .filter(Boolean)
+      .join(', ') || 'reserve';
   const rows = bids.map(({ name, fit, knowledge, reputation, evidence = 0, price, load, score, weight }) => [
     printableLine(name),
-    [leads.includes(name) && 'led', stated.includes(name) && 'voted'].filter(Boolean).join(', ') || 'reserve',
+    describePart(name),
     evidence < 0.5 ? 'unknown' : percent(reputation),
     ...[Math.round(evidence), Math.max(fit, knowledge).toFixed(2), price, load, score.toFixed(2)].map(String),
     String(weight ?? ''),
@@ -58,6 +68,10 @@ export function describeChoice({ leads, bids, vote }: NonNullable<EarlierJob['te
     table(
       columns.slice(0, count),
       rows.map((row) => row.slice(0, count)),
+    ),
+    ...failedLeads.map(
+      ({ name, reason, successor = 'Nobody' }) =>
+        `${printableLine(successor)} took over from ${printableLine(name)}: ${printableLine(reason, 300)}`,
     ),
     ...(rows.some(([, part]) => part === 'reserve')
       ? ['A reserve was not needed, or stated no answer.']

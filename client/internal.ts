@@ -5,11 +5,15 @@
 export { type IncomingCall, Limiter } from './calls/index.ts';
 export {
   actOnlyForOthers,
+  describeMissing,
   findLocalNodes,
+  findTravel,
   hasIdentities,
   identify,
   makeId,
   type OwnEffect,
+  Replies,
+  readMissingReason,
   readOwnIdentity,
   readRequesterIdentity,
   reasonOf,

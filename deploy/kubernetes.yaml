@@ -8,7 +8,7 @@ metadata:
 spec:
   clusterIP: None
   selector: { app: ampmesh }
-  ports: [{ name: libp2p, port: 4001 }]
+  ports: [{ name: libp2p, port: 4001 }, { name: agents, port: 7700 }]
 ---
 apiVersion: apps/v1
 kind: StatefulSet
@@ -36,7 +36,15 @@ spec:
           args: [up, /invitation/link, --foreground]
           env:
             - { name: AMPMESH_HOME, value: /data/home }
-          ports: [{ name: libp2p, containerPort: 4001 }]
+            - { name: POD, valueFrom: { fieldRef: { fieldPath: metadata.name } } }
+            - { name: NAMESPACE, valueFrom: { fieldRef: { fieldPath: metadata.namespace } } }
+            - { name: POD_IP, valueFrom: { fieldRef: { fieldPath: status.podIP } } }
+            # The names by which agents in other pods reach this one. A node answers any other with status 421.
+            - name: AMPMESH_HOSTS
+              value: "$(POD_IP),\
+                ampmesh,ampmesh.$(NAMESPACE),ampmesh.$(NAMESPACE).svc,ampmesh.$(NAMESPACE).svc.cluster.local,\
+                $(POD).ampmesh,$(POD).ampmesh.$(NAMESPACE),$(POD).ampmesh.$(NAMESPACE).svc,$(POD).ampmesh.$(NAMESPACE).svc.cluster.local"
+          ports: [{ name: libp2p, containerPort: 4001 }, { name: agents, containerPort: 7700 }]
           readinessProbe:
             httpGet: { path: /readyz, port: 7700, httpHeaders: [{ name: Host, value: localhost }] }
           resources:

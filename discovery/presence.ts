@@ -28,6 +28,15 @@ export function beaconIntervalMs(nodeCount: number): number {
   return Math.min(beaconIntervalMaxMs, Math.max(beaconIntervalMinMs, shared));
 }
 
+/** A node that another one probes states an interval this many times as long. See `gossip/failure-detector.ts`. */
+export const longIntervalFactor = 60;
+
+/** Whether a beacon's lease is so long that only a probe or a roll call finds its node's failure in time. */
+export function isLongLease(nodeCount: number, { intervalMs }: Pick<Beacon, 'intervalMs'>): boolean {
+  const longMsMin = Math.max(longIntervalFactor * beaconIntervalMinMs, 4 * beaconIntervalMs(nodeCount));
+  return intervalMs >= longMsMin && intervalMs < beaconIntervalMaxMs;
+}
+
 /**
  * The beacon interval of a node that sends only to its neighbours. Each node then receives about one beacon per second,
  * which suffices because a closed connection also signals a departure.

@@ -1,4 +1,4 @@
-/** The examples of `docs/tasks.md`: each is printed there as it stands here. */
+/** The examples of `docs/reference/client.md`: each is printed there as it stands here. */
 import {
   type Agent,
   ask,

@@ -1,4 +1,5 @@
 /** One running node: the mesh peer on the real adapters, with its agents' socket, HTTP side and files. */
+
 import { mkdirSync } from 'node:fs';
 import type { Server } from 'node:http';
 import { join } from 'node:path';
@@ -47,6 +48,7 @@ import { createBlobShares, QuotaWatch } from './quotas/index.ts';
 import { meshIdOf, topicsOf } from './runtime/core/index.ts';
 import { isBeaconPublication } from './runtime/discovery/index.ts';
 import { createMeshPeer, type MeshPeer } from './runtime/mesh-peer.ts';
+import { withRecordedMessages } from './runtime/messaging/index.ts';
 import { createNodeViews } from './runtime/node-views.ts';
 import { createAttachmentValidator } from './runtime/presence/index.ts';
 import type { Isolation } from './runtime/replication/index.ts';
@@ -193,6 +195,8 @@ async function startOn(
       isMdnsOn: init.mdns,
       isRelay: init.relay,
       stun: init.stun,
+      stunPort: init.stunPort,
+      connectionsMax: init.connectionsMax,
       card: cardOf(init.name, init.embedder, digestSharedRules(rules)),
       mayConnect: (node): boolean => mesh.mayConnect(node),
       onNamed: (node, name): void => mesh.noteName(node, name),
@@ -291,7 +295,7 @@ async function startOn(
   exchanging.resolve(exchange);
   peer.events.watch(({ kind }) => void (kind === 'peer-up' && embedder.retryDownload()));
   // Prefetch long content to the receiver's node, so that it is available even if the sender has gone.
-  fetchLong = (sha256, from) => void exchange.fetch(sha256, from).catch(() => undefined);
+  fetchLong = (sha256, from) => void exchange.fetch(sha256, from, 'message').catch(() => undefined);
   const channels = createChannelService({
     channelTransport: createLibp2pChannelTransport(transport, { meshId }),
     linkOf: (agent) => peer.local.get(agent)?.link,
@@ -302,7 +306,10 @@ async function startOn(
   });
   peer.agents.serveChannels(channels);
   await channels.start();
-  const scheduler = createModelService({ ...metrics, note: (event) => peer.events.note(event) }, modelRules);
+  const scheduler = createModelService(
+    { ...metrics, note: (event) => peer.events.noteUnhurried(event) },
+    modelRules,
+  );
   const models = await createModelSharing(
     { peer, transport, keys, store, scheduler, nameOf: (node) => mesh.nameOf(node) },
     { ...init, meshId, routerSettings: () => init },
@@ -364,7 +371,7 @@ async function startOn(
       },
       maintenance,
       events: peer.events,
-      trail: peer.trail,
+      trail: { about: (ids) => withRecordedMessages(peer, peer.trail.about(ids)) },
       findMessage: (id) => peer.findMessage(id),
       askMemory: ({ what, filter, text, limit }) =>
         new Promise((resolve) => {

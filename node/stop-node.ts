@@ -1,5 +1,6 @@
 /** Stops the parts of a node, in the order in which they depend on each other. */
 import type { Server } from 'node:http';
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { FallbackEmbedder } from './adapters/embedders/index.ts';
 import type { Libp2pDirectory } from './adapters/libp2p-directory.ts';
 import type { Libp2pTransport } from './adapters/libp2p-transport-types.ts';
@@ -27,7 +28,19 @@ export interface NodeParts {
   readonly workStore: NatsWorkStore | undefined;
 }
 
+/** How often, and for how long, a stopping node checks for open calls. It pauses first, since a call may be on its way. */
+const drainMs = { pause: 100, max: 2_000 };
+
+/** Longer calls are recovered by their callers after a restart. */
+async function finishCalls({ calls }: MeshPeer): Promise<void> {
+  if (!calls.drainAll()) return;
+  const endsAtMs = performance.now() + drainMs.max;
+  do await sleep(drainMs.pause);
+  while (!calls.isIdle && performance.now() < endsAtMs);
+}
+
 export async function stopAll(parts: NodeParts, gateway: Gateway, servers: readonly Server[]): Promise<void> {
+  await finishCalls(parts.peer);
   await gateway.stop();
   await Promise.all(servers.map(closeServer));
   await stopParts(parts);

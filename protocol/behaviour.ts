@@ -43,7 +43,7 @@ export interface BehaviourContext {
 export interface ThinkingContext extends BehaviourContext {
   /**
    * Prompts the LLM with this name in the scenario, with an optional system prompt. Returns a request id. The reply
-   * arrives as `{ type: 'thought', request, text }`, and identical prompts get identical replies.
+   * arrives as `{ type: 'thought', request, text }`, and at temperature 0, identical prompts get identical replies.
    */
   ask(model: string, prompt: string, system?: string): string;
 }

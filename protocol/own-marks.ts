@@ -47,18 +47,6 @@ export function needing(needs: ResourceNeeds | undefined): { ext?: Record<string
   return needs === undefined ? {} : { ext: { [needsMark]: needs } };
 }
 
-/**
- * Marks a message whose sender does not wait for `accepted`. Busy nodes forward it first and persist it shortly after.
- */
-export const expressMark = 'amp/express';
-
-/** Whether a message is express. Messages in a space never are, because their ordering depends on persistence. */
-export function isExpress(message: { to?: unknown; space?: unknown; ext?: unknown }): boolean {
-  return (
-    Object(message.ext)[expressMark] === true && typeof message.to === 'string' && message.space === undefined
-  );
-}
-
 /** Whether a message is a job's request, an offer or a job message. More follow, and nobody waits for their delivery receipts. */
 export function isJobTraffic({
   type,
@@ -108,3 +96,10 @@ export const atLeastOnceVersion = 'at-least-once';
 
 /** Among a node's features, before the digest of a replaced rule that all nodes must share. */
 export const sharedRulesFeature = 'rules:';
+
+/** Begins the name of each agent that runs deployments, so that a node's list of agents shows whether there are any. */
+export const deployHostPrefix = 'deploy at ';
+
+/** An autoscaler announces no capability, but must hear every request. It is known by the start of its name. */
+export const autoscalerPrefix = 'supply at ';
+export const isAutoscalerName = (name: string | undefined) => name?.startsWith(autoscalerPrefix) === true;

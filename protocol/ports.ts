@@ -121,6 +121,8 @@ export interface Transport {
   featuresOf?(node: NodeId): readonly string[] | undefined;
   /** Returns each node's extra reply delay in ms, caused by a link that is slow, congested or still connecting. */
   lags?(): ReadonlyMap<NodeId, number>;
+  /** Returns the measured round trip to each connected node, in ms. `travel-time.ts` derives waits from them. */
+  roundTrips?(): ReadonlyMap<NodeId, number>;
 }
 
 export type DirectoryEvent =
@@ -167,6 +169,8 @@ export interface Directory {
   closest(request: string, key: Uint8Array, count: number, askedCount?: number): void;
   putRecord(request: string, key: Uint8Array, record: Uint8Array): void;
   getRecords(request: string, key: Uint8Array): void;
+  /** Estimates the share of nodes that serve the DHT, above 0 and up to 1. Lookups find only those. @default 1 */
+  serverShare?(): number;
 }
 
 export type EmbedderEvent =

@@ -47,7 +47,7 @@ export const serviceErrors = {
   },
   'AMP-2014': {
     name: 'partitions-refused',
-    todo: 'See "Partitions" in docs/work-store.md. A queue with one partition supports everything.',
+    todo: 'See "Partitions" in docs/queues.md. A queue with one partition supports everything.',
   },
   'AMP-2601': {
     name: 'bad-flow',
@@ -153,5 +153,10 @@ export const serviceErrors = {
   'AMP-2705': {
     name: 'no-such-tool',
     todo: 'Search for the tool first, as with `ampmesh tools "create a ticket"`.',
+  },
+  'AMP-2801': { name: 'bad-bundle', todo: 'Deploy the project again.' },
+  'AMP-2802': {
+    name: 'install-failed',
+    todo: 'Read the output with `ampmesh logs NAME`. The host needs npm, python3 or uv, and must reach the registry.',
   },
 } as const satisfies Record<`AMP-${string}`, { name: string; todo: string }>;

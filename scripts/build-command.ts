@@ -53,7 +53,7 @@ const programs = [
 const external = [
   'quickjs-emscripten',
   '@duckdb/node-api',
-  '@libp2p/webrtc',
+  'node-datachannel',
   '@huggingface/transformers',
   'esbuild',
   'onnxruntime-node',
@@ -72,7 +72,9 @@ const leaveOutDependencies: Plugin = {
     const { dependencies = {} } = readPackageInfo();
     hooks.onResolve({ filter: /^[@a-z]/ }, ({ path, importer }) => {
       const name = /^(@[^/]+\/)?[^/]+/.exec(path)![0];
-      const isLeftOut = name in dependencies && !alsoBundled.test(name) && !importer.includes('node_modules');
+      // The bundled WebRTC transport must share its libp2p classes with the installed node.
+      const isShared = !importer.includes('node_modules') || /^@(libp2p|multiformats)\//.test(name);
+      const isLeftOut = name in dependencies && !alsoBundled.test(name) && isShared;
       // Without side effects, an import that a program does not use is dropped.
       return isLeftOut ? { path, external: true, sideEffects: false } : undefined;
     });

@@ -33,6 +33,10 @@ async function buildPackage(): Promise<void> {
   const { buildCommand, copyAssets } = await import('./build-command.ts');
   await buildCommand(root, true);
   copyAssets(root);
+  execFileSync(process.execPath, ['scripts/build-client.ts', 'dist/ampmesh-client.tgz'], {
+    cwd: root,
+    stdio: 'inherit',
+  });
 }
 
 async function leadExports(to: 'source' | 'built'): Promise<void> {

@@ -8,8 +8,10 @@ import { runningIntentions } from '../protocol/job/roles.ts';
 import { planWords } from '../protocol/job/team.ts';
 import type { Envelope } from '../protocol/messages.ts';
 
+type Log = Pick<Space, 'entries' | 'view' | 'onChange'>;
+
 export interface JobTimelineInit {
-  readonly space: Space;
+  readonly space: Log;
   readonly say: (who: string, what: string) => void;
   /** Idle time after which the job's state is reported. @default 10,000 */
   readonly quietMs?: number;
@@ -63,7 +65,7 @@ export function followJob({ space, say, quietMs = 10_000 }: JobTimelineInit): ()
 }
 
 /** Describes an entry in one line. Returns `undefined` for status notes and plain approvals. */
-function describeEntry(entry: Envelope, space: Space): string | undefined {
+function describeEntry(entry: Envelope, space: Log): string | undefined {
   switch (entry.type) {
     case 'proposal':
       return `proposes ${briefly(entry.content)}`;
@@ -90,7 +92,7 @@ function describeEntry(entry: Envelope, space: Space): string | undefined {
   }
 }
 
-function describeNote(entry: Envelope, space: Space): string | undefined {
+function describeNote(entry: Envelope, space: Log): string | undefined {
   const { isLead, plan, award, verdict } = readJobMessage(entry).team ?? {};
   const { bids = [], plan: known } = space.view().team ?? {};
   if (isLead === true) return 'leads';
@@ -102,7 +104,7 @@ function describeNote(entry: Envelope, space: Space): string | undefined {
   return `awards to ${name}: ${known?.tasks.find(({ id }) => id === award.task)?.text ?? 'a question'}`;
 }
 
-function authorsOf(ids: readonly (string | undefined)[], entry: Envelope, space: Space): string {
+function authorsOf(ids: readonly (string | undefined)[], entry: Envelope, space: Log): string {
   const others = space.entries().filter((one) => ids.includes(one.id) && one.from !== entry.from);
   return [...new Set(others.map((one) => one.name ?? one.from.slice(-8)))].join(', ');
 }
@@ -111,7 +113,7 @@ function briefly(content: string | Readonly<Record<string, unknown>>): string {
   return printableLine(readableTitle(content) || firstParagraph(readableText(content)), saidCharsMax);
 }
 
-function listOpen(space: Space, names: ReadonlyMap<string, string>): string {
+function listOpen(space: Log, names: ReadonlyMap<string, string>): string {
   const view = space.view();
   const running = runningIntentions(view, Date.now());
   return view.requirements

@@ -5,13 +5,13 @@
 import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join, resolve } from 'node:path';
-import { multiaddr } from '@multiformats/multiaddr';
 import { type FileValue, readSavedText, readSettingsFile } from '../apps/host/settings-file.ts';
 import { hostFolder } from '../node/local/home-folder.ts';
 import type { NodeInit } from '../node/node-init.ts';
 import { durationUnitsMs, parseDurationMs } from '../protocol/duration.ts';
 import { AmpError } from '../protocol/errors.ts';
 import { suggest } from '../protocol/suggest.ts';
+import { linkSettings } from './link-settings.ts';
 import { convertKind, type Setting } from './setting-kinds.ts';
 
 /** The node's options that users can set. */
@@ -39,7 +39,6 @@ export interface NodeSettings
 
 export type SettingName = keyof NodeSettings;
 
-const beMultiaddr = { be: 'addresses like /ip4/192.0.2.1/tcp/4001', fits: isMultiaddr };
 const beFilled = { be: 'a text that is not empty', fits: (text: string) => text.trim() !== '' };
 const beSome = { be: '1 or more', fits: (text: string) => Number(text) > 0 };
 
@@ -72,39 +71,7 @@ export const settings: Readonly<Record<SettingName, Setting>> = {
     isPath: true,
   },
   tlsKey: { kind: 'text', fallback: '', about: 'PEM file with the TLS private key', isPath: true },
-  listen: {
-    kind: 'list',
-    fallback: ['/ip4/127.0.0.1/tcp/0', '/ip4/127.0.0.1/tcp/0/ws'],
-    about:
-      'addresses (libp2p multiaddrs) on which this node listens for other nodes. If the node joins a mesh with `--join`, it listens on all interfaces by default',
-    must: beMultiaddr,
-  },
-  announce: {
-    kind: 'list',
-    fallback: [],
-    about: 'libp2p addresses to advertise instead of the listen addresses, for example with port forwarding',
-    must: beMultiaddr,
-  },
-  bootstrap: {
-    kind: 'list',
-    fallback: [],
-    about: 'libp2p addresses of the nodes that this node connects to first',
-    must: beMultiaddr,
-  },
-  mdns: { kind: 'switch', fallback: false, about: 'find nodes of this mesh on the local network' },
-  relay: {
-    kind: 'switch',
-    fallback: false,
-    about:
-      'forward traffic for nodes that are behind a NAT. The default changes to `true` if the node listens on a non-loopback address',
-  },
-  stun: {
-    kind: 'list',
-    fallback: [],
-    about:
-      'STUN servers (`host:port`), which let nodes behind NATs connect directly with WebRTC. This setting needs the package `@libp2p/webrtc`',
-    must: { be: 'host:port', fits: (text) => /^[\w.-]+:\d+$/.test(text) },
-  },
+  ...linkSettings,
   swarmKey: {
     kind: 'text',
     fallback: '',
@@ -226,7 +193,7 @@ export const settings: Readonly<Record<SettingName, Setting>> = {
     kind: 'share',
     fallback: 0.2,
     about:
-      "similarity threshold for broadcast requests, from 0 to 1. An agent receives a request only if the request is at least this similar to the agent's capability. An agent can set its own threshold",
+      "similarity threshold for broadcast requests, from 0 to 1. An agent normally receives a request only if the request is at least this similar to the agent's capability. An agent can set its own threshold",
   },
   gates: {
     kind: 'list',
@@ -279,7 +246,7 @@ export const settings: Readonly<Record<SettingName, Setting>> = {
     fallback: 'auto',
     choices: ['auto', 'multilingual', 'builtin', 'remote', 'transformers'],
     about:
-      'embedding model for semantic search. With `auto`, the node downloads a model for English (23 MB). With `multilingual`, the node downloads a model for 50 languages (480 MB). With `builtin`, the node uses a built-in method that needs no download. The node also uses the built-in method if a download fails. With `remote`, the node calls the service that you set in `embedderUrl`. With `transformers`, the node itself runs the model that you set in `embedderModel`',
+      'embedding model for semantic search. With `auto`, the node downloads a model for English (23 MB). With `multilingual`, the node downloads a model for 50 languages (480 MB). With `builtin`, the node uses a built-in method that needs no download. The node also uses the built-in method if it cannot download or run the model. With `remote`, the node calls the service that you set in `embedderUrl`. With `transformers`, the node itself runs the model that you set in `embedderModel`',
   },
   embedderUrl: {
     kind: 'text',
@@ -313,7 +280,8 @@ export const settings: Readonly<Record<SettingName, Setting>> = {
   keepFilesDays: {
     kind: 'count',
     fallback: 0,
-    about: 'number of days after which the node deletes a stored file. With 0, the node keeps files forever',
+    about:
+      'number of days after which the node deletes a stored file that no job or queue needs. With 0, the node keeps files forever',
   },
   keepAgentsDays: {
     kind: 'count',
@@ -331,7 +299,7 @@ export const settings: Readonly<Record<SettingName, Setting>> = {
     kind: 'count',
     fallback: 120_000,
     about:
-      "the node disconnects an agent that answers no ping for this many milliseconds. For agents on the node's own machine, the node waits ten times as long",
+      'the node disconnects an agent that sends nothing, not even a reply to a ping, for this many milliseconds. On a loopback connection, the node waits ten times as long',
     must: { be: '1000 or more', fits: (text) => Number(text) >= 1_000 },
   },
   logLevel: {
@@ -435,6 +403,7 @@ const otherVariables = new Set([
   'AMPMESH_NODE',
   'AMPMESH_TOKEN',
   'AMPMESH_TOKEN_FILE',
+  'AMPMESH_STATE_KEY',
   'AMPMESH_CONFIG',
   'AMPMESH_HOME',
   'AMPMESH_MAX_AGE',
@@ -478,12 +447,4 @@ function inOwnUnit(name: SettingName, given: unknown): unknown {
   const unitMs = name.endsWith('Ms') ? 1 : name.endsWith('Days') ? durationUnitsMs.d : undefined;
   const ms = typeof given === 'string' ? parseDurationMs(given) : undefined;
   return unitMs === undefined || ms === undefined ? given : String(ms / unitMs);
-}
-
-function isMultiaddr(text: string): boolean {
-  try {
-    return multiaddr(text).getComponents().length > 0;
-  } catch {
-    return false;
-  }
 }

@@ -207,15 +207,16 @@ describe('modules', () => {
 
 /** Lowest first: each may import those before it. */
 const applications = [
-  'patterns',
   'host',
   'documents',
   'jobs',
+  'patterns',
   'workflows',
   'llm',
   'build',
   'swarm',
   'launch',
+  'deploy',
 ];
 
 describe('applications', () => {
@@ -353,7 +354,7 @@ describe('the manual', () => {
   });
 
   test('shows ways to get work done that compile', () => {
-    const page = readFileSync(join(root, 'docs/tasks.md'), 'utf8');
+    const page = readFileSync(join(root, 'docs/reference/client.md'), 'utf8');
     const shown = [...page.matchAll(/^```ts\n(export [\s\S]*?)^```$/gm)].map((match) => match[1]);
     const source = readFileSync(join(root, 'examples/ways.ts'), 'utf8');
     expect(shown.length).toBeGreaterThan(0);

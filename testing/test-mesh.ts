@@ -7,6 +7,7 @@ import {
   checkOptions,
   defineAgent,
   fail,
+  hasState,
   type RunningAgent,
   type StartAgentsInit,
   startAgents,
@@ -22,6 +23,8 @@ export interface TestMeshInit {
   readonly nodes?: number;
   /** The same seed repeats a run exactly, including ids and `Math.random`. @default 1 */
   readonly seed?: number;
+  /** The round trip between any two nodes, in ms. @default 2 to 40 */
+  readonly roundTripMs?: number;
   /** Answers `self.llm`. */
   readonly llm?: StartAgentsInit['llm'];
   /** The test fails if it takes more virtual time. @default 600,000 */
@@ -83,6 +86,7 @@ export async function testMesh(...given: unknown[]): Promise<unknown> {
     seed: z.int().min(0).optional(),
     llm: aFunction.optional(),
     timeLimitMs: count,
+    roundTripMs: count,
   });
   const {
     nodes = 3,
@@ -90,7 +94,10 @@ export async function testMesh(...given: unknown[]): Promise<unknown> {
     timeLimitMs = 600_000,
     llm = () => fail('Give testMesh the option `llm` to answer `self.llm`.'),
   } = init;
-  return runVirtually({ nodes, seed, timeLimitMs }, async (virtual) => {
+  const { roundTripMs } = init;
+  const link =
+    roundTripMs === undefined ? undefined : ({ latency: { kind: 'constant', ms: roundTripMs / 2 } } as const);
+  return runVirtually({ nodes, seed, timeLimitMs, link }, async (virtual) => {
     const running = new Map<string, RunningAgent>();
     const calls = trackCalls();
     const value = await test(await openMesh(virtual, llm, running, calls));
@@ -117,11 +124,14 @@ async function openMesh(
     (typeof node === 'number' && world.places[node]) ||
     fail(`The nodes have the numbers 0 to ${addresses.length - 1}.`);
   let startedCount = 0;
+  let stateKey: Promise<AgentKey> | undefined;
 
   async function start(agents: readonly AgentDefinition[], chooseNode: () => number) {
     const twice = agents.find((one) => running.get(one?.name)?.signal.aborted === false);
     if (twice !== undefined) fail(`An agent named ${twice.name} is already running.`);
+    if (agents.some((one) => hasState(one ?? {}))) stateKey ??= createAgentKey();
     const started = await startAgents(agents, {
+      stateKey: await stateKey,
       llm,
       track,
       async connect(name) {

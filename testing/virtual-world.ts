@@ -7,6 +7,8 @@ import { fail } from '../client/define/index.ts';
 import { listFeatures } from '../node/gateway/features.ts';
 import { createMeshPeer } from '../node/runtime/mesh-peer.ts';
 import { AmpError } from '../protocol/errors.ts';
+import type { ConnectionSettings } from '../sim/network/connections.ts';
+import type { LinkSettings } from '../sim/network/link-model.ts';
 import { PeerWorld } from '../sim/peers/peer-world.ts';
 import type { Loop } from '../sim/programs/event-loop.ts';
 import { createCrypto } from '../sim/programs/virtual-crypto.ts';
@@ -25,6 +27,11 @@ export interface VirtualWorldInit {
   readonly nodes: number;
   readonly seed: number;
   readonly timeLimitMs: number;
+  /** @default latencies of 1 to 20 ms */
+  readonly link?: LinkSettings | undefined;
+  readonly connections?: ConnectionSettings;
+  /** @default gossip */
+  readonly index?: 'auto';
 }
 
 /** The test runner's own timers get a turn after this many events of the test. */
@@ -42,11 +49,13 @@ export async function runVirtually<Value>(
     seed,
     peerCount,
     eventsMax: 100,
+    connections: init.connections,
+    ...(init.index && { index: init.index }),
     // As on the temporary node of `ampmesh agent dev`. Otherwise no claim could become a fact.
     ...(peerCount === 1 && {
       createPeer: (ports, peer) => createMeshPeer(ports, { ...peer, independence: 'model' }),
     }),
-    link: { latency: { kind: 'uniform', minMs: 1, maxMs: 20 } },
+    link: init.link ?? { latency: { kind: 'uniform', minMs: 1, maxMs: 20 } },
   });
   let hasCodeRun = true;
   const loop: Loop = {

@@ -14,11 +14,7 @@ jobs:
         os: [ubuntu-latest, macos-latest, windows-latest]
     runs-on: ${{ matrix.os }}
     timeout-minutes: 45
-    defaults:
-      run:
-        shell: bash
     steps:
-      - run: git config --global core.autocrlf false
       - uses: actions/checkout@v4
         with:
           # Compatibility tests check out earlier releases.
@@ -29,6 +25,7 @@ jobs:
           cache: npm
       - run: npm ci
       - name: Install the package, and search a folder through the service
+        shell: bash
         run: |
           npm pack
           npm install --global ./ampmesh-*.tgz
@@ -38,7 +35,4 @@ jobs:
           ampmesh search "vacation days"
           ampmesh doctor
           ampmesh down
-      - run: npm run lint && npm run types
-      - run: npx vitest run
-        env:
-          AMPMESH_TEST_TIER: quick
+      - run: npm test

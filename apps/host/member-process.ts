@@ -1,7 +1,8 @@
 /** Runs a user's program for one task. The program and its child processes end with the task, or with this process. */
-import { spawn, spawnSync } from 'node:child_process';
+import { type ChildProcessWithoutNullStreams, spawnSync } from 'node:child_process';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import spawn from 'cross-spawn';
 import { limits } from '../../protocol/limits.ts';
 import { decodeText, decodeUtf8 } from '../../protocol/text/index.ts';
 import { createFileNames } from './file-names.ts';
@@ -24,7 +25,13 @@ export function startMemberProcess([program, ...args]: readonly string[], { sign
   signal.throwIfAborted();
   const { AMPMESH_TOKEN: _secret, ...env } = { ...(init.baseEnv ?? process.env), ...init.env };
   const hasGroups = process.platform !== 'win32';
-  const child = spawn(program!, args, { ...init, env, detached: hasGroups, windowsHide: true });
+  // Node.js itself starts no `.cmd` program, such as `npm` on Windows.
+  const child = spawn(program!, args, {
+    ...init,
+    env,
+    detached: hasGroups,
+    windowsHide: true,
+  }) as ChildProcessWithoutNullStreams;
   const unwatch = child.pid === undefined ? undefined : watchProcessGroup(child.pid);
   let complaint = '';
   let startCode: string | undefined;

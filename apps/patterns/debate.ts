@@ -1,7 +1,8 @@
 /**
  * Multi-round debate in a space. In each round all participants propose an option, criticize others, and then back one,
- * until enough weight supports a single option. Contributions are signed entries of the space, so a person can review
- * them. The rules are in `protocol/decisions/debate-machine.ts`.
+ * until enough weight supports a single option. First the participants' facts are pooled, and every option stays open.
+ * Contributions are signed entries of the space, so a person can review them.
+ * The rules are in `protocol/decisions/debate-machine.ts`.
  * @see Du et al. 2023, "Improving Factuality and Reasoning in Language Models through Multiagent Debate"
  */
 
@@ -15,7 +16,9 @@ import {
   type DebateInput,
   DebateMachine,
 } from '../../protocol/decisions/index.ts';
+import type { Gap, PooledFact } from '../../protocol/job/messages.ts';
 import type { Verified } from '../../protocol/signing.ts';
+import { poolAmong } from '../jobs/job/index.ts';
 
 export type DebatePhase = DebateContribution['phase'];
 
@@ -49,7 +52,13 @@ export interface DebateEnd {
   /** Options still supported, most supported first. */
   readonly supported: readonly string[];
   readonly arguments: readonly Argument[];
+  /** The facts that the participants pooled, if any. */
+  readonly facts?: readonly PooledFact[];
+  /** The participants whose facts are missing, if any. */
+  readonly unfollowed?: readonly Gap[];
 }
+
+type Pooled = Pick<DebateEnd, 'facts' | 'unfollowed'>;
 
 /** The input that a participant gets for one phase of the debate. */
 export interface DebateTurn {
@@ -60,6 +69,8 @@ export interface DebateTurn {
   readonly phase: DebatePhase;
   readonly round: number;
   readonly arguments: readonly Argument[];
+  /** The pooled facts. A leader of an earlier release sends no list, and counts only options that were proposed. */
+  readonly facts?: readonly PooledFact[];
 }
 
 /**
@@ -69,6 +80,8 @@ export interface DebateTurn {
 export type DebateAnswer = { readonly option: string; readonly text: string } | undefined;
 
 const debateBucket = 'debate';
+/** Pooling may take as long as one round. */
+const poolingPhases = 3;
 
 /** Deletes a finished debate from the store. */
 export function forgetDebate(store: AgentStore, id: string): void {
@@ -93,6 +106,8 @@ export function debate(agent: Agent, space: string, init: DebateInit): Promise<D
   const { step, apply, cancelTimers } = runMachine({ step: stepAndSave }, perform);
 
   let inputCount = 0;
+  let isOver = false;
+  let pooled: Pooled = {};
 
   function stepAndSave(input: DebateInput): readonly DebateEffect[] {
     const effects = machine.step(input);
@@ -103,8 +118,17 @@ export function debate(agent: Agent, space: string, init: DebateInit): Promise<D
     return effects;
   }
 
-  function applyInput(input: DebateInput): void {
+  async function start(): Promise<void> {
+    const members = participants.map(({ did }) => did);
+    const found = await poolAmong(agent, members, { question, options, timeoutMs: poolingPhases * phaseMs });
+    // The facts are stored with the first input, so a resumed debate has them.
+    const input = { type: 'start', atMs: Date.now(), pooled: found } as const;
+    if (!isOver) step(input);
+  }
+
+  function applyInput(input: DebateInput & { readonly pooled?: Pooled }): void {
     inputCount += 1;
+    pooled = input.pooled ?? pooled;
     if (input.type === 'contribution-received') said.push(toArgument(input.contribution));
   }
 
@@ -128,7 +152,8 @@ export function debate(agent: Agent, space: string, init: DebateInit): Promise<D
     switch (effect.type) {
       case 'ask-participants': {
         const { phase, round } = effect;
-        const content = { debate: id, question, options, phase, round, arguments: said };
+        const { facts = [] } = pooled;
+        const content = { debate: id, question, options, phase, round, arguments: said, facts };
         return void agent.send({ type: 'question', space, content }).catch(ended.reject);
       }
       case 'report-converged':
@@ -149,6 +174,7 @@ export function debate(agent: Agent, space: string, init: DebateInit): Promise<D
       converged,
       supported: converged === undefined ? [...new Set(supported)] : [converged],
       arguments: said,
+      ...pooled,
     });
   }
 
@@ -169,7 +195,7 @@ export function debate(agent: Agent, space: string, init: DebateInit): Promise<D
       round,
       author,
       text: `${option}\n${text}`,
-      ...(of === undefined ? {} : { of }),
+      ...(of === undefined ? phase !== 'propose' && { option } : { of }),
     };
     // The node has checked the signature of every message that it hands over.
     step({
@@ -183,11 +209,18 @@ export function debate(agent: Agent, space: string, init: DebateInit): Promise<D
   const endings = [
     agent.on('message', receive),
     agent.on('sent', (message) => receive(message)),
-    agent.on('over', cancelTimers),
+    agent.on('over', () => {
+      isOver = true;
+      cancelTimers();
+    }),
   ];
   const keys = store === undefined ? [] : keysOf(store, id);
   if (keys.length > 0) resume(keys);
-  else step({ type: 'start', atMs: Date.now() });
+  else
+    start().catch((error: unknown) => {
+      for (const end of endings) end();
+      ended.reject(error);
+    });
   return ended.promise;
 }
 

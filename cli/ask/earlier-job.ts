@@ -22,6 +22,10 @@ const bidSchema = z.object({
   ...{ reputation: z.number(), score: z.number() },
   ...{ evidence: z.number().optional(), weight: z.number().optional() },
 });
+const factSchema = sourceSchema
+  .pick({ by: true, place: true, text: true })
+  .extend({ clue: z.int().optional(), disputes: z.int().optional() });
+const failedLeadSchema = z.object({ name: z.string(), reason: z.string(), successor: z.string().optional() });
 const jobSchema = z.object({
   job: z.string(),
   space: z.string(),
@@ -37,7 +41,17 @@ const jobSchema = z.object({
       leads: z.array(z.string()),
       sources: z.array(sourceSchema),
       bids: z.array(bidSchema).default([]),
-      vote: z.object({ options: z.array(z.object({ statedBy: z.array(z.string()) })) }).optional(),
+      facts: z.array(factSchema).optional(),
+      unfollowed: z.array(z.object({ text: z.string(), reason: z.string() })).optional(),
+      failedLeads: z.array(failedLeadSchema).optional(),
+      coalition: z.array(z.object({ doneBy: z.string().optional() })).optional(),
+      vote: z
+        .object({
+          options: z.array(
+            z.object({ statedBy: z.array(z.string()), voters: z.array(z.string()).optional() }),
+          ),
+        })
+        .optional(),
     })
     .nullish(),
 });

@@ -3,6 +3,7 @@ import { wordSimilarity } from '../../protocol/attention/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { oneLine } from '../../protocol/fence.ts';
 import { block, json, print } from '../screen.ts';
+import { describeFacts, listRelated } from './describe-facts.ts';
 import { type EarlierJob, readEarlierJob } from './earlier-job.ts';
 
 /** An uncited source is shown when it shares this much of the sentence's words. */
@@ -39,7 +40,8 @@ export function traceSentence({ answer, team }: EarlierJob, words: string) {
 export function explainSentence(words: string, out: string, isJson: boolean): void {
   const job = readEarlierJob(out);
   const traced = traceSentence(job, words);
-  if (isJson) return print(json({ ...traced, job: job.job, space: job.space }));
+  const { facts = [] } = job.team ?? {};
+  if (isJson) return print(json({ ...traced, facts, job: job.job, space: job.space }));
   const { sentence, writtenBy, isCited, sources } = traced;
   print(sentence);
   if (writtenBy === undefined)
@@ -51,11 +53,24 @@ export function explainSentence(words: string, out: string, isJson: boolean): vo
         ? `${writtenBy} wrote it, and cites:`
         : `${writtenBy} wrote it without a citation. These sources have similar words:`,
     );
-  for (const { number, by, place, claim, text } of sources)
+  const positions = sources.map(({ by, text }) =>
+    facts.findIndex((one) => one.by === by && one.text === text),
+  );
+  // A pooled fact is in the job's brief. It reaches the knowledge graph only if the team votes on it.
+  const claims = sources.map(({ claim }, at) => (positions[at]! < 0 ? claim : undefined));
+  for (const [at, { number, by, place, text }] of sources.entries())
     print(
-      `[${number}] ${by}${place === undefined ? '' : `: ${place}`}${claim === undefined ? '' : `, claim ${claim}`}`,
+      `[${number}] ${by}${place === undefined ? '' : `: ${place}`}${claims[at] === undefined ? '' : `, claim ${claims[at]}`}`,
       block(text, '  │ '),
     );
-  if (sources.some(({ claim }) => claim !== undefined))
+  const related = listRelated(facts, positions);
+  if (related.size > 0)
+    print(
+      '',
+      'Each fact was found through the one that it stands under:',
+      oneLine(job.intent, 200),
+      ...describeFacts(facts, related),
+    );
+  if (claims.some((claim) => claim !== undefined))
     print(`Support and disputes: ampmesh graph query --space ${job.space}`);
 }

@@ -21,6 +21,8 @@ export function summariseJob(result: RecalledResult, intent: string, answer: Job
     similar: result.similar ?? [],
     notRemembered: result.notRemembered ?? null,
     open: answer.open,
+    /** The bidders that were late or unreachable. */
+    missing: result.missing ?? [],
     unmet: result.unmet,
     openConcernCount: result.openConcerns.length,
     outdated: result.outdated,

@@ -4,6 +4,7 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { json as readJson } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { readPassLink } from '../../apps/deploy/plan/pass.ts';
 import type { Problem } from '../../node/adapters/peers/index.ts';
 import { machineName } from '../../node/local/home-folder.ts';
 import { accessOf, listLocalNodes } from '../../node/local/local-nodes.ts';
@@ -11,6 +12,7 @@ import { readView } from '../../node/local/node-client.ts';
 import { writePrivateFile } from '../../node/local/private-file.ts';
 import { ownsSharedFolder } from '../../node/local/shared-home.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { findServiceManager } from '../../server/service/autostart.ts';
 import { describeFailure } from '../../server/service/backoff.ts';
 import { askService, awaitService, listServiceFaults } from '../../server/service/service-client.ts';
 import { json, note, print } from '../screen.ts';
@@ -29,7 +31,7 @@ export async function actAsHost(action: 'up' | 'status' | 'down' | 'task', folde
   if (action === 'task') return runTask(folder);
   const report = (health: HostHealth) => print('', json({ [healthField]: health }));
   try {
-    if (action === 'status') return report(await readHealth());
+    if (action === 'status') return report(addWarning(await readHealth()));
     const { stopForGood, up } = await import('../service/up.ts');
     if (action === 'down') {
       await stopForGood();
@@ -41,27 +43,38 @@ export async function actAsHost(action: 'up' | 'status' | 'down' | 'task', folde
         'AMP-1502',
         'This is the machine that manages the cluster. Use "ampmesh add" on it.',
       );
-    await up(order.link, { ...applyOrder(order), perHost: !ownsSharedFolder() });
-    report(await readHealth(await addParts(order)));
+    await up(order.link, { ...applyOrder(order, true), perHost: !ownsSharedFolder() });
+    report({
+      ...addWarning(await readHealth(await addParts(order))),
+      ...(lacksAgents(order) && { lacksAgents: true }),
+    });
   } catch (error) {
     report(describeLostHost(machineName(), describeFailure(error)));
   }
 }
 
-/** Hosts come and go, so they store no queues unless the order says so. */
-function applyOrder({ env, set }: HostOrder) {
+/** @param mayBeKeeper false for the nodes of a Slurm job, which lose their data with it */
+function applyOrder({ env, set }: HostOrder, mayBeKeeper: boolean) {
   Object.assign(process.env, env);
-  return { env: Object.keys(env), set: ['neverKeeper=true', ...set], json: true };
+  return { env: Object.keys(env), set: [`neverKeeper=${!mayBeKeeper}`, ...set], json: true };
 }
 
+const lacksAgents = ({ agents, isDeployed }: HostOrder) =>
+  agents !== undefined && !isDeployed && listAgentFiles(agents).length === 0;
+
 /** Returns what could not be added. */
-async function addParts({ agents, add: targets }: HostOrder): Promise<string[]> {
+async function addParts(order: HostOrder): Promise<string[]> {
+  const { agents, isDeployed, add: targets, pass } = order;
   const { add, remove } = await import('../service/add.ts');
-  const faults = agents === undefined || existsSync(agents) ? [] : [`${agents} does not exist on this host.`];
+  const faults = lacksAgents(order) ? [`${agents} has no agent file on this host.`] : [];
+  const addFault = (error: unknown) => faults.push(describeFailure(error));
   for (const { name, kind, target } of faults.length === 0 ? ((await askService())?.parts ?? []) : [])
-    if (kind === 'agent' && dirname(target) === agents && !existsSync(target)) await remove(name);
-  for (const target of [...listAgentFiles(agents), ...targets])
-    await add(target, { env: [], json: true }).catch((error: unknown) => faults.push(describeFailure(error)));
+    if (kind === 'agent' && dirname(target) === agents && (isDeployed || !existsSync(target)))
+      await remove(name);
+  for (const target of [...listAgentFiles(isDeployed ? undefined : agents), ...targets])
+    await add(target, { env: [], json: true }).catch(addFault);
+  if (pass !== undefined)
+    await (await import('../deploy/manage-hosts.ts')).allowLink(readPassLink(pass)).catch(addFault);
   return faults;
 }
 
@@ -82,11 +95,20 @@ async function readHealth(faults: readonly string[] = []): Promise<HostHealth> {
   const problems = [...listServiceFaults(service), ...(status?.problems ?? [])];
   return {
     host: machineName(),
+    machine: node?.name,
     did: status?.did,
     embeddingSpace: status?.embeddingSpace,
-    parts: service?.parts.map(({ name, state }) => ({ name, state })) ?? [],
+    // A deployer counts as the replicas that it runs.
+    parts: (service?.parts ?? []).flatMap((part) =>
+      (part.kind === 'deployer' ? (part.replicas ?? []) : [part]).map(({ name, state }) => ({ name, state })),
+    ),
     faults: [...faults, ...problems.flatMap(({ level, what }) => (level === 'fault' ? what : []))],
   };
+}
+
+function addWarning(health: HostHealth): HostHealth {
+  const warning = findServiceManager()?.findWarning?.();
+  return warning === undefined ? health : { ...health, warnings: [warning] };
 }
 
 /** A task of a Slurm job. Its node keeps its data on the machine's own disk, and ends with the job. */
@@ -116,7 +138,7 @@ async function runTask(folder: string): Promise<void> {
   }
   const { up } = await import('../service/up.ts');
   try {
-    await Promise.race([up(order.link, { ...applyOrder(order), foreground: true }), keepReporting()]);
+    await Promise.race([up(order.link, { ...applyOrder(order, false), foreground: true }), keepReporting()]);
     process.exit();
   } catch (error) {
     report(describeLostHost(host, describeFailure(error)));

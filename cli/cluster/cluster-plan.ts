@@ -7,17 +7,25 @@ import { writePrivateFile } from '../../node/local/private-file.ts';
 import { AmpError } from '../../protocol/errors.ts';
 
 const words = z.array(z.string()).readonly();
-const work = { agents: z.string().optional(), add: words, set: words };
+const work = {
+  agents: z.string().optional(),
+  /** `agents` travels as a deployment, because it has code or a host lacks the folder. */
+  isDeployed: z.boolean().optional(),
+  add: words,
+  set: words,
+};
 
 const planSchema = z.object({
   ...work,
   env: words,
   hosts: words,
+  /** The hosts to which ssh has never logged in, such as mistyped ones. */
+  unreached: words.optional(),
   ssh: z.string().optional(),
   slurm: z.int().optional(),
   sbatch: z.string().optional(),
   /** The Slurm job, and the invitation with which its nodes join. */
-  job: z.object({ id: z.string(), invitation: z.string() }).optional(),
+  job: z.object({ id: z.string(), cluster: z.string().optional(), invitation: z.string() }).optional(),
 });
 export type ClusterPlan = z.infer<typeof planSchema>;
 
@@ -26,16 +34,22 @@ export const hostOrderSchema = z.object({
   ...work,
   head: z.string(),
   link: z.string(),
+  /** The link that allows the head's user to deploy. */
+  pass: z.string().optional(),
   env: z.record(z.string(), z.string()),
 });
 export type HostOrder = z.infer<typeof hostOrderSchema>;
 
 export const hostHealthSchema = z.object({
   host: z.string(),
+  /** The name of its node. */
+  machine: z.string().optional(),
   did: z.string().optional(),
   embeddingSpace: z.string().optional(),
   parts: z.array(z.object({ name: z.string(), state: z.string() })),
   faults: words,
+  warnings: words.optional(),
+  lacksAgents: z.boolean().optional(),
 });
 export type HostHealth = z.infer<typeof hostHealthSchema>;
 
@@ -57,7 +71,11 @@ export function clusterFolder(name: string): string {
 
 export function readPlan(folder: string): ClusterPlan | undefined {
   const file = join(folder, 'plan.json');
-  return existsSync(file) ? planSchema.parse(JSON.parse(readFileSync(file, 'utf8'))) : undefined;
+  if (!existsSync(file)) return undefined;
+  const plan = planSchema.parse(JSON.parse(readFileSync(file, 'utf8')));
+  // Release 0.5.0 did not store the job's cluster.
+  const named = /(?:^|\s)(?:--clusters?[= ]|-M ?)(?!all\b)([\w.-]+)(?=\s|$)/.exec(plan.sbatch ?? '')?.[1];
+  return { ...plan, job: plan.job && { ...plan.job, cluster: plan.job.cluster ?? named } };
 }
 
 export function savePlan(folder: string, plan: ClusterPlan): void {

@@ -1,5 +1,5 @@
 /** `ampmesh cluster up`, `status` and `down`, on the operator node that heads the cluster. */
-import { rmSync } from 'node:fs';
+import { existsSync, rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import { readAgentFile } from '../../apps/llm/agent-file/read-agent-file.ts';
 import { machineName } from '../../node/local/home-folder.ts';
@@ -7,6 +7,7 @@ import type { CreatedInvitation, MeshMembers, ShownInvitation } from '../../node
 import { countOf } from '../../protocol/count-of.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { isLoopbackAddress, writeJoinLink } from '../../server/join-link.ts';
+import { listAgentFiles as listSourceFiles } from '../agent/dev/source-files.ts';
 import { exitCodes } from '../exit.ts';
 import { callAsOperator } from '../operator-calls.ts';
 import { findJoinFacts } from '../own-node.ts';
@@ -20,12 +21,15 @@ import {
   readPlan,
   savePlan,
 } from './cluster-plan.ts';
+import { issueClusterPass, prepareClusterDeployment } from './deploy-to-cluster.ts';
+import { listHosts } from './host-list.ts';
 import { cancelJob, readJobHealth, readJobState, submitJob } from './slurm-job.ts';
-import { askHosts } from './ssh-hosts.ts';
+import { askHosts, type HostAnswer } from './ssh-hosts.ts';
 
 interface ClusterFlags {
   readonly name: string;
   readonly json?: boolean;
+  readonly hostFile?: string;
 }
 
 type UpFlags = ClusterFlags &
@@ -37,15 +41,17 @@ const jobInvitation = { usesMax: 10_000, lifeMs: 30 * 24 * hourMs };
 /** Silences the note that names the node. */
 const own = { json: true };
 const wrong = (what: string) => new AmpError('AMP-1502', what);
+const healthOf = (answers: readonly HostAnswer[]) => answers.map(({ health }) => health);
 const revoke = (id: string) =>
   callAsOperator<ShownInvitation>(own, 'POST /invitations', { change: 'revoke', id });
 
 export async function startCluster(hosts: readonly string[], flags: UpFlags): Promise<void> {
   const folder = clusterFolder(flags.name);
   const before = readPlan(folder);
-  const plan = mergePlan(before, hosts, flags);
+  const plan = mergePlan(before, listHosts(hosts, flags.hostFile), flags);
   const env = readVariables(plan);
-  if (before?.job !== undefined && readJobState(before.job.id) !== undefined)
+  const deploy = plan.isDeployed ? prepareClusterDeployment(plan, flags.name, flags) : undefined;
+  if (before?.job !== undefined && readJobState(before.job) !== undefined)
     throw wrong(
       `The Slurm job ${before.job.id} has not ended. Run "ampmesh cluster down", or give a new --name.`,
     );
@@ -53,6 +59,7 @@ export async function startCluster(hosts: readonly string[], flags: UpFlags): Pr
   const facts = await findJoinFacts(own);
   if (facts.bootstrap.every(isLoopbackAddress))
     throw wrong('No other machine can reach this node. Run: ampmesh up --address ADDRESS');
+  const pass = await issueClusterPass(folder, flags.name);
   const { usesMax, lifeMs } =
     plan.slurm === undefined ? { usesMax: plan.hosts.length, lifeMs: 24 * hourMs } : jobInvitation;
   const wanted = {
@@ -69,20 +76,36 @@ export async function startCluster(hosts: readonly string[], flags: UpFlags): Pr
   const link = writeJoinLink({ ...facts, invitation: secret });
   const order: HostOrder = {
     agents: plan.agents,
+    isDeployed: plan.isDeployed,
     add: plan.add,
     set: plan.set,
     env,
     link,
+    pass,
     head: machineName(),
   };
   if (plan.slurm === undefined) {
     savePlan(folder, plan);
     if (flags.json !== true) note(`Starting ${countOf(plan.hosts.length, 'host')}.`);
-    return report(await askHosts(plan, 'up', order).finally(() => revoke(invitation)), flags);
+    const answers = await askHosts(plan, 'up', order).finally(() => revoke(invitation));
+    const wasReached = (host: string) => before?.hosts.includes(host) && !before.unreached?.includes(host);
+    const unreached = plan.hosts.filter((host, at) => !answers[at]!.isReached && !wasReached(host));
+    const reports = healthOf(answers);
+    if (reports.some(({ lacksAgents }) => lacksAgents)) {
+      savePlan(folder, { ...plan, unreached, isDeployed: true });
+      return startCluster([], flags);
+    }
+    savePlan(folder, { ...plan, unreached });
+    if (unreached.length > 0 && flags.json !== true)
+      note(
+        `To take a host out of the cluster, run: ampmesh cluster down ${unreached[0]}${flags.name === 'default' ? '' : ` --name ${flags.name}`}`,
+      );
+    return report(deploy === undefined ? reports : await deploy(reports), flags);
   }
   try {
-    const id = submitJob(folder, plan, order);
-    savePlan(folder, { ...plan, job: { id, invitation } });
+    await deploy?.([]);
+    const { id, cluster } = submitJob(folder, plan, order);
+    savePlan(folder, { ...plan, job: { id, cluster, invitation } });
     print(
       flags.json === true
         ? json({ job: id })
@@ -95,16 +118,14 @@ export async function startCluster(hosts: readonly string[], flags: UpFlags): Pr
   }
 }
 
-/** Hosts are only added, so that `cluster down` finds all that were ever started. */
+/** Only `cluster down` removes hosts, so it finds all that were ever started. */
 function mergePlan(before: ClusterPlan | undefined, hosts: readonly string[], flags: UpFlags): ClusterPlan {
   const choose = (name: 'add' | 'set' | 'env') =>
     flags[name].length > 0 ? flags[name] : (before?.[name] ?? []);
   if (flags.slurm !== undefined && !/^[1-9]\d{0,3}$/.test(flags.slurm))
     throw wrong('--slurm takes the number of machines.');
   const plan = {
-    hosts: [
-      ...new Set([...(before?.hosts ?? []), ...hosts.flatMap((one) => one.split(',')).filter(Boolean)]),
-    ],
+    hosts: [...new Set([...(before?.hosts ?? []), ...hosts])],
     agents: flags.agents === undefined ? before?.agents : resolve(flags.agents),
     add: choose('add').map((path) => resolve(path)),
     set: choose('set'),
@@ -115,17 +136,22 @@ function mergePlan(before: ClusterPlan | undefined, hosts: readonly string[], fl
   };
   if (plan.hosts.length > 0 === (plan.slurm !== undefined))
     throw wrong('A cluster has either SSH hosts or --slurm COUNT. For a second cluster, give --name.');
-  if (plan.agents !== undefined && listAgentFiles(plan.agents).length === 0)
-    throw wrong(`${plan.agents} has no agent file (.yaml).`);
-  return plan;
+  const hasCode =
+    plan.agents !== undefined && existsSync(plan.agents) && listSourceFiles([plan.agents]).length > 0;
+  if (plan.agents !== undefined && !hasCode && listAgentFiles(plan.agents).length === 0)
+    throw wrong(`${plan.agents} has no agent file (.yaml, .ts or .py).`);
+  // Once deployed, always deployed: otherwise the earlier deployment would run beside the files.
+  return { ...plan, isDeployed: hasCode || before?.isDeployed };
 }
 
 /** Also checks the agent files, before any host is touched. A key that is not set here may be set on the hosts. */
-function readVariables({ agents, env }: ClusterPlan): Record<string, string> {
+function readVariables({ agents, isDeployed, env }: ClusterPlan): Record<string, string> {
   const unset = env.find((name) => process.env[name] === undefined);
   if (unset !== undefined)
     throw wrong(`--env takes the name of a variable, and ${unset.split('=')[0]} is not set.`);
-  const files = JSON.stringify(listAgentFiles(agents).map((path) => readAgentFile(path)));
+  const files = JSON.stringify(
+    listAgentFiles(isDeployed ? undefined : agents).map((path) => readAgentFile(path)),
+  );
   const names = [...env, ...[...files.matchAll(/"env:(\w+)"/g)].map(([, name]) => name!)];
   return Object.fromEntries(
     names.flatMap((name) => (process.env[name] === undefined ? [] : [[name, process.env[name]]])),
@@ -142,9 +168,11 @@ function openPlan({ name }: ClusterFlags) {
 
 export async function showCluster(flags: ClusterFlags): Promise<void> {
   const { folder, plan } = openPlan(flags);
-  if (plan.slurm === undefined) return report(await askHosts(plan, 'status'), flags);
-  const job = plan.job && readJobState(plan.job.id);
-  if (job?.state === 'RUNNING') return report(readJobHealth(folder, plan.job!.id, job.nodes), flags);
+  if (plan.slurm === undefined && plan.hosts.length === 0)
+    throw wrong(`The cluster "${flags.name}" has no hosts. "ampmesh cluster up HOST" adds one.`);
+  if (plan.slurm === undefined) return report(healthOf(await askHosts(plan, 'status')), flags);
+  const job = plan.job && readJobState(plan.job);
+  if (job?.state === 'RUNNING') return report(readJobHealth(folder, plan.job!, job.nodes), flags);
   process.exitCode = exitCodes.failure;
   if (flags.json === true) return print(json({ ok: false, job: job?.state ?? 'ENDED', hosts: [] }));
   print(
@@ -176,21 +204,35 @@ async function report(reports: readonly HostHealth[], flags: ClusterFlags): Prom
   });
   print(table(['host', 'node', 'parts', 'embeddings'], rows));
   for (const { host, faults } of hosts) for (const fault of faults) print(`FAULT  ${host}: ${fault}`);
+  for (const { host, warnings = [] } of hosts) for (const one of warnings) print(`WARNING  ${host}: ${one}`);
 }
 
-export async function stopCluster(flags: ClusterFlags): Promise<void> {
+/** Named hosts leave the plan, even if they do not answer. Without names, those that were never reached leave it. */
+export async function stopCluster(words: readonly string[], flags: ClusterFlags): Promise<void> {
   const { folder, plan } = openPlan(flags);
-  const faults = (await askHosts(plan, 'down')).flatMap(({ host, faults }) =>
+  const { unreached = [] } = plan;
+  const named = listHosts(words, flags.hostFile);
+  const unknown = named.find((host) => !plan.hosts.includes(host));
+  if (unknown !== undefined) throw wrong(`${unknown} is not an SSH host of the cluster "${flags.name}".`);
+  const isWhole = words.length === 0 && flags.hostFile === undefined;
+  const hosts = (isWhole ? plan.hosts : named).filter((host) => !unreached.includes(host));
+  const faults = healthOf(await askHosts({ ...plan, hosts }, 'down')).flatMap(({ host, faults }) =>
     faults.map((one) => `${host}: ${one}`),
   );
-  if (plan.job !== undefined) {
-    if (await cancelJob(plan.job.id)) await endJobAccess(folder, plan);
+  const removed = isWhole ? unreached : named;
+  const without = (all: readonly string[]) => all.filter((host) => !removed.includes(host));
+  if (removed.length > 0)
+    savePlan(folder, { ...plan, hosts: without(plan.hosts), unreached: without(unreached) });
+  if (plan.job !== undefined && isWhole) {
+    if (await cancelJob(plan.job)) await endJobAccess(folder, plan);
     else faults.push(`Slurm is still ending the job ${plan.job.id}. Run this command again.`);
   }
   if (faults.length > 0) process.exitCode = exitCodes.failure;
-  if (flags.json === true) return print(json({ ok: faults.length === 0, faults }));
+  if (flags.json === true) return print(json({ ok: faults.length === 0, faults, removed }));
+  if (removed.length > 0)
+    print(`No longer in the cluster: ${removed.join(', ')}${isWhole ? ', never reached' : ''}.`);
   if (faults.length > 0) return print(...faults.map((fault) => `NOT STOPPED  ${fault}`));
-  print('The cluster has stopped. "ampmesh cluster up" starts it again.');
+  if (isWhole) print('The cluster has stopped. "ampmesh cluster up" starts it again.');
 }
 
 /** The nodes of a job have lost their keys with it, so they leave the mesh. */

@@ -19,6 +19,16 @@ import {
 
 const answerMs = 60_000;
 
+/** `cluster` is set if the job runs on another cluster than the login node's, as with `sbatch --clusters`. */
+export interface SlurmJob {
+  readonly id: string;
+  readonly cluster?: string | undefined;
+}
+
+/** Ids count separately on each cluster, so every command about a job must name its cluster. */
+const runFor = ({ cluster }: SlurmJob, command: string, ...args: readonly string[]) =>
+  run(command, ...(cluster === undefined ? [] : [`--clusters=${cluster}`]), ...args);
+
 function run(command: string, ...args: readonly string[]): string {
   const { status, stdout, stderr, error } = spawnSync('sh', ['-c', `exec ${command} "$@"`, 'sh', ...args], {
     encoding: 'utf8',
@@ -37,8 +47,7 @@ function run(command: string, ...args: readonly string[]): string {
   );
 }
 
-/** Returns the job's id. */
-export function submitJob(folder: string, { slurm, sbatch = '' }: ClusterPlan, order: HostOrder): string {
+export function submitJob(folder: string, { slurm, sbatch = '' }: ClusterPlan, order: HostOrder): SlurmJob {
   rmSync(join(folder, 'health'), { recursive: true, force: true });
   writePrivateFile(join(folder, 'order.json'), JSON.stringify(order));
   const task = [process.execPath, ...commandArguments('cluster', 'host', 'task', folder)].map(quoteForShell);
@@ -46,27 +55,45 @@ export function submitJob(folder: string, { slurm, sbatch = '' }: ClusterPlan, o
   const script = `#!/bin/sh
 #SBATCH --job-name=ampmesh --ntasks-per-node=1 --no-kill --requeue --open-mode=append
 #SBATCH --output="${join(folder, 'job.log').replaceAll('%', '%%')}"
-exec srun --label --no-kill --kill-on-bad-exit=0 --wait=0 \${SLURM_CPUS_PER_TASK:+--cpus-per-task=$SLURM_CPUS_PER_TASK} ${task.join(' ')}
+launch() {
+  exec srun --label --no-kill --kill-on-bad-exit=0 --wait=0 "$@" \${cpus:+--cpus-per-task=$cpus} ${task.join(' ')}
+}
+cpus=$SLURM_CPUS_PER_TASK
+[ -n "$SLURM_HET_SIZE" ] || launch
+# A step of a heterogeneous job covers only one of its components.
+for group in $(seq 0 $((SLURM_HET_SIZE - 1))); do
+  cpus=$(printenv "SLURM_CPUS_PER_TASK_HET_GROUP_$group")
+  launch --het-group="$group" &
+done
+wait
 `;
   writePrivateFile(join(folder, 'job.sh'), script);
-  return run(`sbatch --parsable --nodes=${slurm} ${sbatch}`, join(folder, 'job.sh')).split(';')[0]!;
+  const output = run(`sbatch --parsable --nodes=${slurm} ${sbatch}`, join(folder, 'job.sh'));
+  // A site's wrapper may print lines of its own.
+  const [, id, cluster] = /^(\d+)(?:;(\S+))?$/m.exec(output) ?? [];
+  if (id === undefined) throw new AmpError('AMP-1502', `sbatch printed no job id: ${oneLine(output, 500)}`);
+  return { id, cluster };
 }
 
 /** Returns `undefined` once the job has ended. */
-export function readJobState(id: string) {
-  const [state = '', reason = '', nodes = ''] = run(
-    'squeue --noheader',
-    '--format=%T|%r|%N',
-    `--jobs=${id}`,
-  ).split('|');
-  return /^(|CANCELLED|COMPLETED|FAILED|TIMEOUT|NODE_FAIL)$/.test(state)
+export function readJobState(job: SlurmJob) {
+  // A heterogeneous job has a line for each component, and another cluster's name may head the list.
+  const open = runFor(job, 'squeue --noheader', '--format=%T|%r|%N', `--jobs=${job.id}`)
+    .split('\n')
+    .map((line) => line.split('|'))
+    .filter(
+      ([state, reason]) =>
+        reason !== undefined && !/^(CANCELLED|COMPLETED|FAILED|TIMEOUT|NODE_FAIL)$/.test(state!),
+    );
+  const [state, reason] = open.find(([one]) => one === 'RUNNING') ?? open[0] ?? [];
+  return state === undefined
     ? undefined
-    : { state, reason, nodes };
+    : { state, reason, nodes: open.flatMap(([, , nodes]) => nodes || []).join() };
 }
 
 /** The reports of the job's latest run, which also has those of machines that it has lost. */
-export function readJobHealth(folder: string, id: string, nodes: string): HostHealth[] {
-  const restarts = /Restarts=(\d+)/.exec(run('scontrol show job', id))?.[1] ?? '0';
+export function readJobHealth(folder: string, job: SlurmJob, nodes: string): HostHealth[] {
+  const restarts = /Restarts=(\d+)/.exec(runFor(job, 'scontrol', 'show', 'job', job.id))?.[1] ?? '0';
   const cwd = join(folder, 'health', restarts);
   const reports = globSync('*.json', { cwd }).map((file) =>
     hostHealthSchema.parse(JSON.parse(readFileSync(join(cwd, file), 'utf8'))),
@@ -81,19 +108,19 @@ export function readJobHealth(folder: string, id: string, nodes: string): HostHe
 }
 
 /** Returns whether the job has ended. */
-export async function cancelJob(id: string): Promise<boolean> {
+export async function cancelJob(job: SlurmJob): Promise<boolean> {
   // A plain scancel has srun kill the tasks at once, and their data would stay on the machines.
-  if (readJobState(id)?.state === 'RUNNING') {
-    run('scancel --quiet --signal=TERM', id);
-    if (await awaitEnd(id, stopMs)) return true;
+  if (readJobState(job)?.state === 'RUNNING') {
+    runFor(job, 'scancel --quiet --signal=TERM', job.id);
+    if (await awaitEnd(job, stopMs)) return true;
   }
-  if (readJobState(id) !== undefined) run('scancel --quiet', id);
-  return awaitEnd(id, answerMs);
+  if (readJobState(job) !== undefined) runFor(job, 'scancel --quiet', job.id);
+  return awaitEnd(job, answerMs);
 }
 
 /** Slurm has no event for it, so the job is polled. */
-async function awaitEnd(id: string, limitMs: number): Promise<boolean> {
-  for (const untilMs = performance.now() + limitMs; readJobState(id) !== undefined; await sleep(1_000))
+async function awaitEnd(job: SlurmJob, limitMs: number): Promise<boolean> {
+  for (const untilMs = performance.now() + limitMs; readJobState(job) !== undefined; await sleep(1_000))
     if (performance.now() > untilMs) return false;
   return true;
 }

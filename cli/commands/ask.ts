@@ -7,6 +7,7 @@ import { type Command, Option } from 'commander';
 import { findBaseCommit } from '../../apps/build/git/index.ts';
 import { passagesPart } from '../../apps/documents/client/index.ts';
 import { checkTeamOptions } from '../../apps/jobs/job/index.ts';
+import { describeMissing } from '../../client/connection/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { parseVote } from '../../protocol/job/ask-options.ts';
 import { type ItemKind, itemKinds } from '../../protocol/job/messages.ts';
@@ -359,6 +360,7 @@ export function describeEnd({ result, answer, files, lost, earlier }: AskOutcome
       : describeRemembered(result)),
     ...(result.end === 'incomplete' ? [verdict] : []),
     ...answer.open,
+    ...(result.missing ?? []).map((one) => `Left out: ${describeMissing(one)}.`),
     ...lost,
     ...describeSpending(result),
     ...files.slice(0, filesShown).map((file) => `  ${file}`),

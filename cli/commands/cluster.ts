@@ -2,6 +2,7 @@
 import { Argument, type Command } from 'commander';
 
 const collect = (value: string, before: readonly string[]) => [...before, value];
+const hostFile = 'read further hosts from this file, one host or range in each line';
 const load = () => import('../cluster/manage-cluster.ts');
 
 export function addClusterCommand(program: Command): void {
@@ -11,7 +12,7 @@ export function addClusterCommand(program: Command): void {
     .addHelpText(
       'before',
       `Examples, on an operator node:
-  ampmesh cluster up node1 node2 node3 --agents ./agents
+  ampmesh cluster up 'node[01-32]' --agents ./agents
   ampmesh cluster up --slurm 8 --agents ./agents --sbatch "--partition gpu --time 8:00:00"
   ampmesh cluster status
   ampmesh cluster down
@@ -29,10 +30,8 @@ See docs/cluster.md.
     'up [hosts...]',
     'start a node and the agents on each host. It keeps the hosts and options of the last run',
   )
-    .option(
-      '--agents <folder>',
-      'run every agent file of this folder on each host, which must have it at the same path',
-    )
+    .option('--host-file <file>', hostFile)
+    .option('--agents <folder>', 'run the TypeScript, Python or YAML agents of this folder on each host')
     .option(
       '--add <path>',
       'on each host, share this folder or run this agent file. You can repeat this flag',
@@ -53,7 +52,9 @@ See docs/cluster.md.
   add('status', 'show the health of each host. It exits with 1 unless all are well').action(async (flags) =>
     (await load()).showCluster(flags),
   );
-  add('down', 'stop all hosts').action(async (flags) => (await load()).stopCluster(flags));
+  add('down [hosts...]', 'stop all hosts, or stop the named ones and remove them from the cluster')
+    .option('--host-file <file>', hostFile)
+    .action(async (hosts, flags) => (await load()).stopCluster(hosts, flags));
   cluster
     .command('host', { hidden: true })
     .summary('run on each host by the other cluster commands')

@@ -148,6 +148,11 @@ async function runCommand(question: string, flags: AskFlags): Promise<void> {
       ballotMs: ballotSeconds * 1_000,
       phaseMs: phaseSeconds * 1_000,
       onStep(step) {
+        if (step.kind === 'debate') {
+          for (const { by, text } of step.end.facts ?? [])
+            say(`${oneLine(by, 64)} knows: ${oneLine(text, 200)}`);
+          for (const { text, reason } of step.end.unfollowed ?? []) say(`Not done: ${text} (${reason})`);
+        }
         say(describeStep(step));
         if (step.kind !== 'ballot') return;
         const ballots = listBallots(step.outcome.certificate);

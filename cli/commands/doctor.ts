@@ -22,7 +22,7 @@ import { describeFullStore } from '../jobs/queue-notices.ts';
 import { type OperatorFlags, withOperatorFlags } from '../operator-calls.ts';
 import { json, print, table } from '../screen.ts';
 import { findLanBlock, findSandboxBlock } from '../system-blocks.ts';
-import { printProblems } from './status.ts';
+import { findDeployments, printProblems } from './status.ts';
 
 interface Status {
   readonly name: string;
@@ -80,7 +80,8 @@ export function addDoctorCommand(program: Command): void {
       const checkup = await probeQueues(node, await checkUp(node, peerCount));
       const count = checkup.neighbours.length;
       const blocks = [...(await findLanBlock(checkup.problems)), ...(await findSandboxBlock())];
-      const problems = [...faults, ...blocks, ...checkup.problems, ...findMore(status, checkup)];
+      const degraded = await findDegraded(node, flags);
+      const problems = [...faults, ...blocks, ...checkup.problems, ...findMore(status, checkup), ...degraded];
       if (count < peerCount)
         problems.push({
           kind: 'peers',
@@ -172,6 +173,22 @@ async function probeQueues({ agentUrl: url, token }: NodeAccess, checkup: Checku
   };
 }
 
+/** These are notes, because a deployment's code or its other hosts can fail while this node is healthy. */
+async function findDegraded(node: NodeAccess, flags: OperatorFlags): Promise<readonly Finding[]> {
+  const { deployments = [], problems = [] } = (await findDeployments(node, flags))?.survey ?? {};
+  const note = (what: string, todo: string): Finding => ({ kind: 'deployment', level: 'note', what, todo });
+  const degraded = deployments.filter(({ state }) => state === 'degraded');
+  return [
+    ...degraded.map(({ name, problem, replicas, wanted }) =>
+      note(
+        `The deployment ${name} is degraded. ${problem ?? `It has ${replicas.filter(({ state }) => state === 'running').length} of ${countOf(wanted, 'replica')}.`}`,
+        `"ampmesh deploy status" shows each replica, and "ampmesh logs ${name}" their output.`,
+      ),
+    ),
+    ...problems.map((what) => note(what, 'Run "ampmesh deploy status".')),
+  ];
+}
+
 /** Finds problems that `doctor` should mention but that the node does not log. */
 function findMore(
   { addresses, release, mail }: Status,
@@ -213,6 +230,13 @@ function findMore(
       'operators',
       'No operator node is reachable, so nobody can revoke a token or invite a node.',
       'Start an operator node, or follow "Lost operator" in docs/runbooks.md.',
+    );
+  const relayed = neighbours.filter(({ relayReason }) => relayReason !== undefined);
+  for (const [why, alike] of Map.groupBy(relayed, ({ relayReason }) => relayReason!.why))
+    note(
+      'relayed',
+      `Traffic to ${alike.map(nameOf).join(', ')} goes through a relay: ${why}.`,
+      alike[0]!.relayReason!.todo,
     );
   if (awaited.length > 0)
     note('awaited', `Still dialling: ${awaited.join(', ')}.`, 'Run this command again in ten seconds.');

@@ -16,6 +16,7 @@ export const commandGroups: Readonly<Record<string, readonly CommandModule[]>> =
       load: async () => (await import('./service.ts')).addServiceCommands,
     },
     { names: ['cluster'], load: async () => (await import('./cluster.ts')).addClusterCommand },
+    { names: ['deploy'], load: async () => (await import('./deploy.ts')).addDeployCommand },
     { names: ['status'], load: async () => (await import('./status.ts')).addStatusCommand },
   ],
   'Ask and search': [
@@ -92,7 +93,7 @@ export const commandModules: readonly CommandModule[] = Object.values(commandGro
 
 /** The commands that `ampmesh --help` lists. `ampmesh help --all` lists the others too. */
 export const mainCommands: ReadonlySet<string> = new Set([
-  ...['up', 'down', 'invite', 'add', 'cluster', 'status'],
+  ...['up', 'down', 'invite', 'add', 'deploy', 'status'],
   ...['demo', 'ask', 'trial', 'open'],
   ...['agent', 'queue', 'build', 'doctor', 'sim'],
 ]);

@@ -132,7 +132,8 @@ async function remove(
       `These machines belong to no person, and stay: ${unassigned.slice(0, listedMax).map(showMachine).join(', ')}${unassigned.length > listedMax ? ', …' : ''}.`,
       `If ${name} uses one, run: ampmesh mesh remove NODE`,
     );
-  printUnheard(done.unheard);
+  // If nothing was left to revoke, other nodes may not have been contacted, so report no confirmation.
+  if (done.unheard.length + Object.values(lists).flat().length > 0) printUnheard(done.unheard);
 }
 
 async function joinGroup(name: string, members: readonly string[], flags: OperatorFlags): Promise<void> {

@@ -26,7 +26,7 @@ export function addServiceCommands(program: Command): void {
     `  ampmesh up                      on the first machine: create a closed mesh
   ampmesh up "ampmesh:join#…"     on every other machine, with a link from "ampmesh invite"
   ampmesh up - < lab.link         read the link from stdin, or name its file
-  ampmesh up --set host=10.0.0.5  change a setting of the node; see docs/always-on.md`,
+  ampmesh up --set host=10.0.0.5  change a setting of the node; see docs/set-up-a-team.md`,
   )
     .option('--name <name>', 'name of this machine in the mesh (default: its host name)')
     .option('--mesh <name>', 'name of a new mesh (default: team)')
@@ -121,7 +121,7 @@ export function addServiceCommands(program: Command): void {
   ).action(async (name) => (await import('../service/add.ts')).remove(name));
   add(
     'logs [name]',
-    'print the log of the service, or of one part',
+    'print the log of the service, of one part, or of a deployment on all its hosts',
     '  ampmesh logs -f\n  ampmesh logs Documents',
   )
     .option('-f, --follow', 'keep printing new lines')

@@ -221,7 +221,8 @@ async function call(id: string, text: string, flags: NodeChoice): Promise<void> 
   if (typeof input !== 'object' || input === null || Array.isArray(input))
     throw new AmpError('AMP-1502', `The arguments must be a JSON object, such as '{"path": "notes.md"}'.`);
   const cancelled = new AbortController();
-  process.once('SIGINT', () => cancelled.abort(new Error('The call was cancelled.')));
+  for (const signal of ['SIGINT', 'SIGTERM'])
+    process.once(signal, () => cancelled.abort(new Error('The call was cancelled.')));
   await withAgent(flags, async (agent) => {
     const { callTool, toText } = await import('../../client/tools/index.ts');
     const result = await callTool(agent, id, input, {

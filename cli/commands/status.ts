@@ -1,6 +1,7 @@
 /** `ampmesh status`. Scripts and prompts call it often, so it loads as little as it can. */
 import type { Command } from 'commander';
 import type { Problem } from '../../node/adapters/peers/index.ts';
+import type { NodeAccess } from '../../node/local/local-nodes.ts';
 import { readLocalView, readView } from '../../node/local/node-client.ts';
 import { countOf } from '../../protocol/count-of.ts';
 import {
@@ -11,6 +12,7 @@ import {
   type ServiceStatus,
   serviceFile,
 } from '../../server/service/service-client.ts';
+import { hasDeployHosts } from '../deploy/has-hosts.ts';
 import { exitCodes } from '../exit.ts';
 import { findNodes, findServiceNode, type NodeChoice } from '../find-nodes.ts';
 import { addNodeFlags } from '../node-flags.ts';
@@ -33,7 +35,7 @@ const warningShownMs = 60_000;
 
 export function addStatusCommand(program: Command): void {
   addNodeFlags(program.command('status'))
-    .summary('show everything that runs on this machine, and its health')
+    .summary("show everything that runs on this machine, the mesh's deployments, and their health")
     .addHelpText('before', 'Examples:\n  ampmesh status\n  ampmesh status --json | jq .service.parts\n')
     .action(showStatus);
 }
@@ -48,9 +50,22 @@ async function showStatus(flags: NodeChoice): Promise<void> {
   if (node && !status && token !== undefined) return showNode(flags);
   if (status === undefined) process.exitCode = exitCodes.unreachable;
   const problems = [...listServiceFaults(service), ...(status?.problems ?? [])];
-  if (flags.json === true) return print(json({ ...status, problems, service: service ?? null }));
+  const deployed = node && status && (await findDeployments(node, flags));
+  if (flags.json === true)
+    return print(json({ ...status, problems, service: service ?? null, ...deployed?.fields }));
   if (service !== undefined) printService(service, status);
+  deployed?.print();
   printProblems(problems);
+}
+
+export async function findDeployments(node: NodeAccess, flags: NodeChoice) {
+  if (!(await hasDeployHosts(node))) return undefined;
+  const { printDeployments, surveyDeployments } = await import('../deploy/show-deployments.ts');
+  const found = await surveyDeployments({ ...flags, json: true }).catch((error: Error) => ({
+    ...{ deployments: [], hosts: [] },
+    problems: [`The deployments cannot be listed. ${error.message}`],
+  }));
+  return { survey: found, fields: { deployments: found.deployments }, print: () => printDeployments(found) };
 }
 
 export function printProblems(problems: readonly Pick<Problem, 'level' | 'what' | 'todo'>[]): void {
@@ -62,11 +77,13 @@ async function showNode(flags: NodeChoice): Promise<void> {
   const node = findNodes(flags, 'operator')[0]!;
   const quick = node.keyFile === undefined ? undefined : await readLocalView<NodeStatus>(node, '/status');
   const status = quick ?? (await readView<NodeStatus>(node, '/status'));
-  if (flags.json === true) return print(json(status));
+  const deployed = quick && (await findDeployments(node, flags));
+  if (flags.json === true) return print(json({ ...status, ...deployed?.fields }));
   const { problems = [], ...facts } = status;
   for (const [key, value] of Object.entries(facts))
     print(`${key.padEnd(18)} ${typeof value === 'object' ? json(value) : String(value)}`);
   for (const { level, what, todo } of problems) print(`${level.padEnd(18)} ${what} ${todo}`);
+  deployed?.print();
 }
 
 function printService({ node, parts, release }: ServiceStatus, status: NodeStatus | undefined): void {

@@ -42,14 +42,14 @@ export function addTokenCommand(program: Command): void {
   ampmesh token list
   ampmesh token revoke ci                                     its connections end within seconds
 
-Permissions: ask, join, watch, approve, operate; docs/permissions.md describes each.
+Permissions: ask, join, watch, approve, operate; docs/reference/permissions.md describes each.
 `,
     );
   withOperatorFlags(token.command('create').summary('create a token and print it'))
     .option('--name <name>', 'name of the token. Required without --person')
     .option(
       '--may <rights>',
-      'permissions of the token, separated by commas. The permissions are "ask", "join", "watch", "approve" and "operate" (see docs/permissions.md)',
+      'permissions of the token, separated by commas. The permissions are "ask", "join", "watch", "approve" and "operate" (see docs/reference/permissions.md)',
     )
     .option(
       '--until <when>',

@@ -7,6 +7,7 @@ import type { NodeAccess } from '../../node/local/local-nodes.ts';
 import { readView } from '../../node/local/node-client.ts';
 import type { MeshEvent } from '../../node/runtime/core/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { describeFacts } from '../ask/describe-facts.ts';
 import { readEarlierJob } from '../ask/earlier-job.ts';
 import { explainSentence } from '../ask/explain-sentence.ts';
 import { findNodes } from '../find-nodes.ts';
@@ -153,8 +154,14 @@ export function addWhyCommand(program: Command): void {
 }
 
 function explainChoice({ out, json: isJson }: WhyFlags): void {
-  const { job, team } = readEarlierJob(out);
-  if (isJson === true) return print(json({ job, leads: team?.leads ?? [], bids: team?.bids ?? [] }));
+  const { job, intent, team } = readEarlierJob(out);
+  const { leads = [], bids = [], facts = [], unfollowed = [], failedLeads = [] } = team ?? {};
+  if (isJson === true) return print(json({ job, leads, bids, facts, unfollowed, failedLeads }));
+  const chain = [
+    ...describeFacts(facts),
+    ...unfollowed.map(({ text, reason }) => printableLine(`Not done: ${text} (${reason})`)),
+  ];
+  if (chain.length > 0) print(printableLine(intent, 200), ...chain, '');
   if (team) print(...describeChoice(team));
   else print(`No LLM agent took part. For the messages that led to the answer: ampmesh why ${job}`);
 }

@@ -13,7 +13,7 @@ export function watchReplies(
   units: readonly Unit[],
   file: Pick<ProgressFile, 'listReplies' | 'saveReply'> | undefined,
   decided: Map<Unit, LabelledItem[]>,
-): Pick<AskInit, 'savedReplies' | 'onSpace'> {
+): Pick<AskInit, 'savedReplies' | 'onLog'> {
   // A job has either one file with a line for each unit, or a file for each.
   const areLines = units.every((unit) => 'text' in unit);
   let chars = 0;
@@ -31,7 +31,7 @@ export function watchReplies(
   const seen = new Set<string>();
   return {
     savedReplies,
-    onSpace(space) {
+    onLog(space) {
       space.onChange(() => {
         const { team, goal } = space.view();
         if (team?.voting === undefined) return;

@@ -8,6 +8,7 @@ import { folderOfAgent } from '../../apps/host/agent-home.ts';
 import { reasonOf } from '../../client/connection/index.ts';
 import { fetchModels } from '../../client/models/index.ts';
 import { proxyVariable } from '../../node/adapters/proxy-fetch.ts';
+import { stopMs } from '../../node/local/follow-supervisor.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { addFolder, addPart, type PartStatus, removePart, toPartName } from '../../server/service/index.ts';
 import { askService, awaitService, environmentFile } from '../../server/service/service-client.ts';
@@ -48,12 +49,7 @@ export async function add(target: string | undefined, given: AddFlags): Promise<
   await saveVariables(flags.env);
   const isFile = statSync(target, { throwIfNoEntry: false })?.isFile() === true;
   if (isFile && /\.ya?ml$/i.test(target)) return report(await addAgentFile(resolve(target), flags), flags);
-  if (isFile && languageOf(target) !== undefined)
-    return addWords(
-      ['agent', 'dev', resolve(target), '--no-watch'],
-      basename(target, extname(target)),
-      flags,
-    );
+  if (isFile && languageOf(target) !== undefined) return addSourceFile(resolve(target), flags);
   if (isFile)
     throw new AmpError('AMP-1502', `${target} is neither a folder nor an agent file (.yaml, .ts or .py).`);
   const options = await readFolderFlags(flags);
@@ -98,6 +94,33 @@ async function addAgentFile(path: string, flags: AddFlags): Promise<PartStatus> 
   return addPart(flags.name ?? toPartName(file.name), { agent: path });
 }
 
+/** Adding a running file again restarts it with its current code, unless that does not load. */
+async function addSourceFile(path: string, flags: AddFlags): Promise<void> {
+  const words = ['agent', 'dev', path, '--no-watch'];
+  const running =
+    (await askService())?.parts.filter(
+      ({ target, pid }) => target === words.join(' ') && pid !== undefined,
+    ) ?? [];
+  if (running.some(({ state }) => state === 'running')) {
+    const { startHost } = await import('../agent/dev/host-process.ts');
+    const host = startHost(
+      languageOf(path)!,
+      { onEvent: () => undefined, onText: () => undefined },
+      readServiceVariables(),
+    );
+    const { problem } = await host.load([path]).finally(host.kill);
+    if (problem !== undefined)
+      throw new AmpError(
+        'AMP-1502',
+        `${basename(path)} does not load, so its earlier code keeps running. ${problem}`,
+        {},
+        undefined,
+        'Correct it, and add it again.',
+      );
+  }
+  await addWords(words, basename(path, extname(path)), flags, running);
+}
+
 /** Adds the `ampmesh` command that follows `add` on the command line. */
 export async function addCommand(first: string, flags: AddFlags): Promise<void> {
   const given = process.argv.slice(process.argv.indexOf('add') + 1);
@@ -115,7 +138,13 @@ export async function addCommand(first: string, flags: AddFlags): Promise<void> 
   await addWords(words, base, flags);
 }
 
-async function addWords(words: string[], base: string, flags: AddFlags): Promise<void> {
+/** @param outdated parts whose processes must be replaced */
+async function addWords(
+  words: string[],
+  base: string,
+  flags: AddFlags,
+  outdated: readonly PartStatus[] = [],
+): Promise<void> {
   const project = basename(process.cwd());
   const names = flags.name ?? [base, `${base}-${project}`].map(toPartName);
   // The command may need this shell's programs, such as those of a virtual environment.
@@ -123,6 +152,18 @@ async function addWords(words: string[], base: string, flags: AddFlags): Promise
   const env = PATH === readServiceVariables().PATH ? undefined : { PATH };
   const added = await addPart(names, { run: words, cwd: process.cwd(), env });
   const find = (parts: readonly PartStatus[] = []) => parts.find(({ name }) => name === added.name) ?? added;
+  if (outdated.some(({ pid }) => pid === added.pid)) {
+    if (find((await askService(`restart ${added.name}`))?.parts).pid === added.pid)
+      throw new AmpError(
+        'AMP-1502',
+        `The service is of an earlier release, so ${added.name} keeps its earlier code.`,
+        {},
+        undefined,
+        'Run "ampmesh up".',
+      );
+    await awaitService((now) => find(now?.parts).state !== 'starting', 2 * stopMs);
+    if (flags.json !== true) note(`Restarted ${added.name} with its current code.`);
+  }
   const status = await awaitService((now) => find(now?.parts).state !== 'running', trialMs);
   report(find(status?.parts), flags);
 }

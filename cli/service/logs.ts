@@ -1,18 +1,23 @@
 /** `ampmesh logs`. */
 import { existsSync, readFileSync, statSync, watchFile } from 'node:fs';
+import { accessOf, listLocalNodes } from '../../node/local/local-nodes.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { logFile } from '../../server/service/service-client.ts';
+import { askService, logFile } from '../../server/service/service-client.ts';
+import { reservedNames } from '../../server/service/service-file.ts';
 import { previousLogFile } from '../../server/service/service-log.ts';
+import { hasDeployHosts } from '../deploy/has-hosts.ts';
 import { note, print } from '../screen.ts';
 
 const pollMs = 250;
 
-export function showLogs(
+export async function showLogs(
   name: string | undefined,
   flags: { readonly follow?: boolean; readonly lines: string },
-): void {
+): Promise<void> {
   if (!/^\d+$/.test(flags.lines))
     throw new AmpError('AMP-1502', `--lines must be a whole number, not "${flags.lines}".`);
+  if (name !== undefined && (await showDeployedLogs(name, Number(flags.lines), flags.follow === true)))
+    return;
   if (!existsSync(logFile()))
     throw new AmpError(
       'AMP-1503',
@@ -40,6 +45,15 @@ export function showLogs(
     [inode, current] = [ino, now];
     select(...fresh).forEach(printLogLine);
   });
+}
+
+/** Returns false unless `name` is a deployment. A part of this machine with that name comes first. */
+async function showDeployedLogs(name: string, count: number, isFollowing: boolean): Promise<boolean> {
+  const isLocal =
+    reservedNames.includes(name) || (await askService())?.parts.some((part) => part.name === name);
+  const [node] = isLocal ? [] : listLocalNodes();
+  if (node === undefined || !(await hasDeployHosts(accessOf(node, 'agent', undefined)))) return false;
+  return (await import('../deploy/show-deployments.ts')).showReplicaLogs(name, count, isFollowing);
 }
 
 export function printLogLine(line: string): void {

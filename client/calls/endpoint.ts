@@ -48,6 +48,7 @@ export function openCallEndpoint(link: CallLink, instance: string, refuseCalls: 
       (isAnswer ? outgoing : incoming).receive(frame);
     },
     refused: outgoing.refused,
+    hold: outgoing.hold,
     reconnected(): void {
       outgoing.reconnected();
       if (isDraining) void tellNode();

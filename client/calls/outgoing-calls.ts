@@ -96,6 +96,8 @@ export function openOutgoingCalls(link: CallLink) {
   const workers = new Map<string, WorkerView>();
   const busy = new Set<WorkerView>();
   let ticker: ReturnType<typeof setInterval> | undefined;
+  /** The node is about to stop. New attempts wait for the next connection. */
+  let isHeld = false;
   const attemptsOf = (worker: WorkerView) => [...worker.unsent, ...worker.sent.values()];
 
   function viewOf(did: string): WorkerView {
@@ -164,7 +166,7 @@ export function openOutgoingCalls(link: CallLink) {
       const isKnown =
         worker.instance !== undefined && (Date.now() - worker.heardAt < freshMs || !init.hasAlternative());
       // Only an answered probe clears an earlier failure, which would otherwise end this attempt too.
-      if (link.isUp() && worker.state === 'alive' && (init.isIdempotent || isKnown)) send(one);
+      if (link.isUp() && !isHeld && worker.state === 'alive' && (init.isIdempotent || isKnown)) send(one);
       else if (worker.unsent.add(one).size === 1) probe(worker, []);
     });
   }
@@ -209,7 +211,8 @@ export function openOutgoingCalls(link: CallLink) {
     const calls = attempts.map(({ id, request, receivedCount: received, takenCount: taken }) =>
       request.onItem === undefined ? { id } : { id, received, taken },
     );
-    if (!link.send({ type: 'call_probe', to: worker.did, instance: attempts[0]?.instance, calls })) return;
+    if (isHeld || !link.send({ type: 'call_probe', to: worker.did, instance: attempts[0]?.instance, calls }))
+      return;
     worker.probedAt = Date.now();
     worker.quietTicks ??= 0;
     for (const one of attempts) one.quietSince = worker.probedAt;
@@ -225,7 +228,7 @@ export function openOutgoingCalls(link: CallLink) {
 
   function tick(): void {
     if (busy.size === 0) return stopTicker();
-    if (!link.isUp()) return;
+    if (!link.isUp() || isHeld) return;
     for (const worker of [...busy]) {
       if (worker.quietTicks !== undefined) worker.quietTicks += 1;
       const limit = silentTicks + (2 * (worker.roundTripMs ?? 0)) / tickMs;
@@ -312,7 +315,7 @@ export function openOutgoingCalls(link: CallLink) {
     if (state === 'alive') {
       heard(worker);
       worker.instance = instance;
-      for (const one of worker.unsent) send(one);
+      if (!isHeld) for (const one of worker.unsent) send(one);
     } else if (state === 'restarted' || state === 'unsupported') {
       heard(worker);
       worker.instance = undefined;
@@ -343,7 +346,11 @@ export function openOutgoingCalls(link: CallLink) {
     refused(id: string, thrown: unknown): void {
       for (const worker of busy) worker.sent.get(id)?.end({ thrown });
     },
+    hold(): void {
+      isHeld = true;
+    },
     reconnected(): void {
+      isHeld = false;
       for (const worker of [...busy]) {
         worker.quietTicks = undefined;
         if (link.hasCalls()) probeQuiet(worker, 0);

@@ -1,15 +1,14 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
 import type { Envelope } from '../../protocol/messages.ts';
-import { expressMark } from '../../protocol/own-marks.ts';
 import { createAcknowledger } from './acknowledger.ts';
 
-test('only express messages in quick succession wait for their receipt, and not for long', () => {
+test('only messages of a space in quick succession wait for their receipt, and not for long', () => {
   vi.useFakeTimers();
   onTestFinished(() => void vi.useRealTimers());
   const send = vi.fn();
   const { heard } = createAcknowledger(send);
-  const hear = (ids: string, ext: Envelope['ext'] = { [expressMark]: true }) => {
-    for (const id of ids) heard({ id, to: 'me', ext } as Envelope);
+  const hear = (ids: string, where: object = { space: 'team' }) => {
+    for (const id of ids) heard({ id, ...where } as Envelope);
     return send.mock.calls.map(([receipt]) => receipt.ids.join('')).join(' ');
   };
   expect(hear('abc')).toBe('a');

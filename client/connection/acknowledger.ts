@@ -1,9 +1,9 @@
 /**
  * Acknowledges received messages to the node. Most are acknowledged before their handlers run. The bookkeeping of jobs
- * shares one receipt, as do express messages and those of spaces when they come in quick succession.
+ * shares one receipt, as do the messages of spaces when they come in quick succession.
  */
 import type { Envelope } from '../../protocol/messages.ts';
-import { isExpress, isJobTraffic } from '../../protocol/own-marks.ts';
+import { isJobTraffic } from '../../protocol/own-marks.ts';
 
 const gatherMs = 50;
 /** Most ids per receipt. It is far below the node's limit of unacknowledged messages, even for large ones. */
@@ -25,7 +25,7 @@ export function createAcknowledger(send: (receipt: object, mayWait: boolean) => 
     flush,
     heard(message: Envelope): void {
       const nowMs = performance.now();
-      const isInBurst = (isExpress(message) || message.space !== undefined) && nowMs - heardAtMs < gatherMs;
+      const isInBurst = message.space !== undefined && nowMs - heardAtMs < gatherMs;
       const mayWait = isInBurst || isJobTraffic(message);
       heardAtMs = nowMs;
       if (ids.push(message.id) < gatheredMax && mayWait) timer ??= setTimeout(flush, gatherMs);

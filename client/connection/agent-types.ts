@@ -114,6 +114,8 @@ export interface Agent extends Queries {
   readonly calls: CallEndpoint;
   /** The capabilities that the agent announces. */
   readonly capabilities: readonly CapabilityAnnouncement[];
+  /** @internal */
+  readonly threshold: number | undefined;
   /** Adds an event listener. Returns a function that removes it. */
   on<Name extends keyof AgentEvents>(name: Name, listener: NoInfer<AgentEvents[Name]>): () => void;
   /**

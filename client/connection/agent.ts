@@ -17,7 +17,6 @@ import {
   unpackLong,
 } from '../../protocol/long-content/index.ts';
 import type { Draft, Envelope } from '../../protocol/messages.ts';
-import { isExpress } from '../../protocol/own-marks.ts';
 import type { Members } from '../../protocol/records.ts';
 import { openCallEndpoint } from '../calls/index.ts';
 import { makeId } from '../make-id.ts';
@@ -164,6 +163,7 @@ export async function openAgent(init: AgentInit): Promise<Agent> {
 
   function dispatch(message: Record<string, unknown>): void {
     if (isCallType(message.type)) return endpoint.receive(message as CallFrame);
+    if (message.type === 'call_drain') return endpoint.hold();
     if (message.type === 'event' && message.subscription === directorySubscription) return directory.clear();
     const isTalk = typeof message.sig === 'string' && !isChannelType(String(message.type));
     if (isTalk) return open(message as Delivered, emitMessage);
@@ -266,7 +266,7 @@ export async function openAgent(init: AgentInit): Promise<Agent> {
     if (over !== undefined) throw over;
     const accepted = outbox.add(message, id);
     // Acknowledge first, so that a request is not redelivered after its reply has been accepted.
-    if (!isExpress(message)) acknowledger.flush(true);
+    acknowledger.flush(true);
     connection.send(message, true);
     emit('sent', { at: sealer.latestAt, ...whole, from: agent.did } as Envelope);
     return accepted;
@@ -365,6 +365,7 @@ export async function openAgent(init: AgentInit): Promise<Agent> {
     blobs,
     calls: endpoint.calls,
     directory,
+    threshold: init.threshold,
     get capabilities() {
       return capabilities.list();
     },

@@ -254,8 +254,8 @@ export function openConnection(init: ConnectionInit): Connection {
     lateCount = 0;
     seq = message.seq;
     hasBatches = message.features?.includes(batchFeature) === true;
-    if (message.resume !== undefined) init.secrets.keep(node().url, message.resume);
-    const resume = init.key === undefined ? init.secrets.of(node().url) : undefined;
+    const resume = init.key === undefined ? (message.resume ?? init.secrets.of(node().url)) : undefined;
+    if (resume !== undefined) init.secrets.keep(node().url, resume);
     messageBytesMax = message.limits?.messageBytesMax ?? limits.messageBytesMax;
     const wasFirst = isFirst;
     isFirst = false;

@@ -5,7 +5,7 @@ export type Query = (
   what: string,
   text?: string,
   filter?: Record<string, unknown>,
-) => Promise<{ items: unknown[] }>;
+) => Promise<{ items: unknown[]; explain?: Record<string, unknown> }>;
 
 export interface DirectoryCache {
   /**

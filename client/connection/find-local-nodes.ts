@@ -54,6 +54,12 @@ export function findLocalNodes(): readonly FoundNode[] {
   );
 }
 
+/** The token file of this machine's node at `url`. It identifies the node, also after a restart on another port. */
+export function findTokenFile(url: string): string | undefined {
+  if (globalThis.process?.getBuiltinModule?.('node:fs') === undefined) return undefined;
+  return listRunning().find((node) => originOf(node.httpUrl) === originOf(url))?.tokenFile;
+}
+
 /** `$AMPMESH_HOME`, which defaults to `~/.ampmesh`, or this machine's own folder in it. Call it only in Node.js. */
 export function findHomeFolder(): string {
   const os = process.getBuiltinModule('node:os');

@@ -20,6 +20,13 @@ export type {
   Receipt,
   Saying,
 } from './agent-types.ts';
+export {
+  describeMissing,
+  findTravel,
+  type MissingAgent,
+  Replies,
+  readMissingReason,
+} from './await-replies.ts';
 export type { BlobClient } from './blobs.ts';
 export { connectAgent } from './connect-agent.ts';
 export type { NodeAddress } from './connection.ts';
@@ -39,5 +46,5 @@ export { type OwnTopic, openTopic } from './own-topics.ts';
 export type { AttachedAgent, DiscoverInit, FoundAgent, FoundSkill } from './queries.ts';
 export { type RunBehaviourInit, type RunningBehaviour, runBehaviour } from './run-behaviour.ts';
 export { sendOrReport } from './send-or-report.ts';
-export { readStoredKey } from './stored-key.ts';
+export { readStateKey, readStoredKey } from './stored-key.ts';
 export { sleep, waitFor, within } from './wait.ts';

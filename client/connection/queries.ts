@@ -63,8 +63,14 @@ export interface AttachedAgent {
   readonly capabilities: readonly string[];
   /** The versions of the capabilities that declare one. */
   readonly versions?: readonly string[];
+  /** For an LLM agent that need not hear a request: its capability's text, and the labels that state its bid. */
+  readonly bid?: { readonly offer: string; readonly labels: readonly string[] };
   /** When its attachment ends unless it is renewed, Unix ms. */
   readonly expiresAt: number;
+  /** The measured round trip to its node in ms, if the answering node is connected to that. */
+  readonly roundTripMs?: number;
+  /** The time to allow for a request and its reply on the network, in ms. Absent if the agent is near. */
+  readonly travelMs?: number;
 }
 
 export interface Queries {

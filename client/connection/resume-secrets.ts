@@ -2,8 +2,10 @@
  * The secrets with which hosted agents reclaim their identity after a restart. In Node.js they are stored in
  * `$AMPMESH_HOME/agents`; in a browser, only if a store is given.
  */
+import { toHex, utf8 } from '../../protocol/bytes.ts';
 import type { AgentStore } from './agent-store.ts';
-import { findHomeFolder, isAlive } from './find-local-nodes.ts';
+import { findHomeFolder, findTokenFile, isAlive } from './find-local-nodes.ts';
+import { hashing } from './machine-shell.ts';
 
 export interface ResumeSecrets {
   /** Returns the secret for the node at this address. */
@@ -32,12 +34,21 @@ const bucket = 'resume';
 export function openResumeSecrets({ name, resume, store }: ResumeSecretsInit): ResumeSecrets {
   const held = new Map<string, string>();
   const shelf = store !== undefined ? secretsIn(store) : resume === undefined ? openFiles() : undefined;
-  const placeOf = (url: string) => `${new URL(url).host}-${name}`.replaceAll(/[^a-z0-9.-]/gi, '_');
+  /** A node of this machine is also known by its data folder, because its port can change. */
+  function listPlaces(url: string): readonly string[] {
+    const file = findTokenFile(url);
+    const own = file === undefined ? [] : [toHex(hashing.hash(utf8(file))).slice(0, 16)];
+    return [...own, new URL(url).host].map((node) => `${node}-${name}`.replaceAll(/[^a-z0-9.-]/gi, '_'));
+  }
+  const load = (url: string) =>
+    shelf &&
+    listPlaces(url).reduce<string | undefined>((found, place) => found ?? shelf.load(place), undefined);
   return {
-    of: (url) => held.get(placeOf(url)) ?? resume ?? shelf?.load(placeOf(url)),
+    of: (url) => held.get(url) ?? resume ?? load(url),
     keep(url, secret) {
-      held.set(placeOf(url), secret);
-      shelf?.save(placeOf(url), secret);
+      if (shelf !== undefined && held.get(url) !== secret)
+        for (const place of listPlaces(url)) shelf.save(place, secret);
+      held.set(url, secret);
     },
     release: () => shelf?.release(),
   };

@@ -1,19 +1,43 @@
-/** An agent's own key, stored under its name, so that it keeps its identity and can fail over to another node. */
+/** Keys that are stored in the home folder. Each is created at first use. */
+import { AmpError } from '../../protocol/errors.ts';
 import { type AgentKey, createAgentKey, readAgentKey } from './agent-key.ts';
 import { findHomeFolder } from './find-local-nodes.ts';
 
-/** Creates the key at first use. Outside Node.js, every call returns a new key. */
+/** The key with which an agent keeps its identity and can fail over. Outside Node.js, every call returns a new key. */
 export async function readStoredKey(name: string): Promise<AgentKey> {
+  return (await readKeyFile(`typescript-${name}.key`)) ?? createAgentKey();
+}
+
+/** The key that owns the states of this machine's agents, in both languages. @throws AmpError AMP-1502, AMP-1103 */
+export async function readStateKey(): Promise<AgentKey> {
+  const given = globalThis.process?.env?.AMPMESH_STATE_KEY;
+  const key = await (given ? readAgentKey(given) : readKeyFile('state.key')).catch((cause: unknown) => {
+    throw given
+      ? new AmpError('AMP-1502', 'AMPMESH_STATE_KEY is not the text of a `state.key`.', {}, cause)
+      : cause;
+  });
+  if (key === undefined)
+    throw new AmpError('AMP-1502', 'Outside Node.js, a skill with state needs `stateKey`.');
+  return key;
+}
+
+async function readKeyFile(name: string): Promise<AgentKey | undefined> {
   const fs = globalThis.process?.getBuiltinModule?.('node:fs');
-  if (fs === undefined) return createAgentKey();
+  if (fs === undefined) return undefined;
   const folder = `${findHomeFolder()}/agents`;
-  const file = `${folder}/typescript-${name}.key`;
+  const [file, draft] = [`${folder}/${name}`, `${folder}/${name}.${process.pid}`];
   if (!fs.existsSync(file)) {
     const text = await (await createAgentKey()).export();
     fs.mkdirSync(folder, { recursive: true, mode: 0o700 });
-    // A crash must not leave half a key under the final name.
-    fs.writeFileSync(`${file}.${process.pid}`, text, { mode: 0o600, flush: true });
-    fs.renameSync(`${file}.${process.pid}`, file);
+    // A crash must not leave half a key under the final name, and a link never replaces another process's key.
+    fs.writeFileSync(draft, text, { mode: 0o600, flush: true });
+    try {
+      fs.linkSync(draft, file);
+    } catch {
+      // Some file systems have no links.
+      if (!fs.existsSync(file)) fs.renameSync(draft, file);
+    }
+    fs.rmSync(draft, { force: true });
   }
   return readAgentKey(fs.readFileSync(file, 'utf8'));
 }

@@ -5,7 +5,9 @@ export interface CallContext {
   readonly signal: AbortSignal;
   readonly deadlineAt: number;
   readonly traceparent: string | undefined;
-  readonly place: Place;
+  readonly place: Pick<Place, 'freeDuring'>;
+  /** The keys, as `state/key`, that this handler and those that wait for it hold. */
+  readonly held?: readonly string[] | undefined;
   /** Background work that outlives the handler is no longer bound by its call. */
   isOver: boolean;
 }

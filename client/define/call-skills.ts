@@ -3,6 +3,7 @@ import * as z from 'zod';
 import { AmpError } from '../../protocol/errors.ts';
 import type { CallRequest } from '../calls/index.ts';
 import { type Agent, readRequesterIdentity } from '../connection/index.ts';
+import { callByKey, checkKey } from './call-by-key.ts';
 import { callByMail } from './call-by-mail.ts';
 import { type CallContext, readContext } from './call-context.ts';
 import { isIdempotent, tagOf } from './define-skill.ts';
@@ -25,6 +26,7 @@ export const timeoutMsDefault = 60_000;
 
 const callShape = {
   to: z.unknown().optional(),
+  key: z.string().optional(),
   timeoutMs: milliseconds.optional(),
   signal: z.custom((value) => 'aborted' in Object(value), 'expected an AbortSignal').optional(),
   durable: z.boolean().optional(),
@@ -50,6 +52,8 @@ export async function callSkill(
     fail(
       `The skill ${skill.name} ${skill.stream ? 'is a stream, so use `self.stream`' : 'is no stream, so use `self.call`'}.`,
     );
+  if (typeof skill === 'string' && init?.key !== undefined)
+    fail('A call with `key` takes a skill from defineSkill.');
   caller.signal.throwIfAborted();
   const context = readContext(caller.context);
   const { timeoutMs = timeoutMsDefault, signal, traceparent = context?.traceparent } = init ?? {};
@@ -72,7 +76,7 @@ export async function callSkill(
   const send = () =>
     typeof skill === 'string'
       ? callByMeaning(caller, request, init ?? {})
-      : callTyped(caller, skill, request, init ?? {});
+      : callTyped(caller, skill, request, init ?? {}, context?.held);
   return context === undefined ? send() : context.place.freeDuring(send);
 }
 
@@ -81,7 +85,9 @@ async function callTyped(
   skill: SkillInit,
   request: CallRequest,
   init: CallInit,
+  held: readonly string[] = [],
 ): Promise<unknown> {
+  const key = (skill.state ?? init.key) === undefined ? undefined : checkKey(skill, init, held);
   await parse(`The input of ${skill.name}`, skill.input, request.value);
   let worker = '';
   const { onItem } = request;
@@ -92,9 +98,12 @@ async function callTyped(
     onItem: onItem && (async (item: unknown) => onItem(await readOutput(skill, 'a stream', item))),
   };
   try {
-    const output = await callReplicas(caller, skill, typed, init, ({ name }) => {
+    const onAnswered = ({ name }: { readonly name: string }) => {
       worker = name;
-    });
+    };
+    const output = await (key === undefined
+      ? callReplicas(caller, skill, typed, init, onAnswered)
+      : callKeyed(caller, skill, typed, { key, held }, onAnswered));
     if (typed.onItem === undefined) return await readOutput(skill, worker, output);
     // By mail, the items arrive as one list.
     if (!Array.isArray(output ?? []))
@@ -117,6 +126,23 @@ async function callTyped(
       });
     throw rebuilt;
   }
+}
+
+/** The call waits for a replica until its deadline, because the only one may be moving to another machine. */
+async function callKeyed(
+  caller: Caller,
+  skill: SkillInit,
+  request: CallRequest,
+  target: { readonly key: string; readonly held: readonly string[] },
+  onAnswered: (worker: { readonly name: string }) => void,
+): Promise<unknown> {
+  const known = await caller.directory.known(skill);
+  const isOpen = known.length > 0 && known.every(({ isRestricted }) => isRestricted === false);
+  const credential = isOpen ? undefined : (await readRequesterIdentity(caller.agent))?.credential;
+  caller.note(`→ call ${skill.name} for ${target.key}`);
+  const reply = await callByKey(caller, { ...target, state: skill.state!.name }, { ...request, credential });
+  onAnswered(reply);
+  return reply.value;
 }
 
 async function callByMeaning(caller: Caller, request: CallRequest, init: CallInit): Promise<unknown> {

@@ -1,7 +1,7 @@
 /** Assembles the object through which an agent's handlers act. */
 import * as z from 'zod';
 import { AmpError } from '../../protocol/errors.ts';
-import { type Agent, openTopic, sleep, type TeamContent } from '../connection/index.ts';
+import { type Agent, describeMissing, openTopic, sleep, type TeamContent } from '../connection/index.ts';
 import { listModels, openAiAccessOf } from '../models/index.ts';
 import { collectOffers } from '../work/index.ts';
 import { type CallContext, readContext } from './call-context.ts';
@@ -102,7 +102,9 @@ export function createSelf(
       checkText('broadcast', text);
       checkOptions('broadcast', options, { waitMs: milliseconds.optional() });
       await whenUp(agent, signal);
-      return collectOffers(agent, text, { ...options, signal });
+      const offers = await collectOffers(agent, text, { ...options, signal });
+      for (const one of offers.missing ?? []) note(`misses an offer: ${describeMissing(one)}`);
+      return offers;
     },
     async publish(topic, message) {
       if (!('schema' in Object(topic))) fail('`publish` takes a topic from defineTopic.');

@@ -8,6 +8,7 @@ import type { Skill, SkillInit, Topic, TopicHandler } from './types.ts';
 /** Leaves room for a skill's name and a part's key in the 1,000 characters of a label. */
 export const description = z.string().trim().min(1).max(500);
 
+const name = z.string().regex(/^[a-z][\w-]{0,47}$/i, 'expected up to 48 letters, digits, "_" and "-"');
 const handlerShape = {
   concurrency: z.int().min(1).max(10_000).optional(),
   queue: z.int().min(0).optional(),
@@ -24,9 +25,10 @@ export function defineSkill<
   In extends Schema | undefined = undefined,
   Out extends Schema | undefined = undefined,
   const Streams extends boolean = false,
->(init: SkillInit<In, Out, Streams>): Skill<In, Out, Streams> {
+  State = unknown,
+>(init: SkillInit<In, Out, Streams, State>): Skill<In, Out, Streams, State> {
   checkOptions('defineSkill', init, {
-    name: z.string().regex(/^[a-z][\w-]{0,47}$/i, 'expected up to 48 letters, digits, "_" and "-"'),
+    name,
     description,
     input: z.unknown().optional(),
     output: z.unknown().optional(),
@@ -34,6 +36,7 @@ export function defineSkill<
     readOnly: z.boolean().optional(),
     idempotent: z.boolean().optional(),
     errors: z.array(aFunction, 'expected a list of error classes').optional(),
+    state: z.strictObject({ name, initial: z.looseObject({}).optional() }).optional(),
     ...handlerShape,
   });
   checkSchema(`The input of the skill ${init.name}`, init.input, true);
@@ -44,7 +47,7 @@ export function defineSkill<
       checkOptions('handle', own, handlerShape);
       if (/GeneratorFunction/.test(Object.prototype.toString.call(handler)) && init.stream !== true)
         fail(`The handler of ${init.name} yields, so the skill needs \`stream: true\`.`);
-      return { skill: { ...init, ...own }, handler };
+      return { skill: { ...init, ...own }, handler: handler as never };
     },
     with: (input) => ({ skill: init, input }),
   };

@@ -56,8 +56,7 @@ export function openDirectory(agent: Agent, signal: AbortSignal) {
     );
     const listed = near.map(({ name, skill, description }) => `${name} (${skill ?? description})`);
     const hint = near.length === 0 ? '' : ` The nearest: ${listed.join(', ')}.`;
-    const todo =
-      'Start such an agent, or use words of its description. An agent never finds or calls itself.';
+    const todo = 'Start such an agent, or use words of its description. An agent never finds itself.';
     return new AmpError('AMP-1406', `${what}${hint}`, {}, undefined, todo);
   }
 
@@ -110,6 +109,9 @@ export function openDirectory(agent: Agent, signal: AbortSignal) {
   }
 
   const directory = {
+    /** The replicas that are known now, which may be none. */
+    known: (skill: SkillInit) => listReplicas(skill, false),
+
     /** @throws AmpError AMP-1406 if no agent has the skill */
     async replicas(skill: SkillInit, isRetry: boolean): Promise<readonly SkillReplica[]> {
       const known = await listReplicas(skill, isRetry);

@@ -8,15 +8,18 @@ export { callByMail } from './call-by-mail.ts';
 export { defineAgent } from './define-agent.ts';
 export { defineSkill, defineTopic } from './define-skill.ts';
 export { aFunction, checkOptions, fail } from './options.ts';
-export { type RunningAgent, type StartAgentsInit, startAgents } from './start-agents.ts';
+export { setRunInterceptor } from './run-skill.ts';
+export { hasState, type RunningAgent, type StartAgentsInit, startAgents } from './start-agents.ts';
 export type {
   AgentDefinition,
   Ballot,
   Graph,
   GraphClaim,
+  KeyedWork,
   Self,
   Skill,
   SkillWork,
+  StateInit,
   Topic,
   Traces,
   VoteResult,

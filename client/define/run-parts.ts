@@ -2,6 +2,7 @@
 import * as z from 'zod';
 import type { Did } from '../../protocol/brand.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { describeMissing } from '../connection/index.ts';
 import { type Coalition, type CoalitionEvent, formCoalition } from '../work/index.ts';
 import { toContent } from './call-by-mail.ts';
 import { type Caller, readOutput, timeoutMsDefault } from './call-skills.ts';
@@ -51,6 +52,7 @@ export async function runParts(
   const names = new Map(able.map(({ did, name }) => [did, name]));
   const reasons = new Set<string>();
   let team: Coalition | undefined;
+  let absent: readonly string[] = [];
   let giveUp: ReturnType<typeof setTimeout> | undefined;
   const dissolve = () => team?.dissolve();
   const stopListening = agent.on('message', (message) => {
@@ -79,6 +81,7 @@ export async function runParts(
   })
     .then((formed) => {
       team = formed;
+      absent = formed.missing?.map(describeMissing) ?? [];
       return formed.ended;
     })
     .finally(() => {
@@ -88,12 +91,13 @@ export async function runParts(
     });
   const missing = parts.filter(({ label }) => results.get(label)?.complete !== true).map(({ key }) => key);
   if (missing.length > 0) {
-    const why = [...reasons].join('; ') || 'a part got no bid, or the time is up';
+    const why = [...reasons, ...absent].join('; ') || 'a part got no bid, or the time is up';
     throw new AmpError('AMP-1407', `The coalition did not finish ${missing.join(', ')} (${why}).`, {
       missing,
     });
   }
   for (const reason of reasons) warn(`A part of "${goal}" failed, and another bidder did it (${reason}).`);
+  if (absent.length > 0) warn(`Not all agents bid for "${goal}": ${absent.join('; ')}.`);
   const done = { results: {} as Record<string, unknown>, workers: {} as Record<string, string> };
   for (const { key, skill, label } of parts) {
     const { from, content } = results.get(label)!;

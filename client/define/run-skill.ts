@@ -1,10 +1,11 @@
 /** Runs one skill for one request, however that arrived: checks the caller and the input, waits for a place, and checks the output. */
 
 import type { Did } from '../../protocol/brand.ts';
+import { amountMax, mapAmount } from '../../protocol/budget/amount.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { oneLine } from '../../protocol/fence.ts';
 import { credentialSchema, type Identity, isInAudience } from '../../protocol/privacy/index.ts';
-import { CallRefusal, type IncomingCall, Limiter, ReportedError } from '../calls/index.ts';
+import { CallRefusal, type IncomingCall, Limiter, type Place, ReportedError } from '../calls/index.ts';
 import { identify } from '../connection/index.ts';
 import { askPerson } from '../decisions/index.ts';
 import type { Work } from '../work/index.ts';
@@ -17,6 +18,10 @@ import type { Self, SkillHandler, SkillInit, SkillWork } from './types.ts';
 export interface SkillRequest extends Omit<IncomingCall, 'id' | 'skill'> {
   /** The fields of the handler's `work` that depend on how the request arrived. */
   readonly work: Work;
+  /** For a call with a key: the keys that are held, and its place at the queue's worker. */
+  readonly keyed?: Pick<CallContext, 'held'> & Pick<Place, 'freeDuring'>;
+  /** It arrived as a call, which its caller can repeat on another replica. */
+  readonly isCall?: boolean;
   /** Tells the caller that the request waits for a person. */
   readonly onWaiting?: ((notice: string) => void) | undefined;
 }
@@ -31,6 +36,18 @@ const defaults = { concurrency: 16, queue: 4_096 };
 /** For a caller that takes a stream as one list. */
 const collectedMax = 100_000;
 
+type RunInterceptor = (
+  skill: SkillInit,
+  request: SkillRequest,
+  run: () => Promise<unknown>,
+) => Promise<unknown>;
+let intercept: RunInterceptor = (_skill, _request, run) => run();
+
+/** Lets the program that hosts agents wrap every run of a skill in this process, as a gRPC server interceptor does. */
+export function setRunInterceptor(given: RunInterceptor): void {
+  intercept = given;
+}
+
 export type SkillRunner = ReturnType<typeof createSkillRunner>;
 
 export function createSkillRunner(
@@ -39,7 +56,8 @@ export function createSkillRunner(
   { selfIn, hint }: SkillRunnerInit,
 ) {
   const { agent } = self;
-  const limiter = new Limiter(skill.concurrency ?? defaults.concurrency, skill.queue ?? defaults.queue);
+  const { concurrency = defaults.concurrency } = skill;
+  const limiter = new Limiter(concurrency, skill.queue ?? defaults.queue);
 
   async function authorize({ from, credential }: SkillRequest): Promise<Identity> {
     const [caller] = await identify(agent, [
@@ -119,14 +137,25 @@ export function createSkillRunner(
   }
 
   async function run(request: SkillRequest): Promise<unknown> {
-    const { from: did, name, signal, deadlineAt, trace: traceparent } = request;
+    const { from: did, name, signal, deadlineAt, trace: traceparent, keyed } = request;
+    if (skill.state !== undefined && keyed === undefined)
+      throw new CallRefusal('invalid', `it has the state ${skill.state.name}, so the call needs a \`key\``);
+    const whileWaiting: Place['freeDuring'] = keyed?.freeDuring ?? ((wait) => wait());
     const isLlm = request.chooser === 'llm';
     if (isLlm && llmRuleOf(skill) === 'hide') throw new CallRefusal('denied', 'the skill is not for LLMs');
     const { person, groups = [] } = skill.audience === undefined ? {} : await authorize(request);
     const input = await readInput(request);
-    if (isLlm && llmRuleOf(skill) === 'approve') await awaitApproval(request, person);
+    if (isLlm && llmRuleOf(skill) === 'approve') await whileWaiting(() => awaitApproval(request, person));
     const place = await limiter.enter(deadlineAt, signal);
-    const context = { signal, deadlineAt, traceparent, place, isOver: false };
+    const freeDuring: Place['freeDuring'] = (wait) => whileWaiting(() => place.freeDuring(wait));
+    const context = {
+      signal,
+      deadlineAt,
+      traceparent,
+      place: { freeDuring },
+      held: keyed?.held,
+      isOver: false,
+    };
     const work = Object.assign(request.work, {
       caller: { did: did as Did, name, person, groups, isLlm },
       traceparent,
@@ -142,7 +171,12 @@ export function createSkillRunner(
     }
   }
 
-  return { skill, run, limiter };
+  return {
+    skill,
+    limiter,
+    concurrency,
+    run: (request: SkillRequest) => intercept(skill, request, () => run(request)),
+  };
 }
 
 export const mayUse = (skill: SkillInit, caller: Identity) =>
@@ -161,3 +195,10 @@ function toReported({ errors = [] }: SkillInit, error: unknown): Error {
     fields.data,
   );
 }
+
+/** A call has no budget, files or earlier attempts, and reports nothing but its items. */
+export const workDefaults = {
+  ...{ attachments: [], fencing: 1, isResumed: false, revise: undefined, space: undefined },
+  ...{ progress: () => undefined, partial: () => undefined, note: () => undefined },
+  ...{ left: () => mapAmount(() => amountMax), spend: () => undefined, keep: () => undefined },
+};

@@ -1,7 +1,9 @@
 /** Connects an agent's handlers to the events of the mesh. */
+
 import * as z from 'zod';
 import type { Did } from '../../protocol/brand.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { declineMark, jobMessage } from '../../protocol/job/messages.ts';
 import { type Delivered, type DeliveredOf, openTopic } from '../connection/index.ts';
 import { answerBallots, answerInvitation, isVoteInvitation, type Question } from '../decisions/index.ts';
 import { noBallotHandler } from './hold-vote.ts';
@@ -56,7 +58,10 @@ export function serveHandlers(definition: AgentDefinition, self: Self, init: Ser
     const made = await (onBroadcast === undefined
       ? skills.offerFor(text)
       : onBroadcast({ id, text, from }, self));
-    if (made === undefined) return;
+    if (made === undefined) {
+      const decline = { ...jobMessage(id, { judging: { forMs: 0 } }), to: from, parent: id, thread };
+      return void (asked.ext?.[declineMark] === true && (await agent.send(decline)));
+    }
     checkOptions('The result of `onBroadcast`', made, {
       offer: z.string(),
       confidence: z.number().min(0).max(1),

@@ -1,8 +1,8 @@
 /** The worker's side of skills: announcing them, bidding, offering, and taking them as calls and as tasks. */
 
-import { amountMax, mapAmount } from '../../protocol/budget/amount.ts';
 import { callLimits, callMark, callsTag, idempotentTag } from '../../protocol/calls/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { jobMessage } from '../../protocol/job/messages.ts';
 import { checkJson } from '../../protocol/json.ts';
 import { suggest } from '../../protocol/suggest.ts';
 import { CallRefusal, describeError, type IncomingCall, ReportedError } from '../calls/index.ts';
@@ -20,8 +20,15 @@ import { fitMin, offerPlainly, plainConfidence, serveWork, type Work, type WorkC
 import { fromContent, toContent } from './call-by-mail.ts';
 import { audienceTag, isIdempotent, llmRuleOf, readLabel, tagOf } from './define-skill.ts';
 import { fail } from './options.ts';
-import { createSkillRunner, type SkillRequest, type SkillRunner, type SkillRunnerInit } from './run-skill.ts';
+import {
+  createSkillRunner,
+  type SkillRequest,
+  type SkillRunner,
+  type SkillRunnerInit,
+  workDefaults,
+} from './run-skill.ts';
 import { parse, toJsonSchema } from './schema.ts';
+import { type ServeStatesInit, serveStates } from './serve-states.ts';
 import { serveSkillTools } from './skill-tools.ts';
 import type { AgentDefinition, Self } from './types.ts';
 
@@ -45,7 +52,8 @@ export function listCapabilities(
     ];
     return [
       { capability: skill.name, text: skill.description, tags, ...(fits && schemas) },
-      ...(llmRuleOf(skill) === 'hide'
+      // A shared tool has no key.
+      ...(llmRuleOf(skill) === 'hide' || skill.state !== undefined
         ? []
         : [{ ...describeTool(did, skill), capability: `amp:tool:${skill.name}` }]),
     ];
@@ -54,11 +62,7 @@ export function listCapabilities(
   return description === undefined ? records : [{ capability: 'amp:agent', text: description }, ...records];
 }
 
-export interface ServeSkillsInit extends SkillRunnerInit {
-  readonly note: (line: string) => void;
-  /** Receives the errors of handlers that have no caller to report to. */
-  readonly onError: (error: unknown) => void;
-}
+export interface ServeSkillsInit extends SkillRunnerInit, ServeStatesInit {}
 
 export function serveSkills(
   { skills: handlers = [], onBid }: AgentDefinition,
@@ -73,7 +77,9 @@ export function serveSkills(
   const has = `It has ${names.join(', ') || 'no skills'}`;
   const describeMissing = (name: string) =>
     `${self.name} has no skill ${name}.${suggest(name, names)} ${has}`;
-  const serveTool = serveSkillTools(agent, skills);
+  const stateless = skills.filter(({ skill }) => skill.state === undefined);
+  const serveTool = serveSkillTools(agent, stateless);
+  const stopStates = serveStates(skills, self, init);
   /** The latest messages that assigned work, by sender and task. `Work` lacks their names and marks. */
   const assignments = new Map<string, Pick<Delivered, 'name' | 'ext'>>();
 
@@ -86,7 +92,7 @@ export function serveSkills(
   /** The own skill that a label names, or that is nearest to it in meaning. */
   async function match(
     label: string,
-    among = skills,
+    among = stateless,
     similarityMin = fitMin,
   ): Promise<SkillRunner | undefined> {
     const name = readLabel(label);
@@ -152,7 +158,7 @@ export function serveSkills(
     note(`← ${name} call ${skill}`);
     const runner = named(skill);
     if (runner === undefined) throw new CallRefusal('no-skill', describeMissing(skill));
-    return runner.run({ ...call, work });
+    return runner.run({ ...call, work, isCall: true });
   }
 
   async function takeTask(work: Work): Promise<TeamContent> {
@@ -252,10 +258,11 @@ export function serveSkills(
   );
 
   return {
-    drain: () => Promise.all([agent.calls.drain(), service.drain()]),
+    drain: () => Promise.all([agent.calls.drain(), service.drain(), stopStates(false)]),
     stop(): void {
       agent.calls.abort();
       service.stop();
+      void stopStates(true);
       for (const end of endings) end();
     },
     /** The default offer for a broadcast. */
@@ -265,15 +272,18 @@ export function serveSkills(
     },
     /** Offers for a question of `ask`, if the nearest skill takes text. */
     async answerAsk(asked: DeliveredOf<'broadcast'>): Promise<void> {
-      if (skills.every(({ skill }) => skill.input !== undefined)) return;
-      if ((await match(asked.query, skills, 0))?.skill.input === undefined) await offerPlainly(agent, asked);
+      const hasText = stateless.some(({ skill }) => skill.input === undefined);
+      const nearest = hasText ? await match(asked.query, stateless, 0) : stateless[0];
+      if (hasText && nearest?.skill.input === undefined) return void (await offerPlainly(agent, asked));
+      if (nearest === undefined || asked.to !== agent.did || asked.ext?.chosen !== 'by-name') return;
+      const { id, thread = id, from: to } = asked;
+      const trouble = `its skill takes typed input, so use "ampmesh tools call ${self.name}/${nearest.skill.name}".`;
+      await sendOrReport(agent, {
+        ...jobMessage(id, { judging: { forMs: 0, trouble } }),
+        to,
+        parent: id,
+        thread,
+      });
     },
   };
 }
-
-/** A call has no budget, files or earlier attempts, and reports nothing but its items. */
-const workDefaults = {
-  ...{ attachments: [], fencing: 1, isResumed: false, revise: undefined, space: undefined },
-  ...{ progress: () => undefined, partial: () => undefined, note: () => undefined },
-  ...{ left: () => mapAmount(() => amountMax), spend: () => undefined, keep: () => undefined },
-};

@@ -8,8 +8,10 @@ import { printableLine } from '../../protocol/printable.ts';
 import { agentMark } from '../../protocol/study.ts';
 import {
   type Agent,
+  type AgentKey,
   connectAgent,
   type NodeAddress,
+  readStateKey,
   readStoredKey,
   sleep,
   within,
@@ -24,6 +26,8 @@ import type { AgentDefinition, Self } from './types.ts';
 export interface StartAgentsInit extends Pick<SelfInit, 'llm' | 'measure' | 'track'> {
   /** The agents fail over between them. @default as for `connectAgent` */
   readonly nodes?: readonly NodeAddress[] | undefined;
+  /** Owns the states of the skills. All replicas need the same. @default `AMPMESH_STATE_KEY`, or a key of this machine */
+  readonly stateKey?: AgentKey | undefined;
   /** Overrides the nodes and the key of each agent. @default keys are files in `$AMPMESH_HOME/agents` */
   readonly connect?: (
     name: string,
@@ -73,6 +77,7 @@ export async function startAgents(
   ];
   checkOptions('startAgents', init, {
     nodes: z.array(z.unknown()).optional(),
+    stateKey: z.looseObject({ did: z.string(), sign: aFunction }).optional(),
     ...Object.fromEntries(callbacks.map((name) => [name, callback])),
   });
   if (!Array.isArray(definitions) || !definitions.every((one) => agentMark in Object(one)))
@@ -112,6 +117,7 @@ async function join(
   const { onLog = print, onActivity, onError = (_, error) => print(name, `failed: ${error}`) } = init;
   const own = await init.connect?.(name);
   const key = own?.key ?? (await readStoredKey(name));
+  const stateKey = init.stateKey ?? (hasState(definition) ? await readStateKey() : undefined);
   const nodes = own?.nodes ?? init.nodes;
   const capabilities = listCapabilities(definition, key.did);
   const agent = await connectAgent({
@@ -136,7 +142,7 @@ async function join(
   const selfInit = { ...init, signal, note, hint, log: (line: string) => onLog(name, line) };
   const self = createSelf(definition, agent, selfInit);
   const handlers = serveHandlers(definition, self, {
-    ...{ note, hint, onError: report },
+    ...{ note, hint, stateKey, onError: report },
     selfIn: (context) => (hasAmbientContext ? self : createSelf(definition, agent, selfInit, context)),
   });
   names.set(agent.did, name);
@@ -177,6 +183,8 @@ async function join(
   const running: RunningAgent = { ...self, stop: (drainMs = 30_000) => (stopping ??= stop(drainMs)) };
   return { running, start };
 }
+
+export const hasState = ({ skills = [] }: AgentDefinition) => skills.some(({ skill }) => skill.state);
 
 /** The node embeds capabilities in the background. Until then, a search would miss the agent or prefer another. */
 async function untilIndexed(agent: Agent): Promise<void> {

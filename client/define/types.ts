@@ -5,7 +5,7 @@ import type { Identity } from '../../protocol/privacy/index.ts';
 import type { Agent, Delivered, Peer } from '../connection/index.ts';
 import type { DecideRule } from '../decisions/index.ts';
 import type { SensedMark } from '../graph/index.ts';
-import type { ReceivedOffer, Work } from '../work/index.ts';
+import type { ReceivedOffers, Work } from '../work/index.ts';
 import type { Given, Parsed, Schema } from './schema.ts';
 
 type Maybe<Value> = Value | Promise<Value>;
@@ -31,10 +31,18 @@ export interface HandlerInit {
   readonly llm?: 'approve' | 'allow' | 'hide';
 }
 
+/** The durable state of each key. Skills with the same `name` share it, also across languages. */
+export interface StateInit<State = object> {
+  readonly name: string;
+  /** The state of a new key. It also supplies the fields that a stored state lacks. Callers need none. @default {} */
+  readonly initial?: State;
+}
+
 export interface SkillInit<
   In = Schema | undefined,
   Out = Schema | undefined,
   Streams extends boolean = boolean,
+  State = unknown,
 > extends HandlerInit {
   /** Identifies the skill, also across languages, and names its tool. */
   readonly name: string;
@@ -51,6 +59,8 @@ export interface SkillInit<
   /** Running it twice does no harm, so a call is repeated on another replica if its outcome is unknown. */
   readonly idempotent?: boolean;
   readonly errors?: readonly ErrorClass[];
+  /** Each call then needs a `key`, and its handler gets that key's `work.state`. */
+  readonly state?: StateInit<State>;
 }
 
 /** The work that a skill's handler does. */
@@ -65,16 +75,28 @@ export interface SkillWork extends Work {
   readonly traceparent: string | undefined;
 }
 
+/** The work of a skill with state. Its `id` stays the same if the handler runs again after a crash. */
+export interface KeyedWork<State> extends SkillWork {
+  readonly key: string;
+  /** Change it or replace it. It is stored with the result, unless the handler throws. `undefined` deletes it. */
+  get state(): State;
+  set state(next: State | undefined);
+}
+
 type Made<Out, Streams> = Streams extends true
   ? AsyncIterable<Given<Out>> | Iterable<Given<Out>>
   : Maybe<Given<Out>>;
 
 /** The contract between callers and workers. Both import it. */
-export interface Skill<In = undefined, Out = undefined, Streams extends boolean = false>
-  extends SkillInit<In, Out, Streams> {
+export interface Skill<In = undefined, Out = undefined, Streams extends boolean = false, State = unknown>
+  extends SkillInit<In, Out, Streams, State> {
   /** Implements the skill, for an agent's `skills`. A thrown error reaches the caller. */
   handle(
-    handler: (input: Parsed<In>, self: Self, work: SkillWork) => Made<Out, Streams>,
+    handler: (
+      input: Parsed<In>,
+      self: Self,
+      work: State extends object ? KeyedWork<State> : SkillWork,
+    ) => Made<Out, Streams>,
     init?: HandlerInit,
   ): SkillHandler;
   /** Binds an input, for a coalition's `parts`. */
@@ -225,6 +247,8 @@ export interface Traces {
 export interface CallInit {
   /** @default the least busy of the nearest agents that have the skill */
   readonly to?: AgentRef;
+  /** For a skill with `state`: calls with the same key run one at a time, and share that key's state. */
+  readonly key?: string;
   /** Inside a handler, the deadline of its own call applies too. @default 60,000 */
   readonly timeoutMs?: number;
   /** Aborting it cancels the call, and the calls that its handler has made. */
@@ -284,8 +308,8 @@ export interface Self {
   ): AsyncGenerator<Parsed<Out>, void>;
   /** Makes a skill a tool of an LLM framework. Its calls count as chosen by an LLM, so they may wait for a person. */
   tool<In, Out, Streams extends boolean>(skill: Skill<In, Out, Streams>, init?: CallInit): FrameworkTool<In>;
-  /** Asks the mesh who can help, and collects offers for `waitMs` (default 2,000). The most confident is first. */
-  broadcast(text: string, init?: { readonly waitMs?: number }): Promise<readonly ReceivedOffer[]>;
+  /** Asks the mesh who can help, and collects offers for `waitMs` (default 2,000) plus the travel time. The most confident is first. */
+  broadcast(text: string, init?: { readonly waitMs?: number }): Promise<ReceivedOffers>;
   /** Has other agents bid for the parts and do them in parallel. Throws unless all parts are done. */
   formCoalition<Parts extends Readonly<Record<string, Part>>>(init: {
     readonly goal: string;

@@ -2,7 +2,12 @@
 import { AmpError } from '../../protocol/errors.ts';
 import { readJsonObject } from '../../protocol/json.ts';
 import type { FileReference } from '../../protocol/messages.ts';
-import { type QueueWith, queueLimits, readQueueRequest } from '../../protocol/queue/requests.ts';
+import {
+  type QueueWith,
+  queueLimits,
+  readQueueRequest,
+  type TaskPayload,
+} from '../../protocol/queue/requests.ts';
 import type { ReportAnswer, TaskClaimed } from '../../protocol/queue/task-record.ts';
 import { type CheckpointInit, whileKeepingState } from './durable-state.ts';
 import type { QueueLink } from './queue-link.ts';
@@ -46,6 +51,8 @@ export class Attempt<Value, State> {
   #notes: ReportAnswer['notes'];
   readonly #noteListeners = new Set<() => void>();
   #step = 0;
+  /** In a state queue: the changed state of the task's key, which is committed with the result. */
+  #nextState: TaskPayload | undefined;
   /** Resolves when the keepers know how it ended. Never rejects. */
   readonly reported: Promise<void>;
 
@@ -114,7 +121,9 @@ export class Attempt<Value, State> {
       after,
       fencing,
       files = [],
-      checkpoint,
+      key,
+      keyState,
+      checkpoint = keyState,
       progress,
     } = this.#claimed;
     const value = await link.unpack<Value>(this.#claimed);
@@ -123,6 +132,7 @@ export class Attempt<Value, State> {
     signal.throwIfAborted();
     const task: Omit<QueuedTask<Value>, 'state' | 'checkpoint'> = {
       id,
+      key,
       owner,
       addedAt,
       isLastTry,
@@ -152,6 +162,12 @@ export class Attempt<Value, State> {
         throw new GivenUp(reason);
       },
     };
+    if (keyState !== undefined) {
+      const own = { ...task, state: first, checkpoint: () => task.giveUp('a call has no checkpoints') };
+      const result = await work(own);
+      if (own.state !== first) this.#nextState = await link.pack(own.state);
+      return result;
+    }
     const save = (state: State, init: CheckpointInit) => this.#save(state, init);
     return whileKeepingState({ first, save, everyMs, onProblem }, (kept) =>
       Promise.race([work(Object.assign(kept, task)), this.#outcome.promise]),
@@ -185,7 +201,12 @@ export class Attempt<Value, State> {
         return this.#renew();
       });
       const payload = await link.pack(result, this.#files);
-      const reporting = report('finish', { ...this.#fenced, isDegraded: this.#isDegraded, ...payload });
+      const reporting = report('finish', {
+        ...this.#fenced,
+        isDegraded: this.#isDegraded,
+        keyState: this.#nextState,
+        ...payload,
+      });
       // Only now, so that the report can claim the next task for this slot.
       this.#freeSlot();
       answer = await reporting;

@@ -4,3 +4,4 @@ export { type CheckpointInit, type KeptState, whileKeepingState } from './durabl
 export { openQueue } from './open-queue.ts';
 export { isPassing, newTicket, type QueueInit, QueueLink } from './queue-link.ts';
 export type { AddTaskInit, Queue, QueuedTask, QueueWorker, ServeQueueInit } from './queue-types.ts';
+export { serveQueue } from './serve-queue.ts';

@@ -42,7 +42,7 @@ export interface AddTaskInit {
 /** One attempt at a task, as its worker sees it. */
 export interface QueuedTask<Value = unknown, State = unknown>
   extends KeptState<State>,
-    Pick<TaskClaimed, 'id' | 'owner' | 'addedAt' | 'isLastTry' | 'leftMs' | 'after'> {
+    Pick<TaskClaimed, 'id' | 'key' | 'owner' | 'addedAt' | 'isLastTry' | 'leftMs' | 'after'> {
   readonly value: Value;
   readonly files: readonly FileReference[];
   /** 1 for the first attempt, and higher for each later one: other systems can fence by it. */

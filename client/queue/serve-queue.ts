@@ -17,13 +17,15 @@ export function serveQueue<Value, State>(
   link: QueueLink,
   work: (task: QueuedTask<Value, State>) => unknown,
   init: ServeQueueInit = {},
-): QueueWorker {
+): QueueWorker & { freeDuring<Waited>(wait: () => Promise<Waited>): Promise<Waited> } {
   const { concurrency = 1 } = init;
   if (!Number.isInteger(concurrency) || concurrency < 1)
     throw new AmpError('AMP-1502', `concurrency must be a whole number of at least 1, not ${concurrency}.`);
   const attempts = new Set<Attempt<Value, State>>();
   const batches = new Map<ReportVerb, (said: TaskReport) => Promise<ReportAnswer>>();
   let workingCount = 0;
+  /** Tasks that wait for other work, which may need this worker. */
+  let waitingCount = 0;
   let isStopping = false;
   /** At most one request claims at a time. */
   let isClaiming = false;
@@ -57,7 +59,8 @@ export function serveQueue<Value, State>(
   async function report(verb: ReportVerb, said: TaskReport): Promise<ReportAnswer> {
     const send = (tasks: TaskReport[]) => link.call<ReportAnswer>(verb, { tasks }, forever);
     // Send reports with files separately, so that a slow or missing file does not hold up or fail a batch.
-    if ('files' in said || 'long' in said) return (await send([said])).items[0]!;
+    if ('files' in said || 'long' in said || ('keyState' in said && said.keyState?.long))
+      return (await send([said])).items[0]!;
     if (!batches.has(verb)) batches.set(verb, createBatches(verb === 'finish' ? finishAndClaim : send));
     return batches.get(verb)!(said);
   }
@@ -83,7 +86,8 @@ export function serveQueue<Value, State>(
 
   function countFreeSlots(): number {
     if (isClaiming || isStopping) return 0;
-    return Math.min(concurrency - workingCount, 3 * concurrency - attempts.size, queueLimits.batchMax);
+    const free = Math.min(concurrency - workingCount, 3 * concurrency - attempts.size) + waitingCount;
+    return Math.min(free, queueLimits.batchMax);
   }
 
   async function claim(count: number): Promise<readonly TaskClaimed[]> {
@@ -144,6 +148,11 @@ export function serveQueue<Value, State>(
   const ended = run();
   return {
     ended,
+    freeDuring(wait) {
+      waitingCount += 1;
+      wake();
+      return wait().finally(() => (waitingCount -= 1));
+    },
     stop({ giveBack = false } = {}) {
       // Ends the claim that waits at the leader.
       if (!isStopping) claim(0).catch(onProblem);

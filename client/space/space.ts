@@ -16,7 +16,7 @@ import { asSigned } from '../../protocol/long-content/index.ts';
 import type { Envelope, Requirement } from '../../protocol/messages.ts';
 import type { Members } from '../../protocol/records.ts';
 import type { Agent, Saying } from '../connection/index.ts';
-import { makeId, sha256 } from '../connection/index.ts';
+import { makeId, Replies, sha256 } from '../connection/index.ts';
 
 export interface Space {
   readonly id: string;
@@ -176,7 +176,7 @@ export const witnessMark = { claims: 1 } as const;
 
 /** Combines the requester's context for the goal with information about the team. */
 export function teamContext(
-  init: Pick<ConnectInit, 'context' | 'providers' | 'isReviewRequired' | 'isBudgeted'>,
+  init: Pick<ConnectInit, 'context' | 'providers' | 'isReviewRequired' | 'isBudgeted' | 'isUnlisted'>,
   witnesses: readonly Did[] = [],
 ): { readonly context?: Record<string, unknown> } {
   const providers = [...(init.providers ?? [])].map(([id, dids]) => [id, [...dids]] as const);
@@ -185,6 +185,7 @@ export function teamContext(
     ...(providers.length === 0 ? {} : { providers: Object.fromEntries(providers) }),
     ...(init.isReviewRequired === true ? { review: true } : {}),
     ...(init.isBudgeted === true ? { budget: true } : {}),
+    ...(init.isUnlisted === true ? { unlisted: true } : {}),
   };
   const isTold = Object.keys(team).length > 0;
   if (init.context === undefined && !isTold) return {};
@@ -192,6 +193,8 @@ export function teamContext(
 }
 
 export interface ConnectInit {
+  /** The id of the space, a UUID of version 7. @default a new one */
+  readonly id?: string;
   readonly goal: string;
   readonly requirements?: readonly Requirement[];
   readonly policy?: Readonly<Record<string, unknown>>;
@@ -201,7 +204,7 @@ export interface ConnectInit {
   readonly thread?: string;
   /** Sent with each invitation. */
   readonly ext?: Readonly<Record<string, unknown>>;
-  /** How long to wait for answers to the invitations. @default 3,000 */
+  /** How long an invitee has to answer, besides its travel time. @default 3,000 */
   readonly acceptMs?: number;
   /** The invitees whose replies to wait for. @default all invitees */
   readonly awaited?: readonly Did[];
@@ -216,6 +219,8 @@ export interface ConnectInit {
   readonly isReviewRequired?: boolean;
   /** Members must request a budget grant before each call to their expert. @default false */
   readonly isBudgeted?: boolean;
+  /** Keeps the goal's words out of the team record, which every node gets. */
+  readonly isUnlisted?: boolean;
   /** Writes entries that the team should find in the space before it receives the goal. */
   readonly prepare?: ((space: Space) => Promise<void>) | undefined;
 }
@@ -243,29 +248,22 @@ export async function connectSpace(
   invited: readonly Did[],
   init: ConnectInit,
 ): Promise<Connected> {
-  const id = makeId();
+  const { id = makeId() } = init;
   const space = followSpace(agent, id, { entries: [], members: undefined });
   const accepted = new Set<Did>();
   const able = new Set<Did>();
   const refused = new Map<Did, string>();
-  const answered = Promise.withResolvers<void>();
-  const awaited = init.awaited ?? invited;
-  const check = (): void => {
-    if (awaited.every((did) => accepted.has(did) || refused.has(did))) answered.resolve();
-  };
+  const replies = new Replies(agent, init.awaited ?? invited);
   const ending = agent.on('message', (message) => {
     if (message.space !== id) return;
     if (message.type === 'accept') accepted.add(message.from as Did);
     if (message.type === 'accept' && message.ext?.claims === witnessMark.claims)
       able.add(message.from as Did);
     if (message.type === 'refuse') refused.set(message.from as Did, message.reason);
-    check();
+    if (message.type === 'accept' || message.type === 'refuse') replies.add(message.from as Did);
   });
-  const timer = setTimeout(answered.resolve, init.acceptMs ?? 3_000);
   await Promise.all(invited.map((did) => inviteTo(agent, id, did, init)));
-  check();
-  await answered.promise;
-  clearTimeout(timer);
+  await replies.wait(init.acceptMs ?? 3_000);
   ending();
   for (const did of invited) if (!accepted.has(did) && !refused.has(did)) refused.set(did, 'no-answer');
   const silent = invited.filter((did) => refused.get(did) === 'no-answer');

@@ -3,7 +3,7 @@ import type { Did, MessageId } from '../../protocol/brand.ts';
 import type { Ceiling } from '../../protocol/budget/index.ts';
 import type { AskerCandidate } from '../../protocol/coalition/index.ts';
 import type { BidOffer, Cfp } from '../../protocol/contract-net/index.ts';
-import { type Agent, type TeamContent, within } from '../connection/index.ts';
+import { type Agent, type MissingAgent, Replies, type TeamContent } from '../connection/index.ts';
 import { findAnnouncedSkills } from './announced-skills.ts';
 import { createMessenger } from './work-messenger.ts';
 
@@ -18,6 +18,8 @@ export interface TeamCall {
   /** The agents to call. By default, those that semantic search finds for the skills. */
   readonly to: readonly Did[] | undefined;
   readonly bidMs: number;
+  /** The travel time to the farthest called agent. */
+  readonly travelMs: number;
   readonly leaseMs: number;
   readonly endsAt: number;
   /** An extra score (0 or more) for an agent, in addition to its bid and the node's team history. */
@@ -76,29 +78,27 @@ export async function gatherBids(
   call: TeamCall,
   ratings: Ratings,
   onBid: (bid: ReceivedBid) => void,
-): Promise<readonly ReceivedBid[]> {
+): Promise<{ readonly bids: readonly ReceivedBid[]; readonly missing: readonly MissingAgent[] }> {
   const asked = (call.to ?? ratings.agents()).filter((did) => did !== agent.did);
-  const open = new Set<Did>(asked);
   const bids: ReceivedBid[] = [];
-  const done = Promise.withResolvers<void>();
   const announced = await findAnnouncedSkills(agent, call.skills, call.to);
   const voice = createMessenger(agent, { called: call.skills, announced });
+  const replies = new Replies(agent, asked);
   const ending = agent.on('message', (message) => {
     const word = voice.hear(message);
     if ((word?.type !== 'bid' && word?.type !== 'refuse') || word.body.task !== call.coalition) return;
-    if (!open.delete(word.from)) return;
+    if (!replies.add(word.from)) return;
     const offer = word.type === 'bid' ? word.body.offer : undefined;
     if (offer !== undefined && offer.confidence >= call.minConfidence) {
       const bid = { from: word.from, offer, isPlain: word.isPlain };
       bids.push(bid);
       onBid(bid);
     }
-    if (open.size === 0) done.resolve();
   });
   voice.say(asked, { type: 'cfp', body: writeCall(call) });
-  if (asked.length > 0) await within(done.promise, call.bidMs);
+  await replies.wait(call.bidMs);
   ending();
-  return bids;
+  return { bids, missing: await replies.listMissing() };
 }
 
 function writeCall(call: TeamCall): Cfp {
@@ -111,7 +111,7 @@ function writeCall(call: TeamCall): Cfp {
     minConfidence: call.minConfidence,
     team: call.sizeMax,
     bidsMax,
-    deadlineAt: Date.now() + call.bidMs,
+    deadlineAt: Date.now() + call.bidMs + call.travelMs,
     leaseMs: call.leaseMs,
     endsAt: call.endsAt,
   };

@@ -3,7 +3,7 @@ import type { Did, MessageId } from '../../protocol/brand.ts';
 import type { Amount } from '../../protocol/budget/amount.ts';
 import type { Ceiling } from '../../protocol/budget/index.ts';
 import type { AskerCandidate, TeamOutcome, UnsignedOutcome } from '../../protocol/coalition/index.ts';
-import type { AgentStore, TeamContent } from '../connection/index.ts';
+import type { AgentStore, MissingAgent, TeamContent } from '../connection/index.ts';
 import type { Space } from '../space/index.ts';
 
 export interface CoalitionInit {
@@ -20,11 +20,11 @@ export interface CoalitionInit {
   readonly sizeMax?: number;
   /** The minimum confidence of an eligible bid. @default 0 */
   readonly minConfidence?: number;
-  /** How long bids are taken, ms. @default 2,000 */
+  /** How long an agent has to bid, in ms, besides its travel time. @default 2,000 */
   readonly bidMs?: number;
-  /** How long invitations wait for an answer, ms. @default 3,000 */
+  /** How long an agent has to answer its invitation, in ms, besides the travel time. @default 3,000 */
   readonly formingMs?: number;
-  /** The lease in ms. A member that is silent for longer loses its work, and a coordinator its role. @default 5,000 */
+  /** The lease in ms. A member that is silent for longer loses its work, and a coordinator its role. @default 5,000 plus the travel time */
   readonly leaseMs?: number;
   /** How long one item may take one member, ms. @default 60,000 */
   readonly itemMs?: number;
@@ -95,6 +95,8 @@ export interface Coalition {
   /** The coalition's id, which is also the id of its space. */
   readonly id: MessageId;
   readonly space: Space;
+  /** The called agents that neither bid nor refused. A resumed coalition does not know them. */
+  readonly missing?: readonly MissingAgent[];
   members(): readonly Did[];
   coordinator(): Did | undefined;
   readonly ended: Promise<CoalitionEnd>;

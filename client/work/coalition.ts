@@ -27,6 +27,7 @@ import type { Agent } from '../connection/index.ts';
 import {
   type AgentStore,
   createMemoryStore,
+  findTravel,
   type OwnEffect,
   runMachine,
   sleep,
@@ -57,9 +58,11 @@ const closingMsMax = 2_000;
  * @throws AmpError AMP-1811 for an invalid list of skills.
  */
 export async function formCoalition(agent: Agent, init: CoalitionInit): Promise<Coalition> {
-  const call = toCall(init);
-  const skills = call.items.map((item) => item.skill);
+  const skills = init.skills.map((one) => (typeof one === 'string' ? one : one.skill));
   const ratings = await Ratings.ask(agent, skills);
+  const called = init.to ?? ratings.agents();
+  const travelMs = (await findTravel(agent, called))(called);
+  const call = toCall(init, travelMs);
   const asked: TeamCall = {
     coalition: call.coalition,
     goal: call.goal,
@@ -70,11 +73,14 @@ export async function formCoalition(agent: Agent, init: CoalitionInit): Promise<
     minConfidence: init.minConfidence ?? 0,
     to: init.to,
     bidMs: init.bidMs ?? 2_000,
+    travelMs,
     leaseMs: call.leaseMs,
     endsAt: call.endsAt,
     bonusOf: init.bonusOf,
   };
-  const bids = await gatherBids(agent, asked, ratings, ({ from }) => init.onEvent?.({ kind: 'bid', from }));
+  const { bids, missing } = await gatherBids(agent, asked, ratings, ({ from }) =>
+    init.onEvent?.({ kind: 'bid', from }),
+  );
   const bidders = bids.map(({ from }) => from);
   const experience = await TeamExperience.ask(agent, call.goal, bidders);
   const weigh = (some: readonly ReceivedBid[]) =>
@@ -85,7 +91,7 @@ export async function formCoalition(agent: Agent, init: CoalitionInit): Promise<
   const candidates = plain === undefined ? able : [...able, plain.candidate];
   const running = runCoalition(agent, { ...call, hired: plain?.hired }, init, ratings);
   running.step({ type: 'form-team', atMs: Date.now(), candidates });
-  return running.coalition;
+  return { ...running.coalition, missing };
 }
 
 export type ResumeInit = Pick<CoalitionInit, 'judge' | 'onEvent'> & { readonly store: AgentStore };

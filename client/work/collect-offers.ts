@@ -1,6 +1,7 @@
 /** Broadcasts a request and collects the offers. */
 import type { Did } from '../../protocol/brand.ts';
-import { type Agent, makeId, sleep } from '../connection/index.ts';
+import { declineMark, readJobMessage } from '../../protocol/job/messages.ts';
+import { type Agent, type AttachedAgent, type MissingAgent, makeId, Replies } from '../connection/index.ts';
 
 export interface ReceivedOffer {
   /** The agent that offers. */
@@ -10,16 +11,33 @@ export interface ReceivedOffer {
   readonly confidence: number;
 }
 
-/** Resolves after `waitMs` (default 2,000) with each agent's latest offer, the most confident first. */
+/** `missing` names the agents whose capabilities fit the request, and that neither offered nor declined. */
+export type ReceivedOffers = readonly ReceivedOffer[] & { readonly missing?: readonly MissingAgent[] };
+
+/** With more agents, their declines would cost more than the shorter wait saves. */
+const expectedMax = 32;
+
+/**
+ * Resolves with each agent's latest offer, the most confident first. Agents get `waitMs` (default 2,000) plus their travel
+ * time, unless all have replied sooner.
+ */
 export async function collectOffers(
   agent: Agent,
   query: string,
   { waitMs = 2_000, signal }: { readonly waitMs?: number; readonly signal?: AbortSignal } = {},
-): Promise<readonly ReceivedOffer[]> {
+): Promise<ReceivedOffers> {
   const id = makeId();
+  const { items, explain } = await agent.query('agents');
+  const expected = (items as AttachedAgent[]).flatMap(({ did, isOnline }) =>
+    isOnline && did !== agent.did ? did : [],
+  );
+  const knowsAll = explain?.knowsAll === true && expected.length > 0 && items.length <= expectedMax;
+  const replies = new Replies(agent, expected);
   const offers = new Map<string, ReceivedOffer>();
   const stop = agent.on('message', (message) => {
-    if (message.type !== 'capability_match' || message.parent !== id) return;
+    if (message.parent !== id) return;
+    if (readJobMessage(message).judging?.forMs === 0) replies.add(message.from as Did);
+    if (message.type !== 'capability_match') return;
     const { from, name = from, offer = '', confidence } = message;
     offers.set(from, {
       did: from as Did,
@@ -27,12 +45,16 @@ export async function collectOffers(
       offer: typeof offer === 'string' ? offer : JSON.stringify(offer),
       confidence,
     });
+    replies.add(from as Did);
   });
+  const finding = agent.discover(query.slice(0, 1_000), { limit: expectedMax }).catch(() => []);
   try {
-    await agent.broadcast(query, { id });
-    await sleep(waitMs, signal);
+    await agent.broadcast(query, { id, ...(knowsAll && { ext: { [declineMark]: true } }) });
+    await replies.wait(waitMs, signal, !knowsAll);
   } finally {
     stop();
   }
-  return [...offers.values()].sort((a, b) => b.confidence - a.confidence);
+  const fitting = (await finding).flatMap(({ hits }) => hits.flatMap((hit) => (hit.isFit ? hit.agent : [])));
+  const sorted = [...offers.values()].sort((a, b) => b.confidence - a.confidence);
+  return Object.defineProperty(sorted, 'missing', { value: await replies.listMissing(fitting) });
 }

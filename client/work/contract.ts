@@ -22,6 +22,7 @@ import type { Agent } from '../connection/index.ts';
 import {
   type AgentStore,
   createMemoryStore,
+  findTravel,
   hashing,
   makeId,
   type OwnEffect,
@@ -42,7 +43,7 @@ export interface CallInit {
   /** The maximum cost of an eligible bid. @default no limit */
   readonly ceiling?: Ceiling;
   readonly minConfidence?: number;
-  /** How long bids are taken, ms. */
+  /** How long bids are taken, in ms, besides the travel time. */
   readonly bidMs: number;
   /** Stop taking bids as soon as every called agent has bid or refused. @default false */
   readonly isClosedEarly?: boolean;
@@ -73,9 +74,10 @@ const bidsMax = 64;
 /** Call for proposals, award the best bid, and wait for the end: a result, a failure, or `void`. */
 export async function callForProposals(agent: Agent, init: CallInit): Promise<ContractOutcome> {
   // If the reputation query fails, treat all bidders as unknown.
-  const [reputations, announced] = await Promise.all([
+  const [reputations, announced, travel] = await Promise.all([
     askReputations(agent, init).catch(() => ({})),
     findAnnouncedSkills(agent, init.skills, init.to).catch(() => undefined),
+    findTravel(agent, init.to),
   ]);
   const nowMs = Date.now();
   const cfp: Cfp = {
@@ -86,7 +88,7 @@ export async function callForProposals(agent: Agent, init: CallInit): Promise<Co
     ceiling: init.ceiling ?? {},
     minConfidence: init.minConfidence ?? 0,
     bidsMax,
-    deadlineAt: nowMs + init.bidMs,
+    deadlineAt: nowMs + init.bidMs + travel(init.to),
     leaseMs: init.leaseMs,
     endsAt: nowMs + init.endMs,
   };

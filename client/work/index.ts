@@ -22,7 +22,7 @@ export type {
   ItemVerdict,
   JudgeItem,
 } from './coalition-types.ts';
-export { collectOffers, type ReceivedOffer } from './collect-offers.ts';
+export { collectOffers, type ReceivedOffer, type ReceivedOffers } from './collect-offers.ts';
 export { type CallInit, type ContractEvent, callForProposals, resumeContracts } from './contract.ts';
 export { type ContractHandler, type ContractTask, serveContracts } from './contract-worker.ts';
 export { type DoneTask, type FanOutTargets, type GetDoneInit, getDone } from './get-done.ts';

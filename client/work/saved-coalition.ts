@@ -27,7 +27,7 @@ export interface SavedCall {
   readonly hired?: Hired | undefined;
 }
 
-export function toCall(init: CoalitionInit): SavedCall {
+export function toCall(init: CoalitionInit, travelMs: number): SavedCall {
   const items = init.skills.map((one) => ({
     task: makeId(),
     ...(typeof one === 'string' ? { skill: one } : one),
@@ -38,8 +38,8 @@ export function toCall(init: CoalitionInit): SavedCall {
     items,
     budget: init.budget ?? {},
     sizeMax: init.sizeMax ?? items.length,
-    formingMs: init.formingMs ?? 3_000,
-    leaseMs: init.leaseMs ?? 5_000,
+    formingMs: (init.formingMs ?? 3_000) + travelMs,
+    leaseMs: init.leaseMs ?? 5_000 + travelMs,
     itemMs: init.itemMs ?? 60_000,
     endsAt: Date.now() + (init.endMs ?? 300_000),
     depth: init.depth ?? 0,

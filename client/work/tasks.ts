@@ -10,7 +10,7 @@ import { amountKinds } from '../../protocol/budget/amount.ts';
 import { callMark } from '../../protocol/calls/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { Budget, FileReference } from '../../protocol/messages.ts';
-import { baseCommitMark, expressMark, isExpress, skillMark } from '../../protocol/own-marks.ts';
+import { baseCommitMark, skillMark } from '../../protocol/own-marks.ts';
 import { readWork, toCeiling, workMark } from '../../protocol/work/index.ts';
 import type { Agent, AgentStore, Delivered, DeliveredOf } from '../connection/index.ts';
 import { makeId, reasonOf, sendOrReport } from '../connection/index.ts';
@@ -181,11 +181,7 @@ export function serveTasks(agent: Agent, handler: TaskHandler, init: ServeTasksI
     if (isStopped && store !== undefined) return;
     const reported = Promise.withResolvers<void>();
     reporting.add(reported.promise);
-    // The task keeps its slot and its stored row until the result is accepted, which takes longer for an express
-    // message.
-    const isUnhurried = store === undefined && 2 * running.size <= concurrencyMax && agent.isUp;
-    const ext = isUnhurried && isExpress(award) ? { ext: { [expressMark]: true } } : {};
-    const failure = 'content' in end ? await sendResult(agent, { ...head, ...ext }, end, facts) : end.reason;
+    const failure = 'content' in end ? await sendResult(agent, head, end, facts) : end.reason;
     // If even the failure cannot be sent, this agent gets an `error` event and the requester's deadline expires.
     if (failure !== undefined) await sendOrReport(agent, { type: 'failure', ...head, reason: failure });
     if (running.get(key) === mine) {
@@ -263,7 +259,7 @@ async function sendResult(
   } catch (error) {
     // An agent that closes right after its work has sent the result, and only misses the receipt.
     const isClosed = error instanceof AmpError && error.code === 'AMP-1211';
-    return isClosed && isExpress(head) ? undefined : reasonOf(error);
+    return isClosed ? undefined : reasonOf(error);
   }
 }
 
@@ -396,7 +392,6 @@ export async function requestTask(
     awardId = makeId();
     const files = init.attachments === undefined ? {} : { attachments: [...init.attachments] };
     const ext = {
-      [expressMark]: true,
       ...(init.isRepeatable && { [repeatableMark]: true }),
       ...(init.skill !== undefined && { [skillMark]: init.skill }),
       ...(init.callFacts && { [callMark]: JSON.parse(JSON.stringify(init.callFacts)) }),

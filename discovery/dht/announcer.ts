@@ -29,8 +29,11 @@ export interface AnnouncerComponents {
   readonly self: NodeId;
   /** Whether the mesh uses the common bucket. */
   readonly isSparse: boolean;
+  /** Whether searches use gossip, so that the DHT's records are only a reserve. */
+  readonly isReserve: boolean;
   keyOf(bucket: string): Uint8Array;
   nextRequest(): string;
+  travelMs(node?: NodeId): number;
   /** Stores a record locally because this node is among the closest. Returns whether the record was accepted. */
   storeLocally(bucket: string, entry: OpenedEntry, nowMs: number): boolean;
 }
@@ -157,7 +160,8 @@ export class Announcer {
     const { ringSize, answerMs } = this.#components.settings;
     const ring = nodes.slice(placement.ring * ringSize, (placement.ring + 1) * ringSize);
     placement.state = 'putting';
-    placement.dueAtMs = nowMs + answerMs;
+    placement.dueAtMs =
+      nowMs + answerMs + Math.max(0, ...ring.map((node) => this.#components.travelMs(node)));
     const { self } = this.#components;
     const others = ring.filter((node) => node !== self);
     const entry = this.#entries.get(placement.key)!;
@@ -184,7 +188,8 @@ export class Announcer {
   }
 
   #judge(placement: Placement, nowMs: number): readonly AnnouncerEffect[] {
-    const { ringsMax, republishMs, retryMs } = this.#components.settings;
+    const { ringsMax, retryMs, ...periods } = this.#components.settings;
+    const republishMs = this.#components.isReserve ? periods.reserveRepublishMs : periods.republishMs;
     const isKept = placement.takenCount >= 2 || (placement.takenCount === 1 && placement.fullCount === 0);
     if (!isKept && placement.fullCount > 0 && placement.ring + 1 < ringsMax)
       return [this.#startLookup(placement, placement.ring + 1, nowMs)];
@@ -206,7 +211,7 @@ export class Announcer {
     placement.state = 'looking';
     placement.request = this.#components.nextRequest();
     // A lookup takes several round trips.
-    placement.dueAtMs = nowMs + 10 * answerMs;
+    placement.dueAtMs = nowMs + 10 * answerMs + 2 * this.#components.travelMs();
     const key = this.#components.keyOf(placement.bucket);
     return { type: 'find-closest', request: placement.request, key, count: ringSize * (ring + 1) };
   }

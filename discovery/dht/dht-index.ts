@@ -46,6 +46,8 @@ export interface DhtIndexComponents {
   readonly vectors: VectorSource;
   /** The same on every node of the mesh. */
   readonly buckets: BucketKeys;
+  /** @see planTravelMs @default 0 */
+  travelMs?(node?: NodeId): number;
 }
 
 export interface DhtIndexInit {
@@ -153,6 +155,7 @@ export class DhtIndex
    */
   placedMax = Number.POSITIVE_INFINITY;
   isSparse = false;
+  isReserve = false;
   #announcedAtNodeCount = 1;
   #nodes: readonly NodeId[] = [];
   #purgeAtMs = Number.POSITIVE_INFINITY;
@@ -342,6 +345,10 @@ export class DhtIndex
   keyOf(bucket: string): Uint8Array {
     const { hash, vectors } = this.#components;
     return bucketKey(hash, this.#mesh, commonOf(vectors).space, bucket);
+  }
+
+  travelMs(node?: NodeId): number {
+    return this.#components.travelMs?.(node) ?? 0;
   }
 
   nextRequest(): string {

@@ -35,14 +35,18 @@ export const dhtDefaults = {
    * time.
    */
   republishMs: 60_000,
+  /** The same while searches use gossip. Among 32 idle nodes, republishing each minute is half of all traffic. */
+  reserveRepublishMs: 135_000,
   /** How long a holder stores a record that is not republished. */
   holdMs: 150_000,
-  /** How long a holder may take to answer. */
+  /** How long a node may take to answer, besides its travel time. */
   answerMs: 1_000,
   /** Retry delay after a put that no holder answered. */
   retryMs: 3_000,
   /** After this long, a query returns its partial result. */
   deadlineMs: 10_000,
+  /** Travel times extend the deadline by at most this, because a client waits 15 s for its node. */
+  travelMsMax: 4_000,
   /** Messages that one query may cause; outer rings are left out when they would not fit. */
   messagesMax: 190,
   /**

@@ -2,7 +2,13 @@
 
 import type { NodeId } from '../../protocol/brand.ts';
 import { passesFilter } from '../query.ts';
-import { type DhtFound, type DhtQuery, type SkillCandidates, sortCandidates } from './query-state.ts';
+import {
+  type DhtFound,
+  type DhtQuery,
+  type Probe,
+  type SkillCandidates,
+  sortCandidates,
+} from './query-state.ts';
 
 /** Rounds of probing end when this many candidates beyond the limit turned out dead. */
 const probesPerSkillMax = 24;
@@ -38,6 +44,16 @@ export function chooseProbes(ask: DhtQuery, spareCount: number, here: OwnLoads):
     }
   }
   return wanted;
+}
+
+/**
+ * Handles an unanswered probe. Reaching a distant, hidden node can take longer than a search. Its dial has not failed, and
+ * it has renewed its record lately, so its agents stay in the result, which says so.
+ */
+export function assumeAlive(ask: DhtQuery, { node, agents, needsDial }: Omit<Probe, 'dueAtMs'>): void {
+  if (!needsDial) return;
+  ask.reasons.add('liveness-unconfirmed');
+  for (const agent of agents) ask.loads.set(`${agent} ${node}`, 0);
 }
 
 export function concludeQuery(ask: DhtQuery, here: OwnLoads): DhtFound {

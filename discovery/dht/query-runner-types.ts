@@ -16,6 +16,8 @@ export interface QueryRunnerComponents extends OwnLoads {
   readonly buckets: BucketKeys;
   keyOf(bucket: string): Uint8Array;
   nextRequest(): string;
+  /** The travel time to a node, or without one to any unconnected node, in ms. */
+  travelMs(node?: NodeId): number;
   /** Returns the matching records that this node stores itself, including those of its own agents. */
   ownRecords(bucket: string, vector: Int8Array, query: SearchQuery, nowMs: number): readonly OpenedEntry[];
   readonly self: NodeId;

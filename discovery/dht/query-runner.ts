@@ -18,7 +18,7 @@ import { embedLayers, embedRecord } from '../layered-vector.ts';
 import { passesFilter, queryDefaults, type SearchQuery, skillsOf } from '../query.ts';
 import type { FindClosest } from './announcer.ts';
 import { domainMark, sparseBucket } from './bucket-keys.ts';
-import { chooseProbes, concludeQuery } from './live-candidates.ts';
+import { assumeAlive, chooseProbes, concludeQuery } from './live-candidates.ts';
 import { estimateCost, planHolderRequests } from './query-budget.ts';
 import type { QueryRunnerComponents, QueryRunnerEffect } from './query-runner-types.ts';
 import {
@@ -106,7 +106,8 @@ export class QueryRunner {
       loads: new Map(),
       probed: new Set(),
       probes: new Map(),
-      deadlineMs: nowMs + settings.deadlineMs,
+      deadlineMs:
+        nowMs + settings.deadlineMs + Math.min(settings.travelMsMax, 2 * this.#components.travelMs()),
       reasons: new Set(),
       isProbing: false,
       messageCount: 0,
@@ -215,6 +216,10 @@ export class QueryRunner {
     for (const ask of [...this.#asks.values()]) {
       if (ask.deadlineMs <= nowMs) {
         ask.reasons.add('deadline');
+        const unprobed = chooseProbes(ask, 0, this.#components);
+        for (const [node, agents] of unprobed)
+          assumeAlive(ask, { node, agents, needsDial: this.#needsDial(node) });
+        for (const probe of ask.probes.values()) assumeAlive(ask, probe);
         effects.push(this.#finish(ask));
         continue;
       }
@@ -230,11 +235,18 @@ export class QueryRunner {
         if (probe.dueAtMs > nowMs) continue;
         this.#probes.delete(request);
         ask.probes.delete(request);
+        assumeAlive(ask, probe);
         lostCount += 1;
       }
       if (lostCount > 0 && ask.probes.size === 0) effects.push(...this.#proceed(ask, nowMs));
     }
     return effects;
+  }
+
+  /** Whether a message to the node must first open a connection over a distance. */
+  #needsDial(node: NodeId): boolean {
+    const unconnectedMs = this.#components.travelMs();
+    return unconnectedMs > 0 && this.#components.travelMs(node) === unconnectedMs;
   }
 
   #start(ask: DhtQuery, skill: Skill, search: Search, nowMs: number): FindClosest {
@@ -278,7 +290,8 @@ export class QueryRunner {
     nowMs: number,
   ): readonly QueryRunnerEffect[] {
     const { settings, vectors } = this.#components;
-    search.dueAtMs = nowMs + settings.answerMs;
+    search.dueAtMs =
+      nowMs + settings.answerMs + Math.max(0, ...holders.map((to) => this.#components.travelMs(to)));
     const known = sortCandidates(skill).slice(0, poolSize(ask));
     const { enoughCount, wantedCount } = planHolderRequests(ask, skill, holders.length, this.#components);
     search.wantedCount = wantedCount;
@@ -366,7 +379,10 @@ export class QueryRunner {
       }
       const request = this.#components.nextRequest();
       const message = { kind: 'probe' as const, request, agents: [...agents].slice(0, 100) };
-      ask.probes.set(request, { node: to, dueAtMs: nowMs + answerMs });
+      // The node's address must be looked up before it can be dialed.
+      const needsDial = this.#needsDial(to);
+      const travelMs = this.#components.travelMs(to) * (needsDial ? 2 : 1);
+      ask.probes.set(request, { node: to, agents, needsDial, dueAtMs: nowMs + answerMs + travelMs });
       this.#probes.set(request, ask);
       ask.asked.add(to);
       ask.messageCount += 1;

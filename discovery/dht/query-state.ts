@@ -65,7 +65,7 @@ export interface DhtQuery {
   readonly answered: Set<NodeId>;
   readonly loads: Map<string, number>;
   readonly probed: Set<string>;
-  readonly probes: Map<string, { node: NodeId; dueAtMs: number }>;
+  readonly probes: Map<string, Probe>;
   readonly deadlineMs: number;
   readonly reasons: Set<string>;
   isProbing: boolean;
@@ -103,4 +103,13 @@ export function sortCandidates(skill: Skill) {
   return [...skill.candidates.values()]
     .filter(({ capability }) => capability.body.withdrawn !== true)
     .sort((a, b) => b.similarity - a.similarity || (a.capability.id < b.capability.id ? -1 : 1));
+}
+
+/** A question to a node, whether these of its agents are alive. */
+export interface Probe {
+  readonly node: NodeId;
+  readonly agents: ReadonlySet<string>;
+  /** Whether a connection over a distance had to be opened for it. */
+  readonly needsDial: boolean;
+  readonly dueAtMs: number;
 }

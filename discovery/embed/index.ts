@@ -9,6 +9,8 @@
  *       quantize(embedder.embed('Finds cheap flights and airfares')),
  *     );
  */
+
+export { weightOf } from '../../protocol/text/common-words.ts';
 export { type BuiltinEmbedder, builtinDimensions, createBuiltinEmbedder } from './builtin.ts';
 export {
   addSentence,
@@ -20,6 +22,5 @@ export {
 } from './layers.ts';
 export { compareQuantized, quantize, quantizeDense } from './quantize.ts';
 export { createSimilarity } from './similarity.ts';
-export { weightOf } from './vocabulary.ts';
 export { readWordTable, type WordTable } from './word-table.ts';
 export { countContentWords, createWordsEmbedder, sumWords, type TextEmbedder } from './words.ts';

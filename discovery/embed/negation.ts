@@ -2,7 +2,7 @@
  * Finds negated parts of a text. "Not payroll" and "rather than a lawyer" name an unwanted skill, whereas "does not
  * start" and "no hot water" describe the problem and count normally.
  */
-import { stopWords } from '../lexicon/common-words.ts';
+import { stopWords } from '../../protocol/text/common-words.ts';
 import { clauseMark, type Token } from './tokenize.ts';
 
 /** The number of content words that one negation covers, about a noun phrase. */

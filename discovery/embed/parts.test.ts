@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
+import { stem } from '../../protocol/text/stem.ts';
 import { phraseScopes } from './negation.ts';
 import { discountSettings } from './setting.ts';
-import { stem } from './stem.ts';
 import { clauseMark, embeddedCharsMax, tokenize, wordCharsMax } from './tokenize.ts';
 
 test.each([

@@ -2,7 +2,7 @@
  * Finds words that describe the requester's own context. In "my bakery's invoices are late", "bakery" is not the skill
  * being sought, so it gets less weight.
  */
-import { settingWords } from '../lexicon/common-words.ts';
+import { settingWords } from '../../protocol/text/common-words.ts';
 import { clauseMark, type Token } from './tokenize.ts';
 
 const owners: ReadonlySet<string> = new Set(['my', 'our', 'her', 'his', 'their']);

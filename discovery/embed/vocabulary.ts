@@ -2,10 +2,10 @@
  * Look-up tables for the lexicon, which map words and phrases (by surface form and stem) to concepts. Unknown words are
  * split as compounds or corrected for one typo.
  */
-import { commonWords, phraseFillers, stopWords, veryCommonWords } from '../lexicon/common-words.ts';
+import { commonWords, phraseFillers, veryCommonWords, weightOf } from '../../protocol/text/common-words.ts';
+import { stem } from '../../protocol/text/stem.ts';
 import type { LexiconConcept } from '../lexicon/parse.ts';
 import { type Deletions, indexDeletions, leaveOut } from './deletions.ts';
-import { stem } from './stem.ts';
 import { clauseMark, tokenize } from './tokenize.ts';
 
 /** Pairs of concept index and weight, flat. */
@@ -161,15 +161,6 @@ function resolve(word: string, tables: Tables): WordMeaning {
   };
 }
 
-/** Hand-graded weights in place of a corpus's inverse document frequencies (Spärck Jones 1972). */
-export function weightOf(word: string): number {
-  if (stopWords.has(word)) return 0;
-  if (veryCommonWords.has(word)) return 0.12;
-  if (commonWords.has(word)) return 0.35;
-  if (word.length === 1) return 0.2;
-  return isNumber(word) ? 0.3 : 1;
-}
-
 function findPostings(word: string, root: string, weight: number, tables: Tables): Postings {
   const known = tables.bySurface.get(word) ?? (weight < 1 ? undefined : tables.byStem.get(root));
   if (known !== undefined) return known;
@@ -238,11 +229,6 @@ function isOneEditApart(a: string, b: string): boolean {
 
 function scale(postings: Postings, factor: number): Postings {
   return postings.map((value, i) => (i % 2 === 1 ? value * factor : value));
-}
-
-function isNumber(word: string): boolean {
-  for (let i = 0; i < word.length; i++) if (!isDigit(word.charCodeAt(i))) return false;
-  return true;
 }
 
 function isDigit(code: number): boolean {

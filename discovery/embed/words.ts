@@ -1,11 +1,12 @@
 /** The embedder of every node: the lexicon's vector, and behind it the sum of the words' vectors from the table. */
+
+import { weightOf } from '../../protocol/text/common-words.ts';
 import { type BuiltinEmbedder, builtinSettings } from './builtin.ts';
 import { drawSigns, hashText } from './hash.ts';
 import { addLayer, wordsSpace } from './layers.ts';
 import { phraseScopes } from './negation.ts';
 import { discountSettings } from './setting.ts';
 import { clauseMark, tokenize } from './tokenize.ts';
-import { weightOf } from './vocabulary.ts';
 import { type WordTable, wordDimensions } from './word-table.ts';
 
 export interface TextEmbedder {

@@ -37,9 +37,10 @@ export interface AntiEntropyComponents {
   readonly leases: PresenceLeases;
   /** Whether a record with a restricted audience may be sent to this node. */
   mayNodeSee(node: NodeId, record: HeldRecord): boolean;
+  travelMs?(node: NodeId): number;
 }
 
-/** How long a neighbour may be silent before the next one is asked. */
+/** How long a neighbour may be silent, besides its travel time, before the next one is asked. */
 export const sessionTimeoutMs = 1_500;
 /** Pause after a session. Its results spread in the meantime, so the next neighbour has less to send. */
 export const sessionGapMs = 1_000;
@@ -239,7 +240,7 @@ export class AntiEntropy {
   ): readonly SendIndexMessage[] {
     const session = this.#session;
     if (session === undefined || session.peer !== from || session.isListed) return [];
-    session.dueAtMs = nowMs + sessionTimeoutMs;
+    session.dueAtMs = nowMs + this.#timeoutMs(from);
     this.#isDueSooner = true;
     session.broughtCount += nodes.length;
     for (const node of nodes) {
@@ -259,7 +260,7 @@ export class AntiEntropy {
   recordsTaken(from: NodeId, isLast: boolean, nowMs: number): readonly SendIndexMessage[] {
     const session = this.#session;
     if (session === undefined || session.peer !== from || !session.isListed) return [];
-    session.dueAtMs = nowMs + sessionTimeoutMs;
+    session.dueAtMs = nowMs + this.#timeoutMs(from);
     this.#isDueSooner = true;
     return isLast ? this.#pullNext(nowMs) : [];
   }
@@ -291,10 +292,14 @@ export class AntiEntropy {
     if (this.#session !== undefined || nowMs < this.#nextDueAtMs) return [];
     const peer = this.#waiting.shift();
     if (peer === undefined) return [];
-    const dueAtMs = nowMs + sessionTimeoutMs;
+    const dueAtMs = nowMs + this.#timeoutMs(peer);
     this.#session = { peer, wanted: [], isListed: false, fresh: [], broughtCount: 0, dueAtMs };
     const message = { kind: 'sync' as const, buckets: [...this.#components.digests.list()] };
     return [{ type: 'send-index-message', to: peer, message }];
+  }
+
+  #timeoutMs(peer: NodeId): number {
+    return sessionTimeoutMs + (this.#components.travelMs?.(peer) ?? 0);
   }
 
   #pullNext(nowMs: number): readonly SendIndexMessage[] {

@@ -19,6 +19,8 @@ export interface GossipIndexComponents {
   readonly vectors: VectorSource;
   /** Whether a record with a restricted audience may be sent to a node. Default: never. */
   mayNodeSee?(node: NodeId, record: HeldRecord): boolean;
+  /** @see planTravelMs @default 0 */
+  travelMs?(node: NodeId): number;
 }
 
 export interface GossipIndexInit {
@@ -31,6 +33,13 @@ export interface GossipIndexInit {
    * true.
    */
   readonly keepsForeignRecords?: boolean;
+}
+
+/** Unsigned fields beside a gossiped heartbeat. See `failure-detector.ts`. */
+export interface BeaconNotes {
+  /** The sender takes part in probes and roll calls. */
+  readonly isProbing?: boolean;
+  readonly isRollCall?: boolean;
 }
 
 export type GossipIndexInput =
@@ -50,7 +59,9 @@ export type GossipIndexInput =
   /** A record came by gossip. */
   | (MachineInput & { readonly type: 'record-received'; readonly entry: OpenedEntry })
   /** A heartbeat (beacon) arrived by gossip, or this node's own was just signed. */
-  | (MachineInput & { readonly type: 'presence-received'; readonly beacon: Verified<SealedBeacon> })
+  | (MachineInput &
+      BeaconNotes & { readonly type: 'presence-received'; readonly beacon: Verified<SealedBeacon> })
+  | (MachineInput & { readonly type: 'probe-received'; readonly from: NodeId; readonly isAnswer: boolean })
   /** The last heartbeat (beacon) reached no other node. */
   | (MachineInput & { readonly type: 'beacon-unheard' })
   /** The load and availability of this node's agents. It replaces the previous input. */
@@ -97,7 +108,8 @@ export type GossipIndexEffect =
   /** The runtime must sign this heartbeat and pass it back immediately as `presence-received`, which publishes it. */
   | { readonly type: 'sign-beacon'; readonly draft: BeaconDraft }
   /** Gossips the heartbeat to the mesh or, in DHT mode, sends it to the neighbours. */
-  | { readonly type: 'publish-beacon'; readonly beacon: Verified<SealedBeacon> }
+  | { readonly type: 'publish-beacon'; readonly beacon: Verified<SealedBeacon>; readonly isRollCall: boolean }
+  | { readonly type: 'send-probe'; readonly to: NodeId; readonly isAnswer: boolean }
   | SendIndexMessage
   /** Notifies observers that a capability appeared, changed or disappeared. */
   | {

@@ -9,15 +9,15 @@ import { limits } from '../../protocol/limits.ts';
 import { ignore, type Machine, type Persist, type SetTimer } from '../../protocol/machine.ts';
 import type { Verified } from '../../protocol/signing.ts';
 import { type CapabilityRecord, capabilityKey, type SealedCapability } from '../capability-record.ts';
-import { type OpenedBeacon, type OpenedEntry, packEntry } from '../index-messages.ts';
-import { discoveryLimits } from '../limits.ts';
-import type { SealedBeacon } from '../presence.ts';
+import type { OpenedBeacon, OpenedEntry } from '../index-messages.ts';
+import { beaconIntervalMaxMs } from '../presence.ts';
 import type { SearchAnswer } from '../query.ts';
 import { type SearchRequest, searchRecords } from '../search.ts';
 import { SequenceMemory } from '../sequence-memory.ts';
 import type { SealedAnnex } from '../vector-annex.ts';
 import { AntiEntropy } from './anti-entropy.ts';
 import { BucketDigests } from './bucket-digests.ts';
+import { FailureDetector, probeTimer } from './failure-detector.ts';
 import {
   type GossipIndexComponents,
   type GossipIndexEffect,
@@ -28,6 +28,7 @@ import {
 import { type HeldRecord, KnownNodes } from './known-nodes.ts';
 import { beaconTimer, OwnBeacons } from './own-beacons.ts';
 import { leaseTimer, type PresenceEffect, type PresenceInput, PresenceLeases } from './presence-leases.ts';
+import { sendPrivateRecords } from './private-records.ts';
 import { isPublic, RecordTable, sequenceOf } from './record-table.ts';
 import { RecordVectors } from './record-vectors.ts';
 
@@ -46,6 +47,7 @@ export class GossipIndex implements Machine<GossipIndexInput, GossipIndexEffect>
   readonly #vectors: RecordVectors;
   readonly #neighbours: NodeId[] = [];
   readonly #beacons: OwnBeacons;
+  readonly #detector: FailureDetector;
   #expiryDueAtMs = Number.POSITIVE_INFINITY;
   #repairDueAtMs = Number.POSITIVE_INFINITY;
   #isStopped = false;
@@ -64,6 +66,7 @@ export class GossipIndex implements Machine<GossipIndexInput, GossipIndexEffect>
       { table: this.#table, leases: this.#leases, neighbours: this.#neighbours },
       this.#init,
     );
+    this.#detector = new FailureDetector({ leases: this.#leases, beacons: this.#beacons }, this.#init);
     this.#sequences = new SequenceMemory(sequenceBucket, this.#table);
     this.#vectors = new RecordVectors(
       components.vectors,
@@ -80,6 +83,7 @@ export class GossipIndex implements Machine<GossipIndexInput, GossipIndexEffect>
       table: this.#table,
       leases: this.#leases,
       mayNodeSee: (node, held) => components.mayNodeSee?.(node, held) ?? false,
+      travelMs: (node) => components.travelMs?.(node) ?? 0,
     });
   }
 
@@ -105,7 +109,9 @@ export class GossipIndex implements Machine<GossipIndexInput, GossipIndexEffect>
       case 'record-received':
         return this.#admitForeign(input.entry, atMs);
       case 'presence-received':
-        return this.#admitBeacon(input.beacon, atMs);
+        return this.#admitBeacon(input);
+      case 'probe-received':
+        return this.#detector.onProbe(input.from, input.isAnswer, atMs);
       case 'beacon-unheard':
         this.#beacons.onUnheard();
         return [];
@@ -196,7 +202,7 @@ export class GossipIndex implements Machine<GossipIndexInput, GossipIndexEffect>
   /** Whether a local agent's record would be stored, because it replaces an existing one or is within the quota. */
   hasCapacityFor(capability: SealedCapability): boolean {
     const { body } = capability;
-    return this.#table.find(body.agent, this.#keyOf(body)) !== undefined || !this.#isOverQuota(capability);
+    return this.#table.find(body.agent, this.#keyOf(body)) !== undefined || !this.#table.isFullFor(body);
   }
 
   /** Returns an agent's stored capability records, sorted by capability name. */
@@ -252,17 +258,23 @@ export class GossipIndex implements Machine<GossipIndexInput, GossipIndexEffect>
 
   // Records and heartbeats from other nodes.
 
-  #admitBeacon(beacon: Verified<SealedBeacon>, atMs: number): readonly GossipIndexEffect[] {
+  #admitBeacon(
+    input: Extract<GossipIndexInput, { type: 'presence-received' }>,
+  ): readonly GossipIndexEffect[] {
+    const [{ beacon, atMs }, { self }] = [input, this.#init];
     const effects = this.#stepLeases({ type: 'presence-received', atMs, beacon });
     if (effects[0]?.type === 'ignored') return effects;
     const node = beacon.body.node as NodeId;
-    if (node === this.#init.self) {
+    if (node === self) {
       this.#isStopped = beacon.body.leaving === true;
-      return [...effects, { type: 'publish-beacon', beacon }];
+      return [...effects, { type: 'publish-beacon', beacon, isRollCall: this.#beacons.isRollCall }];
     }
     if (this.#holdsAll()) this.#antiEntropy.watch(node, atMs);
-    if (this.#table.privateCount === 0 || effects[0]?.type !== 'node-up') return effects;
-    return [...effects, ...this.#sendPrivateTo(node)];
+    // The node has just started, perhaps within its old lease.
+    if (beacon.body.intervalMs === beaconIntervalMaxMs) this.#beacons.repeat();
+    const isNew = this.#table.privateCount > 0 && effects[0]?.type === 'node-up';
+    const sends = isNew ? sendPrivateRecords(this.#components, node, this.recordsOfNode(self)) : [];
+    return [...effects, ...sends, ...this.#detector.onBeacon(beacon.body, input, atMs)];
   }
 
   #admitRelayedBeacons(
@@ -297,7 +309,7 @@ export class GossipIndex implements Machine<GossipIndexInput, GossipIndexEffect>
     const verdict = this.#sequences.judgeBeside(sequence, key, body.seq, id);
     if (verdict === 'same') return this.#admitAnnex(before, annex);
     if (verdict !== 'new') return ignore(verdict);
-    if (before === undefined && this.#isOverQuota(capability)) return ignore('quota');
+    if (before === undefined && this.#table.isFullFor(body)) return ignore('quota');
     const effects: GossipIndexEffect[] = [...this.#sequences.taken(key, sequenceOf(capability), sequence)];
     const held = this.#put(key, capability, before);
     this.#vectors.put(held);
@@ -342,16 +354,9 @@ export class GossipIndex implements Machine<GossipIndexInput, GossipIndexEffect>
       if (this.#holdsAll() && (effect.type === 'node-up' || effect.type === 'node-down')) {
         this.#digests.changed(effect.node);
         this.#antiEntropy.changed(input.atMs);
+        this.#beacons.repeat();
       }
     return effects;
-  }
-
-  #isOverQuota({ body }: SealedCapability): boolean {
-    return (
-      this.#table.size >= discoveryLimits.recordsMax ||
-      this.#table.countOfAgent(body.agent) >= discoveryLimits.recordsPerAgentMax ||
-      this.#table.countOfNode(body.node) >= discoveryLimits.recordsPerNodeMax
-    );
   }
 
   #keyOf(body: CapabilityRecord): string {
@@ -363,6 +368,7 @@ export class GossipIndex implements Machine<GossipIndexInput, GossipIndexEffect>
   #peerUp(node: NodeId, atMs: number): readonly GossipIndexEffect[] {
     if (this.#neighbours.includes(node)) return ignore('already-up');
     this.#neighbours.push(node);
+    this.#beacons.repeat();
     return this.#holdsAll() ? this.#antiEntropy.greet(node, atMs) : [];
   }
 
@@ -370,13 +376,15 @@ export class GossipIndex implements Machine<GossipIndexInput, GossipIndexEffect>
     const at = this.#neighbours.indexOf(node);
     if (at < 0) return ignore('not-up');
     this.#neighbours.splice(at, 1);
-    return this.#antiEntropy.forgetPeer(node, atMs);
+    return [...this.#antiEntropy.forgetPeer(node, atMs), ...this.#detector.suspect(node, atMs)];
   }
 
   #timerFired(timer: string, atMs: number): readonly GossipIndexEffect[] {
     switch (timer) {
       case beaconTimer:
         return this.#beacons.onTimer(atMs);
+      case probeTimer:
+        return this.#detector.onTimer(atMs);
       case timers.expiry:
         return this.#expire(atMs);
       case timers.repair:
@@ -440,6 +448,7 @@ export class GossipIndex implements Machine<GossipIndexInput, GossipIndexEffect>
     this.#init.keepsForeignRecords = keepsForeignRecords;
     for (const node of this.#leases.nodesUp()) this.#digests.changed(node);
     const effects = [...this.#beacons.start(atMs), ...this.#setAntiEntropyTimer(atMs)];
+    if (!keepsForeignRecords) effects.push(...this.#detector.shortenLeases(atMs));
     for (const node of this.#neighbours)
       effects.push(...this.#antiEntropy[keepsForeignRecords ? 'greet' : 'forgetPeer'](node, atMs));
     for (const held of keepsForeignRecords ? [] : [...this.#table.values()]) {
@@ -449,18 +458,6 @@ export class GossipIndex implements Machine<GossipIndexInput, GossipIndexEffect>
       effects.push(rowGone(held.key), ...this.#sequences.forget(held.key));
     }
     return effects;
-  }
-
-  #sendPrivateTo(node: NodeId): readonly GossipIndexEffect[] {
-    const mayNodeSee = this.#components.mayNodeSee?.bind(this.#components);
-    if (mayNodeSee === undefined) return [];
-    const records = this.#table
-      .ofNode(this.#init.self)
-      .filter((held) => !isPublic(held) && mayNodeSee(node, held))
-      .slice(0, privateRecordsMax)
-      .map((held) => packEntry(held.sealed, held.annex));
-    if (records.length === 0) return [];
-    return [{ type: 'send-index-message', to: node, message: { kind: 'records', records, isLast: true } }];
   }
 
   #countBehind(nowMs: number): number {
@@ -494,6 +491,3 @@ export class GossipIndex implements Machine<GossipIndexInput, GossipIndexEffect>
 function rowGone(key: string): Persist {
   return { type: 'persist', bucket: recordBucket, key, value: null };
 }
-
-/** Maximum number of restricted records pushed to a node that comes up. They fit in one message. */
-const privateRecordsMax = 8;

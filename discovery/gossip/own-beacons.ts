@@ -1,4 +1,7 @@
-/** Schedules and drafts this node's heartbeats (beacons), which carry its liveness, load and record digest. */
+/**
+ * Schedules and drafts this node's heartbeats (beacons), which carry its liveness, load and record digest. While another
+ * node probes this one, it sends them only after a change and to renew a long lease.
+ */
 import type { NodeId } from '../../protocol/brand.ts';
 import type { Persist, SetTimer } from '../../protocol/machine.ts';
 import type { StoredRow } from '../../protocol/ports.ts';
@@ -8,6 +11,7 @@ import {
   beaconIntervalMaxMs,
   beaconIntervalMinMs,
   beaconIntervalMs,
+  longIntervalFactor,
   neighbourBeaconIntervalMs,
 } from '../presence.ts';
 import type { GossipIndexEffect, GossipIndexInit } from './gossip-index-io.ts';
@@ -21,6 +25,9 @@ export const beaconTimer = 'gossip-index/beacon';
  * Heartbeat sequence numbers follow the clock in ms and are reserved on disk in advance, so one write covers a minute.
  */
 const beaconSeqStep = 60_000;
+
+/** A change is sent this many times, because gossip can lose a message. */
+const repeatCount = 2;
 
 const none: ReadonlyMap<string, number> = new Map();
 
@@ -40,6 +47,14 @@ export class OwnBeacons {
   #beaconSeqReserved = 0;
   /** When the first heartbeat was signed, until a second one follows. The first states no interval. */
   #arrivedAtMs: number | undefined;
+  #last: { readonly atMs: number; readonly intervalMs: number; readonly state: string } | undefined;
+  /** How many more heartbeats are due regardless of changes, and how many of them call the roll. */
+  #owedCount = 0;
+  #callCount = 0;
+  /** Whether the latest heartbeat calls the roll. */
+  isRollCall = false;
+  /** Until when another node is known to probe this one. */
+  watchedUntilMs = 0;
 
   constructor(parts: OwnBeaconsComponents, init: Required<GossipIndexInit>) {
     this.#parts = parts;
@@ -66,6 +81,25 @@ export class OwnBeacons {
   /** Records that the last heartbeat reached no other node, so that the next one is not postponed. */
   onUnheard(): void {
     this.#arrivedAtMs = undefined;
+    this.repeat();
+  }
+
+  /** Sends the next heartbeats even if nothing changes, because some node may have missed the last one. */
+  repeat(): void {
+    this.#owedCount = repeatCount;
+  }
+
+  /** Asks all nodes for a heartbeat. */
+  callRoll(atMs: number): readonly GossipIndexEffect[] {
+    this.#callCount = repeatCount;
+    this.repeat();
+    return this.#signNext(atMs);
+  }
+
+  /** Sends a heartbeat now, unless one has just been sent. The next one covers a call that overtook it. */
+  answerRollCall(atMs: number): readonly GossipIndexEffect[] {
+    this.repeat();
+    return atMs - (this.#last?.atMs ?? 0) < this.#intervalMs() / 2 ? [] : this.#signNext(atMs);
   }
 
   /** Drafts the final heartbeat, which announces that this node is shutting down. */
@@ -99,7 +133,17 @@ export class OwnBeacons {
 
   #signNext(atMs: number): readonly GossipIndexEffect[] {
     const intervalMs = this.#intervalMs();
-    return [...this.#signBeacon(atMs, intervalMs), setBeaconTimer(atMs + intervalMs)];
+    const isLong = this.#init.keepsForeignRecords && atMs < this.watchedUntilMs;
+    const last = this.#last;
+    const state = JSON.stringify([isLong, this.#describe()]);
+    if (!isLong || state !== last?.state) this.repeat();
+    const timer = setBeaconTimer(atMs + intervalMs);
+    if (this.#owedCount === 0 && last !== undefined && atMs < last.atMs + last.intervalMs) return [timer];
+    this.#owedCount = Math.max(0, this.#owedCount - 1);
+    this.isRollCall = this.#callCount > 0;
+    this.#callCount = Math.max(0, this.#callCount - 1);
+    this.#last = { atMs, intervalMs: isLong ? longIntervalFactor * intervalMs : intervalMs, state };
+    return [...this.#signBeacon(atMs, this.#last.intervalMs), timer];
   }
 
   #intervalMs(): number {
@@ -117,11 +161,14 @@ export class OwnBeacons {
       seq: this.#beaconSeq,
       at: atMs,
       intervalMs,
-      records: this.#parts.table.digestOf(this.#init.self),
       ...(isLeaving ? { leaving: true } : {}),
-      ...describeLoad(this.#busy, this.#away),
+      ...this.#describe(),
     };
     return [...this.#reserveSeq(), { type: 'sign-beacon', draft }];
+  }
+
+  #describe(): Pick<BeaconDraft, 'records' | 'busy' | 'away'> {
+    return { records: this.#parts.table.digestOf(this.#init.self), ...describeLoad(this.#busy, this.#away) };
   }
 
   #reserveSeq(): readonly Persist[] {

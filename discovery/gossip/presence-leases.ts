@@ -108,6 +108,23 @@ export class PresenceLeases implements Machine<PresenceInput, PresenceEffect> {
     return this.#upCount;
   }
 
+  /** Ends the leases of these live nodes at `untilMs` at the latest, unless they are renewed. */
+  shorten(nodes: readonly NodeId[], untilMs: number): readonly PresenceEffect[] {
+    const effects: PresenceEffect[] = [];
+    for (const node of nodes) {
+      const known = this.#nodes.get(node)!;
+      known.untilMs = Math.min(known.untilMs, untilMs);
+      this.#setTimer(untilMs, effects);
+    }
+    return effects;
+  }
+
+  /** Gives a live node its full lease again, because it has answered a probe. */
+  restore(node: NodeId, atMs: number): void {
+    const known = this.#nodes.get(node);
+    if (known?.isUp === true) known.untilMs = atMs + known.grantedMs;
+  }
+
   #renewLease(input: PresenceReceived): readonly PresenceEffect[] {
     const { beacon, atMs } = input;
     const node = beacon.body.node as NodeId;

@@ -5,6 +5,7 @@ import { compareText } from '../../protocol/bytes.ts';
 import { CompactMap } from '../../protocol/compact-map.ts';
 import type { Verified } from '../../protocol/signing.ts';
 import type { SealedCapability } from '../capability-record.ts';
+import { discoveryLimits } from '../limits.ts';
 import type { HeldSequence, HeldSequences } from '../sequence-memory.ts';
 import { type HeldRecord, type KnownNode, KnownNodes, type RecordGroup } from './known-nodes.ts';
 
@@ -58,6 +59,15 @@ export class RecordTable implements HeldSequences {
 
   countOfAgent(agent: string): number {
     return sizeOf(this.#byAgent.get(agent));
+  }
+
+  /** Whether one more record of this agent and node would exceed a limit. */
+  isFullFor({ agent, node }: { readonly agent: string; readonly node: string }): boolean {
+    return (
+      this.size >= discoveryLimits.recordsMax ||
+      this.countOfAgent(agent) >= discoveryLimits.recordsPerAgentMax ||
+      this.countOfNode(node) >= discoveryLimits.recordsPerNodeMax
+    );
   }
 
   countOfNode(node: string): number {

@@ -78,6 +78,8 @@ const taskPrior = 10;
 const familiarMin = 0.2;
 /** The newest judged questions from which a vote is planned. */
 const judgedMax = 500;
+/** Grades fade by half in a week, so their weights are reused for this long. */
+const weighedMs = 60_000;
 const curvePoints = 20;
 /** A subject's share of right answers starts from the agent's overall share, with the weight of this many answers. */
 const subjectPrior = 4;
@@ -90,6 +92,7 @@ export class GradeBook {
   readonly #grades = new Map<string, Grade[]>();
   /** The number of grades by agent, task and whether they are known answers. */
   readonly #counts = new Map<string, number>();
+  readonly #weighed = new Map<string, { readonly key: string; readonly grades: readonly Weighed[] }>();
   /** Grows with every change, so that a caller can cache its estimates. */
   version = 0;
   readonly #weights: EvidenceWeights | undefined;
@@ -138,6 +141,7 @@ export class GradeBook {
 
   #count(id: string, job: GradedJob, change: number): number {
     this.version += 1;
+    this.#weighed.delete(id);
     const key = `${id} ${job.task} ${isKnown(job)}`;
     const count = (this.#counts.get(key) ?? 0) + change;
     if (count > 0) this.#counts.set(key, count);
@@ -246,7 +250,12 @@ export class GradeBook {
   }
 
   #weigh(agent: Assessed, nowMs: number): readonly Weighed[] {
-    return this.#weighAll(this.#grades.get(agent.id) ?? [], agent, nowMs);
+    const [own, known] = [this.#grades.get(agent.id), this.#weighed.get(agent.id)];
+    if (own === undefined) return [];
+    const key = `${agent.edition} ${agent.version} ${Math.floor(nowMs / weighedMs)}`;
+    const grades = known?.key === key ? known.grades : this.#weighAll(own, agent, nowMs);
+    this.#weighed.set(agent.id, { key, grades });
+    return grades;
   }
 
   /** Without a stated edition, the agent is taken to be what it was at its latest grade. */

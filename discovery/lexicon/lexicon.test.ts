@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { commonWords, phraseFillers, stopWords, veryCommonWords } from './common-words.ts';
+import { commonWords, phraseFillers, stopWords, veryCommonWords } from '../../protocol/text/common-words.ts';
 import { lexiconSources, parseLexicon, readLexicon } from './index.ts';
 
 const concepts = readLexicon(lexiconSources);

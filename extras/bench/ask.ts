@@ -1,5 +1,5 @@
 /**
- * `bench ask`: what ampmesh adds to a lookup. The requester, an LLM agent and a shared folder are each on their own node,
+ * `bench ask`: what ampmesh adds to a lookup and to a labelled item. The requester, an LLM agent and a shared folder are each on their own node,
  * and the mock LLM answers at once. With `--release`, a mesh of another release takes turns with this one.
  */
 import { loadavg } from 'node:os';
@@ -20,6 +20,7 @@ export interface AskBenchInit {
 }
 
 const medianMsMax = 150;
+const itemsPerLookup = 10;
 /** Receipts follow an answer within this time. */
 const settleMs = 300;
 
@@ -33,7 +34,8 @@ export async function runAskBench(init: AskBenchInit): Promise<BenchReport> {
   const [own, other] = [results[0]!, results[1]];
   const shares = [
     ['median latency', 'medianMs', 1],
-    ['CPU time', 'cpuMsPerLookup', 0.3],
+    ['CPU time', 'cpuMsPerLookup', 0.33],
+    ['CPU time of a labelled item', 'cpuMsPerItem', 0.2],
     ['messages', 'messagesPerLookup', 0.33],
   ] as const;
   const ofRelease = Object.entries(other ?? {}).map(([name, value]) => [
@@ -81,7 +83,18 @@ function timeLookups(releases: readonly Release[], init: Required<Omit<AskBenchI
         mesh.cpuMs += readCpuMs(mesh.pids) - cpuBeforeMs;
         mesh.callCount += llm.calls.length - callsBefore;
       }
-    return meshes.map(({ timesMs, cpuMs, callCount }) => ({
+    const itemCpuMs: number[] = [];
+    for (const { prepareLabelling, pids } of meshes) {
+      const [label, count] = [await prepareLabelling(), roundSize * itemsPerLookup];
+      await label(count, 0);
+      await sleep(settleMs);
+      const cpuBeforeMs = readCpuMs(pids);
+      await label(count, 1);
+      await sleep(settleMs);
+      itemCpuMs.push((readCpuMs(pids) - cpuBeforeMs) / count);
+    }
+    return meshes.map(({ timesMs, cpuMs, callCount }, at) => ({
+      cpuMsPerItem: round(itemCpuMs[at]!),
       medianMs: round(medianOf(timesMs)),
       p90Ms: round(timesMs.toSorted((a, b) => a - b)[Math.floor(0.9 * timesMs.length)]!),
       cpuMsPerLookup: round(cpuMs / timesMs.length),

@@ -59,11 +59,11 @@ export function addCommand(program: Command): void {
     )
     .option(
       '--release <folder>',
-      'clone or installed package of another release, which the benchmark "ask" measures in the same run',
+      'clone or installed package of another release, which the benchmarks "ask", "calls" and "links" measure in the same run',
     )
     .option(
       '--part <names>',
-      'parts of the benchmarks "recorded", "replay", "stepped" and "swarm-search" to run, separated by commas (default: all)',
+      'parts of the benchmarks "links", "recorded", "replay", "stepped" and "swarm-search" to run, separated by commas (default: all, and for "links" the parts "busy" and "file")',
     )
     .option('--json', 'print the result as JSON on the last line')
     .action(runBench);

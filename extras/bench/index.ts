@@ -19,9 +19,9 @@ export interface BenchFlags {
   readonly examples?: string | true | undefined;
   /** An agent file whose LLM answers the questions, for `documents`. */
   readonly agent?: string | undefined;
-  /** The folder of another release to compare with, for `ask` and `calls`. */
+  /** The folder of another release to compare with, for `ask`, `calls` and `links`. */
   readonly release?: string | undefined;
-  /** The parts of `recorded` or `swarm-search` to run, separated by commas. */
+  /** The parts of `links`, `recorded` or `swarm-search` to run, separated by commas. */
   readonly part?: string | undefined;
   /** One line of progress for people. */
   readonly progress?: ((line: string) => void) | undefined;
@@ -64,6 +64,11 @@ export const benches: Readonly<Record<string, Bench>> = {
         ...flags,
         ...ifTiny(flags, { askedCount: 4, factor: 3, measuredCount: 1, roundCount: 1, settleMs: 0 }),
       }),
+  },
+  links: {
+    about:
+      'calls and files on a slow line, against HTTP and another release; with --part, idle traffic and 1,000 simulated nodes',
+    run: async (flags) => (await import('./links/index.ts')).runLinksBench(flags),
   },
   models: {
     about: 'overhead of a shared model against direct calls and LiteLLM, and scheduling over three servers',

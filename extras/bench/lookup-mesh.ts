@@ -52,7 +52,7 @@ export const answerOf = (locker: number) => `The code of locker L${locker} is ${
 /** The mock repeats the sentence about the locker, and so fails if retrieval did not deliver that sentence. */
 export function startLookupLlm() {
   return startModelServer({
-    scripts: { lookup: (prompt) => ({ text: `${findSentence(JSON.stringify(prompt))} [1]` }) },
+    scripts: { lookup: (prompt) => ({ text: reply(JSON.stringify(prompt)) }) },
   });
 }
 
@@ -68,6 +68,10 @@ export async function withLookupLlm<Result>(
   } finally {
     for (const end of endings.reverse()) await end();
   }
+}
+
+function reply(prompt: string): string {
+  return prompt.includes('Is it spam?') ? '{"choice": "spam"}' : `${findSentence(prompt)} [1]`;
 }
 
 function findSentence(prompt: string): string {
@@ -152,5 +156,34 @@ export async function startMesh(
       throw new Error(`A lookup ended as "${result.end}" with a wrong answer: ${text}`);
     return { timeMs, cpuMs, result };
   }
-  return { lookUp, agent, nodes, pids, startCpuMs };
+  /** Starts a second LLM agent, and returns a function that has both label `count` lines. */
+  async function prepareLabelling() {
+    await startAgent(nodes[2]!, 'agent', 'run', 'clerk.yaml');
+    const countClerks = async () =>
+      (await agent.listAgents()).filter(
+        (one) => one.name.startsWith('clerk') && one.isOnline && one.capabilities.length > 0,
+      ).length;
+    for (const endMs = Date.now() + readyMsMax; (await countClerks()) < 2 && Date.now() < endMs; )
+      await sleep(200);
+    return async (count: number, turn: number) => {
+      const lines = Array.from(
+        { length: count },
+        (_, at) => `Message ${turn}.${at}: you have won a prize, call us now`,
+      );
+      const files = [
+        await agent.blobs.put('mails.txt', 'text/plain', new TextEncoder().encode(lines.join('\n'))),
+      ];
+      const request = {
+        query: 'Is it spam?',
+        files,
+        each: 'line',
+        vote: 2,
+        options: ['spam', 'ham'],
+      } as const;
+      const { text } = client.composeAnswer(await client.ask(agent, request));
+      if (!text.startsWith(`${count} of ${count} items`))
+        throw new Error(`Not all items were labelled: ${text}`);
+    };
+  }
+  return { lookUp, prepareLabelling, agent, nodes, pids, startCpuMs };
 }

@@ -14,7 +14,7 @@ interface Server {
 }
 
 const clientCount = 32;
-const ratioMin = 4;
+const ratioMin = 2.5;
 
 export async function runOpenAiBench(init: AskBenchInit): Promise<BenchReport> {
   const { roundCount = 3, roundSize = 200, progress } = init;

@@ -19,6 +19,7 @@ import { type DemoTeam, startDemoTeam, teamQuestion } from '../demo/demo-team.ts
 import { runLatencyDemo } from '../demo/latency-demo.ts';
 import { type AppCheck, startAndCall } from '../demo/run-app.ts';
 import { runCompanyDemo } from './company-demo.ts';
+import { runIncidentDemo } from './incident-demo.ts';
 import { runSwarmDemo } from './swarm-demo.ts';
 
 interface DemoFlags {
@@ -34,6 +35,7 @@ const dataFolder = fileURLToPath(new URL('../../examples/data', import.meta.url)
 
 /** The interval of progress messages while the demo waits for a busy machine. */
 const busyMs = 10_000;
+const closingMs = 3_000;
 /** The number of answer lines shown, so that question, team and answer fit on one screen. */
 const answerLinesMax = 20;
 
@@ -57,6 +59,12 @@ const jobs: Readonly<Record<string, DemoJob>> = {
   travel: { name: 'travel', agents: teams.travel, intent: 'Book travel to NYC', files: [] },
 };
 
+const starters = new Map([
+  ['company', runCompanyDemo],
+  ['incident', runIncidentDemo],
+  ['swarm', runSwarmDemo],
+]);
+
 export function addCommand(program: Command): void {
   program
     .command('demo [jobs...]')
@@ -65,6 +73,7 @@ export function addCommand(program: Command): void {
       'before',
       `Examples:
   ampmesh demo swarm            five nodes shorten a tour, reject false scores and survive a crash. Needs no LLM (npm start)
+  ampmesh demo incident         agents on three nodes pool their notes, and find the cause of an outage. Needs no LLM
   ampmesh demo company          a company's files on three nodes, with a link to the chat
   ampmesh demo                  the data, SaaS and team jobs; stays up for your own "ampmesh ask"
   ampmesh demo saas --once      only the SaaS job, then exit
@@ -86,28 +95,32 @@ export function addCommand(program: Command): void {
       'factor for the time that the demo agents spend on simulated work. A smaller factor makes the demo faster',
       '0.25',
     )
-    .action(runDemo);
+    .action(async (names: readonly string[], flags: DemoFlags) => {
+      await runDemo(names, flags);
+      // A WebSocket waits without limit for its node to confirm the close, and Wine keeps a killed node's socket open.
+      setTimeout(() => process.exit(), closingMs).unref();
+    });
 }
 
 async function runDemo(names: readonly string[], flags: DemoFlags): Promise<void> {
-  const isStarter = names[0] === 'company' || names[0] === 'swarm';
+  const starter = starters.get(names[0] ?? '');
   // Five agents of its own, kills among them: it brings its mesh along.
   if (names.length === 1 && names[0] === 'latency')
     return runLatencyDemo({ out: resolve(flags.out), isJson: flags.json === true });
-  if (names.length === 1 && isStarter)
-    return (names[0] === 'swarm' ? runSwarmDemo : runCompanyDemo)({
+  if (names.length === 1 && starter)
+    return starter({
       out: resolve(flags.out),
       isJson: flags.json === true,
       stopped: flags.once ? undefined : signalled(),
     });
   // `npm start -- saas` names another demo after its own.
-  if (isStarter) return runDemo(names.slice(1), flags);
+  if (starter) return runDemo(names.slice(1), flags);
   const chosen = (names.length === 0 ? ['data', 'saas', 'team'] : names).map((name) => {
     const job = jobs[name];
     if (job === undefined)
       throw new AmpError(
         'AMP-1502',
-        `There is no demo "${name}"; there are ${Object.keys(jobs).join(', ')}, company, latency, swarm.`,
+        `There is no demo "${name}"; there are ${Object.keys(jobs).join(', ')}, company, incident, latency, swarm.`,
       );
     return job;
   });

@@ -14,14 +14,7 @@ import { fetchModels } from '../../client/models/index.ts';
 import { readView } from '../../node/local/node-client.ts';
 import { rankChatModels } from '../../protocol/shared-models.ts';
 import { startDemoMesh } from './demo-mesh.ts';
-import { hostAgents } from './demo-team.ts';
-
-interface CompanyDemoInit {
-  readonly out: string;
-  readonly isJson: boolean;
-  /** Resolves when the demo is to end. Without it, the demo ends after its answer. */
-  readonly stopped: Promise<void> | undefined;
-}
+import { type DemoInit, hostAgents } from './demo-team.ts';
 
 const company = fileURLToPath(new URL('../../examples/company', import.meta.url));
 /** Each node with the folder that it shares. */
@@ -29,7 +22,7 @@ const machines = { office: 'people', 'legal-laptop': 'legal', factory: 'operatio
 /** The accident report at the factory says what happened, and the staff directory in the office names the manager. */
 const question = 'What happened to Tobin Wrayford at kettle 2, and who does he report to?';
 
-export async function runCompanyDemo({ out, isJson, stopped }: CompanyDemoInit): Promise<void> {
+export async function runCompanyDemo({ out, isJson, stopped }: DemoInit): Promise<void> {
   const say = (text: string) => void (isJson || print(block(text)));
   const folder = join(out, `.mesh-${process.pid}`);
   say('Starting an invented company on this machine. Its files stay on three nodes:');
@@ -110,6 +103,7 @@ async function findSharedModel() {
   const [best] = rankChatModels(
     (await fetchModels(access))?.filter((one) => one.mayCall && !one.isHosted) ?? [],
   );
-  process.env.AMPMESH_DEMO_KEY = access.apiKey;
-  return best && { url: access.baseURL, name: best.name, key: 'env:AMPMESH_DEMO_KEY' };
+  // The demo's nodes inherit the variable, and would refuse a name that looks like a setting.
+  process.env.COMPANY_DEMO_KEY = access.apiKey;
+  return best && { url: access.baseURL, name: best.name, key: 'env:COMPANY_DEMO_KEY' };
 }

@@ -138,7 +138,10 @@ function failAsTimeout(error: unknown): never {
 }
 
 /** Waits until every node lists these agents as online. It polls, because a node sends no event for a remote agent. */
-async function knownEverywhere(nodes: readonly NodeProcess[], names: readonly string[]): Promise<void> {
+export async function knownEverywhere(
+  nodes: readonly NodeProcess[],
+  names: readonly string[],
+): Promise<void> {
   const untilMs = Date.now() + startTimeoutMs;
   for (const node of nodes) {
     for (;;) {

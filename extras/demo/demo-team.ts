@@ -13,6 +13,13 @@ import type { NodeAccess } from '../../node/local/local-nodes.ts';
 
 export const teamQuestion = 'How many vacation days a year do I get?';
 
+export interface DemoInit {
+  readonly out: string;
+  readonly isJson: boolean;
+  /** Resolves when the demo is to end. Without it, the demo ends after its answer. */
+  readonly stopped: Promise<void> | undefined;
+}
+
 export interface DemoTeam {
   /** Set when the members have an LLM. */
   readonly vote: number | undefined;

@@ -15,6 +15,8 @@ const namedMax = 32;
 
 export interface LookupComponents {
   readonly self: PeerId;
+  /** Whether this node is only a client of the DHT, and so never among the closest. */
+  readonly isClient?: boolean;
   /** Returns a peer's 32-byte position in the key space. */
   readonly placeOf: (peer: PeerId) => Uint8Array;
   /** The closest peers in this node's routing table. */
@@ -47,7 +49,7 @@ export interface LookupInit {
   readonly signal: AbortSignal;
 }
 
-/** Finds the `count` nodes closest to `target`. This node is a candidate too. */
+/** Finds the `count` nodes closest to `target`. This node is a candidate too, unless it is a client. */
 export async function findClosest(
   components: LookupComponents,
   { target, count, askedCount: requiredCount = count, signal }: LookupInit,
@@ -98,7 +100,7 @@ export async function findClosest(
   }
 
   add([self, ...known]);
-  candidates.get(self.toString())!.state = 'answered';
+  candidates.get(self.toString())!.state = components.isClient === true ? 'failed' : 'answered';
   try {
     for (;;) {
       signal.throwIfAborted();

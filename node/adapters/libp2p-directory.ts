@@ -9,8 +9,9 @@ import type { NodeId } from '../../protocol/brand.ts';
 import { compareBytes, toHex } from '../../protocol/bytes.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { Clock, Directory, DirectoryEvent, RecordValidator } from '../../protocol/ports.ts';
+import { planTravelMs } from '../../protocol/travel-time.ts';
 import { findClosest as lookUp } from './closest-lookup.ts';
-import { askForCloser, listClosestPeers } from './libp2p-patches/kad-routing.ts';
+import { askForCloser, listClosestPeers, placeOf } from './libp2p-patches/kad-routing.ts';
 import type { Libp2pTransport } from './libp2p-transport-types.ts';
 import { toNodeId } from './node-id.ts';
 import { askHolder, recordKeyBytes, serveRecordRequest } from './record-protocol.ts';
@@ -23,6 +24,7 @@ const bucketSize = 20;
 const holderCountDefault = 8;
 /** Time for the first neighbour to enter the routing table, and for its neighbours to be dialed. */
 const joinDelayMs = 1_000;
+const rejoinMs = 60_000;
 /** Number of record holders queried concurrently. */
 const parallelMax = 8;
 /** Maximum number of concurrent requests. Up to `waitingMax` more are queued, and the rest fail. */
@@ -93,10 +95,15 @@ export function createLibp2pDirectory(
       put: (key: Uint8Array, record: Uint8Array) => shelf.put(key, record, clock.nowMs()),
       get: (key: Uint8Array) => shelf.get(key, clock.nowMs()),
     };
-    serveRecordRequest(stream, handler, AbortSignal.timeout(holderTimeoutMs)).then(
+    serveRecordRequest(stream, handler, timeout(holderTimeoutMs, from)).then(
       () => counts.answered++,
       () => counts.refused++,
     );
+  }
+
+  /** Allows `workMs`, plus the travel time of `count` requests to the node, or to unconnected nodes. */
+  function timeout(workMs: number, node: NodeId | undefined, count = 1): AbortSignal {
+    return AbortSignal.timeout(workMs + count * planTravelMs(transport.roundTrips?.(), node));
   }
 
   function isInRate(from: NodeId): boolean {
@@ -129,7 +136,10 @@ export function createLibp2pDirectory(
     request: string,
     work: (signal: AbortSignal) => Promise<DirectoryEvent>,
   ): Promise<void> {
-    const signal = AbortSignal.any([stopped.signal, AbortSignal.timeout(lookupTimeoutMs + holderTimeoutMs)]);
+    const signal = AbortSignal.any([
+      stopped.signal,
+      timeout(lookupTimeoutMs + holderTimeoutMs, undefined, 3),
+    ]);
     try {
       await serving;
       await transport.listening();
@@ -155,11 +165,17 @@ export function createLibp2pDirectory(
     const { libp2p } = transport;
     const { key, count, askedCount } = wanted;
     const target = sha256(key);
-    const limited = AbortSignal.any([signal, AbortSignal.timeout(lookupTimeoutMs)]);
+    const limited = AbortSignal.any([signal, timeout(lookupTimeoutMs, undefined, 2)]);
     const known = listClosestPeers(libp2p, target, Math.max(count, bucketSize));
     const ask = (peer: PeerId, asked: AbortSignal) =>
-      askForCloser(libp2p, peer, key, AbortSignal.any([asked, AbortSignal.timeout(stepTimeoutMs)]));
-    const components = { self: libp2p.peerId, placeOf, known, ask };
+      askForCloser(libp2p, peer, key, AbortSignal.any([asked, timeout(stepTimeoutMs, toNodeId(peer))]));
+    const components = {
+      self: libp2p.peerId,
+      isClient: libp2p.services.dht.getMode() === 'client',
+      placeOf,
+      known,
+      ask,
+    };
     const found = await lookUp(components, { target, count, askedCount, signal: limited });
     const closest = found.peers.flatMap((peer, at) => {
       const node = toNodeId(peer);
@@ -180,7 +196,14 @@ export function createLibp2pDirectory(
   /** Kademlia's join: connects to the nodes closest to this one, so that lookups of nearby keys lead here. */
   function join(): void {
     if (cancelJoin !== undefined || stopped.signal.aborted) return;
-    cancelJoin = clock.setTimer(clock.nowMs() + joinDelayMs, () => {
+    joinLater(joinDelayMs, true);
+  }
+
+  /** A client repeats it, because others reach the client only through its closest servers, and those change. */
+  function joinLater(delayMs: number, isFirst: boolean): void {
+    cancelJoin = clock.setTimer(clock.nowMs() + delayMs, () => {
+      joinLater(rejoinMs, false);
+      if (!isFirst && transport.libp2p.services.dht.getMode() === 'server') return;
       const key = transport.libp2p.peerId.toMultihash().bytes;
       // If it fails, kad-dht's periodic lookup of the same key makes up for it.
       findClosest({ key, count: holderCount }, stopped.signal).catch(() => undefined);
@@ -210,7 +233,7 @@ export function createLibp2pDirectory(
     signal: AbortSignal,
   ): Promise<readonly Uint8Array[]> {
     counts.asked++;
-    const limited = AbortSignal.any([signal, AbortSignal.timeout(holderTimeoutMs)]);
+    const limited = AbortSignal.any([signal, timeout(holderTimeoutMs, holder)]);
     return askHolder(await transport.openStream(holder, protocol, limited), request, limited);
   }
 
@@ -253,6 +276,12 @@ export function createLibp2pDirectory(
         const kept = await inParallel(nodes, (holder) => put(holder, key, record, signal));
         return { type: 'record-put', request, nodeCount: kept.filter(Boolean).length };
       });
+    },
+    serverShare() {
+      const neighbours = transport.links.neighbours();
+      return (
+        (1 + neighbours.filter(({ isDhtClient }) => isDhtClient !== true).length) / (1 + neighbours.length)
+      );
     },
     getRecords: (request, key) => run(request, (signal) => collect(request, key, signal)),
     stop() {
@@ -307,11 +336,6 @@ async function inParallel<T>(
 /** Converts a 32-byte distance to a fraction of the key space, using its first six bytes. */
 function toShare(distance: Uint8Array): number {
   return distance.subarray(0, 6).reduce((sum, byte) => sum * 256 + byte, 0) / 2 ** 48;
-}
-
-/** Returns a peer's position in the Kademlia key space: the hash of its multihash. */
-function placeOf(peer: PeerId): Uint8Array {
-  return sha256(peer.toMultihash().bytes);
 }
 
 function sha256(bytes: Uint8Array): Uint8Array {

@@ -22,10 +22,14 @@ import { gossipOptions } from './gossip-settings.ts';
 import { answerInvitations, type InvitationReply, type InvitationRequest } from './invitation-protocol.ts';
 import { leanNoise, verifyWithSodium } from './libp2p-patches/small-packets.ts';
 import { parseNodeId, toNodeId } from './node-id.ts';
-import { loadWebRtc } from './webrtc.ts';
 
 /** Maximum number of unread bytes that a peer can make this node buffer for one stream. */
 const streamWindowBytes = 1024 * 1024;
+/**
+ * Streams that may arrive together with the last packet of a handshake, as they do when that packet was lost once. Above
+ * its default of 10, Yamux stops but leaves the connection open.
+ */
+const earlyStreamsMax = 256;
 /** Headroom above `connectionsMax`. libp2p refuses new peers at its limit; `peers/connection-watch.ts` evicts first. */
 const connectionsSpare = 64;
 /** New connections per second from one host. The default of 5 is too low when demo nodes start on one machine. */
@@ -49,7 +53,6 @@ export interface Libp2pSettings {
   readonly announce: readonly string[];
   readonly swarmKey: Uint8Array | undefined;
   readonly isMdnsOn: boolean;
-  readonly stun: readonly string[];
   readonly isRelay: boolean;
   readonly isDhtServer: boolean;
   readonly dialTimeoutMs: number;
@@ -94,7 +97,11 @@ export async function createNode(settings: Libp2pSettings): Promise<MeshLibp2p> 
     ],
     // `peers/connection-watch.ts` sends the keep-alive pings.
     streamMuxers: [
-      yamux({ enableKeepAlive: false, streamOptions: { maxStreamWindowSize: streamWindowBytes } }),
+      yamux({
+        enableKeepAlive: false,
+        maxEarlyStreams: earlyStreamsMax,
+        streamOptions: { maxStreamWindowSize: streamWindowBytes },
+      }),
     ],
     ...optional.settings,
     connectionGater: gateConnections(settings.mayConnect),
@@ -145,10 +152,7 @@ async function loadOptionalModules(settings: Libp2pSettings) {
   const { listen, metrics, swarmKey, isMdnsOn, meshId, topics } = settings;
   const needsMemory = listen.some((address) => address.startsWith('/memory/'));
   return {
-    transports: [
-      ...(needsMemory ? [(await import('@libp2p/memory')).memory()] : []),
-      ...(settings.stun.length > 0 ? [await loadWebRtc(settings.stun)] : []),
-    ],
+    transports: [...(needsMemory ? [(await import('@libp2p/memory')).memory()] : [])],
     peerDiscovery: isMdnsOn ? [(await import('@libp2p/mdns')).mdns({ serviceTag: mdnsTag(meshId) })] : [],
     gossip: metrics === undefined ? {} : (await import('./gossip-metrics.ts')).gossipMetrics(metrics, topics),
     settings: {

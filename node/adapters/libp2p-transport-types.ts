@@ -41,7 +41,9 @@ export interface Libp2pTransportInit {
   readonly isRelay?: boolean;
   /** STUN servers as `host:port`. If set, relayed connections are upgraded to WebRTC where possible. Default none. */
   readonly stun?: readonly string[] | undefined;
-  /** Run the Kademlia DHT in server mode. Default true; false suits a node that only serves agents. */
+  /** The UDP port on which this node answers STUN requests. Its neighbours then use it. Default 0, which is none. */
+  readonly stunPort?: number | undefined;
+  /** Serve the Kademlia DHT while others can dial this node. Default true; false suits one that only serves agents. */
   readonly isDhtServer?: boolean;
   /** Default 15,000, which allows a handshake through a relay over two slow, lossy links. */
   readonly dialTimeoutMs?: number;
@@ -50,7 +52,7 @@ export interface Libp2pTransportInit {
   /** Target number of connections. Default 24. */
   readonly connectionsWanted?: number;
   /** Connection limit. At the limit, the least needed connection is closed for a new one. Default 300. */
-  readonly connectionsMax?: number;
+  readonly connectionsMax?: number | undefined;
   /** The name, release and features that this node reports to its neighbours. */
   readonly card?: NodeCard;
   /** Called when a neighbour states its name. */

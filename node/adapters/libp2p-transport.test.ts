@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { type AddressInfo, createServer } from 'node:net';
+import { type AddressInfo, connect, createServer } from 'node:net';
 import { noise } from '@chainsafe/libp2p-noise';
 import { identify } from '@libp2p/identify';
 import { memory } from '@libp2p/memory';
@@ -73,6 +73,32 @@ async function meet(a: Running, b: Running): Promise<void> {
   await b.transport.dial(addressOf(a));
   await until('they see each other', () => count(a, 'peer-up') > 0 && count(b, 'peer-up') > 0);
 }
+
+it('keeps a connection whose handshake ends in one packet with many new streams', async () => {
+  const listen = ['/ip4/127.0.0.1/tcp/0'];
+  const [a, b] = [await run({ listen }), await run({ listen })];
+  let streamCount = 0;
+  await a.transport.handleStream('/early/1', () => void streamCount++);
+  const proxy = createServer((near) => {
+    const far = connect(Number(/tcp\/(\d+)/.exec(addressOf(a))![1]), '127.0.0.1');
+    for (const socket of [near, far]) socket.on('error', () => undefined);
+    far.pipe(near);
+    // What follows a lost packet arrives together with its second copy.
+    near.on('data', (bytes) => {
+      if (far.writableCorked === 0) {
+        far.cork();
+        setTimeout(() => far.uncork(), 300);
+      }
+      far.write(bytes);
+    });
+  });
+  await once(proxy.listen(0, '127.0.0.1'), 'listening');
+  cleanups.push(() => proxy.close());
+  await b.transport.dial(addressOf(a).replace(/tcp\/\d+/, `tcp/${(proxy.address() as AddressInfo).port}`));
+  await Promise.all(Array.from({ length: 12 }, () => b.transport.openStream(a.transport.self, '/early/1')));
+  await until('all streams have arrived', () => streamCount === 12);
+  expect(count(a, 'peer-down')).toBe(0);
+});
 
 describe('admission', () => {
   it('refuses to start without a key when the mesh is closed', async () => {

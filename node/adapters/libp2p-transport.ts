@@ -19,7 +19,7 @@ import { createNode } from './libp2p-node.ts';
 import { limitGossipAnswers } from './libp2p-patches/gossip-answers.ts';
 import { limitGossipArrivals } from './libp2p-patches/gossip-arrivals.ts';
 import { type GossipStreams, monitorGossipStreams } from './libp2p-patches/gossip-streams.ts';
-import { routeByConnections } from './libp2p-patches/kad-routing.ts';
+import { routeByConnections, spareRefreshes } from './libp2p-patches/kad-routing.ts';
 import { gossipLazily } from './libp2p-patches/lazy-gossip.ts';
 import { cachePeerStore } from './libp2p-patches/peer-store-cache.ts';
 import { checkLength, checkSwarmKey, dialing, peerIdOf } from './libp2p-refusals.ts';
@@ -32,6 +32,8 @@ import type {
 import { toNodeId } from './node-id.ts';
 import { createLinkManager } from './peers/index.ts';
 import { createPublishQueue } from './publish-queue.ts';
+import { chooseStunHost, startStunServer } from './stun-server.ts';
+import { stunFeature, WebRtc } from './webrtc.ts';
 
 const dialTimeoutMsDefault = 15_000;
 /** How long a publication waits for the topic's first subscriber. Heuristic: two dials to a slow peer. */
@@ -63,6 +65,9 @@ export async function createLibp2pTransport(
     mayConnect = () => true,
     connectionsMax = 300,
     stun = [],
+    stunPort = 0,
+    isDhtServer = true,
+    listen: listenAddresses = ['/ip4/127.0.0.1/tcp/0', '/ip4/127.0.0.1/tcp/0/ws'],
     connectionsWanted = connectionsWantedDefault,
     card = { name: '', release: '', features: [] },
   } = init;
@@ -72,13 +77,12 @@ export async function createLibp2pTransport(
     seed: init.seed,
     meshId: init.meshId,
     topics: init.topics,
-    listen: init.listen ?? ['/ip4/127.0.0.1/tcp/0', '/ip4/127.0.0.1/tcp/0/ws'],
+    listen: listenAddresses,
     announce: init.announce ?? [],
     swarmKey: init.swarmKey,
     isMdnsOn: init.isMdnsOn ?? false,
-    stun,
     isRelay: init.isRelay ?? false,
-    isDhtServer: init.isDhtServer ?? true,
+    isDhtServer,
     dialTimeoutMs,
     connectionsMax,
     mayConnect,
@@ -102,6 +106,8 @@ export async function createLibp2pTransport(
   let listener: ((event: TransportEvent) => void) | undefined;
   let starting: Promise<void> | undefined;
   let stopping: Promise<void> | undefined;
+  let stopStun: (() => void) | undefined;
+  const webRtc = new WebRtc(libp2p);
 
   const emit = (event: TransportEvent) => {
     if (stopping === undefined) listener?.(event);
@@ -146,6 +152,7 @@ export async function createLibp2pTransport(
     {
       ...components,
       libp2p,
+      webRtc,
       mayConnect,
       brokenWith: (node) => [
         ...(gossipStreams.isBroken(peerIdOf(node)) ? ['broadcasts'] : []),
@@ -165,15 +172,25 @@ export async function createLibp2pTransport(
     {
       meshId: init.meshId,
       onNamed: init.onNamed,
-      card: { ...card, features: [...card.features, ...(init.isRelay === true ? ['relay'] : [])] },
+      card: {
+        ...card,
+        features: [
+          ...card.features,
+          ...(init.isRelay === true ? ['relay'] : []),
+          ...(stunPort > 0 ? [`${stunFeature}${stunPort}`] : []),
+        ],
+      },
       connectionsMax,
-      hasWebRtc: stun.length > 0,
+      stun,
+      isDhtServer,
       bootstrap: init.bootstrap ?? [],
       connectionsWanted,
       dialTimeoutMs,
     },
   );
 
+  // If most neighbours have the same connections as this node, it is connected to the whole mesh.
+  spareRefreshes(libp2p, () => 2 * links.wellConnected().size > peers.size);
   gossipLazily(pubsub, {
     isLazy: (topic) =>
       topic === init.beaconTopic && peers.size < connectionsWanted && links.nearCount() >= lazyPeersMin,
@@ -225,6 +242,8 @@ export async function createLibp2pTransport(
       throw new AmpError('AMP-1311', `The node could not start: ${brief}.`, { reason }, cause);
     }
     for (const topic of subscribed) pubsub.subscribe(topic);
+    if (stunPort > 0) stopStun = await startStunServer(chooseStunHost(listenAddresses), stunPort);
+    if (stun.length > 0) await webRtc.start();
     links.start();
   }
 
@@ -295,7 +314,12 @@ export async function createLibp2pTransport(
       peers.clear();
       if (starting === undefined) return;
       await starting.catch(() => undefined);
-      await stopWithin(clock, stopTimeoutMs, libp2p.stop());
+      stopStun?.();
+      await stopWithin(
+        clock,
+        stopTimeoutMs,
+        Promise.resolve(libp2p.stop()).then(() => webRtc.stop()),
+      );
     })();
     return stopping;
   }
@@ -306,6 +330,7 @@ export async function createLibp2pTransport(
     links,
     featuresOf: links.featuresOf,
     lags: () => planLags(links.neighbours(), lanes.waitedFor()),
+    roundTrips: links.roundTrips,
     bytesMax: directBytesMax,
     publishBytesMax,
     start(newListener) {

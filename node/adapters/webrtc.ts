@@ -1,20 +1,60 @@
 /**
- * WebRTC for direct connections between two nodes behind NATs. The package is large, so users install it themselves.
+ * WebRTC for direct connections between two nodes behind NATs. It costs memory, so a node loads it only when it knows a
+ * STUN server and needs one.
  */
-import type { tcp } from '@libp2p/tcp';
+import type { Libp2p, Startable, Transport } from '@libp2p/interface';
 import { AmpError } from '../../protocol/errors.ts';
+import { componentsOf } from './libp2p-patches/libp2p-inside.ts';
 
-const packageName = '@libp2p/webrtc';
+/** In a node's features, followed by the UDP port on which it answers STUN requests. */
+export const stunFeature = 'stun:';
+/** In the features of a node that has loaded WebRTC. Releases up to 0.5.0 do not state it. */
+export const webRtcFeature = 'webrtc';
 
-/** @param stun `host:port` of the STUN servers that report a node's public address. No other server is contacted. */
-export async function loadWebRtc(stun: readonly string[]): Promise<ReturnType<typeof tcp>> {
-  const { webRTC } = await import(packageName).catch((cause: unknown) => {
-    throw new AmpError(
-      'AMP-1501',
-      `The setting \`stun\` needs another package. Run "npm install ${packageName}" where ampmesh is installed.`,
-      { name: 'stun' },
-      cause,
-    );
-  });
-  return webRTC({ rtcConfiguration: { iceServers: stun.map((server) => ({ urls: `stun:${server}` })) } });
+export class WebRtc {
+  /** Whether it runs. */
+  isOn = false;
+  /** Why it could not be loaded. */
+  failure: string | undefined;
+  /** The STUN servers as `host:port`. No other server is contacted. */
+  servers: readonly string[] = [];
+  readonly #libp2p: Libp2p;
+  #loading: Promise<void> | undefined;
+  #transport: (Transport & Startable) | undefined;
+
+  constructor(libp2p: Libp2p) {
+    this.#libp2p = libp2p;
+  }
+
+  /**
+   * Adds the transport to the running node. Idempotent.
+   * @throws AmpError AMP-1501 if its native library is missing
+   */
+  start(): Promise<void> {
+    this.#loading ??= this.#load();
+    return this.#loading;
+  }
+
+  async stop(): Promise<void> {
+    await this.#loading?.catch(() => undefined);
+    this.isOn = false;
+    await this.#transport?.stop();
+    // Its threads would keep the process alive.
+    if (this.#transport !== undefined) Reflect.get(this.#transport, 'shutdownController').abort();
+  }
+
+  async #load(): Promise<void> {
+    const { webRTC } = await import('@libp2p/webrtc').catch((cause: unknown) => {
+      this.failure = 'the optional package node-datachannel is missing, or does not support this system';
+      throw new AmpError('AMP-1501', `WebRTC is not available: ${this.failure}.`, { name: 'stun' }, cause);
+    });
+    const components = componentsOf(this.#libp2p);
+    const rtcConfiguration = () => ({
+      iceServers: this.servers.map((server) => ({ urls: `stun:${server}` })),
+    });
+    this.#transport = webRTC({ rtcConfiguration })(components as never) as Transport & Startable;
+    components.transportManager.add(this.#transport);
+    await this.#transport.start();
+    this.isOn = true;
+  }
 }

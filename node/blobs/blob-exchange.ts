@@ -1,15 +1,19 @@
 /**
  * Transfers blobs between nodes, with one request per stream. The request is `{ sha256, offset }`, and the reply is a
- * `{ bytes }` header followed by raw bytes in 64 KiB chunks. The client verifies the hash, so a malicious node can only
- * waste time. If a node stalls, the next one resumes at the same offset.
+ * `{ bytes }` header followed by raw bytes. The client verifies the hash, so a malicious node can only waste time. If a
+ * node stalls, the next one resumes at the same offset. If request and header both have `isPaced`, the client
+ * acknowledges what arrives (`file-pacer.ts`). Releases up to 0.5.0 do not.
  */
 import type { Stream } from '@libp2p/interface';
 import type { NodeId } from '../../protocol/brand.ts';
 import { readUtf8, utf8 } from '../../protocol/bytes.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { widenWindow } from '../adapters/libp2p-patches/stream-window.ts';
 import { type BlobStore, sha256Pattern } from './blob-store.ts';
 import { countPassed } from './collect-buffers.ts';
+import { acknowledgeArrivals, FilePacer, type PacedTransfer } from './file-pacer.ts';
 import { readChunks } from './read-chunks.ts';
+import { windowBytesMax } from './send-window.ts';
 
 export interface BlobExchangeComponents {
   readonly blobs: BlobStore;
@@ -38,7 +42,7 @@ export interface BlobExchangeInit {
   readonly idleMs?: number;
   /** Largest blob fetched, bytes. @default 8 GiB */
   readonly bytesMax?: number;
-  /** Blobs fetched at once; further ones wait. @default 4 */
+  /** Files fetched at once, and as many long messages; further ones wait. @default 4 */
   readonly fetchesMax?: number;
   /** Maximum number of concurrent uploads to other nodes. Further requests get `busy` and retry. @default 8 */
   readonly servesMax?: number;
@@ -51,11 +55,14 @@ export interface BlobExchange {
    * @throws AmpError AMP-1334 if no reachable node has it, AMP-1331 if it is too large, AMP-1335 if the fetch queue is
    * full.
    */
-  fetch(sha256: string, hint?: string): Promise<number>;
+  fetch(sha256: string, hint?: string, kind?: BlobKind): Promise<number>;
 }
 
+/** The content of a long message does not wait for its turn behind files. */
+type BlobKind = 'file' | 'message';
+
 const headerBytesMax = 256;
-const chunkBytes = 64 * 1024;
+const unpaced: PacedTransfer = { take: async (wantedBytes) => Math.min(wantedBytes, 64 * 1024) };
 /** Maximum number of queued fetches. */
 const fetchesWaitingMax = 256;
 /** Number of passes over all candidate nodes. Each pass resumes at the offset that the previous one reached. */
@@ -80,8 +87,8 @@ export function createBlobExchange(components: BlobExchangeComponents, init: Blo
   const fetchesMax = init.fetchesMax ?? 4;
   const servesMax = init.servesMax ?? 8;
   const fetching = new Map<string, Promise<number>>();
-  const turns: (() => void)[] = [];
-  let running = 0;
+  const inTurn = { file: limitConcurrency(fetchesMax), message: limitConcurrency(fetchesMax) };
+  const pacer = new FilePacer(idleMs);
   let serving = 0;
 
   async function fetchFromAny(sha256: string, hint: string | undefined): Promise<number> {
@@ -122,9 +129,10 @@ export function createBlobExchange(components: BlobExchangeComponents, init: Blo
     const offset = blobs.partialSize(sha256);
     const stream = await openStream(node, protocol, AbortSignal.timeout(idleMs));
     try {
-      stream.send(utf8(`${JSON.stringify({ sha256, offset })}\n`));
+      stream.send(utf8(`${JSON.stringify({ sha256, offset, isPaced: true })}\n`));
       const reader = readWithHeader(stream, idleMs);
-      const header = JSON.parse((await reader.header) || '{}') as { bytes?: unknown; busy?: unknown };
+      const acknowledging = acknowledgeArrivals(stream);
+      const header = JSON.parse((await reader.header) || '{}') as Record<string, unknown>;
       if (header.busy === true) return 'busy';
       if (typeof header.bytes !== 'number') return undefined;
       if (header.bytes > bytesMax)
@@ -135,6 +143,10 @@ export function createBlobExchange(components: BlobExchangeComponents, init: Blo
             bytesMax,
           },
         );
+      if (header.isPaced === true) {
+        acknowledging.start();
+        widenWindow(stream, windowBytesMax);
+      }
       const startedAtMs = performance.now();
       const bytes = await blobs.write(
         sha256,
@@ -150,14 +162,11 @@ export function createBlobExchange(components: BlobExchangeComponents, init: Blo
     }
   }
 
-  async function serve(stream: Stream): Promise<void> {
+  async function serve(stream: Stream, to: NodeId): Promise<void> {
     serving += 1;
     try {
-      const request = JSON.parse(await readWithHeader(stream, idleMs).header) as {
-        sha256?: unknown;
-        offset?: unknown;
-      };
-      const { sha256, offset } = request;
+      const reader = readWithHeader(stream, idleMs);
+      const { sha256, offset, isPaced } = JSON.parse(await reader.header) as Record<string, unknown>;
       const isValid =
         typeof sha256 === 'string' &&
         sha256Pattern.test(sha256) &&
@@ -168,9 +177,13 @@ export function createBlobExchange(components: BlobExchangeComponents, init: Blo
         return await stream.close();
       }
       const bytes = isValid ? blobs.size(sha256 as string) : undefined;
-      stream.send(utf8(`${JSON.stringify(bytes === undefined ? {} : { bytes })}\n`));
-      if (bytes !== undefined && (offset as number) < bytes)
-        await sendAll(stream, blobs.read(sha256 as string, offset as number));
+      stream.send(
+        utf8(`${JSON.stringify(bytes === undefined ? {} : { bytes, isPaced: isPaced === true })}\n`),
+      );
+      if (bytes !== undefined && (offset as number) < bytes) {
+        const transfer = isPaced === true ? pacer.open(to, stream, reader.rest) : unpaced;
+        await sendAll(stream, transfer, blobs.read(sha256 as string, offset as number));
+      }
       await stream.close();
     } catch (error) {
       stream.abort(error instanceof Error ? error : new Error(String(error)));
@@ -179,10 +192,44 @@ export function createBlobExchange(components: BlobExchangeComponents, init: Blo
     }
   }
 
-  /** Runs `work` within the fetch concurrency limit, in FIFO order. */
-  async function inTurn(work: () => Promise<number>): Promise<number> {
-    if (running < fetchesMax) running += 1;
-    else await waitForTurn();
+  async function sendAll(
+    stream: Stream,
+    transfer: PacedTransfer,
+    source: AsyncIterable<Uint8Array>,
+  ): Promise<void> {
+    for await (const chunk of source) {
+      countPassed(chunk.length);
+      for (let at = 0; at < chunk.length; ) {
+        const end = at + (await transfer.take(chunk.length - at));
+        if (!stream.send(chunk.subarray(at, end))) await drained(stream, idleMs);
+        at = end;
+      }
+    }
+  }
+
+  return {
+    start: () => handleStream(protocol, (stream, from) => void serve(stream, from)),
+    async fetch(sha256, hint, kind = 'file') {
+      const known = blobs.size(sha256);
+      if (known !== undefined) return known;
+      const underway =
+        fetching.get(sha256) ??
+        inTurn[kind](() => fetchFromAny(sha256, hint)).finally(() => fetching.delete(sha256));
+      fetching.set(sha256, underway);
+      return underway;
+    },
+  };
+}
+
+/** Returns a function that runs at most `runningMax` fetches at once, in FIFO order. */
+function limitConcurrency(runningMax: number): (work: () => Promise<number>) => Promise<number> {
+  const turns: (() => void)[] = [];
+  let running = 0;
+  return async (work) => {
+    if (turns.length >= fetchesWaitingMax)
+      throw new AmpError('AMP-1335', `${turns.length} files are already waiting to be fetched.`);
+    if (running < runningMax) running += 1;
+    else await new Promise<void>((resolve) => turns.push(resolve));
     try {
       return await work();
     } finally {
@@ -191,34 +238,6 @@ export function createBlobExchange(components: BlobExchangeComponents, init: Blo
       if (next === undefined) running -= 1;
       else next();
     }
-  }
-
-  function waitForTurn(): Promise<void> {
-    if (turns.length >= fetchesWaitingMax)
-      throw new AmpError('AMP-1335', `${turns.length} files are already waiting to be fetched.`);
-    return new Promise((resolve) => turns.push(resolve));
-  }
-
-  async function sendAll(stream: Stream, source: AsyncIterable<Uint8Array>): Promise<void> {
-    for await (const chunk of source) {
-      countPassed(chunk.length);
-      for (let at = 0; at < chunk.length; at += chunkBytes) {
-        if (!stream.send(chunk.subarray(at, at + chunkBytes))) await drained(stream, idleMs);
-      }
-    }
-  }
-
-  return {
-    start: () => handleStream(protocol, (stream) => void serve(stream)),
-    async fetch(sha256, hint) {
-      const known = blobs.size(sha256);
-      if (known !== undefined) return known;
-      const underway =
-        fetching.get(sha256) ??
-        inTurn(() => fetchFromAny(sha256, hint)).finally(() => fetching.delete(sha256));
-      fetching.set(sha256, underway);
-      return underway;
-    },
   };
 }
 
@@ -244,7 +263,13 @@ function drained(stream: Stream, timeoutMs: number): Promise<void> {
 function readWithHeader(
   stream: Stream,
   timeoutMs: number,
-): { readonly header: Promise<string>; body(): AsyncIterable<Uint8Array> } {
+): {
+  readonly header: Promise<string>;
+  /** The chunks after the header, at a minimum rate. */
+  body(): AsyncIterable<Uint8Array>;
+  /** The chunks after the one with the header, at any rate. */
+  readonly rest: AsyncIterable<Uint8Array>;
+} {
   const iterator = readChunks(stream);
   let rest: Uint8Array = new Uint8Array();
 
@@ -285,7 +310,7 @@ function readWithHeader(
     }
   }
 
-  return { header: readHeader(), body };
+  return { header: readHeader(), body, rest: iterator };
 }
 
 /** Throws if the stream ends early, so that a truncated transfer is resumed instead of failing the hash check. */

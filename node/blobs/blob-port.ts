@@ -28,7 +28,7 @@ export function createBlobPorts(
       return sha256;
     },
     async fetch(sha256, from) {
-      await exchange.fetch(sha256, from);
+      await exchange.fetch(sha256, from, 'message');
       return buffer(blobs.read(sha256));
     },
   });

@@ -1,5 +1,6 @@
 import { callsFeature } from '../../protocol/calls/index.ts';
 import { ballotTopicFeature } from '../../protocol/decisions/index.ts';
+import { directJobsFeature } from '../../protocol/job/direct.ts';
 import { longFeature } from '../../protocol/long-content/index.ts';
 import { embedderFeature } from '../../protocol/own-marks.ts';
 import { privacyFeature } from '../../protocol/privacy/index.ts';
@@ -23,6 +24,7 @@ const features = [
   'moderation',
   ballotTopicFeature,
   callsFeature,
+  directJobsFeature,
   learningFeature,
   longFeature,
   privacyFeature,

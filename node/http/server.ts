@@ -1,7 +1,7 @@
 /** The node's HTTP API: health, status, lists, events, metrics and blobs. It uses the same guard as the WebSocket. */
 
 import { createServer, type Server } from 'node:http';
-import { pipeline } from 'node:stream/promises';
+import { finished, pipeline } from 'node:stream/promises';
 import type { TlsOptions } from 'node:tls';
 import express, {
   type Express,
@@ -220,6 +220,9 @@ export function createHttpApp(components: HttpComponents, init: HttpInit): Expre
       throw new AmpError('AMP-1332', `"${String(request.query.offset)}" is not a valid offset.`);
     const share = components.blobShares(response.locals.access as Access, addressOf(request));
     const bytes = await share.write(sha256, offset, request, init.blobBytesMax);
+    // A file that the node has already is not read. Closing the connection now would break the client's upload.
+    const isUnread = !request.complete && Number(request.headers['content-length']) <= bytes;
+    if (isUnread && !response.shouldKeepAlive) await finished(request.resume());
     response.status(201).json({ sha256, bytes });
   });
   serve('GET /blobs/:sha256', async (request, response) => sendBlob(blobs, exchange, request, response));

@@ -1,6 +1,15 @@
 /** The one way to replace a file: readers never see half of it, and it survives a power cut. */
 import { randomUUID } from 'node:crypto';
-import { closeSync, fsyncSync, mkdirSync, openSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  closeSync,
+  fsyncSync,
+  mkdirSync,
+  openSync,
+  renameSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { dirname, join } from 'node:path';
 
 /** Replaces a file atomically and durably. Unless `mode` says otherwise, only this user can read it. */
@@ -18,9 +27,12 @@ export function writePrivateFile(file: string, content: string | Uint8Array, mod
 
 /** Renames a file that was written with `flush: true`, and flushes the folder, which holds the new name. */
 export function renameFlushed(draft: string, file: string): void {
+  if (process.platform === 'win32') {
+    // Windows cannot open a folder.
+    replaceOnWindows(draft, file);
+    return;
+  }
   renameSync(draft, file);
-  // Windows cannot open a folder.
-  if (process.platform === 'win32') return;
   const folder = openSync(dirname(file), 'r');
   try {
     fsyncSync(folder);
@@ -30,4 +42,30 @@ export function renameFlushed(draft: string, file: string): void {
   } finally {
     closeSync(folder);
   }
+}
+
+/** Windows refuses to replace a file that is open. Readers and virus scanners seldom hold one for longer than these waits. */
+const replaceWaitsMs = [5, 20, 75, 200, 700];
+
+function replaceOnWindows(draft: string, file: string): void {
+  for (const waitMs of replaceWaitsMs) {
+    try {
+      renameSync(draft, file);
+      return;
+    } catch (error) {
+      const isHeld = ['EPERM', 'EACCES', 'EBUSY'].includes((error as NodeJS.ErrnoException).code ?? '');
+      if (!isHeld || !statSync(file, { throwIfNoEntry: false })?.isFile()) throw error;
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, waitMs);
+    }
+  }
+  // A file that Node.js has open can still be renamed. Its name is missing between the two steps.
+  const old = join(dirname(file), `.${randomUUID()}.old`);
+  renameSync(file, old);
+  try {
+    renameSync(draft, file);
+  } catch (error) {
+    renameSync(old, file);
+    throw error;
+  }
+  rmSync(old, { force: true });
 }

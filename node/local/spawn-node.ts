@@ -1,5 +1,6 @@
 /** Starts a real node as a child process, for benchmarks and for tests that kill, overload or inspect it. */
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
@@ -61,6 +62,13 @@ interface ReadyLine {
   readonly readyMs: number;
 }
 
+const running = new Set<ChildProcess>();
+
+/** Kills every node that this process has spawned, also those that are still starting, and waits for their end. */
+export async function killSpawnedNodes(): Promise<void> {
+  await Promise.all([...running].map((child) => child.kill('SIGKILL') && once(child, 'exit')));
+}
+
 /** Starts `ampmesh node` and waits until it is ready. It listens on loopback unless the flags set an address. */
 export async function spawnNode(init: SpawnNodeInit): Promise<NodeProcess> {
   const isToldWhere = init.flags?.some((flag) => flag === '--listen' || flag === '--join');
@@ -87,6 +95,7 @@ export async function spawnNode(init: SpawnNodeInit): Promise<NodeProcess> {
       },
     },
   );
+  running.add(child.once('exit', () => running.delete(child)));
   const exited = new Promise<number | null>((resolve) => child.once('exit', resolve));
   const ready = await readFirstLine(`The node ${init.name}`, child, child.stderr, (line) => {
     const entry = line.startsWith('{') ? (JSON.parse(line) as ReadyLine) : undefined;

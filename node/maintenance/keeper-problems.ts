@@ -70,7 +70,7 @@ function findStoreProblems(keeping: ReplicationModule): readonly Problem[] {
     return report(
       isInRaft ? 'note' : 'fault',
       `The work store cannot be used. ${store.problem}`,
-      'Check the NATS servers and the setting `workStore`. If the data is gone, follow "Lost work store" in docs/work-store.md.',
+      'Check the NATS servers and the setting `workStore`. If the data is gone, follow "Lost work store" in docs/queues.md.',
     );
   if (store !== undefined && isInRaft)
     return report(
@@ -107,8 +107,7 @@ function findPartitionProblems(keeping: ReplicationModule): readonly Problem[] {
     const what = `${waiting.length} of the ${partitions.length} partitions of the queue ${queue} cannot be used`;
     if (problem === undefined && waiting.every(({ node }) => node !== undefined))
       return { kind: 'keepers', level: 'note', what: `${what} yet: nodes are loading them.`, todo: 'Wait.' };
-    const todo =
-      'Check the NATS servers. If the data is gone, follow "Lost work store" in docs/work-store.md.';
+    const todo = 'Check the NATS servers. If the data is gone, follow "Lost work store" in docs/queues.md.';
     return {
       kind: 'keepers',
       level: 'fault',

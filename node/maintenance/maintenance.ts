@@ -53,6 +53,10 @@ export interface MaintenanceSettings {
   readonly agentSilenceMs?: number;
   /** STUN servers for WebRTC, `host:port`. @default none */
   readonly stun?: readonly string[];
+  /** The UDP port on which the node answers STUN requests. @default 0: none */
+  readonly stunPort?: number;
+  /** Connections to other nodes. @default 300 */
+  readonly connectionsMax?: number;
   /** Reads the settings again, for `ampmesh config reload`. */
   readonly onReload?: (() => Promise<Readonly<Record<string, unknown>>>) | undefined;
 }
@@ -304,7 +308,11 @@ export function createMaintenance(
         nowMs: clock.nowMs(),
         neighbours: links
           .neighbours()
-          .map((facts) => ({ ...connections.find(({ node }) => node === facts.node), ...facts })),
+          .map((facts) => ({ ...connections.find(({ node }) => node === facts.node), ...facts }))
+          .map((one) => ({
+            ...one,
+            ...(one.isRelayed === true && { relayReason: links.explainRelay(one) }),
+          })),
         disk: {
           storeBytes: store.bytes(),
           blobBytes: blobs.usedBytes,

@@ -1,5 +1,6 @@
 /** A journal of the latest jobs that local agents requested or saw, with their notes. It is flushed once per second. */
 
+import { type Pooling, readPooling } from '../../protocol/job/pooling.ts';
 import { messageIdPattern } from '../../protocol/message-id.ts';
 import type { Envelope, EnvelopeOf } from '../../protocol/messages.ts';
 import { detachedMark } from '../../protocol/own-marks.ts';
@@ -49,6 +50,8 @@ export class JobJournal {
   readonly #bySpace = new Map<string, JobHead>();
   readonly #changed = new Set<JobHead>();
   readonly #unwritten = new Map<string, string>();
+  /** Never stored, because a fact may be private. The job's brief has the lasting copy. */
+  readonly #pooling = new WeakMap<JobHead, Pooling>();
   /** The first `agent-woken` event arrives before the journal has seen the request. */
   #lastWoken: MeshEvent | undefined;
 
@@ -79,6 +82,11 @@ export class JobJournal {
     const texts = new Map(this.#rowsOf(id).map(({ key, value }) => [key, value as string]));
     for (const [key, text] of this.#unwritten) if (key.startsWith(id)) texts.set(key, text);
     return [...texts.values()].map((text) => JSON.parse(text) as JobRecord).sort((a, b) => a.at - b.at);
+  }
+
+  /** The facts so far, while the job runs. */
+  poolingOf(head: JobHead): Pooling | undefined {
+    return this.#pooling.get(head);
   }
 
   /** Records a message and returns the job that it belongs to. */
@@ -115,6 +123,7 @@ export class JobJournal {
   end(head: JobHead, end: NonNullable<JobHead['end']>): void {
     const isFirst = head.end === undefined;
     head.end = end;
+    this.#pooling.delete(head);
     this.#changed.add(head);
     if (isFirst) this.#onEnd(head);
   }
@@ -199,6 +208,8 @@ export class JobJournal {
 
   #applyRequesterMessage(head: JobHead, message: Envelope): void {
     const { space, at, id, to } = message;
+    const pooling = head.isAskedHere && readPooling(message);
+    if (pooling) this.#pooling.set(head, pooling);
     if (message.type === 'dissolve' && space === head.space)
       this.end(head, { at, how: message.reason.slice(0, 40) });
     const isSeeking = head.isAskedHere && head.space === undefined && head.end === undefined;

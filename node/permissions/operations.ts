@@ -171,6 +171,7 @@ export const queries = {
   experience: ask,
   credential: ask,
   identify: ask,
+  ballot: join,
   people: join,
   /** Returns only the caller's own messages. */
   mail: ask,
@@ -240,6 +241,8 @@ export const commands = {
   /** Claiming a task needs the same permission as announcing a capability. */
   land: 'say announce',
   flow: 'say queue',
+  /** Reading the stored plans needs the same permission as announcing a capability. */
+  deploy: 'say announce',
   rate: 'say judge',
   correct: 'say question',
   gaps: 'say question',

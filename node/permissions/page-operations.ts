@@ -33,6 +33,7 @@ export const pageRoutes = {
   'GET /page/track-records': ask,
   'GET /page/proof': ask,
   'GET /page/agents/:id': ask,
+  'GET /page/deployments': ask,
   'GET /page/jobs': ask,
   'GET /page/jobs/:id': ask,
   'GET /page/swarms': ask,

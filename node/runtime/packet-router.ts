@@ -69,6 +69,8 @@ export class PacketRouter {
         return this.#modules.presence.attachments.sync?.onPacket(from, body);
       case 'beacon':
         return void this.#modules.capabilities.admitBeacon(body);
+      case 'probe':
+        return this.#modules.capabilities.onProbe(from, body);
       case 'consensus':
         return this.#modules.deciding.consensus.onPacket(from, body);
       case 'decision':
@@ -84,10 +86,7 @@ export class PacketRouter {
     for (const item of packet.items) {
       const message = this.#modules.presence.envelopes.open(item.envelope as JsonObject);
       if (!message.ok) this.#core.countIgnored('mail', message.refusal.code);
-      else
-        this.#modules.delivery.mail.admit(message.value.envelope, () =>
-          this.#routeMessage(from, message.value, item.to as Did[]),
-        );
+      else this.#routeMessage(from, message.value, item.to as Did[]);
     }
   }
 

@@ -22,3 +22,4 @@ export {
   type ValueType,
   type WorkerState,
 } from './frames.ts';
+export type { KeyedHead, KeyedReply } from './keyed.ts';

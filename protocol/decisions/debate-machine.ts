@@ -28,6 +28,8 @@ export interface DebateContribution {
   readonly text: string;
   /** For `critique`, the author of the criticised proposal. For `revise`, the author of the proposal now supported. */
   readonly of?: Did;
+  /** In place of `of`: an option that nobody has proposed. */
+  readonly option?: string;
 }
 
 export interface DebateMachineInit {
@@ -103,11 +105,11 @@ export class DebateMachine implements Machine<DebateInput, DebateEffect> {
   }
 
   #addContribution(contribution: DebateContribution, atMs: number): string | undefined {
-    const { phase, round, author, of } = contribution;
+    const { phase, round, author, of, option } = contribution;
     if (!this.#init.participants.some(({ did }) => did === author)) return 'not-a-participant';
     if (phase !== this.#phase || round !== this.#round) return 'out-of-phase';
     if (this.#of(phase, round).some((other) => other.author === author)) return 'duplicate';
-    if (phase !== 'propose' && this.#proposalOf(of) === undefined) return 'unknown-proposal';
+    if (phase !== 'propose' && (this.#proposalOf(of) ?? option) === undefined) return 'unknown-proposal';
     this.#contributions.push(contribution);
     if (this.#of(phase, round).length < this.#init.participants.length) return undefined;
     this.#effects.push({ type: 'cancel-timer', timer: this.#timer() });
@@ -156,15 +158,19 @@ export class DebateMachine implements Machine<DebateInput, DebateEffect> {
    * Returns the latest version of each proposal, sorted by support. A participant that never revised supports its own.
    */
   #supported(): { proposal: DebateContribution; support: number }[] {
-    const support = new Map<Did, number>();
+    const supported = new Map<string, { proposal: DebateContribution; support: number }>();
     for (const { did, weight } of this.#init.participants) {
-      const target = this.#lastRevision(did)?.of ?? (this.#proposalOf(did as Did) && (did as Did));
-      if (target !== undefined) support.set(target, (support.get(target) ?? 0) + weight);
+      const stance = this.#lastRevision(did) ?? this.#proposalOf(did as Did);
+      if (stance === undefined || weight === 0) continue;
+      const { option, of = stance.author } = stance;
+      const key = option === undefined ? of : `option ${option}`;
+      const proposal = option === undefined ? this.#newestText(of) : stance;
+      const known = supported.get(key) ?? { proposal, support: 0 };
+      supported.set(key, { ...known, support: known.support + weight });
     }
-    return this.#of('propose', 1)
-      .map(({ author }) => ({ proposal: this.#newestText(author), support: support.get(author) ?? 0 }))
-      .filter((entry) => entry.support > 0)
-      .sort((a, b) => b.support - a.support || (a.proposal.author < b.proposal.author ? -1 : 1));
+    return [...supported.values()].sort(
+      (a, b) => b.support - a.support || (a.proposal.author < b.proposal.author ? -1 : 1),
+    );
   }
 
   /** Returns an author's latest proposal text, which it may have revised while still supporting it. */

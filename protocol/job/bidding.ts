@@ -19,6 +19,8 @@ export interface BiddingInit {
   readonly only?: readonly Did[] | undefined;
   /** Every agent that could offer, if the requester knows them all. The window closes once all have replied. */
   readonly expected?: readonly Did[] | undefined;
+  /** The longest travel time to these agents, or without them to an unknown one, in ms. It extends the window. */
+  readonly travel?: ((agents?: readonly Did[]) => number) | undefined;
   /** The requester has a lead of its own, so it waits for a first offer only until the expected agents have replied. */
   readonly hasOwnLead?: boolean | undefined;
   /** Whether these offers lack an LLM, such as bare passages. Expected agents then get longer to reply. */
@@ -112,6 +114,11 @@ export class Bidding {
     return this.offers.size < vote && expected.some((agent) => !this.#replied.has(agent));
   }
 
+  /** Whether the agent has offered, declined, or reported that it is evaluating. */
+  hasHeardFrom(agent: Did): boolean {
+    return this.#replied.has(agent) || this.#judging.has(agent);
+  }
+
   /** Whether one offer alone is the whole answer. */
   isSufficient(): boolean {
     return [...this.offers.values()].some((offer) => offer.suffices === true);
@@ -138,16 +145,17 @@ export class Bidding {
   closesAtMs(nowMs: number): number {
     const { firstOfferMs = 5_000, offerWindowMs = 700, only, expected, vote = 0, files = [] } = this.#init;
     const isAnswered = this.#autoscalers.size === 0 && expected?.every((agent) => this.#replied.has(agent));
+    const travelMs = this.#init.travel?.((only ?? expected)?.filter((did) => !this.#replied.has(did))) ?? 0;
     if (this.#firstOfferAtMs === undefined)
       return Math.max(
-        this.#openedAtMs + (isAnswered && this.#init.hasOwnLead ? 0 : firstOfferMs),
+        this.#openedAtMs + (isAnswered && this.#init.hasOwnLead ? 0 : firstOfferMs + travelMs),
         this.judgedAtMs(),
       );
     if (only?.every((agent) => this.offers.has(agent))) return 0;
     const isShort = this.offers.size < Math.max(vote, only?.length ?? 0);
     const mayMissLead = isAnswered === false && this.#init.needsLead?.([...this.offers.values()]) === true;
     const windowMs = isAnswered ? 0 : Math.max(offerWindowMs, mayMissLead ? leadWindowMs : 0);
-    const offeredAtMs = this.#firstOfferAtMs + (isShort ? firstOfferMs : windowMs);
+    const offeredAtMs = this.#firstOfferAtMs + (isShort ? firstOfferMs : windowMs) + travelMs;
     const isUnreadable =
       files.length > 0 && listUnread(files, [...this.offers.values()]).length === files.length;
     return Math.max(offeredAtMs, isUnreadable ? this.judgedAtMs() : this.awaitedUntilMs(nowMs));

@@ -65,6 +65,8 @@ export interface TeamFacts {
   readonly isReviewRequired: boolean;
   /** If true, members must get a budget grant from the requester before each LLM call. */
   readonly isBudgeted: boolean;
+  /** The request was private or for named agents, so the team's record must not reveal it. */
+  readonly isUnlisted?: true;
 }
 
 /** Longest duration of an intention before it must be renewed. */
@@ -166,6 +168,7 @@ export function readTeamFacts(goals: readonly EnvelopeOf<'broadcast'>[]): TeamFa
     providers,
     isReviewRequired: first !== undefined && teamOf(first).review === true,
     isBudgeted: first !== undefined && teamOf(first).budget === true,
+    ...(first !== undefined && teamOf(first).unlisted === true && { isUnlisted: true }),
   };
 }
 
@@ -174,6 +177,7 @@ function teamOf(goal: EnvelopeOf<'broadcast'>): {
   readonly providers?: unknown;
   readonly review?: unknown;
   readonly budget?: unknown;
+  readonly unlisted?: unknown;
 } {
   const team = goal.context?.team;
   return typeof team === 'object' && team !== null ? team : {};

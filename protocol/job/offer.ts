@@ -27,6 +27,10 @@ export interface JobOffer {
   readonly suffices?: boolean;
   /** Set by an LLM agent that can lead or work for a lead. */
   readonly bid?: OwnBid;
+  /** The LLM agent can work in a direct job. */
+  readonly isDirect?: boolean;
+  /** The requester has it from the directory or from a call, so the agent has got no request by mail. */
+  readonly isGathered?: boolean;
   /** The requester's node started this LLM agent for a shared model. Only the requester sets it. */
   readonly sharedModel?: string;
   /** For a plain agent: true if its results may be cached. */
@@ -36,9 +40,10 @@ export interface JobOffer {
 }
 
 export function readOffer(message: EnvelopeOf<'capability_match'>): JobOffer {
-  const { bid, pure, reads, spent, suffices, taskOnly } = readFields(offerMarksSchema, message.ext);
+  const { bid, direct, pure, reads, spent, suffices, taskOnly } = readFields(offerMarksSchema, message.ext);
   return {
     ...(bid && { bid }),
+    ...(direct && { isDirect: true }),
     ...(message.ext?.[coderMark] === true && { isCoder: true }),
     ...(pure && { isPure: true }),
     ...(taskOnly && { isTaskOnly: true }),

@@ -93,6 +93,9 @@ function createReplay(): (line: string) => readonly string[] {
         return [post(from, { type: command, ...fields })];
       case 'admitted':
         return [{ type: 'admitted', atMs, agent: from }];
+      case 'down':
+      case 'up':
+        return [{ type: 'connection-changed', atMs, isUp: command === 'up' }];
       case 'cancel':
         return [{ type: 'cancelled', atMs }];
       default:

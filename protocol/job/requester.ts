@@ -29,7 +29,10 @@ export type RequesterInput =
       readonly type: 'team-formed';
       readonly considered: readonly Did[];
       readonly hiring: readonly Did[];
+      readonly isDirect?: boolean;
     })
+  /** A direct job starts again, with another team or in a space. */
+  | (MachineInput & { readonly type: 'team-dropped' })
   | (MachineInput & {
       readonly type: 'space-changed';
       readonly view: JobView;
@@ -38,6 +41,8 @@ export type RequesterInput =
   /** The agent's part is in the goal now, or the agent was not taken. */
   | (MachineInput & { readonly type: 'admitted'; readonly agent: Did })
   | (MachineInput & { readonly type: 'cancelled' })
+  /** The requester has lost its node, or has one again. */
+  | (MachineInput & { readonly type: 'connection-changed'; readonly isUp: boolean })
   | TimerFired;
 
 export type RequesterEffect =
@@ -68,8 +73,12 @@ export class RequesterMachine implements Machine<RequesterInput, RequesterEffect
   #phase: 'bidding' | 'forming' | 'working' | 'ended';
   #space: { readonly view: JobView; readonly members: readonly Did[] } | undefined;
   #isSent = false;
+  #isDirect = false;
   #isCancelled = false;
   #hasAskedAll = false;
+  #isUp = true;
+  /** The request may have been lost with the node, or sent before the restarted node had peers. */
+  #wasDown = false;
   /** Agents whose part is not in the goal yet. */
   readonly #hiring = new Set<Did>();
   /** Leads that have sent `finished`. */
@@ -105,12 +114,19 @@ export class RequesterMachine implements Machine<RequesterInput, RequesterEffect
         return this.#takeMessage(input.from, input.message, input.atMs);
       case 'team-formed': {
         this.#phase = 'working';
+        this.#isDirect = input.isDirect === true;
         for (const agent of input.hiring) this.#hiring.add(agent);
         const late = [...this.bidding.offers.values()].filter(
           ({ agent }) => !input.considered.includes(agent),
         );
         return late.map((offer) => this.#admit(offer));
       }
+      case 'team-dropped':
+        this.#phase = 'forming';
+        this.#space = undefined;
+        this.#hiring.clear();
+        this.#finished.clear();
+        break;
       case 'request-sent':
         this.#isSent = true;
         this.bidding.open(input.atMs);
@@ -123,6 +139,11 @@ export class RequesterMachine implements Machine<RequesterInput, RequesterEffect
         break;
       case 'cancelled':
         this.#isCancelled = true;
+        break;
+      case 'connection-changed':
+        this.#isUp = input.isUp;
+        this.#wasDown = true;
+        if (this.#phase === 'bidding') this.bidding.open(input.atMs);
         break;
       case 'timer-fired':
         this.#dueAtMs = undefined;
@@ -159,12 +180,14 @@ export class RequesterMachine implements Machine<RequesterInput, RequesterEffect
 
   #closeWindow(nowMs: number): readonly RequesterEffect[] {
     const { deadlineAtMs, shortlistBidsMin } = this.#init;
-    const closesAtMs = Math.min(this.bidding.closesAtMs(nowMs), deadlineAtMs);
+    // No offer can arrive without a node.
+    const closesAtMs = Math.min(this.#isUp ? this.bidding.closesAtMs(nowMs) : Infinity, deadlineAtMs);
     if (nowMs < closesAtMs && !this.#isCancelled) return this.#wakeAt(closesAtMs);
     const offers = [...this.bidding.offers.values()];
     const bidCount = offers.filter(({ bid }) => bid !== undefined).length;
     const isTooFew = shortlistBidsMin !== undefined && (offers.length === 0 || bidCount < shortlistBidsMin);
-    if ((isTooFew || this.bidding.isMissingVoter()) && !this.#hasAskedAll && !this.#isCancelled) {
+    const mayBeLost = this.bidding.isMissingVoter() || (this.#wasDown && offers.length === 0);
+    if ((isTooFew || mayBeLost) && !this.#hasAskedAll && !this.#isCancelled) {
       this.#hasAskedAll = true;
       this.bidding.reopen(nowMs);
       return [{ type: 'ask-again' }, ...this.#closeWindow(nowMs)];
@@ -209,8 +232,8 @@ export class RequesterMachine implements Machine<RequesterInput, RequesterEffect
     const isBidder = (did: Did) => did === this.#init.self || providers.get(teamAnswer.id)?.includes(did);
     return (
       !isReviewRequired &&
-      // After a vote, the quiet period lets the certificate reach every voter.
-      (team.plan?.reviewer ?? team.poll) === undefined &&
+      // After a vote in a space, the quiet period lets the certificate reach every voter.
+      (this.#isDirect || (team.plan?.reviewer ?? team.poll) === undefined) &&
       requirements.every(({ id }) => id === teamAnswer.id) &&
       this.#space!.members.every(isBidder)
     );

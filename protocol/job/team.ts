@@ -64,10 +64,11 @@ export function viewTeam(
     if (note === undefined) continue;
     const { brief, award, item, plan, poll, verdict, outcome, isImpure } = note;
     if (entry.from === asker) team = { ...team, ...brief };
+    if (entry.from === asker) led.push(...(brief?.lostLeads ?? []));
     if (!leads.includes(entry.from as Did)) continue;
     if (note.isLead === true) led.push(entry.from as Did);
     if (award !== undefined) awards.push(award);
-    if (item !== undefined) items.push({ ...item, by: entry.from as Did });
+    for (const one of note.items ?? (item ? [item] : [])) items.push({ ...one, by: entry.from as Did });
     if (note.batch !== undefined && !batches.some(({ id }) => id === note.batch!.id))
       batches.push(note.batch);
     if (note.cited !== undefined)
@@ -85,4 +86,17 @@ export function viewTeam(
       };
   }
   return team;
+}
+
+const weakPassagesMax = 3;
+
+/**
+ * The passages, then the pooled facts. A passage that is among both stands once. A voter cannot search, so it gets the
+ * nearest passages if none matches well.
+ */
+export function listGiven(team: TeamView): readonly Evidence[] {
+  const weak = team.plan?.action === 'vote' ? team.research?.passages.slice(0, weakPassagesMax) : undefined;
+  const { passages = weak ?? [], facts = [] } = team;
+  const further = facts.filter(({ text }) => !passages.some((one) => one.text === text));
+  return [...passages, ...further.map(({ holder: _, clue: __, disputes: ___, ...source }) => source)];
 }

@@ -51,9 +51,9 @@ export function longReferenceOf(message: { readonly ext?: unknown }): LongRefere
 }
 
 /** Whether a serialized message is small enough to send without a blob. */
-export function fitsMessage(text: string): boolean {
-  if (text.length * 3 <= limits.inlineBytesMax) return true;
-  return text.length <= limits.inlineBytesMax && utf8(text).length <= limits.inlineBytesMax;
+export function fitsMessage(text: string, bytesMax: number = limits.inlineBytesMax): boolean {
+  if (text.length * 3 <= bytesMax) return true;
+  return text.length <= bytesMax && utf8(text).length <= bytesMax;
 }
 
 /** Returns the message with its long fields truncated, which is enough to validate the rest. */
@@ -72,9 +72,10 @@ export async function packLong(
   {
     keep,
     bytesMax = limits.longBytesMax,
-  }: Pick<BlobPort, 'keep'> & { readonly bytesMax?: number | undefined },
+    inlineBytesMax,
+  }: Pick<BlobPort, 'keep'> & { readonly bytesMax?: number | undefined; readonly inlineBytesMax?: number },
 ): Promise<JsonObject> {
-  if (fitsMessage(text)) return message;
+  if (fitsMessage(text, inlineBytesMax)) return message;
   const parts: Record<string, Json> = {};
   mapParts(message, (part, path) => {
     if (JSON.stringify(part).length >= partLengthMin) parts[path] = part;

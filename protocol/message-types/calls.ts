@@ -50,6 +50,6 @@ export const callTypes = {
     fields: { request: f.name },
     example: { request: 'd1' },
     effect:
-      'Makes the node refuse new calls to this connection with the error `stopping`. After the `found` that answers it, no call arrives. Send it before a graceful stop.',
+      'Makes the node refuse new calls to this connection with the error `stopping`. After the `found` that answers it, no call arrives. Send it before a graceful stop. A node sends it when it stops, and then waits up to 2 s for open calls: keep new ones for the next connection.',
   }),
 };

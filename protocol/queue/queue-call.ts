@@ -1,8 +1,17 @@
 /** The types of a queue request as the leader receives it, the roles that may make it, and its reply. */
 import type { NodeId } from '../brand.ts';
-import { accept, type Checked, refuse } from '../errors.ts';
+import { type Checked, refuse } from '../errors.ts';
 import { packetLength } from '../raft/index.ts';
-import { flowsQueue, isMeshQueue, type QueueRequest, type QueueVerb, rulesQueue } from './requests.ts';
+import {
+  deploymentsQueue,
+  flowsQueue,
+  isMeshQueue,
+  isStateQueue,
+  type QueueRequest,
+  type QueueVerb,
+  rulesQueue,
+} from './requests.ts';
+import { judgeStateRequest } from './state-queues.ts';
 
 /** The roles of a connection's token, from least to most privileged. */
 export const queueRoles = ['guest', 'agent', 'operator'] as const;
@@ -83,6 +92,10 @@ export function mayForAll(
 
 function leastRoleOf(queue: string, verb: QueueVerb): QueueRole {
   if (queue === rulesQueue) return verb === 'list' || verb === 'show' ? 'agent' : 'operator';
+  // Skills are not for guests, and a call is private to its caller.
+  if (isStateQueue(queue) && verb === 'add') return 'agent';
+  if (isStateQueue(queue) && ['show', 'configure'].includes(verb)) return 'operator';
+  if (queue === deploymentsQueue) return ['add', 'list', 'show'].includes(verb) ? 'agent' : 'operator';
   if (verb === 'tell' && !isMeshQueue(queue)) return 'agent';
   // A workflow runs with agent permissions, so a guest must not be able to start one.
   if (queue === flowsQueue && verb === 'add') return 'agent';
@@ -102,7 +115,7 @@ export function judgeCall(call: Pick<QueueCall, 'role' | 'request'>): Checked<un
       'This token has no permission to add a task that has a `stage`, such as a task on a task board.',
       'with.stage',
     );
-  if (ownersVerbs.includes(call.request.do) || mayForAll(call)) return accept(undefined);
+  if (ownersVerbs.includes(call.request.do) || mayForAll(call)) return judgeStateRequest(request);
   return refuse('AMP-1212', `This token has no permission for "${call.request.do}" here.`, 'do');
 }
 

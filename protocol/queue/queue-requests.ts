@@ -3,7 +3,8 @@ import { accept, type Checked, refuse } from '../errors.ts';
 import { maySee, type QueueAnswer, type QueueCall } from './queue-call.ts';
 import type { QueueStateMachine } from './queue-state.ts';
 import type { OpenQueue } from './queue-stats.ts';
-import { type QueueWith, queueLimits, type TaskConstraints } from './requests.ts';
+import { isStateQueue, type QueueWith, queueLimits, type TaskConstraints } from './requests.ts';
+import { deleteStates } from './state-queues.ts';
 
 /** `loadedCount` is the number of open tasks that this node has in memory. */
 export function addTasks(
@@ -65,12 +66,18 @@ function findUnknownPredecessor(
 }
 
 /** The next tick removes the queue's last row, unless a worker still serves it. */
-export function deleteQueue({ book, schedules }: OpenQueue): Checked<QueueAnswer> {
+export function deleteQueue({ book, schedules, waiting }: OpenQueue): Checked<QueueAnswer> {
   const { kept } = book.rows.head;
   const count = book.openCount + kept.done + kept.dead + kept.cancelled;
   for (const name of [...schedules.byName.keys()]) schedules.remove(name);
   if (count > 0)
     return refuse('AMP-2004', `The queue ${book.name} still has ${count} tasks. Its schedules are removed.`);
+  if (isStateQueue(book.name)) {
+    // Their nodes send the waiting claims again, and the next owner's rule then applies to them.
+    waiting.forget(({ request }) => request.do === 'claim');
+    const unfinished = deleteStates(book.rows);
+    if (unfinished !== undefined) return unfinished;
+  }
   book.resetSettings();
   return accept({ items: [true] });
 }
@@ -78,7 +85,8 @@ export function deleteQueue({ book, schedules }: OpenQueue): Checked<QueueAnswer
 export function isUnused({ book, schedules, waiting }: OpenQueue): boolean {
   const { kept, settings } = book.rows.head;
   const count = book.openCount + kept.done + kept.dead + kept.cancelled + schedules.byName.size;
-  return count === 0 && Object.keys(settings).length === 0 && waiting.idleWorkers.length === 0;
+  const isIdle = count === 0 && Object.keys(settings).length === 0 && waiting.idleWorkers.length === 0;
+  return isIdle && !(isStateQueue(book.name) && book.rows.hasStates());
 }
 
 export function configureQueue(

@@ -1,4 +1,5 @@
 /** The storage layout of one queue in the replicated rows. */
+import { toBase64Url, utf8 } from '../bytes.ts';
 import { fileRowPrefix, type LeaderRows, type StorageNeed } from '../raft/index.ts';
 import { filesOfPayload, type TaskPayload } from './requests.ts';
 import type { QueuedState, QueueSettings, TaskRecord } from './task-record.ts';
@@ -33,7 +34,7 @@ export interface QueueHead {
   readonly totals: { added: number; done: number; errors: number };
 }
 
-export type PayloadPart = 'input' | 'schedule' | `result-${number}` | `checkpoint-${number}`;
+export type PayloadPart = 'input' | 'schedule' | 'state' | `result-${number}` | `checkpoint-${number}`;
 
 /** An open task as it is stored. */
 type OpenRow = TaskRecord & { readonly actual?: Pick<TaskRecord, 'state' | 'lease' | 'dueAt'> };
@@ -65,6 +66,10 @@ export function listPayloadParts({ checkpoints, attempts }: TaskRecord): readonl
     ...attempts.filter(({ end }) => end === 'done').map(({ fencing }) => `result-${fencing}` as const),
   ];
 }
+
+/** A key's state is stored as a payload, under an id that no task can have. The owner is stored under the bare mark. */
+const stateMark = '@';
+const idOfState = (key: string) => `${stateMark}${toBase64Url(utf8(key))}`;
 
 export class QueueRows {
   readonly #rows: LeaderRows;
@@ -150,6 +155,42 @@ export class QueueRows {
     for (const file of filesOfPayload(this.readPayload(id, part)))
       this.#rows.set(`${fileRowPrefix}${file}/${key}`, undefined);
     this.#rows.set(key, undefined);
+  }
+
+  readState(key: string): TaskPayload {
+    return this.readPayload(idOfState(key), 'state');
+  }
+
+  saveState(key: string, state: TaskPayload): void {
+    this.removePayload(idOfState(key), 'state');
+    this.savePayload(idOfState(key), 'state', state);
+  }
+
+  readStateOwner(): unknown {
+    return this.readPayload(stateMark, 'state').value;
+  }
+
+  saveStateOwner(owner: string): void {
+    this.savePayload(stateMark, 'state', { value: owner });
+    this.saveHead();
+  }
+
+  /** Whether a state is stored beside the owner. */
+  hasStates(): boolean {
+    return this.#rows.scan(this.keyOf('payload', stateMark), undefined, 2).length > 1;
+  }
+
+  /** Removes up to `limit` states, and the owner after the last one. Returns whether none remain. */
+  removeStates(limit: number): boolean {
+    const ids = this.#rows
+      .scan(this.keyOf('payload', stateMark), undefined, limit)
+      .map(([key]) => key.split('/')[2]!);
+    const isLast = ids.length < limit;
+    for (const id of ids.filter((one) => isLast || one !== stateMark).sort((a, b) => b.length - a.length)) {
+      this.removePayload(id, 'state');
+      this.saveHead();
+    }
+    return isLast;
   }
 
   /** Remove an ended task with all that belongs to it. */

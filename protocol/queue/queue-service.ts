@@ -26,8 +26,9 @@ import { addTasks, configureQueue, deleteQueue, isUnused } from './queue-request
 import { decodeTask, QueueRows, rowPrefixes } from './queue-rows.ts';
 import { type QueuePartition, QueueStateMachine } from './queue-state.ts';
 import { describeQueue, measureRate, type OpenQueue } from './queue-stats.ts';
-import { filesOfRequest, isMeshQueue, queueLimits } from './requests.ts';
+import { filesOfRequest, isMeshQueue, isStateQueue, queueLimits } from './requests.ts';
 import { Schedules } from './schedules.ts';
+import { admitWorker, deleteStates } from './state-queues.ts';
 import type { QueueStats, TaskRecord } from './task-record.ts';
 import { WaitingCalls } from './waiting-calls.ts';
 
@@ -166,6 +167,8 @@ export class QueueService implements ReplicatedService {
       if (samples.length > samplesMax) samples.shift();
       if (book.partition !== undefined || !isUnused(queue)) continue;
       this.#queues.delete(name);
+      // Without states, the name is free for another owner.
+      if (isStateQueue(name)) deleteStates(book.rows);
       const key = book.rows.keyOf('queue');
       if (rows.getText(key) !== undefined) rows.set(key, undefined);
     }
@@ -277,7 +280,7 @@ export class QueueService implements ReplicatedService {
     const overQuota = checkQuota(this.#parts.rows, call, (id) => queue.book.find(id) !== undefined);
     if (overQuota !== undefined) return this.#refuseOverQuota(call, overQuota, atMs);
     this.#touched.add(queue);
-    const answer = this.#runAt(queue, call, atMs);
+    const answer = admitWorker(queue.book.rows, call.request, call.owner) ?? this.#runAt(queue, call, atMs);
     if (answer !== undefined) this.#answer(call, answer);
   }
 

@@ -5,7 +5,7 @@
 import type { Backlog } from './backlog.ts';
 import { MinHeap } from './min-heap.ts';
 import { type EndedState, endedStates, type QueueRows } from './queue-rows.ts';
-import { flowsQueue, type QueueWith, queueLimits } from './requests.ts';
+import { flowsQueue, isStateQueue, type QueueWith, queueLimits } from './requests.ts';
 import { isSilenceFree, pauseOf } from './retry-rules.ts';
 import { type ClaimFilter, TaskLine } from './task-order.ts';
 import {
@@ -211,7 +211,7 @@ export class QueueStateMachine {
   }
 
   #describeClaimed(task: TaskRecord, atMs: number): TaskClaimed {
-    const { id, owner, fencing, progress, notes, keys, addedAt } = task;
+    const { id, owner, fencing, progress, notes, key, keys, addedAt } = task;
     const number = task.checkpoints.findLast((one) => one.isSuperseded !== true)?.number;
     const endAt = Math.min(timeoutAt(task), task.deadlineAt ?? Number.POSITIVE_INFINITY);
     return {
@@ -220,8 +220,10 @@ export class QueueStateMachine {
       fencing,
       progress,
       notes,
+      key,
       keys,
       addedAt,
+      keyState: isStateQueue(this.name) ? this.rows.readState(key!) : undefined,
       ...this.rows.readPayload(id, 'input'),
       leaseMs: this.#leaseMsOf(task),
       leftMs: Number.isFinite(endAt) ? Math.max(0, endAt - atMs) : undefined,
@@ -267,6 +269,7 @@ export class QueueStateMachine {
     this.#endAttempt(task, { end: 'done' }, atMs);
     task.isDegraded = said.isDegraded;
     this.rows.savePayload(task.id, `result-${task.fencing}`, said);
+    if (said.keyState !== undefined) this.rows.saveState(task.key!, said.keyState);
     this.rows.head.totals.done += 1;
     this.#end(task, 'done', atMs);
     for (const successor of this.line.unblockSuccessors(task.id)) this.rows.saveOpen(successor);

@@ -34,6 +34,8 @@ export const queueLimits = {
   keysMax: 100,
   keyLengthMax: 512,
   noteLengthMax: 1_000,
+  /** The key of a call. It becomes part of a row's key. */
+  stateKeyBytesMax: 128,
 } as const;
 
 /** The queue of detached jobs. Only nodes work on its tasks, and only their owners see them. */
@@ -42,9 +44,18 @@ export const jobsQueue = '@jobs';
 export const flowsQueue = '@flows';
 /** The queue that stores the mesh-wide workflow rules. Operators add to it, and no worker consumes it. */
 export const rulesQueue = '@rules';
+/** The queue that stores the signed plan of each deployer. No worker consumes it. */
+export const deploymentsQueue = '@deployments';
 
 export function isMeshQueue(name: string): boolean {
-  return name === jobsQueue || name === flowsQueue || name === rulesQueue;
+  return name === jobsQueue || name === flowsQueue || name === rulesQueue || name === deploymentsQueue;
+}
+
+/** Followed by a state's name: the queue of the calls that share that state. See `state-queues.ts`. */
+export const stateQueuePrefix = '@state.';
+
+export function isStateQueue(name: string): boolean {
+  return /^@state\.[\w-]{1,48}$/.test(name);
 }
 
 export const taskStates = ['waiting', 'working', 'done', 'dead', 'cancelled'] as const;
@@ -61,6 +72,8 @@ const payload = {
   long: f.fileReference.optional(),
   files: z.array(f.fileReference).max(256).optional(),
 };
+/** In a state queue: the next state of the task's key. Without a value, the state is deleted. */
+const keyState = z.strictObject({ value: payload.value, long: payload.long }).optional();
 const tries = z.int().min(1).max(queueLimits.historyMax);
 const label = z.string().max(200).optional();
 const terms = {
@@ -114,7 +127,7 @@ export const queueRequests = {
   /** `step` counts the checkpoints of one attempt, from 1. */
   checkpoint: batch({ ...fenced, step: f.count.min(1), label, ...payload }),
   /** With `claim`, the reply also leases up to that many ready tasks. They follow the answers to the reports. */
-  finish: batch({ ...fenced, isDegraded: z.boolean().optional(), ...payload }).extend({
+  finish: batch({ ...fenced, isDegraded: z.boolean().optional(), ...payload, keyState }).extend({
     claim: z.int().min(1).max(queueLimits.batchMax).optional(),
   }),
   /** With `stage`, the next attempt is in that stage, and the task's `keys` are released. */
@@ -177,7 +190,8 @@ export function readQueueRequest(said: {
   const { do: verb, queue = '' } = said;
   if (!Object.hasOwn(queueRequests, verb))
     return refuse('AMP-1005', `"${verb}" is not one of ${Object.keys(queueRequests).join(', ')}.`, 'do');
-  if (!/^[\w.:-]{1,64}$/.test(queue) && !isMeshQueue(queue) && !(queue === '' && aboutAll.includes(verb)))
+  const isReserved = isMeshQueue(queue) || isStateQueue(queue);
+  if (!/^[\w.:-]{1,64}$/.test(queue) && !isReserved && !(queue === '' && aboutAll.includes(verb)))
     return refuse(
       'AMP-1005',
       'A queue\'s name has up to 64 alphanumeric characters, ".", ":", "_" and "-".',
@@ -201,7 +215,8 @@ export function readQueueRequest(said: {
 
 /** The hashes of all files that a request wants kept. */
 export function filesOfRequest(request: QueueRequest): readonly string[] {
-  return [...new Set(partsOf(request).flatMap(filesOfPayload))];
+  const states = request.do === 'finish' ? request.with.tasks.flatMap((task) => task.keyState ?? []) : [];
+  return [...new Set([...partsOf(request), ...states].flatMap(filesOfPayload))];
 }
 
 export function filesOfPayload({ long, files = [] }: TaskPayload): readonly string[] {

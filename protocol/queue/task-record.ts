@@ -2,6 +2,7 @@
 import {
   flowsQueue,
   isMeshQueue,
+  isStateQueue,
   jobsQueue,
   type QueueWith,
   type TaskConstraints,
@@ -109,8 +110,10 @@ export interface TaskShown extends TaskRecord {
 /** An item of the answer to `claim`. */
 export interface TaskClaimed
   extends TaskPayload,
-    Pick<TaskRecord, 'id' | 'owner' | 'fencing' | 'progress' | 'notes' | 'keys'> {
+    Pick<TaskRecord, 'id' | 'owner' | 'fencing' | 'progress' | 'notes' | 'key' | 'keys'> {
   readonly addedAt: number;
+  /** Set in a state queue: the state of `key`, which is empty if none is stored. */
+  readonly keyState?: TaskPayload | undefined;
   readonly leaseMs: number;
   /** The time left until this attempt times out or the task's deadline passes. */
   readonly leftMs?: number | undefined;
@@ -161,6 +164,8 @@ export function defaultSettingsOf(queue: string): QueueSettings {
     isPaused: false,
   };
   if (queue === flowsQueue) return { ...usual, leaseMs: 5_000, tries: 100 };
+  // A caller waits, so a lost worker is replaced soon. Only lost workers use up tries, and results are read at once.
+  if (isStateQueue(queue)) return { ...usual, leaseMs: 5_000, tries: 10, pauseMs: 20, keepMs: 600_000 };
   // Jobs get a shorter lease, because nodes renew reliably, and a longer retry delay, so that missing agents can
   // return.
   return queue === jobsQueue ? { ...usual, leaseMs: 10_000, pauseMs: 5_000 } : usual;

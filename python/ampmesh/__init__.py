@@ -22,7 +22,7 @@ from .queues import Queue, QueuedTask
 from .searching import Passage, SearchResult
 from .skills import Broadcast, CallForBids
 from .tasks import Caller, Task
-from .typed import Skill, Topic
+from .typed import Skill, State, Topic
 from .values import FileData
 from .votes import Ballot, Decision
 from .wire import AmpError, Content, Message
@@ -55,6 +55,7 @@ __all__ = [
     "QueuedTask",
     "SearchResult",
     "Skill",
+    "State",
     "Task",
     "Topic",
     "Trace",

@@ -1,6 +1,7 @@
 """Runs one version of the Python agents for `ampmesh agent dev`. See cli/agent/dev/host-protocol.ts."""
 
 import asyncio
+import hashlib
 import importlib.util
 import json
 import logging
@@ -14,6 +15,8 @@ from pathlib import Path
 from typing import Any
 
 from .agent import Agent, start_agents
+from .node import home
+from .trial import CallCounter
 from .wire import log
 
 PACKAGE = str(Path(__file__).parent)
@@ -77,11 +80,13 @@ def load(paths: list[str]) -> list[Agent]:
     return list(agents)
 
 
-async def serve(agents: list[Agent]) -> None:
+async def serve(agents: list[Agent], counter: CallCounter | None) -> None:
     loop, commands = asyncio.get_running_loop(), asyncio.Queue[int]()
 
     def read_stop() -> None:
-        loop.call_soon_threadsafe(commands.put_nowait, json.loads(sys.stdin.readline() or "{}").get("stopMs", STOP_MS))
+        while "endTrial" in (command := json.loads(sys.stdin.readline() or "{}")) and counter:
+            counter.is_on_trial = False
+        loop.call_soon_threadsafe(commands.put_nowait, command.get("stopMs", STOP_MS))
 
     threading.Thread(target=read_stop, daemon=True).start()
     signal.signal(signal.SIGTERM, lambda *_: loop.call_soon_threadsafe(commands.put_nowait, STOP_MS))
@@ -96,6 +101,18 @@ async def serve(agents: list[Agent]) -> None:
             await asyncio.wait_for(asyncio.gather(*(one.drain() for one in agents)), stop.result() / 1000)
 
 
+def separate_identities(agents: list[Agent]) -> None:
+    """Two replicas may share a node, which holds only one key for each name. So each needs its own key or name."""
+    has_keys = importlib.util.find_spec("cryptography") is not None
+    for agent in agents:
+        if has_keys:
+            agent._failover = True
+        elif not agent._failover:
+            name = f"{agent.name[:55]}-{hashlib.sha256(bytes(home())).hexdigest()[:8]}"
+            log.warning("%s joins as %s. To keep its name, add cryptography to the requirements.", agent.name, name)
+            agent.name = name
+
+
 def main() -> int:
     # Ctrl-C reaches all processes of the terminal. The command decides how the agents stop.
     signal.signal(signal.SIGINT, signal.SIG_IGN)
@@ -106,10 +123,17 @@ def main() -> int:
     with suppress(ImportError):
         importlib.import_module("pydantic.main")
     agents = load(json.loads(sys.stdin.readline() or "{}").get("load", []))
-    if "start" not in json.loads(sys.stdin.readline() or "{}"):
+    if "start" not in (command := json.loads(sys.stdin.readline() or "{}")):
         return 0
+    counter = None
+    if "replica" in command:
+        counter = CallCounter(command["replica"]["isOnTrial"], lambda counts: emit(kind="calls", counts=counts))
+        log.setLevel(logging.WARNING)
+        separate_identities(agents)
+        for handler in (one.typed for agent in agents for one in agent._skills if one.typed):
+            counter.watch(handler)
     try:
-        asyncio.run(serve(agents))
+        asyncio.run(serve(agents, counter))
     except Exception as error:
         emit(kind="error", name="agents", text=describe(error))
         return 1

@@ -22,7 +22,8 @@ from .graph import Graph, Traces
 from .handlers import Handlers
 from .incoming import IncomingCalls
 from .jobs import Job, Space, take_seat
-from .keys import Key
+from .keyed import list_state_workers
+from .keys import read_agent_key
 from .limiter import Limiter, freeing_place
 from .llm import call_llm
 from .memory import Memory
@@ -145,7 +146,7 @@ class Agent(Handlers):
     async def serve(self) -> None:
         """Work until cancelled. Raises `AmpError` when the node stays away or refuses the agent."""
         async with self:
-            tasks = [self._connection.reading, *self._queue_tasks]
+            tasks = [self._connection.reading, *self._queue_tasks, *self._state_tasks]
             for ended in (await asyncio.wait(tasks, return_when=asyncio.FIRST_EXCEPTION))[0]:
                 ended.result()
 
@@ -165,6 +166,8 @@ class Agent(Handlers):
         await refuse_calls()
         while self._incoming.running:
             await asyncio.wait(self._incoming.running)
+        if self._state_tasks:
+            await asyncio.wait(self._state_tasks)
         await connection.flush()
 
     async def _serve_until_signal(self) -> int | None:
@@ -208,7 +211,7 @@ class Agent(Handlers):
         if self._description:
             capabilities.append({"capability": "amp:agent", "text": self._description})
         join = {"type": "join", "name": self.name, "capabilities": capabilities, "threshold": 0}
-        connection = Connection(self._find, join, self._hear, Key(self.name) if self._failover else None)
+        connection = Connection(self._find, join, self._hear, read_agent_key(self.name) if self._failover else None)
         shared = Limiter(self._at_once or AT_ONCE_DEFAULT)
         self._typed = [one.typed for one in self._skills if one.typed]
         for one in self._typed:
@@ -224,9 +227,11 @@ class Agent(Handlers):
         connection.on_reconnect.append(outgoing.reconnected)
         self._bidder = Bidder(connection, self.name, self._skills, self._threshold, self._handlers.get("on_bid"))
         self._seen.clear()
+        state_workers = list_state_workers(connection, self._typed)
         await connection.open()
         self._joined = connection
         self._queue_tasks = [connection.spawn(self.queue(name)._serve(work)) for name, work in self._queue_workers]
+        self._state_tasks = [connection.spawn(one.serve()) for one in state_workers]
         await self._subscribe(connection)
         for record in describe_tools(self.name, self.did, self._typed):
             await connection.announce(record)

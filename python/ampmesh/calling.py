@@ -9,8 +9,9 @@ from collections.abc import AsyncIterator, Awaitable, Callable
 from typing import Annotated, Any, TypedDict
 
 from .connection import Connection
-from .directory import AgentRef, Peer, Replica, find_by_meaning, find_replicas, resolve
+from .directory import AgentRef, Peer, Replica, find_by_meaning, find_replicas, list_known_replicas, resolve
 from .failover import call_replicas, failure_of
+from .keyed import call_by_key, check_key
 from .limiter import freeing_place, read_context
 from .mail import from_content, request_task, to_content
 from .models import drop_nulls, drop_unknown, dump, find_mismatch, json_schema, parse
@@ -28,6 +29,8 @@ CREDENTIAL_MS = 6 * 3_600_000
 class CallInit(TypedDict, total=False):
     to: AgentRef | None
     """By default, the least busy of the nearest agents that have the skill."""
+    key: str
+    """For a skill with `state`: calls with the same key run one at a time, and share that key's state."""
     timeout: float
     """In seconds, 60 by default. Inside a handler, the deadline of its own call applies too."""
     durable: bool
@@ -39,6 +42,7 @@ class CallInit(TypedDict, total=False):
 @dataclasses.dataclass(frozen=True)
 class CallOptions:
     to: AgentRef | None = None
+    key: str | None = None
     timeout: float = 60
     durable: bool = False
     traceparent: str | None = None
@@ -60,6 +64,8 @@ class SkillCaller:
             raise misuse(f"The skill {skill.name} is {form}.")
         if not re.fullmatch(r"(00-[0-9a-f]{32}-[0-9a-f]{16}-[0-9a-f]{2})?", options.traceparent or ""):
             raise misuse("`traceparent` must be a W3C traceparent.")
+        if options.key is not None and (isinstance(skill, str) or options.to is not None):
+            raise misuse("A call with `key` takes a Skill, and goes to any replica, so it takes no `to`.")
         name, context = skill if isinstance(skill, str) else skill.name, read_context()
         seconds = min(options.timeout, context.ends_at - time.monotonic()) if context else options.timeout
         if seconds <= 0:
@@ -92,7 +98,11 @@ class SkillCaller:
         request.head["checked"], request.is_idempotent = True, skill.is_idempotent
         request.on_item = on_item if skill.is_stream else None
         try:
-            worker, output = await self._call_replicas(skill, request, options, given)
+            if skill.state is None and options.key is None:
+                replica, output = await self._call_replicas(skill, request, options, given)
+                worker = replica.name
+            else:
+                worker, output = await self._by_key(skill, request, options.key)
         except AmpError as error:
             declared = next(
                 (one for one in skill.options.get("errors", []) if one.__name__ == error.facts.get("name")), None
@@ -104,13 +114,24 @@ class SkillCaller:
             vars(rebuilt).update(error.facts["data"] if isinstance(error.facts["data"], dict) else {})
             raise rebuilt from error
         if not skill.is_stream:
-            return parse(f"The output of {skill.name} from {worker.name}", skill.output, output, True)
+            return parse(f"The output of {skill.name} from {worker}", skill.output, output, True)
         # By mail, the items arrive as one list.
         if not isinstance(output, list | None):
-            raise AmpError("AMP-1407", f"The skill {skill.name} of {worker.name} is no stream.")
+            raise AmpError("AMP-1407", f"The skill {skill.name} of {worker} is no stream.")
         for item in output or []:
             await on_item(item)
         return None
+
+    async def _by_key(self, skill: Skill[Any, Any], request: Request, key: Any) -> tuple[str, Any]:
+        """The call waits for a replica until its deadline, because the only one may be moving to another machine."""
+        held = context.keys if (context := read_context()) else ()
+        state = check_key(skill, key, held)
+        known = await list_known_replicas(self._connection, skill, False)
+        if not known or any(one.has_tag(AUDIENCE_TAG) for one in known):
+            request.head["credential"] = await self._read_credential()
+        activity(self._connection.name, f"→ call {skill.name} for {key}")
+        reply = await call_by_key(self._connection, state, key, held, request)
+        return reply["name"], reply["value"]
 
     async def _call_replicas(
         self, skill: Skill[Any, Any], request: Request, options: CallOptions, given: Any = None

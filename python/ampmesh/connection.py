@@ -33,6 +33,7 @@ TAKEN_OVER = "AMP-1209"
 class Connection:
     node: Node
     node_did: str
+    mesh: str
     did: str
     reading: asyncio.Task[None]
     """Ends with the reason when the agent cannot go on."""
@@ -59,6 +60,8 @@ class Connection:
         """Identifies this process to its callers."""
         self.features: list[str] = []
         self.is_up = False
+        self.is_draining = False
+        """The node is about to stop. New calls wait for the next connection."""
         self.directory: dict[str, tuple[float, asyncio.Task[Any]]] = {}
         """What the agent has found out about others, until its node reports that capabilities have changed."""
         self.on_frame: Callable[[Message], None] = lambda _: None
@@ -245,8 +248,9 @@ class Connection:
             file.parent.mkdir(0o700, parents=True, exist_ok=True)
             with open(file, "w", opener=lambda path, flags: os.open(path, flags, 0o600)) as secret:
                 secret.write(welcome["resume"])
-        self._socket, self.node, self.did = socket, node, welcome["did"]
+        self._socket, self.node, self.did, self.mesh = socket, node, welcome["did"], welcome["mesh"]
         self.node_did, self.features, self.is_up = welcome["node"], welcome.get("features", []), True
+        self.is_draining = False
         self.directory.clear()
         for capability in self.capabilities[JOIN_CAPABILITIES_MAX:]:
             await self._write(json.dumps({"type": "announce", "capability": capability}))
@@ -293,6 +297,8 @@ class Connection:
         match message["type"]:
             case "call" | "call_item" | "call_ack" | "call_reply" | "call_cancel" | "call_probe" | "call_status":
                 self.on_frame(message)
+            case "call_drain":
+                self.is_draining = True
             case "event" if message.get("subscription") == "directory":
                 self.directory.clear()
             case "ping":

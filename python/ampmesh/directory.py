@@ -60,7 +60,7 @@ class Replica:
 async def find_replicas(
     connection: Connection, skill: Skill[Any, Any], to: AgentRef | None, is_retry: bool
 ) -> list[Replica]:
-    known = await _list_replicas(connection, skill, is_retry)
+    known = await list_known_replicas(connection, skill, is_retry)
     if to is not None:
         wanted = to if isinstance(to, str) else getattr(to, "did", None)
         if len(named := [one for one in known if wanted in (one.did, one.name)]) == 1:
@@ -68,12 +68,12 @@ async def find_replicas(
         # An agent that is offline, or lacks the skill, is not among the replicas. Its node or the agent says why.
         peer = await resolve(connection, to)
         return [next((one for one in known if one.did == peer.did), Replica(peer.did, peer.name, {}))]
-    if not (found := known or await _poll(lambda: _list_replicas(connection, skill, True), bool)):
+    if not (found := known or await _poll(lambda: list_known_replicas(connection, skill, True), bool)):
         raise await _not_found(connection, f"No agent has the skill {skill.name}.", skill.description)
     return found
 
 
-async def _list_replicas(connection: Connection, skill: Skill[Any, Any], is_fresh: bool) -> list[Replica]:
+async def list_known_replicas(connection: Connection, skill: Skill[Any, Any], is_fresh: bool) -> list[Replica]:
     async def load() -> tuple[float, list[Replica]]:
         can_watch = "calls" in connection.features or None
         asked = {
@@ -187,4 +187,4 @@ async def _not_found(connection: Connection, what: str, text: str) -> AmpError:
         f"{one.name} ({one.skill or one.description})" for one in (await _search(connection, text, {}))[:3]
     )
     hint = f" The nearest: {near}." if near else ""
-    return AmpError("AMP-1406", f"{what}{hint} Start such an agent. An agent never finds or calls itself.")
+    return AmpError("AMP-1406", f"{what}{hint} Start such an agent. An agent never finds itself.")

@@ -4,8 +4,8 @@ import asyncio
 import math
 import time
 from collections import deque
-from collections.abc import AsyncIterator
-from contextlib import asynccontextmanager
+from collections.abc import AsyncIterator, Callable, Iterator
+from contextlib import asynccontextmanager, contextmanager
 from contextvars import ContextVar
 from dataclasses import dataclass
 
@@ -27,13 +27,13 @@ class Limiter:
     """A concurrency limit, a bounded queue, and the refusal of work that would end too late."""
 
     def __init__(self, concurrency: int) -> None:
-        self._concurrency, self._running = concurrency, 0
+        self.concurrency, self._running = concurrency, 0
         self._queue: deque[asyncio.Future[None]] = deque()
         # Moving averages: how long a call holds its place, and how long it takes.
         self._held = self._took = 0.0
 
     async def acquire(self, is_resuming: bool = False) -> None:
-        if self._running < self._concurrency:
+        if self._running < self.concurrency:
             self._running += 1
             return
         turn = asyncio.get_running_loop().create_future()
@@ -56,7 +56,7 @@ class Limiter:
     @asynccontextmanager
     async def run(self, context: "Context", queue_max: float = math.inf) -> AsyncIterator[None]:
         """Holds a place, and makes `context` the running call. Without `queue_max`, nothing is refused."""
-        arrived_at, waits = time.monotonic(), self._running >= self._concurrency and queue_max < math.inf
+        arrived_at, waits = time.monotonic(), self._running >= self.concurrency and queue_max < math.inf
 
         def check_time(wait: float, share: float) -> None:
             if waits and wait + self._took > share * (context.ends_at - arrived_at):
@@ -65,7 +65,7 @@ class Limiter:
 
         if waits and len(self._queue) >= queue_max:
             raise Refusal("overloaded", "its queue is full")
-        check_time((len(self._queue) + 1) * self._held / self._concurrency, SHARE_ON_ARRIVAL)
+        check_time((len(self._queue) + 1) * self._held / self.concurrency, SHARE_ON_ARRIVAL)
         await self.acquire()
         context.limiter, context.held_since = self, (started_at := time.monotonic())
         token = running_call.set(context)
@@ -95,6 +95,10 @@ class Context:
     ends_at: float
     """By `time.monotonic`."""
     traceparent: str | None = None
+    keys: tuple[str, ...] = ()
+    """The keys, as `state/key`, that this handler and those that wait for it hold."""
+    on_wait: Callable[[int], object] | None = None
+    """Gets 1 when the handler begins to wait for other work, and -1 afterwards."""
     limiter: Limiter | None = None
     held_since: float | None = None
     held: float = 0
@@ -120,6 +124,17 @@ def read_context() -> Context | None:
     return None if context is None or context.is_over else context
 
 
+@contextmanager
+def waiting(on_wait: Callable[[int], object] | None) -> Iterator[None]:
+    if on_wait is not None:
+        on_wait(1)
+    try:
+        yield
+    finally:
+        if on_wait is not None:
+            on_wait(-1)
+
+
 @asynccontextmanager
 async def freeing_place(resumes: bool = True) -> AsyncIterator[None]:
     """Gives the handler's place to others while it waits, so that a call back to this agent cannot deadlock."""
@@ -129,7 +144,8 @@ async def freeing_place(resumes: bool = True) -> AsyncIterator[None]:
     context.waits += 1
     context.release()
     try:
-        yield
+        with waiting(context.on_wait):
+            yield
     finally:
         context.waits -= 1
         if resumes and context.waits == 0 and not context.is_over:

@@ -104,6 +104,10 @@ class OutgoingCalls:
         self.mail_until: dict[str, float] = {}
         """By worker and skill: until when it gets mail without another try."""
 
+    @property
+    def _is_open(self) -> bool:
+        return self._connection.is_up and not self._connection.is_draining
+
     def view(self, did: str) -> Worker:
         if did not in self._workers:
             if len(self._workers) >= WORKERS_MAX:
@@ -125,7 +129,7 @@ class OutgoingCalls:
         is_fresh = time.monotonic() - worker.heard_at < FRESH_SECONDS
         is_known = worker.instance is not None and (is_fresh or not one.has_alternative())
         # Only an answered probe clears an earlier failure, which would otherwise end this attempt too.
-        if connection.is_up and worker.state == "alive" and (one.is_idempotent or is_known):
+        if self._is_open and worker.state == "alive" and (one.is_idempotent or is_known):
             self._send(worker, one)
         else:
             worker.unsent.append(one)
@@ -182,7 +186,7 @@ class OutgoingCalls:
         self._end(worker, one, outcome)
 
     def _probe(self, worker: Worker, attempts: list[Attempt]) -> None:
-        if not self._connection.is_up:
+        if not self._is_open:
             return
         calls = [{"id": one.id, "received": one.received, "taken": one.taken} for one in attempts]
         self._post(worker, {"type": "call_probe", "instance": attempts[0].instance if calls else None, "calls": calls})
@@ -210,7 +214,7 @@ class OutgoingCalls:
     async def _tick(self) -> None:
         await asyncio.sleep(TICK_SECONDS)
         while busy := self._list_busy():
-            for worker in busy if self._connection.is_up else []:
+            for worker in busy if self._is_open else []:
                 if worker.quiet_ticks is not None:
                     worker.quiet_ticks += 1
                 limit = SILENT_TICKS + 2 * (worker.round_trip or 0) / TICK_SECONDS
@@ -272,7 +276,7 @@ class OutgoingCalls:
         worker.hear()
         worker.instance = status.get("instance")
         if state == "alive":
-            waiting, worker.unsent = worker.unsent, []
+            waiting, worker.unsent = (worker.unsent, []) if self._is_open else ([], worker.unsent)
             for one in waiting:
                 self._send(worker, one)
             return

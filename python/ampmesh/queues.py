@@ -5,8 +5,9 @@ import json
 import re
 import threading
 import time
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field
+from functools import partial
 from typing import Any
 
 from .connection import Connection
@@ -20,6 +21,8 @@ RETRY_SECONDS = 60
 WAIT_MS = 10_000
 # A renewal's answer is also how a worker learns of a cancellation.
 RENEW_SECONDS_MAX = 3
+# How long a task that was given back waits before a worker claims it again.
+GIVEN_BACK_MS = 200
 INLINE_CHARS_MAX = 16 * 1024
 INLINE_CONTAINERS_MAX = 12
 # What a message cannot carry exactly: these keys, and integers beyond 2**53.
@@ -37,11 +40,15 @@ class QueuedTask:
     cancelled: threading.Event = field(default_factory=threading.Event)
 
 
+class GivenBack(Exception):
+    """This worker cannot run the task now. It uses up no try."""
+
+
 class Queue:
     """A named queue of the mesh. It is created on first use."""
 
-    def __init__(self, connection: Connection, name: str) -> None:
-        self._connection, self.name = connection, name
+    def __init__(self, connection: Connection, name: str, owner: Message | None = None) -> None:
+        self._connection, self.name, self._owner = connection, name, owner
 
     async def add(
         self,
@@ -82,9 +89,16 @@ class Queue:
         while not workload.draining.is_set():
             async with workload.hold():
                 for claimed in await self._claim():
-                    await self._attempt(claimed, function)
+                    await self._attempt(claimed, partial(self._work, claimed, function))
 
-    async def _claim(self) -> list[Message]:
+    async def _work(self, claimed: Message, function: Callable[[QueuedTask], Any]) -> Message:
+        node = self._connection.node
+        files = [File(f["name"], f["mediaType"], node, f"/blobs/{f['sha256']}") for f in claimed.get("files", [])]
+        task = QueuedTask(claimed["id"], await self._unpack(claimed), claimed["fencing"], files)
+        seconds = claimed["leftMs"] / 1000 if "leftMs" in claimed else None
+        return await self._pack(await asyncio.wait_for(call(function, task, task.cancelled), seconds))
+
+    async def _claim(self, count: int = 1) -> list[Message]:
         ticket = new_id()
 
         async def end_wait() -> None:
@@ -93,11 +107,13 @@ class Queue:
 
         ending = self._connection.spawn(end_wait())
         try:
-            return await self._call("claim", {"count": 1, "waitMs": WAIT_MS}, ticket, float("inf"))
+            return await self._call("claim", {"count": count, "waitMs": WAIT_MS}, ticket, float("inf"))
         finally:
             ending.cancel()
 
-    async def _attempt(self, claimed: Message, function: Callable[[QueuedTask], Any]) -> None:
+    async def _attempt(self, claimed: Message, work: Callable[[], Awaitable[Message]]) -> None:
+        """Renews the lease while `work` runs, and reports the fields that it returns."""
+
         async def report(verb: str, **fields: Any) -> bool:
             task = {"id": claimed["id"], "fencing": claimed["fencing"], **fields}
             [answer] = await self._call(verb, {"tasks": [task]}, seconds=float("inf"))
@@ -105,24 +121,19 @@ class Queue:
                 log.warning("task %s was cancelled, or its lease has ended", claimed["id"])
             return "refused" not in answer
 
-        async def work() -> Message:
-            node = self._connection.node
-            files = [File(f["name"], f["mediaType"], node, f"/blobs/{f['sha256']}") for f in claimed.get("files", [])]
-            task = QueuedTask(claimed["id"], await self._unpack(claimed), claimed["fencing"], files)
-            seconds = claimed["leftMs"] / 1000 if "leftMs" in claimed else None
-            return await self._pack(await asyncio.wait_for(call(function, task, task.cancelled), seconds))
-
         if self._connection.workload.draining.is_set():
             await report("release")
             return
-        working = asyncio.create_task(work())
+        working = asyncio.ensure_future(work())
         try:
             while not (await asyncio.wait([working], timeout=min(RENEW_SECONDS_MAX, claimed["leaseMs"] / 3000)))[0]:
                 if not await report("renew"):
                     return
         finally:
             working.cancel()
-        if error := working.exception():
+        if isinstance(error := working.exception(), GivenBack):
+            await report("release", delayMs=GIVEN_BACK_MS)
+        elif error:
             log.error("failed at task %s", claimed["id"], exc_info=error)
             await report("fail", error=reason_of(error))
         else:
@@ -140,7 +151,7 @@ class Queue:
         ends_at = time.monotonic() + seconds
         while True:
             try:
-                return await self._connection.request(**request)
+                return await self._connection.request(**request, owner=self._owner)
             except AmpError as error:
                 if error.code not in TRANSIENT or time.monotonic() > ends_at:
                     raise
@@ -148,8 +159,8 @@ class Queue:
 
     async def _pack(self, value: Any) -> Message:
         text = json.dumps(value, allow_nan=False)
-        is_small = len(text) <= INLINE_CHARS_MAX and text.count("{") + text.count("[") <= INLINE_CONTAINERS_MAX
-        if is_small and not NOT_INLINE.search(text):
+        is_plain = text.count("{") + text.count("[") <= INLINE_CONTAINERS_MAX and not NOT_INLINE.search(text)
+        if len(text) <= INLINE_CHARS_MAX and (is_plain or isinstance(value, str)):
             return {"value": value}
         return {"long": await asyncio.to_thread(self._connection.node.keep, "value.json", text.encode())}
 

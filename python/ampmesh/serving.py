@@ -12,7 +12,7 @@ from typing import Any
 from .approvals import ask_person
 from .connection import Connection
 from .incoming import Emit, Reported, describe_error
-from .limiter import Context, Limiter, Refusal
+from .limiter import Context, Limiter, Refusal, waiting
 from .models import dump, json_schema
 from .running import call
 from .tasks import Caller, Task
@@ -38,6 +38,9 @@ class SkillRequest:
     """The fields `checked`, `chooser` and `credential` of the call."""
     emit: Emit | None = None
     on_waiting: Emit | None = None
+    held: tuple[str, ...] = ()
+    """For a call with a key: `keys` of its `Context`."""
+    on_wait: Callable[[int], object] | None = None
 
 
 class SkillHandler:
@@ -58,6 +61,8 @@ class SkillHandler:
 
     async def run(self, request: SkillRequest) -> Any:
         task, is_llm = request.task, request.head.get("chooser") == "llm"
+        if self.skill.state is not None and task.key is None:
+            raise Refusal("invalid", f"it has the state {self.skill.state.name}, so the call needs a `key`")
         if is_llm and self.llm == "hide":
             raise Refusal("denied", "the skill is not for LLMs")
         identity = await identify(request) if "audience" in self.options else {}
@@ -73,9 +78,11 @@ class SkillHandler:
         except AmpError as error:
             raise Refusal("invalid", str(error).removeprefix(f"{error.code} ")) from None
         if is_llm and self.llm == "approve":
-            await self._await_approval(request, task.caller)
+            with waiting(request.on_wait):
+                await self._await_approval(request, task.caller)
         ends_at = time.monotonic() + ((task.deadline_at or math.inf) - now_ms()) / 1000
-        async with self.limiter.run(Context(ends_at, task.traceparent), self.options.get("queue", QUEUE_DEFAULT)):
+        context = Context(ends_at, task.traceparent, request.held, request.on_wait)
+        async with self.limiter.run(context, self.options.get("queue", QUEUE_DEFAULT)):
             try:
                 return await self._produce(request, given)
             except Exception as error:
@@ -180,7 +187,7 @@ def describe_tools(name: str, did: str, handlers: list[SkillHandler]) -> list[Me
             "tags": [TOOLS_TAG],
             "input": {"server": did, "tool": skill.name},
         }
-        for skill in (one.skill for one in handlers if one.llm != "hide")
+        for skill in (one.skill for one in handlers if one.llm != "hide" and one.skill.state is None)
     ]
     return [*tools, {"capability": "amp:tools", **server}] if handlers else []
 
@@ -193,7 +200,9 @@ async def serve_tool(handlers: list[SkillHandler], given: SkillRequest) -> Any:
     head = {"credential": asked.get("credential"), "chooser": "llm" if is_llm else None}
     request = replace(given, head=head, emit=None, on_waiting=given.emit)
     identity = await identify(request)
-    usable = {one.skill.name: one for one in handlers if one.admits(identity) and not (is_llm and one.llm == "hide")}
+    # A shared tool has no key.
+    tools = [one for one in handlers if one.skill.state is None]
+    usable = {one.skill.name: one for one in tools if one.admits(identity) and not (is_llm and one.llm == "hide")}
     if "call" not in asked:
         return [_describe_tool(one, is_llm) for name, one in usable.items() if name in asked.get("names", usable)]
     name, input = asked["call"]["name"], asked["call"]["input"]

@@ -93,6 +93,8 @@ class Bidder:
         on_bid: Callable[[CallForBids], Any] | None,
     ) -> None:
         self._on_bid = on_bid
+        # A task has no key.
+        skills = [one for one in skills if one.typed is None or one.typed.skill.state is None]
         self._connection, self._name, self._skills, self._threshold = connection, name, skills, threshold
         self.workers = [one for one in skills if not one.is_for_teams]
         self.offered: dict[str, Capability] = {}

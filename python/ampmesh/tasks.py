@@ -89,6 +89,10 @@ class Task(Request):
         self._call: Message | None = facts if isinstance(facts, dict) else None
         self.traceparent: str | None = (self._call or {}).get("trace")
         """The W3C `traceparent` of the call, as the parent of the handler's own OpenTelemetry spans."""
+        self.key: str | None = None
+        """For a skill with state. `id` then stays the same if the handler runs again after a crash."""
+        self.state: Any = None
+        """The key's dict. Change it or replace it: it is stored with the result. `None` deletes it."""
         self._is_mail = award["type"] == "award"
         self._head = {"to": self.sender, "parent": award["id"], "task": self.id, "fencing": award["fencing"]}
 

@@ -1,8 +1,8 @@
 """Skills and topics: the typed contracts that agents share. Their schemas are pydantic models."""
 
 import re
-from collections.abc import Sequence
-from dataclasses import dataclass
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Generic, Literal, TypedDict, TypeVar, overload
 
 from .models import dump, json_schema, parse
@@ -14,6 +14,7 @@ __all__ = [
     "Out",
     "Part",
     "Skill",
+    "State",
     "Topic",
     "check_options",
     "dump",
@@ -33,6 +34,19 @@ Out = TypeVar("Out")
 
 def misuse(what: str) -> AmpError:
     return AmpError("AMP-1502", f"{what} docs/write-agents.md has an example.")
+
+
+@dataclass(frozen=True)
+class State:
+    """The durable state of each key. Skills with the same `name` share it, also across languages."""
+
+    name: str
+    initial: Mapping[str, Any] = field(default_factory=dict)
+    """The state of a new key. It also supplies the fields that a stored state lacks. Callers need none."""
+
+    def __post_init__(self) -> None:
+        if not re.fullmatch(r"[A-Za-z][\w-]{0,47}", str(self.name), re.ASCII) or not isinstance(self.initial, dict):
+            raise misuse('A state needs a name such as "conversation", and then a dict.')
 
 
 class HandlerOptions(TypedDict, total=False):
@@ -57,6 +71,8 @@ class SkillOptions(HandlerOptions, total=False):
     """Running it twice does no harm, so a call is repeated on another replica if its outcome is unknown."""
     errors: Sequence[type[Exception]]
     """These reach the caller as instances of the same class, with their attributes."""
+    state: State
+    """Each call then needs a `key`, and its handler gets that key's `task.state`."""
 
 
 def check_options(where: str, given: Any, known: Any) -> None:
@@ -68,6 +84,7 @@ def check_options(where: str, given: Any, known: Any) -> None:
             "queue": lambda one: type(one) is int and one >= 0,
             "audience": lambda one: isinstance(one, list | tuple) and one and all(isinstance(x, str) for x in one),
             "llm": lambda one: one in ("approve", "allow", "hide"),
+            "state": lambda one: isinstance(one, State),
             "errors": lambda one: isinstance(one, list | tuple) and all(isinstance(x, type) for x in one),
         }.get(key, lambda one: isinstance(one, bool))
         if not is_valid(value):  # type: ignore[no-untyped-call]
@@ -100,6 +117,7 @@ class Skill(Generic[In, Out]):
         if not re.fullmatch(r"[A-Za-z][\w-]{0,47}", name, re.ASCII) or not 0 < len(description.strip()) <= 500:
             raise misuse('A skill needs a name such as "count_words", and then a description of one sentence.')
         self.name, self.description, self.options = name, description, options
+        self.state: State | None = options.get("state")
         self.is_stream: bool = options.get("stream", False)
         self.is_idempotent: bool = options.get("idempotent", options.get("read_only", False))
         self.input: type[In] = _adopt(f"The input of the skill {name}", input)

@@ -15,7 +15,7 @@ const descriptions: Descriptions = {
   'knowledge.share':
     "With `passages`, other agents get the passages that match their search. With `files`, readers can also open the original files. With `answers`, other agents get only the answers that this agent's LLM writes.",
   'knowledge.with':
-    'Makes the folder [private](../private-folders.md): only these people, groups and DIDs may search it. By default, everybody in the mesh may.',
+    'Makes the folder [private](../private-folders.md): only these people, groups and DIDs may search it. By default, everybody in the mesh may. Removing this field does not open a private folder again.',
   'knowledge.readers':
     'Whose LLM agents may read a private folder, besides those of its owner and of the person who asks.',
   'knowledge.hosted': 'If `false`, agents with a hosted model may not read the private folder.',
@@ -34,21 +34,22 @@ const descriptions: Descriptions = {
   watch:
     'The spaces (groups of agents) in which the agent looks for questions to answer (see below the table).',
   model:
-    'The [LLM](../agent-models.md) to use. With `model: auto`, the agent uses the best model of an LLM server on this machine, or else a [shared model](../sharing.md). `model: mesh/NAME` names a shared model.',
+    'The [LLM](../agents.md#models) to use. With `model: auto`, the agent uses the best model of an LLM server on this machine, or else a [shared model](../sharing.md). `model: mesh/NAME` names a shared model.',
   'model.url': 'Base URL of an OpenAI-compatible server. You can omit the URL if you set `model.provider`.',
   'model.name': 'Name of the model on the LLM server.',
   'model.provider':
     "The provider whose API the agent calls: `openai`, `anthropic` or `google`. If you omit `model.url`, the agent uses the provider's public URL.",
   'model.key':
     'Where to read the API key: `env:NAME` for an environment variable, or `file:PATH` for a file.',
-  'model.window': 'Context window, in tokens. The default is what the server states, or else 8192.',
+  'model.window':
+    'Context window, in tokens. The default comes from a built-in catalogue of hosted models or from the server, or else is 8192.',
   'model.hosted':
-    'Whether a third party runs the model. By default, it is hosted unless its URL has a loopback or private IP address.',
+    'Whether a third party runs the model. By default, it is hosted unless its URL has `localhost`, a loopback address or a private IP address.',
   'model.tools':
     'Whether the model researches shared documents with tools. By default it does, unless its server says that it cannot.',
   'model.images': 'Whether the model accepts images.',
   'model.silence':
-    'The idle timeout. The agent aborts an LLM call if the server sends no output for this many seconds.',
+    'The idle timeout. The agent aborts an LLM call if the server sends no output for this many seconds. A long prompt extends the wait for the first output.',
   'model.timeout': 'Maximum duration of one LLM call, in seconds.',
   'model.price':
     'The price of one million input tokens (`in`) and of one million output tokens (`out`), such as `{ in: 0.15, out: 0.60 }`.',
@@ -65,7 +66,7 @@ const descriptions: Descriptions = {
   models:
     'A list of several LLMs. Each entry has the same fields as `model`, except for the field `fallback`.',
   tools:
-    'A list of MCP servers and other agents whose [tools](../agent-tools.md) this agent uses. You can also give the path of an `.mcp.json` file.',
+    'A list of MCP servers and other agents whose [tools](../agents.md#tools-mcp) this agent uses. You can also give the path of an `.mcp.json` file.',
   sharedTools:
     'If `false`, the agent does not use the [tools that the mesh shares](../sharing.md) with everybody.',
   'tools.mcp': 'The URL of an MCP server, or the command that starts the server.',
@@ -81,7 +82,7 @@ const descriptions: Descriptions = {
   'tools.reads':
     'The names of the read-only tools. By default, a tool is read-only if the MCP server marks it with `readOnlyHint`.',
   'tools.approve':
-    'Which tool calls a person must approve: `writes`, `all`, `none` or a list of tool names. The default is `writes`, which means the calls that change data.',
+    'Which tool calls a person must approve: `writes`, `all`, `none` or a list of tool names. `writes` means the tools that are not read-only. It is the default, except with `tools.agent`, where the default is `none`.',
   'tools.price': 'Cost of one tool call.',
   'tools.budget':
     'Limits the use of these tools in one job or task. For example, `{ calls: 20, cost: 0.50 }` allows 20 calls and a total cost of 0.50.',
@@ -98,13 +99,15 @@ const descriptions: Descriptions = {
   'workspace.read':
     'Further files and folders that commands may read, such as a toolchain in the home folder.',
   'workspace.env': 'Names of the environment variables that commands get, such as `HTTPS_PROXY`.',
-  'workspace.memoryMiB': 'Memory limit for all processes of one command. The default is 4096.',
+  'workspace.memoryMiB': 'Memory limit for all processes of one sandboxed command. The default is 4096.',
   'workspace.timeout': 'Time limit of one command, in seconds.',
-  search: 'If `true`, the agent can search the [documents](../documents.md) that other agents share.',
-  mesh: 'Lets the LLM use the [knowledge graph, traces and queues](../agent-kinds.md) through built-in tools. Give `true` for all these tools, or a list of tool names.',
-  divide: 'If `true`, the agent can [split its work into subtasks](../jobs.md) for other agents.',
+  search:
+    'If `true`, the LLM has the tools that search shared [documents](../documents.md) even when a job does not call for research.',
+  mesh: 'Lets the LLM use the [knowledge graph, traces and queues](agent-kinds.md) through built-in tools. Give `true` for all these tools, or a list of tool names.',
+  divide:
+    'If `true`, the agent can [split its work into subtasks](../asking.md#detached-jobs) for other agents.',
   checkpoints: 'Where the agent saves its progress (see below the table).',
-  memory: 'If `true`, the agent [remembers](../agent-memory.md) information from earlier requests.',
+  memory: 'If `true`, the agent [remembers](../agents.md#memory) information from earlier requests.',
   'memory.per':
     'With the value `agent`, all requesters share one memory. With the value `asker`, the agent keeps a separate memory for each requester.',
   'memory.skills':
@@ -115,13 +118,13 @@ const descriptions: Descriptions = {
     "The agent's spending limits. If you start several instances of the agent, each instance has its own budget.",
   'budget.tokens': 'Maximum number of LLM tokens.',
   'budget.cost':
-    'Maximum cost of LLM calls and tool calls. A model or tool that has no `price` field is treated as free.',
+    'Maximum cost of LLM calls and tool calls. A model or tool without a `price` counts as free, unless the mesh or the built-in catalogue of hosted models has a price for it.',
   'budget.per':
     'When the budget resets: `day` (at midnight UTC), `job` (for each job or task) or `ever` (never). The default is `day`.',
   'budget.callsAtOnce': 'Maximum number of LLM calls that the agent makes at the same time.',
-  'budget.steps': 'Maximum number of LLM calls for one answer.',
+  'budget.steps': 'Maximum number of LLM calls in one tool loop. The default is 25.',
   priority:
-    'When several agents wait for the same LLM server, agents with a higher priority go first. The priorities are `urgent` (highest), `normal` and `idle` (lowest).',
+    'When several agents wait for the same LLM server, agents with a higher priority go first, unless the node has another `modelOrder`. The priorities are `urgent` (highest), `normal` and `idle` (lowest).',
   serve: 'Settings for [autoscaling](../autoscaling.md).',
   needs:
     'The resources that the agent requires. The agent connects only to a node that lists these resources in its setting `has`.',
@@ -132,11 +135,11 @@ const descriptions: Descriptions = {
 
 export function renderAgentFilePage(): string {
   return renderPage('Agent file reference', [
-    'An agent file is YAML. [LLM agents](../agents.md) has examples. If a field takes a list and you have only one item, you may omit the brackets. A dot in a field name shows nesting: `model.url` is the field `url` inside `model`.',
+    'An agent file is YAML. [LLM agents](../agents.md) has examples. In most fields that take a list, a single item needs no brackets. A dot in a field name shows nesting: `model.url` is the field `url` inside `model`.',
     renderFieldTable(agentFields, descriptions),
     'Every agent file needs either the field `model` or the field `models`.',
-    'An agent publishes the topics of its folder, so that a search can find the folder. With `knowledge.summary: words`, the agent publishes keywords and embeddings. With the value `vectors`, the agent publishes only embeddings. With the value `none`, the agent publishes no topics, so every search must contact the agent.',
-    "The agent watches the knowledge graph of each space that you list in the field `watch`. If somebody adds a question that matches the agent's capability, the agent answers the question automatically.",
-    'By default (`checkpoints: own`), the agent saves its progress on its own disk. With `checkpoints: shared`, the agent also saves its progress in the mesh, so that another agent can continue the work.',
+    'Unless its folder is private, an agent publishes the topics of the folder, so that a search can find it. With `knowledge.summary: words`, the agent publishes keywords and embeddings. With the value `vectors`, the agent publishes only embeddings. With the value `none`, the agent publishes no topics, so a search must contact the agent whatever its topic.',
+    'The agent watches the knowledge graph of each space that you list in the field `watch`. If somebody adds a question, the agent tries to answer it, unless another agent has taken it.',
+    'By default (`checkpoints: own`), the agent saves its progress on its own disk. With `checkpoints: shared`, the agent also saves its progress on a job in the mesh, so that another agent can continue the work.',
   ]);
 }

@@ -13,11 +13,12 @@ const descriptions: Readonly<Record<ApiRoute, string>> = {
   'GET /status': "The node's status, which `ampmesh status --json` also prints.",
   'GET /peers': 'The connected nodes.',
   'GET /agents': 'The agents that this node knows.',
-  'GET /track-records': 'How often each agent and shared model was right, by subject.',
+  'GET /track-records':
+    'The estimated share of right answers of each judged agent and shared model, by subject.',
   'GET /events': "The node's events. The caller gets only the events that its token is allowed to see.",
-  'GET /metrics': '[Prometheus metrics](../monitoring.md).',
+  'GET /metrics': '[Prometheus metrics](../operating.md#monitoring).',
   'GET /resources':
-    "The resources of the node's machine, such as GPU memory. The response also shows the running and waiting LLM calls.",
+    "The resources in the node's setting `has`, such as GPU memory. The response also shows the running and waiting LLM calls.",
   'GET /quotas':
     'The clients that have reached a [quota](../trust.md#quotas-and-rate-limits) since the node started.',
   'HEAD /blobs/:sha256':
@@ -28,7 +29,7 @@ const descriptions: Readonly<Record<ApiRoute, string>> = {
   'POST /mcp': 'Send an [MCP](../assistants.md) request over Streamable HTTP.',
   'GET /mcp': 'Open the event stream of an MCP session.',
   'DELETE /mcp': 'End an MCP session.',
-  'GET /.well-known/agent-card.json': 'The [A2A](../a2a.md) agent card.',
+  'GET /.well-known/agent-card.json': 'The [A2A](../assistants.md#call-the-mesh-over-a2a) agent card.',
   'POST /v1/completions': 'Forward a text completion to a [shared model](../sharing.md).',
   'POST /v1/embeddings': 'Forward a request for embeddings to a shared model.',
   'POST /v1/feedback': 'Give a completion of `ampmesh:auto` a score, or its right answer.',
@@ -41,7 +42,7 @@ const descriptions: Readonly<Record<ApiRoute, string>> = {
   'POST /shared-models/lead':
     'Start an LLM agent with a shared model, for the jobs of one requester. `ask` uses it.',
   'GET /v1/models':
-    'List the models of the [OpenAI-compatible API](../openai-api.md). The mesh, each online agent and each shared model appear as models.',
+    'List the models of the [OpenAI-compatible API](../openai-api.md). The mesh, online agents that have a capability, and shared models appear as models.',
   'GET /v1/models/*name': 'Describe one of the models that `GET /v1/models` lists.',
   'POST /v1/chat/completions':
     "Send a question to the mesh, to one agent or to a shared model. The request has the format of OpenAI's Chat Completions API.",
@@ -56,9 +57,9 @@ const descriptions: Readonly<Record<ApiRoute, string>> = {
     'List the messages that are waiting for delivery, and the messages that could not be delivered (dead letters).',
   'POST /mail/:id/resend': 'Resend an undeliverable message.',
   'GET /messages':
-    'Get stored messages by id. List the ids in the query parameter `ids`, separated by commas.',
+    'Get stored messages by id. List up to 64 ids in the query parameter `ids`, separated by commas.',
   'GET /trail':
-    'Get the history of related messages that `ampmesh why` shows. List the ids of messages or tasks in the query parameter `about`.',
+    'Get the history of related messages that `ampmesh why` shows. List up to 64 ids of messages or tasks in the query parameter `about`.',
   'POST /memory': 'Query the knowledge graph or the traces (markers that fade over time) of one space.',
   'GET /doctor': 'The health data that `ampmesh doctor` prints.',
   'POST /upkeep':
@@ -87,7 +88,7 @@ export function renderHttpPage(): string {
     return [code(route), right === 'everybody' ? 'none' : code(right), text];
   });
   return renderPage('HTTP API reference', [
-    'A node uses one port for both HTTP and the WebSocket connections of agents. The default port is 7700. Send your access token in the header `Authorization: Bearer TOKEN`. To create a token, see [tokens and permissions](../permissions.md). The table omits the routes under `/page/`, which serve the web UI.',
+    'A node uses one port for both HTTP and the WebSocket connections of agents. The default port is 7700. Send your access token in the header `Authorization: Bearer TOKEN`. To create a token, see [tokens and permissions](../trust.md#tokens-and-permissions). The table omits the routes under `/page/`, which serve the web UI.',
     renderTable(['Route', 'Permission', 'Description'], rows),
   ]);
 }

@@ -10,10 +10,10 @@ const file: Descriptions = {
   steps:
     "The workflow's steps, each under its own name. Every workflow needs either the field `steps` or the field `loop`.",
   result:
-    'The text that the workflow returns. By default, the workflow returns the output of the last completed step.',
+    'The text that the workflow returns. By default, the workflow returns the output of the last step, in dependency order, that completed.',
   must: 'Constraints that the steps must meet. For example, `person before publish` means that an approval step must come before the step named `publish`.',
   rules:
-    '[Rules](../workflow-loops.md) that restrict this workflow. The rules for the whole mesh, which you set with `ampmesh flow rules`, also apply.',
+    '[Rules](../workflows.md#rules) that restrict this workflow. The rules for the whole mesh, which you set with `ampmesh flow rules`, also apply.',
   'rules.never': 'Actions that the workflow must never take, such as `delete backups`.',
   'rules.person': "Actions that need a person's approval.",
   'rules.budget':
@@ -43,13 +43,13 @@ const file: Descriptions = {
 const common: Descriptions = {
   after: 'The steps that this step waits for.',
   if: 'The step runs only if all these conditions are true. For example, the condition `triage is billing` is true if the step named `triage` answered "billing".',
-  with: "Selects which workflow values and step outputs are sent to this step's agent. By default, the agent receives all values and the outputs of all earlier steps.",
+  with: "Selects which workflow values and step outputs are sent to this step's agent. By default, the agent receives all values and the outputs of the steps that this step waits for, directly or indirectly.",
   does: 'Declares that the step has a side effect, and gives the effect a name, such as `publish` (see below the table).',
   optional: 'If `true`, the workflow continues even if this step fails.',
   tries:
-    'Maximum number of attempts for each task of the step. The default is 3 attempts, or 1 attempt if the step has a side effect.',
+    'Maximum number of attempts for each task of the step. A `team` step ignores it. The default is 3 attempts, or 1 attempt if the step has a side effect.',
   timeout:
-    'Time limit for each task of the step. The default is `10m`, but an approval step (type `person`) has no default limit.',
+    'Time limit for each task of the step. The default is `10m`, or `24h` for a `team` step. An approval step (type `person`) has no default limit.',
 };
 
 const steps: Readonly<Record<StepKind, Descriptions>> = {
@@ -60,7 +60,7 @@ const steps: Readonly<Record<StepKind, Descriptions>> = {
     each: 'A list of items. The step runs one task for each item (see below the table).',
     merge: 'How to combine the answers of several agents (see below the table).',
     by: 'The agent that writes the combined answer, if the step has `merge: synthesis`.',
-    quorum: 'The step succeeds only if it gets at least this many answers.',
+    quorum: 'How many of the tasks must return an answer. By default, all must.',
     undo: 'A task that reverses this step if the workflow later fails or is cancelled (see below the table).',
   },
   review: {
@@ -82,11 +82,11 @@ const steps: Readonly<Record<StepKind, Descriptions>> = {
     chat: 'The topic that the agents discuss.',
     among: 'A name and a capability for each participant, such as `{ critic: Criticises ideas }`.',
     speaker:
-      'How the [next speaker](../workflows.md#chat) is chosen. By default, the participant that has been silent longest speaks next.',
+      'How the [next speaker](../workflows.md#step-types) is chosen. By default, the participant that has been silent longest speaks next.',
     by: 'The agent that chooses the next speaker. This field applies only with `speaker: model` or `speaker: moderator`.',
     until:
       'With `until: agreement`, the chat ends when all participants agree. The step fails if the chat runs out of rounds or time before they agree.',
-    rounds: 'Maximum number of turns for each participant.',
+    rounds: 'Maximum number of rounds. A round has as many turns as there are participants.',
     time: 'Time limit for the chat. The limit is checked between turns.',
     word: 'The chat ends when a participant writes this word.',
   },
@@ -108,7 +108,7 @@ const notes: Readonly<Partial<Record<StepKind, readonly string[]>>> = {
   ask: [
     "In the field `who`, describe the capability that the agent needs. You can also give an agent's name or id (DID). To ask several agents, give a list, or a map such as `{ count: 2, who: Reviews code }`.",
     'In the field `each`, write the list of items directly, or give the name of a value or step that contains the list. In the text of the task, the placeholder `{{item}}` stands for the current item.',
-    'With `merge: all`, the step returns a list of all answers. With `merge: vote`, the step returns the most frequent answer. `merge: confidence` is a weighted vote: each agent states its confidence, and more confident answers count more. With `merge: synthesis`, one agent writes a combined answer.',
+    'With `merge: all`, the step returns a list of all answers. With `merge: vote`, the step returns the most frequent answer, and fails on a tie. `merge: confidence` is a weighted vote: each agent states its confidence, and more confident answers count more. With `merge: synthesis`, one agent writes a combined answer.',
     'In the field `undo`, give the text of the task that reverses the step. This task goes to the agent that did the step. To choose another agent, write `undo: { ask: TEXT, who: AGENT }`.',
   ],
 };
@@ -119,11 +119,11 @@ function hide(descriptions: Descriptions): Descriptions {
 
 export function renderWorkflowFilePage(): string {
   return renderPage('Workflow file reference', [
-    'A workflow file is YAML. [Workflows](../workflows.md) has examples. If a field takes a list and you have only one item, you may omit the brackets. A dot in a field name shows nesting: `on.cron` is the field `cron` inside `on`.',
+    'A workflow file is YAML. [Workflows](../workflows.md) has examples. If a field takes a list and you have only one item, you may omit the brackets, except in `each`. A dot in a field name shows nesting: `on.cron` is the field `cron` inside `on`.',
     renderFieldTable(flowForm, file),
     '## Fields of every step',
     renderFieldTable(stepForms.end, { ...hide(steps.end), ...common }),
-    "By default, a step with a side effect is not retried. After such a step has started, cancelling the workflow does not stop the step. Only the step's `timeout` can stop it.",
+    "By default, a step with a side effect is not retried. Cancelling the workflow does not stop a task that such a step has already assigned. The step's `timeout` still applies.",
     ...stepKinds.flatMap((kind) => [
       `## The \`${kind}\` step`,
       renderFieldTable(stepForms[kind], { ...steps[kind], ...hide(common) }),

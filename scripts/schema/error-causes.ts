@@ -241,4 +241,6 @@ export const errorCauses: Readonly<Record<ErrorCode, string>> = {
   'AMP-2703': 'A budget of the shared model does not cover the call.',
   'AMP-2704': 'The server of a shared model cannot be reached, or its answer broke off.',
   'AMP-2705': 'No server that is online shares a tool with this id.',
+  'AMP-2801': 'A bundle differs from the one that its deployer has signed, or has an unsafe path.',
+  'AMP-2802': 'A host cannot install the dependencies of a bundle.',
 };

@@ -1,4 +1,4 @@
-/** Translates between `client/ask` and the integrations: MCP, A2A and the OpenAI API. */
+/** Translates between `apps/jobs/ask` and the integrations: MCP, A2A and the OpenAI API. */
 
 import { unsourcedReason } from '../../apps/documents/client/index.ts';
 import { composeAnswer, continueConversation, type JobAnswer } from '../../apps/jobs/answer/index.ts';
@@ -23,7 +23,7 @@ export interface CallerQuestion extends AskOptions, Pick<AskInit, 'conversation'
 }
 
 /** Unlike progress events, the draft and the activities may quote a private folder, and must not be stored. */
-interface CallerJob extends Pick<AskInit, 'onText' | 'onTextReset' | 'onActivity' | 'onSpace'> {
+interface CallerJob extends Pick<AskInit, 'onText' | 'onTextReset' | 'onActivity' | 'onLog'> {
   readonly id: string;
   /** The job is of no use without its caller's connection, so it is not detached. */
   readonly isAttached?: boolean;
@@ -78,8 +78,8 @@ export async function askForCaller(delegate: Delegate, job: CallerJob): Promise<
       answers: delegate.answers,
       onProblem: (problem) => job.onActivity?.(reasonOf(problem)),
       onOffer: ({ name, offer }) => say(name, `offers: ${offer}`),
-      onSpace(space) {
-        job.onSpace?.(space);
+      onLog(space) {
+        job.onLog?.(space);
         stopFollowing?.();
         // The caller's records of the timeline are stored on disk.
         if (job.onProgress && !isPrivateJob(space.view())) stopFollowing = followJob({ space, say });

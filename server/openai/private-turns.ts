@@ -79,11 +79,11 @@ export function openPrivateTurns(store: AgentStore) {
       addOpening(query, answer.text);
     },
     /** A client also keeps a draft that was stopped or replaced, so each is remembered before it is sent. */
-    watch(query: string, job: JobListeners): Pick<AskInit, 'onSpace' | 'onText' | 'onTextReset'> {
+    watch(query: string, job: JobListeners): Pick<AskInit, 'onLog' | 'onText' | 'onTextReset'> {
       let isPrivate = false;
       let text = '';
       return {
-        onSpace(space) {
+        onLog(space) {
           isPrivate = isPrivateJob(space.view());
           if (isPrivate) addLabel(query, privateOwnersOf(space.view()));
         },

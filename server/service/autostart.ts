@@ -17,6 +17,8 @@ export interface ServiceManager {
   /** Stops the service and unregisters it. */
   uninstall(): void;
   isInstalled(): boolean;
+  /** A sentence if the installed service stops with the user's last session, such as an SSH login. */
+  findWarning?(): string | undefined;
 }
 
 /** What a service manager would pass on. Everything else comes from `service.env`, as it does after a reboot. */
@@ -74,19 +76,22 @@ function systemd(): ServiceManager | undefined {
   if (read('HOME') !== homedir()) return undefined;
   const unit = `${unitName()}.service`;
   const file = join(read('XDG_CONFIG_HOME') ?? join(homedir(), '.config'), 'systemd', 'user', unit);
+  const { username } = userInfo();
+  const lingerFile = `/var/lib/systemd/linger/${username}`;
+  const stopsAtLogout = `It runs as the systemd user unit ${unit}, but only while you are logged in. To start it with the machine, run: sudo loginctl enable-linger ${username}`;
   return {
     isInstalled: () => existsSync(file),
+    findWarning: () => (existsSync(file) && !existsSync(lingerFile) ? stopsAtLogout : undefined),
     install() {
       save(file, writeSystemdUnit(serviceCommand(), isHomeShared() ? hostname() : undefined));
       run('systemctl', '--user', 'daemon-reload');
       run('systemctl', '--user', 'enable', '--now', unit);
-      const { username } = userInfo();
       const lingers =
-        existsSync(`/var/lib/systemd/linger/${username}`) ||
+        existsSync(lingerFile) ||
         attempt('loginctl', '--no-ask-password', 'enable-linger', username) !== undefined;
       return lingers
         ? `It runs as the systemd user unit ${unit}, and starts with the machine.`
-        : `It runs as the systemd user unit ${unit}, but only while you are logged in. To start it with the machine, run: sudo loginctl enable-linger ${username}`;
+        : stopsAtLogout;
     },
     uninstall() {
       run('systemctl', '--user', 'disable', '--now', unit);

@@ -9,6 +9,7 @@ export const partKinds: Readonly<Record<string, () => Promise<PartKind<unknown>>
   agent: async () => (await import('./parts/agent-part.ts')).agentPart,
   models: async () => (await import('./parts/models-part.ts')).modelsPart,
   mcp: async () => (await import('./parts/mcp-part.ts')).mcpPart,
+  deployer: async () => (await import('./parts/deployer-part.ts')).deployerPart,
 };
 
 /** `run` is an `ampmesh` command, such as a queue worker. It has a process of its own. */

@@ -33,6 +33,7 @@ export async function runService(onLine?: (line: string) => void): Promise<void>
     socket.once('data', async (data) => {
       const request = String(data).trim();
       if (request === 'reload') supervisor.reload(true);
+      if (request.startsWith('restart ')) supervisor.restart(request.slice('restart '.length));
       if (request === 'stop') {
         asked.resolve();
         await stopped.promise;

@@ -20,6 +20,15 @@ export interface PartHealth {
   readonly warning?: { readonly text: string; readonly atMs: number } | undefined;
   /** The part's agents, under their names in the mesh. */
   readonly agents?: readonly { readonly name: string; readonly did: string }[] | undefined;
+  /** What a deployer runs on this machine. */
+  readonly replicas?:
+    | readonly {
+        readonly name: string;
+        readonly version: number;
+        readonly state: string;
+        readonly problem?: string | undefined;
+      }[]
+    | undefined;
   readonly restartCount?: number | undefined;
   readonly lastCrash?: { readonly reason: string; readonly atMs: number } | undefined;
 }
@@ -48,8 +57,8 @@ export interface ServiceStatus {
   readonly parts: readonly PartStatus[];
 }
 
-/** `reload` also retries failing parts at once. `stop` answers when everything has stopped. */
-export type ServiceRequest = 'status' | 'reload' | 'stop';
+/** `reload` also retries failing parts at once. `stop` answers when everything has stopped. `restart` names a command. */
+export type ServiceRequest = 'status' | 'reload' | 'stop' | `restart ${string}`;
 
 export const notResponding = 'Its process does not respond.';
 /** Whether waiting for a part's start is pointless. On a slow machine, a process does not respond while it loads. */
@@ -63,12 +72,15 @@ export const controlSocket = () => prepareSocket(homeFolder(), 'service', 'contr
 /** Whether `ampmesh up` has run on this machine. */
 export const hasService = () => existsSync(serviceFile()) || existsSync(logFile());
 
-const answerMs = { status: 10_000, reload: 10_000, stop: 90_000 };
+const answerMs = { usual: 10_000, stop: 90_000 };
 
 /** Returns `undefined` if the service does not run, or does not answer. */
 export async function askService(request: ServiceRequest = 'status'): Promise<ServiceStatus | undefined> {
   if (!hasService()) return undefined;
-  const socket = connect({ path: controlSocket(), signal: AbortSignal.timeout(answerMs[request]) });
+  const socket = connect({
+    path: controlSocket(),
+    signal: AbortSignal.timeout(answerMs[request === 'stop' ? 'stop' : 'usual']),
+  });
   socket.write(`${request}\n`);
   return json(socket).then(
     (status) => blameFullDisk(status as ServiceStatus),

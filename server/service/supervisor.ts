@@ -77,6 +77,12 @@ export class Supervisor {
     this.#reconcile(isRetry);
   }
 
+  /** Lets the process of a command finish its work, and starts it again. */
+  restart(name: string): void {
+    if (this.#processes.has(`run ${name}`)) this.#stopProcess(`run ${name}`);
+    this.#reconcile();
+  }
+
   status(): ServiceStatus {
     const node = this.#processes.get('node');
     const health = node?.health ?? { state: 'stopped' };

@@ -1,15 +1,17 @@
 /**
  * Selects the entries of a job that the web UI needs, omitting the heartbeats that a waiting team writes every second.
  */
+
 import type { MeshPeer } from '../../node/runtime/mesh-peer.ts';
 import type { SpaceId } from '../../protocol/brand.ts';
 import { intentionMsMax } from '../../protocol/job/job-signals.ts';
 import { compareEntries } from '../../protocol/job/job-view.ts';
+import { expandRecords } from '../../protocol/job/record.ts';
 import type { Envelope } from '../../protocol/messages.ts';
 import { whyQuarantined } from '../../protocol/space/moderation.ts';
 
 /** Notes that do not expire. */
-const lasting = ['doing', 'blocked', 'closing', 'gaveUp', 'confirmed', 'team'];
+const lasting = ['doing', 'blocked', 'closing', 'gaveUp', 'confirmed', 'team', 'record'];
 
 /** Returns a function that lists a space's entries in order, without expired heartbeats. */
 export function createEntryReader({ spaces: { machine } }: MeshPeer) {
@@ -28,6 +30,6 @@ export function createEntryReader({ spaces: { machine } }: MeshPeer) {
       else if (whyQuarantined(record, entry) === undefined)
         entries.push(entry.type === 'broadcast' ? entry : { ...entry, context: {} });
     }
-    return entries.sort(compareEntries);
+    return expandRecords(entries, record?.owners[0]).toSorted(compareEntries);
   };
 }

@@ -140,6 +140,7 @@ export function openJobViews(observability: Observability) {
       head: { ...head, spent: {} },
       notes,
       entries,
+      pooling: seesAll ? journal.poolingOf(head) : undefined,
       longIds: entries.filter(longReferenceOf).map((entry) => entry.id),
       who,
       approvals: hasRight(viewer.access, 'approve')

@@ -19,6 +19,7 @@ import { openProof, showAgent, showAgents, showTrackRecords } from './agents.ts'
 import { listBoards, showBoard } from './boards.ts';
 import { chatActSchema } from './chat/chats.ts';
 import { streamChat } from './chat/stream-chat.ts';
+import { showDeployments } from './deployments.ts';
 import { listFlowRuns, showFlowRun } from './flows.ts';
 import { openJobViews } from './jobs.ts';
 import { listMemories, lookIntoMemory, memoryLookSchema } from './memory.ts';
@@ -77,6 +78,7 @@ export function openPageIntegration(
     'GET /page/proof': openProof(host),
     'GET /page/agents': (viewer) => showAgents(observability, viewer, { traffic, people }),
     'GET /page/agents/:id': (viewer, { params }) => showAgent(observability, viewer, jobs, String(params.id)),
+    'GET /page/deployments': (viewer) => showDeployments(observability, viewer),
     'GET /page/jobs': (viewer) => jobs.list(viewer).map((head) => jobs.summarise(viewer, head)),
     'GET /page/jobs/:id': (viewer, { params, query: { entry } }) =>
       typeof entry === 'string'

@@ -184,6 +184,8 @@ function startAsk(
     isFresh: wanted.fresh,
     answers: person.answers,
     isPrivate: true,
+    // The job's page lets its person write to the team.
+    onSpace: () => undefined,
     signal: stop.signal,
     onProblem: person.onProblem,
   };

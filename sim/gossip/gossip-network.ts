@@ -20,6 +20,7 @@ import type { PeerScores } from './peer-scores.ts';
 import { checkGossipSettings, type SimGossipSettings } from './settings.ts';
 import { TopicMesh } from './topic-mesh.ts';
 
+const lazyNeighboursMin = 24;
 const contentMask = 0x0fffffff;
 /** Approximate size of one message id in a control packet. */
 const messageIdBytes = 40;
@@ -33,6 +34,8 @@ export interface GossipInit extends MeshMaintenanceInit {
    * If omitted, every message is accepted immediately.
    */
   readonly arrive?: (peer: number, message: number, edge: number) => void;
+  /** Whether a topic's messages are never forwarded, and only advertised. */
+  readonly isLazy?: (topic: number) => boolean;
   /** Called when a peer other than the publisher accepts a message, with the edge on which it arrived. */
   readonly delivered?: (peer: number, message: number, edge: number) => void;
 }
@@ -270,6 +273,7 @@ export class GossipNetwork {
 
   /** Forwards to mesh neighbours except the sender and, unless modelling js-libp2p, the publisher. */
   #forward(peer: number, message: number, group: MessageGroup, from: number): void {
+    if (this.#init.isLazy?.(group.topic) === true) return;
     const topic = this.topics[group.topic]!;
     const origin = group.origin[message & 15]!;
     const bytes = group.bytes[message & 15]!;
@@ -366,8 +370,11 @@ export class GossipNetwork {
     const mask = this.cache.recent(group, peer, this.#settings.gossipHeartbeats);
     if (mask === 0) return;
     const topic = this.topics[group.topic]!;
-    const found = topic.listOthers(peer, this.#list);
-    const wanted = Math.max(this.#settings.degreeLazy, Math.floor(this.#settings.gossipShare * found));
+    const isLazy = this.#init.isLazy?.(group.topic) === true;
+    const found = topic[isLazy ? 'listSubscribers' : 'listOthers'](peer, this.#list);
+    const usual = Math.max(this.#settings.degreeLazy, Math.floor(this.#settings.gossipShare * found));
+    // A real node advertises to its mesh too, or to a single neighbour if it has few and knows that they are connected.
+    const wanted = isLazy ? (found < lazyNeighboursMin ? 1 : usual + this.#settings.degree) : usual;
     const count = this.#wire.pick(this.#list, found, wanted);
     const packed = (gossipKinds.ihave << 28) | (group.index << 16) | mask;
     for (let i = 0; i < count; i++) {

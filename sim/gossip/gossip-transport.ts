@@ -7,9 +7,11 @@ import type { NodeId } from '../../protocol/brand.ts';
 import { compareText } from '../../protocol/bytes.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { Transport, TransportEvent } from '../../protocol/ports.ts';
+import type { RoundTrips } from '../../protocol/travel-time.ts';
 import type { SimKernel } from '../clock/kernel.ts';
 import type { RandomStream } from '../clock/random.ts';
 import { ticksPerMs } from '../clock/ticks.ts';
+import type { ConnectionModel } from '../network/connections.ts';
 import type { FaultRules } from '../network/faults.ts';
 import { type LinkModel, lost } from '../network/link-model.ts';
 import { PeerGraph } from '../network/peer-graph.ts';
@@ -22,6 +24,8 @@ export interface GossipWorldComponents {
   readonly random: RandomStream;
   readonly link: LinkModel;
   readonly faults?: FaultRules;
+  /** Adds the cost of libp2p to `link`. */
+  readonly connections?: ConnectionModel | undefined;
 }
 
 export interface GossipWorldInit {
@@ -32,6 +36,8 @@ export interface GossipWorldInit {
   /** The maximum number of connections per node. Default 128. */
   readonly slotsPerPeer?: number;
   readonly settings?: Partial<SimGossipSettings>;
+  /** With `connections`, nodes only advertise this topic's messages, as `lazy-gossip.ts` does for heartbeats. */
+  readonly lazyTopic?: string;
   /** Score neighbours and graylist those whose publications are rejected. Default true. */
   readonly withScores?: boolean;
   /**
@@ -55,6 +61,8 @@ const redialMs = 5000;
 const smallNetwork = 64;
 /** How long a dial or a send waits for an unresponsive node. */
 const dialTimeoutMs = 1000;
+/** The same on a real node, for worlds that model connections. */
+const silentDialMs = 5000;
 
 interface Attached {
   readonly node: NodeId;
@@ -81,17 +89,20 @@ export class GossipWorld {
   /** The payload of each message, by message number. */
   readonly #payloads: (Uint8Array | undefined)[] = [];
   #groups: Int32Array | undefined;
+  #measured:
+    | { readonly index: number; readonly nowTick: number; readonly roundTrips: RoundTrips }
+    | undefined;
 
   constructor(components: GossipWorldComponents, init: GossipWorldInit) {
     this.#components = components;
     this.#init = init;
     this.#graph = new PeerGraph({ peerCount: init.nodesMax, slotsPerPeer: init.slotsPerPeer ?? 128 });
-    const { kernel, link, faults } = components;
+    const { kernel, link, faults, connections } = components;
     this.network = new GossipNetwork(
       {
         scheduler: kernel.scheduler,
         graph: this.#graph,
-        link,
+        link: connections?.gossip ?? link,
         random: components.random.split('gossip'),
         ...(faults === undefined ? {} : { faults }),
         ...(init.withScores === false ? {} : { scores: new PeerScores(this.#graph, () => kernel.nowTick) }),
@@ -99,6 +110,7 @@ export class GossipWorld {
       {
         settings: { ...defaultGossipSettings, ...init.settings },
         topicCount: 0,
+        ...(connections && { isLazy: (topic) => this.#topicNames[topic] === init.lazyTopic }),
         arrive: (peer, message, edge) => this.#arrive(peer, message, edge),
       },
     );
@@ -170,6 +182,7 @@ export class GossipWorld {
     for (const topic of attached.subscriptions) this.network.unsubscribe(attached.index, topic);
     attached.subscriptions.clear();
     this.network.stopPeer(attached.index);
+    this.#components.connections?.closeAll(attached.index);
     this.#running.splice(this.#running.indexOf(attached.index), 1);
   }
 
@@ -203,10 +216,15 @@ export class GossipWorld {
 
   send(from: Attached, to: NodeId, bytes: Uint8Array): void {
     const target = this.#byNode.get(to);
-    const { kernel, link, faults } = this.#components;
+    const { kernel, faults, connections, link: bare } = this.#components;
+    const link = connections?.direct ?? bare;
     const now = kernel.nowTick;
-    if (target?.listener === undefined || !this.#canReach(from.index, target.index)) {
-      this.#later(from, dialTimeoutMs * ticksPerMs, () => ({
+    if (
+      target?.listener === undefined ||
+      !this.#canReach(from.index, target.index) ||
+      connections?.connect(from.index, target.index) === false
+    ) {
+      this.#later(from, (connections ? silentDialMs : dialTimeoutMs) * ticksPerMs, () => ({
         type: 'send-failed',
         to,
         reason: 'unreachable',
@@ -271,6 +289,7 @@ export class GossipWorld {
 
   #connect(dialler: Attached, other: Attached): void {
     if (!this.network.connect(dialler.index, other.index)) return;
+    this.#components.connections?.pin(dialler.index, other.index);
     this.#later(dialler, 1, () => ({ type: 'peer-up', node: other.node }));
     this.#later(other, 1, () => ({ type: 'peer-up', node: dialler.node }));
   }
@@ -289,6 +308,24 @@ export class GossipWorld {
     return this.#graph
       .edgesOf(attached.index)
       .map((edge) => this.#byIndex[this.#graph.neighbourAt(edge)]!.node);
+  }
+
+  roundTrips({ index }: Attached): RoundTrips {
+    const { nowTick } = this.#components.kernel;
+    // A node asks several times in one turn.
+    if (this.#measured?.index !== index || this.#measured.nowTick !== nowTick)
+      this.#measured = { index, nowTick, roundTrips: this.#measure(index) };
+    return this.#measured.roundTrips;
+  }
+
+  #measure(index: number): RoundTrips {
+    const { link, connections } = this.#components;
+    if (connections !== undefined)
+      return new Map(connections.roundTrips(index).map(([other, ms]) => [this.#byIndex[other]!.node, ms]));
+    const others = this.#graph.edgesOf(index).map((edge) => this.#graph.neighbourAt(edge));
+    return new Map(
+      others.map((other) => [this.#byIndex[other]!.node, 2 * (link.baseMs?.(index, other) ?? 0)]),
+    );
   }
 
   #canReach(from: number, to: number): boolean {
@@ -366,6 +403,10 @@ class PeerTransport implements GossipTransport {
 
   peers(): readonly NodeId[] {
     return this.#isStarted ? this.#world.neighbours(this.#attached).sort(compareText) : [];
+  }
+
+  roundTrips(): RoundTrips {
+    return this.#world.roundTrips(this.#attached);
   }
 
   #check(bytes: Uint8Array, limit: number): void {

@@ -11,6 +11,7 @@ import type { Directory, DirectoryEvent, RecordFacts, RecordValidator } from '..
 import type { SimKernel } from '../clock/kernel.ts';
 import type { RandomStream } from '../clock/random.ts';
 import { ticksPerMs } from '../clock/ticks.ts';
+import type { ConnectionModel } from '../network/connections.ts';
 import type { LinkModel } from '../network/link-model.ts';
 import { KademliaNetwork } from './kademlia-network.ts';
 import { readKey } from './key-space.ts';
@@ -23,6 +24,7 @@ export interface KademliaWorldComponents {
   /** Whether one node can currently reach another. Default: always. */
   readonly isReachable?: (from: NodeId, to: NodeId) => boolean;
   readonly validateRecord: RecordValidator;
+  readonly connections?: ConnectionModel | undefined;
 }
 
 export interface KademliaWorldInit {
@@ -59,6 +61,9 @@ interface Member {
   cancelRefresh: (() => void) | undefined;
 }
 
+/** As in `libp2p-directory.ts`: a client stays connected to the servers closest to it. */
+const [rejoinMs, rejoinCount] = [60_000, 8];
+
 const none: readonly Held[] = [];
 
 function listOf(held: Held | readonly Held[] | undefined): readonly Held[] {
@@ -81,11 +86,16 @@ export class KademliaWorld {
   constructor(components: KademliaWorldComponents, init: KademliaWorldInit) {
     this.#components = components;
     this.#init = init;
-    const { link, random } = components;
+    const { link, random, connections } = components;
     this.network = new KademliaNetwork(
       {
         link: { delayTicks: (from, to, bytes, now) => this.#delayTicks(link, from, to, bytes, now) },
         random,
+        connections: connections && {
+          isHidden: connections.isHidden,
+          lookupTicks: (from, to, isReply) =>
+            this.#isUp(from, to) ? connections.lookupTicks(from, to, isReply) : -1,
+        },
       },
       {
         peerCount: init.nodesMax,
@@ -126,8 +136,11 @@ export class KademliaWorld {
 
   // Operations that the members' directories call.
 
-  closest(member: Member, request: string, key: Uint8Array, count: number): void {
-    const found = this.#lookup(member, key, Math.min(count, this.network.tables.bucketSize));
+  closest(member: Member, request: string, key: Uint8Array, count: number, askedCount = count): void {
+    const wantedCount = Math.min(count, this.network.tables.bucketSize);
+    const isShort = this.#components.connections !== undefined && askedCount < wantedCount;
+    const asked = this.#lookup(member, key, isShort ? askedCount : wantedCount);
+    const found = isShort ? { ...asked, closest: this.#addNamed(asked.closest, key, wantedCount) } : asked;
     this.#answer(member, found.durationMs, () => ({
       type: 'closest-found',
       request,
@@ -135,6 +148,20 @@ export class KademliaWorld {
       distances: found.closest.map((index) => this.network.tables.distanceShare(index, key)),
       lookupMessageCount: found.requestCount * 2 - found.timeoutCount,
     }));
+  }
+
+  /** Adds the contacts that these nodes would name. A real lookup need not connect to them. */
+  #addNamed(asked: readonly number[], key: Uint8Array, count: number): readonly number[] {
+    const [{ high, low }, { tables }] = [readKey(key), this.network];
+    const all = new Set(asked.flatMap((one) => [one, ...tables.closest(one, high, low, count)]));
+    return [...all].sort((a, b) => tables.compare(a, b, high, low)).slice(0, count);
+  }
+
+  /** The share of servers among a node and its connections. */
+  serverShare({ index }: Member): number {
+    const { connections } = this.#components;
+    const others = [...(connections?.roundTrips(index) ?? [])];
+    return (1 + others.filter(([other]) => connections?.isHidden[other] === 0).length) / (1 + others.length);
   }
 
   start(member: Member, listener: (event: DirectoryEvent) => void): void {
@@ -155,8 +182,11 @@ export class KademliaWorld {
 
   #scheduleRefresh(member: Member): void {
     const { kernel } = this.#components;
-    member.cancelRefresh = kernel.schedule(kernel.nowMs() + (this.#init.refreshMs ?? 600_000), () => {
-      this.network.refresh(member.index);
+    const { network } = this;
+    const isClient = network.isClient?.[member.index] === 1;
+    const everyMs = isClient ? rejoinMs : (this.#init.refreshMs ?? 600_000);
+    member.cancelRefresh = kernel.schedule(kernel.nowMs() + everyMs, () => {
+      network.refresh(member.index, isClient ? rejoinCount : undefined);
       this.#scheduleRefresh(member);
     });
   }
@@ -230,7 +260,8 @@ export class KademliaWorld {
     const { tables } = this.network;
     this.network.rejoin(member.index);
     const found = this.network.lookup(member.index, high, low, { count });
-    const closest = [...found.closest, member.index].sort((a, b) => tables.compare(a, b, high, low));
+    const own = this.network.isClient?.[member.index] === 1 ? [] : [member.index];
+    const closest = [...found.closest, ...own].sort((a, b) => tables.compare(a, b, high, low));
     return { ...found, closest: closest.slice(0, count) };
   }
 
@@ -273,8 +304,12 @@ class MemberDirectory implements KademliaDirectory {
     this.#world.stop(this.#member);
   }
 
-  closest(request: string, key: Uint8Array, count: number): void {
-    this.#world.closest(this.#member, request, key, count);
+  closest(request: string, key: Uint8Array, count: number, askedCount?: number): void {
+    this.#world.closest(this.#member, request, key, count, askedCount);
+  }
+
+  serverShare(): number {
+    return this.#world.serverShare(this.#member);
   }
 
   putRecord(request: string, key: Uint8Array, record: Uint8Array): void {

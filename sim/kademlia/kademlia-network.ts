@@ -3,6 +3,7 @@
  * It scales to a million peers, and backs the {@link Directory} port in `kademlia-directory.ts`.
  */
 import type { RandomStream } from '../clock/random.ts';
+import type { ConnectionModel } from '../network/connections.ts';
 import type { LinkModel } from '../network/link-model.ts';
 import { answering, type LookupInit, type LookupResult, type LookupWorld, runLookup } from './lookup.ts';
 import { fillTables, RoutingTables } from './routing-tables.ts';
@@ -10,6 +11,8 @@ import { fillTables, RoutingTables } from './routing-tables.ts';
 export interface KademliaComponents {
   readonly link: LinkModel;
   readonly random: RandomStream;
+  /** Replaces `link`, and makes the hidden nodes clients. */
+  readonly connections?: Pick<ConnectionModel, 'isHidden' | 'lookupTicks'> | undefined;
 }
 
 export interface KademliaInit {
@@ -20,25 +23,30 @@ export interface KademliaInit {
 
 /** The size of a lookup request, for the bandwidth model. */
 const requestBytes = 100;
+/** A real node connects to this many servers near its own id when it joins. */
+const joinCount = 8;
 
 export class KademliaNetwork implements LookupWorld {
   readonly tables: RoutingTables;
   readonly answering: Uint8Array;
   readonly attackers: number[] = [];
-  readonly delayTicks: (from: number, to: number) => number;
+  readonly delayTicks: LookupWorld['delayTicks'];
+  readonly isClient: Uint8Array | undefined;
   readonly #init: KademliaInit;
   readonly #random: RandomStream;
   /** The running peers, in no particular order. `#places` holds each peer's index in this list, or -1. */
   readonly #running: number[] = [];
   readonly #places: Int32Array;
 
-  constructor({ link, random }: KademliaComponents, init: KademliaInit) {
+  constructor({ link, random, connections }: KademliaComponents, init: KademliaInit) {
     this.#init = init;
     this.#random = random;
     this.tables = new RoutingTables(init);
     this.answering = new Uint8Array(init.peerCount).fill(answering.silent);
     this.#places = new Int32Array(init.peerCount).fill(-1);
-    this.delayTicks = (from, to) => link.delayTicks(from, to, requestBytes, 0);
+    this.delayTicks = (from, to, isReply = false) =>
+      connections?.lookupTicks(from, to, isReply) ?? link.delayTicks(from, to, requestBytes, 0);
+    this.isClient = connections?.isHidden;
     const keys = random.split('keys');
     for (let peer = 0; peer < init.peerCount; peer++) this.tables.setKey(peer, keys.uint32(), keys.uint32());
   }
@@ -62,8 +70,9 @@ export class KademliaNetwork implements LookupWorld {
    */
   join(peer: number, bootstrap?: number): void {
     if (this.isRunning(peer)) return;
-    const contact = bootstrap ?? this.randomPeer();
-    this.tables.clear(peer);
+    const contact = bootstrap ?? this.#randomServer();
+    // With connections, the table already holds the servers that the peer has dialed.
+    if (this.isClient === undefined) this.tables.clear(peer);
     this.#start(peer);
     this.#meet(peer, contact);
   }
@@ -71,13 +80,20 @@ export class KademliaNetwork implements LookupWorld {
   #meet(peer: number, contact: number | undefined): void {
     if (contact === undefined || contact === peer) return;
     this.tables.add(peer, contact);
-    this.lookup(peer, this.tables.high[peer]!, this.tables.low[peer]!);
-    this.refresh(peer);
+    if (this.isClient === undefined) this.lookup(peer, this.tables.high[peer]!, this.tables.low[peer]!);
+    this.refresh(peer, joinCount);
   }
 
   /** Bootstraps a peer again from a random one if it has lost all contacts, for example in a partition. */
   rejoin(peer: number): void {
-    if (this.isRunning(peer) && !this.tables.hasContact(peer)) this.#meet(peer, this.randomPeer());
+    if (this.isRunning(peer) && !this.tables.hasContact(peer)) this.#meet(peer, this.#randomServer());
+  }
+
+  #randomServer(): number | undefined {
+    const { isClient } = this;
+    if (isClient === undefined) return this.randomPeer();
+    const servers = this.#running.filter((peer) => isClient[peer] === 0);
+    return servers[this.#random.below(Math.max(1, servers.length))];
   }
 
   /** Stops a peer silently. Other peers notice through timeouts. */
@@ -94,7 +110,10 @@ export class KademliaNetwork implements LookupWorld {
   }
 
   /** Refreshes a peer's buckets by looking up a random key in each. */
-  refresh(peer: number): void {
+  refresh(peer: number, count = this.tables.bucketSize): void {
+    // A real node looks up only its own id.
+    if (this.isClient !== undefined)
+      return void this.lookup(peer, this.tables.high[peer]!, this.tables.low[peer]!, { count });
     const depth = Math.min(this.tables.bucketCount, Math.ceil(Math.log2(Math.max(2, this.runningCount))));
     for (let bucket = 0; bucket < depth; bucket++) {
       const { high, low } = this.#keyInBucket(peer, bucket);

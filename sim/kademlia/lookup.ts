@@ -41,7 +41,9 @@ export interface LookupWorld {
   /** The malicious peers, sorted by key. */
   readonly attackers: readonly number[];
   /** Returns the one-way delay in ticks, or -1 for a lost packet. */
-  readonly delayTicks: (from: number, to: number) => number;
+  readonly delayTicks: (from: number, to: number, isReply?: boolean) => number;
+  /** By peer: 1 for a client, which asks but enters no routing table. */
+  readonly isClient?: Uint8Array | undefined;
 }
 
 export interface LookupResult {
@@ -104,7 +106,7 @@ export function runLookup(
     requestCount++;
     init.trace?.({ what: 'ask', peer: candidate.peer, atMs: nowTick / ticksPerMs });
     const there = world.delayTicks(asker, candidate.peer);
-    const back = world.delayTicks(candidate.peer, asker);
+    const back = world.delayTicks(candidate.peer, asker, true);
     const isSilent = world.answering[candidate.peer] === answering.silent || there < 0 || back < 0;
     const isAnswer = !isSilent && there + back <= timeoutTicks;
     pending.push({ candidate, dueTick: nowTick + (isAnswer ? there + back : timeoutTicks), isAnswer });
@@ -133,7 +135,7 @@ export function runLookup(
     }
     candidate.state = 'answered';
     tables.add(asker, candidate.peer);
-    tables.add(candidate.peer, asker);
+    if (world.isClient?.[asker] !== 1) tables.add(candidate.peer, asker);
     const isLying = world.answering[candidate.peer] === answering.lying;
     const named = isLying
       ? closestAttackers(world, targetHigh, targetLow)

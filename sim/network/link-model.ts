@@ -15,6 +15,8 @@ export const lost = -1;
 export interface LinkModel {
   /** Ticks until a packet of `bytes` sent now arrives, at least 1, or {@link lost}. */
   delayTicks(from: number, to: number, bytes: number, nowTick: number): number;
+  /** The latency of a link in one direction, without jitter and queues, in ms. */
+  baseMs?(from: number, to: number): number;
 }
 
 /** Base latency of a link, in ms, one way. */
@@ -71,6 +73,7 @@ export function createLinkModel(
   const lossRandom = random.split('loss');
   const uplink = createUplink(settings.uplinkBytesPerSecond, peerCount);
   return {
+    baseMs: base,
     delayTicks(from, to, bytes, nowTick) {
       if (loss > 0 && lossRandom.unit() < loss) return lost;
       const baseMs = base(from, to);

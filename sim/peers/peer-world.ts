@@ -4,7 +4,7 @@
  */
 
 import type { Decoding } from '../../node/runtime/core/index.ts';
-import { meshIdOf } from '../../node/runtime/core/index.ts';
+import { meshIdOf, topicsOf } from '../../node/runtime/core/index.ts';
 import type { IndexChoice } from '../../node/runtime/discovery/index.ts';
 import { createMeshPeer, type MeshPeer, type MeshPeerInit } from '../../node/runtime/mesh-peer.ts';
 import { attachmentBytes, createAttachmentValidator } from '../../node/runtime/presence/index.ts';
@@ -18,8 +18,14 @@ import { type GossipTransport, GossipWorld } from '../gossip/gossip-transport.ts
 import type { SimGossipSettings } from '../gossip/settings.ts';
 import { type KademliaDirectory, KademliaWorld } from '../kademlia/kademlia-directory.ts';
 import { Thinker } from '../llm/index.ts';
+import {
+  type ConnectionComponents,
+  ConnectionModel,
+  type ConnectionSettings,
+} from '../network/connections.ts';
 import { type FaultRule, FaultRules } from '../network/faults.ts';
 import { createLinkModel, type LinkModel, type LinkSettings } from '../network/link-model.ts';
+import { fourRegions, placePeers } from '../network/places.ts';
 import {
   createSharedRows,
   createSimClock,
@@ -42,9 +48,11 @@ export interface PeerWorldInit {
   readonly seed: number;
   readonly peerCount: number;
   readonly link: LinkSettings;
+  /** Models what libp2p costs, and nodes behind NATs. Default: connections are free, and every node can be dialed. */
+  readonly connections?: ConnectionSettings | undefined;
   readonly faults?: readonly FaultRule[];
   readonly gossip?: Partial<SimGossipSettings>;
-  /** Connections that each node dials. Default 10. */
+  /** Connections that each node dials. Default 10, and with `connections` a real node's 24. */
   readonly dialCount?: number;
   /** Clock error of each node, ms. Default none. */
   readonly skewsMs?: ArrayLike<number>;
@@ -96,6 +104,7 @@ export class PeerWorld {
   readonly kernel = new SimKernel();
   readonly gossip: GossipWorld;
   readonly kademlia: KademliaWorld;
+  readonly connections: ConnectionModel | undefined;
   readonly places: Place[] = [];
   readonly agents: SimAgent[] = [];
   readonly mesh: string;
@@ -136,11 +145,14 @@ export class PeerWorld {
     const link = this.#link(init);
     if (init.faults !== undefined && init.faults.length > 0)
       this.faults = new FaultRules(init.faults, nodesMax, random.split('faults'));
+    const connections = init.connections && this.#modelConnections(link, init.connections);
+    this.connections = connections;
     this.gossip = new GossipWorld(
-      { kernel, random, link, ...(this.faults === undefined ? {} : { faults: this.faults }) },
+      { kernel, random, link, connections, ...(this.faults === undefined ? {} : { faults: this.faults }) },
       {
         nodesMax,
-        dialCount: init.dialCount ?? 10,
+        dialCount: init.dialCount ?? (connections ? 24 : 10),
+        lazyTopic: topicsOf(this.mesh).presence,
         slotsPerPeer: 64,
         ...(init.gossip ? { settings: init.gossip } : {}),
       },
@@ -150,6 +162,7 @@ export class PeerWorld {
         kernel,
         random: random.split('kademlia'),
         link,
+        connections,
         isReachable: (from, to) => this.gossip.isReachable(from, to),
         validateRecord: createAttachmentValidator({
           mesh: this.mesh,
@@ -157,7 +170,8 @@ export class PeerWorld {
           nowMs: () => kernel.nowMs(),
         }),
       },
-      { nodesMax },
+      // A real step's timeout is 2.5 s plus the travel time.
+      { nodesMax, ...(connections && { lookup: { timeoutMs: 4_000 }, refreshMs: 300_000 }) },
     );
     for (let index = 0; index < init.peerCount; index++) this.#install(index);
   }
@@ -321,12 +335,30 @@ export class PeerWorld {
     this.faults?.end();
   }
 
+  #modelConnections(link: LinkModel, settings: ConnectionSettings): ConnectionModel {
+    const keyOf = (node: number) =>
+      [this.kademlia.network.tables.high[node]!, this.kademlia.network.tables.low[node]!] as const;
+    const parts: ConnectionComponents = {
+      link,
+      random: this.random.split('connections'),
+      nowTick: () => this.kernel.nowTick,
+      findRelays: (from, to) => this.kademlia.network.lookup(from, ...keyOf(to), { count: 3 }),
+      onChange: (node, other, isOpen) => {
+        if (this.connections!.isHidden[other] === 0)
+          this.kademlia.network.tables[isOpen ? 'add' : 'remove'](node, other);
+      },
+      byDistance: (node) => (a, b) => this.kademlia.network.tables.compare(a, b, ...keyOf(node)),
+    };
+    return new ConnectionModel(parts, settings, this.#init.peerCount);
+  }
+
   /** Creates the link model. After {@link calm} it keeps the same latencies but loses no packets. */
   #link({ seed, link, peerCount }: PeerWorldInit): LinkModel {
     const lossy = linkPeers(seed, link, peerCount);
     if ((link.lossShare ?? 0) === 0) return lossy;
     const whole = linkPeers(seed, { ...link, lossShare: 0 }, peerCount);
     return {
+      ...lossy,
       delayTicks: (from, to, bytes, nowTick) =>
         (this.isQuiet ? whole : lossy).delayTicks(from, to, bytes, nowTick),
     };
@@ -345,6 +377,7 @@ export class PeerWorld {
       subscribe: (topic) => transport.subscribe(topic),
       unsubscribe: (topic) => transport.unsubscribe(topic),
       peers: () => transport.peers(),
+      roundTrips: () => transport.roundTrips!(),
       send: (to, bytes) => {
         witness.sent!(index, to, bytes);
         transport.send(to, bytes);
@@ -382,5 +415,12 @@ export function randomOfAgent(seed: number, agent: number): RandomStream {
 
 /** Builds the link model for full peers. It depends only on `seed`, so live runs can use the same links. */
 export function linkPeers(seed: number, link: LinkSettings, peerCount: number): LinkModel {
-  return createLinkModel(link, RandomStream.fromSeed(seed).split('peers', 'link'), peerCount);
+  const random = RandomStream.fromSeed(seed).split('peers', 'link');
+  const regions = link.latency.kind === 'regions' ? link.latency.ms.map(() => fourRegions[0]!) : undefined;
+  return createLinkModel(
+    link,
+    random,
+    peerCount,
+    regions && placePeers(peerCount, regions, random.split('places')),
+  );
 }

@@ -16,6 +16,7 @@ import { teamMetrics } from '../teams/team-metrics.ts';
 import type { AgentFigures } from './agent-figures.ts';
 import { helpfulAgent } from './helpful-agent.ts';
 import { MailLedger } from './ledger.ts';
+import { costMetrics, meterCost } from './network-cost.ts';
 import { type OnStep, OwnCode } from './own-code.ts';
 import { PeerLog } from './peer-log.ts';
 import { PeerWorld, type PeerWorldInit } from './peer-world.ts';
@@ -56,7 +57,7 @@ export const peersModel: ScenarioModel = {
   },
   derive: derivePeers,
   check: checkPeers,
-  metricsByKey: { agents: teamMetrics },
+  metricsByKey: { agents: teamMetrics, connections: costMetrics },
   ownMetricsKeys: ['behaviour', 'program'],
   program: loadProgram,
   run: (settings, seed, program) => runInMode(settings as PeersScenario, seed, program),
@@ -149,6 +150,7 @@ function runInside(
     seed,
     peerCount: peers,
     link: scenario.network,
+    connections: scenario.connections,
     faults: toFaultRules(scenario.faults ?? [], peers, random.split('faults')),
     skewsMs: drawSkewsMs(peers, scenario.skewMs ?? 0, random.split('skew')),
     isSovereign: (scenario.movesPerSecond ?? 0) > 0,
@@ -181,6 +183,8 @@ function runInside(
   const endMs = world.nowMs + phases.runMs;
   const stopChurn = scheduleChurn(world, scenario, random.split('churn'));
   const run = { endMs };
+  const readCost = world.connections && meterCost(world.connections);
+  let cost = {};
   scheduleMoves(world, scenario.movesPerSecond ?? 0, random.split('moves'), run);
   scheduleMessages(world, scenario.undeliverablePerSecond ?? 0, random.split('letters'), run);
   runPhases({
@@ -191,6 +195,7 @@ function runInside(
     isUp: (agent) => world.agents[agent]!.isUp,
     look: (atMs, isLast) => follower?.look(atMs, isLast),
     onRunOver() {
+      cost = readCost?.(world.nowMs - (endMs - phases.runMs)) ?? {};
       if (world.nowMs < endMs) {
         run.endMs = world.nowMs;
         stopChurn();
@@ -207,6 +212,7 @@ function runInside(
   );
   const result = {
     ...summary,
+    metrics: { ...summary.metrics, ...cost },
     ...(isCut && { notes: [...(summary.notes ?? []), cutNote] }),
     ...log?.result(),
   };

@@ -15,6 +15,7 @@ import {
 } from '../behaviour/index.ts';
 import { RandomStream } from '../clock/random.ts';
 import { modelsShape, type SimModelSettings } from '../llm/index.ts';
+import type { ConnectionSettings } from '../network/connections.ts';
 import { ProgramHost } from '../programs/index.ts';
 import type { Fail, ScenarioModel } from '../scenario/model.ts';
 import {
@@ -57,6 +58,7 @@ export type PeersScenario = TeamScenario &
       | string
       | { readonly metric: string; readonly atLeast?: number; readonly atMost?: number };
     readonly network: LinkSettings;
+    readonly connections?: ConnectionSettings;
     /** The discovery index. By default {@link chooseIndex} selects it by the number of peers. */
     readonly index?: IndexChoice;
     readonly behaviour?: string;
@@ -115,6 +117,13 @@ export const peersKeys: Readonly<Record<string, Field>> = {
     note: 'a condition that ends the run early: a name that the observer passes to `timeUntil`, or a bound such as `{ metric: reached, atLeast: 100 }`',
   },
   network: networkField,
+  connections: {
+    ...optional({
+      type: 'map',
+      keys: { hiddenShare: optional(number(0, 1)), max: optional(integer(32, 20_000)) },
+    }),
+    note: 'models and reports what libp2p costs: handshakes, keep-alive traffic, relays for a share of hidden nodes, and a limit on connections',
+  },
   index: {
     ...optional({ type: 'text', oneOf: ['gossip', 'dht', 'both'] }),
     note: 'how agents are announced: to every node (`gossip`), to the DHT and to neighbouring nodes (`dht`, the default above 1,000 peers), or in both ways (`both`)',
@@ -190,6 +199,7 @@ const ownKeys = ['settings', 'population', 'topology', 'languageModels', 'answer
 
 /** Keys that need real nodes. */
 const fullModeKeys = [
+  'connections',
   'rules',
   'variant',
   'agents',

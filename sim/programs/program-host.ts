@@ -2,6 +2,7 @@
 
 import type { BehaviourSettings } from '../../protocol/behaviour.ts';
 import { callsFeature } from '../../protocol/calls/index.ts';
+import { directJobsFeature } from '../../protocol/job/direct.ts';
 import type { ProgramContext } from '../../protocol/study.ts';
 import type { FreshModule } from '../behaviour/index.ts';
 import type { RandomStream } from '../clock/random.ts';
@@ -30,7 +31,13 @@ export class ProgramHost {
     this.#module = module;
     this.#world = world;
     this.loop = loop;
-    const network = createVirtualNetwork({ world, witness, loop, module, features: [callsFeature] });
+    const network = createVirtualNetwork({
+      world,
+      witness,
+      loop,
+      module,
+      features: [callsFeature, directJobsFeature],
+    });
     this.crashed = network.crashed;
     const { global } = module;
     const startMs = world.nowMs;

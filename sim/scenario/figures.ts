@@ -208,6 +208,7 @@ function drawMetric(
     lines,
     ...(labels && { labels }),
     isLogLog: scale === 'log-log',
+    isLinear: scale === 'linear',
     isScatter: isByMetric,
   });
   const found = summary.points.filter(({ metrics }) => y in metrics);

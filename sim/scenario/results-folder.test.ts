@@ -48,6 +48,14 @@ test('give the same summary and report after being moved without their scenario'
   expect(JSON.parse(bytes)).toMatchObject({ format: 1 });
 });
 
+test('name a run that was reused from another experiment by their own parameters', async () => {
+  writeFileSync(scenario, text);
+  await runExperiment(openScenario(scenario), { folder: join(folder, 'swept'), seeds: '2..2' });
+  const { out, summary } = await make('swept');
+  expect(writeResults(openResults(out), out)).toEqual(summary);
+  expect(openResults(join(out, 'earlier/1')).runs.map(({ task }) => task.point)).toEqual([{}]);
+});
+
 test('without a format number open with the same, a changed or no scenario', async () => {
   const { out, summary } = await make('old');
   const path = join(out, 'experiment.json');

@@ -26,6 +26,15 @@ export class RunStore {
     return run === undefined ? undefined : { task, result: run.result };
   }
 
+  /** Gives a reused run its place in this experiment. An equal run of another one has another index and point. */
+  relabel(task: RunTask): void {
+    const run = this.find(task.key)!;
+    const { index, point } = task;
+    if (JSON.stringify([run.task.index, run.task.point]) === JSON.stringify([index, point])) return;
+    const text = JSON.stringify({ ...run, task: { ...run.task, index, point } }, null, 1);
+    replaceFile(join(this.#folder, runFileOf(task)), `${text}\n`);
+  }
+
   /** Returns the stored run with this task key, if one exists. */
   find(key: string): FinishedRun | undefined {
     let text: string;

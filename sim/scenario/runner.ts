@@ -48,7 +48,10 @@ export async function runTasks(
   for (const task of mine) {
     const finished = store?.read(task);
     if (finished === undefined || findChanged(finished.result.outside) !== undefined) open.push(task);
-    else note(finished);
+    else {
+      store?.relabel(task);
+      note(finished);
+    }
   }
   let failureCount = 0;
   const work: Work = {

@@ -402,8 +402,9 @@ suite('an experiment', () => {
 });
 
 /** A store that counts what is written. */
-function wrap(store: RunStore, onWrite: () => void): Pick<RunStore, 'read' | 'write'> {
+function wrap(store: RunStore, onWrite: () => void): Pick<RunStore, 'read' | 'write' | 'relabel'> {
   return {
+    relabel: (task) => store.relabel(task),
     read: (task) => store.read(task),
     write: (run) => {
       onWrite();

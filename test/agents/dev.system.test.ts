@@ -1,13 +1,12 @@
-/** The commands and the TypeScript programs of `docs/write-agents.md`, and the examples that need real processes. */
+/** The commands of `docs/write-agents.md`, and the examples that need real processes. */
 
-import { cpSync, mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
 import { connectAgent, requestTask } from '../../client/index.ts';
 import { until } from '../harness/nodes.ts';
 import { ampmesh, fromRoot, untilAble, useIntegrationMesh } from '../integrations/integration-mesh.ts';
 import { ownPortFlags } from '../service/service-machine.ts';
-import { writeGuideFiles } from './guide.ts';
 
 const { mesh, launch } = useIntegrationMesh();
 const example = (name: string) => fromRoot(`examples/${name}`);
@@ -99,26 +98,35 @@ export const a = defineAgent({ name: 'teller', skills: [defineSkill({ name: 'tel
   expect([refused.code, refused.stderr]).toEqual([1, expect.stringContaining('Did you mean "skills"?')]);
 });
 
-test('a new project and the guide’s programs compile and pass their tests', {
-  timeout: 240_000,
-}, async () => {
-  expect((await launch([...ampmesh, 'agent', 'new', 'my-agents', '--typescript']).ended).code).toBe(0);
-  const project = inFolder('my-agents');
-  mkdirSync(join(project, 'node_modules'));
-  for (const name of ['zod', '@types'])
-    symlinkSync(fromRoot(`node_modules/${name}`), join(project, 'node_modules', name));
-  symlinkSync(fromRoot(''), join(project, 'node_modules/ampmesh'));
-  expect(writeGuideFiles('ts', project)).toHaveLength(2);
-  const tests = readdirSync(project)
-    .filter((name) => name.endsWith('.test.ts'))
-    .map((name) => join(project, name));
-  expect(
-    await launch([process.execPath, fromRoot('node_modules/typescript/bin/tsc'), '-p', project]).ended,
-  ).toMatchObject({ stdout: '', code: 0 });
-  expect((await launch([process.execPath, '--test', ...tests]).ended).stdout).toMatch(/pass 2\n.*fail 0/);
+test('edits are noticed in a folder that was deleted and created again', { timeout: 120_000 }, async () => {
+  function write(word: string): void {
+    mkdirSync(inFolder('branch/lib/words'), { recursive: true });
+    writeFileSync(inFolder('branch/lib/words/word.ts'), `export const word = '${word}';`);
+  }
+  write('one');
+  const source = `import { defineAgent } from 'ampmesh/client';
+import { word } from './lib/words/word.ts';
+export const a = defineAgent({ name: 'speaker', onStart: (self) => self.log(word) });`;
+  writeFileSync(inFolder('branch/speaker.ts'), source);
+  const { child, said, ended } = launch([...ampmesh, 'agent', 'dev', 'branch']);
+  const untilSaid = (word: string) => until(() => said.stdout.includes(`speaker: ${word}`));
+  await untilSaid('one');
+  rmSync(inFolder('branch/lib'), { recursive: true });
+  write('two');
+  await untilSaid('two');
+  write('three');
+  await untilSaid('three');
+  rmSync(inFolder('branch/lib'), { recursive: true });
+  await until(() => said.stderr.includes('The previous version keeps running.'));
+  write('four');
+  await untilSaid('four');
+  child.kill('SIGTERM');
+  await ended;
 });
 
-test('the service keeps a file’s agents running', { timeout: 240_000 }, async () => {
+test('the service keeps a file’s agents running, and adding it again runs its edit', {
+  timeout: 240_000,
+}, async () => {
   cpSync(example('agents/first.ts'), inFolder('agents.ts'));
   const run = (...words: string[]) => launch([...ampmesh, ...words], alone('service')).ended;
   const { stderr } = await run('up', ...(await ownPortFlags()));
@@ -126,6 +134,12 @@ test('the service keeps a file’s agents running', { timeout: 240_000 }, async 
     expect(stderr).toMatch(/^Starting/);
     expect((await run('add', 'agents.ts')).code).toBe(0);
     await until(async () => (await run('logs', 'agents')).stdout.includes('counter {"words":3}'));
+    const source = readFileSync(inFolder('agents.ts'), 'utf8');
+    writeFileSync(inFolder('agents.ts'), `${source}(`);
+    expect((await run('add', 'agents.ts')).stderr).toContain('its earlier code keeps running');
+    writeFileSync(inFolder('agents.ts'), source.replace('one two three', 'one two'));
+    expect((await run('add', 'agents.ts')).stderr).toContain('Restarted agents');
+    await until(async () => (await run('logs', 'agents')).stdout.includes('counter {"words":2}'));
   } finally {
     await run('down');
   }

@@ -1,11 +1,13 @@
-/** The programs of `docs/write-agents.md`, each of which starts with its file name. */
+/** The programs of `docs/write-agents.md` and `docs/state.md`, each of which starts with its file name. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fromRoot } from '../integrations/integration-mesh.ts';
 
 /** Writes the programs in this language into `folder`, and returns their names. */
 export function writeGuideFiles(language: 'ts' | 'python', folder: string): readonly string[] {
-  const page = readFileSync(fromRoot('docs/write-agents.md'), 'utf8');
+  const page = ['write-agents', 'state']
+    .map((name) => readFileSync(fromRoot(`docs/${name}.md`), 'utf8'))
+    .join('');
   return [...page.matchAll(new RegExp(`^\`\`\`${language}\\n(\\S+ (\\S+)\\n[^]*?)^\`\`\`$`, 'gm'))].map(
     ([, text, name]) => {
       writeFileSync(join(folder, name!), text!);

@@ -1,4 +1,4 @@
-/** Runs each sample of `docs/tasks.md`, which `examples/ways.ts` holds, and checks its result. */
+/** Runs the samples of `docs/reference/client.md` that `examples/ways.ts` holds, and checks their results. */
 import { readFileSync } from 'node:fs';
 import { testMesh } from 'ampmesh/testing';
 import { expect, onTestFinished, test, vi } from 'vitest';
@@ -13,9 +13,10 @@ const skills = [
   'knows what a shop for tea must do',
 ];
 
-test('every sample of the page is a function of ways.ts', () => {
-  const page = readFileSync(new URL('../../docs/tasks.md', import.meta.url), 'utf8');
-  const shown = [...page.matchAll(/^```ts\n(?:export (?:async )?function (\w+))?/gm)].map(([, name]) => name);
+test('every sample of a way to get work done is a function of ways.ts', () => {
+  const page = readFileSync(new URL('../../docs/reference/client.md', import.meta.url), 'utf8');
+  const part = page.slice(page.indexOf('\n## Choose a function\n'), page.indexOf('\n## Queues\n'));
+  const shown = [...part.matchAll(/^```ts\n(?:export (?:async )?function (\w+))?/gm)].map(([, name]) => name);
   expect(shown.sort()).toEqual(Object.keys(ways).sort());
 });
 

@@ -1,40 +1,19 @@
 /** Calls under load between real processes, while replicas die and nodes stop or are upgraded. */
-import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { dirname, join } from 'node:path';
-import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { z } from 'zod';
 import { createAgentKey, defineAgent, defineSkill, startAgents } from '../../client/index.ts';
-import type { NodeProcess } from '../../node/local/spawn-node.ts';
 import { bin } from '../harness/command.ts';
 import { nodesAsProcesses, until } from '../harness/nodes.ts';
 import { unpackRelease } from '../package/unpack-release.ts';
-import type { ProgramInit } from './agent-program.ts';
+import { addressOf, startProgram } from './start-program.ts';
 
 const order = z.object({ id: z.string() });
 const contract = { input: order, output: order.extend({ by: z.string() }) };
 const charge = defineSkill({ name: 'charge', description: 'Charges a card', ...contract });
 const lookup = defineSkill({ name: 'lookup', description: 'Finds an order', ...contract, idempotent: true });
-const ownClient = join(import.meta.dirname, '../../client/index.ts');
-const addressOf = ({ agentUrl, agentToken }: NodeProcess) => ({ url: agentUrl, token: agentToken });
-
-async function startProgram(name: string, node: NodeProcess, more: Partial<ProgramInit> = {}) {
-  const init: ProgramInit = { client: ownClient, name, nodes: [addressOf(node)], ...more };
-  const program = join(import.meta.dirname, 'agent-program.ts');
-  const child = spawn(process.execPath, [program, JSON.stringify(init)], {
-    stdio: ['pipe', 'pipe', 'inherit'],
-  });
-  onTestFinished(() => void child.kill('SIGKILL'));
-  const lines: string[] = [];
-  createInterface({ input: child.stdout }).on('line', (line) => lines.push(line));
-  await until(() => lines.length > 0 || child.exitCode !== null);
-  expect(lines[0]).toBe('ready');
-  const list = (word: string) =>
-    lines.filter((line) => line.startsWith(`${word} `)).map((line) => line.slice(word.length + 1));
-  return { child, list };
-}
 
 test('at 200 calls a second, a killed replica, a frozen one and a stopped node fail no idempotent call', async () => {
   const mesh = await nodesAsProcesses().startSome(3);

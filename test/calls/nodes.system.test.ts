@@ -90,6 +90,27 @@ test('a call between two nodes takes four socket messages and no commit', async 
   expect((await measure(true)).writes).toContain(1);
 }, 120_000);
 
+test.each([
+  ['caller', 0],
+  ['worker', 1],
+])('the node of a %s stops only after its running call', async (_, at) => {
+  const mesh = await useMesh().startSome(2);
+  const runs: string[] = [];
+  const skills = [shout.handle((text) => sleep(runs.push(text) === 2 ? 700 : 0, text.toUpperCase()))];
+  await start(defineAgent({ name: 'shouter', skills }), mesh.nodes[1]!);
+  const caller = await start(user, mesh.nodes[0]!);
+  await caller.call(shout, 'first');
+  const running = caller.call(shout, 'running');
+  await until(() => runs.length === 2);
+  const stopped = mesh.nodes[at]!.stop();
+  const next = running.then(() => caller.call(shout, 'next'));
+  expect(await running).toBe('RUNNING');
+  await stopped;
+  await mesh.restart(at, { port: Number(new URL(mesh.nodes[at]!.httpUrl).port) });
+  expect(await next).toBe('NEXT');
+  expect(runs).toEqual(['first', 'running', 'next']);
+});
+
 test('a chain over three nodes is one trace, and metrics have the skill', async () => {
   const spans: { name: string; traceId: string; spanId: string; parentSpanId?: string }[] = [];
   const collector = createServer(async (request, response) => {
@@ -139,6 +160,12 @@ test.each(['award', 'call'])(
       expect(await ended).toBe(verdict === 'deny' ? 'refused' : 'APPROVE');
     }
     expect(runs).toEqual(['approve']);
+    const state = { name: 'shouts', initial: {} };
+    const keyed = defineSkill({ name: 'keep', description: 'Keeps a text', state });
+    await expect(caller.call(keyed, 'unapproved', { key: 'a' })).rejects.toMatchObject({
+      code: 'AMP-1212',
+      facts: { outcome: 'not-started' },
+    });
   },
   120_000,
 );

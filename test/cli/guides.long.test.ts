@@ -4,7 +4,7 @@
  */
 import { exec, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
 import { promisify } from 'node:util';
@@ -14,7 +14,7 @@ import { bin } from '../harness/command.ts';
 import { fromRoot } from '../integrations/integration-mesh.ts';
 import { type ModelServer, startModelServer } from '../models/model-server.ts';
 import type { ToolPrompt } from '../models/plausible-model.ts';
-import { type Guide, guides, ollama } from './guides.ts';
+import { type Guide, guides, ollama, readGuide } from './guides.ts';
 
 /** Commands that keep running, each with the output after which the reader goes on in another terminal. */
 const staysUp: readonly (readonly [command: RegExp, ready: RegExp])[] = [
@@ -37,6 +37,7 @@ function reply({ text }: ToolPrompt) {
   if (text.includes('{"plan"')) return { text: '{"plan": {"action": "answer"}}' };
   if (text.includes('</instructions>')) return { text: '<instructions>Answer briefly.</instructions>' };
   if (text.includes('Which colour')) return { text: 'The contract does not say.\nMISSING: the colour' };
+  if (text.includes('Vote yes or no')) return { text: 'yes' };
   if (text.includes('probability')) return { text: '{"probability": 0.9, "why": "It is plausible."}' };
   return { text: text.includes('ACCEPT') ? 'ACCEPT' : 'Scripted answer about vacation days [1].' };
 }
@@ -93,8 +94,8 @@ exec "${process.execPath}" "${bin}" "$@"\n`,
   return { folder, env, localise };
 }
 
-test.for(Object.entries(guides))('docs/%s.md', { timeout: 600_000 }, async ([name, guide]) => {
-  const page = readFileSync(fromRoot(`docs/${name}.md`), 'utf8');
+test.for(Object.entries(guides))('docs/%s', { timeout: 600_000 }, async ([name, guide]) => {
+  const page = readGuide(name);
   const { folder, env, localise } = openFolder(guide, page);
   const endings: (() => Promise<unknown>)[] = [];
   const [PORT, TLS_PORT] = (await findFreePorts(2)).map(String);

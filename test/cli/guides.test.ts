@@ -1,13 +1,16 @@
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync } from 'node:fs';
 import { expect, test } from 'vitest';
 import { fromRoot } from '../integrations/integration-mesh.ts';
-import { guides, testedElsewhere } from './guides.ts';
+import { guides, readGuide, testedElsewhere } from './guides.ts';
 
 test('every guide that prints a command has a test that runs it', () => {
-  const withCommands = readdirSync(fromRoot('docs'))
+  const tested = Object.keys({ ...guides, ...testedElsewhere });
+  const pages = readdirSync(fromRoot('docs'))
     .filter((name) => name.endsWith('.md'))
-    .filter((name) => /^ *```(sh|bash|shell|console)$/m.test(readFileSync(fromRoot(`docs/${name}`), 'utf8')))
     .map((name) => name.replace(/\.md$/, ''));
-  expect(withCommands.sort()).toEqual(Object.keys({ ...guides, ...testedElsewhere }).sort());
+  const withCommands = [...new Set([...pages, ...tested])].filter((name) =>
+    /^ *```(sh|bash|shell|console)$/m.test(readGuide(name)),
+  );
+  expect(withCommands.sort()).toEqual(tested.sort());
   expect(Object.values(testedElsewhere).filter((path) => !existsSync(fromRoot(path)))).toEqual([]);
 });

@@ -1,4 +1,5 @@
 /** What each guide needs so that its commands run, and what they must print. `guides.long.test.ts` runs them. */
+import { readFileSync } from 'node:fs';
 import { writePdf } from '../documents/sample-files.ts';
 import { fromRoot } from '../integrations/integration-mesh.ts';
 
@@ -53,8 +54,10 @@ export const testedElsewhere: Readonly<Record<string, string>> = {
   'write-agents': 'test/agents/dev.system.test.ts',
   concepts: 'extras/test/cli/readme.test.ts',
   cluster: 'test/cluster/launch.system.test.ts',
+  deploy: 'test/deploy/deploy.system.test.ts',
 };
 
+/** By page, or as `page#heading` for a part that has a setup of its own. */
 export const guides: Readonly<Record<string, Guide>> = {
   'set-up-a-team': {
     files: { 'Documents/acme.md': contract, ...pay },
@@ -68,16 +71,14 @@ export const guides: Readonly<Record<string, Guide>> = {
     waits: { 'ampmesh ask': 'ampmesh search "Acme cancel" && ampmesh models | grep qwen3' },
     shows: ['Documents', 'Sources: .*acme.md', 'http://127.0.0.1:\\d+/#code=', 'payroll'],
   },
-  'always-on': {
+  'set-up-a-team#the-background-service': {
     files: { 'Documents/leave.md': leave, ...pay, 'legal.yaml': llmAgent('Knows contracts') },
     typed: {
-      ...secondMachine,
-      'invite dana': 'invite dana > link',
       'ampmesh down':
         'ampmesh down && ampmesh up && ampmesh people add erik && ampmesh group add finance erik',
       'ampmesh add land':
         'git init -q app && cd app && git commit -q --allow-empty -m Start && ampmesh add land',
-      'wc -w': 'wc -w && ampmesh status',
+      '-- date': '-- date && ampmesh status',
     },
     shows: ['Documents', 'payroll', 'legal', 'shout', 'land'],
   },
@@ -106,7 +107,6 @@ export const guides: Readonly<Record<string, Guide>> = {
       ...oneModel,
       'https://api.openai.com': ollama,
       'gpt-5-mini': 'qwen3',
-      'did:key:z6Mk…': '$(ampmesh status --json | jq -r .did)',
       // A person approves the call in another terminal.
       'tickets/create': 'tickets/create-ticket',
       '"Printer"}\'': `"Printer"}' & until id=$(ampmesh approvals list --json | jq -er '..|.id?|strings'); do kill -0 $! || exit; done; ampmesh approvals approve $id && wait $!`,
@@ -114,7 +114,7 @@ export const guides: Readonly<Record<string, Guide>> = {
     waits: { 'ampmesh models;': 'ampmesh search "Acme cancel" && ampmesh models | grep qwen3' },
     shows: ['qwen3', 'Sources: .*acme.md', 'tickets/', 'Opened "Printer"'],
   },
-  research: {
+  'documents#answers-from-documents': {
     files: { 'legal/acme.md': `Acme: ${contract}`, 'clerk.yaml': llmAgent('Answers questions') },
     before: [
       'ampmesh share legal',
@@ -143,23 +143,20 @@ export const guides: Readonly<Record<string, Guide>> = {
       'hotpot/questions.jsonl':
         '{"question":"When can Acme cancel?","answers":["ninety"],"sources":["owner-1/acme.md"]}\n',
       'hotpot/owner-1/acme.md': contract,
-      ...writer,
     },
     // The same commands, at a size that takes seconds.
     typed: {
       'URL --model NAME': `${ollama}/v1 --model qwen3 --limit 1`,
-      ',team:50': '',
       HOTPOTQA_FOLDER: 'hotpot',
       ',…,owner:8': '',
-      FILE: 'writer.yaml --limit 1',
       'cd extras': `cd ${fromRoot('extras')}`,
       '1..30': '1 --set peers=5 --out $HOME/naming',
       '31..60': '1 --set peers=5 --out $HOME/bridge',
       ' --set peers=50': '',
     },
-    shows: ['team:4', 'facts', 'owner:1', 'vote:5', 'naming', 'bridge'],
+    shows: ['facts', 'owner:1', 'naming', 'bridge'],
   },
-  extending: {
+  'studies#replace-a-rule': {
     files: { 'my-rules.ts': 'export const select = (all) => all.map(({ quality }) => quality.mean);' },
     typed: {
       'ablate team-learning': 'ablate team-learning --set questions=3',
@@ -168,16 +165,16 @@ export const guides: Readonly<Record<string, Guide>> = {
     skipped: /^ampmesh node/,
     shows: ['minus baseline', 'accuracy: real'],
   },
-  findings: {
+  'studies#what-each-mechanism-contributes': {
     typed: { 'ablate mechanisms': 'ablate mechanisms --set peers=10 --set questions=4 --seeds 1' },
     shows: ['report.html'],
   },
-  python: {
+  'reference/python': {
     before: [`cp -r ${fromRoot('python')} python`],
     skipped: /^pip install|^apt-get/,
     shows: ['Successfully installed ampmesh'],
   },
-  a2a: {
+  'assistants#call-the-mesh-over-a2a': {
     before: ['ampmesh agent run --can "Counts the words of a text" -- sh -c "jq -r .text | wc -w"'],
     typed: { 'http://127.0.0.1:7700': '$NODE_URL', '~/.ampmesh': '$AMPMESH_HOME' },
     shows: ['TASK_STATE_COMPLETED'],
@@ -200,24 +197,11 @@ export const guides: Readonly<Record<string, Guide>> = {
     shows: ['Rodent control', 'ndcg'],
   },
   studies: {
-    files: { 'a.csv': '1,2\n', 'b.csv': '1,2\n2,3\n', 'c.csv': '1,2\n2,3\n3,4\n' },
-    skipped: /out\/before|--rules/,
-    typed: {
-      'sweep my-swarm.yaml': 'sweep my-swarm.yaml --set mode=light',
-      'ablate liars.yaml': 'ablate liars.yaml --seeds 1 --without votes',
-    },
-    shows: [
-      'my-swarm.ts',
-      'report.html',
-      'http://127.0.0.1',
-      'stepped mode',
-      'reached',
-      'scales as peers',
-      'run.html',
-    ],
+    typed: { 'llm=llama3.2': 'llm=qwen3' },
+    shows: ['support', 'http://127.0.0.1', 'tokens', 'report.html', 'degree'],
   },
   operating: {
-    skipped: /^useradd|^cp |^su |^systemctl|^npm install|--stun/,
+    skipped: /^useradd|^cp |^su |^systemctl|stunPort/,
     typed: {
       '198.51.100.10': '127.0.0.1 --port $PORT',
       '--join lab.link': '--join lab.link --name beta --data beta --listen /ip4/127.0.0.1/tcp/0',
@@ -227,7 +211,7 @@ export const guides: Readonly<Record<string, Guide>> = {
     },
     shows: ['No fault; connected to 1 other node', 'Restored "alpha"'],
   },
-  trust: {
+  'trust#nodes-of-a-mesh': {
     before: twoNodes('laptop'),
     typed: { '4fTq9xWz': secondDid('laptop') },
     shows: ['laptop.*member', 'laptop.*removed', 'laptop.*member.*UTC'],
@@ -251,7 +235,7 @@ export const guides: Readonly<Record<string, Guide>> = {
     },
     shows: ['operator', 'removed', '"ready"'],
   },
-  'work-store': {
+  'queues#store-work-in-nats-jetstream': {
     before: ['nats-server --addr 127.0.0.1 --port $PORT --jetstream --store_dir nats'],
     typed: {
       'nats://nats-1:4222,nats://nats-2:4222,nats://nats-3:4222': 'nats://127.0.0.1:$PORT',
@@ -284,13 +268,13 @@ export const guides: Readonly<Record<string, Guide>> = {
     },
     shows: ['Wrote', 'Scripted answer', 'planner-0 joined', 'reviewer-0 joined'],
   },
-  'agent-memory': {
+  'agents#memory': {
     files: writer,
     before: ['timeout --preserve-status 15 ampmesh agent run writer.yaml', 'rm writer.yaml'],
     typed: { 'ampmesh agent import': 'AMPMESH_HOME=other-machine ampmesh agent import' },
     shows: ['Wrote writer-0.agent.json', 'Wrote writer.yaml', 'writer-0 joined'],
   },
-  'agent-models': { shows: ['"ready"'] },
+  'agents#models': { shows: ['"ready"'] },
   learning: {
     files: {
       'cases.yaml': '- { ask: "Write requirements", expect: Scripted }\n',
@@ -349,13 +333,13 @@ export const guides: Readonly<Record<string, Guide>> = {
     typed: { '--strategy': '--limit 2 --strategy', '--rounds 2': '--rounds 1' },
     shows: ['team:4', 'vote:5', '12 for the test', 'No reliable gain'],
   },
-  jobs: { before: [dataAgents], shows: ['what stands out', 'beyond 1.5 IQR'] },
+  'asking#detached-jobs': { before: [dataAgents], shows: ['what stands out', 'beyond 1.5 IQR'] },
   members: {
     skipped: /--acp|--a2a|git apply|esbuild|--origins|Draw a sign/,
     shows: ['joined', '^6$'],
   },
-  monitoring: { typed: { 'http://127.0.0.1:4318': ollama }, shows: ['"ready"'] },
-  permissions: { typed: { '2027-01-31': '30d' }, shows: ['ask, ?watch', 'revoked'] },
+  'operating#monitoring': { typed: { 'http://127.0.0.1:4318': ollama }, shows: ['"ready"'] },
+  'trust#tokens-and-permissions': { typed: { '2027-01-31': '30d' }, shows: ['ask, ?watch', 'revoked'] },
   queues: {
     before: ['ampmesh queue add thumbnails a.png'],
     // A queue that is empty and has no settings disappears by itself.
@@ -363,7 +347,7 @@ export const guides: Readonly<Record<string, Guide>> = {
     shows: ['HELLO', 'WORLD', 'Deleted thumbnails'],
   },
   'web-ui': { typed: { 'ampmesh chat': 'echo /help | ampmesh chat' }, shows: ['#code=', '/build'] },
-  'workflow-loops': {
+  'workflows#generate-a-workflow': {
     skipped: /flow plan/,
     typed: { '> route.yaml': '> route.yaml && cat route.yaml' },
     shows: ['handoff'],
@@ -377,3 +361,16 @@ export const guides: Readonly<Record<string, Guide>> = {
     shows: ['waits for a person', 'published'],
   },
 };
+
+/** The text of a guide's entry: from its heading, or the top of the page, to the heading of the page's next entry. */
+export function readGuide(name: string): string {
+  const [page] = name.split('#');
+  const parts = new Map([[page!, '']]);
+  let current = page!;
+  for (const line of readFileSync(fromRoot(`docs/${page}.md`), 'utf8').split('\n')) {
+    const entry = `${page}#${/^##+ (.+)/.exec(line)?.[1]?.toLowerCase().replaceAll(' ', '-')}`;
+    if (entry in guides) current = entry;
+    parts.set(current, `${parts.get(current) ?? ''}${line}\n`);
+  }
+  return parts.get(name) ?? '';
+}

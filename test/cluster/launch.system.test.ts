@@ -8,7 +8,9 @@ import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest';
 import { fetchModelFiles } from '../../node/adapters/embedders/model-files.ts';
 import { sentenceModels } from '../../node/adapters/embedders/sentence-model.ts';
 import { bin } from '../harness/command.ts';
+import { fromRoot } from '../integrations/integration-mesh.ts';
 import { ServiceMachine } from '../service/service-machine.ts';
+import { isLong } from '../tiers.ts';
 import { configureServices, hasClusterServices } from './hosts/cluster-services.ts';
 import { type Namespace, TestNetwork, whyNoHosts } from './hosts/network.ts';
 
@@ -109,6 +111,24 @@ describe.skipIf(whyNoHosts() !== undefined || (!process.env.CI && !hasClusterSer
     expect((await listDids()).map((did: string) => before.includes(did))).toEqual([true, false]);
     await head.run('cluster', 'down');
     expect((await head.try('cluster', 'status')).out).toMatch(/node1: The service .* not running/);
+  });
+
+  test('hosts that lack the folder get its agents as a deployment, and store queues until they stop', async () => {
+    const folder = join(head.home, 'agents');
+    const onBoth = (script: string) =>
+      Promise.all(['node1', 'node2'].map((host) => shell(`${services.ssh} ${host} ${script}`)));
+    expect(await onBoth(`mount -t tmpfs none ${folder}`)).toEqual(['', '']);
+    if (isLong) expect(await head.run('cluster', 'up')).toMatch(/node1\W+connected\W+1 running/);
+    cpSync(fromRoot('examples/agents/first.ts'), join(folder, 'agents.ts'));
+    expect(await head.run('cluster', 'up')).toMatch(
+      /node1\W+connected\W+1 running[\s\S]*node2\W+connected\W+1 running/,
+    );
+    rmSync(join(folder, 'agents.ts'));
+    await onBoth(`umount ${folder}`);
+    expect(await head.run('logs', 'cluster-default')).toMatch(/node2 v\d: Running counter, reader/);
+    await head.untilOutput(/node1/, 'queue', 'keepers');
+    await head.run('cluster', 'down');
+    await head.run('deploy', 'remove', 'cluster-default');
   });
 
   test('a Slurm job survives a requeue and the loss of a machine, and its nodes leave with it', async () => {

@@ -221,6 +221,21 @@ test('two nodes that nobody can dial meet through a relay, also after its restar
     expect(one.connectionList().find(({ node }) => node === other.self)?.isRelayed).toBe(true);
 });
 
+test('a hidden node is reached through the DHT server that it joined, which the sender did not know', async () => {
+  const lone = { connectionsWanted: 0 };
+  const far = await run({ ...lone, isRelay: true });
+  const near = await run({ ...lone, bootstrap: far.addresses() });
+  const hide = ({ addresses }: Running) =>
+    run({ ...lone, bootstrap: addresses(), listen: [], isDhtServer: false });
+  const [a, b] = [await hide(near), await hide(far)];
+  await Promise.all([meet(a, near), meet(near, far), meet(b, far)]);
+  await until(() => {
+    a.send(b.self, utf8('hello'));
+    return b.count('direct') > 0;
+  });
+  expect(a.connectionList()).toContainEqual(expect.objectContaining({ node: b.self, isRelayed: true }));
+});
+
 test('a relayed connection that carries nothing after its handshake is soon given up', async () => {
   const relay = await run({ isRelay: true });
   const a = await run({ bootstrap: relay.addresses(), listen: [] }, 4);
@@ -289,6 +304,21 @@ test('a long list of message ids is read whole, and sent in parts that the first
   await expect.poll(() => lengths).toEqual([450, 200, 200, 50]);
 });
 
+test('a node that is connected to the whole mesh does not refresh its DHT buckets', async () => {
+  const a = await run();
+  const { dht } = a.libp2p.services;
+  const { peerRouting } = Reflect.get(dht, 'routingTableRefresh');
+  const lookUp = vi.spyOn(peerRouting, 'getClosestPeers');
+  const isLookingUp = async () => {
+    lookUp.mockClear();
+    await dht.refreshRoutingTable();
+    return lookUp.mock.calls.length > 0;
+  };
+  expect(await isLookingUp()).toBe(true);
+  await meet(a, await run({ bootstrap: a.addresses() }));
+  await until(async () => !(await isLookingUp()));
+});
+
 test('a full node frees a connection for a newcomer', async () => {
   const full = await run({ connectionsMax: 2, connectionsWanted: 0 });
   for (let count = 0; count < 3; count++) {
@@ -304,6 +334,18 @@ test('a neighbour that is connected and takes no gossip is named', async () => {
   await a.libp2p.unhandle(a.libp2p.getProtocols().filter((name) => name.includes('meshsub')));
   const b = await run({ bootstrap: a.addresses() }, 15);
   await until(() => /"deaf" .* is connected, but broadcasts do not get through/.test(b.said()));
+});
+
+test('a lost neighbour with the same private address as this node is not taken for another node', async () => {
+  const [relay, here] = [await run(), await run()];
+  const twin = await run({ announce: [`/ip4/127.0.0.1/tcp/${here.port}`], bootstrap: here.addresses() });
+  here.links.setBootstrap(relay.addresses());
+  await Promise.all([meet(here, twin), meet(here, relay)]);
+  await until(() => here.links.neighbours().filter(({ name }) => name !== undefined).length === 2);
+  await Promise.all([relay.stop(), twin.stop()]);
+  here.setSpeed(8);
+  await until(() => here.links.awaited().length === 0 && /no node is listening there/.test(here.said()));
+  expect(here.said()).not.toMatch(/not the expected node/);
 });
 
 test('a node that reaches nobody says why', async () => {

@@ -119,6 +119,17 @@ test('a reload applies an approval rule to a connected agent, and names the sett
   expect(node.peer.approvals.list()).toHaveLength(1);
 });
 
+test('a gate that a reload adds also stops unsigned calls', async () => {
+  const node = await mesh.start({ onReload: async () => ({ gates: ['call'] }) });
+  const [ann, ben] = [await mesh.attach(0, 'ann'), await mesh.attach(0, 'ben')];
+  ben.calls.serve('echo', ({ value }) => value);
+  const call = () =>
+    ann.calls.call({ skill: 'echo', value: 1, timeoutMs: 30_000 }, { replicas: () => [{ did: ben.did }] });
+  expect(await call()).toBe(1);
+  await runCommand(node, 'config', 'reload');
+  await expect(call()).rejects.toMatchObject({ facts: { kind: 'unsupported', outcome: 'not-started' } });
+});
+
 test('a migration runs once, and the release before it refuses the result', () => {
   const store = createSimDisk().open();
   store.commit([{ bucket: 'notes', key: 'a', value: 'one' }]);

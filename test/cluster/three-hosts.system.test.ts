@@ -2,9 +2,8 @@
  * The first mesh of docs/operating.md, by its own commands, on three hosts: a public one, one behind a NAT and one with
  * IPv6 only. The tests are one story; the long tier adds those that wait for real time to pass.
  */
-import { execFileSync } from 'node:child_process';
-import { existsSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { existsSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { bin } from '../harness/command.ts';
@@ -59,6 +58,7 @@ describe.skipIf(whyNot !== undefined)('three hosts', { timeout: 300_000 }, () =>
     const { code, said } = await beta.run(...typed('doctor'));
     expect(said).toMatch(/gamma .*through a relay .*\d+ ms/);
     expect(said).toMatch(/"alpha" .* cannot dial this node: it sees this node at 198\.51\.100\.251/);
+    expect(said).toMatch(/Traffic to .*gamma.* goes through a relay.*stunPort=3478/s);
     expect(said).toContain('Node "beta" of mesh "lab"');
     expect(code).toBe(0);
   });
@@ -111,28 +111,18 @@ describe.skipIf(whyNot !== undefined)('three hosts', { timeout: 300_000 }, () =>
     const relay = await addMachine('relay', open!, 40);
     const admin = await network.addNatLan(open!, 2);
     const [left, right] = [await addMachine('left', home!, 41), await addMachine('right', admin, 42)];
-    const without = await addMachine('without', admin, 43);
-    relay.host.spawn([process.execPath, resolve('test/cluster/hosts/stun-server.ts')]);
-    const stun = ['--stun', `${publicIp4}.40:3478`];
-    expect((await without.run('node', ...stun)).said).toContain('npm install @libp2p/webrtc');
-
-    const installed = resolve('.scratch/webrtc');
-    if (!existsSync(installed))
-      execFileSync('npm', ['install', '--prefix', installed, '--legacy-peer-deps', '@libp2p/webrtc@6.0.33']);
-    symlinkSync(join(installed, 'node_modules'), join(network.folder, 'node_modules'));
     const { link } = JSON.parse(
       (await relay.run('init', '--closed', '--address', `${publicIp4}.40`, '--json')).out,
     );
-    await relay.start('--config', 'ampmesh.yaml');
-    for (const one of [left, right, without])
-      await one.start('--join', link, ...(one === without ? [] : stun));
+    await relay.start('--config', 'ampmesh.yaml', '--stun-port', '3478');
+    await left.start('--join', link);
+    await right.start('--join', link, '--stun', `${publicIp4}.40:3478`);
     const expectWebRtc = (one: Machine) =>
       expect.poll(() => one.agent('get', '/peers'), { interval: 500 }).toContain('/webrtc');
     await expectWebRtc(left);
-    await untilAllMeet([left, right, without]);
+    await untilAllMeet([left, right]);
     const { out } = await left.run('doctor');
     expect(out).toMatch(/right .*by WebRTC/);
-    expect(out).toMatch(/without .*through a relay/);
 
     await right.kill();
     await right.start();

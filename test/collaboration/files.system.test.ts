@@ -1,5 +1,7 @@
 /** A large file crosses three nodes, and two of them are killed on the way. The long tier takes 1 GiB. */
 import { createCipheriv, createHash } from 'node:crypto';
+import { once } from 'node:events';
+import { request } from 'node:http';
 import { Readable } from 'node:stream';
 import { afterEach, expect, test } from 'vitest';
 import type { NodeProcess } from '../../node/local/spawn-node.ts';
@@ -149,3 +151,23 @@ test('a large file crosses three nodes, survives kill -9 of receiver and holder,
   );
   expect(Math.max(...growth)).toBeLessThan(growthBytesMax);
 }, 180_000);
+
+test('a client that closes its connection afterwards can finish uploading a file that the node has', async () => {
+  mesh = nodesAsProcesses();
+  await mesh.start();
+  const [node, body] = [mesh.nodes[0]!, Buffer.alloc(mib, 7)];
+  const sha256 = createHash('sha256').update(body).digest('hex');
+  const put = async () => (await blobRequest(node, sha256, { method: 'PUT', body })).status;
+  expect(await put()).toBe(201);
+  const headers = { authorization: `Bearer ${node.token}`, connection: 'close', 'content-length': mib };
+  const again = request(`${node.httpUrl}/blobs/${sha256}`, { method: 'PUT', headers });
+  const answered = once(again, 'response');
+  await new Promise((resolve) => again.write(body.subarray(0, 1), resolve));
+  expect([await put(), await put(), await Promise.race([answered, 'waiting'])]).toEqual([
+    201,
+    201,
+    'waiting',
+  ]);
+  again.end(body.subarray(1));
+  expect((await answered)[0].resume().statusCode).toBe(201);
+});

@@ -171,10 +171,10 @@ describe('SqliteStore', () => {
       store.commit(Array.from({ length: 4_500 }, (_, at) => write(`k${at}`, 2 ** -8)).flat());
       const check = vi.fn();
       store.checkOnce('rows', check);
-      const mark = fs.readFileSync(`${file}.open`);
+      const marks = fs.globSync(`${file}.*`).map((path) => [path, fs.readFileSync(path)] as const);
       store.close();
       fs.rmSync(`${file}.closed`);
-      writeFileSync(`${file}.open`, mark);
+      for (const [path, content] of marks) writeFileSync(path, content);
       if (isDamaged) writeFileSync(file, fs.readFileSync(file).fill(0xff, 2 ** 20, 2 ** 21));
 
       const [prepare, exec] = [
@@ -184,9 +184,9 @@ describe('SqliteStore', () => {
       for (const spy of [prepare, exec]) onTestFinished(() => spy.mockRestore());
       const reopened = openSqliteStore({ file, onDamage });
       reopened.checkOnce('rows', check);
+      expect(prepare).not.toHaveBeenCalledWith(expect.stringContaining('quick_check'));
       reopened.startDueCheck();
       expect(check).toHaveBeenCalledOnce();
-      expect(prepare).not.toHaveBeenCalledWith(expect.stringContaining('quick_check'));
       if (isDamaged) {
         await vi.waitUntil(() => onDamage.mock.calls.length > 0, 30_000);
         expect(() => reopened.commit(write('small', 0))).toThrow(/AMP-1303/);

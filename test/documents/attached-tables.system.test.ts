@@ -65,6 +65,17 @@ test('the answer has the notice about an attached table’s totals', async () =>
   );
 });
 
+test('long labels do not push the cause out of that notice', async () => {
+  const births = readFileSync(new URL('./tables/births.csv', import.meta.url), 'utf8');
+  const long = births.replaceAll(
+    /(?<=\n[^,]*)(?=,)/g,
+    ' and the waters that surround it with their harbours',
+  );
+  expect((await askAbout(long, { ...sum, sql: 'SELECT sum(Births) FROM t' })).text).toMatch(
+    /counts values several times.*row 2.*…/,
+  );
+});
+
 test.each([
   ['There are 85 bolts.', 'partial'],
   ['Bin B has 25 bolts.', 'answered'],

@@ -108,3 +108,44 @@ test('no text outlives many edits, also where SQLite has moved its row', () => {
   expect(stored).toEqual(new Set(versions.values()));
   expect(index.db.column('PRAGMA integrity_check')).toEqual(['ok']);
 });
+
+function openErasing(name: string) {
+  const file = join(mesh.folder, name);
+  const index = new PassageIndex(file);
+  onTestFinished(() => index.close());
+  makeErasing(index.db);
+  const put = (text: string) => index.put('a.md', '', { excerpts: [{ file: 'a.md', text }], unread: [] });
+  return { file, db: index.db, put };
+}
+
+test('no page is written while another program reads the index, and the erasure can be repeated', () => {
+  const { file, db, put } = openErasing('read.db');
+  put('zygomycosis');
+  db.exec('PRAGMA wal_checkpoint(TRUNCATE)');
+  const reader = new DatabaseSync(file);
+  reader.exec('BEGIN; SELECT * FROM passages');
+  put('quinsy');
+  const before = readFileSync(file);
+  expect(() => eraseRemoved(db)).toThrow('another program');
+  expect(readFileSync(file).equals(before)).toBe(true);
+  reader.close();
+  eraseRemoved(db);
+  expect(readFileSync(file).includes('ygomycosi')).toBe(false);
+});
+
+test('an index that someone has given auto_vacuum stays whole', () => {
+  const { file, db, put } = openErasing('vacuumed.db');
+  db.exec('PRAGMA auto_vacuum = INCREMENTAL; VACUUM');
+  // So many pages need further pointer maps, whose first byte can be that of a b-tree page.
+  db.exec('CREATE TABLE filler (bytes BLOB)');
+  db.inTransaction(() => {
+    for (let row = 0; row < 4_000; row++) db.run('INSERT INTO filler VALUES (zeroblob(3000))');
+  });
+  put('zygomycosis');
+  put('quinsy');
+  eraseRemoved(db);
+  expect([db.column('PRAGMA integrity_check'), readFileSync(file).includes('ygomycosi')]).toEqual([
+    ['ok'],
+    false,
+  ]);
+});

@@ -7,7 +7,9 @@ import {
   type Agent,
   askOrRecall,
   composeAnswer,
+  connectAgent,
   correctAnswer,
+  createAgentKey,
   createMemoryStore,
   listNotes,
   publishGap,
@@ -102,6 +104,19 @@ test('a related question starts from the finding, until its source is edited', a
   await untilFound('36 months');
   expect(await ask(howLong)).toMatchObject({ text: expect.stringContaining('36 months'), callCount: 2 });
   expect(await ask(who)).toMatchObject({ text: expect.stringContaining('36 months'), callCount: 1 });
+});
+
+test('a later job follows a finding to the agent whose note names its source', async () => {
+  const [can, instructions] = ['Reads the trade press', 'The firm Douro Works has closed.'];
+  const models = [{ name: 'scripted', call: async () => ({ text: '{"notes": [1]}', tokenCount: 1 }) }];
+  const { agentUrl: url, agentToken: token } = mesh.nodes[0]!;
+  const joining = { nodes: [{ url, token }], name: 'press', capabilities: [{ text: can }], threshold: 0 };
+  const press = await connectAgent({ ...joining, key: await createAgentKey() });
+  const stop = serveModel(press, { can, instructions, models });
+  await until(async () => (await asker.listAgents([press.did]))[0]?.bid !== undefined);
+  const { result } = await ask('Whom do we call about the valve that failed in the accident?').finally(stop);
+  press.close();
+  expect(result.view.team!.facts).toMatchObject([{ file: 'parts.txt' }, { text: instructions, clue: 0 }]);
 });
 
 test('a correction is cited from then on, and a later one replaces it', async () => {

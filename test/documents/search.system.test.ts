@@ -70,6 +70,23 @@ test('a question reaches only the owner who can answer it, and cites file and pa
   });
 });
 
+test('a passage that has only the name in the question does not end the search', async () => {
+  const asked = 'Who does Tobin Wrayford report to?';
+  const safety = await shareBriefly('safety', {
+    'accident.md': '# Accident report\n\n## Events\n\nSteam scalded Tobin Wrayford.',
+  });
+  const staff =
+    'Bakers Cooks Drivers Fitters Joiners Masons Packers Painters Plumbers Porters Tailors Welders';
+  const people = await shareBriefly('people', {
+    'directory.md': `${staff.replaceAll(' ', ' work upstairs. ')}. Tobin Wrayford reports to Garrick Hulme.`,
+  });
+  await untilRankedFirst(asker, asked, safety.agent);
+  await untilRankedFirst(asker, staff, people.agent);
+  const { passages } = await searchDocuments(asker, asked);
+  expect(passages.slice(0, 2).map(({ file }) => file)).toContain('directory.md');
+  expect((await searchDocuments(asker, 'What scalded Tobin Wrayford?')).asked).toBe(1);
+});
+
 test('summaries are in the DHT too, and never appear as skills', async () => {
   const owners = () => asker.discover(question, { via: 'dht', needs: { tags: ['amp/documents'] } });
   await expect.poll(async () => (await owners())[0]!.hits[0]?.agent).toBe(legal.agent.did);

@@ -16,10 +16,11 @@ import { spawnNode } from '../harness/command.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-name-'));
 let node: NodeProcess;
+const startNode = () => spawnNode({ name: 'node', data: folder, mesh: folder.slice(-6) });
 
 beforeAll(async () => {
   vi.stubEnv('AMPMESH_HOME', join(folder, 'home'));
-  node = await spawnNode({ name: 'node', data: join(folder, 'node'), mesh: folder.slice(-6) });
+  node = await startNode();
 });
 afterAll(async () => {
   await node.stop();
@@ -62,4 +63,17 @@ test('a store that is given keeps the secret, and nothing is written beside it',
   expect(third.did).toBe(first.did);
   third.close();
   expect(readdirSync(join(folder, 'home/agents')).filter((name) => name.includes('stored'))).toEqual([]);
+});
+
+test('an agent stays the same when its node returns on another port', async () => {
+  const [first, { agentUrl }] = [await start('mover'), node];
+  first.close();
+  while (node.agentUrl === agentUrl) {
+    await node.stop();
+    node = await startNode();
+  }
+  const second = await start('mover');
+  expect(second.did).toBe(first.did);
+  await expect(start('mover')).rejects.toMatchObject({ code: 'AMP-1205' });
+  second.close();
 });

@@ -1,5 +1,5 @@
 /** Before all tests: build the command of `command.ts`, inside the clone so that it finds `node_modules`. */
-import { cpSync, rmSync } from 'node:fs';
+import { cpSync, mkdirSync, rmSync, symlinkSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { buildCommand, copyAssets } from '../../scripts/build-command.ts';
 
@@ -8,7 +8,10 @@ export async function setup(): Promise<() => void> {
   await buildCommand(folder);
   process.env.AMPMESH_TEST_COMMAND = `${folder}/dist/cli/ampmesh.js`;
   copyAssets(folder);
-  for (const path of ['protocol/schema', 'examples/agents'])
+  for (const path of ['protocol/schema', 'examples/agents', 'python/ampmesh', 'python/pyproject.toml'])
     cpSync(path, `${folder}/${path}`, { recursive: true });
+  // `agent new` builds the client's package with it, as in a clone.
+  mkdirSync(`${folder}/scripts`);
+  symlinkSync(resolve('scripts/build-client.ts'), `${folder}/scripts/build-client.ts`);
   return () => rmSync(folder, { recursive: true });
 }

@@ -1,4 +1,4 @@
-/** Runs every operation with every kind of agent. `vitest run -u` on this file writes the table in docs/agent-kinds.md. */
+/** Runs every operation with every kind of agent. `vitest run -u` on this file writes the table in docs/reference/agent-kinds.md. */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, describe, expect, test } from 'vitest';
@@ -33,9 +33,9 @@ const secretOf = (name: KindName) => `rule ${7_100 + names.indexOf(name)}`;
 const claims = new Map<KindName, string>();
 
 const reasons = {
-  a2a: 'The A2A protocol carries only tasks and messages. For other operations, an A2A agent can call the node’s [MCP endpoint](assistants.md#connect-over-http).',
+  a2a: 'The A2A protocol carries only tasks and messages. For other operations, an A2A agent can call the node’s [MCP endpoint](../assistants.md#connect-over-http).',
   recursion:
-    'A YAML agent can ask other agents only [as part of its current job](asking.md#how-a-team-answers), using that job’s budget. To prevent endless chains of jobs, a YAML agent cannot start a new job.',
+    'A YAML agent can ask other agents only [as part of its current job](../asking.md#how-a-team-answers), using that job’s budget. To prevent endless chains of jobs, a YAML agent cannot start a new job.',
   worker:
     'Each queue has its own format for tasks and results, so you must write a worker program for that format. Your worker can forward each task to an agent of any kind.',
   vote: 'The operation `ask` has the option `vote`, but the LLM agents then vote on their own answers. To supply the choices yourself, run `ampmesh decisions ask`.',
@@ -264,7 +264,7 @@ test('an agent that does not vote is named with its reason, and is not run', asy
   expect(() => readFileSync(join(mesh.folder, 'paid'))).toThrow('ENOENT');
 });
 
-test('docs/agent-kinds.md shows this table, with a reason for each gap', async () => {
+test('docs/reference/agent-kinds.md shows this table, with a reason for each gap', async () => {
   const numberOf = (reason: string) => Object.keys(reasons).indexOf(reason) + 1;
   const line = (cells: readonly string[]) => `| ${cells.join(' | ')} |`;
   const table = [
@@ -279,7 +279,7 @@ test('docs/agent-kinds.md shows this table, with a reason for each gap', async (
     '',
     ...Object.values(reasons).map((reason, at) => `${at + 1}. ${reason}`),
   ].join('\n');
-  const path = fromRoot('docs/agent-kinds.md');
+  const path = fromRoot('docs/reference/agent-kinds.md');
   const page = readFileSync(path, 'utf8').replace(
     /(?<=<!-- table -->\n)[\s\S]*(?=<!-- \/table -->)/,
     `${table}\n`,

@@ -107,13 +107,21 @@ async function expectImportsLoad(installed: string): Promise<void> {
   expect(names).toEqual(
     expect.arrayContaining(['libp2p', 'express', 'ws', '@ai-sdk/anthropic', 'htmlparser2']),
   );
-  const program = `for (const name of ${JSON.stringify(names)}) await import(name); process.exit();`;
+  const webRtc = globSync('dist/chunks/*.js', { cwd: installed })
+    .filter((file) => readFileSync(join(installed, file), 'utf8').includes('/webrtc-signaling/'))
+    .map((file) => `./${file}`);
+  expect(webRtc).not.toEqual([]);
+  const program = `for (const name of ${JSON.stringify([...names, ...webRtc])}) await import(name); process.exit();`;
   await promisify(execFile)(process.execPath, ['--input-type=module', '-e', program], { cwd: installed });
 
   const { components } = JSON.parse(readFileSync(join(installed, 'dist/sbom.cdx.json'), 'utf8'));
   const bundled = components.map(({ name }: { name: string }) => name);
   expect(bundled).toEqual(expect.arrayContaining(['preact', '@fontsource-variable/inter', 'commander']));
-  expect(bundled.filter((name: string) => /libp2p|^(express|ws|undici)$/.test(name))).toEqual([]);
+  // Installed, the WebRTC transport would bring React Native along.
+  const isOfWebRtc = (name: string) => /^@libp2p\/(webrtc|keychain|noise)$/.test(name);
+  expect(
+    bundled.filter((name: string) => /libp2p|^(express|ws|undici)$/.test(name) && !isOfWebRtc(name)),
+  ).toEqual([]);
   const sections = readFileSync(join(installed, 'dist/LICENSES.txt'), 'utf8').split('\n-----\n\n');
   expect(sections.filter((text) => text.length > 300)).toHaveLength(bundled.length);
 }

@@ -59,7 +59,7 @@ beforeAll(async () => {
   const packed = join(folder, `ampmesh-${version}.tgz`);
   await run('tar', ['-xzf', packed, '-C', join(modules, 'ampmesh'), '--strip-components=1']);
   // What npm puts beside it, from what is installed here: no development dependency can help out.
-  for (const name of [...Object.keys(dependencies), 'onnxruntime-node', '@types/node']) {
+  for (const name of [...Object.keys(dependencies), 'onnxruntime-node', 'node-datachannel', '@types/node']) {
     mkdirSync(dirname(join(modules, name)), { recursive: true });
     symlinkSync(join(root, 'node_modules', name), join(modules, name));
   }
@@ -112,7 +112,8 @@ test('npm chooses the tested network libraries, and one copy of their interface'
   );
   function listLibraries(where: string): string[] {
     const { packages } = JSON.parse(readFileSync(join(where, 'package-lock.json'), 'utf8'));
-    return Object.entries<{ version: string }>(packages)
+    return Object.entries<{ version: string; dev?: boolean }>(packages)
+      .filter(([, { dev }]) => dev !== true)
       .map(([path, { version }]) => `${path.split('node_modules/').at(-1)} ${version}`)
       .filter((one) => /^(libp2p |@libp2p\/|@chainsafe\/libp2p-|@multiformats\/)/.test(one))
       .sort();

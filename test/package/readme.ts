@@ -9,7 +9,9 @@ import { ServiceMachine } from '../service/service-machine.ts';
 /** @param installed the folder of the package */
 export async function expectReadmeWorks(installed: string): Promise<void> {
   const readme = readFileSync(join(installed, 'README.md'), 'utf8');
-  const blocks = [...readme.matchAll(/^```(\w+)\n(.*?)^```$/gms)].filter(([, kind]) => kind !== 'mermaid');
+  const blocks = [...readme.matchAll(/^```(\w+)\n(.*?)^```$/gms)].filter(
+    ([, kind]) => kind !== 'mermaid' && kind !== 'text',
+  );
   const lines = blocks
     .flatMap(([, kind, text]) => (kind === 'sh' ? text!.trim().split('\n') : []))
     .map((line) => line.replace(/\s+#\s.*/, '').replace('npm ci && ', ''));
@@ -29,18 +31,31 @@ export async function expectReadmeWorks(installed: string): Promise<void> {
   network.checkClosed();
 
   const demo = { cwd: installed, staysUp: true };
+  const chain = await type(
+    first,
+    take('npm start -- incident'),
+    /(?<=\n)Why does.*?(?=\n\n.*Ctrl-C ends it)/s,
+    demo,
+  );
+  expect(readme).toContain(`\`\`\`text\n${chain}\n\`\`\``);
   await type(first, take('npm start'), /#code=.*was killed.*Ctrl-C ends it/s, demo);
   await type(first, take('npm start -- company'), /Garrick Hulme.*#code=.*Ctrl-C ends it/s, demo);
 
-  const sample = readFileSync(join(installed, 'examples/agents/first.ts'), 'utf8');
-  expect(blocks.flatMap(([, kind, text]) => (kind === 'sh' ? [] : text))).toEqual([sample]);
-  first.write('examples/agents/first.ts', sample);
-  await type(first, take('ampmesh agent dev'), /counter.*"words":3/, { staysUp: true });
   const create = take('ampmesh agent new');
   await type(first, create, /my-agents/);
   await type(other, create.replace('--typescript', '--python'), /my-agents/);
-  symlinkSync(dirname(installed), join(first.home, 'my-agents/node_modules'));
+  // These hosts reach no registry, so the libraries come from the installation.
+  const modules = join(first.home, 'my-agents/node_modules');
+  mkdirSync(join(modules, 'ampmesh'), { recursive: true });
+  for (const name of ['zod', 'yjs', '@types'])
+    symlinkSync(join(dirname(installed), name), join(modules, name));
+  await type(
+    first,
+    'cd my-agents && tar -xzf vendor/*.tgz -C node_modules/ampmesh --strip-components=1',
+    /^/,
+  );
   await type(first, 'cd my-agents && npm test', /pass 1/);
+  await type(first, 'cd my-agents && ampmesh agent dev', /counter.*"words":3/, { staysUp: true });
 
   await type(first, take('ampmesh up'), /created the closed mesh/);
   const link = await type(first, take('ampmesh invite'), /ampmesh:join#[\w-]+/);
@@ -49,11 +64,54 @@ export async function expectReadmeWorks(installed: string): Promise<void> {
   await type(other, take('ampmesh add'), /Documents/);
   await first.untilOutput(/40 euros/, 'search', 'Zephyr pump');
   await type(first, take('ampmesh ask'), /40 euros/);
-  await type(other, take('ampmesh status'), /Documents/);
+
+  const samples = blocks.filter(([, kind]) => kind !== 'sh');
+  expect(samples.map(([, kind]) => kind)).toEqual(['diff', 'ts']);
+  const [change, agent] = samples.map(([, , text]) => text!) as [string, string];
+  expect(agent).toBe(readFileSync(join(installed, 'examples/reviewer/agent.ts'), 'utf8'));
+  first.write('examples/reviewer/agent.ts', agent);
+  await type(first, take('ampmesh deploy allow'), /may now run code/);
+  await type(first, take('ampmesh deploy'), /Version 1 of reviewer runs: 1 replica/);
+  other.write('shop/total.js', 'export const total = (prices) => prices.reduce((a, b) => a - b);\n');
+  const inShop = { cwd: join(other.home, 'shop') };
+  const commit = 'git -c user.name=Reader -c user.email=reader@example.org commit -m Total';
+  await type(other, `git init -q && git add . && ${commit}`, /total\.js/, inShop);
+  const review = take('git show');
+  await type(other, `! ${review}`, /The mesh shares no LLM/, inShop);
+
+  await startOllama(first);
+  await type(first, take('ampmesh add ollama'), /echo/);
+  await type(other, review, /echo read: .*a - b/s, inShop);
+  first.write(
+    'chat.mjs',
+    `import OpenAI from '${import.meta.resolve('openai')}';
+    const [openai, messages] = [new OpenAI(), [{ role: 'user', content: 'Hello' }]];
+    ${change.replaceAll(/^-.*|^\+/gm, '')}
+    console.log(reply.choices[0].message.content);`,
+  );
+  await type(first, `${take('export')} && node chat.mjs`, /echo read: Hello/);
 
   await type(first, take('ampmesh sim new'), /my-swarm\.yaml/);
   await type(first, take('ampmesh sim sweep'), /^(?=.*deliveredShare 1 ).*report\.html/s);
   expect([...untested]).toEqual([]);
+}
+
+/** Serves one model, which repeats the last message, at Ollama's address on this host's own loopback. */
+async function startOllama(machine: ServiceMachine): Promise<void> {
+  const program = `http.createServer(async (request, response) => {
+    const body = await require('stream/consumers').text(request);
+    const reply = {
+      '/v1/models': () => ({ data: [{ id: 'echo' }] }),
+      '/v1/chat/completions': () => {
+        const message = { role: 'assistant', content: 'echo read: ' + JSON.parse(body).messages.at(-1).content };
+        return { id: 'a', model: 'echo', choices: [{ index: 0, message, finish_reason: 'stop' }] };
+      },
+    }[request.url]?.();
+    response.writeHead(reply ? 200 : 404, { 'content-type': 'application/json' }).end(JSON.stringify(reply));
+  }).listen(11434, '127.0.0.1', () => console.log('ready'))`;
+  const server = machine.spawnProgram([process.execPath, '-e', program]);
+  onTestFinished(() => void server.kill());
+  await once(server.stdout!, 'data');
 }
 
 async function addMachine(network: TestNetwork, lan: Lan, number: number, installed: string) {

@@ -21,6 +21,7 @@ const needs: Readonly<Record<string, readonly string[]>> = {
   ask: ['Anybody?', '--timeout', '1', '--out', join(mesh.folder, 'out')],
   queue: ['add', 'pictures', 'a.png'],
   task: ['list'],
+  deploy: ['invite'],
   land: ['--test', 'true', '--once'],
   discover: ['paints'],
   search: ['paints'],

@@ -1,5 +1,5 @@
 /** Defined agents in Python: with TypeScript agents, under `ampmesh agent dev`, and with the pytest fixture. */
-import { writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { beforeAll, expect, test } from 'vitest';
 import { z } from 'zod';
@@ -8,6 +8,7 @@ import {
   createAgentKey,
   defineAgent,
   defineSkill,
+  readAgentKey,
   requestTask,
   startAgents,
 } from '../../client/index.ts';
@@ -109,12 +110,56 @@ test('TypeScript and Python agents call each other with types, and an edit is re
   expect((await ended).code, said.stderr).toBe(0);
 });
 
+test('TypeScript and Python replicas share the state of a key', { timeout: 180_000 }, async () => {
+  const keeper = `
+from ampmesh import Agent, Skill, State, Task
+
+agent = Agent("keeper")
+
+@agent.skill(Skill("append", "Appends a text", state=State("list", {"texts": []})))
+def append(text: str, task: Task) -> str:
+    task.state["texts"].append(text)
+    task.state["id"] = task.state.get("id", 2**60) + 1
+    return " ".join([*task.state["texts"], str(task.state["id"])])
+`;
+  writeFileSync(join(mesh.folder, 'keeper.py'), keeper);
+  const env = { VIRTUAL_ENV: dirname(dirname(python)), AMPMESH_HOME: join(mesh.folder, 'keeper-home') };
+  const { child, ended } = launch([...ampmesh, 'agent', 'dev', 'keeper.py'], env);
+  const state = { name: 'list', initial: { texts: [] as string[], id: 0n } };
+  const append = defineSkill({ name: 'append', description: 'Appends a text', state });
+  const reverse = defineSkill({ name: 'reverse', description: 'Reverses the texts', state });
+  const reverser = reverse.handle((_text, _self, work) => {
+    work.state = { texts: work.state.texts.toReversed(), id: work.state.id + 1n };
+    return '';
+  });
+  const { agentUrl: url, agentToken: token } = mesh.nodes[0]!;
+  const connect = async () => ({ nodes: [{ url, token }], key: await createAgentKey() });
+  const self = (await startAgents([defineAgent({ name: 'writer' })], { connect }))[0]!;
+  atEnd(() => self.stop());
+  for (const text of ['a', 'é😀']) await self.call(append, text, { key: 'k' });
+  const stateKey = await readAgentKey(readFileSync(join(env.AMPMESH_HOME, 'agents/state.key'), 'utf8'));
+  const [other] = await startAgents([defineAgent({ name: 'reverser', skills: [reverser] })], {
+    connect,
+    stateKey,
+  });
+  atEnd(() => other!.stop());
+  await self.call(reverse, '', { key: 'k' });
+  expect(await self.call(append, 'b', { key: 'k' })).toBe(`é😀 a b ${2n ** 60n + 4n}`);
+  child.kill('SIGTERM');
+  expect((await ended).code).toBe(0);
+});
+
 test('a new project, the guide’s programs and the package’s own tests pass with the fixture', {
   timeout: 400_000,
 }, async () => {
   expect((await launch([...ampmesh, 'agent', 'new', 'my-agents', '--python']).ended).code).toBe(0);
-  expect(writeGuideFiles('python', join(mesh.folder, 'my-agents'))).toHaveLength(2);
-  const tests = ['my-agents', 'source/tests/test_defined_agents.py', 'source/tests/test_calls.py'];
+  expect(writeGuideFiles('python', join(mesh.folder, 'my-agents'))).toHaveLength(3);
+  const tests = [
+    'my-agents',
+    'source/tests/test_defined_agents.py',
+    'source/tests/test_calls.py',
+    'source/tests/test_state.py',
+  ];
   const command = `--ampmesh-command=${ampmesh.map((word) => JSON.stringify(word)).join(' ')}`;
   const { code, stdout } = await launch([python, '-m', 'pytest', '-q', '--tb=short', command, ...tests])
     .ended;

@@ -25,7 +25,7 @@ describe.skipIf(!hasPython)('in Python', () => {
   test.concurrent('an agent of ten lines joins, works, and is the same after kill -9', async () => {
     const source = readFileSync(counter, 'utf8');
     expect(source.trim().split('\n')).toHaveLength(10);
-    expect(readFileSync(fromRoot('docs/python.md'), 'utf8')).toContain(source);
+    expect(readFileSync(fromRoot('docs/reference/python.md'), 'utf8')).toContain(source);
     const first = run(counter);
     const { did } = await untilAble(asker, 'counter');
     const files = [

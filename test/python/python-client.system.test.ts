@@ -14,7 +14,7 @@ import { reportMissing } from '../tiers.ts';
 const run = promisify(execFile);
 const python = '/usr/bin/python3';
 const script = new URL('../../examples/python/agent.py', import.meta.url).pathname;
-const readme = new URL('../../docs/python.md', import.meta.url).pathname;
+const readme = new URL('../../docs/reference/python.md', import.meta.url).pathname;
 const source = readFileSync(script, 'utf8').trim();
 const missing = findMissing();
 if (missing !== undefined) reportMissing(`python client: ${missing}`);

@@ -1,4 +1,4 @@
-/** A running mesh of release 0.3.0 moves to the service one machine at a time, as docs/always-on.md describes. */
+/** A running mesh of release 0.3.0 moves to the service one machine at a time, as docs/set-up-a-team.md describes. */
 import { type ChildProcess, execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, readdirSync, symlinkSync } from 'node:fs';

@@ -2,6 +2,7 @@
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
 import { startModelServer } from '../models/model-server.ts';
 import { ownPortFlags, ServiceMachine } from '../service/service-machine.ts';
@@ -68,4 +69,20 @@ test('added servers work, show their health, and keep the key out of the state f
   await expect(
     machine.run('ask', 'How many vacation days does an employee have?', '--fresh'),
   ).rejects.toThrow(/Could not help: the model server on .* does not answer/);
+});
+
+test('a model is shared through a node that listens on all interfaces', async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'ampmesh-sharing-'));
+  const machine = new ServiceMachine(join(folder, 'home'));
+  const model = await startModelServer({ scripts: { reader: () => ({ text: 'Yes.' }) } });
+  onTestFinished(async () => {
+    await machine.run('down');
+    await model.stop();
+    rmSync(folder, { recursive: true, force: true, maxRetries: 3 });
+  });
+  await machine.run('up', ...(await ownPortFlags()), '--set', 'host=0.0.0.0');
+  const sharing = machine.spawn(['models', 'share', model.url], { stdio: ['ignore', 'ignore', 'pipe'] });
+  onTestFinished(() => void sharing.kill('SIGKILL'));
+  const failure = text(sharing.stderr!).then((said) => expect.unreachable(said));
+  expect(await Promise.race([machine.untilOutput(/reader/, 'models'), failure])).toContain('reader');
 });

@@ -47,8 +47,14 @@ function write(name: string, content: string): string {
   return join(mesh.folder, name);
 }
 
-function start(node: number, cwd: string, words: readonly string[]) {
-  const child = spawn(ampmesh[0], [ampmesh[1], ...words], { cwd, env: envFor(mesh.nodes[node]!) });
+/** With random numbers below 0.5, a worker builds on the best attempt. Otherwise it takes the next one in 2 % of its draws. */
+const onBestParent = {
+  NODE_OPTIONS: '--import=data:text/javascript,Math.random=(draw=>()=>draw()/2)(Math.random)',
+};
+
+function start(node: number, cwd: string, words: readonly string[], more = {}) {
+  const env = { ...envFor(mesh.nodes[node]!), ...more };
+  const child = spawn(ampmesh[0], [ampmesh[1], ...words], { cwd, env });
   atEnd(() => child.kill('SIGKILL'));
   const said = { stdout: '', stderr: '' };
   for (const name of ['stdout', 'stderr'] as const) child[name].on('data', (text) => (said[name] += text));
@@ -98,15 +104,8 @@ test('another machine searches while the user is away, and neither an edited sco
   ]);
   await user.prints('Watch it');
   await user.kill();
-  const helper = start(1, mesh.folder, [
-    'build',
-    '--join',
-    '--workers',
-    '1',
-    '--worker',
-    `sh '${worker}'`,
-    ...consent,
-  ]);
+  const joining = ['build', '--join', '--workers', '1', '--worker', `sh '${worker}'`, ...consent];
+  const helper = start(1, mesh.folder, joining, onBestParent);
   await helper.prints('has finished');
   await helper.kill();
   const report = await start(0, project, ['build', '--json']).report();

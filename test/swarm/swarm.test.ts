@@ -93,6 +93,27 @@ test('a false record that accomplices on most nodes confirm is not the result', 
     });
   }));
 
+test('a gain that only its author’s node has confirmed is the result if the record fails the holdout', () =>
+  withAgents(3, async ([user, honest, cheat], mesh) => {
+    const swarm = await startSwarm(user, height, { start: 0, attempts: 2 });
+    await mesh.sleep(3_000);
+    for (const [author, verifier, score] of [
+      [honest, honest, 3],
+      [cheat, honest, 100],
+    ] as const) {
+      const view = await Swarm.open(author, swarm.id);
+      const head = { kind: 'attempt', nonce: '', worker: '', idea: '' } as const;
+      const attempt = await view.write({ ...head, parents: ['start'], candidate: score, score });
+      await mesh.sleep(1_000);
+      const verdict = { kind: 'verdict', attempt, against: 'start', outcome: 'confirmed', score } as const;
+      await (await Swarm.open(verifier, swarm.id)).write(verdict);
+    }
+    await mesh.until(() => swarm.view.best().score === 100);
+    expect(await runSwarm(swarm, height, { holdout: (value) => value % 100 })).toMatchObject({
+      best: { candidate: 3, status: 'local' },
+    });
+  }));
+
 test('a candidate that hard-codes the visible cases loses on the holdout, although it inherits a real gain', () =>
   withAgents(1, async ([user]) => {
     const cheat: SwarmWorker<number> = {

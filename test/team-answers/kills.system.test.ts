@@ -16,9 +16,12 @@ test('the job completes, and no finished subtask is done again', { timeout: 240_
   const lastTaskStarted = Promise.withResolvers<void>();
   const killed = Promise.withResolvers<void>();
   async function reply({ system, text: prompt }: ToolPrompt) {
+    if (prompt.includes('{"notes"')) return { text: '{"notes": [1]}' };
     const own = /^`+ your task\n(.*)$/m.exec(prompt)?.[1];
     const kind = prompt.includes('{"plan"') ? 'plan' : prompt.includes('{"choice"') ? 'ballot' : 'text';
-    if (own !== undefined || kind === 'plan') steps.push(own ?? kind);
+    // An agent measures its server's context window once, with a padded copy of a prompt.
+    const isProbe = prompt.includes(' . . . . .');
+    if (!isProbe && (own !== undefined || kind === 'plan')) steps.push(own ?? kind);
     if (own === tasks[2]!.task) {
       lastTaskStarted.resolve();
       await killed.promise;

@@ -7,6 +7,7 @@ import { text } from 'node:stream/consumers';
 import { parse } from 'csv-parse/sync';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { serveModel } from '../../client/index.ts';
+import { AmpError } from '../../protocol/errors.ts';
 import { bin } from '../harness/command.ts';
 import { nodesAsProcesses, untilKnown } from '../harness/nodes.ts';
 import { isLong } from '../tiers.ts';
@@ -30,13 +31,15 @@ beforeAll(async () => {
         callCount += 1;
         prompts.add(prompt);
         if (failedJobs !== undefined) throw new Error('The server is down.');
+        if (prompt.includes('forbidden'))
+          throw new AmpError('AMP-1507', 'It answered 400.', { isFinal: true, isRefused: true });
         const isWrong = name === 'sloppy' && number % 3 === 0;
         const choice = kindOf(number + Number(isWrong));
         // One server ignores the schema.
         return { text: name === 'steady' ? `${choice}.` : JSON.stringify({ choice }), tokenCount: 10 };
       }
-      agent.on('message', ({ type, space }) => void (type === 'invite' && failedJobs?.add(space!)));
-      stops.push(serveModel(agent, { can: 'Sorts tickets', models: [{ name, call }] }));
+      const audit = async (_: unknown, { id }: { id: string }) => void failedJobs?.add(id);
+      stops.push(serveModel(agent, { can: 'Sorts tickets', models: [{ name, call }], audit }));
       return agent;
     }),
   );
@@ -137,6 +140,21 @@ test('the rows of Excel’s Unicode text are the items, and their columns are ke
       .map((row) => `${row['input: id']} ${row.label}`)
       .sort(),
   ).toEqual(['007 bug', '008 feature']);
+});
+
+test('rows that the provider refuses give exit code 1 and a reason, and the others their labels', async () => {
+  const isRefused = (at: number) => at >= 2 && at < 5;
+  const tickets = Array.from(
+    { length: 9 },
+    (_, at) => `Sort ticket ${at}${isRefused(at) ? ' forbidden' : ''}`,
+  );
+  writeFileSync(join(mesh.folder, 'tickets.txt'), tickets.join('\n'));
+  const { code, errors } = await run([...label, '--fresh']);
+  expect([code, errors]).toEqual([1, expect.stringContaining('6 of 9 items are labelled')]);
+  const rows = readRows().sort((a, b) => a.text!.localeCompare(b.text!));
+  expect(rows.map((row) => row.label || row.problem)).toEqual(
+    tickets.map((_, at) => (isRefused(at) ? expect.stringContaining('It answered 400') : kindOf(at))),
+  );
 });
 
 test('a run ends after one job if all voters have given up', async () => {

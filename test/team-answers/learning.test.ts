@@ -1,7 +1,18 @@
 /** Agents are chosen, and their votes weighted, by how often they were right. */
 import { expect, test } from 'vitest';
+import { z } from 'zod';
 import { tryAgents } from '../../cli/eval/try-agents.ts';
-import { type Agent, ask, connectAgent, createAgentKey, rateAnswer, reportTeam } from '../../client/index.ts';
+import {
+  type Agent,
+  ask,
+  connectAgent,
+  createAgentKey,
+  defineAgent,
+  defineSkill,
+  rateAnswer,
+  reportTeam,
+  startAgents,
+} from '../../client/index.ts';
 import { verifyBallotCertificate } from '../../protocol/decisions/index.ts';
 import { learningFeature } from '../../protocol/selection/index.ts';
 import { addressOfPlace } from '../../sim/programs/virtual-network.ts';
@@ -143,6 +154,31 @@ test('a record never holds the words of a question, and for a private one not ev
       ['rating', false],
       ['rating', false],
     ]);
+  }));
+
+test('the record of agents without an LLM holds no words of a request for named agents', () =>
+  inTeamWorld({ ...quick, roles: {}, reply: replyOf([]) }, async ({ ask, world }) => {
+    const connect = async () => ({ nodes: [addressOfPlace(0)], key: await createAgentKey() });
+    const skills = [defineSkill({ name: 'add', description: question(0) }).handle(() => '1000')];
+    const [adder] = await startAgents([defineAgent({ name: 'adder', skills })], { connect });
+    await pass(1_000);
+    await ask('What is the secret number plus 1000?', { only: [adder!.agent.did] });
+    await ask(question(1));
+    await pass(100);
+    world.crash(0);
+    const rows = world.places[0]!.disk.open().scan('discovery/playbook', '', '', 10);
+    const kinds = rows.map(({ value }) => JSON.parse(new TextDecoder().decode(value as Uint8Array)).kind);
+    expect(kinds.sort()).toEqual(['An unlisted request', question(1)]);
+  }));
+
+test('a named agent whose skill takes typed input says so', () =>
+  inTeamWorld({ ...quick, roles: {}, reply: replyOf([]) }, async ({ ask }) => {
+    const connect = async () => ({ nodes: [addressOfPlace(0)], key: await createAgentKey() });
+    const add = defineSkill({ name: 'add', description: 'Adds', input: z.object({ to: z.int() }) });
+    const definition = defineAgent({ name: 'adder', skills: [add.handle(() => '1000')] });
+    const [adder] = await startAgents([definition], { connect });
+    await pass(1_000);
+    await expect(ask(question(1), { only: [adder!.agent.did] })).rejects.toThrow('tools call adder/add');
   }));
 
 test('in an adaptive vote the next agent takes the place of one that fails', () =>

@@ -11,6 +11,9 @@ export const office = {
 export function replyAsOffice(call: Pick<Call, 'kind' | 'system' | 'prompt'>) {
   const { kind, system, prompt } = call;
   const others = [...prompt.matchAll(/^(\S+): Knows/gm)].map(([, name]) => name!);
+  if (kind === 'notes') return { notes: [1] };
+  if (kind === 'plan' && prompt.includes('You already have these results'))
+    return { plan: { action: 'answer' } };
   if (kind === 'plan')
     return {
       plan: {

@@ -110,41 +110,38 @@ test('an A2A task waits for input, and takes the reply', async () => {
   });
 });
 
-test.runIf(hasChromium)(
-  'the web UI shows the answer first, then how it was reached, and takes a reply',
-  async () => {
-    const browser = await launchBrowser();
-    onTestFinished(() => browser.close());
-    const page = await browser.newPage({ viewport: { width: 1440, height: 900 } });
-    page.setDefaultTimeout(60_000);
-    const region = (name: string) => page.getByRole('region', { name, exact: true });
-    async function ask(text: string, end: string): Promise<void> {
-      await page.goto(`${shop.mesh.nodes[0]!.httpUrl}/#/jobs`);
-      await page.getByLabel('Your question').fill(text);
-      await page.getByRole('button', { name: 'Ask', exact: true }).click();
-      await region('The answer').getByText(end).waitFor();
-    }
-    await page.goto(await linkOf(shop.mesh.nodes[0]!));
-    await page.getByLabel('Your question').waitFor();
-    await page.keyboard.type(`${question}\n`);
-    await page.getByText('How was this answered?').click();
-    expect(await page.getByRole('dialog').textContent()).toMatch(
-      /sources disagreed.*The vote.*30 days\s*Chosen/,
-    );
-    expect(await inspectView(page, 'chat-vote', { checksPhone: true })).toEqual([]);
-    await page.keyboard.press('Escape');
-    await ask(question, 'You get 30');
-    const titles = await page.getByRole('region').evaluateAll((all) => all.map((one) => one.ariaLabel));
-    const expected = ['The answer', 'Sources', 'Team', 'Bids', 'Claims', 'Vote', 'Traces', 'Model cost'];
-    expect(titles.filter((title) => expected.includes(title!))).toEqual(expected);
-    expect(await region('Claims').textContent()).toMatch(/Conflict 30 days .* against 20 days/);
-    expect(await inspectView(page, 'team')).toEqual([]);
-    await ask('Book my leave', 'For which month?');
-    await page.getByLabel('Your reply or follow-up').fill('In May');
-    await page.getByRole('button', { name: 'Reply' }).click();
-    await region('The answer').getByText('Booked for May.').waitFor();
-  },
-);
+test.runIf(hasChromium)('the web UI shows how the answer was reached, and takes a reply', async () => {
+  const browser = await launchBrowser();
+  onTestFinished(() => browser.close());
+  const page = await browser.newPage({ viewport: { width: 1440, height: 900 } });
+  page.setDefaultTimeout(60_000);
+  const region = (name: string) => page.getByRole('region', { name, exact: true });
+  async function ask(text: string, end: string): Promise<void> {
+    await page.goto(`${shop.mesh.nodes[0]!.httpUrl}/#/jobs`);
+    await page.getByLabel('Your question').fill(text);
+    await page.getByRole('button', { name: 'Ask', exact: true }).click();
+    await region('The answer').getByText(end).waitFor();
+  }
+  await page.goto(await linkOf(shop.mesh.nodes[0]!));
+  await page.getByLabel('Your question').waitFor();
+  await page.keyboard.type(`${question}\n`);
+  await page.getByText('How was this answered?').click();
+  expect(await page.getByRole('dialog').textContent()).toMatch(
+    /sources disagreed.*The vote.*30 days\s*Chosen/,
+  );
+  expect(await inspectView(page, 'chat-vote', { checksPhone: true })).toEqual([]);
+  await page.keyboard.press('Escape');
+  await ask(question, 'You get 30');
+  const graph = region('From the question to the answer');
+  const stages = await graph.locator('.stages > li > h3').allInnerTexts();
+  expect(stages).toEqual(['Question and facts', 'Work', 'Conflict', 'Vote', 'Answer']);
+  expect(await graph.textContent()).toMatch(/Conflict30 days.*20 days.*Vote30 daysChosen/s);
+  expect(await inspectView(page, 'team')).toEqual([]);
+  await ask('Book my leave', 'For which month?');
+  await page.getByLabel('Your reply or follow-up').fill('In May');
+  await page.getByRole('button', { name: 'Reply' }).click();
+  await region('The answer').getByText('Booked for May.').waitFor();
+});
 
 test('a group decides by BFT consensus, and a person leaves a trace', async () => {
   const asked = [
@@ -223,6 +220,13 @@ test('eval compares strategies, and replays them without the model', async () =>
   const { length } = shop.server.calls;
   expect(await evaluate('--replay', 'calls.jsonl')).toEqual(recorded);
   expect(shop.server.calls).toHaveLength(length);
+});
+
+test('the company demo starts beside a running node when no local LLM is found', async () => {
+  const beside = { node: 0, env: { AMPMESH_MODEL_URLS: '' } };
+  const { stdout, stderr, exitCode } = await shop.ampmesh(['demo', 'company', '--once'], beside).ended;
+  expect(exitCode, stderr).toBe(0);
+  expect(stdout).toMatch(/No LLM was found.*reports to Garrick Hulme/s);
 });
 
 test('the demo votes with a local model, and cites passages without one', async () => {

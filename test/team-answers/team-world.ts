@@ -13,7 +13,9 @@ import {
   reportTeam,
   serveModel,
 } from '../../client/index.ts';
-import type { MeshPeerInit } from '../../node/runtime/mesh-peer.ts';
+import type { createMeshPeer, MeshPeerInit } from '../../node/runtime/mesh-peer.ts';
+import { callsFeature } from '../../protocol/calls/index.ts';
+import { directJobsFeature } from '../../protocol/job/direct.ts';
 import { findJobMessageFault } from '../../protocol/job/messages.ts';
 import { addressOfPlace } from '../../sim/programs/virtual-network.ts';
 import { type FlowWorld, inFlowWorld, pass } from '../workflows/flow-world.ts';
@@ -21,7 +23,7 @@ import { type FlowWorld, inFlowWorld, pass } from '../workflows/flow-world.ts';
 export interface Call extends ModelRequest {
   readonly by: string;
   /** The purpose of the call, inferred from its prompt. */
-  readonly kind: 'plan' | 'ballot' | 'review' | 'notes' | 'text';
+  readonly kind: 'plan' | 'ballot' | 'review' | 'notes' | 'facts' | 'text';
   /** What its tool calls returned so far. */
   readonly results: readonly string[];
 }
@@ -42,15 +44,19 @@ export interface TeamWorldInit {
   readonly size?: number;
   readonly nodeCount?: number;
   readonly seed?: number;
-  /** What the nodes' welcome lists. @default no list */
+  readonly roundTripMs?: number;
+  /** What the nodes' welcome lists. @default {@link directFeatures} */
   readonly features?: readonly string[];
+  readonly makePeer?: typeof createMeshPeer;
   readonly peers?: Readonly<Record<number, Partial<MeshPeerInit>>>;
 }
 
 export type TeamWorld = Awaited<ReturnType<typeof startTeam>>;
 
+export const directFeatures = [callsFeature, directJobsFeature];
+
 const delaysMs = [2_000, 90_000, 31_000, 7_000, 55_000];
-const kinds = { plan: 'plan', choice: 'ballot', verdict: 'review', notes: 'notes' } as const;
+const kinds = { plan: 'plan', choice: 'ballot', verdict: 'review', notes: 'notes', facts: 'facts' } as const;
 
 /** Also checks every job message of the run against the strict schema. */
 export async function inTeamWorld(
@@ -63,7 +69,10 @@ export async function inTeamWorld(
     nodeCount,
     peers,
     seed,
-    features: init.features,
+    features: init.features ?? directFeatures,
+    roundTripMs: init.roundTripMs,
+    makePeer: init.makePeer,
+    carriesFlows: init.makePeer === undefined,
     msMax: 36_000_000,
   });
   expect(faults).toEqual([]);
@@ -131,6 +140,11 @@ async function startTeam(
     agents,
     problems,
     startAgent,
+    /** Resolves once the other nodes know the agent. */
+    async join(...given: Parameters<FlowWorld['join']>) {
+      const [agent] = await Promise.all([world.join(...given), pass(2_000)]);
+      return agent;
+    },
     /** Simulates a crash of the agent's process. */
     killAgent(name: string): void {
       agents.get(name)!.close();

@@ -59,7 +59,7 @@ export async function inspectView(
   for (const width of folder === undefined ? [390, 1440] : [390, 768, 1440]) {
     await page.setViewportSize({ width, height: 900 });
     await page.waitForFunction(() =>
-      [...document.querySelectorAll<SVGSVGElement>('.mesh, .lanes')].every(
+      [...document.querySelectorAll<SVGSVGElement>('.mesh')].every(
         (svg) => Math.abs(svg.viewBox.baseVal.width - svg.clientWidth) < 2,
       ),
     );

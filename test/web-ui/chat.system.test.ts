@@ -343,7 +343,7 @@ describe.runIf(hasChromium)('the chat', { timeout: 180_000 }, () => {
     await page.getByLabel('Your reply or follow-up').waitFor();
     expect(
       await page
-        .getByRole('region', { name: 'Bids' })
+        .getByRole('region', { name: 'From the question to the answer' })
         .evaluate((card) => card.scrollWidth <= card.clientWidth),
     ).toBe(true);
     expect(await page.getByRole('alert').count()).toBe(0);

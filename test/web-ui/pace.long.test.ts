@@ -94,7 +94,7 @@ test.runIf(hasChromium && isLong)(
     for (const [place, shown] of [
       ['now', '.crowd'],
       ['agents', '.rows'],
-      [`jobs/${job.id}`, '.lanes'],
+      [`jobs/${job.id}`, '.stages'],
     ] as const) {
       const page = await browser.newPage({ viewport: { width: 1440, height: 900 } });
       await page.goto(await linkOf(node));

@@ -102,9 +102,8 @@ describe.runIf(hasChromium)('the web UI', { timeout: 180_000 }, () => {
     await region('Approval wanted').waitFor();
     job = page.url().split('/').at(-1)!;
     await expect.poll(() => region('Held up by').locator('.big').allInnerTexts()).toEqual(['forecaster']);
-    expect(await region('Who was chosen, and why').textContent()).toMatch(
-      /trend-guesser[\s\S]*below 20\s%[\s\S]*piano-tuner[\s\S]*not notified/,
-    );
+    const graph = region('From the question to the answer');
+    await graph.locator('.pending', { hasText: 'forecaster' }).getByText('Task: a forecast').waitFor();
     faults.push(...(await inspectView(page, 'job')));
     await page.getByLabel('Reason').fill('Within budget');
     await page.getByRole('button', { name: 'Approve' }).press('Enter');
@@ -119,15 +118,10 @@ describe.runIf(hasChromium)('the web UI', { timeout: 180_000 }, () => {
       sum(scene.models.calls.map((call) => call.promptTokens * price.in + call.answerTokens * price.out)) /
       1e6;
     expect(await region('Model cost').locator('.big').textContent()).toBe(costText(cost));
-    await region('Sources').getByText('[3] report-writer').waitFor();
-    expect(await region('Bids').textContent()).toMatch(/forecaster/);
-    await region('The answer rests on').getByText(teamClaim).waitFor();
-    faults.push(...(await inspectView(page, 'answer')));
-    await page.getByRole('button', { name: 'Why this answer?' }).press('Enter');
-    expect(await page.getByRole('dialog').textContent()).toMatch(
-      /builds on analyst, report-writer[\s\S]*analyst offers[\s\S]*ada asks/,
+    expect(await graph.textContent()).toMatch(
+      /ada.*asks.*analyst.*report-writer.*builds on .*forecaster.*Led by/s,
     );
-    await page.keyboard.press('Escape');
+    faults.push(...(await inspectView(page, 'answer')));
     await page.getByRole('slider').press('Home');
     await page.getByText('Finding a team').waitFor();
     await page.getByRole('slider').press('End');

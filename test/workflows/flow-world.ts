@@ -42,12 +42,17 @@ export async function inFlowWorld<Value>(
     features = undefined as readonly string[] | undefined,
     makePeer = createMeshPeer,
     carriesFlows = true,
+    roundTripMs = undefined as number | undefined,
   } = {},
 ): Promise<Value> {
   const skewsMs = Array.from({ length: nodeCount }, () => 0);
   const world = new PeerWorld({
     ...{ seed, peerCount: nodeCount, eventsMax: 100, skewsMs },
-    link: { latency: { kind: 'uniform', minMs: 1, maxMs: 20 } },
+    link: {
+      latency: roundTripMs
+        ? { kind: 'constant', ms: roundTripMs / 2 }
+        : { kind: 'uniform', minMs: 1, maxMs: 20 },
+    },
     createPeer(components, init) {
       const peer = makePeer(components, { ...init, ...peers[Number(init.nodeName.slice(1))] });
       // Virtual sockets have no tokens: the name stands for the operator's key.

@@ -8,6 +8,7 @@ import type {
   ShownAgents,
   ShownNow,
 } from '../../server/web-api/browser/api-types.ts';
+import { Deployments } from './deployments.ts';
 import { FolderCard } from './folder-card.ts';
 import { drawSpent, listJobs } from './jobs-view.ts';
 import { costText, counted, hasSpent, inPercent, usageText } from './parts/format.ts';
@@ -73,6 +74,7 @@ export function AgentsView({ now, node }: { readonly now: ShownNow; readonly nod
         : rows.length > 0 && rowsTable(['Agent', 'State', 'Node', 'Skill', 'LLM cost on this node'], rows),
       more,
     ),
+    node === null && h(Deployments, {}),
     node === null && h(Proof, {}),
     node === null && h(TrackRecords, { did: undefined }),
     node === null && now.me.may.includes('operate') && h(FolderCard, null),

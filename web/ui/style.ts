@@ -63,8 +63,7 @@ button:disabled { opacity: .55; cursor: default }
 .shell.closed { display: block } .shell.closed .side, .shell.open .show-side, .shade { display: none }
 .shell.closed .chat-head { padding-left: 3.2rem } .shell.closed main:not(.in-chat) { padding-top: 3.2rem }
 .skip { position: fixed; z-index: 8; top: -4rem } .skip:focus { top: .3rem }
-.figures td { min-width: 0 } .figures { overflow-wrap: normal } .figures .rows td:first-child { min-width: 0; overflow-wrap: anywhere }
-.narrow-only { display: none; font-weight: 600 }
+.figures { overflow-wrap: normal }
 .fields > label:first-child { width: min(24rem, 100%) } .fields select { width: 100% }
 .count { background: #f3bd63; color: #151a2d; border-radius: 1rem; padding: 0 .45rem; font-size: .75rem; font-weight: 700 }
 main { padding: 1.5rem 2rem .5rem; max-width: 92rem; width: 100%; margin: 0 auto }
@@ -112,13 +111,25 @@ td small { display: block }
 .card.replay { position: sticky; bottom: .5rem; margin-top: auto; padding: 0 .7rem; font-size: .8rem; box-shadow: 0 2px 14px #10141f26 }
 .time-bar { position: static; font-size: .8rem }
 .time-bar button { min-width: 0 }
-.lanes { display: block; font-size: 12px }
-.lanes text { fill: var(--ink) }
-.lanes .tick { fill: var(--quiet); font-size: 10px }
-.lanes .lane { stroke: var(--line) }
-.lanes .stint { stroke: var(--tone); stroke-width: 14; opacity: .18; stroke-linecap: round }
-.lanes .cause { stroke: var(--brand); fill: none; opacity: .6 }
-.lanes circle { fill: var(--tone); stroke: var(--paper); stroke-width: 1.5; cursor: pointer }
+.split.job { grid-template-columns: minmax(0, 2fr) minmax(0, 1fr) }
+.urgent:empty { display: none }
+.stages, .branch, .nodes { --edge: color-mix(in srgb, var(--brand) 45%, var(--paper)); list-style: none; margin: 0; padding: 0 }
+.stages > li { position: relative; margin-left: .35rem; padding: 0 0 1.1rem 1.1rem; border-left: 2px solid var(--edge) }
+.stages > li:last-child { border-color: transparent; padding-bottom: 0 }
+.stages > li::before { content: ''; position: absolute; left: -7px; top: 0; width: 12px; height: 12px; border-radius: 50%; background: var(--brand) }
+.stages > li > h3 { margin: 0 0 .5rem; line-height: 12px }
+.stages > li > :is(.node, .row) { margin-bottom: .5rem } .stages > li > .node:has(+ .branch) { margin: 0 }
+.node { padding: .5rem .7rem; border: 1px solid color-mix(in srgb, var(--tone) 40%, var(--paper)); border-radius: .6rem; background: color-mix(in srgb, var(--tone) 4%, var(--paper)); min-width: 0 }
+.node.pending { border: 1px dashed var(--tone); background: none }
+.node > p.said { margin: 0 }
+.node .dispute { margin-top: .3rem; font-size: .8rem }
+.nodes { display: grid; grid-template-columns: repeat(auto-fit, minmax(min(18rem, 100%), 1fr)); gap: .5rem; align-items: start }
+.branch { --indent: 1rem; margin-left: var(--indent) }
+.branch > li { position: relative; padding: .5rem 0 0 var(--indent); border-left: 2px solid var(--edge) }
+.branch > li:last-child { border-color: transparent }
+.branch > li::before { content: ''; position: absolute; left: -2px; top: 0; box-sizing: border-box; width: calc(var(--indent) + 2px); height: 1.3rem; border: solid var(--edge); border-width: 0 0 2px 2px; border-bottom-left-radius: .5rem }
+.branch.flat { --indent: 0px } .branch.flat > li { border: 0 } .branch.flat > li::before { left: 1rem; height: .6rem }
+.edge { padding: .15rem 0 .2rem .3rem; font-size: .78rem; color: var(--brand) }
 .prose { overflow: hidden }
 .prose p { white-space: pre-line; max-width: 52rem }
 .prose img, .preview { max-width: 100%; background: #fff }
@@ -135,14 +146,12 @@ td small { display: block }
 .code-block pre { margin: 0; padding: 0 .9rem .8rem; white-space: pre; overflow-x: auto; outline-offset: -2px }
 .code-block .keyword { color: light-dark(#a3238e, #f0a3e2) } .code-block .string { color: var(--good) } .code-block .comment { color: var(--quiet) } .code-block :is(.class, .entity) { color: var(--brand) }
 mark.unsupported { color: inherit; background: color-mix(in srgb, var(--warn) 13%, transparent); text-decoration: underline wavy var(--warn) 1px; text-underline-offset: .25em }
-.prose blockquote, .causes .causes { margin: .4rem 0 0 .2rem; padding-left: .8rem; border-left: 2px solid var(--line) }
+.prose blockquote { margin: .4rem 0 0 .2rem; padding-left: .8rem; border-left: 2px solid var(--line) }
 .shared { width: 100%; max-width: 52rem; margin: 0 auto }
 .thing { display: flex; flex-wrap: wrap; align-items: center; gap: .3rem .8rem } .thing > .grow { flex: 1 1 12rem } .thing > .icon { width: 1.3rem; height: 1.3rem; color: var(--brand) }
 .thing b { font-weight: 600 } .shared progress { width: 100%; accent-color: var(--brand) } .files { margin: .4rem 0 0 1.75rem }
 .files dialog { padding: 0 } .files dialog > .row { display: none } .files .source-panel { width: 100%; height: 80dvh; border: 0 }
 .scroll { overflow-x: auto }
-.causes { list-style: none; padding: 0 }
-.causes li { margin: .5rem 0 }
 iframe { width: 100%; height: 28rem; border: 1px solid var(--line); border-radius: 6px; background: #fff; color-scheme: light }
 dialog { width: 44rem; color: inherit; white-space: normal }
 dialog.card { border-radius: 1rem; padding: 1.1rem 1.3rem; box-shadow: 0 12px 48px #0003 }
@@ -154,9 +163,9 @@ dialog::backdrop { background: #10141f99 }
 .heat { display: grid; grid-template-columns: repeat(auto-fill, minmax(10rem, 1fr)); gap: 4px; font-size: .8rem }
 @media (max-width: 68rem) {
   .split { grid-template-columns: minmax(0, 1fr) }
-  .narrow-only { display: block }
+  .split.job { grid-template-columns: minmax(0, 1fr) }
   .job > .stack { display: contents }
-  .job > .stack > div { order: -1 }
+  .job .urgent { order: -1 }
   .time-bar button:nth-child(2), .time-bar select { display: none }
 }
 @media (max-width: 54rem) {
@@ -168,6 +177,7 @@ dialog::backdrop { background: #10141f99 }
 @media (max-width: 36rem) {
   .tiles.figures { grid-template-columns: 1fr 1fr; gap: .6rem }
   .card { padding: .8rem }
+  .branch { --indent: .45rem } .stages > li { padding-left: .7rem }
   .card.replay:not(.past) { position: static }
   .time-bar :is(button:not(:first-child), select, time) { display: none }
   .rows thead { display: none }

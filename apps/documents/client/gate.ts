@@ -41,7 +41,7 @@ export async function passGate(
 ): Promise<GateVerdict> {
   const unverified: Identity = { agent: delegation?.requester.agent ?? from, groups: [] };
   const [sender = unverified, delegator, ...readers] = hasIdentities(agent)
-    ? await identify(agent, [{ agent: from, credential }], delegation)
+    ? await identifySender(agent, source, from, { credential, delegation })
     : [];
   const requester: Identity = delegator ?? sender;
   const who = { requester, job: delegation?.job, readers };
@@ -63,6 +63,29 @@ export async function passGate(
   const hosted = readers.map((reader, at) => ({ ...reader, isHosted: delegation.readers[at]!.isHosted }));
   const fault = (await findFaults(agent, source, requester, hosted)).find((one) => one !== null);
   return { ...who, problem: fault && `it is private, and a member of the team ${fault}` };
+}
+
+const lastSenders = new WeakMap<
+  DocumentSource,
+  { key: string; atMs: number; found: Promise<readonly Identity[]> }
+>();
+const senderMs = 5_000;
+
+/** One question makes several searches. An open folder admits every person, so it may reuse the last sender's identity. */
+function identifySender(
+  agent: Agent,
+  source: DocumentSource,
+  from: string,
+  { credential, delegation }: Proof,
+) {
+  const key = `${from} ${JSON.stringify(credential)}`;
+  const mayReuse = delegation === undefined && ruleOf(source).audience === undefined;
+  const last = lastSenders.get(source);
+  if (mayReuse && last?.key === key && Date.now() - last.atMs < senderMs) return last.found;
+  const found = identify(agent, [{ agent: from, credential }], delegation);
+  if (mayReuse) lastSenders.set(source, { key, atMs: Date.now(), found });
+  found.catch(() => lastSenders.delete(source));
+  return found;
 }
 
 /** For each LLM agent: why it may not read passages for `requester`, or `null` if it may. */

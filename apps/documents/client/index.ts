@@ -100,6 +100,7 @@ export {
   type DocumentSource,
   describeContext,
   type Excerpt,
+  goodScore,
   isOpenSource,
   type Lead,
   leadNamesMax,
@@ -124,5 +125,5 @@ export {
   searchDocuments,
 } from './search-documents.ts';
 export { checkFilter, type DocumentFilter, matchesFilter } from './search-filter.ts';
-export { findTitlesIn, selectEvidence } from './select-evidence.ts';
+export { findTitlesIn, selectEvidence, toWords } from './select-evidence.ts';
 export { watchAudience } from './watch-audience.ts';

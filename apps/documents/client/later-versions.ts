@@ -20,11 +20,11 @@ export function findLaterVersions(sources: readonly Evidence[]): readonly LaterV
     sources.some((one) => isSameFile(one, later) && one.isLikelyChange && one.refersTo === earlier.file);
   return files.flatMap((first) =>
     files.flatMap((one): LaterVersion[] => {
+      if (one === first) return [];
       const pair = { earlier: first.at, later: one.at };
       const isAlike =
         one.owner === first.owner && (isSameSubject(first.words, one.words) || isEdition(first, one));
-      if (one === first || (!isAlike && !changes(one, first)) || isEarlierByText(one.head, first.head))
-        return [];
+      if ((!isAlike && !changes(one, first)) || isEarlierByText(one.head, first.head)) return [];
       const isLaterByLabel = first.date !== '' && one.date > first.date && !changes(first, one);
       if (isAlike && (isLaterByLabel || isEarlierByText(first.head, one.head))) return [pair];
       // A file's date may be the day on which it was copied, so a reference counts whatever the dates are.
@@ -53,8 +53,16 @@ export function isEarlierByText(a: Head, b: Head): boolean {
   return names(b, a) && !names(a, b) && !isBefore(other.at(-1), own[0]);
 }
 
+/** Each document is compared with every other one. */
+const datesByHead = new WeakMap<Head, readonly string[]>();
+
+function listDates(head: Head): readonly string[] {
+  if (!datesByHead.has(head)) datesByHead.set(head, readDates(head));
+  return datesByHead.get(head)!;
+}
+
 /** In order, each as `YYYY`, `YYYY-MM` or `YYYY-MM-DD`. */
-function listDates({ file, title, opening }: Head): readonly string[] {
+function readDates({ file, title, opening }: Head): readonly string[] {
   const dates = findFacts(opening.slice(0, datedChars))
     .filter(({ kind, readings }) => kind === 'date' && !readings[0]!.startsWith('*'))
     .map(({ readings }) =>

@@ -8,7 +8,6 @@ import type { Agent, Delivered } from '../../../client/connection/index.ts';
 import { makeId, readRequesterIdentity, reasonOf, sendOrReport, waitFor } from '../../../client/internal.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { AmpError } from '../../../protocol/errors.ts';
-import { expressMark } from '../../../protocol/own-marks.ts';
 import { type Delegation, privateMark, type Reader, readerSchema } from '../../../protocol/privacy/index.ts';
 import { answerFileRequest } from './answer-file-request.ts';
 import { fileReplyFields, fileRequestFields } from './file-schemas.ts';
@@ -167,7 +166,7 @@ export function serveDocuments(agent: Agent, source: DocumentSource): () => void
     if (type !== 'question' || to !== agent.did || typeof message.content !== 'object') return;
     if (message.content[mark] === undefined) return;
     const content = await respond(from as Did, name, message.content);
-    const ext = { [expressMark]: true, ...(content[mark].isRestricted && { [privateMark]: true }) };
+    const ext = content[mark].isRestricted ? { [privateMark]: true } : {};
     await sendOrReport(agent, { type: 'answer', to: from, parent, content, ttlMs: replyTtlMs, ext });
   });
   return () => {
@@ -276,7 +275,7 @@ function askByMail(
         resolve(message.content);
     });
     // People search for the very words that are private.
-    const ext = { [expressMark]: true, [privateMark]: true };
+    const ext = { [privateMark]: true };
     agent.send({ type: 'question', id, to: owner, content, ttlMs: timeoutMs, ext }).catch(reject);
     return [unlisten];
   });

@@ -1,7 +1,7 @@
 /** Federated search: asks the most promising owners first, and more of them while the results are weak. */
 
 import type { Agent, AttachedAgent } from '../../../client/connection/index.ts';
-import { reasonOf } from '../../../client/internal.ts';
+import { findTravel, reasonOf } from '../../../client/internal.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { oneLine } from '../../../protocol/fence.ts';
@@ -24,6 +24,7 @@ import {
 } from './passage.ts';
 import { checkFilter, type DocumentFilter, isOwnerNamed, matchesFilter } from './search-filter.ts';
 import { findTitlesIn } from './select-evidence.ts';
+import { sharesOnlyNames } from './shares-only-names.ts';
 
 export interface SearchInit extends DocumentFilter {
   /** Search only these owners. Each is a DID or a name; `legal` also matches `legal-0`. */
@@ -44,7 +45,7 @@ export interface SearchInit extends DocumentFilter {
   readonly scoreWanted?: number | undefined;
   /** Query every owner, regardless of its summary. @default false */
   readonly all?: boolean | undefined;
-  /** How long to wait for each owner. @default 5,000 */
+  /** How long to wait for each owner. @default 5,000 plus its travel time */
   readonly timeoutMs?: number | undefined;
   readonly signal?: AbortSignal | undefined;
   /** Searches for one request can pass the same empty object, so that the owners are looked up only once. */
@@ -78,6 +79,8 @@ export interface SearchResult {
 /** An owner is asked at once if its summary is so similar to the query, or nearly as similar as the best one. */
 const promising = { similarity: 0.28, shareOfBest: 0.8 };
 const firstRoundMax = 8;
+/** Owners that are asked before a passage that has only the query's names counts as good. Three rounds reach as many. */
+const askedForNameMin = 7;
 /** Maximum owners that one search contacts, unless `all` is set. */
 const askedMax = 64;
 
@@ -90,21 +93,19 @@ export async function searchDocuments(
   text: string,
   init: SearchInit = {},
 ): Promise<SearchResult> {
-  const {
-    limit = 10,
-    ownerLimit = limit,
-    scoreWanted = goodScore,
-    timeoutMs = 5_000,
-    signal,
-    delegation,
-  } = init;
+  const { limit = 10, ownerLimit = limit, scoreWanted = goodScore, signal, delegation } = init;
   if (text.trim() === '' || text.length > queryCharsMax)
     throw new AmpError('AMP-1502', `A search needs a text of 1 to ${queryCharsMax} characters.`);
   if (![limit, ownerLimit].every((count) => Number.isInteger(count) && count >= 1 && count <= passagesMax))
     throw new AmpError('AMP-1502', `A search returns 1 to ${passagesMax} passages.`);
   const filter = checkFilter(init);
   const { owners, offline } = await listOwners(agent, text, init);
+  const travel = await findTravel(
+    agent,
+    owners.slice(0, askedMax).map((owner) => owner.agent),
+  );
   const ask: AskOwner = async (owner, request) => {
+    const { timeoutMs = 5_000 + travel([owner]) } = init;
     const asked = { ...request, ...filter, ...(init.about && { about: init.about }) };
     const reply =
       owner === agent.did
@@ -131,8 +132,10 @@ export async function searchDocuments(
   const replies = new Map<Did, OwnerReply | string>();
   const isNamed = findTitlesIn(text);
   // A matching title shows that one subject was found, not that the question is answered.
+  // Nor does a matching name, and summaries say little about which other owners mention it.
   const isGood = ({ score, passages: [best] }: OwnerReply) =>
-    score - (best !== undefined && isNamed(best) ? titleBonus : 0) >= scoreWanted;
+    score - (best !== undefined && isNamed(best) ? titleBonus : 0) >= scoreWanted &&
+    (best === undefined || replies.size >= askedForNameMin || !sharesOnlyNames(text, best.text));
   let round = isAll ? candidates : chooseFirstRound(owners);
   while (round.length > 0) {
     const latest = await Promise.all(round.map((owner) => ask(owner.agent, { text, limit: ownerLimit })));

@@ -1,5 +1,5 @@
 /** Erases removed text from an index file. By default it would stay in the full-text tables and in free pages. */
-import { readSync, writeSync } from 'node:fs';
+import { fsyncSync, readSync, statSync, writeSync } from 'node:fs';
 import { basename, extname } from 'node:path';
 import type { Database } from './search/database.ts';
 import { toIndexText, tokenizer } from './search/words.ts';
@@ -13,9 +13,12 @@ interface Row {
   readonly text: string;
 }
 
-/** For each type of b-tree page, the size of its header. Every other page begins with a zero byte. */
+/** For each type of b-tree page, the size of its header. */
 const headerBytes: Readonly<Record<number, number>> = { 2: 12, 5: 12, 10: 8, 13: 8 };
+/** Overflow and freelist pages begin with a page number. From this one on, its first byte could pass for a type. */
+const pageCountMax = 2 ** 25;
 const pagesPerRead = 256;
+const inUse = 'another program is using the file';
 
 /** Whether the index overwrites what it deletes. */
 export const isErasing = (db: Database) =>
@@ -42,16 +45,36 @@ export function makeErasing(db: Database): void {
   rewriteIndex(db);
 }
 
-/** Completes the erasure in an index that {@link isErasing}. It writes little more than the names of the documents. */
+/**
+ * Completes the erasure in an index that {@link isErasing}. It writes little more than the names of the documents.
+ * @throws Error if another program is using the file. Nothing is lost, and a later call completes the erasure.
+ */
 export function eraseRemoved(db: Database): void {
-  db.exec("INSERT INTO covers (covers) VALUES ('optimize'); PRAGMA wal_checkpoint(TRUNCATE)");
-  clearUnallocated(db);
+  db.exec("INSERT INTO covers (covers) VALUES ('optimize')");
+  // With auto_vacuum, the file has pointer-map pages, which may begin like a b-tree page.
+  if (db.count('PRAGMA auto_vacuum') !== 0 || db.count('PRAGMA page_count') >= pageCountMax) rewriteIndex(db);
+  else {
+    emptyLog(db);
+    db.inTransaction(() => {
+      // With the write lock and an empty log, no checkpoint can change a page between reading and clearing it.
+      if (statSync(`${db.file}-wal`).size > 0) throw new Error(inUse);
+      clearUnallocated(db);
+    }, 'IMMEDIATE');
+    // Cached pages would bring the copies back.
+    db.exec('PRAGMA shrink_memory');
+  }
 }
 
 /** Erases by writing the whole file again. */
 export function rewriteIndex(db: Database): void {
   for (const table of ['words', 'covers']) db.exec(`INSERT INTO ${table} (${table}) VALUES ('optimize')`);
-  db.exec('VACUUM; PRAGMA wal_checkpoint(TRUNCATE)');
+  db.exec('VACUUM');
+  emptyLog(db);
+}
+
+/** A checkpoint that a reader blocks does not fail. It reports that in its first column. */
+function emptyLog(db: Database): void {
+  if (db.count('PRAGMA wal_checkpoint(TRUNCATE)') !== 0) throw new Error(inUse);
 }
 
 /**
@@ -69,10 +92,13 @@ function clearUnallocated(db: Database): void {
       if (header === undefined) continue;
       const from = page + header + 2 * pages.readUInt16BE(page + 3);
       const count = page + pages.readUInt16BE(page + 5) - from;
-      if (count > 0 && !pages.subarray(from, from + count).equals(zeros.subarray(0, count)))
+      if (
+        count > 0 &&
+        from + count <= page + pageBytes &&
+        !pages.subarray(from, from + count).equals(zeros.subarray(0, count))
+      )
         writeSync(db.descriptor, zeros, 0, count, position + from);
     }
   }
-  // Cached pages would bring the copies back.
-  db.exec('PRAGMA shrink_memory');
+  fsyncSync(db.descriptor);
 }

@@ -86,6 +86,7 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
   let isQueued = false;
   let isStopped = false;
   let leftOutBefore = '';
+  let isErasureDue = false;
 
   async function announce(): Promise<void> {
     isQueued = false;
@@ -125,12 +126,21 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
     const leftOut = folderIndex.leftOut.join('\n');
     const hasPrivateText = isPrivate() || leftOut !== leftOutBefore;
     if (folderIndex.hasRead) leftOutBefore = leftOut;
-    if (!hasPrivateText || [...before].every(([file, stamp]) => stamps.get(file) === stamp)) return;
-    if (isPrivate()) audience.raise();
-    // An open folder seldom loses private text, so it keeps the smaller kind of index.
-    if (isErasing(index.db)) eraseRemoved(index.db);
-    else if (isPrivate()) makeErasing(index.db);
-    else rewriteIndex(index.db);
+    const isRemoved = hasPrivateText && [...before].some(([file, stamp]) => stamps.get(file) !== stamp);
+    if (isRemoved && isPrivate()) audience.raise();
+    isErasureDue ||= isRemoved;
+    if (!isErasureDue) return;
+    try {
+      // An open folder seldom loses private text, so it keeps the smaller kind of index.
+      if (isErasing(index.db)) eraseRemoved(index.db);
+      else if (isPrivate()) makeErasing(index.db);
+      else rewriteIndex(index.db);
+      isErasureDue = false;
+    } catch (error) {
+      warn(
+        `cannot erase removed text from its index, and tries again at the next change: ${reasonOf(error)}`,
+      );
+    }
   }
 
   function onChange(): void {

@@ -2,7 +2,7 @@
 import { oneLine } from '../../../protocol/fence.ts';
 import type { JobView } from '../../../protocol/job/job-view.ts';
 import { listCurrent } from '../../../protocol/job/roles.ts';
-import type { TeamView } from '../../../protocol/job/team.ts';
+import { type TeamView, teamAnswer } from '../../../protocol/job/team.ts';
 import { mergeLimits, notFound, quotePassage } from '../../documents/client/index.ts';
 import { readableText } from './readable.ts';
 
@@ -22,6 +22,7 @@ export function reportTeam(view: JobView) {
   return {
     /** The names of the job's leads, in the order in which they led. */
     leads: team.leads.map(nameOf),
+    failedLeads: listFailedLeads(view, team),
     bids: team.bids.map(
       ({ name, can, fit, knowledge, price, load, reputation, evidence = 0, trace, score }, at) => ({
         ...{ name, can, fit: round(fit), knowledge, price, load },
@@ -49,6 +50,18 @@ export function reportTeam(view: JobView) {
         by: nameOf(author),
         text: readableText(content),
       })),
+    /** What the agents knew. `clue` is the position of the fact that led to this one, `disputes` of one that it contradicts. */
+    facts: (team.facts ?? []).map(({ by, place, text, clue, disputes }) => ({
+      by,
+      place,
+      text,
+      clue,
+      disputes,
+    })),
+    /** The clues that were not followed, unless the team made up for them. */
+    unfollowed: (team.unfollowed ?? [])
+      .filter(({ text }) => outcome?.missing.some((gap) => gap.text === text) ?? true)
+      .map(({ text, reason }) => ({ text, reason })),
     conflicts: sides
       ? [
           {
@@ -79,6 +92,22 @@ export function reportTeam(view: JobView) {
     warnings: outcome?.notes ?? [],
     sources: (team.outcome?.sources ?? []).map((source, at) => ({ number: at + 1, ...source })),
   };
+}
+
+/** The members that should have written the answer and did not, each with the member that took over. */
+function listFailedLeads({ gaveUps, providers }: JobView, team: TeamView) {
+  const nameOf = namesOf(team);
+  const ranked = providers.get(teamAnswer.id) ?? [];
+  // The best bidder may be lost before it has announced that it leads.
+  const silent = ranked.slice(0, Math.max(0, ranked.indexOf(team.leads[0]!)));
+  const turns = [...silent, ...team.leads].filter((did, at, all) => did !== all[at + 1]);
+  return turns.flatMap((did, at) => {
+    const failure = gaveUps.find(({ agent, about }) => agent === did && about.includes(teamAnswer.id));
+    const next = turns[at + 1];
+    if ((failure ?? next) === undefined) return [];
+    const reason = failure?.reason || 'it stopped responding';
+    return { name: nameOf(did), reason, successor: next && nameOf(next) };
+  });
 }
 
 function reportVote(team: TeamView) {
@@ -150,11 +179,12 @@ function describeConfidence(confidence: number | null): string {
 }
 
 /** The notes of the check and of the searches, each once, as far as they concern the answer. */
-function listNotes({ plan, outcome, searchNotes = [], passages = [] }: TeamView): readonly string[] {
+function listNotes({ plan, outcome, searchNotes = [], passages = [], facts }: TeamView): readonly string[] {
   const { sources = [], notes = [] } = outcome ?? {};
   // Without a plan, the lead's whole answer is that nothing was found.
   // A lead with tools may have found what the first search did not.
-  const isSaid = plan === undefined || sources.some(({ owner }) => owner !== undefined);
+  const isSaid =
+    plan === undefined || facts !== undefined || sources.some(({ owner }) => owner !== undefined);
   // The check has named the notices of the files that the answer uses.
   const ofFiles = passages.flatMap(({ notices = [] }) => notices);
   const first = searchNotes.filter((note) => (note !== notFound || !isSaid) && !ofFiles.includes(note));

@@ -36,11 +36,11 @@ export async function readCache(agent: Agent, init: RecallInit) {
       try {
         result = await run({
           ...request,
-          onSpace(space) {
+          onLog(space) {
             // A requester that joined as a reader records nothing. A private job has no knowledge graph.
             if (space.view().asker === agent.did && !isPrivateJob(space.view()))
               finish = recordJob(agent, space, given.context ? restsOn : []);
-            request.onSpace?.(space);
+            request.onLog?.(space);
           },
         });
         return result;

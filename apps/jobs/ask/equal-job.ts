@@ -1,7 +1,7 @@
 /**
  * The stage that joins an equal job. A request identical to one in flight (same text, files and context, sent to the whole mesh)
  * is not run again. Within one agent, both callers share the result. Across agents, the later requester joins the job's
- * space as a reader and derives the same answer from the signed entries.
+ * space as a reader and derives the same answer from the signed entries. Direct jobs meet at their lead, which merges them.
  *
  * A joining requester pays nothing. Its own deadline and signal end only its waiting. If the job ends unfinished and
  * time remains, it runs the request itself. Private requests are never merged, and neither are those of a
@@ -21,18 +21,17 @@ import { hasOwnPermissions } from '../../documents/client/index.ts';
 import {
   type AskInit,
   askDeadlineMs,
+  createJobLog,
   describeResult,
   type JobHooks,
+  type JobLog,
   type JobOffer,
   type JobResult,
   watchAsker,
 } from '../job/index.ts';
 
 /** Runs the request as this agent's own job. Resolves with `undefined` if it yields to an equal one. */
-type RunOwn = (
-  init: AskInit,
-  hooks: Pick<JobHooks, 'onAsked' | 'givesWay' | 'onDissolving'>,
-) => Promise<JobResult | undefined>;
+type RunOwn = (init: AskInit, hooks: Omit<JobHooks, 'retrieve'>) => Promise<JobResult | undefined>;
 
 /**
  * The maximum number of requesters that join one job as readers, so that its space can use direct messages. Further
@@ -59,7 +58,8 @@ interface SharedAsk {
   result: Promise<JobResult>;
   readonly askers: AskInit[];
   readonly offers: JobOffer[];
-  space: Space | undefined;
+  log?: JobLog;
+  space?: Space;
 }
 
 /** A job of one agent that others may join. */
@@ -68,6 +68,7 @@ interface OwnJob {
   readonly query: string;
   readonly offers: JobOffer[];
   readonly readers: Set<Did>;
+  isDirect?: boolean;
   space: Space | undefined;
 }
 
@@ -94,10 +95,10 @@ export function joinEqualJob(agent: Agent, init: AskInit, run: RunOwn): Promise<
   if (init.signal !== undefined) return joinOrRun(agent, init, run);
   const asks = sharedAsks.get(agent) ?? new Map<string, SharedAsk>();
   sharedAsks.set(agent, asks);
-  const key = keyOf(init);
+  const key = `${keyOf(init)} ${init.onSpace === undefined}`;
   const known = asks.get(key);
   if (known !== undefined) return shareAsk(known, init);
-  const shared: SharedAsk = { result: Promise.reject(), askers: [init], offers: [], space: undefined };
+  const shared: SharedAsk = { result: Promise.reject(), askers: [init], offers: [] };
   shared.result.catch(() => undefined);
   asks.set(key, shared);
   shared.result = joinOrRun(
@@ -108,10 +109,16 @@ export function joinEqualJob(agent: Agent, init: AskInit, run: RunOwn): Promise<
         shared.offers.push(offer);
         for (const one of shared.askers) one.onOffer?.(offer);
       },
-      onSpace(space) {
-        shared.space = space;
-        for (const one of shared.askers) one.onSpace?.(space);
+      onLog(log) {
+        shared.log = log;
+        for (const one of shared.askers) one.onLog?.(log);
       },
+      ...(init.onSpace && {
+        onSpace(space: Space) {
+          shared.space = space;
+          for (const one of shared.askers) one.onSpace?.(space);
+        },
+      }),
     },
     run,
   ).finally(() => asks.delete(key));
@@ -122,6 +129,7 @@ export function joinEqualJob(agent: Agent, init: AskInit, run: RunOwn): Promise<
 function shareAsk(shared: SharedAsk, init: AskInit): Promise<JobResult> {
   for (const offer of shared.offers) init.onOffer?.(offer);
   if (shared.space !== undefined) init.onSpace?.(shared.space);
+  if (shared.log !== undefined) init.onLog?.(shared.log);
   shared.askers.push(init);
   return shared.result;
 }
@@ -138,12 +146,11 @@ async function joinOrRun(agent: Agent, init: AskInit, run: RunOwn): Promise<JobR
   const own = serveReaders(agent);
   for (;;) {
     const rest = { ...init, deadlineMs: Math.max(1, endAtMs - Date.now()) };
-    const running = (await findEqual(agent, key, tried)).find((one) => one.from !== agent.did);
-    if (running !== undefined) tried.add(running.id);
-    const result =
-      running === undefined
-        ? await runOwn(agent, rest, { key, tried, own, run })
-        : await joinJob(agent, rest, running, key);
+    const ended = await runOwn(agent, rest, { key, tried, own, run });
+    if (ended === undefined) continue;
+    if ('view' in ended) return ended;
+    tried.add(ended.id);
+    const result = await joinJob(agent, rest, ended, key);
     if (result !== undefined) return result;
   }
 }
@@ -165,8 +172,7 @@ async function findEqual(agent: Agent, key: string, tried: ReadonlySet<string>):
   return running.some((one) => one.from !== agent.did) && (await hasOwnPermissions(agent)) ? [] : running;
 }
 
-// Runs the job as its first requester.
-
+/** Runs the job as its first requester, or returns the equal job to which it has yielded. */
 async function runOwn(
   agent: Agent,
   init: AskInit,
@@ -176,19 +182,16 @@ async function runOwn(
     own,
     run,
   }: { run: RunOwn; key: string; tried: ReadonlySet<string>; own: Map<string, OwnJob> },
-): Promise<JobResult | undefined> {
+): Promise<JobResult | Running | undefined> {
   const job: OwnJob = { key, query: init.query, offers: [], readers: new Set(), space: undefined };
   let id = '';
+  let isBroadcast = false;
+  let equal: Running | undefined;
   const hooked: AskInit = {
     ...init,
     onOffer(offer) {
       job.offers.push(offer);
       init.onOffer?.(offer);
-    },
-    onSpace(space) {
-      job.space = space;
-      for (const reader of job.readers) void invite(agent, id, job, reader).catch(init.onProblem);
-      init.onSpace?.(space);
     },
   };
   const waiting = setInterval(() => {
@@ -198,11 +201,36 @@ async function runOwn(
   }, spaceMs / 3);
   let withdrawn: Promise<unknown> | undefined;
   // Cancels the broadcast, so that no requester tries to join a finished job.
-  const withdraw = () =>
-    (withdrawn ??= agent.send({ type: 'cancel', task: id, thread: id }).catch(init.onProblem));
+  async function withdraw() {
+    if (isBroadcast) withdrawn ??= agent.send({ type: 'cancel', task: id, thread: id }).catch(init.onProblem);
+    return withdrawn;
+  }
+  /** The waiting requesters must run the request themselves. */
+  function dismissReaders(): void {
+    for (const reader of job.readers)
+      void answer(agent, id, reader, { equalAsk: 'over' }).catch(init.onProblem);
+    job.readers.clear();
+  }
   try {
-    return await run(hooked, {
+    const result = await run(hooked, {
       onDissolving: withdraw,
+      mayMerge: true,
+      onYield(running) {
+        equal = running;
+      },
+      onDirect(isDirect) {
+        job.isDirect = isDirect;
+        dismissReaders();
+      },
+      onRunning({ space }) {
+        job.space = space;
+        for (const reader of job.readers) void invite(agent, id, job, reader).catch(init.onProblem);
+      },
+      async yieldsBeforeBroadcast() {
+        equal = (await findEqual(agent, key, tried)).find((one) => one.from !== agent.did);
+        isBroadcast = equal === undefined;
+        return !isBroadcast;
+      },
       onAsked(asked) {
         id = asked;
         own.set(id, job);
@@ -213,13 +241,11 @@ async function runOwn(
         return earliest !== undefined && earliest.id !== asked && earliest.from !== agent.did;
       },
     });
+    return result ?? equal;
   } finally {
     clearInterval(waiting);
     own.delete(id);
-    // This job never got a space, so notify the waiting requesters that they must run the request themselves.
-    if (job.space === undefined)
-      for (const reader of job.readers)
-        void answer(agent, id, reader, { equalAsk: 'over' }).catch(init.onProblem);
+    if (job.space === undefined) dismissReaders();
     if (agent.isUp) await withdraw();
   }
 }
@@ -234,7 +260,7 @@ function serveReaders(agent: Agent): Map<string, OwnJob> {
     const asked = readRequest(message, agent.did);
     if (asked === undefined) return;
     const job = own.get(asked.thread);
-    const mayJoin = job !== undefined && job.key === asked.key && job.readers.size < readersMax;
+    const mayJoin = job?.key === asked.key && !job.isDirect && job.readers.size < readersMax;
     void (
       mayJoin
         ? admit(agent, asked.thread, job, asked.from)
@@ -347,6 +373,7 @@ async function joinJob(
     await agent.send({ type: 'accept', to: running.from, space: space.id, invitation, thread: running.id });
     for (const offer of offers.values()) init.onOffer?.(offer);
     init.onSpace?.(space);
+    createJobLog(init.onLog)(space, true);
     const end = await readToEnd(agent, space, endAtMs, init.signal);
     const isUnfinished = end.by === 'job' && !['complete', 'incomplete', 'needs-input'].includes(end.end);
     space.forget();

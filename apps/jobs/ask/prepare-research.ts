@@ -98,7 +98,11 @@ export async function prepareResearch(
     ...best.sort((a, b) => b.score - a.score),
     ...runnersUp,
   ].filter(mayShow);
-  const all = [...used.map(toBriefed), ...recalled, ...found.map(toBriefed)];
+  const all = [
+    ...used.map(toBriefed),
+    ...recalled.map((one) => ({ ...one, isRecalled: true })),
+    ...found.map(toBriefed),
+  ];
   const further = all.filter(
     (one, at) =>
       at >= used.length &&

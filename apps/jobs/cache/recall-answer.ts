@@ -117,7 +117,8 @@ export async function keepAnswer(
   const verifiedBy = [...judges].map((did) => result.names.get(did) ?? did);
   // Members that supplied facts or votes shaped the answer too, without a contribution of their own.
   const members = result.context.map((one) => one.agent).filter((did) => did !== result.view.asker);
-  const authors = [...result.contributions.map(({ author }) => author), ...members];
+  const holders = result.view.team?.facts?.flatMap(({ holder }) => holder ?? []) ?? [];
+  const authors = [...result.contributions.map(({ author }) => author), ...members, ...holders];
   const known = [...before, ...(await listMakers(agent, authors))];
   const makers = [...new Set(authors)].flatMap((author) => known.find(({ did }) => did === author) ?? []);
   // Shared folders could change what an LLM answers, unless the request is about its own files.

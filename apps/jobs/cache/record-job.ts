@@ -1,11 +1,11 @@
-/** Records a running job in its space's knowledge graph: goal, requirements, proposals, concerns and outcome. */
+/** Records a running job in its space's knowledge graph: goal, pooled facts, requirements, proposals, concerns and outcome. */
 
 import type { Agent } from '../../../client/connection/index.ts';
 import { type Claim, openMemory } from '../../../client/graph/index.ts';
-import type { Space } from '../../../client/space/index.ts';
+import { oneLine } from '../../../protocol/fence.ts';
 import type { JobView } from '../../../protocol/job/job-view.ts';
 import { composeAnswer, readableText } from '../answer/index.ts';
-import type { JobResult } from '../job/index.ts';
+import type { JobLog, JobResult } from '../job/index.ts';
 import type { GivenClaim } from './known-claims.ts';
 
 /** The maximum length of each recorded text. The full text stays in the space entry that `evidence` names. */
@@ -19,7 +19,7 @@ const gatherMs = 500;
  */
 export function recordJob(
   agent: Agent,
-  space: Space,
+  space: JobLog,
   known: readonly GivenClaim[],
 ): (result?: JobResult) => Promise<void> {
   const memory = openMemory(agent, space.id);
@@ -52,6 +52,16 @@ export function recordJob(
     claim('goal', 'goal', view.goal);
     for (const [at, one] of known.entries())
       claim(`known-${at}`, 'hypothesis', one.text, { tags: ['known'], evidence: [one.id] });
+    for (const [at, { text, by, place, holder, clue, disputes }] of (view.team?.facts ?? []).entries()) {
+      const evidence = [oneLine(place === undefined ? by : `${by}: ${place}`, 200)];
+      claim(`fact-${at}`, 'hypothesis', text, {
+        tags: ['pooled'],
+        evidence,
+        ...(holder && { participants: [holder] }),
+      });
+      relate(`fact-${at}`, 'about', clue === undefined ? 'goal' : `fact-${clue}`);
+      if (disputes !== undefined) relate(`fact-${at}`, 'contradicts', `fact-${disputes}`);
+    }
     for (const one of view.contributions) {
       claim(one.id, 'solution', readableText(one.content), {
         tags: [one.type],
@@ -78,7 +88,7 @@ export function recordJob(
   const stop = space.onChange(() => {
     timer ??= setTimeout(() => {
       timer = undefined;
-      write(space.view());
+      if (space.isStored) write(space.view());
     }, gatherMs);
   });
 

@@ -3,7 +3,13 @@
 import type { Agent } from '../../../client/connection/index.ts';
 import { makeId } from '../../../client/internal.ts';
 import { readJobMessage } from '../../../protocol/job/messages.ts';
-import { type AskInit, createDraftReader, createDraftWriter, type DraftAddress } from '../job/index.ts';
+import {
+  type AskInit,
+  createDraftReader,
+  createDraftWriter,
+  type DraftAddress,
+  mailDraft,
+} from '../job/index.ts';
 
 type DraftListeners = Pick<AskInit, 'onText' | 'onTextReset'>;
 
@@ -25,7 +31,10 @@ export function relayDraft(
   { signal, onProblem }: { readonly signal: AbortSignal; readonly onProblem: (problem: unknown) => void },
 ): DraftListeners {
   let text = '';
-  const flush = createDraftWriter(asker, { to, task }, { read: () => text, signal });
+  const flush = createDraftWriter((piece) => mailDraft(asker, { to, task }, piece), {
+    read: () => text,
+    signal,
+  });
   function show(next: string): void {
     text = next;
     flush().catch(onProblem);

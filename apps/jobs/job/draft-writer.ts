@@ -2,7 +2,6 @@
 
 import type { Agent } from '../../../client/connection/index.ts';
 import { type JobMessage, jobMessage } from '../../../protocol/job/messages.ts';
-import { expressMark } from '../../../protocol/own-marks.ts';
 
 /** A draft is of no use once the answer exists, so its pieces are not stored for long. */
 const pieceTtlMs = 30_000;
@@ -18,8 +17,7 @@ export interface DraftAddress {
  * the next ones while an earlier message is under way.
  */
 export function createDraftWriter(
-  agent: Agent,
-  { task, ...address }: DraftAddress,
+  send: (content: JobMessage) => Promise<unknown>,
   { read, signal }: { readonly read: () => string; readonly signal: AbortSignal },
 ): () => Promise<void> {
   let sent = '';
@@ -30,13 +28,16 @@ export function createDraftWriter(
     try {
       for (let now = read(); now !== sent && !signal.aborted; now = read()) {
         const offset = now.startsWith(sent) ? sent.length : 0;
-        const content: JobMessage = { draft: { offset, text: now.slice(offset) } };
         sent = now;
-        const ext = { [expressMark]: true };
-        await agent.send({ ...jobMessage(task, content), ...address, ttlMs: pieceTtlMs, ext });
+        await send({ draft: { offset, text: now.slice(offset) } });
       }
     } finally {
       isSending = false;
     }
   };
+}
+
+/** Mails one piece of a draft. */
+export function mailDraft(agent: Agent, { task, ...address }: DraftAddress, content: JobMessage) {
+  return agent.send({ ...jobMessage(task, content), ...address, ttlMs: pieceTtlMs });
 }

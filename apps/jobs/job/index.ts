@@ -3,7 +3,7 @@
  * that follow rules. `apps/jobs/ask/` wraps the requester, and `apps/llm/agent/team/` has the members that call an LLM.
  */
 export type { JobOffer } from '../../../protocol/job/offer.ts';
-export { createDraftWriter, type DraftAddress } from './draft-writer.ts';
+export { createDraftWriter, type DraftAddress, mailDraft } from './draft-writer.ts';
 export type { OpenWork, VolunteerInit } from './experts/attention.ts';
 export type { Expert, ExpertInit, Situation } from './experts/expert-types.ts';
 export { runExpert } from './experts/run-expert.ts';
@@ -19,8 +19,20 @@ export type {
   Verdict,
 } from './member/member-types.ts';
 export { findSavedParts, listSavedParts, type SavedPart, withCheckpoints } from './member/saved-parts.ts';
+export { requireSpaces, takesDirectJobs } from './member/serve-direct.ts';
 export { type StopServing, serveJobs } from './member/serve-jobs.ts';
 export { watchAsker } from './member/watch-asker.ts';
+export { scoreMin as matchScoreMin } from './pooling/follow-clues.ts';
+export {
+  hasFurtherName,
+  listNewTerms,
+  listTerms,
+  readNote,
+  scoreNote,
+  strongMatch,
+  type Terms,
+} from './pooling/match-clue.ts';
+export { poolAmong } from './pooling/pool-facts.ts';
 export {
   type AskInit,
   askDeadlineMs,
@@ -34,7 +46,9 @@ export { describeActivity } from './requester/follow-activity.ts';
 export { createDraftReader } from './requester/follow-draft.ts';
 export { isDeclined } from './requester/hire.ts';
 export type { JobSpending } from './requester/job-budget.ts';
+export { createJobLog, type JobLog } from './requester/job-log.ts';
 export { keepProven } from './requester/rank-offers.ts';
-export { type JobHooks, type RunningJob, runJob } from './requester/run-job.ts';
+export type { JobHooks, RunningJob } from './requester/run.ts';
+export { runJob } from './requester/run-job.ts';
 export { errorTextOf, withRetries } from './retry.ts';
 export { addSpending, findRemainder, type Spending } from './spending.ts';

@@ -8,6 +8,7 @@ import { fitMin } from '../../../client/internal.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { teamSizeMax } from '../../../protocol/job/messages.ts';
 import type { Offer } from './member/member-types.ts';
+import { strongMatch } from './pooling/match-clue.ts';
 import { type AskInit, countNeededBids, searchText } from './requester/ask-types.ts';
 
 const shortlistMark = 'amp/shortlist';
@@ -26,6 +27,8 @@ export interface Audience {
   readonly shortlist?: Record<string, string[]>;
   /** Every agent that could offer. */
   readonly expected?: readonly Did[];
+  /** The LLM agents among them, which reply to every request. */
+  readonly bidders?: readonly Did[];
 }
 
 export async function findAudience(agent: Agent, init: AskInit): Promise<Audience> {
@@ -36,7 +39,7 @@ export async function findAudience(agent: Agent, init: AskInit): Promise<Audienc
         ({ did, isOnline, capabilities }) => did !== agent.did && isOnline && capabilities.length > 0,
       );
       return explain?.knowsAll === true && able.length <= expectedMax
-        ? { expected: able.map(({ did }) => did) }
+        ? { expected: able.map(({ did }) => did), bidders: able.flatMap(({ did, bid }) => (bid ? did : [])) }
         : {};
     }
     const limit =
@@ -64,5 +67,6 @@ export function isUnwanted(
 ): boolean {
   const names = ext[shortlistMark];
   if (bid === undefined || !Array.isArray(names) || names.includes(suffixOf(self))) return false;
-  return bid.knowledge < fitMin && bid.provides === undefined && provides.length <= 1;
+  const hasNotes = bid.knowledge >= fitMin || (bid.match ?? 0) >= strongMatch;
+  return !hasNotes && bid.provides === undefined && provides.length <= 1;
 }

@@ -213,11 +213,7 @@ export class KindPool {
     const { file } = version;
     const { nodes, note } = this.#init;
     note(`starts an agent of version ${file.version}`);
-    const child = fork(program, {
-      cwd: dirname(file.path),
-      execArgv: [],
-      stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
-    });
+    const child = forkManagedAgent(file);
     const ended = Promise.withResolvers<void>();
     const one: Instance = { version, child, ended: ended.promise, open: 0, activeAtMs, isDraining: false };
     const startedAtMs = Date.now();
@@ -253,6 +249,11 @@ export class KindPool {
     this.#init.note(`started ${name}, version ${one.version.file.version}, as process ${one.child.pid}`);
     if (this.#onTrial !== undefined) this.#tellShares();
   }
+}
+
+/** Starts the process of one agent, which waits for the command `start`. */
+export function forkManagedAgent({ path }: ScalingFile): ChildProcess {
+  return fork(program, { cwd: dirname(path), execArgv: [], stdio: ['ignore', 'ignore', 'inherit', 'ipc'] });
 }
 
 function versionOf(file: ScalingFile): Version {

@@ -18,6 +18,9 @@ export interface HostCapacity extends Pick<MachineResources, 'models' | 'tools'>
   readonly gpu: Measured;
 }
 
+/** What one agent needs. */
+type Demand = Pick<ScalingFile, 'needs'> & { readonly serve: Pick<ScalingFile['serve'], 'cpu' | 'memory'> };
+
 const answerMs = 30_000;
 const mib = 2 ** 20;
 
@@ -62,10 +65,10 @@ async function measureGpu(): Promise<Measured | undefined> {
  */
 export function findCapacity(
   machine: HostCapacity,
-  running: readonly ScalingFile[],
-  file: ScalingFile,
+  running: readonly Demand[],
+  file: Demand,
 ): { capacity: number; lacks: readonly string[] } {
-  const reserved = ({ serve, needs }: ScalingFile) => ({ ...serve, gpu: needs?.gpuMemory ?? 0 });
+  const reserved = ({ serve, needs }: Demand) => ({ ...serve, gpu: needs?.gpuMemory ?? 0 });
   const lacks = [
     ...(file.needs?.model ?? [])
       .filter((one) => !machine.models.includes(one))

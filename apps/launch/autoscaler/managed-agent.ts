@@ -1,9 +1,11 @@
 /** The process of one managed agent. It reports its open work and outcomes to the autoscaler, and exits with it. */
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Agent, CapabilityAnnouncement } from '../../../client/connection/index.ts';
 import { fitMin } from '../../../client/internal.ts';
 import type { AgentKind } from '../../host/agent-kind.ts';
 import { runKind } from '../../host/run-kind.ts';
+import { requireSpaces } from '../../jobs/job/index.ts';
 import type { AutoscalerCommand, SuppliedNews } from './managed-agent-messages.ts';
 import type { ScalingFile } from './scaling-file.ts';
 
@@ -136,6 +138,7 @@ async function openKind({ name, can, run, queue, path, text }: ScalingFile): Pro
 }
 
 function watchWork(agent: Agent): void {
+  requireSpaces(agent);
   agent.on('message', (message) => {
     const isMine = message.type === 'award' && (message.terms?.winner ?? message.to) === agent.did;
     if (isMine || message.type === 'cancel') hold(message.task, isMine);

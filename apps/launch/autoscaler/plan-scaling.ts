@@ -20,6 +20,16 @@ export const poolStatusSchema = z.object({
 });
 export type PoolStatus = z.infer<typeof poolStatusSchema> & { readonly supplier: string };
 
+/** A host that has been silent this long is considered gone, along with its agents. */
+export const goneMs = 16_000;
+
+type HostRoom = Pick<PoolStatus, 'room' | 'running'>;
+
+/** Orders hosts by the room that one more agent would have, the most first. */
+export function compareRoom(a: HostRoom, b: HostRoom): number {
+  return b.room / (1 + b.running) - a.room / (1 + a.running);
+}
+
 export interface ScalingFacts {
   readonly self: string;
   readonly stocks: readonly PoolStatus[];
@@ -42,9 +52,7 @@ export function planScaling({ self, stocks, serve, isNeeded, queued }: ScalingFa
     serve.max,
     Math.max(serve.min, Number(isNeeded), Math.ceil((sum('open') + queued) / serve.backlog)),
   );
-  const ordered = stocks.toSorted(
-    (a, b) => b.room / (1 + b.running) - a.room / (1 + a.running) || compareText(a.supplier, b.supplier),
-  );
+  const ordered = stocks.toSorted((a, b) => compareRoom(a, b) || compareText(a.supplier, b.supplier));
   if (sum('running') < wanted) {
     const place = ordered
       .filter(({ room: capacity }) => capacity > 0)

@@ -2,14 +2,16 @@
  * `ampmesh agent serve`: the autoscaler of one host. It publishes its running agents and free capacity, and starts or
  * stops its share.
  */
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as z from 'zod';
 import { connectAgent, createAgentKey, openTopic } from '../../../client/connection/index.ts';
 import { reasonOf } from '../../../client/internal.ts';
 import { followAddress, type NodeAccess, relocateNode } from '../../../node/internal.ts';
+import { autoscalerPrefix } from '../../../protocol/own-marks.ts';
 import type { KindPool } from './agent-pool.ts';
 import { findCapacity, measureMachine } from './host-capacity.ts';
-import { type PoolStatus, planScaling, poolStatusSchema } from './plan-scaling.ts';
+import { goneMs, type PoolStatus, planScaling, poolStatusSchema } from './plan-scaling.ts';
 import type { ScalingFile } from './scaling-file.ts';
 import { ServedFolder } from './served-folder.ts';
 import { UnmetNeeds } from './unmet-requests.ts';
@@ -23,8 +25,6 @@ export interface AutoscalerInit {
 }
 
 const everyMs = { look: 200, read: 1_000, measure: 5_000, tell: 5_000 } as const;
-/** An autoscaler that has been silent this long is considered gone, along with its agents. */
-const goneMs = 16_000;
 /** How long each higher-ranked host gets to start an agent before the next host tries. */
 const turnMs = 3_000;
 const suppliersMax = 1_000;
@@ -45,7 +45,7 @@ export async function runAutoscaler({ folder, nodes, signal, note }: AutoscalerI
   let machine = await measureMachine(nodes[0]!);
   const agent = await connectAgent({
     nodes: nodes.map(followAddress),
-    name: `supply at ${nodes[0]!.name}`.slice(0, 64),
+    name: `${autoscalerPrefix}${nodes[0]!.name}`.slice(0, 64),
     key: await createAgentKey(),
     reachMs: 5_000,
     reconnectMs: Number.POSITIVE_INFINITY,

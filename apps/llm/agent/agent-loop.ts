@@ -13,7 +13,7 @@ import type { CallContext } from './call-context.ts';
 import { judgeComplexity } from './calling/choose-model.ts';
 import type { ModelCalls, WantedCall } from './calling/model-calls.ts';
 import { mayUseTool } from './confine.ts';
-import type { Rows } from './journal.ts';
+import type { Journal, Rows } from './journal.ts';
 import type { LongTermMemory } from './memory/long-term-memory.ts';
 import type { ModelRequest, ToolTurn } from './model.ts';
 import { type Block, clipToTokens, measureBlocks } from './prompt.ts';
@@ -68,7 +68,9 @@ interface AgentLoopComponents {
   readonly identity: string;
   /** The agent's capability and instructions. */
   readonly role: string;
-  readonly journal: Rows;
+  readonly journal: Journal;
+  /** It learns from ratings, which may come after a restart. */
+  readonly isLearning: boolean;
   readonly calls: ModelCalls;
   readonly memory: LongTermMemory | undefined;
   /** Applies the limits of a private job and of a guest. Every step begins with it. */
@@ -147,6 +149,8 @@ export function createAgentLoop(parts: AgentLoopComponents): AgentLoop {
     const hasFences = (wanted.tools ?? []).length > 0 || wanted.blocks.some((one) => typeof one !== 'string');
     const role = context.job === undefined ? `${parts.identity}\n${parts.role}` : parts.role;
     const system = thought.system ?? (hasFences ? `${role}\n${fenceRule}` : role);
+    if (context.isSavedByRequester !== true) journal.flush(context);
+    if (context.isSavedByRequester || (context.requireSpace && !parts.isLearning)) journal.buffer(context);
     load += 1;
     return calls.call({ ...wanted, system, priority }, context).finally(() => {
       load -= 1;

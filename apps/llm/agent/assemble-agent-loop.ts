@@ -139,6 +139,7 @@ export function assembleAgentLoop(agent: Agent, init: ModelAgentInit) {
     identity: `You are ${agent.name}.`,
     role: describeRole(init),
     journal,
+    isLearning: memory !== undefined || models.length > 1,
     calls,
     memory,
     confine: (callContext) => confine(agent, journal, callContext),

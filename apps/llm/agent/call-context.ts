@@ -34,6 +34,12 @@ export interface CallContext {
   onStep?(text: string): Promise<void>;
   /** The result depends on a tool or on private memory, so it must not be cached. */
   onImpure?(): Promise<void>;
+  /** Set in a direct job. It throws, and the work starts again in a space, where a restart cannot repeat an effect. */
+  readonly requireSpace?: (() => never) | undefined;
+  /** Tells the team of a tool call with effects. Resolves with false if a lost member has made the same call. */
+  announceEffect?(effect: { step: string; tool: string; digest: string }): Promise<boolean>;
+  /** The requester saves each result, so the journal need not reach the disk. */
+  readonly isSavedByRequester?: boolean;
   /** Proves the requester's permissions to the owners of documents. */
   readonly delegation?: Delegation | undefined;
   /** The job reads a private folder, so nothing from it may be stored or sent outside the job. */

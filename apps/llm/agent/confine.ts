@@ -29,6 +29,9 @@ export async function confine(agent: Agent, journal: Journal, context: CallConte
   if (context.isPrivate === true) journal.keepInMemory(context);
   if (delegation !== undefined && delegation.requester.agent !== asker)
     throw refuse('The job’s delegation is not from its requester.');
+  // A node takes no calls from a guest.
+  if (context.requireSpace !== undefined) return context;
+  journal.flush(context);
   const guest = await findGuestLimits(agent, asker);
   if (guest === undefined) return context;
   if (delegation?.folders === undefined || !guest.agents.includes(agent.did))

@@ -6,6 +6,7 @@ import { isPrivateJob } from '../../../protocol/privacy/index.ts';
 import { addSpending, type GrantedCall, type Intent, type Spending } from '../../jobs/job/index.ts';
 import type { CallContext } from './call-context.ts';
 import { digestJson, type Rows } from './journal.ts';
+import { announceEffect } from './tools/announce-effect.ts';
 
 export interface JobCallContext extends CallContext {
   onText(piece: string): void;
@@ -30,7 +31,7 @@ export function callContextForJob(
   journal: Rows,
   onNote?: (line: string) => void,
 ): JobCallContext {
-  const { view, space, signal, budget = {} } = granted;
+  const { view, space, signal, budget = {}, direct } = granted;
   const { asker = '', goalId: task = '', goal } = view;
   let spent: Spending = {};
   let reported = { doing: '', atMs: Date.now() };
@@ -51,7 +52,10 @@ export function callContextForJob(
     delegation: view.team?.delegation,
     isPrivate: isPrivateJob(view),
     origin: view.team?.passages?.[0]?.place ?? view.files[0]?.name,
-    trace: journal.load(traceKey(asker, goal)),
+    trace: direct ? direct.trace : journal.load(traceKey(asker, goal)),
+    announceEffect: (effect) => announceEffect(granted, effect),
+    requireSpace: direct?.requireSpace,
+    isSavedByRequester: direct !== undefined && view.team?.each !== undefined,
     signal,
     beginCall: granted.beginCall,
     left() {

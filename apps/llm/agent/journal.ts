@@ -15,7 +15,15 @@ export interface Rows {
 
 export interface Journal extends Rows {
   /** Keeps the rows of this work off the disk. Their keys begin with its requester and its id. */
-  keepInMemory(work: { readonly asker: string; readonly id: string }): void;
+  keepInMemory(work: Work): void;
+  /** Holds the further rows of this work in memory until `flush`. Work of one step then costs no commit. */
+  buffer(work: Work): void;
+  flush(work: Work): void;
+}
+
+interface Work {
+  readonly asker: string;
+  readonly id: string;
 }
 
 /** The bucket names. Each ends in the version of its row format. */
@@ -28,6 +36,8 @@ export const agentLoopBuckets = {
 const hourMs = 3_600_000;
 /** Journal rows are deleted after being untouched for this long. */
 const retentionMs = 7 * 24 * hourMs;
+/** Beyond this, the oldest buffers are dropped. Their work has most likely ended. */
+const bufferedRowsMax = 10_000;
 
 export function openRows(store: AgentStore, bucket: string): Rows {
   return {
@@ -44,24 +54,52 @@ export function openJournal(store: AgentStore): Journal {
   const rows = openRows(store, agentLoopBuckets.journal);
   let sweptAtMs = 0;
   const unsaved = new Map<string, { readonly rows: Rows; atMs: number }>();
-  const workOf = (key: string) => unsaved.get(key.split(' ', 2).join(' '));
+  const buffers = new Map<string, Map<string, string | undefined>>();
+  let bufferedCount = 0;
+  const workOf = (key: string) => key.split(' ', 2).join(' ');
+
+  function takeBuffer(work: string) {
+    const buffer = buffers.get(work);
+    if (buffers.delete(work)) bufferedCount -= buffer!.size + 1;
+    return buffer;
+  }
+
+  function save(key: string, value: unknown): void {
+    const atMs = Date.now();
+    const [work, buffer] = [unsaved.get(workOf(key)), buffers.get(workOf(key))];
+    if (work !== undefined) return Object.assign(work, { atMs }).rows.save(key, value);
+    if (buffer !== undefined) {
+      bufferedCount += Number(!buffer.has(key));
+      return void buffer.set(key, JSON.stringify(value));
+    }
+    rows.save(key, value === undefined ? undefined : { atMs, value });
+    if (atMs - sweptAtMs < hourMs) return;
+    sweptAtMs = atMs;
+    pruneJournal(store);
+  }
+
+  const parse = (text: string | undefined) => (text === undefined ? undefined : JSON.parse(text));
   return {
+    save,
+    load<Value>(key: string): Value | undefined {
+      const buffer = buffers.get(workOf(key));
+      if (buffer?.has(key)) return parse(buffer.get(key));
+      return unsaved.get(workOf(key))?.rows.load<Value>(key) ?? rows.load<{ value: Value }>(key)?.value;
+    },
     keepInMemory({ asker, id }) {
       const atMs = Date.now();
       for (const [key, work] of unsaved) if (atMs - work.atMs > delegationLifetimeMsMax) unsaved.delete(key);
       const { rows = openRows(createMemoryStore(), 'journal') } = unsaved.get(`${asker} ${id}`) ?? {};
       unsaved.set(`${asker} ${id}`, { rows, atMs });
     },
-    load: <Value>(key: string) =>
-      workOf(key)?.rows.load<Value>(key) ?? rows.load<{ value: Value }>(key)?.value,
-    save(key, value) {
-      const atMs = Date.now();
-      const work = workOf(key);
-      if (work !== undefined) return Object.assign(work, { atMs }).rows.save(key, value);
-      rows.save(key, value === undefined ? undefined : { atMs, value });
-      if (atMs - sweptAtMs < hourMs) return;
-      sweptAtMs = atMs;
-      pruneJournal(store);
+    buffer({ asker, id }) {
+      if (buffers.has(`${asker} ${id}`)) return;
+      while (bufferedCount >= bufferedRowsMax) takeBuffer(buffers.keys().next().value!);
+      buffers.set(`${asker} ${id}`, new Map());
+      bufferedCount += 1;
+    },
+    flush({ asker, id }) {
+      for (const [key, text] of takeBuffer(`${asker} ${id}`) ?? []) save(key, parse(text));
     },
   };
 }

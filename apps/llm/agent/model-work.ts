@@ -205,12 +205,17 @@ export async function argueByModel(
   turn: DebateTurn,
   signal: AbortSignal,
 ): Promise<DebateAnswer> {
-  const { debate, from, question, phase, round } = turn;
-  // Later phases are about what was proposed.
-  const options = phase === 'propose' ? turn.options : [...new Set(turn.arguments.map((one) => one.option))];
+  const { debate, from, question, phase, round, facts } = turn;
+  const isOpen = phase === 'propose' || facts !== undefined;
+  const options = isOpen ? turn.options : [...new Set(turn.arguments.map((one) => one.option))];
   const blocks = [
     { label: 'the question', text: question, sender: { did: from } },
     { label: 'its options', text: options.join('\n'), sender: { did: from } },
+    ...(facts ?? []).map(({ by, text }) => ({
+      label: `fact of ${oneLine(by, 64)}`,
+      text,
+      sender: { did: from },
+    })),
     ...turn.arguments.map((one) => ({
       label: `argument (${one.phase}) about ${one.option}`,
       text: one.text,

@@ -14,7 +14,11 @@ export function serveLead(agent: Agent, init: ModelAgentInit, accepts: (requeste
     job.signal.addEventListener('abort', () => void jobCount--);
     role.join(job);
   };
-  const stopJobs = serveJobs(agent, { bidders: [role], join }, { ...init, callMs: waitingMsMax, accepts });
+  const stopJobs = serveJobs(
+    agent,
+    { ...role, bidders: [role], join },
+    { ...init, callMs: waitingMsMax, accepts },
+  );
   return {
     isBusy: () => jobCount > 0,
     stop() {

@@ -29,7 +29,7 @@ export function serveModel(agent: Agent, given: ModelAgentInit): StopServing {
     }),
   ];
   const role = createTeamRole(agent, agentLoop, init);
-  const jobs = serveJobs(agent, { bidders: [role], join: role.join }, { ...init, callMs: waitingMsMax });
+  const jobs = serveJobs(agent, { ...role, bidders: [role] }, { ...init, callMs: waitingMsMax });
   const work = serveWork(agent, createModelWorker({ agent, agentLoop, callTool }, init), init);
   endings.push(
     jobs,
@@ -85,5 +85,6 @@ export function createModelExpert(
     models: [{ name: 'model', call: model, window: windowTokens }],
     budget: { callsAtOnce: Infinity },
   };
-  return { ...createTeamRole(agent, assembleAgentLoop(agent, init).agentLoop, init), contribute: () => [] };
+  const { judge, join } = createTeamRole(agent, assembleAgentLoop(agent, init).agentLoop, init, false);
+  return { judge, join, contribute: () => [] };
 }

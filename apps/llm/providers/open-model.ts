@@ -3,7 +3,7 @@
  * client libraries are loaded only here, so that other commands start quickly.
  */
 
-import type { TextStreamPart, ToolSet } from 'ai';
+import type { Experimental_LanguageModelStreamPart as StreamPart } from 'ai';
 import * as z from 'zod';
 import { adviseOnReach, proxyFetch } from '../../../node/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
@@ -127,7 +127,8 @@ export async function openModel(
     restartTimer(false);
     try {
       const { messages, digest } = listMessages({ ...request, system }, rules);
-      const { fullStream } = ai.streamText({
+      // One call without retries or steps. `streamText` would add those, at several times the CPU time.
+      const { stream, response } = await ai.experimental_streamLanguageModelCall({
         ...used,
         ...(system === ''
           ? {}
@@ -146,21 +147,19 @@ export async function openModel(
           ]),
         ),
         ...(maxOutputTokens === Infinity ? {} : { maxOutputTokens }),
-        // The caller decides on retries, because it knows the remaining time.
-        maxRetries: 0,
         abortSignal: ended,
-        // Raw chunks serve as a heartbeat: with a schema, the library withholds text until it extends the JSON.
-        include: { rawChunks: true },
-        onError: () => undefined,
+        // Raw chunks serve as a heartbeat, and carry the reasoning that some providers want back.
+        includeRawChunks: true,
         ...(schema === undefined
           ? {}
           : {
               output: isSchemaSent ? ai.Output.object({ schema: ai.jsonSchema(schema) }) : ai.Output.json(),
             }),
       });
-      const answer = await readStream(fullStream, restartTimer, request, digest);
+      const answer = await readStream(stream, restartTimer, request, digest);
       ended.throwIfAborted();
-      return answer;
+      const machine = response?.headers?.[modelHeaders.machine];
+      return { ...answer, ...(machine && { machine: decodeURIComponent(machine) }) };
     } catch (error) {
       if (signal.aborted) throw signal.reason;
       if (silence.signal.aborted)
@@ -305,7 +304,7 @@ async function openProvider(
 }
 
 async function readStream(
-  parts: AsyncIterable<TextStreamPart<ToolSet>>,
+  parts: AsyncIterable<StreamPart>,
   heard: (isOutput: boolean) => void,
   { onText, schema }: ModelRequest,
   digest: string,
@@ -313,7 +312,6 @@ async function readStream(
   const reasoning = collectReasoning();
   const calls: ToolCall[] = [];
   let text = '';
-  let machine: string | undefined;
   let end: Omit<ModelAnswer, 'text'> | undefined;
   for await (const part of parts) {
     heard(part.type.endsWith('-delta'));
@@ -328,8 +326,7 @@ async function readStream(
       const echo = part.providerMetadata === undefined ? {} : { echo: JSON.stringify(part.providerMetadata) };
       calls.push({ id: part.toolCallId, name: part.toolName, input: part.input, ...echo });
     }
-    if (part.type === 'finish-step') machine = part.response.headers?.[modelHeaders.machine];
-    if (part.type !== 'finish') continue;
+    if (part.type !== 'model-call-end') continue;
     if (part.finishReason === 'content-filter') throw new Error('its content filter stopped the answer');
     if (!isKnownFinish(part.finishReason, part.rawFinishReason))
       throw new Error(`its answer is incomplete (finish reason: ${part.rawFinishReason ?? 'none'})`);
@@ -337,13 +334,12 @@ async function readStream(
       totalTokens = 0,
       outputTokens,
       inputTokenDetails: { cacheReadTokens },
-    } = part.totalUsage;
+    } = part.usage;
     end = {
       tokenCount: totalTokens,
       writtenCount: outputTokens,
       ...(cacheReadTokens && { cachedCount: cacheReadTokens }),
       isCutOff: part.finishReason === 'length',
-      ...(machine && { machine: decodeURIComponent(machine) }),
     };
   }
   if (end === undefined) throw new Error('its stream closed before the answer was complete');
@@ -447,5 +443,7 @@ function failed(
 function reasonOf(error: unknown): string {
   const { message, cause } = error instanceof Error ? error : new Error(String(error));
   const text = cause instanceof Error && cause.message !== '' ? `${message} (${cause.message})` : message;
-  return text.replaceAll(/\s+/g, ' ').slice(0, reasonLengthMax);
+  const line = text.replaceAll(/\s+/g, ' ');
+  // A key that the limit cuts in two could no longer be redacted.
+  return line.length > reasonLengthMax ? line.slice(0, reasonLengthMax).replace(/[\w.+/=~-]+$/, '') : line;
 }

@@ -1,5 +1,9 @@
 /** Collects a model's reasoning from its stream, because some providers require it back in a tool loop. */
-import type { AssistantModelMessage, ProviderMetadata, TextStreamPart, ToolSet } from 'ai';
+import type {
+  AssistantModelMessage,
+  ProviderMetadata,
+  Experimental_LanguageModelStreamPart as StreamPart,
+} from 'ai';
 import * as z from 'zod';
 
 /** The part of an assistant message that carries reasoning. */
@@ -25,7 +29,7 @@ export function collectReasoning() {
   const details: z.core.util.JSONType[] = [];
   let content: string | undefined;
 
-  function add(part: TextStreamPart<ToolSet>): void {
+  function add(part: StreamPart): void {
     if (part.type === 'raw') {
       const delta = chatChunk.safeParse(part.rawValue).data?.choices[0].delta;
       if (typeof delta?.reasoning_content === 'string') content = (content ?? '') + delta.reasoning_content;

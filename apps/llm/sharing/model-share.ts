@@ -129,8 +129,8 @@ export function createModelShareKind(
     capabilities: [],
     fatalCodes: ['AMP-1212'],
     async place(nodes) {
-      // The key must not leave this machine.
-      if (/^(localhost|127\.[\d.]+|\[::1\])$/.test(new URL(nodes[0]!.agentUrl).hostname))
+      // The key must not leave this machine. A node that listens on all interfaces reports an address that stays on it too.
+      if (/^(localhost|127\.[\d.]+|0\.0\.0\.0|\[::1?\])$/.test(new URL(nodes[0]!.agentUrl).hostname))
         return nodes.slice(0, 1);
       throw new AmpError(
         'AMP-1502',

@@ -15,13 +15,15 @@ const rankFactor = 0.02;
 const stallCount = 40;
 
 /** Prefers the best, and turns to the next ones as attempts on it fail. */
-export const chooseParent: ParentRule = (options, random) =>
-  drawIndex(
+export const chooseParent: ParentRule = (options, random) => {
+  const drawn = drawIndex(
     options.map(
       ({ tried, improved }, rank) => rankFactor ** rank / (1 + (tried / (1 + improved) / stallCount) ** 2),
     ),
     random,
   );
+  return options[0]?.tried === 0 ? 0 : drawn;
+};
 
 /** Prefers untried directions, and then those that improved. The constants were tuned on the TSPLIB tours a280, rd400 and d493. */
 export function chooseDirection(trails: readonly Trail[], random: () => number): number {

@@ -115,7 +115,8 @@ async function chooseWinner(
   const records = view.records.filter((one) => isTrusted(one, agent.node) || one.author === agent.did);
   // While a false record led, nobody verified the honest attempts below it.
   const runnersUp = view.byClaim
-    .filter((one) => view.terms.exact && one.status === 'hypothesis' && !beats(one, records[0]!))
+    .filter((one) => view.terms.exact && !records.includes(one) && !beats(one, records[0]!))
+    .filter(({ status }) => status === 'hypothesis' || status === 'local')
     .slice(0, 3);
   let finalists = [...view.lineage([...records, ...runnersUp])]
     .filter((one) => view.beats(one.score, start.score) && !beats(one, records[0]!) && !isRejected(one))

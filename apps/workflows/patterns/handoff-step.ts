@@ -1,6 +1,6 @@
 /** The first member gets the task; each either answers it or hands it to another, who sees only what is meant for it. */
 import type { Did } from '../../../protocol/brand.ts';
-import { findPathFault } from '../../../protocol/handoff/index.ts';
+import { findPathFault, handoffsMax } from '../../../protocol/handoff/index.ts';
 import type { FlowStep } from '../definition/flow-fields.ts';
 import { fillIn } from '../definition/placeholders.ts';
 import { giveTask, phraseTask } from '../running/give-task.ts';
@@ -33,7 +33,10 @@ export async function runHandoffStep(run: StepRun, { handoff, among }: FlowStep<
     });
     if (value.to === undefined) return { output: value.output, author: from, reason: path.join(' → ') };
     path.push(value.to);
-    if (!open.includes(value.to)) throw stepFailure(`The handoffs form a cycle: ${path.join(' → ')}.`);
+    if (!open.includes(value.to)) {
+      const why = path.length > handoffsMax + 1 ? `exceed the limit of ${handoffsMax}` : 'form a cycle';
+      throw stepFailure(`The handoffs ${why}: ${path.join(' → ')}.`);
+    }
     handed = { handed: { by: name, note: value.note } };
   }
 }

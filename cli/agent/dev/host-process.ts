@@ -5,7 +5,7 @@ import { delimiter, join, resolve } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { readPackageInfo } from '../../../node/package-info.ts';
-import { eventMark, type HostCommand, type HostEvent } from './host-protocol.ts';
+import { eventMark, type HostCommand, type HostEvent, type ReplicaStart } from './host-protocol.ts';
 
 export type Language = 'typescript' | 'python';
 export type Loaded = Extract<HostEvent, { kind: 'loaded' }>;
@@ -13,7 +13,8 @@ export type Loaded = Extract<HostEvent, { kind: 'loaded' }>;
 export interface HostProcess {
   load(files: readonly string[]): Promise<Loaded>;
   /** Resolves with false if the process ended instead. */
-  start(): Promise<boolean>;
+  start(replica?: ReplicaStart): Promise<boolean>;
+  endTrial(): void;
   /** Kills the process if it has not ended shortly after `drainMs`. */
   stop(drainMs: number): Promise<void>;
   kill(): void;
@@ -28,9 +29,13 @@ export interface HostOutput {
 /** Time for `onStop` and for closing the connections. */
 const closeMs = 5_000;
 
-export function startHost(language: Language, output: HostOutput): HostProcess {
+export function startHost(
+  language: Language,
+  output: HostOutput,
+  variables: NodeJS.ProcessEnv = {},
+): HostProcess {
   const { program, args, env } = describeCommand(language);
-  const child = spawn(program, args, { env: { ...process.env, ...env }, windowsHide: true });
+  const child = spawn(program, args, { env: { ...variables, ...process.env, ...env }, windowsHide: true });
   const [loaded, started, ended] = [
     Promise.withResolvers<Loaded>(),
     Promise.withResolvers<boolean>(),
@@ -62,7 +67,8 @@ export function startHost(language: Language, output: HostOutput): HostProcess {
   const kill = () => void child.kill('SIGKILL');
   return {
     load: (files) => send({ load: files }, loaded.promise),
-    start: () => send({ start: true }, started.promise),
+    start: (replica) => send({ start: true, replica }, started.promise),
+    endTrial: () => void send({ endTrial: true }, ended.promise),
     stop(stopMs) {
       const timer = setTimeout(kill, stopMs + closeMs);
       return send({ stopMs }, ended.promise).finally(() => clearTimeout(timer));

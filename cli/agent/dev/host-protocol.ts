@@ -3,10 +3,26 @@
  * `python/ampmesh/__main__.py` implements the same.
  */
 
+export interface ReplicaStart {
+  /** Until `endTrial`, a failed call of an idempotent skill goes to another replica. */
+  readonly isOnTrial: boolean;
+}
+
+/** A declared error counts as done, and a refused or cancelled call not at all. */
+export interface CallCounts {
+  readonly open: number;
+  readonly done: number;
+  readonly failed: number;
+  /** The latest failure. */
+  readonly problem?: string;
+}
+
 /** On the process's stdin. The end of stdin stops it too. */
 export type HostCommand =
   | { readonly load: readonly string[] }
-  | { readonly start: true }
+  /** With `replica`, the process counts its calls. */
+  | { readonly start: true; readonly replica?: ReplicaStart | undefined }
+  | { readonly endTrial: true }
   | { readonly stopMs: number };
 
 /** On the process's stdout, after {@link eventMark}, so that they stay in order with what the agents print. */
@@ -19,6 +35,7 @@ export type HostEvent =
       readonly problem?: string;
     }
   | { readonly kind: 'started' }
+  | { readonly kind: 'calls'; readonly counts: CallCounts }
   /** Shown also with `--quiet`. */
   | { readonly kind: 'warning'; readonly text: string }
   | { readonly kind: 'log' | 'activity' | 'error'; readonly name: string; readonly text: string };

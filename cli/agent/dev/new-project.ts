@@ -4,7 +4,10 @@ import { basename, join, resolve } from 'node:path';
 import { readPackageInfo } from '../../../node/package-info.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { command, print } from '../../screen.ts';
+import { buildWheel, listPythonPins, readClientTarball } from './client-packages.ts';
 import type { Language } from './host-process.ts';
+
+const pythonLibraries = ['pydantic', 'cryptography', 'pytest'];
 
 export function writeNewProject(names: readonly string[], language: Language): void {
   const [folder] = names;
@@ -13,13 +16,16 @@ export function writeNewProject(names: readonly string[], language: Language): v
   const { root, dependencies, devDependencies } = readPackageInfo();
   const example = (name: string) => readFileSync(join(root, 'examples/agents', name), 'utf8');
   const json = (value: object) => `${JSON.stringify(value, null, 2)}\n`;
+  const [clientName, client] = language === 'python' ? buildWheel() : readClientTarball();
+  const vendored = `vendor/${clientName}`;
   const files =
     language === 'python'
       ? {
-          'agents.py': example('first.py'),
-          'test_agents.py': example('test_first.py').replace('from first ', 'from agents '),
-          'requirements.txt': `${join(root, 'python')}[test,failover]\n`,
-          '.gitignore': '.venv\n__pycache__\n',
+          // `agents.py` would hide the package of the OpenAI Agents SDK.
+          'app.py': example('first.py'),
+          'test_app.py': example('test_first.py').replace('from first ', 'from app '),
+          'requirements.txt': `${[`./${vendored}`, ...listPythonPins(pythonLibraries)].join('\n')}\n`,
+          '.gitignore': '.venv\n__pycache__\nampmesh-out\n',
         }
       : {
           'agents.ts': example('first.ts'),
@@ -31,29 +37,38 @@ export function writeNewProject(names: readonly string[], language: Language): v
             private: true,
             type: 'module',
             scripts: { dev: 'ampmesh agent dev', test: 'tsc && node --test' },
-            dependencies: { ampmesh: `file:${root}`, zod: dependencies?.zod },
+            dependencies: { ampmesh: `file:${vendored}`, zod: dependencies?.zod },
             devDependencies: {
               '@types/node': devDependencies?.['@types/node'],
               typescript: devDependencies?.typescript,
             },
           }),
           'tsconfig.json': json({ compilerOptions }),
-          '.gitignore': 'node_modules\n',
+          '.gitignore': 'node_modules\nampmesh-out\n',
         };
-  const taken = Object.keys(files).find((name) => existsSync(join(folder, name)));
+  const all = { ...files, [vendored]: client };
+  const taken = Object.keys(all).find((name) => existsSync(join(folder, name)));
   if (taken !== undefined)
     throw new AmpError('AMP-1502', `${join(folder, taken)} already exists. Choose another folder.`);
-  mkdirSync(folder, { recursive: true });
-  for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text, { flag: 'wx' });
+  mkdirSync(join(folder, 'vendor'), { recursive: true });
+  for (const [name, content] of Object.entries(all))
+    writeFileSync(join(folder, name), content, { flag: 'wx' });
   print(
-    `Wrote ${Object.keys(files).join(', ')}. Next:`,
+    `Wrote ${Object.keys(all).join(', ')}. Next:`,
     command('cd', folder),
     ...(language === 'python'
-      ? ['  python3 -m venv .venv && .venv/bin/pip install -r requirements.txt', '  .venv/bin/pytest']
+      ? listPythonSteps(process.platform)
       : [command('npm', 'install'), command('npm', 'test')]),
     command('ampmesh', 'agent', 'dev'),
     `The guide is ${join(root, 'docs/write-agents.md')}`,
   );
+}
+
+/** One command on each line, because Windows PowerShell has no `&&`. */
+export function listPythonSteps(platform: NodeJS.Platform): string[] {
+  const [python, programs] =
+    platform === 'win32' ? ['python', '.venv\\Scripts\\'] : ['python3', '.venv/bin/'];
+  return [`  ${python} -m venv .venv`, `  ${programs}pip install -r requirements.txt`, `  ${programs}pytest`];
 }
 
 /** Node.js runs the files as they are, so the compiler only checks them. */

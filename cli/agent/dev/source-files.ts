@@ -1,5 +1,5 @@
 /** Finds the files that define agents, and watches them. */
-import { type FSWatcher, readdirSync, readFileSync, statSync, watch } from 'node:fs';
+import { existsSync, type FSWatcher, readdirSync, readFileSync, statSync, watch } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
 import { AmpError } from '../../../protocol/errors.ts';
 import type { Language } from './host-process.ts';
@@ -34,32 +34,50 @@ export function listAgentFiles(paths: readonly string[]): readonly string[] {
   });
 }
 
+/** A watcher is tied to its folder's inode, and no event tells that the path names a new folder. So the paths are polled. */
+const recheckMs = 250;
+
 /** Watches folders rather than files, because editors save by renaming. `onChange` gets each changed file. */
 export function watchFolders(onChange: (file: string) => void, onProblem: (problem: string) => void) {
-  const watchers = new Map<string, FSWatcher>();
+  const folders = new Map<string, { identity?: string | undefined; watcher?: FSWatcher }>();
+  const notify = (folder: string, name: string) => !testFile.test(name) && onChange(join(folder, name));
+
+  /** Watches the folder that the path names now. If that is a new one, all its files have changed. */
+  function follow(folder: string): void {
+    const known = folders.get(folder);
+    const identity = identify(folder);
+    if (known !== undefined && known.identity === identity) return;
+    known?.watcher?.close();
+    const own: NonNullable<typeof known> = { identity };
+    folders.set(folder, own);
+    if (identity === undefined) return;
+    const report = (error: unknown) => onProblem(`Edits in ${folder} are not noticed: ${error}`);
+    try {
+      own.watcher = watch(folder, (_, name) => {
+        // The folder itself may be gone, and a new one can get the same inode.
+        if (name === basename(folder)) own.identity = undefined;
+        if (name) notify(folder, basename(name));
+      }).on('error', report);
+      if (known !== undefined) for (const name of readdirSync(folder)) notify(folder, name);
+    } catch (error) {
+      report(error);
+    }
+  }
+
+  const timer = setInterval(() => [...folders.keys()].forEach(follow), recheckMs).unref();
   return {
     add(paths: readonly string[]): void {
-      for (const path of paths) {
-        const folder = resolve(
-          statSync(path, { throwIfNoEntry: false })?.isDirectory() ? path : dirname(path),
-        );
-        const report = (error: unknown) => onProblem(`Edits in ${folder} are not noticed: ${error}`);
-        try {
-          if (!watchers.has(folder))
-            watchers.set(
-              folder,
-              watch(
-                folder,
-                (_, name) => name && !testFile.test(basename(name)) && onChange(join(folder, name)),
-              ).on('error', report),
-            );
-        } catch (error) {
-          report(error);
-        }
-      }
+      for (const path of paths) follow(resolve(identify(path) === undefined ? dirname(path) : path));
     },
     close(): void {
-      for (const watcher of watchers.values()) watcher.close();
+      clearInterval(timer);
+      for (const { watcher } of folders.values()) watcher?.close();
     },
   };
+}
+
+/** Returns `undefined` unless the path names a folder. */
+function identify(path: string): string | undefined {
+  const found = existsSync(path) ? statSync(path, { throwIfNoEntry: false }) : undefined;
+  return found?.isDirectory() ? `${found.dev} ${found.ino}` : undefined;
 }

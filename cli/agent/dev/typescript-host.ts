@@ -4,7 +4,8 @@ import { createInterface } from 'node:readline';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { type AgentDefinition, type RunningAgent, startAgents } from '../../../client/define/index.ts';
 import { listExportedAgents } from '../../../protocol/study.ts';
-import { eventMark, type HostCommand, type HostEvent } from './host-protocol.ts';
+import { countCalls } from './count-calls.ts';
+import { eventMark, type HostCommand, type HostEvent, type ReplicaStart } from './host-protocol.ts';
 
 const isBuilt = import.meta.url.endsWith('.js');
 const ownClient = new URL(isBuilt ? '../../../lib/client.js' : '../../../client/index.ts', import.meta.url)
@@ -13,6 +14,7 @@ const ownRoot = new URL('../../../', import.meta.url).href;
 const files = new Set<string>();
 let definitions: readonly AgentDefinition[] = [];
 let running: readonly RunningAgent[] = [];
+let isOnTrial = false;
 
 function emit(event: HostEvent): Promise<void> {
   const { stdout: output } = process;
@@ -69,10 +71,16 @@ async function load(paths: readonly string[]): Promise<void> {
   }
 }
 
-async function start(): Promise<void> {
+async function start(replica: ReplicaStart | undefined): Promise<void> {
+  isOnTrial = replica?.isOnTrial === true;
+  if (replica !== undefined)
+    countCalls(
+      () => isOnTrial,
+      (counts) => emit({ kind: 'calls', counts }),
+    );
   await startAgents(definitions, {
     onLog: (name, text) => emit({ kind: 'log', name, text }),
-    onActivity: (name, text) => emit({ kind: 'activity', name, text }),
+    ...(replica === undefined && { onActivity: (name, text) => emit({ kind: 'activity', name, text }) }),
     onWarning: (text) => emit({ kind: 'warning', text }),
     async onError(name, error) {
       await emit({ kind: 'error', name, text: describe(error) });
@@ -113,5 +121,8 @@ const commands = createInterface({ input: process.stdin });
 commands.on('close', () => stop());
 commands.on('line', (line) => {
   const command = JSON.parse(line) as HostCommand;
-  return 'load' in command ? load(command.load) : 'start' in command ? start() : stop(command.stopMs);
+  if ('load' in command) void load(command.load);
+  else if ('start' in command) void start(command.replica);
+  else if ('endTrial' in command) isOnTrial = false;
+  else void stop(command.stopMs);
 });

@@ -1,5 +1,5 @@
 /**
- * `bench calls`: one agent calls another's skill across two nodes. Another release, AutoGen Core's gRPC runtime, NATS
+ * `bench calls`: one agent calls another's skill across two nodes. Calls with a key, another release, AutoGen Core's gRPC runtime, NATS
  * request-reply and a bare libp2p stream take turns with it. Each caller and worker is a process of its own.
  */
 import { spawn, spawnSync } from 'node:child_process';
@@ -101,17 +101,29 @@ async function startWays(folder: string, release: string | undefined, endings: E
   const start = (init: PartyInit) =>
     startParty(endings, process.execPath, beside(`party${extname(import.meta.url)}`), JSON.stringify(init));
 
-  for (const [at, { command }] of (await listReleases(release)).entries()) {
-    const name = at === 0 ? 'ampmesh' : 'release';
+  const [own, other] = (await listReleases(release)).map(({ command }) => command);
+  for (const [name, command] of Object.entries({
+    ampmesh: own!,
+    keyed: own!,
+    ...(other && { release: other }),
+  })) {
     const nodes: NodeProcess[] = [];
     const parties: Party[] = [];
-    for (const isWorker of [true, false]) {
-      const [data, bootstrap] = [join(folder, name, String(isWorker)), nodes.flatMap((one) => one.addresses)];
+    const isKeyed = name === 'keyed';
+    // With a third node, the state has three keepers.
+    for (const role of ['worker', 'caller', ...(isKeyed ? ['keeper'] : [])]) {
+      const [data, bootstrap] = [join(folder, name, role), nodes.flatMap((one) => one.addresses)];
       const node = await spawnNode({ command, name: `n${nodes.length}`, data, mesh: name, bootstrap });
       nodes.push(node);
       endings.push(node.kill);
       const address = { url: node.agentUrl, token: node.agentToken };
-      parties.push(await start({ way: 'mesh', isWorker, node: address, ...(at > 0 && { release }) }));
+      const init = {
+        isWorker: role === 'worker',
+        isKeyed,
+        node: address,
+        ...(name === 'release' && { release }),
+      };
+      if (role !== 'keeper') parties.push(await start({ way: 'mesh', ...init }));
     }
     ways.set(name, { caller: parties[1]!, pids: [...nodes, parties[0]!].map(({ pid }) => pid) });
   }

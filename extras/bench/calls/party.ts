@@ -8,7 +8,12 @@ import type { NodeAddress } from '../../../client/index.ts';
 import { listReleases } from '../lookup-mesh.ts';
 
 export type PartyInit = { readonly isWorker: boolean } & (
-  | { readonly way: 'mesh'; readonly node: NodeAddress; readonly release?: string | undefined }
+  | {
+      readonly way: 'mesh';
+      readonly node: NodeAddress;
+      readonly release?: string | undefined;
+      readonly isKeyed?: boolean;
+    }
   | { readonly way: 'nats' | 'libp2p'; readonly address?: string | undefined }
 );
 
@@ -22,6 +27,7 @@ const output = z.object({ id: z.int(), words: z.int() });
 type Input = z.infer<typeof input>;
 type Output = z.infer<typeof output>;
 
+const keyCount = 1_000;
 const countWords = ({ id, text }: Input): Output => ({ id, words: text.split(' ').length });
 const answer = (text: string) => JSON.stringify(countWords(JSON.parse(text)));
 
@@ -30,12 +36,28 @@ async function joinMesh(init: PartyInit & { way: 'mesh' }): Promise<Party> {
     -1,
   )!.client;
   const count = defineSkill({ name: 'count', description: 'Counts the words of a text', input, output });
+  const state = { name: 'tally', initial: { words: 0 } };
+  const tally =
+    init.isKeyed && defineSkill({ name: 'tally', description: 'Adds up words', input, output, state });
+  const handler = tally
+    ? tally.handle((given, _self, work) => {
+        const counted = countWords(given);
+        work.state.words += counted.words;
+        return counted;
+      })
+    : count.handle(countWords);
   const definition = init.isWorker
-    ? defineAgent({ name: 'worker', skills: [count.handle(countWords)] })
+    ? defineAgent({ name: 'worker', skills: [handler] })
     : defineAgent({ name: 'caller' });
   const connect = async () => ({ nodes: [init.node], key: await createAgentKey() });
-  const [self] = await startAgents([definition], { connect });
-  return { call: (given) => self!.call(count, given) };
+  const [self] = await startAgents([definition], {
+    connect,
+    ...(tally && { stateKey: await createAgentKey() }),
+  });
+  return {
+    call: (given) =>
+      tally ? self!.call(tally, given, { key: `k${given.id % keyCount}` }) : self!.call(count, given),
+  };
 }
 
 async function joinNats(isWorker: boolean, address: string): Promise<Party> {

@@ -58,9 +58,9 @@ const allBlocks = [...readme.matchAll(/^```sh\n([\s\S]*?)^```$/gm)].map(([, text
     .split('\n')
     .map((line) => line.replace(/\s+#\s.*$/, '').replace('npm ci && ', '')),
 );
-/** These need several machines, so `test/package/readme.ts` runs them. */
-const teamBlock = allBlocks.find(([first]) => first === 'ampmesh up');
-const blocks = allBlocks.filter((block) => block !== teamBlock);
+/** Some blocks need the service on several machines, so `test/package/readme.ts` runs them. */
+const needsService = /^(ampmesh up|ampmesh deploy|export OPENAI_)/;
+const blocks = allBlocks.filter(([first]) => !needsService.test(first!));
 const isFirst = (block: readonly string[]) => block.some((line) => expectedOf(line, firstMinutes));
 
 function expectedOf(line: string, rows: Readonly<Record<string, Expected>>): Expected | undefined {
@@ -125,8 +125,7 @@ beforeAll(() => {
 afterAll(() => rmSync(folder, { recursive: true, force: true, maxRetries: 3 }));
 
 test('each command of the README has a test', () => {
-  // test/agents/examples.test.ts runs this file.
-  expect(readme).toContain(readFileSync(join(root, 'examples/agents/first.ts'), 'utf8'));
+  expect(readme).toContain(readFileSync(join(root, 'examples/reviewer/agent.ts'), 'utf8'));
   const known = [...Object.keys(firstMinutes), ...Object.keys(others)];
   for (const line of blocks.flat())
     expect(

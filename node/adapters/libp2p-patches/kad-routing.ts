@@ -1,4 +1,5 @@
 /** Adapts kad-dht's routing table and FIND_NODE requests, so that a lookup costs only the nodes that it asks. */
+import { createHash } from 'node:crypto';
 import type { PeerId, PeerInfo } from '@libp2p/interface';
 import type { MeshLibp2p } from '../libp2p-node.ts';
 
@@ -8,8 +9,10 @@ interface KadInside {
   readonly routingTable: {
     closestPeers(place: Uint8Array, options: { count: number }): PeerId[];
     pingContact(contact: { readonly peerId: PeerId }): Promise<boolean>;
+    add(peer: PeerId): Promise<void>;
     remove(peer: PeerId): Promise<void>;
   };
+  readonly routingTableRefresh: { _refreshCommonPrefixLength(...given: unknown[]): Promise<void> };
   readonly network: {
     sendRequest(
       to: PeerId,
@@ -49,6 +52,38 @@ export function routeByConnections(libp2p: MeshLibp2p): void {
     // This fails only while the node stops.
     dht.routingTable.remove(detail).catch(() => undefined);
   });
+}
+
+/**
+ * Skips the lookups that refresh each bucket every five minutes while `isComplete` says that they would find no new node.
+ * Among 32 nodes, each asks 20. The lookup of the node's own id remains.
+ */
+export function spareRefreshes(libp2p: MeshLibp2p, isComplete: () => boolean): void {
+  const refresher = kadOf(libp2p).routingTableRefresh;
+  const refresh = refresher._refreshCommonPrefixLength.bind(refresher);
+  refresher._refreshCommonPrefixLength = async (...given) => (isComplete() ? undefined : refresh(...given));
+}
+
+/** Follows a connected peer's switch between DHT server and client. kad-dht learns of it only from a new connection. */
+export function noteDhtRole(libp2p: MeshLibp2p, peer: PeerId, isClient: boolean): void {
+  // This fails only while the node stops.
+  kadOf(libp2p)
+    .routingTable[isClient ? 'remove' : 'add'](peer)
+    .catch(() => undefined);
+}
+
+/** Returns a peer's position in the Kademlia key space: the hash of its multihash. */
+export function placeOf(peer: PeerId): Uint8Array {
+  return new Uint8Array(createHash('sha256').update(peer.toMultihash().bytes).digest());
+}
+
+/** Returns the peers sorted by their distance from `from` in the key space, the closest first. */
+export function sortByDistance(from: PeerId, peers: readonly PeerId[]): readonly PeerId[] {
+  const target = placeOf(from);
+  return peers
+    .map((peer) => ({ peer, distance: placeOf(peer).map((byte, at) => byte ^ target[at]!) }))
+    .sort((a, b) => Buffer.compare(a.distance, b.distance))
+    .map(({ peer }) => peer);
 }
 
 /** Returns the peers in the routing table that are closest to a position in the key space. */

@@ -1,12 +1,21 @@
 /** Internals of libp2p that its public interfaces omit. `links.test.ts` fails if a libp2p upgrade changes one. */
 import type { Socket } from 'node:net';
-import type { Connection, DialOptions, DialTarget, PeerId, Transport, Upgrader } from '@libp2p/interface';
+import type {
+  Connection,
+  DialOptions,
+  DialTarget,
+  Libp2p,
+  PeerId,
+  Transport,
+  Upgrader,
+} from '@libp2p/interface';
 import type { Multiaddr } from '@multiformats/multiaddr';
 import type { MeshLibp2p } from '../libp2p-node.ts';
 
 interface Components {
   readonly upgrader: Upgrader;
   readonly transportManager: {
+    add(transport: Transport): void;
     dialTransportForMultiaddr(address: Multiaddr): Transport | undefined;
     getTransports(): readonly { readonly reservationStore?: Reservations }[];
   };
@@ -25,10 +34,10 @@ interface ConnectionInside {
   /** The raw connection below the encryption layer. It emits an event for every chunk received. */
   readonly maConn: EventTarget & { readonly socket?: Socket };
   /** Yamux has `ping`, and WebRTC has not. `activePing` is set while a ping is pending. */
-  readonly muxer?: { ping?(): Promise<number>; readonly activePing?: object };
+  readonly muxer?: { ping?(): Promise<number>; getRTT?(): number; readonly activePing?: object };
 }
 
-export function componentsOf(libp2p: MeshLibp2p): Components {
+export function componentsOf(libp2p: Libp2p): Components {
   return (libp2p as unknown as { components: Components }).components;
 }
 

@@ -7,6 +7,7 @@ import type { Connection, Stream } from '@libp2p/interface';
 import { PING_PROTOCOL } from '@libp2p/ping';
 import type { NodeId } from '../../../protocol/brand.ts';
 import type { MeshLibp2p } from '../libp2p-node.ts';
+import { sortByDistance } from '../libp2p-patches/kad-routing.ts';
 import { gossipPartnersOf, insideOf } from '../libp2p-patches/libp2p-inside.ts';
 import { spareWindowUpdates } from '../libp2p-patches/small-packets.ts';
 import { toNodeId } from '../node-id.ts';
@@ -97,11 +98,19 @@ export function watchConnections(
   libp2p.addEventListener('connection:close', ({ detail }) => watched.delete(detail));
 
   /**
-   * Evicts the oldest inbound connection, whose peer knows other nodes by now. Spares gossipsub mesh peers if possible.
+   * Evicts the oldest inbound connection, whose peer knows other nodes by now. If possible, it spares gossipsub mesh peers
+   * and the callers closest to this node in the DHT, because others look for a relay to those here (`find-relays.ts`).
    */
   function freeCapacity(): void {
-    const needed = gossipPartnersOf(libp2p);
     const callers = [...watched.keys()].filter(({ direction }) => direction === 'inbound');
+    const nearest = sortByDistance(
+      libp2p.peerId,
+      callers.map(({ remotePeer }) => remotePeer),
+    );
+    const needed = new Set([
+      ...gossipPartnersOf(libp2p),
+      ...nearest.slice(0, connectionsMax / 4).map(String),
+    ]);
     const least = callers.find(({ remotePeer }) => !needed.has(remotePeer.toString())) ?? callers[0];
     if (least !== undefined) end(least, 'evicted for a new connection');
   }

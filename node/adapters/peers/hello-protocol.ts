@@ -19,8 +19,12 @@ const addresses = z.array(z.string().max(400)).max(addressesMax);
 /** A hash of the ids of a node and all its neighbours. It is equal on all nodes of a fully connected mesh. */
 const circle = z.string().max(64).optional();
 
+/** True while other nodes cannot dial the sender, so that it does not serve the DHT. */
+const isDhtClient = z.boolean().optional();
+
 const question = z.object({
   circle,
+  isDhtClient,
   nowMs: z.number(),
   addresses,
   /** Asks the receiver to test whether the sender can be dialed. */
@@ -32,6 +36,7 @@ export type HelloQuestion = z.infer<typeof question>;
 
 const answer = z.object({
   circle,
+  isDhtClient,
   name: z.string().max(128),
   release: z.string().max(64),
   features: z.array(z.string().max(64)).max(64),

@@ -2,26 +2,33 @@
 import type { Connection, IdentifyResult } from '@libp2p/interface';
 import type { NodeId } from '../../../protocol/brand.ts';
 import type { Clock, Rng, Store } from '../../../protocol/ports.ts';
+import type { RoundTrips } from '../../../protocol/travel-time.ts';
 import type { MeshLibp2p } from '../libp2p-node.ts';
 import { gatherWrites } from '../libp2p-patches/libp2p-inside.ts';
 import { toNodeId } from '../node-id.ts';
+import type { WebRtc } from '../webrtc.ts';
+import { ipOf, isLoopback } from './addresses.ts';
 import { watchConnections } from './connection-watch.ts';
 import { createKnownPeers } from './known-peers.ts';
 import { findLinkProblems, type Problem } from './link-problems.ts';
 import { type NeighbourFacts, Neighbours, type NeighboursInit, type NodeCard } from './neighbours.ts';
 import { createPeerDialer, type PeerDialerInit, type WantedPeer } from './peer-dialer.ts';
+import { explainRelay, isHidden, type RelayReason, stunPortOf } from './reachability.ts';
 
 const checkEveryMs = 1_000;
 /** Number of checks before an unconnected node counts as missing. Allows for a handshake over a slow link. */
 const missingChecks = 6;
 /** Number of disconnected nodes whose names are retained for diagnostics. */
 const namesMax = 256;
+/** A second server stands in for the first. Each further one only adds requests. */
+const stunServersMax = 2;
 
 export interface LinksComponents {
   readonly clock: Clock;
   readonly rng: Rng;
   readonly store: Store;
   readonly libp2p: MeshLibp2p;
+  readonly webRtc: WebRtc;
   readonly mayConnect: (node: NodeId) => boolean;
   readonly brokenWith: (node: NodeId) => readonly string[];
   readonly onClockRecovered: (node: NodeId) => void;
@@ -33,6 +40,10 @@ export interface LinksInit extends PeerDialerInit {
   readonly card: NodeCard;
   readonly onNamed?: NeighboursInit['onNamed'];
   readonly connectionsMax: number;
+  /** Configured STUN servers. Those of neighbours are added to them. */
+  readonly stun: readonly string[];
+  /** Whether the node serves the DHT while others can dial it. */
+  readonly isDhtServer: boolean;
 }
 
 /** The node's connection status, for operators. */
@@ -45,6 +56,8 @@ export interface Links {
   /** Returns why this node has no neighbour, although it has bootstrap addresses. */
   findIsolation(): 'turned-away' | 'unreachable' | undefined;
   problems(): readonly Problem[];
+  /** Says why the path to this neighbour would go through a relay. */
+  explainRelay(neighbour: NeighbourFacts): RelayReason;
   setBootstrap(addresses: readonly string[]): void;
 }
 
@@ -55,6 +68,7 @@ export interface LinkManager extends Links {
   featuresOf(node: NodeId): readonly string[] | undefined;
   wellConnected(): ReadonlySet<string>;
   nearCount(): number;
+  roundTrips(): RoundTrips;
   onIdentified(node: NodeId, identity: IdentifyResult): void;
   onPeerDown(node: NodeId): void;
   /** Records that this node relies on its connection to `node`, so that a failure is detected quickly. */
@@ -63,10 +77,14 @@ export interface LinkManager extends Links {
 }
 
 export function createLinkManager(components: LinksComponents, init: LinksInit): LinkManager {
-  const { clock, libp2p, brokenWith } = components;
+  const { clock, libp2p, brokenWith, webRtc } = components;
   const knownPeers = createKnownPeers(components);
   const dialer = createPeerDialer(
-    { ...components, knownPeers, relayedConnectionsTo: (node) => neighbours.relayedConnectionsTo(node) },
+    {
+      ...components,
+      knownPeers,
+      relayedConnectionsTo: (...given) => neighbours.relayedConnectionsTo(...given),
+    },
     init,
   );
   const neighbours: Neighbours = new Neighbours({ ...components, dialer }, init);
@@ -86,7 +104,34 @@ export function createLinkManager(components: LinksComponents, init: LinksInit):
     dialer.plan();
     neighbours.check();
     knownPeers.flush();
+    followReachability();
     components.onCheck();
+  }
+
+  /** Makes a node that others cannot dial a client of the DHT, and lets it use the STUN servers of its neighbours. */
+  function followReachability(): void {
+    const all = libp2p.getConnections();
+    const dialed = all.flatMap(({ direct, direction, remotePeer, remoteAddr }) => {
+      const address = remoteAddr.toString();
+      return direct && !address.includes('/webrtc') ? { node: toNodeId(remotePeer), address, direction } : [];
+    });
+    const callers = dialed.filter(
+      ({ direction, address }) => direction === 'inbound' && !isLoopback(address),
+    );
+    const hidden = isHidden(neighbours.list(), callers.length);
+    // This fails only while the node stops.
+    libp2p.services.dht.setMode(init.isDhtServer && !hidden ? 'server' : 'client').catch(() => undefined);
+
+    const helpers = neighbours.list().filter(({ features }) => stunPortOf(features) !== undefined);
+    // Only the address of a connection is used, so a neighbour cannot direct this node at a third party.
+    const learned = helpers.flatMap(({ node, features }) => {
+      const address = dialed.find((one) => one.node === node && one.address.startsWith('/ip4/'))?.address;
+      return address === undefined ? [] : `${ipOf(address)}:${stunPortOf(features)}`;
+    });
+    webRtc.servers = [...new Set([...init.stun, ...learned.slice(0, stunServersMax)])];
+    const isNeeded = hidden || all.some(({ direct }) => !direct);
+    // `explainRelay` reports a failure.
+    if (isNeeded && helpers.length > 0) webRtc.start().catch(() => undefined);
   }
 
   /** A connected peer can be overdue too, if the identify exchange has not finished. */
@@ -122,15 +167,18 @@ export function createLinkManager(components: LinksComponents, init: LinksInit):
         wanted: dialer.wanted().filter(isOverdue),
         isIdentified: (node) => nodes.has(node),
         hasEnough: neighbours.list().length >= Math.max(1, init.connectionsWanted),
+        usesWebRtc: webRtc.isOn,
         addresses: libp2p.getMultiaddrs().map(String),
         brokenWith,
         nameOf,
       });
     },
+    explainRelay: (neighbour) => explainRelay(neighbour, webRtc),
     noteUse: connections.noteUse,
     setBootstrap: dialer.setBootstrap,
     wellConnected: () => neighbours.wellConnected(),
     nearCount: () => neighbours.nearCount(),
+    roundTrips: () => neighbours.roundTrips(),
     featuresOf: (node) => neighbours.featuresOf(node),
     serve: () => neighbours.serve(),
     start() {

@@ -38,6 +38,7 @@ export interface LinkFacts {
   /** Whether a connected node has completed the identify exchange. */
   readonly isIdentified: (node: NodeId | undefined) => boolean;
   readonly hasEnough: boolean;
+  readonly usesWebRtc?: boolean;
   readonly addresses: readonly string[];
   /** Lists the protocols that keep failing between this node and a connected one. */
   readonly brokenWith: (node: NodeId) => readonly string[];
@@ -56,8 +57,8 @@ const dialWords: Readonly<
     'If this node is not invited, run "ampmesh mesh members" and "ampmesh mesh invite" on an operator node. If the swarm keys differ, join with a fresh link ("ampmesh link" on the other node). An overloaded node can cause this too.',
   ],
   stalled: [
-    'is not answering: it was connected before, but now ends the connection during the handshake',
-    'Run "ampmesh status" on that machine: its disk may be full, or it may be overloaded or restarting. If it is healthy, check with "ampmesh mesh members" on an operator node that both nodes are still members.',
+    'is not answering: it was connected before, but now does not complete the handshake',
+    'Run "ampmesh status" on that machine: its disk may be full, or the node may be suspended, overloaded or restarting. If it is healthy, check with "ampmesh mesh members" on an operator node that both nodes are still members.',
   ],
   'another-node': ['is not the expected node', 'Join with a fresh link ("ampmesh link" there).'],
   refused: [
@@ -162,7 +163,7 @@ function findBroken({ neighbours, brokenWith, nameOf }: LinkFacts): readonly Pro
   });
 }
 
-function findHidden({ neighbours, addresses, nameOf }: LinkFacts): readonly Problem[] {
+function findHidden({ neighbours, addresses, usesWebRtc, nameOf }: LinkFacts): readonly Problem[] {
   const caller = neighbours.find(({ call }) => call !== undefined && call.result !== 'reached');
   if (caller?.call === undefined) return [];
   const { seenAs, result } = caller.call;
@@ -186,7 +187,9 @@ function findHidden({ neighbours, addresses, nameOf }: LinkFacts): readonly Prob
       kind: 'hidden',
       level: 'note',
       what: `${nameOf(caller.node)} cannot dial this node: ${why}. ${way}`,
-      todo,
+      todo: usesWebRtc
+        ? 'This node uses WebRTC, so no action is needed unless "ampmesh doctor" reports a relayed path.'
+        : todo,
     },
   ];
 }

@@ -8,9 +8,12 @@ import type { Connection, IdentifyResult, PeerId, Stream } from '@libp2p/interfa
 import type { NodeId } from '../../../protocol/brand.ts';
 import { isDid } from '../../../protocol/did.ts';
 import type { Clock, Rng } from '../../../protocol/ports.ts';
+import type { RoundTrips } from '../../../protocol/travel-time.ts';
 import type { MeshLibp2p } from '../libp2p-node.ts';
-import { componentsOf } from '../libp2p-patches/libp2p-inside.ts';
-import { toNodeId } from '../node-id.ts';
+import { noteDhtRole, sortByDistance } from '../libp2p-patches/kad-routing.ts';
+import { componentsOf, insideOf } from '../libp2p-patches/libp2p-inside.ts';
+import { toNodeId, toPeerId } from '../node-id.ts';
+import { type WebRtc, webRtcFeature } from '../webrtc.ts';
 import { addressesMax, isLoopback, isRelayed, withoutName } from './addresses.ts';
 import {
   answerHello,
@@ -29,6 +32,8 @@ const answerMs = 15_000;
 /** Clock skew above this is reported. Heuristic: half of the skew at which nodes reject each other's messages. */
 export const clockOffMs = 30_000;
 const relaysMax = 3;
+/** This many neighbours are asked to dial this node back. */
+const callersWanted = 3;
 
 /** The information that a node reports about itself. */
 export type NodeCard = Pick<HelloAnswer, 'name' | 'release' | 'features'>;
@@ -41,6 +46,7 @@ export interface NeighbourFacts extends Partial<NodeCard> {
   roundTripMs?: number;
   /** The result of its attempt to dial this node back. */
   call?: HelloAnswer['call'];
+  isDhtClient?: boolean;
   /** Number of consecutive unanswered requests. */
   unansweredCount: number;
 }
@@ -61,6 +67,7 @@ export interface NeighboursComponents {
   readonly rng: Rng;
   readonly libp2p: MeshLibp2p;
   readonly dialer: PeerDialer;
+  readonly webRtc: WebRtc;
   /** Called when clock skew with a node ends, so that records rejected in the meantime can be resent. */
   readonly onClockRecovered: (node: NodeId) => void;
 }
@@ -118,9 +125,11 @@ export class Neighbours {
     this.#all.set(node, neighbour);
     this.#parts.dialer.met(node, usableHere(connection, listenAddrs.map(String)));
     this.#reserve(neighbour);
-    const isFirstAfar = this.#all.size === 1 && !isLoopback(connection.remoteAddr.toString());
+    const isAfar = this.#isDirect(neighbour) && !isLoopback(connection.remoteAddr.toString());
+    const wantsCall = () =>
+      isAfar && this.list().filter(({ call }) => call !== undefined).length < callersWanted;
     // Request the dial-back second, because it can take seconds and the neighbour list is needed immediately.
-    void this.#ask(neighbour, false).then(() => (isFirstAfar ? this.#ask(neighbour, true) : undefined));
+    void this.#ask(neighbour, false).then(() => (wantsCall() ? this.#ask(neighbour, true) : undefined));
   }
 
   remove(node: NodeId): void {
@@ -129,6 +138,19 @@ export class Neighbours {
 
   list(): readonly NeighbourFacts[] {
     return [...this.#all.values()].map(({ facts }) => facts);
+  }
+
+  /** Takes the shorter of the latest hello and the latest ping, because a busy process inflates single samples. */
+  roundTrips(): RoundTrips {
+    const roundTrips = new Map<NodeId, number>();
+    for (const [node, { peer, facts }] of this.#all) {
+      const pingsMs = this.#parts.libp2p
+        .getConnections(peer)
+        .map((one) => insideOf(one).muxer?.getRTT?.() ?? -1);
+      const samplesMs = [facts.roundTripMs ?? -1, ...pingsMs].filter((ms) => ms >= 0);
+      if (samplesMs.length > 0) roundTrips.set(node, Math.min(...samplesMs));
+    }
+    return roundTrips;
   }
 
   featuresOf(node: NodeId): readonly string[] | undefined {
@@ -159,24 +181,25 @@ export class Neighbours {
 
   /**
    * Returns circuit addresses to a node, through relays that are connected to it or whose connection list is
-   * incomplete.
+   * incomplete. Of the latter, those closest to the node in the DHT are the likeliest.
    */
-  relayedConnectionsTo(node: NodeId): readonly string[] {
+  relayedConnectionsTo(node: NodeId, isKnownOnly = false): readonly string[] {
     const relays = this.#shuffled().filter((one) => one.facts.node !== node && this.#isRelay(one));
     const informed = relays.filter(({ connectedTo }) => connectedTo.has(node));
     const unsure = relays.filter(
       (one) => !one.protocols.includes(this.#protocol) || one.connectedTo.size >= neighboursListedMax,
     );
-    return [...new Set([...informed, ...unsure])]
+    const likely = sortByDistance(toPeerId(node)!, isKnownOnly ? [] : unsure.map(({ peer }) => peer));
+    return [...new Set([...informed.map(({ peer }) => peer), ...likely])]
       .slice(0, relaysMax)
-      .map(({ peer }) => `/p2p/${peer}/p2p-circuit`);
+      .map((peer) => `/p2p/${peer}/p2p-circuit`);
   }
 
   /** Runs the periodic checks. Call it every second. */
   check(): void {
     const nowMs = this.#parts.clock.nowMs();
-    const addresses = this.#addresses().join();
-    // A request carries this node's time and addresses, so query all neighbours when either has changed.
+    const addresses = [...this.#addresses(), this.#isDhtClient()].join();
+    // A request carries this node's time, addresses and DHT role, so query all neighbours when one has changed.
     const hasChanged = nowMs - this.#lookedAtMs > clockOffMs || addresses !== this.#toldAddresses;
     this.#lookedAtMs = nowMs;
     this.#toldAddresses = addresses;
@@ -206,7 +229,14 @@ export class Neighbours {
         const wantsNeighbours = this.#wantsNeighboursOf(neighbour);
         const answer = await askHello(
           stream,
-          { nowMs, addresses: this.#addresses(), circle: this.#circle(), wantsCall, wantsNeighbours },
+          {
+            nowMs,
+            addresses: this.#addresses(),
+            circle: this.#circle(),
+            isDhtClient: this.#isDhtClient(),
+            wantsCall,
+            wantsNeighbours,
+          },
           options.signal,
         );
         this.#learn(neighbour, connection, answer, nowMs);
@@ -247,6 +277,7 @@ export class Neighbours {
     });
     if (wasOff && !isClockOff(facts)) onClockRecovered(facts.node);
     neighbour.circle = answer.circle;
+    this.#noteRole(neighbour, answer.isDhtClient);
     neighbour.connectedTo = new Set(answer.neighbours.map(({ node }) => node));
     dialer.met(facts.node, usableHere(connection, answer.addresses));
     for (const { node, addresses } of answer.neighbours)
@@ -260,6 +291,7 @@ export class Neighbours {
     const asker = this.#all.get(toNodeId(connection.remotePeer)!);
     if (asker !== undefined) {
       asker.circle = asked.circle;
+      this.#noteRole(asker, asked.isDhtClient);
       const hasJumped = Math.abs(asked.nowMs - heardAtMs - (asker.facts.clockAheadMs ?? 0)) > clockOffMs;
       const known = dialer.addressesOf(asker.facts.node);
       if (hasJumped || asked.addresses.some((one) => !isLoopback(one) && !known.includes(one)))
@@ -272,6 +304,8 @@ export class Neighbours {
       .map(({ facts: { node } }) => ({ node, addresses: limitAddresses(dialer.addressesOf(node)) }));
     return {
       ...this.#card,
+      features: [...this.#card.features, ...(this.#parts.webRtc.isOn ? [webRtcFeature] : [])],
+      isDhtClient: this.#isDhtClient(),
       heardAtMs,
       nowMs: clock.nowMs(),
       addresses: this.#addresses(),
@@ -293,6 +327,16 @@ export class Neighbours {
       if (reservationStore?.hasReservation(neighbour.peer) === false)
         // A later check retries it.
         reservationStore.addRelay(neighbour.peer, 'configured').catch(() => undefined);
+  }
+
+  #isDhtClient(): true | undefined {
+    return this.#parts.libp2p.services.dht.getMode() === 'client' || undefined;
+  }
+
+  #noteRole({ facts, peer }: Neighbour, isDhtClient = false): void {
+    if (isDhtClient === (facts.isDhtClient ?? false)) return;
+    facts.isDhtClient = isDhtClient;
+    noteDhtRole(this.#parts.libp2p, peer, isDhtClient);
   }
 
   #isRelay(neighbour: Neighbour): boolean {

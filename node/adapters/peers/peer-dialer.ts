@@ -11,6 +11,7 @@ import type { MeshLibp2p } from '../libp2p-node.ts';
 import { componentsOf } from '../libp2p-patches/libp2p-inside.ts';
 import { toNodeId, toPeerId } from '../node-id.ts';
 import { addressesMax, isRelayed, nodeInAddress, orderAddresses, withoutName } from './addresses.ts';
+import { findRelays } from './find-relays.ts';
 import type { KnownPeers } from './known-peers.ts';
 import { type DialState, type Race, raceAddresses } from './race-addresses.ts';
 
@@ -33,15 +34,15 @@ export interface PeerDialerComponents {
   readonly rng: Rng;
   readonly knownPeers: KnownPeers;
   readonly libp2p: MeshLibp2p;
-  /** Returns circuit addresses to the node through neighbours, without its peer id. */
-  readonly relayedConnectionsTo: (node: NodeId) => readonly string[];
+  /** Returns circuit addresses to the node through neighbours, without its peer id. `isKnownOnly` omits guesses. */
+  readonly relayedConnectionsTo: (node: NodeId, isKnownOnly?: boolean) => readonly string[];
+  readonly webRtc: { readonly isOn: boolean };
   readonly mayConnect: (node: NodeId) => boolean;
 }
 
 export interface PeerDialerInit {
   readonly bootstrap: readonly string[];
   readonly connectionsWanted: number;
-  readonly hasWebRtc: boolean;
   readonly dialTimeoutMs: number;
 }
 
@@ -238,7 +239,7 @@ export function createPeerDialer(components: PeerDialerComponents, init: PeerDia
         if (connection.status === 'open') connection.addEventListener('close', onClose, { once: true });
         else onClose();
         candidate.retryAtMs =
-          clock.nowMs() + planRetryMs(direct || init.hasWebRtc ? 1 : failuresMax, random());
+          clock.nowMs() + planRetryMs(direct || components.webRtc.isOn ? 1 : failuresMax, random());
       },
       () => {
         candidate.hasTurnedAway = isShakingHands() && !controller.signal.aborted;
@@ -265,9 +266,16 @@ export function createPeerDialer(components: PeerDialerComponents, init: PeerDia
     const peer = toPeerId(node);
     if (peer === undefined) return race(candidate.configured);
     if (!mayConnect(node)) throw new Error('it is not admitted to the mesh');
-    const ways = [...candidate.configured, ...orderAddresses(await findAddresses(candidate, peer, signal))];
+    const { told, relays = [] } = await findAddresses(candidate, peer, signal);
+    // Machines behind different NATs can have the same private address, which here leads to this node itself.
+    const own = libp2p.getMultiaddrs().map((address) => withoutName(address.toString()));
+    const ways = [
+      ...candidate.configured,
+      ...orderAddresses(told).filter((one) => !own.includes(one)),
+      ...relays,
+    ];
     // WebRTC is negotiated over the relayed connection. The node with the lower id initiates.
-    const byWebRtc = init.hasWebRtc && self! < node ? ['/webrtc'] : [];
+    const byWebRtc = components.webRtc.isOn && self! < node ? ['/webrtc'] : [];
     const all =
       connectionOf(candidate) === undefined
         ? [...ways, ...relayedConnectionsTo(node)]
@@ -275,17 +283,17 @@ export function createPeerDialer(components: PeerDialerComponents, init: PeerDia
     return race(named(all, peer));
   }
 
-  /** Returns the locally known addresses of a peer. Queries the DHT only if there are none. */
-  async function findAddresses(
-    candidate: Candidate,
-    peer: PeerId,
-    signal: AbortSignal,
-  ): Promise<readonly string[]> {
-    const stored = await libp2p.peerStore.getInfo(peer).catch(() => undefined);
-    const known = [...candidate.addresses, ...(stored?.multiaddrs.map(String) ?? [])];
-    if (known.length + candidate.configured.length > 0 || candidate.seenAtMs !== undefined) return known;
-    if (relayedConnectionsTo(candidate.key as NodeId).length > 0) return known;
-    return (await libp2p.peerRouting.findPeer(peer, { signal })).multiaddrs.map(String);
+  /** Returns the known addresses of a peer. Queries the DHT only if there are none, and no neighbour relays to it. */
+  async function findAddresses(candidate: Candidate, peer: PeerId, signal: AbortSignal) {
+    async function readKnown() {
+      const stored = await libp2p.peerStore.getInfo(peer).catch(() => undefined);
+      return [...candidate.addresses, ...(stored?.multiaddrs.map(String) ?? [])];
+    }
+    const told = await readKnown();
+    if (told.length + candidate.configured.length > 0 || candidate.seenAtMs !== undefined) return { told };
+    if (relayedConnectionsTo(candidate.key as NodeId, true).length > 0) return { told };
+    const relays = await findRelays(libp2p, peer, signal);
+    return { told: await readKnown(), relays };
   }
 
   function waitLonger(candidate: Candidate, startedAtMs: number): void {

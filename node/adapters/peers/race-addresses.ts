@@ -12,9 +12,9 @@ import { addressesMax, ipOf, isRelayed } from './addresses.ts';
 
 /**
  * Delay before the next address starts: the RFC's 250 ms, or longer before using a relay or once an address has
- * answered.
+ * answered. A handshake between two slow lines takes over 5 s, and a second one through a relay would only compete with it.
  */
-const headStartMs = { usual: 250, beforeRelay: 1_500, answered: 4_000 };
+const headStartMs = { usual: 250, beforeRelay: 1_500, answered: 4_000, handshakeBeforeRelay: 10_000 };
 /** Maximum number of addresses in one race, however many the neighbours report. */
 const enteredMax = 3 * addressesMax;
 
@@ -46,7 +46,10 @@ export function raceAddresses(libp2p: MeshLibp2p, clock: Clock, race: RaceInit):
   const { promise, resolve, reject } = Promise.withResolvers<Connection>();
   const entered = new Set<string>();
   const waiting: string[] = [];
-  const running = new Map<AbortController, { readonly sinceMs: number; readonly isAnswered: boolean }>();
+  const running = new Map<
+    AbortController,
+    { readonly sinceMs: number; readonly isAnswered: boolean; readonly state: DialState }
+  >();
   let cancelTimer: (() => void) | undefined;
   let isOver = false;
 
@@ -68,7 +71,11 @@ export function raceAddresses(libp2p: MeshLibp2p, clock: Clock, race: RaceInit):
       return running.size === 0 ? reject(new Error('no address answers')) : undefined;
     const usualMs = isRelayed(address) ? headStartMs.beforeRelay : headStartMs.usual;
     const dueAtMs = Math.max(
-      ...[...running.values()].map((one) => one.sinceMs + (one.isAnswered ? headStartMs.answered : usualMs)),
+      ...[...running.values()].map(({ sinceMs, isAnswered, state }) =>
+        state === 'no-handshake' && isRelayed(address)
+          ? sinceMs + headStartMs.handshakeBeforeRelay
+          : sinceMs + (isAnswered ? headStartMs.answered : usualMs),
+      ),
     );
     if (dueAtMs > clock.nowMs()) cancelTimer = clock.setTimer(dueAtMs, plan);
     else void run(waiting.shift()!);
@@ -80,7 +87,11 @@ export function raceAddresses(libp2p: MeshLibp2p, clock: Clock, race: RaceInit):
     const enter = (next: DialState) => {
       state = next;
       // A dial through a connected neighbour counts as answered.
-      running.set(own, { sinceMs: clock.nowMs(), isAnswered: next !== 'silent' || isViaRelay(address) });
+      running.set(own, {
+        sinceMs: clock.nowMs(),
+        isAnswered: next !== 'silent' || isViaRelay(address),
+        state,
+      });
       race.onState(address, next);
       plan();
     };
@@ -137,7 +148,11 @@ async function dialOne(
     onAnswer();
     return upgrader.upgradeOutbound(socket, options);
   };
-  return transport.dial(address, { signal, upgrader: telling });
+  // The relay's transport ignores the given upgrader, but reports the same step.
+  const onProgress = ({ type }: { readonly type: string }) => {
+    if (isViaRelay(text) && type === 'upgrader:encrypt-outbound-connection') onAnswer();
+  };
+  return transport.dial(address, { signal, upgrader: telling, onProgress });
 }
 
 function stateOf(error: unknown): DialState | undefined {

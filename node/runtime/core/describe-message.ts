@@ -1,9 +1,13 @@
 /** The message metadata that a node records for timelines and for the `why` command. */
+import { readPooling } from '../../../protocol/job/pooling.ts';
+import { readRecordPart } from '../../../protocol/job/record.ts';
 import type { Envelope } from '../../../protocol/messages.ts';
 
 /** Returns a message's type, sender and causal references, and a short excerpt of its content. */
 export function describeMessage(envelope: Envelope): Readonly<Record<string, unknown>> {
-  const content = 'content' in envelope ? envelope.content : 'query' in envelope ? envelope.query : undefined;
+  const given = 'content' in envelope ? envelope.content : 'query' in envelope ? envelope.query : undefined;
+  const isRecord = (readRecordPart(envelope) ?? readPooling(envelope)) !== undefined;
+  const content = isRecord ? 'The record of a job' : given;
   const excerpt =
     typeof content === 'string' ? content : content === undefined ? undefined : JSON.stringify(content);
   const references = 'references' in envelope ? envelope.references : undefined;

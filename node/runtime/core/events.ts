@@ -19,11 +19,13 @@ export interface MeshEvent extends MeshEventBody {
 }
 
 export const eventsBucket = 'events';
+/** An event that nothing depends on waits this long for a commit that it can share. */
+const unhurriedMs = 500;
 
 export interface EventLogComponents {
   readonly store: Store;
   readonly turn: Turn;
-  readonly clock: Pick<Clock, 'nowMs'>;
+  readonly clock: Pick<Clock, 'nowMs' | 'setTimer'>;
 }
 
 export interface EventLogInit {
@@ -47,6 +49,7 @@ export class EventLog {
   #seq: number;
   /** Events that are not committed yet. */
   #fresh: MeshEvent[] | undefined;
+  #hasCommitTimer = false;
 
   constructor(parts: EventLogComponents, init: EventLogInit) {
     this.#parts = parts;
@@ -66,6 +69,18 @@ export class EventLog {
     if (this.#seq - this.#first + 1 > this.#eventsMax) this.#dropOldest();
     this.#own?.onEvent(event);
     if (this.#watching !== undefined) for (const listener of this.#watching) listener(event);
+  }
+
+  /** Like `note`, for a frequent event that a crash may lose. It costs no commit of its own. */
+  noteUnhurried(body: MeshEventBody): void {
+    const { turn, clock } = this.#parts;
+    turn.rideAlong(() => this.note(body));
+    if (this.#hasCommitTimer) return;
+    this.#hasCommitTimer = true;
+    clock.setTimer(clock.nowMs() + unhurriedMs, () => {
+      this.#hasCommitTimer = false;
+      turn.schedule();
+    });
   }
 
   #keep(event: MeshEvent): void {

@@ -56,6 +56,17 @@ export class MessageTrail {
     if ((this.#init.messagesMax === 0 && this.#watching === undefined) || identity === this.#lastSeen) return;
     this.#lastSeen = identity;
     if (this.#watching !== undefined) for (const listener of this.#watching) listener(envelope, way);
+    this.#gather(envelope, { way });
+  }
+
+  /** The listeners get each message of a job's record. The trail holds only the ids by which `why` is asked. */
+  sawRecord(record: Envelope, messages: readonly Envelope[]): void {
+    for (const listener of this.#watching ?? []) for (const message of messages) listener(message, 'sent');
+    const recorded = messages.filter((one) => 'meets' in one || one.type === 'broadcast').map(({ id }) => id);
+    this.#gather(record, { way: 'sent', recorded });
+  }
+
+  #gather(envelope: Envelope, more: { readonly way: string; readonly recorded?: readonly string[] }): void {
     if (this.#init.messagesMax === 0) return;
     if (this.#gathered.length === 0) this.#parts.turn.beforeCommit(() => this.#write());
     this.#seq += 1;
@@ -65,7 +76,7 @@ export class MessageTrail {
       atMs: this.#parts.clock.nowMs(),
       node: this.#init.nodeName,
       kind: 'message',
-      way,
+      ...more,
       ...facts,
       to: envelope.to,
     });
@@ -142,7 +153,7 @@ export class MessageTrail {
 function indexByName(events: readonly MeshEvent[]): ReadonlyMap<string, readonly MeshEvent[]> {
   const byName = new Map<string, MeshEvent[]>();
   for (const event of events) {
-    for (const name of new Set([event.message, event.task, event.thread])) {
+    for (const name of new Set([event.message, event.task, event.thread, event.recorded].flat())) {
       if (typeof name !== 'string') continue;
       const known = byName.get(name) ?? [];
       byName.set(name, known);

@@ -3,6 +3,7 @@
 import type { NodeId } from '../../../protocol/brand.ts';
 import { CompactMap } from '../../../protocol/compact-map.ts';
 import type { Clock, Keys, Rng, Store, Transport } from '../../../protocol/ports.ts';
+import { planTravelMs } from '../../../protocol/travel-time.ts';
 import { createDecoding, type Decoding } from './decoding.ts';
 import { EventLog, type MeshEventBody } from './events.ts';
 import { MessageTrail } from './message-trail.ts';
@@ -86,6 +87,11 @@ export class PeerCore {
 
   get topics(): Topics {
     return topicsOf(this.mesh);
+  }
+
+  /** The time that a request to a node and its reply spend on the network, in ms. @see planTravelMs */
+  travelMs(node?: NodeId): number {
+    return node === this.self ? 0 : planTravelMs(this.transport.roundTrips?.(), node);
   }
 
   /** Appends an event to the event log and notifies its subscribers. */

@@ -1,7 +1,6 @@
 /**
  * Group commit. All writes from one event-loop turn go into one transaction, and outgoing messages and receipts are
- * sent only afterwards, in order. State that a message depends on is therefore durable before the message is sent. The
- * only exception is express messages (`DeliveryService.admit`); their receipts still wait for the commit.
+ * sent only afterwards, in order. State that a message depends on is therefore durable before the message is sent.
  */
 import type { Clock, Store, Write } from '../../../protocol/ports.ts';
 
@@ -24,17 +23,11 @@ export class Turn {
   #gathers: (() => void)[] = [];
   #isScheduled = false;
   #isRidingAlong = false;
-  #isLettingGo = false;
 
   constructor({ clock, store }: TurnComponents, init: TurnInit) {
     this.#clock = clock;
     this.#store = store;
     this.#onStoreFailed = init.onStoreFailed;
-  }
-
-  /** True if nothing waits for a commit, apart from work deferred with `rideAlong`. */
-  get isAtRest(): boolean {
-    return !this.#isScheduled && !this.#isRidingAlong && !this.#isLettingGo;
   }
 
   /** Schedules a commit at the end of this event-loop turn. */
@@ -65,10 +58,8 @@ export class Turn {
     const toRun = this.#actions;
     this.#writes = [];
     this.#actions = [];
-    this.#isLettingGo = true;
     if (toCommit.length > 0 && !this.#commit(toCommit)) return;
     for (const action of toRun) action();
-    this.#isLettingGo = false;
   }
 
   #commit(toCommit: readonly Write[]): boolean {

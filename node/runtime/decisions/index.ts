@@ -6,3 +6,4 @@ export { recordRules } from './decision-opening.ts';
 export type { DecisionService } from './decision-service.ts';
 export { type DecisionOutcome, decisionBucket } from './decision-store.ts';
 export { DecisionsModule } from './decisions-module.ts';
+export { answerBallotQuery } from './direct-ballots.ts';

@@ -11,15 +11,13 @@ import { deadBucket, mailBucket } from '../../../protocol/delivery/saved-mail.ts
 import type { DeliveryEffect, DeliveryInput, Mail, NodeReceipt } from '../../../protocol/delivery/types.ts';
 import { limits } from '../../../protocol/limits.ts';
 import type { Persist } from '../../../protocol/machine.ts';
-import type { Envelope } from '../../../protocol/messages.ts';
-import { isExpress, isJobTraffic } from '../../../protocol/own-marks.ts';
+import { isJobTraffic } from '../../../protocol/own-marks.ts';
 import { type Receipts, recordDomains } from '../../../protocol/records.ts';
 import { signObject } from '../../../protocol/signing.ts';
 import type { PeerCore, TimerOwner } from '../core/index.ts';
 import { encodeMail, encodePacket, expiryOf, type SealedEnvelope } from '../core/index.ts';
 import type { PresenceModule } from '../presence/index.ts';
 import { AgentReceipts, type MessageFact } from './agent-receipts.ts';
-import { ExpressWatermark } from './express-watermark.ts';
 import { MailLog } from './mail-log.ts';
 import { receiptsGatherMs, TrafficMeter } from './traffic-meter.ts';
 
@@ -43,8 +41,6 @@ export interface Arrival {
 interface Waiting {
   readonly mails: Map<string, { readonly to: Did[]; readonly text: string; readonly from: Did }>;
   readonly receipts: NodeReceipt[];
-  /** Senders of express messages whose attachment records were sent to that node since its last receipts. */
-  readonly introduced: Set<Did>;
 }
 
 export class DeliveryService implements TimerOwner {
@@ -55,10 +51,8 @@ export class DeliveryService implements TimerOwner {
   readonly #waiting = new CompactMap<NodeId, Waiting>();
   readonly #senderReceipts = new AgentReceipts();
   readonly #pace = new TrafficMeter();
-  readonly #express: ExpressWatermark;
-  /** True while an express message is being processed. */
-  #isExpress = false;
-  #isEarlyDue = false;
+  /** Before 0.6.0, a node passed on messages with `amp/express` before it stored them, if they were dated before this. */
+  readonly #expressUntilMs: number;
   #isFlushDue = false;
   /** True while receipts for other nodes are being batched. A timer ends the batch. */
   #isGathering = false;
@@ -68,46 +62,13 @@ export class DeliveryService implements TimerOwner {
     this.#core = parts.core;
     this.machine = new DeliveryMachine({ self: this.#core.self, deadLettersMax: parts.deadLettersMax });
     this.#mailLog = new MailLog(this.#core);
-    this.#express = new ExpressWatermark(this.#core);
-  }
-
-  /**
-   * Runs `work`, which processes a message that its sender has already signed. While receipts are being batched, an
-   * express message neither triggers a commit nor waits for one. This is safe because the sender retains the message
-   * until it gets a receipt, and receipts do wait for the commit.
-   */
-  admit<Result>(envelope: Envelope, work: () => Result): Result {
-    if (!this.#isGathering || !isExpress(envelope)) return work();
-    this.#express.cover(envelope);
-    // An express message must not overtake messages that wait for a commit.
-    if (!this.#core.turn.isAtRest) return work();
-    this.#isExpress = true;
-    try {
-      return this.#core.turn.rideAlong(work);
-    } finally {
-      this.#isExpress = false;
-    }
-  }
-
-  /** Sends express messages before the commit. Messages from one event-loop turn share a packet. */
-  #sendEarly(): void {
-    if (this.#isEarlyDue) return;
-    this.#isEarlyDue = true;
-    this.#core.clock.defer(() => {
-      this.#isEarlyDue = false;
-      // If a commit is pending, other messages have joined the queue, and all are sent after that commit.
-      if (this.#core.turn.isAtRest)
-        for (const [node, { mails, introduced }] of this.#waiting) this.#sendMails(node, mails, introduced);
-    });
+    this.#expressUntilMs = Number(this.#core.store.get('express', 'until') ?? 0);
   }
 
   step(input: DeliveryInput): void {
     const effects = this.machine.step(input);
-    // Skip the `stored` receipt when `delivered` is about to follow.
-    const isHandedOut = this.#isExpress && effects.some(({ type }) => type === 'deliver');
     const perform = () => {
-      for (const effect of effects)
-        if (!(isHandedOut && effect.type === 'send-receipt')) this.#perform(effect);
+      for (const effect of effects) this.#perform(effect);
     };
     const isReceipt = input.type === 'agent-acknowledged' || input.type === 'receipts-arrived';
     if (isReceipt && this.#isGathering && effects.every(({ type }) => type !== 'deliver'))
@@ -145,12 +106,10 @@ export class DeliveryService implements TimerOwner {
         this.#core.countIgnored('delivery', effect.reason);
         return;
       case 'deliver':
-        if (this.#isExpress) return this.#deliver(effect.agent, effect.mail, effect.isRedelivered);
         this.#core.turn.afterCommit(() => this.#deliver(effect.agent, effect.mail, effect.isRedelivered));
         return;
       case 'send-mail':
         this.#addMail(effect.node, effect.mail);
-        if (this.#isExpress) this.#sendEarly();
         return;
       case 'send-receipt':
         this.#addReceipt(effect.node, effect.receipt, effect.sender);
@@ -213,7 +172,7 @@ export class DeliveryService implements TimerOwner {
   #waitingFor(node: NodeId): Waiting {
     let entry = this.#waiting.get(node);
     if (entry === undefined) {
-      entry = { mails: new Map(), receipts: [], introduced: new Set() };
+      entry = { mails: new Map(), receipts: [] };
       this.#waiting.set(node, entry);
     }
     this.#scheduleFlush();
@@ -270,11 +229,10 @@ export class DeliveryService implements TimerOwner {
     if (!this.#isFlushDue) this.#gatherIfHeavy(atMs);
   }
 
-  #sendMails(node: NodeId, mails: Waiting['mails'], introduced?: Set<Did>): void {
+  #sendMails(node: NodeId, mails: Waiting['mails']): void {
     for (const group of groupByBytes([...mails.values()])) {
       this.#pace.count('sent', this.#core.clock.nowMs());
-      const senders = new Set(group.map(({ from }) => from).filter((from) => !introduced?.has(from)));
-      for (const sender of senders) introduced?.add(sender);
+      const senders = new Set(group.map(({ from }) => from));
       this.#core.transport.send(node, encodeMail(group, this.#parts.presence.attachments.textsOf(senders)));
     }
     mails.clear();
@@ -311,7 +269,8 @@ export class DeliveryService implements TimerOwner {
       receiver,
       text,
       expiresAt: expiryOf(envelope, this.#core.clock.nowMs()),
-      ...(this.#express.mayHavePassedBefore(envelope) && { facts: { redelivered: true } }),
+      ...(envelope.at < this.#expressUntilMs &&
+        envelope.ext?.['amp/express'] === true && { facts: { redelivered: true } }),
     };
   }
 

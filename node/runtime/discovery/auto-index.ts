@@ -19,15 +19,24 @@ const countedMs = 120_000;
 /** After a switch the size comes from DHT lookups, which need this long to settle. */
 const settleMs = 300_000;
 
+/** In a mesh of at most this size, a query asks every node, so no node stores its DHT records elsewhere. */
+const tinyNodesMax = 8;
+/** While gossip serves the searches, filling the DHT can wait until the nodes have joined. */
+const reserveAfterMs = 60_000;
+
 export class AutoIndex {
   readonly #nodesMax: number;
   /** When each of the latest nodes gossiped a heartbeat, oldest first. */
   readonly #heardAtMs = new Map<string, number>();
   #sinceMs: number;
-  #gossipNeededUntilMs = 0;
+  /** Until when each node that relies on gossip counts. A long lease can end early, so they are kept apart. */
+  readonly #gossipNeeds = new Map<string, number>();
   #dhtNeededUntilMs = 0;
   /** Whether this node relies on the DHT alone. */
   isLarge = false;
+  /** Whether this node stores its records in the DHT even if no search needs them there. */
+  keepsReserve = false;
+  #outgrownAtMs: number | undefined;
 
   constructor(atMs: number, nodesMax = gossipNodesMax) {
     this.#sinceMs = atMs;
@@ -46,9 +55,13 @@ export class AutoIndex {
   }
 
   /** Records the heartbeat of a node that relies on gossip, or of a neighbour that relies on the DHT. */
-  noteNeed(index: 'gossip' | 'dht', untilMs: number): void {
-    if (index === 'gossip') this.#gossipNeededUntilMs = Math.max(this.#gossipNeededUntilMs, untilMs);
+  noteNeed(index: 'gossip' | 'dht', node: string, untilMs: number): void {
+    if (index === 'gossip') this.#gossipNeeds.set(node, untilMs);
     else this.#dhtNeededUntilMs = Math.max(this.#dhtNeededUntilMs, untilMs);
+  }
+
+  noteDown(node: string): void {
+    this.#gossipNeeds.delete(node);
   }
 
   /** Whether some records may be in the DHT only. */
@@ -56,11 +69,17 @@ export class AutoIndex {
     return this.isLarge || atMs < this.#dhtNeededUntilMs;
   }
 
-  /** Updates {@link isLarge}. */
+  /** Updates {@link isLarge} and {@link keepsReserve}. */
   decide(liveCount: number, atMs: number): void {
+    for (const [node, untilMs] of this.#gossipNeeds) {
+      if (untilMs > atMs) break;
+      this.#gossipNeeds.delete(node);
+    }
     const nodeCount = Math.max(liveCount, this.#heardAtMs.size + 1);
+    this.#outgrownAtMs = liveCount > tinyNodesMax ? (this.#outgrownAtMs ?? atMs) : undefined;
+    this.keepsReserve = atMs - (this.#outgrownAtMs ?? atMs) >= reserveAfterMs;
     const size = nodeCount / this.#nodesMax;
-    const isGossipNeeded = atMs < this.#gossipNeededUntilMs && nodeCount < beyondGossipNodes;
+    const isGossipNeeded = this.#gossipNeeds.size > 0 && nodeCount < beyondGossipNodes;
     const ageMs = atMs - this.#sinceMs;
     // A node must first have had time to receive everybody's heartbeat.
     const isTooLarge = size >= 1 && ageMs >= leaseIntervals * beaconIntervalMs(nodeCount);

@@ -52,9 +52,10 @@ import {
 } from './capability-search.ts';
 import { createDenseService, type DenseEmbedder, type DenseService } from './dense-service.ts';
 import { type DhtHost, DhtService, type DhtServiceComponents } from './dht-service.ts';
+import { encodeProbe, packBeacon, readBeaconNotes } from './liveness-packets.ts';
 import type { Match } from './local-offers.ts';
 import { OwnRecords, type OwnRecordsComponents } from './own-records.ts';
-import { packBeacon, RecordAudience, type RecordAudienceComponents } from './record-audience.ts';
+import { RecordAudience, type RecordAudienceComponents } from './record-audience.ts';
 import { loadAnnexes } from './stored-annexes.ts';
 
 export interface CapabilityServiceComponents
@@ -78,8 +79,6 @@ export interface CapabilityServiceInit {
   readonly gossipNodesMax?: number | undefined;
 }
 
-/** With `auto`, up to this many nodes each hold their own DHT records, since a query asks them all anyway. */
-const tinyNodesMax = 8;
 /** Republishing this many records takes ten lookups per second. A node with more keeps its mesh on gossip. */
 const placedRecordsMax = 100;
 
@@ -138,6 +137,10 @@ export class CapabilityService implements SearchedIndexes, DhtHost, GossipIndexC
 
   get vectors(): VectorSource {
     return this.#parts.vectors;
+  }
+
+  travelMs(node: NodeId): number {
+    return this.#core.travelMs(node);
   }
 
   keyOf(body: CapabilityRecord): string {
@@ -210,14 +213,12 @@ export class CapabilityService implements SearchedIndexes, DhtHost, GossipIndexC
         });
         return;
       case 'publish-beacon': {
-        if (this.mode === 'dht') this.audience.tellNeighbours(effect.beacon);
-        else
-          this.#core.publications.publish(
-            this.#core.topics.presence,
-            packBeacon(effect.beacon, this.#maySwitch),
-          );
-        return;
+        if (this.mode === 'dht') return this.audience.tellNeighbours(effect.beacon);
+        const notes = { isAuto: this.#maySwitch, isProbing: true, isRollCall: effect.isRollCall };
+        return this.#core.publications.publish(this.#core.topics.presence, packBeacon(effect.beacon, notes));
       }
+      case 'send-probe':
+        return this.#core.transport.send(effect.to, encodeProbe(effect.isAnswer));
       case 'send-index-message': {
         const { to, message } = effect;
         this.#core.turn.afterCommit(() => this.send(to, message));
@@ -230,6 +231,7 @@ export class CapabilityService implements SearchedIndexes, DhtHost, GossipIndexC
         this.#parts.presence.roll.noteUp(effect.node);
         return;
       case 'node-down':
+        this.#auto?.noteDown(effect.node);
         if (this.#outOfSight?.delete(effect.node) !== true) this.#parts.presence.roll.noteDown(effect.node);
     }
   }
@@ -293,16 +295,20 @@ export class CapabilityService implements SearchedIndexes, DhtHost, GossipIndexC
     const beacon = openBeacon(body.bytes, this.context());
     if (!beacon.ok) return provable.has(beacon.refusal.code) ? 'reject' : 'ignore';
     const atMs = this.#core.clock.nowMs();
-    this.step({ type: 'presence-received', beacon: beacon.value, atMs });
+    this.step({ type: 'presence-received', beacon: beacon.value, ...readBeaconNotes(body), atMs });
     if (isGossiped) this.#auto?.noteNode(beacon.value.body, atMs);
     if (this.#auto !== undefined && body.isAuto !== true && beacon.value.body.leaving !== true) {
       const untilMs = atMs + leaseMsAmong(this.nodeCount(), beacon.value.body);
-      this.#auto.noteNeed(isGossiped ? 'gossip' : 'dht', untilMs);
+      this.#auto.noteNeed(isGossiped ? 'gossip' : 'dht', beacon.value.body.node, untilMs);
     }
     if (!this.isDhtNeeded)
       this.dht?.setMesh({ nodes: this.index.nodesUp(), recordCount: this.index.meshSize().recordCount });
     this.#adapt();
     return 'accept';
+  }
+
+  onProbe(from: NodeId, { isAnswer }: JsonObject): void {
+    this.step({ type: 'probe-received', from, isAnswer: isAnswer === true, atMs: this.#core.clock.nowMs() });
   }
 
   /** Whether this node could do without gossip. The DHT stores no vectors of other embedding models. */
@@ -316,7 +322,7 @@ export class CapabilityService implements SearchedIndexes, DhtHost, GossipIndexC
     const [auto, dht, atMs] = [this.#auto, this.dht, this.#core.clock.nowMs()];
     if (auto === undefined || dht === undefined) return;
     const nodeCount = this.nodeCount();
-    if (!this.#maySwitch) auto.noteNeed('gossip', atMs + 1);
+    if (!this.#maySwitch) auto.noteNeed('gossip', this.#core.self, atMs + 1);
     auto.decide(nodeCount, atMs);
     const [mode, isDhtNeeded] = [auto.isLarge ? 'dht' : 'both', auto.isDhtNeeded(atMs)] as const;
     if (mode !== this.mode || isDhtNeeded !== this.isDhtNeeded) {
@@ -331,11 +337,12 @@ export class CapabilityService implements SearchedIndexes, DhtHost, GossipIndexC
         this.step({ type: 'mode-changed', keepsForeignRecords: mode !== 'dht', atMs });
       }
     }
-    const isTiny = nodeCount <= tinyNodesMax && !isDhtNeeded;
-    const placedMax = mode === 'dht' ? Number.POSITIVE_INFINITY : isTiny ? 0 : placedRecordsMax;
+    const isPlacing = auto.keepsReserve || isDhtNeeded;
+    const placedMax = mode === 'dht' ? Number.POSITIVE_INFINITY : isPlacing ? placedRecordsMax : 0;
     const hasGrown = placedMax > dht.index.placedMax;
-    dht.index.placedMax = placedMax;
-    if (hasGrown) this.#announceOwnInDht();
+    const isWoken = dht.index.isReserve && isDhtNeeded;
+    Object.assign(dht.index, { placedMax, isReserve: !isDhtNeeded });
+    if (hasGrown || isWoken) this.#announceOwnInDht();
   }
 
   judgePublished(machine: string, body: JsonObject): GossipVerdict {

@@ -73,6 +73,7 @@ export class DhtService implements TimerOwner {
       {
         hash: this.#core.keys.hash,
         vectors,
+        travelMs: (node) => parts.core.travelMs(node),
         // Building the codebook is slow, and a small mesh never needs it.
         get buckets() {
           buckets ??= createConceptKeys(vectors, dhtDefaults.copyCount);
@@ -196,11 +197,17 @@ export class DhtService implements TimerOwner {
       ? [...new Set([this.#core.self, ...this.#found, ...this.#core.transport.peers()])]
       : [];
     const nodeCount = Math.max(nodes.length, this.#size.nodeCount);
-    const recordCount = Math.ceil(nodeCount * (this.#isSizeWatched ? this.#host.recordsPerNode() : 1));
+    // The DHT's servers also hold the records of its clients.
+    const perServer = this.#host.recordsPerNode() / this.#serverShare();
+    const recordCount = Math.ceil(nodeCount * (this.#isSizeWatched ? perServer : 1));
     this.#step({ type: 'mesh-size', nodes, nodeCount, recordCount, atMs: this.#core.clock.nowMs() });
     if (nodeCount < 2 * this.#largestCount) return;
     this.#largestCount = nodeCount;
     this.#parts.presence.attachments.lookup?.meshGrew();
+  }
+
+  #serverShare(): number {
+    return this.#directory.serverShare?.() ?? 1;
   }
 
   /** Handles a directory event. Returns false if it belongs to another service's request. */
@@ -259,7 +266,8 @@ export class DhtService implements TimerOwner {
 
   /** Nodes in the mesh: counted while they are few, estimated beyond. */
   nodeCount(): number {
-    return Math.max(this.#size.nodeCount, this.#size.isCounted ? this.#core.transport.peers().length + 1 : 1);
+    const estimate = Math.round(this.#size.nodeCount / this.#serverShare());
+    return Math.max(estimate, this.#size.isCounted ? this.#core.transport.peers().length + 1 : 1);
   }
 }
 

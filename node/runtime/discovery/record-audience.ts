@@ -10,12 +10,12 @@ import { type IndexMessage, packEntry } from '../../../discovery/index-messages.
 import type { SealedBeacon } from '../../../discovery/presence.ts';
 import { isInAudience } from '../../../discovery/query.ts';
 import type { Did, NodeId, SpaceId } from '../../../protocol/brand.ts';
-import { toBase64Url, utf8 } from '../../../protocol/bytes.ts';
 import { isDid } from '../../../protocol/did.ts';
-import { encodePacket, type PacketOf, type PeerCore } from '../core/index.ts';
+import { encodePacket, type PeerCore } from '../core/index.ts';
 import type { PresenceModule } from '../presence/index.ts';
 import type { SpaceService } from '../spaces/index.ts';
 import type { IndexMode } from './capability-search.ts';
+import { packBeacon } from './liveness-packets.ts';
 
 export interface RecordAudienceComponents {
   readonly core: PeerCore;
@@ -123,20 +123,4 @@ export class RecordAudience {
       .map((held) => packEntry(held.sealed, held.annex));
     if (records.length > 0) this.#sendRecords(node, records);
   }
-}
-
-const beaconPrefix = utf8('{"packet":"machine","machine":"beacon"');
-
-/** Whether a publication consists of one packet from {@link packBeacon}. */
-export function isBeaconPublication(bytes: Uint8Array): boolean {
-  return beaconPrefix.every((byte, at) => bytes[at] === byte);
-}
-
-/** `isAuto` tells other nodes that the sender does not depend on gossip. Earlier releases ignore it. */
-export function packBeacon({ bytes }: SealedBeacon, isAuto = false): PacketOf<'machine'> {
-  return {
-    packet: 'machine',
-    machine: 'beacon',
-    body: { bytes: toBase64Url(bytes), ...(isAuto && { isAuto }) },
-  };
 }

@@ -5,17 +5,20 @@ import { type CapabilityRecord, isUnlisted } from '../../../discovery/capability
 import { discoveryLimits } from '../../../discovery/limits.ts';
 import { querySchema } from '../../../discovery/query.ts';
 import { isRequesterName } from '../../../protocol/agent-name.ts';
-import type { Did, SpaceId } from '../../../protocol/brand.ts';
+import type { Did, NodeId, SpaceId } from '../../../protocol/brand.ts';
 import { compareText } from '../../../protocol/bytes.ts';
 import { matchSchema } from '../../../protocol/decode.ts';
 import { accept, type Checked, refuse } from '../../../protocol/errors.ts';
 import { teamSizeMax } from '../../../protocol/job/messages.ts';
+import { isBidLabel } from '../../../protocol/job/standing-bid.ts';
 import { limits } from '../../../protocol/limits.ts';
 import * as f from '../../../protocol/message-fields.ts';
 import type { EdgeMessageOf } from '../../../protocol/messages.ts';
 import type { Attachment } from '../../../protocol/records.ts';
 import { bidFactsSchema } from '../../../protocol/selection/index.ts';
+import { planTravelMs } from '../../../protocol/travel-time.ts';
 import { maySeeAgent, type QueryKind } from '../../permissions/index.ts';
+import { answerBallotQuery } from '../decisions/index.ts';
 import type { LocalAgent } from '../presence/index.ts';
 import type { CommonsService } from './commons-service.ts';
 import { answerCredential, answerIdentify, answerPeople, isInAnnouncedAudience } from './identity-queries.ts';
@@ -54,12 +57,16 @@ export function answerQuery(
           .filter(({ did }) => maySeeAgent(agent.link?.access?.limits, did))
           .slice(0, limit),
         // In a large mesh, agents of other nodes are found only through the DHT.
-        explain: { knowsAll: !components.capabilities.isDhtNeeded },
+        explain: { knowsAll: !components.capabilities.isDhtNeeded, travelMs: components.core.travelMs() },
       });
     case 'credential':
       return answerCredential(components, agent, query.filter);
     case 'identify':
       return answerIdentify(components, agent, query.filter);
+    case 'ballot': {
+      const signed = answerBallotQuery(components, agent, query.filter);
+      return signed.ok ? accept({ items: [signed.value] }) : signed;
+    }
     case 'people':
       return answerPeople(components, query.filter);
     case 'peers':
@@ -159,13 +166,18 @@ export function listAgents(
   const known = attachments.filter(
     ({ agent, node }) => node !== core.self || local.get(agent as never) !== undefined,
   );
+  const roundTrips = core.transport.roundTrips?.();
+  const unconnectedMs = planTravelMs(roundTrips);
   return known.map(({ agent, node, name, at, expiresAt }) => {
+    const roundTripMs = roundTrips?.get(node as NodeId);
+    const travelMs = roundTripMs === undefined ? unconnectedMs : planTravelMs(roundTrips, node as NodeId);
     const mine = node === core.self ? local.get(agent as never) : undefined;
     const load = capabilities.index.loadOf(agent, node, core.clock.nowMs());
     // Searches would otherwise report a removed machine's folders as offline.
     const isRemoved = node !== core.self && parts.tokens.admissions.of(node)?.admitted === false;
     const offered = isRemoved ? [] : (records.get(agent) ?? []);
     const versions = offered.flatMap(({ version }) => version?.name ?? []);
+    const bidding = offered.find(({ guarantees }) => guarantees?.some(isBidLabel));
     return {
       did: agent,
       name,
@@ -175,7 +187,10 @@ export function listAgents(
       capabilities: offered.map(({ text }) => text),
       ...(offered.length === 0 && isRequester(name, expiresAt - at) && { isRequester: true }),
       ...(versions.length > 0 && { versions }),
+      ...(bidding && { bid: { offer: bidding.text, labels: bidding.guarantees!.filter(isBidLabel) } }),
       expiresAt,
+      ...(roundTripMs !== undefined && { roundTripMs: Math.round(roundTripMs) }),
+      ...(node !== core.self && travelMs > 0 && { travelMs }),
     };
   });
 }

@@ -5,6 +5,7 @@ import { type CallFrame, isCallType } from '../../../protocol/calls/index.ts';
 import { isChannelType } from '../../../protocol/channel/index.ts';
 import { readAgentMessage } from '../../../protocol/decode.ts';
 import type { Checked, ErrorCode, Refusal } from '../../../protocol/errors.ts';
+import { readRecordPart } from '../../../protocol/job/record.ts';
 import type { JsonObject } from '../../../protocol/json.ts';
 import type { Draft, EdgeMessage, EdgeMessageOf, Envelope } from '../../../protocol/messages.ts';
 import type { Members } from '../../../protocol/records.ts';
@@ -221,9 +222,7 @@ export class AgentService {
       sendError(agent, admitted.refusal, envelope.id);
       return true;
     }
-    const route = () => this.#routeOnce(agent, message, draft);
-    // A draft resent after a crash gets a new signature, so its first version must be persisted before it is sent.
-    return draft.sig !== undefined ? this.#parts.delivery.mail.admit(envelope, route) : route();
+    return this.#routeOnce(agent, message, draft);
   }
 
   #routeOnce(agent: LocalAgent, message: SealedEnvelope, draft: Draft): boolean {
@@ -295,6 +294,8 @@ export class AgentService {
           this.#beside.arrivals.put({ envelope, text: entry.text }, did, { history: true });
       }
     }
+    // The space of a finished direct job has nobody to notify.
+    if (record.version === 1 && record.closed === true) return;
     if (!this.#changedSpaces.has(space))
       this.#core.turn.afterCommit(() => {
         this.#changedSpaces.delete(space);
@@ -405,6 +406,7 @@ function spaceNeeded(message: EdgeMessage | Draft): SpaceId | undefined {
     const space = message.filter?.space;
     return typeof space === 'string' && space !== 'commons' ? (space as SpaceId) : undefined;
   }
+  if (readRecordPart(message) !== undefined) return undefined;
   // Directly addressed messages need no membership, except invitations, which create their space.
   const isAddressed = 'to' in message && message.to !== undefined && message.type !== 'invite';
   const space = 'space' in message && !isAddressed ? message.space : undefined;

@@ -56,15 +56,26 @@ export class CallService {
   readonly #endpoints = new WeakMap<AgentLink, Endpoint>();
   readonly #congested = new WeakSet<AgentLink>();
   readonly #watchers = new Set<(call: EndedCall) => void>();
-  /** A gate holds signed messages, so a node with a gate on a message type makes its agents use those. */
-  readonly #isGated: boolean;
+  /** Its `gates` can change while the node runs. */
+  readonly #init: MessagingInit;
   #isSweeping = false;
+  #isStopping = false;
 
-  constructor(parts: MessagingComponents, { gates = [] }: MessagingInit) {
+  constructor(parts: MessagingComponents, init: MessagingInit) {
     this.#parts = parts;
     this.#core = parts.core;
     this.#link = new CallLink(parts);
-    this.#isGated = gates.some((gate) => gate === 'call' || isEnvelopeType(gate));
+    this.#init = init;
+  }
+
+  /** A gate holds signed messages, so a node with a gate on a message type makes its agents use those. */
+  get #isGated(): boolean {
+    return this.#init.gates?.some((gate) => gate === 'call' || isEnvelopeType(gate)) === true;
+  }
+
+  /** Whether a person must approve each call. A call with a key is a queue's task, which no gate can hold. */
+  get needsApproval(): boolean {
+    return this.#init.gates?.some((gate) => gate === 'call' || gate === 'award') === true;
   }
 
   /** Reports each call of a local agent when it ends. Returns a function that unsubscribes. */
@@ -86,6 +97,22 @@ export class CallService {
   drain({ link }: LocalAgent): void {
     const endpoint = link && this.#endpoints.get(link);
     if (endpoint !== undefined) endpoint.isStopping = true;
+  }
+
+  /**
+   * Blocks new calls from and to local agents before the node stops, so that open calls can finish. After a downgrade, their
+   * replies could not be recovered. Returns whether a call is open or began in the last few seconds.
+   */
+  drainAll(): boolean {
+    this.#isStopping = true;
+    for (const { link } of this.#parts.presence.local.list())
+      if (link !== undefined && this.#endpoints.has(link))
+        link.send(JSON.stringify({ type: 'call_drain', request: 'stop' }));
+    return this.#isSweeping;
+  }
+
+  get isIdle(): boolean {
+    return this.#outgoing.isEmpty && this.#incoming.isEmpty;
   }
 
   /** While an agent's socket is full, it gets only the frames of its open calls. */
@@ -192,6 +219,8 @@ export class CallService {
         return this.#answerFor(from, frame, 'unsupported');
       if ((frame.instance ?? endpoint.instance) !== endpoint.instance)
         return this.#answerFor(from, frame, 'restarted');
+      if (this.#isStopping && (frame.type === 'call' || frame.calls.length === 0))
+        return this.#answerFor(from, frame, 'offline');
       if (frame.type === 'call_probe' && !endpoint.answersProbes)
         return this.#answerProbe(from, frame, endpoint);
       if (frame.type === 'call') {
@@ -260,7 +289,7 @@ export class CallService {
         for (const call of this.#incoming.list())
           if (call.deadlineAt + sweepMs < nowMs) this.#incoming.remove(call);
         this.#isSweeping = false;
-        if (!this.#outgoing.isEmpty || !this.#incoming.isEmpty) this.#sweepLater(nowMs);
+        if (!this.isIdle) this.#sweepLater(nowMs);
       },
     );
   }

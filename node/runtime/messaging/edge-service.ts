@@ -5,6 +5,7 @@ import { matchReceived } from '../../../protocol/decode.ts';
 import type { Checked } from '../../../protocol/errors.ts';
 import type { JsonObject } from '../../../protocol/json.ts';
 import type { EdgeMessage, EdgeMessageOf } from '../../../protocol/messages.ts';
+import { isStateQueue } from '../../../protocol/queue/requests.ts';
 import { membersSchema } from '../../../protocol/records.ts';
 import type { PeerCore } from '../core/index.ts';
 import type { LocalAgent } from '../presence/index.ts';
@@ -32,6 +33,12 @@ const directoryChanged = JSON.stringify({
   subscription: directorySubscription,
   event: { kind: 'changed' },
 });
+
+const keyedCallRefusal = {
+  code: 'AMP-1212',
+  message: 'This node’s setting `gates` holds calls for approval, and cannot hold a call with a key.',
+  path: 'queue',
+} as const;
 
 export class EdgeService {
   readonly #parts: MessagingComponents;
@@ -92,6 +99,8 @@ export class EdgeService {
           }),
         );
       case 'queue':
+        if (message.do === 'add' && isStateQueue(message.queue ?? '') && this.#beside.calls.needsApproval)
+          return sendError(agent, keyedCallRefusal, message.request);
         return this.#parts.keeping.service.ask(agent, message);
       case 'decide':
         return this.#confirmDecision(

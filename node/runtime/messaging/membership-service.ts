@@ -17,12 +17,15 @@ type Invitation = Extract<Draft, { type: 'invite' }>;
 
 /** The stored value of a read-only invitation. Other invitations store their timestamp. */
 const readerInvite = 'reader';
+const earlyAcceptsMax = 256;
 
 export class MembershipService {
   readonly #parts: MessagingComponents;
   readonly #core: PeerCore;
 
   readonly #permissions: PermissionService;
+  /** An owner that has lost its node sends its invitations again, and their acceptances may be here first. */
+  #earlyAccepts: Map<string, Envelope> | undefined;
 
   constructor(parts: MessagingComponents, permissions: PermissionService) {
     this.#parts = parts;
@@ -48,7 +51,13 @@ export class MembershipService {
     const allowed = this.#permissions.may(agent, 'space invite', draft.space as SpaceId);
     if (!allowed.ok) return allowed;
     const place = draft.reader === true ? readerInvite : String(this.#core.clock.nowMs());
-    this.#core.turn.persist(invitesBucket, `${draft.space}|${draft.to}`, place);
+    const key = `${draft.space}|${draft.to}`;
+    this.#core.turn.persist(invitesBucket, key, place);
+    this.#core.turn.afterCommit(() => {
+      const early = this.#earlyAccepts?.get(key);
+      if (this.#earlyAccepts?.delete(key) && early?.type === 'accept' && early.invitation === draft.id)
+        this.admit(early, agent.did);
+    });
     return accept(members);
   }
 
@@ -59,8 +68,15 @@ export class MembershipService {
     // If the owner has just moved here, wait until its old node has transferred its invitations.
     if (this.#parts.handover.later(receiver, () => this.admit(envelope, receiver))) return;
     const space = envelope.space as SpaceId;
-    const invited = this.#core.store.get(invitesBucket, `${space}|${envelope.from}`);
-    if (invited === undefined || this.#parts.spaces.machine.isMember(space, envelope.from as Did)) return;
+    const key = `${space}|${envelope.from}`;
+    const invited = this.#core.store.get(invitesBucket, key);
+    if (invited === undefined) {
+      this.#earlyAccepts = (this.#earlyAccepts ?? new Map()).set(key, envelope);
+      if (this.#earlyAccepts.size > earlyAcceptsMax)
+        this.#earlyAccepts.delete(this.#earlyAccepts.keys().next().value!);
+      return;
+    }
+    if (this.#parts.spaces.machine.isMember(space, envelope.from as Did)) return;
     const joined = {
       agent: envelope.from,
       joinedAt: this.#core.clock.nowMs(),

@@ -3,6 +3,7 @@
 import type { SearchQuery } from '../../../discovery/query.ts';
 import type { Did, MessageId, SpaceId } from '../../../protocol/brand.ts';
 import { accept, type Checked, refuse } from '../../../protocol/errors.ts';
+import { readRecordPart } from '../../../protocol/job/record.ts';
 import { limits } from '../../../protocol/limits.ts';
 import type { Envelope } from '../../../protocol/messages.ts';
 import { whyQuarantined } from '../../../protocol/space/moderation.ts';
@@ -13,6 +14,7 @@ import { renderError, sendAccepted, sendError } from '../presence/index.ts';
 import { findUnfitInput } from '../reputation/index.ts';
 import type { ArrivalService } from './arrival-service.ts';
 import type { CommonsService } from './commons-service.ts';
+import { storeRecordPart } from './job-records.ts';
 import {
   type MessagingComponents,
   type MessagingInit,
@@ -47,6 +49,7 @@ export class MessageRouter {
   /** Routes a local agent's message, or sends the agent an error. */
   route(agent: LocalAgent, message: SealedEnvelope): void {
     const { envelope } = message;
+    if (readRecordPart(envelope) !== undefined) return storeRecordPart(this.#parts, agent, message);
     const needs = readNeeds(envelope);
     if (!needs.ok) return sendError(agent, needs.refusal, envelope.id);
     this.#core.trail.saw(envelope, 'sent');

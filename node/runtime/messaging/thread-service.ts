@@ -101,6 +101,11 @@ export class ThreadService {
       if (viewer !== undefined && !viewer.isMember(one)) continue;
       const entry = this.#spaces.machine.entry(one, id);
       if (entry !== undefined) return JSON.parse(entry.text) as Envelope;
+      // Only the operator looks into records, because that reads every entry.
+      if (viewer !== undefined || !this.#spaces.machine.entries(one).some(({ text }) => text.includes(id)))
+        continue;
+      const recorded = this.#spaces.envelopes(one).find((inner) => inner.id === id);
+      if (recorded !== undefined) return recorded;
     }
     return undefined;
   }

@@ -5,7 +5,7 @@ import { type KeeperGroup, nameOfKeeper } from '../../../protocol/raft/index.ts'
 
 export const missingWorkStore = {
   what: 'Jobs and queues are stored in NATS, but no running node has the setting `workStore` and can reach NATS.',
-  todo: 'Restart the nodes with --work-store, and save that setting as docs/work-store.md describes.',
+  todo: 'Restart the nodes with --work-store, and save that setting as docs/queues.md describes.',
 } as const;
 
 export const turnedAway: Refusal = {

@@ -47,7 +47,7 @@ import {
 import { hashObject } from '../../../protocol/signing.ts';
 import { encodePacket } from '../core/index.ts';
 import type { LocalAgent } from '../presence/index.ts';
-import { gradeJob, type Judgement, regrade } from './grade-job.ts';
+import { type Grading, gradeJob, type Judgement, regrade } from './grade-job.ts';
 import type { AppliedRules } from './learning-rules.ts';
 import { proveVotes } from './prove-votes.ts';
 import { openStoredTeamRecords, type TeamManifest } from './stored-team-records.ts';
@@ -72,7 +72,7 @@ export interface LearningServiceComponents extends DriftComponents {
 export interface LearningService {
   readonly book: TeamHistory;
   /** Records the team's result when a requester closes a job's space. */
-  dissolved(envelope: EnvelopeOf<'dissolve'>): void;
+  dissolved(envelope: EnvelopeOf<'dissolve'>, isDirect?: boolean): void;
   /** Records a local requester's judgement of a job, which replaces the scores that the node gave. */
   rated(asker: LocalAgent, space: string, judgement: Judgement): void;
   /** Passes an answer that a local requester received to the drift detector. */
@@ -140,6 +140,8 @@ const pairedMax = 100;
 /** The quality that is assumed for an agent without a record. */
 const unknownClaim = 0.5;
 const pruneMs = 3_600_000;
+/** Of an agent's automatic citation checks, one in this time is shared with other nodes. */
+const checkSampleMs = 60_000;
 
 export function createLearningService(components: LearningServiceComponents): LearningService {
   const { core, agents, vectors } = components;
@@ -163,6 +165,7 @@ export function createLearningService(components: LearningServiceComponents): Le
   const prices = new Map<string, number>();
   const { answered, rankFactorOf } = watchDrift(components);
   const roleWatch = watchRoles();
+  const checkSharedAtMs = new Map<string, number>();
   const kindVectors = new Map<string, Int8Array>();
 
   function context(): TeamRecordContext {
@@ -180,12 +183,12 @@ export function createLearningService(components: LearningServiceComponents): Le
     };
   }
 
-  function step(input: TeamHistoryInput): boolean {
+  function step(input: TeamHistoryInput, isShared = true): boolean {
     let isNew = false;
     for (const effect of book.step(input)) {
       if (effect.type === 'persist') {
         core.turn.persist(effect.bucket, effect.key, effect.value);
-        components.onHeld(effect.key, effect.value !== null);
+        components.onHeld(effect.key, effect.value !== null && isShared);
         isNew = effect.value !== null;
       } else if (effect.type === 'ignored') core.countIgnored('playbook', effect.reason);
     }
@@ -194,7 +197,7 @@ export function createLearningService(components: LearningServiceComponents): Le
 
   // Team records.
 
-  function dissolved({ from, space, outcome }: EnvelopeOf<'dissolve'>): void {
+  function dissolved({ from, space, outcome }: EnvelopeOf<'dissolve'>, isDirect = false): void {
     const asker = from as Did;
     const by = agents.get(asker);
     if (by === undefined || space === undefined) return;
@@ -212,19 +215,35 @@ export function createLearningService(components: LearningServiceComponents): Le
           text: contentText(contribution.content),
         });
     const observed = teamRecordOfJob(view, entries, components.claims.claimCountOf(space as SpaceId));
-    if (view.team === undefined) return noteTeamRecord(by, space, withKind(observed));
+    if (view.team === undefined)
+      return noteTeamRecord(
+        by,
+        space,
+        withKind(view.isUnlisted ? { ...observed, goal: unlistedGoal } : observed),
+      );
     // The items of one job differ too much for one score.
     if (view.team.each !== undefined) return;
     const { goal, members, ...seen } = observed;
     const isListed = !isPrivateJob(view) && view.team.isUnlisted !== true;
     const task = !isPrivateJob(view) && identifyTask({ text: goal, options: view.team.options });
-    noteTeamRecord(by, space, {
-      ...seen,
+    const grading = gradeJob(view, view.team, members);
+    const record = {
+      ...{ ...seen, ...grading, kind: questionKind },
       ...(task && { task }),
-      ...gradeJob(view, view.team, members),
-      kind: questionKind,
       ...(isListed && { topic: toBase64Url(Uint8Array.from(embed(goal))) }),
-    });
+    };
+    noteTeamRecord(by, space, record, !isDirect || isWorthSharing(grading));
+  }
+
+  /** Every node stores a shared record, so a question would cost the whole mesh more than its own work. */
+  function isWorthSharing({ source, members }: Grading): boolean {
+    if (source !== 'check') return source !== 'finished';
+    const key = members.map(({ agent }) => agent).join(' ');
+    const nowMs = core.clock.nowMs();
+    if (nowMs - (checkSharedAtMs.get(key) ?? -Infinity) < checkSampleMs) return false;
+    if (checkSharedAtMs.size >= kindsMax) checkSharedAtMs.clear();
+    checkSharedAtMs.set(key, nowMs);
+    return true;
   }
 
   function withKind({ goal, members, ...seen }: ObservedTeamRecord): Observed {
@@ -277,7 +296,7 @@ export function createLearningService(components: LearningServiceComponents): Le
   }
 
   /** Without `by`, the node itself is the requester. */
-  function noteTeamRecord(by: LocalAgent | undefined, space: string, seen: Observed): void {
+  function noteTeamRecord(by: LocalAgent | undefined, space: string, seen: Observed, isShared = true): void {
     if (seen.members.length === 0) return;
     const asker = by?.did ?? core.self;
     if (by?.isHosted === false && !by.attachment.scopes.includes('records'))
@@ -295,7 +314,7 @@ export function createLearningService(components: LearningServiceComponents): Le
         : { key: by.attachment.sessionKey, attachment: by.attachment }),
     };
     const play = sealTeamRecord({ ...draft, node: signAsNode(draft, core.keys, core.self) }, core.keys);
-    if (!step({ type: 'play-received', atMs: core.clock.nowMs(), play })) return;
+    if (!step({ type: 'play-received', atMs: core.clock.nowMs(), play }, isShared)) return;
     const { kind, score, members } = play.body;
     core.note({
       kind: 'play',
@@ -305,6 +324,7 @@ export function createLearningService(components: LearningServiceComponents): Le
       score,
       members: members.map((one) => one.agent),
     });
+    if (!isShared) return;
     const body = { plays: [toBase64Url(play.bytes)] };
     core.turn.afterCommit(() =>
       core.transport.publish(core.topics.commons, encodePacket({ packet: 'machine', machine: 'play', body })),
@@ -476,4 +496,5 @@ type Observed = Omit<ObservedTeamRecord, 'goal'> &
   Pick<TeamRecord, 'kind' | 'source' | 'topic' | 'subject' | 'task'>;
 
 const kindsMax = 2_000;
+const unlistedGoal = 'An unlisted request';
 const provablyBad = new Set<string>(['AMP-1001', 'AMP-1101', 'AMP-1601', 'AMP-1603']);

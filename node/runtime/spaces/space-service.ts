@@ -7,6 +7,7 @@ import type { Did, NodeId, SpaceId } from '../../../protocol/brand.ts';
 import { compareText } from '../../../protocol/bytes.ts';
 import { CompactMap } from '../../../protocol/compact-map.ts';
 import { matchReceived } from '../../../protocol/decode.ts';
+import { expandRecords } from '../../../protocol/job/record.ts';
 import type { JsonObject } from '../../../protocol/json.ts';
 import type { Envelope } from '../../../protocol/messages.ts';
 import {
@@ -250,7 +251,7 @@ export class SpaceService implements TimerOwner {
   }
 
   /** Creates a space unless it exists. Its owner is initially the only member. */
-  ensure(space: SpaceId, owner: LocalAgent, policy: JsonObject | undefined): Members {
+  ensure(space: SpaceId, owner: LocalAgent, policy: JsonObject | undefined, isClosed = false): Members {
     const known = this.machine.members(space);
     if (known !== undefined) return known;
     const atMs = this.#core.clock.nowMs();
@@ -263,6 +264,7 @@ export class SpaceService implements TimerOwner {
       owners: [owner.did],
       members: [{ agent: owner.did, joinedAt: atMs, name: owner.name }],
       ...(policy === undefined ? {} : { policy: policy as Record<string, unknown> }),
+      ...(isClosed && { closed: true }),
       at: atMs,
     });
     this.#see(record);
@@ -366,11 +368,12 @@ export class SpaceService implements TimerOwner {
     this.#turns.forget(space);
   }
 
-  /** Returns the entries of the space in order, excluding quarantined ones. */
+  /** Returns the entries of the space in order, excluding quarantined ones. Those of a job's record have no signature. */
   envelopes(space: SpaceId): readonly Envelope[] {
     const record = this.machine.members(space);
     const all = this.machine.entries(space).map((entry) => JSON.parse(entry.text) as Envelope);
-    return all.filter((entry) => whyQuarantined(record, entry) === undefined);
+    const shown = all.filter((entry) => whyQuarantined(record, entry) === undefined);
+    return expandRecords(shown, record?.owners[0]);
   }
 
   quarantined(space: SpaceId): readonly Quarantined[] {

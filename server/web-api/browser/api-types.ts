@@ -3,6 +3,7 @@ import type { JobHead, JobRecord, Spent } from '../../../node/observability/inde
 import type { Right } from '../../../node/permissions/index.ts';
 import type { PendingApproval } from '../../../node/runtime/decisions/index.ts';
 import type { TrackRecord } from '../../../node/runtime/reputation/index.ts';
+import type { Pooling } from '../../../protocol/job/pooling.ts';
 import type { Envelope, FileReference } from '../../../protocol/messages.ts';
 import type { VoteVerdict } from '../../../protocol/selection/index.ts';
 import type { RouterSavings } from '../../../protocol/shared-models.ts';
@@ -106,6 +107,8 @@ export interface JobStory {
   readonly head: JobHead;
   readonly notes: readonly JobRecord[];
   readonly entries: readonly Envelope[];
+  /** The facts so far, before the team has them. Only the requester and the operator get them. */
+  readonly pooling?: Pooling | undefined;
   /** Entries that hold only the beginning of their content. */
   readonly longIds: readonly string[];
   /** The approval requests of the job's members at this node, including answered ones. */

@@ -71,7 +71,7 @@ export function runTurn(
       onTextReset: () => emit({ isReset: true }),
       onActivity: addStep,
       onProblem: (problem) => addStep(oneLine(reasonOf(problem), 300)),
-      onSpace(space) {
+      onLog(space) {
         turn = {
           ...turn,
           job: turn.job ?? id,

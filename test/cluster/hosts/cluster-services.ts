@@ -53,7 +53,7 @@ ProctrackType=proctrack/linuxproc
 MpiDefault=none
 MessageTimeout=60
 KillWait=5
-SchedulerParameters=sched_interval=2,batch_sched_delay=0
+SchedulerParameters=sched_interval=2,bf_interval=2,batch_sched_delay=0
 SlurmdParameters=config_overrides
 ReturnToService=2
 NodeName=${computeNodes} CPUs=1

@@ -60,15 +60,15 @@ export class TestNetwork {
     return { router, prefix: publicIp4 };
   }
 
-  /** Adds a LAN behind a NAT router that blocks inbound connections. */
-  async addNatLan(outer: Lan, number: number, link?: BadLink): Promise<Lan> {
+  /** Adds a LAN behind a NAT router that blocks inbound connections. A symmetric one takes a new port for each destination. */
+  async addNatLan(outer: Lan, number: number, link?: BadLink, isSymmetric = false): Promise<Lan> {
     const router = await this.#addNamespace(`nat${number}`);
     if (link === undefined) this.#wire(outer, router);
     else await this.#wireBadly(outer, router, link);
     router.sh(`ip addr add ${outer.prefix}.${250 + number}/24 dev eth0; ip link set eth0 up
       ip link add lan type bridge mcast_snooping 0; ip addr add 10.${number}.0.1/24 dev lan; ip link set lan up
       ip route add blackhole default; echo 1 > /proc/sys/net/ipv4/ip_forward
-      nft 'add table ip nat; add chain ip nat out { type nat hook postrouting priority 100; }; add rule ip nat out oifname eth0 masquerade'
+      nft 'add table ip nat; add chain ip nat out { type nat hook postrouting priority 100; }; add rule ip nat out oifname eth0 masquerade ${isSymmetric ? 'fully-random' : ''}'
       nft 'add chain ip nat in { type filter hook input priority 0; }; add rule ip nat in iifname eth0 drop'`);
     return { router, prefix: `10.${number}.0` };
   }

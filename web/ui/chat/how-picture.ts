@@ -107,7 +107,7 @@ function drawLines(used: readonly boolean[]) {
   );
 }
 
-function drawVote({ options, outcome }: NonNullable<ChatAnswer['vote']>) {
+export function drawVote({ options, outcome }: Pick<NonNullable<ChatAnswer['vote']>, 'options' | 'outcome'>) {
   const total = options.reduce((sum, { voters }) => sum + voters.length, 0);
   return options.map(({ option, voters }) =>
     div(

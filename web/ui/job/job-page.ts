@@ -16,7 +16,6 @@ import { callNode, doAct, usePolled } from '../parts/node-calls.ts';
 import {
   badge,
   button,
-  card,
   div,
   failure,
   folded,
@@ -27,16 +26,15 @@ import {
   pageLink,
   para,
   small,
+  tag,
   ul,
 } from '../parts/tags.ts';
-import { ActForm, AtWidth, Dialog } from '../parts/widgets.ts';
+import { ActForm } from '../parts/widgets.ts';
+import { drawGraph } from './job-graph.ts';
 import { type JobMoment, momentOf } from './job-snapshot.ts';
-import { drawCost, drawDecisions, drawStand, RestsOn } from './job-summary.ts';
-import { drawLanes } from './lanes.ts';
-import { drawCauses, StepList } from './step-list.ts';
+import { drawCost, drawDecisions, drawStand } from './job-summary.ts';
+import { StepList } from './step-list.ts';
 import { listSteps, nameIn } from './steps.ts';
-import { TeamCard } from './team-card.ts';
-import { drawTeamWork } from './team-work.ts';
 
 const titleChars = 160;
 
@@ -66,29 +64,21 @@ function StoryView({ now, told }: { readonly now: ShownNow; readonly told: JobSt
   const { player, isLive, goLive } = useJobTime(lengthMs);
   const atMs = head.at + player.atMs;
   const moment = useMemo(
-    () => momentOf(story, atMs),
+    () => momentOf(isLive ? story : { ...story, pooling: undefined }, atMs),
     [story, isLive, times.filter((at) => at <= atMs).length],
   );
-  const [why, setWhy] = useState<readonly string[]>();
   const isOpen = isLive && head.end === undefined;
-  const drawn = useMemo(() => {
-    const past = steps.filter(({ at }) => at <= atMs);
-    const onWhy = (step: string) => setWhy([step]);
-    return {
-      lanes: h(AtWidth, {
-        draw: (width) => drawLanes({ moment, steps, shownCount: past.length, onWhy }, width),
-      }),
-      team: h(TeamCard, { moment }),
-      answer: drawAnswer(moment, setWhy, now.me.may.includes('ask')),
-      teamWork: drawTeamWork(moment.teamWork),
+  const drawn = useMemo(
+    () => ({
+      graph: drawGraph(moment, drawAnswer(moment, now.me.may.includes('ask'))),
       steps: h(StepList, {
         moment,
-        steps: past,
+        steps: steps.filter(({ at }) => at <= atMs),
         speaker: isOpen && story.isMember ? now.me.did : undefined,
-        onWhy,
       }),
-    };
-  }, [moment]);
+    }),
+    [moment],
+  );
   const offsets = steps.map(({ at }) => at - head.at);
   const question = moment.view.goal || head.query;
   const jobButton = (act: 'stop' | 'join' | 'delete', words: string) =>
@@ -99,12 +89,6 @@ function StoryView({ now, told }: { readonly now: ShownNow; readonly told: JobSt
   );
   const files = head.files ?? [];
   const earlier = moment.view.team?.conversation ?? [];
-  const tiles = div(
-    'tiles',
-    drawStand(moment, atMs, isLive),
-    drawCost(moment),
-    h(RestsOn, { moment, atMs, isLive }),
-  );
   return [
     div(
       '',
@@ -123,8 +107,6 @@ function StoryView({ now, told }: { readonly now: ShownNow; readonly told: JobSt
         moment.answer.text !== '' &&
           jumpTo('Answer', '[aria-label="The answer"], [aria-label="The answer so far"]'),
         moment.files.length > 0 && jumpTo('Files', '#files'),
-        jumpTo('Who was chosen', '[aria-label^="Who was chosen"]'),
-        jumpTo('Steps', '[aria-label^="Who builds"]'),
         head.end !== undefined &&
           head.end.how !== 'moved' &&
           button('Ask again', () => draftAgain(question, files)),
@@ -153,43 +135,26 @@ function StoryView({ now, told }: { readonly now: ShownNow; readonly told: JobSt
       story.gaps.map((gap) => para('quiet', gap)),
       failure(error),
     ),
-    isOpen &&
-      awaited.length > 0 &&
-      div('narrow-only', jumpTo('Your approval is needed', '[aria-label="Approval wanted"]')),
-    head.end === undefined ? tiles : drawn.answer,
     div(
       'split job',
+      drawn.graph,
       div(
         'stack',
+        isOpen &&
+          div(
+            'stack urgent',
+            awaited.map((approval) =>
+              h(ApprovalCard, { key: approval.id, approval, nameOf: (did) => nameIn(story, did) }),
+            ),
+            now.inbox.filter(({ space }) => space !== undefined && space === head.space).map(drawInboxItem),
+          ),
+        (moment.end === undefined || moment.answer.text === '') && drawStand(moment, atMs, isLive),
+        // The requester reports the cost of pooling later.
+        moment.pooling === undefined && drawCost(moment),
         drawDecisions(moment, atMs),
-        drawn.teamWork,
-        drawn.team,
-        head.end === undefined && drawn.answer,
-      ),
-      div(
-        'stack',
-        isOpen &&
-          awaited.map((approval) =>
-            h(ApprovalCard, { key: approval.id, approval, nameOf: (did) => nameIn(story, did) }),
-          ),
-        isOpen &&
-          now.inbox.filter(({ space }) => space !== undefined && space === head.space).map(drawInboxItem),
-        card(
-          'Who builds on whom',
-          drawn.lanes,
-          para(
-            'row',
-            badge('plain', 'offer'),
-            badge('busy', 'contribution'),
-            badge('warning', 'objection or wait'),
-            badge('good', 'acceptance'),
-            small('Steps are in order, but the spacing does not show time.'),
-          ),
-        ),
         drawn.steps,
       ),
     ),
-    head.end !== undefined && tiles,
     div(
       `card row replay${isLive ? '' : ' past'}`,
       div(
@@ -203,29 +168,17 @@ function StoryView({ now, told }: { readonly now: ShownNow; readonly told: JobSt
       ),
       button('Now', goLive, isLive ? '' : 'primary'),
     ),
-    why &&
-      h(
-        Dialog,
-        { title: 'Why this happened', onClose: () => setWhy(undefined) },
-        drawCauses(story, steps, why),
-        h(RestsOn, { moment, atMs, isLive }),
-      ),
   ];
 }
 
-function drawAnswer(
-  { answer, files, end, view }: JobMoment,
-  onWhy: (steps: readonly string[]) => void,
-  mayAsk: boolean,
-) {
+function drawAnswer({ answer, files, end, view }: JobMoment, mayAsk: boolean) {
   if (view.goalId === undefined) return undefined;
-  const parts = answer.parts
-    .filter(({ isInAnswer }) => isInAnswer)
-    .map(({ contribution }) => contribution.id);
   const turns = listTurns(view, answer.text);
-  return card(
-    end === undefined ? 'The answer so far' : 'The answer',
-    answer.text === '' ? para('quiet', 'Nobody has contributed.') : h(Prose, { text: answer.text, files }),
+  return tag('section')(
+    { class: 'node busy', 'aria-label': end === undefined ? 'The answer so far' : 'The answer' },
+    answer.text === ''
+      ? para('quiet', end === undefined ? 'There is no answer yet.' : 'Nobody has contributed.')
+      : h(Prose, { text: answer.text, files }),
     answer.open.length > 0 && [
       h3('', end === undefined ? 'Still open' : 'Unresolved'),
       ul(
@@ -237,7 +190,6 @@ function drawAnswer(
     answer.text !== '' &&
       para(
         'row',
-        button('Why this answer?', () => onWhy(parts)),
         button('Save as Markdown', () => saveAs('answer.md', answer.text)),
       ),
     end !== undefined && mayAsk && answer.text !== '' && drawReplyBox(view.goalId, turns, view.files),

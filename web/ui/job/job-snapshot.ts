@@ -44,9 +44,7 @@ export function momentOf(story: JobStory, atMs: number) {
       attachments.map((file) => ({ ...file, from: author })),
     ),
     holdUps: end === undefined ? findHoldUps(view, entries, atMs) : [],
-    team: new Set([
-      ...notes.filter(({ kind }) => kind === 'invited').map(({ agent }) => agent),
-      ...[...view.providers.values()].flat(),
-    ]),
+    // The node keeps only the latest state, and the brief replaces it.
+    pooling: view.team === undefined ? story.pooling : undefined,
   };
 }

@@ -1,10 +1,8 @@
-/** The first three things to know of a job: whom it waits for, what it cost, what it rests on. */
+/** The cards beside a job's graph: whom it waits for, what it cost, and what was approved. */
 import { h } from 'preact';
-import type { Known } from '../../../client/graph/index.ts';
 import { sumSpent } from '../../../node/observability/job-record.ts';
 import { describeAnswer } from '../../../protocol/decisions/approval-answer.ts';
 import type { ShownAgents, ShownNow } from '../../../server/web-api/browser/api-types.ts';
-import { claimPlace, drawClaim, statusBadge, useClaims, useMemory, useNames } from '../claims.ts';
 import {
   costText,
   counted,
@@ -15,15 +13,25 @@ import {
   usageText,
 } from '../parts/format.ts';
 import { usePolled } from '../parts/node-calls.ts';
-import { badge, card, div, li, pageLink, para, small, tonedCard, ul } from '../parts/tags.ts';
+import { badge, card, div, li, para, small, tonedCard, ul } from '../parts/tags.ts';
 import { useFirst } from '../parts/widgets.ts';
 import type { JobMoment } from './job-snapshot.ts';
 import { answerLabels, nameIn } from './steps.ts';
 
 const holdUpsMax = 3;
 
-export function drawStand({ story, holdUps, view, end, offers }: JobMoment, atMs: number, isLive: boolean) {
+export function drawStand(
+  { story, holdUps, view, end, offers, pooling }: JobMoment,
+  atMs: number,
+  isLive: boolean,
+) {
   const parts = `${view.requirements.filter(({ state }) => state === 'met').length} of ${counted(view.requirements.length, 'part')} done`;
+  if (pooling !== undefined)
+    return card(
+      'Progress',
+      div('big', 'Pooling facts'),
+      small(`${counted(pooling.facts.length, 'fact')} so far`),
+    );
   if (view.goalId === undefined)
     return card(
       'Progress',
@@ -73,53 +81,6 @@ export function drawCost({ notes, end, story }: JobMoment) {
     small(
       'Based on the prices in the agent files, in their currency. Purchases made through tools are not included.',
     ),
-  );
-}
-
-export function RestsOn({
-  moment: { view, story },
-  atMs,
-  isLive,
-}: {
-  moment: JobMoment;
-  atMs: number;
-  isLive: boolean;
-}) {
-  const nameOf = useNames();
-  const given = (Array.isArray(view.context.known) ? view.context.known : []).filter(
-    (one): one is { id: string; text: string; status: string } =>
-      [one?.id, one?.text, one?.status].every((part) => typeof part === 'string'),
-  );
-  const today = useClaims(
-    'commons',
-    given.map(({ id }) => id),
-  );
-  const { space = '' } = story.head;
-  const made =
-    useMemory<Known>(
-      story.entries.length > 0 && { what: 'graph', filter: { space, types: ['fact', 'hypothesis'] } },
-      2_000,
-    ).value ?? [];
-  const all = [
-    ...given.map(({ id, text, status }) => {
-      const known = today.find((one) => one.id === id);
-      const drawn = known
-        ? drawClaim('commons', known, nameOf)
-        : [pageLink(claimPlace('commons', id), text), div('', statusBadge(status))];
-      return li('', drawn, small(`Given to the team from the knowledge graph, as a ${status}.`));
-    }),
-    ...made
-      .filter(({ body, at }) => !body.tags?.includes('known') && (isLive || at <= atMs))
-      // The members' findings also have a card of their own.
-      .toSorted((a, b) => Number(a.body.tags?.[0] === 'finding') - Number(b.body.tags?.[0] === 'finding'))
-      .map((claim) => li('', drawClaim(space, claim, nameOf), small('Claimed in this job.'))),
-  ];
-  const [shown, more] = useFirst(all, 3);
-  return card(
-    'The answer rests on',
-    all.length === 0 ? para('quiet', 'No claims from the knowledge graph.') : ul('list', shown),
-    more,
-    !isLive && all.length > 0 && small('Claims are shown with their current status.'),
   );
 }
 

@@ -1,13 +1,14 @@
-/** The steps of a job in words: each can be read whole, answered, and followed back to its causes. */
-import { type ComponentChildren, h } from 'preact';
+/** The steps of a job in words: each can be read whole, and a member can review it. */
+import { h } from 'preact';
 import { useState } from 'preact/hooks';
 import type { JobStory } from '../../../server/web-api/browser/api-types.ts';
 import { saveAs } from '../parts/agent-files.ts';
-import { durationText, momentText, shortly } from '../parts/format.ts';
+import { momentText } from '../parts/format.ts';
 import { Prose } from '../parts/markdown.ts';
 import { doAct } from '../parts/node-calls.ts';
-import { badge, button, card, div, labelled, li, para, pre, small, span, strong, ul } from '../parts/tags.ts';
+import { badge, button, div, labelled, li, para, pre, small, span, strong, tag, ul } from '../parts/tags.ts';
 import { ActForm, Dialog, textIn, useFirst } from '../parts/widgets.ts';
+import { Excerpt } from './graph-node.ts';
 import type { JobMoment } from './job-snapshot.ts';
 import { type JobStep, nameIn } from './steps.ts';
 
@@ -16,31 +17,26 @@ interface StepListProps {
   readonly steps: readonly JobStep[];
   /** The viewer, while they may speak in the job. */
   readonly speaker: string | undefined;
-  onWhy(step: string): void;
 }
 
-/** The first paragraph, without the marks of Markdown. */
-const briefOf = (text: string) =>
-  shortly(
-    text
-      .trim()
-      .split('\n\n', 1)[0]!
-      .replace(/^#+ |\*\*|!\[|\]\([^)]{0,255}\)/g, ''),
-    220,
-  );
 const headline = (story: JobStory, { at, agent, verb }: JobStep) =>
   span('grow', small(momentText(at)), ' ', strong(nameIn(story, agent)), ` ${verb}`);
 
 export function StepList(props: StepListProps) {
   const [reviewed, onReview] = useState<JobStep>();
   const [shown, more] = useFirst(props.steps.toReversed(), 12);
-  return card(
-    'Every step, the latest first',
-    ul(
-      'list',
-      shown.map((step) => h(StepRow, { ...props, key: step.id, step, onReview })),
+  return div(
+    'card',
+    tag('details')(
+      // A member reviews the parts here.
+      { open: props.speaker !== undefined },
+      tag('summary')('', 'Every step, the latest first'),
+      ul(
+        'list',
+        shown.map((step) => h(StepRow, { ...props, key: step.id, step, onReview })),
+      ),
+      more,
     ),
-    more,
     reviewed && h(ReviewDialog, { ...props, step: reviewed, onClose: () => onReview(undefined) }),
   );
 }
@@ -49,10 +45,8 @@ function StepRow({
   moment: { story, view, files },
   step,
   speaker,
-  onWhy,
   onReview,
 }: StepListProps & { readonly step: JobStep; onReview(step: JobStep): void }) {
-  const [isWhole, setWhole] = useState(false);
   const { id, text, entry } = step;
   const part = view.contributions.find((one) => one.id === id);
   const concern = view.concerns.find((one) => one.id === id);
@@ -71,11 +65,9 @@ function StepRow({
         (certificate.isValid
           ? badge('good', 'Certificate verified')
           : badge('fault', 'Certificate not valid')),
-      briefOf(text) !== text && button(isWhole ? 'Less' : 'Read all', () => setWhole(!isWhole), 'slight'),
       mayAnswer && button(isOwn ? 'Revise' : 'Review', () => onReview(step), 'slight'),
-      step.causes.length > 0 && button('Why?', () => onWhy(id), 'slight'),
     ),
-    isWhole ? h(Prose, { text, files }) : div('quiet', briefOf(text)),
+    div('quiet', h(Excerpt, { text, files })),
     certificate &&
       entry?.type === 'decided' && [
         pre(
@@ -133,30 +125,4 @@ function ReviewDialog({
     ),
     !isOwn && h(Prose, { text, files }),
   );
-}
-
-/** Draws the causal chain from one step back to the question. Each cause is shown once. */
-export function drawCauses(
-  story: JobStory,
-  steps: readonly JobStep[],
-  first: readonly string[],
-): ComponentChildren {
-  const unseen = new Map(steps.map((step) => [step.id, step]));
-  function draw(ids: readonly string[]): ComponentChildren {
-    const found = ids.flatMap((id) => unseen.get(id) ?? []);
-    for (const id of ids) unseen.delete(id);
-    const rows = found.map((step) =>
-      li(
-        '',
-        ids !== first && 'because ',
-        strong(nameIn(story, step.agent)),
-        ` ${step.verb} `,
-        small(`after ${durationText(step.at - story.head.at)}`),
-        div('quiet', briefOf(step.text)),
-        draw(step.causes),
-      ),
-    );
-    return rows.length > 0 && ul('causes', rows);
-  }
-  return draw(first);
 }

@@ -2,10 +2,13 @@
 import { closeSync, openSync } from 'node:fs';
 import { DatabaseSync, type SQLInputValue, type StatementSync } from 'node:sqlite';
 
+const rememberedMax = 2_000;
+
 export class Database {
   readonly #db: DatabaseSync;
   readonly #statements = new Map<string, StatementSync>();
   #descriptor: number | undefined;
+  #remembered = { changeCount: -1, results: new Map<string, unknown>() };
 
   constructor(file: string, schema: string) {
     this.#db = new DatabaseSync(file);
@@ -38,13 +41,26 @@ export class Database {
     return Number(this.column(sql, ...values)[0]);
   }
 
+  /** The result of `read`, which runs again for the same key only after this connection has changed a row. */
+  remember<Result>(key: string, read: () => Result): Result {
+    // A rollback does not lower the count.
+    if (this.#db.isTransaction) return read();
+    const changeCount = this.count('SELECT total_changes()');
+    if (changeCount !== this.#remembered.changeCount) this.#remembered = { changeCount, results: new Map() };
+    const { results } = this.#remembered;
+    const result = results.has(key) ? (results.get(key) as Result) : read();
+    if (!results.delete(key) && results.size >= rememberedMax) results.delete(results.keys().next().value!);
+    results.set(key, result);
+    return result;
+  }
+
   /** Returns the id of the row that was inserted last. */
   run(sql: string, ...values: readonly SQLInputValue[]): number {
     return Number(this.#prepare(sql).run(...values).lastInsertRowid);
   }
 
-  inTransaction(write: () => void): void {
-    this.exec('BEGIN');
+  inTransaction(write: () => void, mode: 'DEFERRED' | 'IMMEDIATE' = 'DEFERRED'): void {
+    this.exec(`BEGIN ${mode}`);
     try {
       write();
       this.exec('COMMIT');
@@ -54,9 +70,13 @@ export class Database {
     }
   }
 
+  get file(): string {
+    return this.#db.location()!;
+  }
+
   /** A descriptor of the file. It stays open, because closing one releases the process's locks on the file. */
   get descriptor(): number {
-    this.#descriptor ??= openSync(this.#db.location()!, 'r+');
+    this.#descriptor ??= openSync(this.file, 'r+');
     return this.#descriptor;
   }
 

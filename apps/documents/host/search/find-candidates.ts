@@ -33,7 +33,9 @@ export function scopeOf({ db }: PassageIndex, filter: DocumentFilter): Scope {
 }
 
 export function countMatches({ db }: PassageIndex, match: string): number {
-  return db.count('SELECT count(*) FROM words WHERE words MATCH ?', match);
+  return db.remember(`count ${match}`, () =>
+    db.count('SELECT count(*) FROM words WHERE words MATCH ?', match),
+  );
 }
 
 /** A query for any of the rarest terms. In a scope, commoner terms are affordable. */

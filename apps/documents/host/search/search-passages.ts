@@ -44,7 +44,7 @@ export async function searchPassages(
 ): Promise<readonly ScoredExcerpt[]> {
   const [scope, limit] = [scopeOf(index, init), init.limit ?? 10];
   function withOpening(passage: ScoredExcerpt): ScoredExcerpt {
-    const opening = index.readOpening(passage.file);
+    const opening = index.db.remember(`opening ${passage.file}`, () => index.readOpening(passage.file));
     return passage.text.replaceAll(/^#+ /gm, '').replaceAll(/\n+/g, '\n').includes(opening.slice(-80))
       ? passage
       : { ...passage, opening };

@@ -50,12 +50,15 @@ export async function searchReferences(
   const [terms, vector] = [weighTerms(index, about.subject), await embed(about.subject)];
   const [ofSubject, ofTitle] = [terms, titles.flat()].map((some) => matchRarest(index, some, scope));
   const ofKeys = keys.map(({ match }) => match).join(' OR ');
-  const both = [ofKeys, ofTitle].flatMap((match) =>
-    match && ofSubject ? `(${match}) AND (${ofSubject})` : [],
-  );
-  const nominated = [...new Set([ofKeys, ofTitle!, ofSubject!, ...both])].flatMap((match) =>
-    findByWords(index, match, scope, candidatesMax),
-  );
+  const nominate = (match: string) => findByWords(index, match, scope, candidatesMax);
+  const single = new Map([...new Set([ofKeys, ofTitle!, ofSubject!])].map((one) => [one, nominate(one)]));
+  // A search that found fewer than its limit has every passage of a narrower one.
+  const isCut = (match: string) => single.get(match)!.length >= candidatesMax;
+  const both = [ofKeys, ofTitle!].filter((match) => isCut(match) && isCut(ofSubject!));
+  const nominated = [
+    ...single.values(),
+    ...both.map((match) => nominate(`(${match}) AND (${ofSubject})`)),
+  ].flat();
   const found = loadCandidates(index, [
     ...nominated,
     ...findByVector(index, vector, scope).slice(0, candidatesMax),
@@ -224,7 +227,7 @@ function listKeys(
       : []),
     ...dates.map(({ text }) => ({ text, certainty: certainties.date })),
     ...findNames(start)
-      .filter((name) => isProperName(db, name))
+      .filter((name) => db.remember(`name ${name}`, () => isProperName(db, name)))
       .map((text) => ({ text, certainty: certainties.name })),
   ]
     .filter(({ text }, at, all) => at === all.findIndex((one) => one.text === text))
@@ -233,7 +236,7 @@ function listKeys(
   const countDocuments = `SELECT count(DISTINCT document) FROM passages WHERE id IN (SELECT rowid FROM words WHERE words MATCH ? LIMIT 500)`;
   return phrases.flatMap(({ text, certainty }, at) => {
     const match = toPhrase(text);
-    const count = db.count(countDocuments, match);
+    const count = db.remember(`documents ${match}`, () => db.count(countDocuments, match));
     return count === 0
       ? []
       : {

@@ -1,15 +1,14 @@
 /**
  * Finds totals that the table reader has kept as data, at any depth and with any label: rows that equal the sum of their
- * neighbours, more often or more exactly than chance explains.
+ * neighbours or of other rows, more often or more exactly than chance explains.
  */
 import { oneLine } from '../../../../protocol/fence.ts';
-import type { Column } from '../../files/table/column.ts';
 import type { Layout } from '../../files/table/table.ts';
+import { type Amounts, greatestDivisor, listAmounts } from './amounts.ts';
+import { findGrandTotal } from './grand-total.ts';
+import { findScatteredTotal } from './scattered-totals.ts';
 
-interface Amounts {
-  readonly values: Float64Array;
-  /** The unit of the last written digit. */
-  readonly unit: number;
+interface Counted extends Amounts {
   readonly counts: ReadonlyMap<number, number>;
 }
 
@@ -20,21 +19,37 @@ interface Match {
 }
 
 /** These bound the time. A table's totals already show in its first rows. */
-const limits = { rows: 4_000, columns: 24, keys: 8, parts: 300 } as const;
+const limits = { rows: 4_000, keys: 8, parts: 300 } as const;
 /** The accepted probability of a false notice, for each order of the rows. */
 const falseNoticeMax = 0.002;
 /** A likelier match is no evidence, and its parts remain available to other rows. */
 const matchChanceMax = 0.1;
+/** Fewer totals do not show that their label marks totals. */
+const namesakesMin = 3;
 const namedMax = 3;
+/** It comes before the evidence, because an answer shows only the start of a long notice. */
+const cause =
+  'Some rows seem to be totals. If so, a sum over all rows counts values several times; select the rows of one level.';
 
 /** One notice, if the table seems to have such rows. `rowCount` limits the search to the first rows. */
 export function describeHiddenTotals(
-  { columns, rows }: Layout,
-  rowCount = rows.records.length,
+  layout: Layout,
+  rowCount = layout.rows.records.length,
 ): readonly string[] {
+  const { columns, rows } = layout;
   const all = Array.from({ length: Math.min(rowCount, limits.rows) }, (_, row) => row);
   const typed = columns.map(({ column }) => column);
-  const amounts = listAmounts(typed, all.length);
+  const amounts = listAmounts(typed, all.length).map(countValues);
+  const nameRows = (some: readonly number[]) =>
+    some
+      .slice(0, namedMax)
+      .map((row) => {
+        const label = rows.records[row]!.filter((cell) => /\p{L}/u.test(cell))
+          .slice(0, 3)
+          .join(', ');
+        return `row ${rows.numbers[row]}${label && ` (“${oneLine(label, 60)}”)`}`;
+      })
+      .join(', ');
   // In a table with one row for each place and year, the neighbours of a total are the rows of the same year.
   const keys = typed.filter(
     ({ distinctCount }) => distinctCount > 1 && distinctCount <= rows.records.length / 3,
@@ -53,41 +68,46 @@ export function describeHiddenTotals(
       )
       .map(({ row }) => row);
     if (found.length === 0) continue;
-    const named = [...new Set(found)]
-      .sort((a, b) => a - b)
-      .slice(0, namedMax)
-      .map((row) => {
-        const label = rows.records[row]!.filter((cell) => /\p{L}/u.test(cell))
-          .slice(0, 3)
-          .join(', ');
-        return `row ${rows.numbers[row]}${label && ` (“${oneLine(label, 60)}”)`}`;
-      });
+    const named = nameRows([...new Set(found)].sort((a, b) => a - b));
+    return [`${cause} They equal the sum of their neighbours, such as ${named}.`];
+  }
+  const sum = findScatteredTotal(typed, rows.records.length);
+  if (sum !== undefined) {
+    const more = sum.parts.length > namedMax ? ' and others' : '';
+    const times = sum.levels > 1 ? `, taken ${sum.levels} times,` : '';
     return [
-      `Some rows equal the sum of their neighbours, such as ${named.join(', ')}. They seem to be totals, so a sum over all rows counts values several times. Select the rows of one level.`,
+      `${cause} The value of ${nameRows([sum.total])}${times} is about the sum of ${nameRows(sum.parts)}${more}.`,
     ];
   }
-  return [];
+  const namesakes = findNamesakes(layout);
+  if (namesakes.length > 0)
+    return [`${cause} They have the label of totals that were left out, such as ${nameRows(namesakes)}.`];
+  const grand = findGrandTotal(typed, rows.records.length);
+  if (grand === undefined) return [];
+  return [
+    `${cause} Rows such as ${nameRows([grand.row])} are the largest, and make up about ${Math.round(100 * grand.share)} % of a sum.`,
+  ];
 }
 
-/** Columns with the same values would make one coincidence count several times. */
-function listAmounts(columns: readonly Column[], rowCount: number): readonly Amounts[] {
-  const numbers = columns.flatMap(({ type, values, distinctCount }) =>
-    type === 'number' && values !== null && distinctCount > 2
-      ? [values.slice(0, rowCount).map((one) => one || 0)]
-      : [],
-  );
-  const distinct = new Map(numbers.slice(0, limits.columns).map((values) => [values.join(), values]));
-  return [...distinct.values()].map((values) => {
-    const fits = (unit: number) =>
-      values.every((one) => Math.abs(one - unit * Math.round(one / unit)) <= 1e-12 * Math.abs(one));
-    const counts = new Map<number, number>();
-    for (const one of values) counts.set(one, (counts.get(one) ?? 0) + 1);
-    return { values, counts, unit: [1e3, 100, 10, 1, 0.1, 0.01, 1e-3].find(fits) ?? 1e-4 };
+/** The rows with a label whose other rows, the majority, were left out as totals. Small or wrong totals escape the reader. */
+function findNamesakes({ columns, totals }: Layout): readonly number[] {
+  return columns.flatMap(({ at, column: { cells, values } }) => {
+    if (values !== null || totals.records.length < namesakesMin) return [];
+    const left = Map.groupBy(totals.records, (record) => record[at]?.trim() ?? '');
+    return [...Map.groupBy(cells.keys(), (row) => cells[row]!)].flatMap(([label, kept]) =>
+      label !== '' && (left.get(label)?.length ?? 0) >= Math.max(namesakesMin, kept.length + 1) ? kept : [],
+    );
   });
 }
 
+function countValues(amounts: Amounts): Counted {
+  const counts = new Map<number, number>();
+  for (const one of amounts.values) counts.set(one, (counts.get(one) ?? 0) + 1);
+  return { ...amounts, counts };
+}
+
 /** Compares each row with the rows before it. A total replaces its parts, so that the next level can be found. */
-function findMatches(amounts: readonly Amounts[], order: readonly number[]): readonly Match[] {
+function findMatches(amounts: readonly Counted[], order: readonly number[]): readonly Match[] {
   const open: number[] = [];
   const matches: Match[] = [];
   for (const row of order) {
@@ -111,7 +131,7 @@ function findMatches(amounts: readonly Amounts[], order: readonly number[]): rea
 }
 
 /** The number of the last `open` rows that add up to `row` in one column, within rounding. */
-function fitParts({ values, unit, counts }: Amounts, row: number, open: readonly number[]) {
+function fitParts({ values, unit, counts }: Counted, row: number, open: readonly number[]) {
   const total = values[row]!;
   let [sum, size, largest, filled, step] = [0, 0, 0, 0, Math.round(Math.abs(total) / unit)];
   let best: { count: number; chance: number } | undefined;
@@ -154,8 +174,4 @@ function keepSignificant(matches: readonly Match[], rowCount: number): readonly 
     return (at + 1) * Math.log(chance * rowCount) - logFactorial < Math.log(falseNoticeMax);
   });
   return sorted.slice(0, isSignificant.lastIndexOf(true) + 1);
-}
-
-function greatestDivisor(a: number, b: number): number {
-  return b === 0 || a === 1 ? a : greatestDivisor(b, a % b);
 }

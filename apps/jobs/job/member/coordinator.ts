@@ -16,6 +16,8 @@ export interface CoordinatorComponents {
   readonly space: Pick<Space, 'view' | 'members' | 'post' | 'isClosed'>;
   /** Integrates these parts. It is called only for the lease holder, once for each set of parts. */
   readonly integrate: (parts: readonly Contribution[]) => Promise<void>;
+  /** The requester of a direct job reports which members are gone. */
+  readonly isDirect?: boolean;
   /** This agent took the lease, or lost it. */
   readonly onLease?: () => void;
   readonly onNote: (note: string) => void;
@@ -94,7 +96,7 @@ export function createCoordinator(components: CoordinatorComponents): Coordinato
     await announced;
     if (!isHolder) return plan.nextLookAtMs;
     const hasOthers = factsNow().members.some((did) => did !== agent.did);
-    if (hasOthers && isUnfinished(space.view())) await seeWhoIsThere();
+    if (hasOthers && !components.isDirect && isUnfinished(space.view())) await seeWhoIsThere();
     const duties = planDuties(factsNow());
     if (duties.ask.length > 0) await ask(duties.ask);
     if (duties.close !== undefined) await close(duties.close);

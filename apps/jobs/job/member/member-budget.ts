@@ -7,6 +7,7 @@ import type { Agent } from '../../../../client/connection/index.ts';
 import type { Space } from '../../../../client/space/index.ts';
 import { type JobMessage, jobMessage, readJobMessage } from '../../../../protocol/job/messages.ts';
 import { addSpending, readSpending, type Spending } from '../spending.ts';
+import type { DirectLink } from './member-types.ts';
 
 /** The budget of one call, and a way to report its usage. */
 export interface Grant {
@@ -30,6 +31,7 @@ export class BudgetUsedUp extends Error {
 export interface MemberBudgetComponents {
   readonly agent: Agent;
   readonly space: Space;
+  readonly direct?: DirectLink | undefined;
   /** Ends with the job. */
   readonly job: AbortSignal;
   readonly onProblem: (problem: unknown) => void;
@@ -42,13 +44,14 @@ export interface MemberBudgetComponents {
 const repeatMs = 10_000;
 
 /** @throws BudgetUsedUp by `open`, when nothing is left. */
-export function createMemberBudget({ agent, space, job, onProblem }: MemberBudgetComponents): {
+export function createMemberBudget({ agent, space, direct, job, onProblem }: MemberBudgetComponents): {
   open(): Promise<Grant>;
   beginCall(atLeast: Spending): () => void;
 } {
-  function report(content: JobMessage, parent?: string): Promise<string> {
+  async function report(content: JobMessage, parent?: string): Promise<string> {
+    direct?.send(content);
     const { asker, goalId } = space.view();
-    if (asker === undefined || goalId === undefined) return Promise.resolve('');
+    if (direct !== undefined || asker === undefined || goalId === undefined) return '';
     return agent.send({
       ...jobMessage(goalId, content),
       to: asker,

@@ -85,6 +85,17 @@ export interface GrantedCall {
   readonly beginCall?: ((atLeast: Spending) => () => void) | undefined;
   /** The budget that the requester has granted for this call; `undefined` if the job has no budget. */
   readonly budget: Spending | undefined;
+  /** @internal */
+  readonly direct?: DirectLink | undefined;
+}
+
+/** A member's connection to the requester of a direct job. */
+export interface DirectLink {
+  /** The W3C `traceparent` of the requester's call. */
+  readonly trace: string | undefined;
+  send(message: JobMessage): void;
+  /** Ends this membership, so that the job starts again in a space. The agent's journal keeps the finished steps. */
+  requireSpace(): never;
 }
 
 /** One agent's part in one job. It keeps the lease, the heartbeats and the budget, and leaves the work to its user. */
@@ -93,6 +104,8 @@ export interface Membership {
   readonly space: Space;
   /** Aborts when the job ends. */
   readonly signal: AbortSignal;
+  /** Set in a direct job, whose `space` is only in memory. It has no knowledge graph, traces or contracts. */
+  readonly direct: DirectLink | undefined;
   readonly claims: Claims;
   readonly heartbeat: Heartbeat;
   /** The contributions that this agent has reviewed. */
@@ -113,6 +126,8 @@ export interface Membership {
   /** Posts the actions, except a first version of a part that another member has already made. */
   post(actions: readonly Action[]): Promise<void>;
   postNote(message: JobMessage): Promise<void>;
+  /** Sends a piece of the draft, or `finished`, to the requester alone. */
+  notifyRequester(message: Pick<JobMessage, 'draft' | 'finished'>): Promise<unknown>;
   postVerdict(contribution: Contribution, verdict: Verdict): Promise<void>;
   /** Checks the form of contributions that stay unreviewed. Call it when this agent has nothing else to do. */
   checkUnreviewed(): void;

@@ -8,6 +8,7 @@ import type { Contribution } from '../../../../protocol/job/job-view.ts';
 import { type JobMessage, jobMessage } from '../../../../protocol/job/messages.ts';
 import { listCurrent } from '../../../../protocol/job/roles.ts';
 import { isPrivateJob } from '../../../../protocol/privacy/index.ts';
+import { mailDraft } from '../draft-writer.ts';
 import { errorTextOf } from '../retry.ts';
 import type { Calls } from './calls.ts';
 import { createFormCheck } from './check-unreviewed.ts';
@@ -15,7 +16,7 @@ import { followClaims } from './claims.ts';
 import { createCoordinator } from './coordinator.ts';
 import { createHeartbeat } from './heartbeat.ts';
 import { BudgetUsedUp, createMemberBudget } from './member-budget.ts';
-import type { Action, MemberInit, Membership } from './member-types.ts';
+import type { Action, DirectLink, MemberInit, Membership } from './member-types.ts';
 
 interface MembershipComponents {
   readonly agent: Agent;
@@ -24,6 +25,7 @@ interface MembershipComponents {
   readonly calls: Calls;
   /** The invitation's digest, if the job was already running. */
   readonly digest: ContextDigest | undefined;
+  readonly direct: DirectLink | undefined;
   /** Ends the membership. It is also aborted when the space closes. */
   readonly job: AbortController;
   /** Reports a failure to the agent's author. */
@@ -38,7 +40,7 @@ const catchUpMs = 2_000;
 
 /** `start` is called once the listeners are registered. */
 export function openMembership(components: MembershipComponents): { membership: Membership; start(): void } {
-  const { agent, space, init, calls, digest, job, onTrouble } = components;
+  const { agent, space, init, calls, digest, direct, job, onTrouble } = components;
   const { signal } = job;
   // Notes go to the agent's log, and may quote the job.
   const onNote = (note: string) => void (isPrivateJob(space.view()) || init.onNote?.(note));
@@ -56,13 +58,14 @@ export function openMembership(components: MembershipComponents): { membership: 
   let lease = new AbortController();
 
   const claims = followClaims({ agent, space, onProblem });
-  const budget = createMemberBudget({ agent, space, job: signal, onProblem });
+  const budget = createMemberBudget({ agent, space, direct, job: signal, onProblem });
   const heartbeat = createHeartbeat({
     announce: (about, forMs) => postNote({ intention: { about, forMs } }),
     onProblem,
   });
   const coordinator = createCoordinator({
     ...{ agent, space, onNote, onProblem },
+    isDirect: direct !== undefined,
     integrate: async (parts) => integrate?.(parts),
     onLease() {
       lease.abort(new Error('another member leads'));
@@ -112,7 +115,7 @@ export function openMembership(components: MembershipComponents): { membership: 
   }
 
   const membership: Membership = {
-    ...{ agent, space, signal, claims, heartbeat, reviewed, postNote, onNote, onProblem },
+    ...{ agent, space, signal, direct, claims, heartbeat, reviewed, postNote, onNote, onProblem },
     isCoordinator: () => coordinator.isHolder,
     onChange: (listener) => void listeners.push(listener),
     onLease(work) {
@@ -126,7 +129,14 @@ export function openMembership(components: MembershipComponents): { membership: 
     },
     async run(during, call) {
       const grant = await budget.open();
-      const granted = { agent, space, budget: grant.budget, spend: grant.spend, beginCall: budget.beginCall };
+      const granted = {
+        agent,
+        space,
+        direct,
+        budget: grant.budget,
+        spend: grant.spend,
+        beginCall: budget.beginCall,
+      };
       return calls
         .run(during, (work) => call({ ...granted, view: space.view(), signal: work }))
         .finally(grant.close);
@@ -134,6 +144,14 @@ export function openMembership(components: MembershipComponents): { membership: 
     hold: (about) => heartbeat.begin(() => about, quickWorkMs),
     async post(actions) {
       for (const action of actions) await postAction(membership, action);
+    },
+    async notifyRequester(message) {
+      if (direct !== undefined) return direct.send(message);
+      const { asker: to, goalId: task = '' } = space.view();
+      if (to === undefined) return;
+      if (message.draft !== undefined) return mailDraft(agent, { to, task, space: space.id }, message);
+      const { thread } = space.entries().find(({ id }) => id === task) ?? {};
+      return thread && agent.send({ ...jobMessage(task, message), to, thread });
     },
     async postVerdict({ id }, verdict) {
       reviewed.add(id);

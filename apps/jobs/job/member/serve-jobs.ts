@@ -1,27 +1,33 @@
 /** A member's way into jobs: it evaluates a request, offers, accepts the invitation and joins the team's space. */
 
 import type { Agent, Delivered, DeliveredOf } from '../../../../client/connection/index.ts';
+import type { IncomingCall } from '../../../../client/internal.ts';
 import { witnessMark } from '../../../../client/internal.ts';
 import { followSpace, type Space } from '../../../../client/space/index.ts';
 import type { Did } from '../../../../protocol/brand.ts';
 import type { ContextDigest } from '../../../../protocol/context/index.ts';
+import { bidCallSchema, directSkills } from '../../../../protocol/job/direct.ts';
 import { declineMark } from '../../../../protocol/job/messages.ts';
 import { describeReads } from '../../../../protocol/job/offer.ts';
 import { printableLine } from '../../../../protocol/printable.ts';
 import { errorTextOf } from '../retry.ts';
 import { isUnwanted } from '../shortlist.ts';
+import { announceBid } from './announce-bid.ts';
 import { createCalls } from './calls.ts';
 import { judgeIntent } from './judging.ts';
-import type { Bidder, MemberInit, Membership, Offer } from './member-types.ts';
+import type { Bidder, DirectLink, MemberInit, Membership, Offer } from './member-types.ts';
 import { openMembership } from './membership.ts';
 import { keepOpenJobs } from './open-jobs.ts';
 import { reportOnce } from './report-once.ts';
+import { serveDirect, takesDirectJobs } from './serve-direct.ts';
 import { watchAsker } from './watch-asker.ts';
 
 /** Identical requests from one requester within this time count as one. */
 const repeatedMs = 500;
 /** The number of request ids remembered, so that a repeated request is evaluated only once. */
 const judgedMax = 1_024;
+/** An agent is paused by a file, so its announcement is compared with its state at this interval. */
+const pauseCheckMs = 1_000;
 
 /** Stops at once. */
 export interface StopServing {
@@ -35,6 +41,17 @@ export interface JobRole {
   readonly bidders: readonly Bidder[];
   /** Starts the work in one job. `promised` has the requirements that each bidder offered to meet. */
   join(membership: Membership, promised: readonly (readonly string[])[]): void;
+  /** Set for an LLM agent that can work without a space. */
+  readonly direct?: DirectRole | undefined;
+}
+
+export interface DirectRole {
+  /** Its offer for every request without files, unless that depends on the request. */
+  readonly standingOffer: Pick<Offer, 'offer' | 'bid'> | undefined;
+  readonly isPaused: (() => boolean) | undefined;
+  load(): number;
+  /** Further calls that it takes from the requesters of jobs, by skill. */
+  readonly skills?: Readonly<Record<string, (call: IncomingCall) => Promise<unknown>>> | undefined;
 }
 
 /** Takes part in jobs until the returned function is called. */
@@ -72,6 +89,11 @@ export function serveJobs(agent: Agent, role: JobRole, init: MemberInit = {}): S
     return first !== undefined;
   }
 
+  /** The same words after a quick job need an offer of their own. */
+  function useUpOffer(job: string | undefined): void {
+    for (const [key, { ask }] of recentAsks) if (ask === job) recentAsks.delete(key);
+  }
+
   async function receive(message: DeliveredOf<'broadcast'>): Promise<void> {
     if (message.job !== true || message.space !== undefined || message.delivery?.history === true) return;
     const ask = message.thread ?? message.id;
@@ -98,24 +120,36 @@ export function serveJobs(agent: Agent, role: JobRole, init: MemberInit = {}): S
       offers.map((one) => (one?.provides ?? []).map(({ id }) => id)),
     );
     note(`offers: ${offer.offer}`);
-    const ext = {
-      ...(Object.keys(spent).length === 0 ? {} : { spent }),
-      ...(offer.reads === undefined ? {} : describeReads(offer.reads)),
-      ...(offer.suffices === true ? { suffices: true } : {}),
-      ...(offer.bid && { bid: offer.bid }),
-    };
     await agent.send({
+      ...describeOffer(offer, spent),
       type: 'capability_match',
       to: message.from,
       parent: message.id,
       thread: message.thread ?? message.id,
-      confidence: offer.confidence,
-      offer: offer.offer,
-      provides: [...offer.provides],
-      ...(Object.keys(ext).length === 0 ? {} : { ext }),
-      ...(offer.requires === undefined ? {} : { requires: [...offer.requires] }),
       ...(message.delivery?.similarity === undefined ? {} : { similarity: message.delivery.similarity }),
     });
+  }
+
+  function describeOffer({ confidence, offer, provides, requires, reads, suffices, bid }: Offer, spent = {}) {
+    const ext = {
+      ...(Object.keys(spent).length === 0 ? {} : { spent }),
+      ...(reads && describeReads(reads)),
+      ...(suffices === true && { suffices }),
+      ...(bid && { bid }),
+      ...(direct && { direct: true }),
+    };
+    return {
+      ...{ confidence, offer, provides: [...provides] },
+      ...(Object.keys(ext).length === 0 ? {} : { ext }),
+      ...(requires && { requires: [...requires] }),
+    };
+  }
+
+  async function bidByCall({ from: asker, value, signal }: IncomingCall) {
+    if (drained !== undefined || init.accepts?.(asker) === false) return null;
+    const intent = { ...bidCallSchema.parse(value), asker, similarity: 0, signal };
+    const offer = mergeOffers(await Promise.all(role.bidders.map((bidder) => bidder.judge(intent))));
+    return offer === undefined ? null : describeOffer(offer);
   }
 
   function remember(ask: string, provides: readonly (readonly string[])[]): void {
@@ -125,10 +159,10 @@ export function serveJobs(agent: Agent, role: JobRole, init: MemberInit = {}): S
 
   async function join(message: DeliveredOf<'invite'>): Promise<void> {
     const id = message.space!;
+    direct?.cancel(id, message.from);
     // An invitation as a reader of a deduplicated job is not a request to work.
     if (jobs.has(id) || message.reader === true) return;
-    // The offer is used up: the same words after a quick job need one of their own.
-    for (const [key, { ask }] of recentAsks) if (ask === message.thread) recentAsks.delete(key);
+    useUpOffer(message.thread);
     const provides = judged.get(message.thread ?? '') ?? [];
     kept.keep(id, provides);
     const digest = digestOf(message);
@@ -156,23 +190,64 @@ export function serveJobs(agent: Agent, role: JobRole, init: MemberInit = {}): S
     const job = new AbortController();
     job.signal.addEventListener('abort', () => {
       stopWatching();
+      if (!stopped.signal.aborted) kept.forget(space.id);
+    });
+    work(space, job, { provides, digest });
+  }
+
+  function work(
+    space: Space,
+    job: AbortController,
+    how: { provides?: Parameters<JobRole['join']>[1]; digest?: ContextDigest | undefined; link?: DirectLink },
+  ): void {
+    job.signal.addEventListener('abort', () => {
       space.forget();
       init.onJobEnd?.(space.id);
       jobs.delete(space.id);
       if (jobs.size === 0) drained?.resolve();
-      if (!stopped.signal.aborted) kept.forget(space.id);
     });
     jobs.set(space.id, () => job.abort());
-    const { membership, start } = openMembership({ agent, space, init, calls, digest, job, onTrouble });
+    const { provides = [], digest, link: direct } = how;
+    const { membership, start } = openMembership({
+      agent,
+      space,
+      init,
+      calls,
+      digest,
+      direct,
+      job,
+      onTrouble,
+    });
     role.join(membership, provides);
     start();
+  }
+
+  function announce(): void {
+    if (direct === undefined) return;
+    const { standingOffer = 'ask', isPaused } = role.direct!;
+    if (agent.isUp && stopped.signal.aborted) announceBid(agent, 'none');
+    else if (agent.isUp) announceBid(agent, drained !== undefined || isPaused?.() ? 'ask' : standingOffer);
   }
 
   function stop(): void {
     for (const end of endings) end();
     stopped.abort(new Error('the agent stops'));
     for (const end of jobs.values()) end();
+    announce();
   }
+
+  const direct =
+    role.direct && takesDirectJobs(agent)
+      ? serveDirect({
+          agent,
+          load: role.direct.load,
+          onCalled: useUpOffer,
+          enter: (space, job, link) => work(space, job, { link }),
+          mayJoin: (requester, space) =>
+            !(drained || role.direct!.isPaused?.() || jobs.has(space) || init.accepts?.(requester) === false),
+        })
+      : undefined;
+  const pauseTimer = direct && role.direct?.isPaused && setInterval(announce, pauseCheckMs);
 
   const endings = [
     agent.on('message', (message: Delivered) => {
@@ -186,10 +261,17 @@ export function serveJobs(agent: Agent, role: JobRole, init: MemberInit = {}): S
       handled?.catch((error: unknown) => onTrouble(errorTextOf(error)));
     }),
     agent.on('over', stop),
+    ...(direct ? [direct.stop, agent.calls.serve(directSkills.bid, bidByCall)] : []),
+    ...Object.entries((direct && role.direct?.skills) ?? {}).map(([skill, serve]) =>
+      agent.calls.serve(skill, async (call) => (init.accepts?.(call.from) === false ? null : serve(call))),
+    ),
+    () => clearInterval(pauseTimer),
   ];
+  announce();
   kept.resume(enter, (error) => note(`cannot resume an earlier job: ${errorTextOf(error)}`));
   async function drain(): Promise<void> {
     drained ??= Promise.withResolvers();
+    announce();
     if (jobs.size > 0) await drained.promise;
   }
   return Object.assign(stop, { drain });

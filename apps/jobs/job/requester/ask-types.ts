@@ -1,5 +1,6 @@
 /** The options and result of `ask`. */
 
+import type { MissingAgent } from '../../../../client/connection/index.ts';
 import type { Space } from '../../../../client/space/index.ts';
 import type { Did } from '../../../../protocol/brand.ts';
 import type { AskOptions } from '../../../../protocol/job/ask-options.ts';
@@ -12,6 +13,7 @@ import type { FileReference } from '../../../../protocol/messages.ts';
 import type { ResourceNeeds } from '../../../../protocol/own-marks.ts';
 import type { Spending } from '../spending.ts';
 import type { JobSpending } from './job-budget.ts';
+import type { JobLog } from './job-log.ts';
 
 /** The default deadline: 40 consecutive LLM calls of 90 s. A job that is done or silent ends long before. */
 export const askDeadlineMs = 3_600_000;
@@ -75,7 +77,7 @@ export interface AskInit extends AskOptions {
   /** With `each` and `vote`: the replies that an interrupted job has collected. */
   readonly savedReplies?: readonly SavedReply[] | undefined;
   readonly onOffer?: (offer: JobOffer) => void;
-  /** Called once for each agent that needs time to decide whether it can help. */
+  /** Called once for each agent that needs time to decide whether it can help, and each time that one is asked for its notes. */
   readonly onJudging?: (name: string, doing?: string) => void;
   /**
    * Receives the answer in pieces while it is written. Since the last `onTextReset`, the pieces add up to the text of
@@ -86,13 +88,16 @@ export interface AskInit extends AskOptions {
   readonly onTextReset?: (() => void) | undefined;
   /** Receives what the team does, in plain words: "Reading page 4 of lease.pdf". A line may quote a private folder. */
   readonly onActivity?: ((line: string) => void) | undefined;
+  /** Receives the job's entries, to follow them while it runs. */
+  readonly onLog?: ((log: JobLog) => void) | undefined;
+  /** Receives the job's space, to write in it. A job with this option always opens one, which costs more than a direct job. */
   readonly onSpace?: (space: Space) => void;
   /** Receives failures that do not end the job, such as a failed invitation to a late agent. */
   readonly onProblem?: (problem: unknown) => void;
   readonly signal?: AbortSignal;
   /** Disables request coalescing: this request neither joins an equal job nor can be joined. @default false */
   readonly isPrivate?: boolean;
-  /** Keeps the request's embedding out of the team record. @default `isPrivate` */
+  /** Keeps the request's words and embedding out of the team record. @default `isPrivate` */
   readonly isUnlisted?: boolean;
   /**
    * Whether a watcher agent is invited to read the job. @default true, unless the request is private or for named
@@ -116,6 +121,8 @@ export interface JobResult {
   readonly unread?: readonly FileReference[];
   /** Why some agents could not offer, such as "writer: the model answered 500". */
   readonly troubles?: readonly string[];
+  /** The LLM agents and named agents that were left out because they did not reply in time. Absent if there are none. */
+  readonly missing?: readonly MissingAgent[];
   readonly offers: readonly JobOffer[];
   /** The final contributions, in order, without those that were revised or withdrawn. */
   readonly contributions: readonly Contribution[];

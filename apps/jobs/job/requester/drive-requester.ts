@@ -59,14 +59,20 @@ export function driveRequester(agent: Agent, machine: RequesterMachine, init: Dr
   }
 
   const cancel = () => step({ type: 'cancelled' });
-  const stopReceiving = agent.on('message', receive);
+  const noteConnection = () => step({ type: 'connection-changed', isUp: agent.isUp });
+  const stops = [
+    agent.on('message', receive),
+    agent.on('down', noteConnection),
+    agent.on('up', noteConnection),
+  ];
+  if (!agent.isUp) noteConnection();
   signal?.addEventListener('abort', cancel);
   if (signal?.aborted === true) cancel();
   return {
     step,
     stop() {
       clearTimeout(timer);
-      stopReceiving();
+      for (const stop of stops) stop();
       signal?.removeEventListener('abort', cancel);
     },
   };

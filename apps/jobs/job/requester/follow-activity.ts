@@ -1,26 +1,29 @@
 /** Tells the requester what the team does, in plain words: "Reading page 4 of lease.pdf". */
 
-import type { Space } from '../../../../client/space/index.ts';
 import { oneLine } from '../../../../protocol/fence.ts';
 import { speakerOf } from '../../../../protocol/job/job-signals.ts';
 import type { JobView } from '../../../../protocol/job/job-view.ts';
 import { readJobMessage } from '../../../../protocol/job/messages.ts';
 import type { Envelope } from '../../../../protocol/messages.ts';
 import type { AskInit } from './ask-types.ts';
+import type { JobLog } from './job-log.ts';
 
-/** Returns a function that stops. */
-export function followActivity(space: Space, { onActivity }: AskInit): () => void {
-  if (onActivity === undefined) return () => undefined;
+export function followActivity(log: JobLog, { onActivity }: AskInit): void {
+  if (onActivity === undefined) return;
   const seen = new Set<string>();
+  /** A direct job that moves to a space repeats its first steps. */
+  const shownDirectly = new Set<string>();
   function look(): void {
-    for (const entry of space.entries().filter(({ id }) => !seen.has(id))) {
+    for (const entry of log.entries().filter(({ id }) => !seen.has(id))) {
       seen.add(entry.id);
-      const line = describeActivity(entry, space.view());
-      if (line !== undefined) onActivity!(line);
+      const line = describeActivity(entry, log.view());
+      if (line === undefined || (log.isStored && shownDirectly.delete(line))) continue;
+      if (!log.isStored) shownDirectly.add(line);
+      onActivity!(line);
     }
   }
   look();
-  return space.onChange(look);
+  log.onChange(look);
 }
 
 /** Returns `undefined` for an entry that only the protocol needs. */

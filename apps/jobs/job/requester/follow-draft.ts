@@ -6,8 +6,11 @@ import { type JobMessage, readJobMessage } from '../../../../protocol/job/messag
 import type { AskInit } from './ask-types.ts';
 
 /** Returns a function that stops. */
-export function followDraft(agent: Agent, space: Space, init: AskInit): () => void {
-  const receive = createDraftReader(init);
+export function followDraft(
+  agent: Agent,
+  space: Space,
+  receive: ReturnType<typeof createDraftReader>,
+): () => void {
   return agent.on('message', (message) => {
     const { draft } = readJobMessage(message);
     if (draft === undefined || message.space !== space.id) return;

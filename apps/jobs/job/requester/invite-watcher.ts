@@ -11,6 +11,14 @@ import type { AskInit } from './ask-types.ts';
 /** The maximum number of concerns relayed, so that a watcher cannot keep a job open forever. */
 const concernsMax = 8;
 
+export function findWatcher(agent: Agent): Promise<string | undefined> {
+  return agent.directory.read('watcher', async (query) => {
+    const wanted = { limit: 1, filter: { tags: ['watcher'] } };
+    const { items } = await query('discover', 'Watches how a group works together', wanted);
+    return (items as FoundSkill[])[0]?.hits[0]?.agent;
+  });
+}
+
 /** Invites an agent with the tag `watcher`, if there is one. Returns a function that stops relaying its concerns. */
 export function inviteWatcher(
   agent: Agent,
@@ -20,11 +28,7 @@ export function inviteWatcher(
   let watcher: string | undefined;
   let count = 0;
   async function invite(): Promise<void> {
-    const { items } = await agent.query('discover', 'Watches how a group works together', {
-      limit: 1,
-      filter: { tags: ['watcher'] },
-    });
-    watcher = (items as FoundSkill[])[0]?.hits[0]?.agent;
+    watcher = await findWatcher(agent);
     if (watcher !== undefined && !space.isClosed)
       await agent.send({ type: 'invite', to: watcher, space: space.id, goal, reader: true });
   }

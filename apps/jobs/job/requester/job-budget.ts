@@ -16,7 +16,7 @@ import {
   mapAmount,
   nothing,
 } from '../../../../protocol/budget/index.ts';
-import { jobMessage, readJobMessage } from '../../../../protocol/job/messages.ts';
+import { type JobMessage, jobMessage, readJobMessage } from '../../../../protocol/job/messages.ts';
 import { addSpending, findExcess, type Spending } from '../spending.ts';
 
 export interface JobSpending extends Spending {
@@ -27,6 +27,8 @@ export interface JobSpending extends Spending {
 export interface JobBudget {
   /** Records spending outside a grant, such as for evaluating the request. */
   noteSpent(agent: Did, spent: Spending): void;
+  /** Takes a member's report of its usage. `grant` is the grant that it returns. */
+  receive(from: Did, report: JobMessage, grant?: string): void;
   /** Answers the grant requests of a space's members. Returns a function that stops. */
   serve(space: string): () => void;
   spent(): JobSpending;
@@ -150,8 +152,14 @@ export function createJobBudget(
     stop();
   }
 
+  function receive(from: Did, report: JobMessage, grant = ''): void {
+    if (report.running !== undefined) running.set(from, report.running);
+    if (report.spent !== undefined) settle(from, grant, report.spent);
+  }
+
   return {
     recount,
+    receive,
     noteSpent(from, spent) {
       outside.set(from, addSpending(outside.get(from) ?? {}, spent));
       noteSpent(from, spent);
@@ -161,8 +169,7 @@ export function createJobBudget(
       const stop = agent.on('message', (message) => {
         if (message.type !== 'progress' || message.to !== agent.did || message.space !== space) return;
         const report = readJobMessage(message);
-        if (report.running !== undefined) running.set(message.from as Did, report.running);
-        if (report.spent !== undefined) settle(message.from as Did, message.parent ?? '', report.spent);
+        receive(message.from as Did, report, message.parent);
         if (report.spentSoFar !== undefined && message.parent !== undefined && timers.has(message.parent)) {
           unsettled.set(message.parent, [message.from as Did, report.spentSoFar]);
           watchGrant(message.parent);

@@ -24,6 +24,7 @@ import { type AskInit, countNeededBids, type JobResult, searchText } from './ask
 import { chooseTeam, type Retrieve, type Retrieved, type Team } from './choose-team.ts';
 import { describeResult } from './describe-result.ts';
 import { findUsedModels, listUsedModels, modelServersMax, toServerReaders } from './model-readers.ts';
+import type { Run } from './run.ts';
 
 /** No team may read the passages, so the requester gets them as they are. */
 export interface PassagesOnly {
@@ -170,7 +171,7 @@ export async function answerWithPassages(
   agent: Agent,
   init: AskInit,
   { passages, notes, owners, reasons, wantedReader }: PassagesOnly,
-  { id, startedAtMs }: { readonly id: string; readonly startedAtMs: number },
+  { id, startedAtMs, show }: Pick<Run, 'id' | 'startedAtMs' | 'show'>,
 ): Promise<JobResult> {
   const folder = passages.find(({ owner }) => owners.some((one) => one.agent === owner))?.by ?? 'FOLDER';
   const remedy =
@@ -190,7 +191,10 @@ export async function answerWithPassages(
   });
   try {
     init.onSpace?.(space);
-    const quoted = passages.map(({ by, place, text }) => quotePassage(text, `${by}: ${place}`));
+    show(space, true);
+    const quoted = passages.map(({ by, place, text }) =>
+      quotePassage(text, place === undefined ? by : `${by}: ${place}`),
+    );
     const content = [...quoted, ...notes.map((note) => note.replaceAll(/[\\[\]<*]/g, '\\$&'))].join('\n\n');
     await space.post({ type: 'proposal', content, meets: [part.id] });
     const end = reasons.length === 0 ? 'complete' : 'incomplete';

@@ -28,6 +28,12 @@ const candidatesMax = 1_000;
 /** Turns the offers of LLM agents into bids, each with its fit. They are not ranked yet. */
 export async function listBids(agent: Agent, init: AskInit, offers: readonly JobOffer[]): Promise<TeamBid[]> {
   if (offers.length === 0) return [];
+  const fits = offers.every(({ isGathered }) => isGathered) ? undefined : await findFits(agent, init);
+  return offers.slice(0, candidatesMax).map((offer) => toBid(offer, fits?.get(offer.agent)));
+}
+
+/** The similarity of each agent's capabilities to the request or to one of its parts. */
+export async function findFits(agent: Agent, init: AskInit): Promise<ReadonlyMap<Did, number>> {
   const whole = searchText(init);
   const texts = [...new Set([whole, ...listSubrequests(whole)])].slice(0, searchedMax);
   const found = await agent
@@ -39,7 +45,7 @@ export async function listBids(agent: Agent, init: AskInit, offers: readonly Job
   const best = new Map<Did, number>();
   for (const { agent: did, factors } of found.flatMap(({ hits }) => hits))
     best.set(did, Math.max(factors.similarity, best.get(did) ?? 0));
-  return offers.slice(0, candidatesMax).map((offer) => toBid(offer, best.get(offer.agent)));
+  return best;
 }
 
 export function toBid(

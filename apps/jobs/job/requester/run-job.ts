@@ -4,100 +4,108 @@
  */
 
 import type { Agent } from '../../../../client/connection/index.ts';
-import { makeId, sendOrReport } from '../../../../client/internal.ts';
+import { findTravel, makeId, sendOrReport } from '../../../../client/internal.ts';
 import type { Space } from '../../../../client/space/index.ts';
+import type { Did } from '../../../../protocol/brand.ts';
 import { checkForm } from '../../../../protocol/job/form.ts';
 import { jobMessage } from '../../../../protocol/job/messages.ts';
 import type { JobOffer } from '../../../../protocol/job/offer.ts';
-import { type RequesterEffect, RequesterMachine } from '../../../../protocol/job/requester.ts';
+import {
+  type RequesterEffect,
+  type RequesterInit,
+  RequesterMachine,
+} from '../../../../protocol/job/requester.ts';
 import { isPrivateJob } from '../../../../protocol/privacy/index.ts';
 import { followClaims } from '../member/claims.ts';
 import { type Audience, findAudience } from '../shortlist.ts';
 import { findRemainder } from '../spending.ts';
 import { type AskInit, askDeadlineMs, countNeededBids, type JobResult } from './ask-types.ts';
-import { checkTeamOptions, chooseTeam, isOutsideFolders, type Retrieve, type Team } from './choose-team.ts';
+import { checkTeamOptions, isOutsideFolders, type Team } from './choose-team.ts';
 import { describeResult } from './describe-result.ts';
-import { driveRequester, type RequesterDriver } from './drive-requester.ts';
+import { driveRequester } from './drive-requester.ts';
 import { followActivity } from './follow-activity.ts';
-import { followDraft } from './follow-draft.ts';
+import { createDraftReader, followDraft } from './follow-draft.ts';
+import { formTeam } from './form-team.ts';
+import { gatherBids } from './gather-bids.ts';
 import { hire, isPlain, withoutDeclined } from './hire.ts';
 import { inviteWatcher } from './invite-watcher.ts';
-import { createJobBudget, type JobBudget, type JobSpending } from './job-budget.ts';
-import { checkOwnLead, markSharedModels, needsLead, recruitMembers, startMembers } from './own-lead.ts';
-import { answerWithPassages, chooseReaders, type PassagesOnly } from './private-job.ts';
-import { askAgain, lookForLatecomers, nobodyOffered, sendRequest } from './send-request.ts';
-import { createAdmission, type Inheritance, openSpace } from './team-space.ts';
-import { findUnread } from './unread-files.ts';
+import { createJobBudget } from './job-budget.ts';
+import { createJobLog } from './job-log.ts';
+import { createJobRecord, type JobRecord } from './job-record.ts';
+import { checkOwnLead, markSharedModels, needsLead, type OwnMembers, startMembers } from './own-lead.ts';
+import { answerWithPassages, type PassagesOnly } from './private-job.ts';
+import { type JobHooks, type Run, untilEffect } from './run.ts';
+import { type Detour, isDirectTeam, mayBeDirect, runDirect } from './run-direct.ts';
+import { askAgain, lookForLatecomers, noteMissing, sendRequest } from './send-request.ts';
+import { createAdmission, openSpace } from './team-space.ts';
 
 /** No voter joins later, and the slowest bidder may be the best. The window closes sooner once all have replied. */
 const voterWindowMs = 3_000;
-
-export interface RunningJob {
-  readonly id: string;
-  readonly space: Space;
-  offers(): readonly JobOffer[];
-  spent(): JobSpending;
-  spentOutside(): JobSpending['by'];
-}
-
-/** Hooks for the other stages of `ask`, and for the runner of a detached job. */
-export interface JobHooks {
-  /** Finds the passages for an LLM lead. It is called when the first LLM agent bids. */
-  readonly retrieve: Retrieve;
-  /** Called with the request's id, just before it is broadcast. */
-  onAsked?(id: string): void;
-  /** Called before the team is formed. It resolves with true if this request yields to an earlier equal one. */
-  givesWay?(id: string): Promise<boolean>;
-  onRunning?(job: RunningJob): void;
-  /** Messages that this sends share the commit of the job's end. */
-  onDissolving?(): Promise<unknown>;
-  /** The id of the detached job that this is an attempt at. */
-  readonly detached?: string;
-  /** The LLM usage of earlier attempts at this job. */
-  readonly spent?: JobSpending | undefined;
-  /** Set when resuming a job whose team is already working. */
-  readonly resumed?:
-    | (Pick<RunningJob, 'id' | 'space'> & {
-        readonly offers: readonly JobOffer[];
-        readonly spentOutside: JobSpending['by'];
-      })
-    | undefined;
-  readonly inherited?: Inheritance | undefined;
-}
-
-interface Run {
-  readonly agent: Agent;
-  readonly init: AskInit;
-  readonly hooks: JobHooks;
-  readonly id: string;
-  readonly startedAtMs: number;
-  readonly deadlineAtMs: number;
-  readonly machine: RequesterMachine;
-  readonly driver: RequesterDriver;
-  readonly budget: JobBudget;
-  readonly onProblem: (problem: unknown) => void;
-  /** Carries out the effects of the current phase. */
-  perform: (effect: RequesterEffect) => void;
-}
+/** After this many leads or voters have passed, the job gets a space, where a member cannot pass. */
+const directAttemptsMax = 8;
 
 /**
  * Runs a job to its end. Returns `undefined` if it yielded to an equal job.
  * @throws AmpError AMP-1406 when no agent offers.
  */
 export async function runJob(agent: Agent, given: AskInit, hooks: JobHooks): Promise<JobResult | undefined> {
-  const { resumed, detached, inherited } = hooks;
   checkTeamOptions(given, given.files?.length ?? 0);
   const named = given.models && (await startMembers(agent, given.models));
   const init = named ? { ...given, only: [...(given.only ?? []), ...named.keys()] } : given;
-  const startedAtMs = Date.now();
-  const [audience, { hasOwnLead, troubles }] =
-    (resumed ?? init.only) === undefined
-      ? await Promise.all([findAudience(agent, init), checkOwnLead(agent, init)])
-      : [{}, { hasOwnLead: false, troubles: [] }];
-  const run = startRun(agent, init, hooks, { startedAtMs, hasOwnLead, ...audience });
-  const { id, machine, driver } = run;
+  const start: Start = {
+    ...{ agent, init, hooks, startedAtMs: Date.now() },
+    id: hooks.resumed?.id ?? init.id ?? makeId(),
+    spaceId: hooks.resumed?.space.id ?? makeId(),
+    show: createJobLog(init.onLog, (log) => followActivity(log, init)),
+    onDraft: createDraftReader(init),
+    missing: new Map(),
+  };
+  hooks.onAsked?.(start.id);
+  const result = await gatherOrBroadcast(start, named);
+  for (const { author } of result?.contributions ?? []) start.missing.delete(author);
+  return result && start.missing.size > 0 ? { ...result, missing: [...start.missing.values()] } : result;
+}
+
+async function gatherOrBroadcast(start: Start, named: Way['named']): Promise<JobResult | undefined> {
+  const { agent, init, hooks } = start;
+  // If the node is lost meanwhile, the broadcast waits for the next one.
+  const report = (problem: unknown) => void init.onProblem?.(problem);
+  const isDirect = (await mayBeDirect(agent, init, hooks).catch(report)) === true;
+  const gathered = isDirect ? await gatherBids(agent, init, { ...start, ...hooks }).catch(report) : undefined;
+  const result = gathered ? await runPhases(start, { gathered, isDirect }) : 'broadcast';
+  if (result !== 'broadcast') return result;
+  if ((await hooks.yieldsBeforeBroadcast?.()) === true) return undefined;
+  return (await runPhases(start, { named, isDirect })) as JobResult | undefined;
+}
+
+type Start = Pick<
+  Run,
+  'agent' | 'init' | 'hooks' | 'id' | 'startedAtMs' | 'spaceId' | 'show' | 'onDraft' | 'missing'
+>;
+
+interface Way {
+  /** The bids, if the request is not broadcast. */
+  readonly gathered?: readonly JobOffer[];
+  readonly named?: OwnMembers | undefined;
+  readonly isDirect: boolean;
+}
+
+/** Returns `broadcast` if too few of the gathered bids hold. */
+async function runPhases(start: Start, way: Way): Promise<JobResult | undefined | 'broadcast'> {
+  const { agent, init, hooks, id } = start;
+  const { resumed, detached, inherited } = hooks;
+  const { gathered, named } = way;
+  const isOpen = (resumed ?? init.only) === undefined;
+  const wantsOwnLead = isOpen && (!gathered || init.vote !== undefined || gathered[0]!.bid?.credential);
+  const [audience, { hasOwnLead, troubles }] = await Promise.all([
+    isOpen && !gathered ? findAudience(agent, init) : ({} as Audience),
+    wantsOwnLead ? checkOwnLead(agent, init) : { hasOwnLead: false, troubles: [] },
+  ]);
+  const travel = gathered ? undefined : await findTravel(agent, init.only ?? audience.expected ?? []);
+  const run = startRun(start, { hasOwnLead, travel, known: gathered ?? resumed?.offers, ...audience });
+  const { machine, driver } = run;
   // A job without a space has no `dissolve` message, so this message tells the requester's node that the job ended.
-  let isEndOwed = resumed === undefined;
+  let isEndOwed = resumed === undefined && !gathered;
   async function reportEnd(reason: 'no-team' | 'asker' | 'moved'): Promise<void> {
     if (!isEndOwed || !agent.isUp) return;
     isEndOwed = false;
@@ -107,20 +115,38 @@ export async function runJob(agent: Agent, given: AskInit, hooks: JobHooks): Pro
   const onAbort = () => void (machine.bidding.offers.size === 0 && reportEnd('asker'));
   init.signal?.addEventListener('abort', onAbort);
   try {
-    hooks.onAsked?.(id);
-    if (resumed === undefined) {
+    if (resumed === undefined && !gathered) {
       await sendRequest(agent, init, { id, detached, ...audience });
       await untilEffect(run, 'form-team', () => driver.step({ type: 'request-sent' }));
+      await noteMissing(run, init.only ?? audience.bidders ?? []);
+      if ((await hooks.givesWay?.(id)) === true) return void (await reportEnd('moved'));
     }
-    if ((await hooks.givesWay?.(id)) === true) return void (await reportEnd('moved'));
     if (named) markSharedModels(machine.bidding.offers, named);
-    const team = await formTeam(run, hasOwnLead, troubles);
+    const record = createJobRecord(agent, init, { ...start, space: start.spaceId });
+    if (gathered) record.noteRequest();
+    run.onPooling = record.notePooling;
+    const choose = () => formTeam(run, hasOwnLead, troubles).finally(record.endPooling);
+    const team = await chooseAndCall(run, way, record, choose);
+    if (team === 'broadcast') return team;
+    isEndOwed ||= gathered !== undefined && !('view' in team);
+    if ('view' in team) {
+      isEndOwed = false;
+      return team;
+    }
+    await record.abandon();
+    if ('next' in team) {
+      hooks.onYield?.(team.job);
+      return void (await reportEnd('moved'));
+    }
     if ('passages' in team) {
       const result = await answerWithPassages(agent, init, team, run);
       isEndOwed = false;
       return result;
     }
-    const space = resumed?.space ?? (await openSpace(agent, init, { id, team, inherited }));
+    // The request shows the members' nodes which job the space belongs to.
+    const unaware = team.offers.filter(({ isGathered }) => isGathered).map((offer) => offer.agent);
+    if (unaware.length > 0) await sendRequest(agent, { ...init, only: unaware }, { id, detached });
+    const space = resumed?.space ?? (await openSpace(agent, init, { ...run, team, inherited }));
     isEndOwed = false;
     const result = await superviseTeam(run, team, space);
     // Bare passages are not the answer that the shared model would have written.
@@ -134,13 +160,54 @@ export async function runJob(agent: Agent, given: AskInit, hooks: JobHooks): Pro
   }
 }
 
+/** Chooses a team, and runs the job directly if it can. Returns the team if that needs a space. */
+async function chooseAndCall(
+  run: Run,
+  { isDirect }: Way,
+  record: JobRecord,
+  choose: () => Promise<Team | PassagesOnly>,
+): Promise<JobResult | Team | PassagesOnly | Extract<Detour, { next: 'yield' }> | 'broadcast'> {
+  const { init, hooks, machine, budget } = run;
+  const { offers, names } = machine.bidding;
+  /** Leads whose load is known from their own reply. */
+  const asked = new Set<Did>();
+  const mayPass = ({ agent: did, isGathered }: JobOffer) =>
+    isGathered === true && offers.size > 1 && !asked.has(did);
+  for (let attempt = 1; ; attempt += 1) {
+    const before = [...offers.values()];
+    const team = await choose();
+    const isSettled = machine.bidding.judgedAtMs() <= Date.now() && attempt <= directAttemptsMax;
+    if ('passages' in team || !isDirect || !isSettled || !isDirectTeam(team)) return team;
+    hooks.onDirect?.(true);
+    const end = await runDirect(run, team, { record, mayPass });
+    if (!('next' in end)) return end;
+    hooks.onDirect?.(false);
+    if (end.next !== 'again') {
+      record.noteSpent(budget.spent(), names);
+      if (end.next === 'yield') return end;
+      return end.lostLeads ? { ...team, brief: { ...team.brief!, lostLeads: [...end.lostLeads] } } : team;
+    }
+    for (const offer of before) offers.set(offer.agent, offer);
+    const { member, load } = end;
+    const offer = member && offers.get(member);
+    if (offer && load !== undefined) offers.set(offer.agent, { ...offer, bid: { ...offer.bid!, load } });
+    else if (offer) offers.delete(offer.agent);
+    if (offer) asked.add(offer.agent);
+    if (offers.size < Math.max(1, countNeededBids(init))) return 'broadcast';
+  }
+}
+
 function startRun(
-  agent: Agent,
-  init: AskInit,
-  hooks: JobHooks,
-  { startedAtMs, shortlist, expected, hasOwnLead }: Audience & { startedAtMs: number; hasOwnLead: boolean },
+  start: Start,
+  {
+    shortlist,
+    expected,
+    hasOwnLead,
+    known,
+    travel,
+  }: Audience & Pick<RequesterInit, 'known' | 'travel'> & { hasOwnLead: boolean },
 ): Run {
-  const id = hooks.resumed?.id ?? init.id ?? makeId();
+  const { agent, init, hooks, id, startedAtMs } = start;
   const deadlineAtMs = startedAtMs + (init.deadlineMs ?? askDeadlineMs);
   const onProblem = (problem: unknown): void => init.onProblem?.(problem);
   const budget = createJobBudget(agent, init.budget, onProblem);
@@ -149,12 +216,8 @@ function startRun(
     ...init,
     vote: typeof init.vote === 'number' ? init.vote : undefined,
     ...(init.vote === 'auto' && { offerWindowMs: Math.max(init.offerWindowMs ?? 0, voterWindowMs) }),
-    self: agent.did,
-    deadlineAtMs,
-    expected,
-    hasOwnLead,
+    ...{ self: agent.did, deadlineAtMs, expected, hasOwnLead, known, travel },
     needsLead: (offers) => !hasOwnLead && needsLead(offers, init),
-    known: hooks.resumed?.offers,
     shortlistBidsMin: shortlist && countNeededBids(init),
   });
   function perform(effect: RequesterEffect): void {
@@ -172,59 +235,11 @@ function startRun(
     onSpent: budget.noteSpent,
   });
   const run: Run = {
-    ...{ agent, init, hooks, id, startedAtMs, deadlineAtMs, machine, driver, budget, onProblem },
+    ...{ ...start, deadlineAtMs, machine, driver, budget, onProblem },
+    reported: new Set(),
     perform: () => undefined,
   };
   return run;
-}
-
-/**
- * Calls `begin`, and resolves with the next effect of this type. Other effects go to `perform`.
- * @throws AmpError the reason why the agent's connection has ended
- */
-function untilEffect<Type extends RequesterEffect['type']>(
-  run: Run,
-  type: Type,
-  begin: () => void,
-  perform?: Run['perform'],
-): Promise<Extract<RequesterEffect, { type: Type }>> {
-  const done = Promise.withResolvers<Extract<RequesterEffect, { type: Type }>>();
-  const stop = run.agent.on('over', done.reject);
-  run.perform = (effect) => (effect.type === type ? done.resolve(effect as never) : perform?.(effect));
-  begin();
-  return done.promise.finally(stop);
-}
-
-async function formTeam(
-  run: Run,
-  hasOwnLead: boolean,
-  troubles: readonly string[] = [],
-): Promise<Team | PassagesOnly> {
-  const { agent, init, hooks, id, deadlineAtMs } = run;
-  const { bidding } = run.machine;
-  const { retrieve, resumed } = hooks;
-  for (const offer of bidding.offers.values())
-    if (isOutsideFolders(offer, init)) bidding.offers.delete(offer.agent);
-  async function withOwnLead() {
-    void retrieve();
-    markSharedModels(bidding.offers, await recruitMembers(agent, init, id));
-    return formTeam(run, false);
-  }
-  const mayRecruit = hasOwnLead && init.signal?.aborted !== true;
-  const offers = [...bidding.offers.values()];
-  if (mayRecruit && needsLead(offers, init)) return withOwnLead();
-  const team =
-    resumed === undefined || offers.length === 0
-      ? await chooseReaders(agent, init, offers, { id, deadlineAtMs, retrieve })
-      : await chooseTeam(agent, init, offers, { retrieve, running: resumed.space.view() });
-  if (team === undefined) throw await nobodyOffered(agent, init, bidding, troubles, (await retrieve()).notes);
-  // The owners may admit a shared model although they admit none of the bidders.
-  if ('passages' in team) return mayRecruit ? withOwnLead() : team;
-  for (const offer of team.offers) if (offer.bid !== undefined) init.onOffer?.(offer);
-  for (const offer of team.passedOver) if (offer.bid !== undefined) bidding.offers.delete(offer.agent);
-  const unread = findUnread(init.files ?? [], [...bidding.offers.values()]);
-  if (unread !== undefined) init.onProblem?.(unread);
-  return team;
 }
 
 /** Pays for the members' calls, hires plain agents and admits latecomers, until the job is over. */
@@ -268,11 +283,11 @@ async function superviseTeam(run: Run, team: Team, space: Space): Promise<JobRes
   }
 
   const look = () => driver.step({ type: 'space-changed', view: space.view(), members: space.members() });
-  const endings = [budget.serve(space.id), followDraft(agent, space, init), space.onChange(look)];
+  const endings = [budget.serve(space.id), followDraft(agent, space, run.onDraft), space.onChange(look)];
   try {
     if (hooks.resumed !== undefined) await budget.recount(space, hooks.resumed.spentOutside);
     init.onSpace?.(space);
-    endings.push(followActivity(space, init));
+    run.show(space, true);
     const { spent, spentOutside } = budget;
     hooks.onRunning?.({ id, space, offers: () => [...offers.values()], spent, spentOutside });
     endings.push(followClaims({ agent, space, onProblem }).stop);

@@ -1,15 +1,16 @@
 /** Broadcasts a job's request, asks agents that join the mesh later, and explains why nobody offered. */
 
 import type { Agent, FoundAgent } from '../../../../client/connection/index.ts';
+import { describeMissing, Replies } from '../../../../client/internal.ts';
 import type { Space } from '../../../../client/space/index.ts';
 import type { Did } from '../../../../protocol/brand.ts';
 import { AmpError, multilingualAdvice } from '../../../../protocol/errors.ts';
-import type { Bidding } from '../../../../protocol/job/bidding.ts';
 import { declineMark } from '../../../../protocol/job/messages.ts';
 import { baseCommitMark, detachedMark, needing } from '../../../../protocol/own-marks.ts';
 import { findOwners, notFound } from '../../../documents/client/index.ts';
 import type { Audience } from '../shortlist.ts';
 import { type AskInit, askDeadlineMs, earlierRequests } from './ask-types.ts';
+import type { Run } from './run.ts';
 
 /** The interval for discovering agents that joined the mesh after the job started. */
 const latecomersMs = 2_000;
@@ -42,25 +43,41 @@ export async function askAgain(agent: Agent, init: AskInit, id: string): Promise
   await agent.broadcast(init.query, { ...broadcastRest(init), thread: id, private: true });
 }
 
+/** Records which of these agents have not replied. Call it when the offer window closes. */
+export async function noteMissing(
+  { agent, init, machine, missing }: Run,
+  bidders: readonly Did[],
+): Promise<void> {
+  const isSilent = (did: Did) => !machine.bidding.hasHeardFrom(did);
+  for (const did of missing.keys()) if (!isSilent(did)) missing.delete(did);
+  if (init.signal?.aborted === true) return;
+  for (const one of await new Replies(agent, bidders.filter(isSilent)).listMissing())
+    missing.set(one.agent, one);
+}
+
 function marksOf({ needs, baseCommit }: AskInit) {
   return { ...needing(needs).ext, ...(baseCommit !== undefined && { [baseCommitMark]: baseCommit }) };
 }
 
-function broadcastRest(init: AskInit) {
+/** What every bidder learns besides the question and its files. */
+export function contextOf(init: AskInit): Record<string, unknown> | undefined {
   const earlier = init.conversation && { earlier: earlierRequests(init) };
+  return (init.context ?? earlier) && { ...init.context, ...earlier };
+}
+
+export function broadcastRest(init: AskInit) {
+  const context = contextOf(init);
   return {
     job: true,
     ...((init.needs ?? init.baseCommit) !== undefined && { ext: marksOf(init) }),
     ...(init.isPrivate === true ? { private: true } : {}),
-    ...((init.context ?? earlier) && { context: { ...init.context, ...earlier } }),
+    ...(context && { context }),
     ...(init.files === undefined ? {} : { attachments: [...init.files] }),
   };
 }
 
 export async function nobodyOffered(
-  agent: Agent,
-  { query, files = [], needs }: AskInit,
-  bidding: Bidding,
+  { agent, init: { query, files = [], needs }, machine: { bidding }, missing }: Run,
   otherTroubles: readonly string[],
   searchNotes: readonly string[],
 ): Promise<AmpError> {
@@ -75,6 +92,7 @@ export async function nobodyOffered(
   const hasOwners =
     searchNotes.includes(notFound) && (await findOwners(agent, query).catch(() => [])).length > 0;
   const searched = [
+    ...[...missing.values()].map((one) => `${describeMissing(one)}.`),
     ...searchNotes.filter((note) => note !== notFound),
     ...(hasOwners ? [`${notFound} \`ampmesh search\` shows the nearest passages.`] : []),
   ];
@@ -85,14 +103,14 @@ export async function nobodyOffered(
   return new AmpError(
     'AMP-1406',
     `No agent${having} offers to help with that${unread}. ${[...searched, ...troubles, ...startable].map((one) => `${one} `).join('')}Nearest capabilities: ${nearest.join('; ') || 'none at all'}.${nearest.length > 0 && troubles.length === 0 ? ' If one of them has only just started, ask again.' : ''}${nearest.length > 0 ? ` ${multilingualAdvice}` : ''}`,
-    { nearest, troubles, startable },
+    { nearest, troubles, startable, ...(missing.size > 0 && { missing: [...missing.values()] }) },
   );
 }
 
 /** An expert that joins the mesh while the job runs is asked directly. */
 export function lookForLatecomers(
   agent: Agent,
-  space: Space,
+  space: Pick<Space, 'view'>,
   init: AskInit,
   { id, asked, covered }: { id: string; asked: Set<Did>; covered: ReadonlySet<string> },
 ): () => void {

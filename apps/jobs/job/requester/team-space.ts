@@ -23,7 +23,12 @@ export interface Inheritance {
 export async function openSpace(
   agent: Agent,
   init: AskInit,
-  { id, team, inherited }: { id: string; team: Team; inherited: Inheritance | undefined },
+  {
+    id,
+    spaceId,
+    team,
+    inherited,
+  }: { id: string; spaceId: string; team: Team; inherited: Inheritance | undefined },
 ): Promise<Space> {
   const { offers, brief } = team;
   const early = offers.filter((offer) => !isPlain(offer));
@@ -38,6 +43,7 @@ export async function openSpace(
     );
   let briefed: Promise<void> | undefined;
   const { space } = await connectSpace(agent, members, {
+    id: spaceId,
     awaited: early.map((offer) => offer.agent),
     goal: init.query,
     requirements,
@@ -55,6 +61,7 @@ export async function openSpace(
     },
     isReviewRequired: init.review === true,
     isBudgeted: init.budget !== undefined,
+    isUnlisted: (init.isUnlisted ?? init.isPrivate) === true || init.only !== undefined,
     ...(init.context === undefined ? {} : { context: init.context }),
     ...(init.files === undefined ? {} : { attachments: [...init.files] }),
   });

@@ -64,6 +64,7 @@ export function createAskEach(member: Member): DocumentTool<typeof shape> {
       const copyTokens = Math.min(copyMax.tokens, shareTokens);
       const id = digestJson([question, files]).slice(0, 10);
       const batch = { id, question, files, sectionPassages, copyTokens };
+      member.job.direct?.requireSpace();
       // An earlier lead may have asked the same.
       if (!teamOf(member).batches.some((one) => one.id === id)) await postNote(member, { batch });
       await untilItemsDone(member, { batch: batch.id, count }, context.signal!);

@@ -1,7 +1,9 @@
 /** The lead collects independent answers, for as long as further ones could matter, and has the voters sign the result. */
+
 import type { Did } from '../../../../protocol/brand.ts';
 import { compareText } from '../../../../protocol/bytes.ts';
 import type { Gap, Subtask, TeamPlan } from '../../../../protocol/job/messages.ts';
+import { listGiven } from '../../../../protocol/job/team.ts';
 import {
   type ReplyTally,
   tallyReplies,
@@ -47,7 +49,7 @@ export async function answerByVote(member: Member, { tasks }: TeamPlan, signal: 
   if (files.length > 0 && !(await fitsWindow(member, await describeAttachments(member))))
     gaps.push(gap('Reading all of the files', 'they exceed the context window'));
   if (replies.some((reply) => extractFiles(reply).hasCode)) limits.push(notRun);
-  const draft = { text: replies[0]!, sources: teamOf(member).passages ?? [], gaps, limits };
+  const draft = { text: replies[0]!, sources: listGiven(teamOf(member)), gaps, limits };
   if (isTrial === true) return draft;
   if (tally.answers.length === 0)
     return { ...draft, gaps: [...gaps, gap('A decision', 'no voter chose one of the options')] };

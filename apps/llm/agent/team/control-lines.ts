@@ -49,5 +49,9 @@ export function readConflict(
     ({ label, evidence: some }, at) =>
       label !== '' && some.length > 0 && sides.findIndex((side) => side.label === label) === at,
   );
-  return distinct.length < 2 ? [] : distinct.slice(0, 8);
+  // A small LLM may copy the rule's example.
+  const isExample =
+    distinct.every(({ label }) => /^1[25] km$/.test(label)) &&
+    !evidence.some(({ text }) => /\b1[25] ?k/i.test(text));
+  return distinct.length < 2 || isExample ? [] : distinct.slice(0, 8);
 }

@@ -3,7 +3,7 @@
 import { truncationNote } from '../../../../client/internal.ts';
 import { countOf } from '../../../../protocol/count-of.ts';
 import { oneLine } from '../../../../protocol/fence.ts';
-import { type Evidence, type Gap, jobMessage, type TeamOutcome } from '../../../../protocol/job/messages.ts';
+import type { Evidence, Gap, TeamOutcome } from '../../../../protocol/job/messages.ts';
 import { teamAnswer } from '../../../../protocol/job/team.ts';
 import {
   attachedAuthor,
@@ -39,10 +39,7 @@ export async function finishAnswer(member: Member, draft: Draft, signal: AbortSi
   // An answer must never be stored without its warnings.
   await postNote(member, { outcome });
   const posted = job.post([{ ...answer, ...draft.revision }]);
-  const { asker, goalId = '' } = job.space.view();
-  const { thread } = job.space.entries().find(({ id }) => id === goalId) ?? {};
-  if (asker !== undefined && thread !== undefined)
-    job.agent.send({ ...jobMessage(goalId, { finished: true }), to: asker, thread }).catch(job.onProblem);
+  job.notifyRequester({ finished: true }).catch(job.onProblem);
   await posted;
 }
 
@@ -128,6 +125,7 @@ function describeUnusedVersions(
   seen: readonly Evidence[],
   used: readonly Evidence[],
 ): readonly string[] {
+  if (seen.every((one) => used.some((other) => isSameFile(one, other)))) return [];
   const isUsed = (at: number) => used.some((one) => isSameFile(one, seen[at]!));
   // Many files name a document without changing it, so only one with a rival figure is worth a warning.
   const figures = findFacts(answer);

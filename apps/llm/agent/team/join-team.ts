@@ -10,7 +10,7 @@ import { oneLine } from '../../../../protocol/fence.ts';
 import { teamAnswer } from '../../../../protocol/job/team.ts';
 import { isPrivateJob } from '../../../../protocol/privacy/index.ts';
 import { isOpenSource, relevantScoreMin } from '../../../documents/client/index.ts';
-import type { Intent, Membership, Offer } from '../../../jobs/job/index.ts';
+import { type Intent, type Membership, type Offer, takesDirectJobs } from '../../../jobs/job/index.ts';
 import type { AgentLoop } from '../agent-loop.ts';
 import type { ModelAgentInit } from '../assemble-agent-loop.ts';
 import { listReaders } from '../call-context.ts';
@@ -21,6 +21,7 @@ import { rememberTrace } from '../job-call-context.ts';
 import { digestJson } from '../journal.ts';
 import type { Model } from '../model.ts';
 import { serveBatches } from '../research/ask-each.ts';
+import { holdFacts } from './hold-facts.ts';
 import { workOnPlannedItems } from './items.ts';
 import { leadJob } from './lead.ts';
 import type { Member } from './member.ts';
@@ -31,7 +32,7 @@ import { serveSubtasks } from './subtasks.ts';
 import { serveVotes } from './votes.ts';
 
 /** Returns the agent's two steps: `judge` makes its bid, and `join` starts its work in a job. */
-export function createTeamRole(agent: Agent, loop: AgentLoop, init: ModelAgentInit) {
+export function createTeamRole(agent: Agent, loop: AgentLoop, init: ModelAgentInit, isDirect = true) {
   const { can, provides, requires = [], instructions = '', similarity = wordSimilarity, documents } = init;
   const notes = splitParagraphs(instructions);
   const direct = init.models.filter(({ shared }) => shared === undefined);
@@ -44,21 +45,30 @@ export function createTeamRole(agent: Agent, loop: AgentLoop, init: ModelAgentIn
     model: digestJson(modelNames[0]).slice(0, 16),
   };
 
+  const needsSpace =
+    init.checkpoints === 'shared' || init.memory?.shared?.some(({ space }) => space === 'job');
+  const holder = needsSpace || !isDirect ? undefined : holdFacts(loop, init);
+  const prices = init.models.map(({ price }) => (price === undefined ? 0 : (price.in + price.out) / 2));
+  const fixedBid = {
+    ...{ knowledge: 0, price: Math.min(...prices), load: 0, ...digests },
+    ...(sharedModels.length > 0 && { sharedModels, isSharedOnly: direct.length === 0 }),
+    ...(init.tools?.length && { tools: init.tools.slice(0, 12).map(({ name }) => oneLine(name, 64)) }),
+    ...(provides !== undefined && { provides: oneLine(provides, 300) }),
+    ...(requires.length > 0 && { requires: requires.slice(0, 8).map((one) => oneLine(one, 100)) }),
+  };
+
   async function judge(intent: Intent): Promise<Offer | undefined> {
     if (init.isPaused?.()) return undefined;
-    rememberTrace(intent, loop.journal);
+    if (intent.ask !== undefined) rememberTrace(intent, loop.journal);
     const own = await readOwnIdentity(agent);
-    const prices = init.models.map(({ price }) => (price === undefined ? 0 : (price.in + price.out) / 2));
     const bid = {
+      ...fixedBid,
       ...(await scoreKnowledge(intent)),
-      price: Math.min(...prices),
+      ...(holder &&
+        takesDirectJobs(agent) &&
+        (await holder.matchQuestion(`${earlierOf(intent)} ${intent.query}`))),
       load: loop.load(),
-      ...digests,
       ...(own && { credential: own.credential, isHosted: direct.some(isHostedModel) }),
-      ...(sharedModels.length > 0 && { sharedModels, isSharedOnly: direct.length === 0 }),
-      ...(init.tools?.length && { tools: init.tools.slice(0, 12).map(({ name }) => oneLine(name, 64)) }),
-      ...(provides !== undefined && { provides: oneLine(provides, 300) }),
-      ...(requires.length > 0 && { requires: requires.slice(0, 8).map((one) => oneLine(one, 100)) }),
     };
     const confidence = Math.max(plainConfidence, Math.min(1, intent.similarity), bid.knowledge);
     return {
@@ -74,10 +84,8 @@ export function createTeamRole(agent: Agent, loop: AgentLoop, init: ModelAgentIn
   }
 
   /** Rounded, because an exact score would let a requester probe private text word by word. */
-  async function scoreKnowledge({ query, context }: Intent) {
-    const text = `${typeof context.earlier === 'string' ? context.earlier : ''} ${query}`
-      .trim()
-      .slice(0, 1_000);
+  async function scoreKnowledge(intent: Intent) {
+    const text = `${earlierOf(intent)} ${intent.query}`.trim().slice(0, 1_000);
     const mayUse = documents !== undefined && isOpenSource(documents);
     const retrieved = mayUse ? ((await documents.search(text, { limit: 1 }))[0]?.score ?? 0) : 0;
     const inDocuments = retrieved < relevantScoreMin ? 0 : retrieved;
@@ -117,8 +125,17 @@ export function createTeamRole(agent: Agent, loop: AgentLoop, init: ModelAgentIn
     workOnPlannedItems(member).catch(job.onProblem);
   }
 
-  return { judge, join };
+  const standingOffer =
+    notes.length === 0 && documents === undefined ? { offer: can, bid: fixedBid } : undefined;
+  return {
+    ...{ judge, join },
+    direct: needsSpace
+      ? undefined
+      : { standingOffer, isPaused: init.isPaused, load: loop.load, skills: holder?.skills },
+  };
 }
+
+const earlierOf = ({ context }: Intent) => (typeof context.earlier === 'string' ? context.earlier : '');
 
 /** A private job may use fewer servers of a shared model, or another model, with other abilities. */
 function inJob(model: ModelOption, { space }: Membership): ModelOption {

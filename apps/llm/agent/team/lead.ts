@@ -6,7 +6,7 @@
 import { openMemory } from '../../../../client/graph/index.ts';
 import { fenceRule, oneLine } from '../../../../protocol/fence.ts';
 import { listGivenUp } from '../../../../protocol/job/coordination.ts';
-import { itemsMax, type Poll, type TeamPlan } from '../../../../protocol/job/messages.ts';
+import { type Gap, itemsMax, type Poll, type TeamPlan } from '../../../../protocol/job/messages.ts';
 import { listOutdated } from '../../../../protocol/job/outdated.ts';
 import { coordinate } from '../../../../protocol/job/roles.ts';
 import { teamAnswer } from '../../../../protocol/job/team.ts';
@@ -87,7 +87,11 @@ async function answerRequest(member: Member, signal: AbortSignal): Promise<void>
   if (isNotFound(member, listEvidence(member)) && !(await canResearch(member)))
     return finishAnswer(
       member,
-      { text: notFound, sources: [], gaps: [gap('An answer from the documents', 'not found')] },
+      {
+        text: notFound,
+        sources: [],
+        gaps: [gap('An answer from the documents', 'not found'), ...listUnfollowed(member)],
+      },
       signal,
     );
   const plan = teamOf(member).plan ?? (await makePlan(member, signal));
@@ -99,7 +103,19 @@ async function answerRequest(member: Member, signal: AbortSignal): Promise<void>
         : plan.action === 'each'
           ? await (teamOf(member).voting ? answerFromItemVotes : answerFromItems)(member, plan, signal)
           : await answerFromEvidence(member, plan, signal);
-  await finishAnswer(member, { ...draft, gaps: [...draft.gaps, ...unread] }, signal);
+  await finishAnswer(
+    member,
+    { ...draft, gaps: [...draft.gaps, ...unread, ...listUnfollowed(member)] },
+    signal,
+  );
+}
+
+/** A holder that failed is no gap if it has used its notes in the team after all. */
+function listUnfollowed(member: Member): readonly Gap[] {
+  const { unfollowed = [], plan } = teamOf(member);
+  const hasWorked = (did: string | undefined) =>
+    did === member.self || plan?.tasks.some(({ id, agent }) => agent === did && findResult(member, id));
+  return unfollowed.flatMap(({ holder, ...rest }) => (hasWorked(holder) ? [] : rest));
 }
 
 /** Rule-based and plain agents make their parts first. A member supplies what they require, if its file `provides` it. */
@@ -191,6 +207,9 @@ async function makePlan(member: Member, signal: AbortSignal): Promise<TeamPlan> 
       ...(passages ? { action: 'answer', passages } : { action: 'each', each: 'section' }),
     };
   }
+  const isPooled = plan.action === 'gather' && plan.tasks.length === 0;
+  if (!['answer', 'ask', 'vote'].includes(plan.action) && !isPooled && facts.team.voting === undefined)
+    job.direct?.requireSpace();
   await postNote(member, { plan });
   return teamOf(member).plan ?? plan;
 }
@@ -233,9 +252,13 @@ function withReasoning(sides: Poll['options'], draft: string): Poll['options'] {
 /** Records the contradiction in the knowledge graph, and resolves with the side that wins the vote. */
 async function settleConflict(member: Member, sides: Poll['options'], signal: AbortSignal) {
   const { job, self } = member;
+  job.direct?.requireSpace();
   const graph = openMemory(job.agent, job.space.id);
-  const own = sides.flatMap(({ evidence }) => evidence).find(({ claim }) => claim === `${self}/own`);
-  if (own !== undefined) await recordClaim(member, 'own', own.text, job.space.view().goal);
+  const prefix = `${self}/`;
+  // A member has recorded its own result, but nobody has recorded the lead's notes or the pooled facts.
+  for (const { claim, text, by } of sides.flatMap(({ evidence }) => evidence))
+    if (claim === `${prefix}own` || claim?.startsWith(`${prefix}fact-`))
+      await recordClaim(member, claim.slice(prefix.length), text, job.space.view().goal, by);
   const [first = [], ...others] = sides.map(({ evidence }) => evidence.flatMap(({ claim }) => claim ?? []));
   if (first[0] !== undefined && !isPrivateJob(job.space.view()))
     await Promise.all(others.flat().map((claim) => graph.relate('contradicts', first[0]!, claim))).catch(

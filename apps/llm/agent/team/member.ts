@@ -5,7 +5,7 @@ import type { TextSimilarity } from '../../../../protocol/attention/index.ts';
 import type { Did } from '../../../../protocol/brand.ts';
 import { AmpError } from '../../../../protocol/errors.ts';
 import type { Contribution } from '../../../../protocol/job/job-view.ts';
-import type { TeamNote } from '../../../../protocol/job/messages.ts';
+import type { Subtask, TeamNote } from '../../../../protocol/job/messages.ts';
 import { listCurrent } from '../../../../protocol/job/roles.ts';
 import type { TeamView } from '../../../../protocol/job/team.ts';
 import { BudgetUsedUp, type GrantedCall, type Membership, withRetries } from '../../../jobs/job/index.ts';
@@ -27,7 +27,15 @@ export interface Member {
   /** The shared models that it has called in this job, each with its machine. */
   writtenBy?: Set<string>;
   /** Results that are being made, by subtask id: a second award joins the first. */
-  readonly running: Map<string, Promise<string>>;
+  readonly running: Map<string, { readonly order: Order; readonly result: Promise<string> }>;
+}
+
+export interface Order {
+  /** `split`: make a part. `gather`: state facts. `vote`: answer the request independently. */
+  readonly kind: 'split' | 'gather' | 'vote';
+  /** The number of questions and delegations between members that led to this one. */
+  readonly depth: number;
+  readonly task: Subtask;
 }
 
 /** A grant is half of what is left, so two more cover most of the budget. */

@@ -2,8 +2,8 @@
  * An agent's instructions as a source of evidence. Small models garble facts that they retell, so the LLM only chooses
  * which paragraphs may be passed on, and code copies them.
  */
-import type { TextSimilarity } from '../../../../protocol/attention/index.ts';
 import { oneLine } from '../../../../protocol/fence.ts';
+import { factCharsMax, sharedMax } from '../../../../protocol/job/pooling.ts';
 import { type AnswerForm, objectOf } from '../answers.ts';
 import type { Block } from '../prompt.ts';
 
@@ -11,7 +11,6 @@ import type { Block } from '../prompt.ts';
 const paragraphChars = { min: 80, max: 1_200 } as const;
 /** Each bid compares the request with this many paragraphs at most. */
 const paragraphsMax = 256;
-const offeredMax = 3;
 /** The result of a member that passes nothing on. It is not evidence. */
 export const nothingToShare = 'I have no notes on this that I can share.';
 
@@ -27,33 +26,35 @@ export function splitParagraphs(instructions: string): readonly string[] {
   return paragraphs.slice(0, paragraphsMax);
 }
 
-/** A call whose answer is the chosen paragraphs, word for word. The LLM has them whole in its instructions. */
+/** Like the paragraphs, but each item of a list is a note of its own. It keeps the line that introduces the list. */
+export function splitNotes(instructions: string): readonly string[] {
+  const notes = splitParagraphs(instructions).flatMap((paragraph) => {
+    const [head = '', ...items] = paragraph.split(/(?:^|\n)(?:[-*•]|\d+[.)]) /);
+    const [, before = head, title = ''] =
+      (items.length > 0 && /^([\s\S]*\n|)(.{1,80}:)\s*$/.exec(head)) || [];
+    return [before, ...items.map((item) => `${title}\n${item}`)].map((note) => note.trim());
+  });
+  return notes.filter((note) => note !== '' && note.length <= factCharsMax).slice(0, paragraphsMax);
+}
+
+/** A call whose answer is the chosen notes, word for word. The LLM has them whole in its instructions. */
 export function chooseParagraphs(
-  paragraphs: readonly string[],
+  offered: readonly string[],
   question: string,
-  similarity: TextSimilarity,
-): { readonly blocks: readonly Block[]; readonly form: AnswerForm<string> } {
-  const offered = paragraphs
-    .map((text) => ({ text, score: similarity(question, text) }))
-    .sort((a, b) => b.score - a.score)
-    .slice(0, offeredMax);
+): { readonly blocks: readonly Block[]; readonly form: AnswerForm<readonly string[]> } {
   const numbers = offered.map((_, at) => at + 1);
+  const maxItems = Math.min(sharedMax, offered.length);
   return {
     blocks: [
       { label: 'a colleague’s question', text: question },
-      `Your notes begin:\n${offered.map(({ text }, at) => `${at + 1}. ${oneLine(text, 50)}`).join('\n')}`,
+      `Your notes begin:\n${offered.map((text, at) => `${at + 1}. ${oneLine(text, 100)}`).join('\n')}`,
       'Which notes could help with a part of the question? The colleague gets them whole, so leave out confidential ones.',
     ],
     form: {
-      schema: objectOf({
-        notes: { type: 'array', items: { type: 'integer', enum: numbers }, maxItems: offeredMax },
-      }),
+      schema: objectOf({ notes: { type: 'array', items: { type: 'integer', enum: numbers }, maxItems } }),
       example: '{"notes": [1]}',
-      read({ notes: chosen }) {
-        if (!Array.isArray(chosen)) return undefined;
-        const texts = offered.filter((_, at) => chosen.map(Number).includes(at + 1)).map(({ text }) => text);
-        return texts.join('\n\n') || nothingToShare;
-      },
+      read: ({ notes: chosen }) =>
+        Array.isArray(chosen) ? offered.filter((_, at) => chosen.map(Number).includes(at + 1)) : undefined,
     },
   };
 }

@@ -65,7 +65,8 @@ export function planByCode(facts: PlanFacts): TeamPlan {
   if (tasks.some((task) => task.after.length > 0))
     return { ...bare, by: 'code', action: 'split', tasks: inDependencyOrder(tasks) };
   const asked = listInformants(facts).map((bid) => toSubtask(bid.agent, request));
-  return { ...bare, by: 'code', action: asked.length === 0 ? 'answer' : 'gather', tasks: asked };
+  const isAlone = asked.length === 0 && team.facts === undefined;
+  return { ...bare, by: 'code', action: isAlone ? 'answer' : 'gather', tasks: asked };
 }
 
 /** Other members whose instructions or documents match the request. */
@@ -75,7 +76,7 @@ function listInformants({ team, self }: PlanFacts): readonly TeamBid[] {
   // Copies of the lead's agent file know nothing else.
   const isCopy = (bid: TeamBid) => bid.can === own?.can && bid.knowledge === own.knowledge;
   return team.bids
-    .filter((bid) => bid.knowledge >= knowledgeMin.other && !isCopy(bid))
+    .filter((bid) => bid.knowledge >= knowledgeMin.other && bid.isPooled !== true && !isCopy(bid))
     .filter((bid) => bid.isSearchable !== true || team.passages === undefined)
     .toSorted((a, b) => b.knowledge - a.knowledge)
     .slice(0, informantsMax);
@@ -105,14 +106,15 @@ export function toSubtask(agent: Did, text: string): Subtask {
 }
 
 export function describeRoster({ team, self }: Pick<PlanFacts, 'team' | 'self'>): Block {
-  const lines = team.bids.map(({ agent, name, can, knowledge, provides, requires = [], tools = [] }) =>
-    [
-      `${name}${agent === self ? ' (you)' : ''}: ${oneLine(can, 200)}`,
-      ...(provides === undefined ? [] : [`makes ${oneLine(provides, 100)}`]),
-      ...(requires.length === 0 ? [] : [`needs ${oneLine(requires.join(', '), 200)}`]),
-      ...(tools.length === 0 ? [] : [`has the tools ${oneLine(tools.join(', '), 300)}`]),
-      ...(knowledge >= knowledgeMin.other ? ['has notes on this'] : []),
-    ].join('; '),
+  const lines = team.bids.map(
+    ({ agent, name, can, knowledge, isPooled, provides, requires = [], tools = [] }) =>
+      [
+        `${name}${agent === self ? ' (you)' : ''}: ${oneLine(can, 200)}`,
+        ...(provides === undefined ? [] : [`makes ${oneLine(provides, 100)}`]),
+        ...(requires.length === 0 ? [] : [`needs ${oneLine(requires.join(', '), 200)}`]),
+        ...(tools.length === 0 ? [] : [`has the tools ${oneLine(tools.join(', '), 300)}`]),
+        ...(knowledge >= knowledgeMin.other && isPooled !== true ? ['has notes on this'] : []),
+      ].join('; '),
   );
   const owners =
     team.research?.owners.length &&
@@ -219,7 +221,7 @@ function checkPlan(said: unknown, facts: PlanFacts): TeamPlan | undefined {
   switch (chosen.action) {
     case 'answer':
       // The lead cannot see what the others know, so their bids overrule it.
-      return planByCode(facts).action === 'answer' ? plan : undefined;
+      return planByCode(facts).tasks.length === 0 ? plan : undefined;
     case 'vote':
       return team.bids.length > 2 ? planVote(facts, 'model') : undefined;
     case 'ask':

@@ -17,6 +17,7 @@ import { type Member, teamOf } from './member.ts';
 
 /** The tokens of the label and the fence around a turn. */
 const turnFrameTokens = 12;
+const linkedMax = 3;
 
 export const fileRule =
   'Put each file that you make whole into one code block, with its path after the language: ```js src/app.js';
@@ -39,7 +40,7 @@ export async function listRecentTurns(member: Member): Promise<readonly Turn[]> 
   return conversation.slice(tooOld + (conversation[tooOld + 1]!.role === 'assistant' ? 2 : 1));
 }
 
-/** Earlier turns, and claims that the requester passed on. */
+/** Earlier turns, claims that the requester passed on, and the pooled facts that contradict each other. */
 export async function describeBackground(member: Member, hasHistory = false): Promise<readonly Block[]> {
   const { known } = member.job.space.view().context;
   const turns = (hasHistory ? [] : await listRecentTurns(member)).map(({ role, text }) => ({
@@ -47,7 +48,16 @@ export async function describeBackground(member: Member, hasHistory = false): Pr
     text: role === 'user' ? text : withoutCitations(text),
   }));
   const label = 'claims of the knowledge graph; a hypothesis is not verified';
-  return [...turns, ...(known === undefined ? [] : [{ label, text: JSON.stringify(known) }])];
+  const { facts = [] } = teamOf(member);
+  const disputes = facts.flatMap(({ by, text, disputes: at }) => {
+    const other = facts[at ?? -1];
+    return other ? `${other.by}: ${oneLine(other.text, 200)}\nBut ${by}: ${oneLine(text, 200)}` : [];
+  });
+  return [
+    ...turns,
+    ...(known === undefined ? [] : [{ label, text: JSON.stringify(known) }]),
+    ...(disputes.length === 0 ? [] : [{ label: 'disputed facts', text: disputes.join('\n\n') }]),
+  ];
 }
 
 /** The earlier turns as chat turns, or `undefined` if they would take more than a quarter of the context window. */
@@ -90,8 +100,25 @@ export async function describeOwnDocuments(member: Member, query: string): Promi
   }));
 }
 
-/** Own passages for `query`, unless the requester's search has already ranked them against those of all owners. */
+/** Own passages for `query`. A private folder has taken no part in the pooling, so it is also searched for the facts. */
 export async function findFurtherPassages(member: Member, query: string): Promise<readonly ScoredExcerpt[]> {
+  const { facts = [], delegation } = teamOf(member);
+  const clues = delegation?.owners.some(({ agent }) => agent === member.self) ? facts : [];
+  const [asked, ...linked] = await Promise.all(
+    [query, ...clues.map(({ text }) => text)].map((text) => searchOwn(member, text)),
+  );
+  const best = linked
+    .flatMap((found) => found.slice(0, 1))
+    .sort((a, b) => b.score - a.score)
+    .slice(0, linkedMax);
+  return [
+    ...asked!,
+    ...best.filter((one, at) => ![...asked!, ...best.slice(0, at)].some(({ text }) => text === one.text)),
+  ];
+}
+
+/** Finds nothing if the requester's search has already ranked these passages against those of all owners. */
+async function searchOwn(member: Member, query: string): Promise<readonly ScoredExcerpt[]> {
   const { goal } = member.job.space.view();
   const { passages = [], searchNotes, folders } = teamOf(member);
   if (folders?.includes(member.self) === false) return [];

@@ -10,7 +10,8 @@ import { describeAttachments } from './attachments.ts';
 import { finishAnswer, reopenDraft } from './finish-answer.ts';
 import { type Member, teamOf, think } from './member.ts';
 import { describeBackground, describeConstraints, describeEvidence, userWords } from './prompts.ts';
-import { describeAnswerTask, writeAnswer } from './write-answer.ts';
+import { findOrder, writeResult } from './subtasks.ts';
+import { writeAnswer } from './write-answer.ts';
 
 /** Handles one objection or review at a time, each once, until the job ends. */
 export function serveReviews(member: Member): void {
@@ -77,7 +78,7 @@ async function review(member: Member, contribution: Contribution): Promise<void>
 }
 
 async function rewrite(member: Member, objection: JobConcern): Promise<void> {
-  const { job, self, loop } = member;
+  const { job, self } = member;
   const mine = listCurrent(job.space.view()).find(
     ({ id, author }) => author === self && objection.about.includes(id),
   );
@@ -85,7 +86,8 @@ async function rewrite(member: Member, objection: JobConcern): Promise<void> {
   const about = [objection.id, ...mine.meets];
   if (countRounds(job.space.view(), mine.id, objection.author) > roundsMax)
     return job.giveUp(about, `revised it ${roundsMax} times for the same critic`);
-  const release = job.hold(about);
+  // The contribution's id keeps the job open, also if the lead finishes its answer meanwhile.
+  const release = job.hold([...about, mine.id]);
   try {
     const after = [
       { label: 'your text', text: textOf(mine.content) },
@@ -93,15 +95,13 @@ async function rewrite(member: Member, objection: JobConcern): Promise<void> {
       'Write your whole text again, so that it answers this concern. Keep what is right.',
     ];
     const revision = { type: 'revise', supersedes: mine.id, concern: objection.id } as const;
-    const { files, ...task } = reopenDraft(member);
     if (mine.meets.includes(teamAnswer.id)) {
+      const { files, ...task } = reopenDraft(member);
       const draft = await writeAnswer(member, { ...task, after }, job.signal);
       return await finishAnswer(member, { ...draft, files, revision }, job.signal);
     }
-    const blocks = [...(await describeAnswerTask(member, [], task.gaps)), ...after];
-    const content = await think(member, job.signal, (context) =>
-      loop.write({ step: `rewrite ${objection.id}`, blocks }, context),
-    );
+    const order = findOrder(member, mine.meets[0] ?? mine.id);
+    const content = await writeResult(member, order, { step: `rewrite ${objection.id}`, after });
     await job.post([{ ...revision, content, meets: mine.meets, cacheable: true }]);
   } catch (error) {
     if (!job.signal.aborted) await job.giveUp(about, error);

@@ -15,10 +15,8 @@ export interface DraftSender {
  * order of their first use.
  */
 export function createDraftSender({ job }: Member, isRenumbered: () => boolean): DraftSender {
-  const { asker = '', goalId = '' } = job.space.view();
   let text = '';
-  const address = { to: asker, task: goalId, space: job.space.id };
-  const flush = createDraftWriter(job.agent, address, { read: visibleText, signal: job.signal });
+  const flush = createDraftWriter(job.notifyRequester, { read: visibleText, signal: job.signal });
 
   function visibleText(): string {
     const lines = text.trimStart().split('\n');

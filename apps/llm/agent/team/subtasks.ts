@@ -11,7 +11,7 @@ import { didField } from '../../../../protocol/contract-net/bodies.ts';
 import { oneLine } from '../../../../protocol/fence.ts';
 import type { Subtask } from '../../../../protocol/job/messages.ts';
 import { runningIntentions } from '../../../../protocol/job/roles.ts';
-import { teamAnswer } from '../../../../protocol/job/team.ts';
+import { listGiven, teamAnswer } from '../../../../protocol/job/team.ts';
 import { isPrivateJob } from '../../../../protocol/privacy/index.ts';
 import { listCitations, replaceCitations } from '../../../documents/client/index.ts';
 import { BudgetUsedUp, errorTextOf, type GrantedCall } from '../../../jobs/job/index.ts';
@@ -26,6 +26,7 @@ import {
   findResult,
   type Member,
   nameOf,
+  type Order,
   postNote,
   teamOf,
   untilSpace,
@@ -45,13 +46,10 @@ import { writeResearch } from './write-research.ts';
 
 const orderSchema = z.object({
   space: z.string(),
-  /** `split`: make a part. `gather`: state facts. `vote`: answer the request independently. */
   kind: z.enum(['split', 'gather', 'vote']),
-  /** The number of questions and delegations between members that led to this one. */
   depth: z.int().min(0),
   task: z.object({ id: z.string().max(64), agent: didField, text: z.string(), after: z.array(z.string()) }),
 });
-export type Order = Omit<z.infer<typeof orderSchema>, 'space'>;
 
 /** Bids need no LLM call: only a member that is gone takes this long. */
 const bidMs = 5_000;
@@ -63,6 +61,8 @@ const endMs = 24 * 3_600_000;
 const restartMs = 20_000;
 /** A claim holds the beginning of a result, and names the entry with all of it. */
 const claimCharsMax = 1_000;
+/** The paragraphs from which a member chooses. */
+const offeredMax = 3;
 
 /** Whether a call for proposals belongs to a job's team, and so not to the agent's general task handler. */
 export function isSubtask(content: unknown): boolean {
@@ -82,6 +82,7 @@ export function serveSubtasks(member: Member): () => void {
     if (awards.some((award) => award.task === task.id))
       void Promise.allSettled([doSubtask(member, { kind: 'vote', task, depth: 0 })]);
   });
+  if (job.direct !== undefined) return () => undefined;
   return serveContracts(job.agent, {
     consider({ content, deadlineAt, endsAt }, from) {
       const order = readOrder(content);
@@ -139,6 +140,7 @@ async function askVoter(member: Member, { task }: Order, signal: AbortSignal): P
 async function contract(member: Member, order: Order, signal: AbortSignal): Promise<void> {
   const { job, self } = member;
   const { task } = order;
+  job.direct?.requireSpace();
   const candidates = listCandidates(member, order);
   const reasons = () => job.space.view().gaveUps.filter((one) => one.about.includes(task.id));
   const award = (to: Did) => postNote(member, { award: { task: task.id, to } });
@@ -186,9 +188,9 @@ function listCandidates(member: Member, { kind, task }: Order): readonly Did[] {
 
 function doSubtask(member: Member, order: Order): Promise<string> {
   const { id } = order.task;
-  const known = member.running.get(id) ?? makeResult(member, order);
+  const known = member.running.get(id) ?? { order, result: makeResult(member, order) };
   member.running.set(id, known);
-  return known;
+  return known.result;
 }
 
 async function makeResult(member: Member, order: Order): Promise<string> {
@@ -224,24 +226,53 @@ async function quoteNotes(member: Member, { kind, task }: Order): Promise<string
   const hasMore = tools.length > 0 || (documents ?? memory) !== undefined;
   if (kind !== 'gather' || teamOf(member).plan?.by !== 'code' || instructions === '' || hasMore)
     return undefined;
-  const { form, blocks } = chooseParagraphs(splitParagraphs(instructions), task.text, member.similarity);
+  const offered = splitParagraphs(instructions)
+    .map((text) => ({ text, score: member.similarity(task.text, text) }))
+    .sort((a, b) => b.score - a.score)
+    .slice(0, offeredMax)
+    .map(({ text }) => text);
+  const { form, blocks } = chooseParagraphs(offered, task.text);
   const choose = (granted: GrantedCall) =>
     member.loop.fill(form, { step: `notes ${task.id}`, blocks }, contextOf(member, granted));
   // After a failure the ordinary call follows, which reports its own errors.
-  return member.job.run(member.job.signal, choose).catch(() => undefined);
+  const chosen = await member.job.run(member.job.signal, choose).catch(() => undefined);
+  return chosen && (chosen.join('\n\n') || nothingToShare);
 }
 
-async function writeResult(member: Member, order: Order): Promise<string> {
+/** The order for which this member has made a result. After a restart, only the space knows it. */
+export function findOrder(member: Member, id: string): Order {
+  const { plan, replan = [] } = teamOf(member);
+  const { requirements, goal } = member.job.space.view();
+  const planned = [...(plan?.tasks ?? []), ...replan].find((task) => task.id === id);
+  const action = planned === undefined ? 'split' : plan!.action;
+  const text = requirements.find((one) => one.id === id)?.text ?? goal;
+  return (
+    member.running.get(id)?.order ?? {
+      kind: action === 'split' || action === 'vote' ? action : 'gather',
+      task: planned ?? { id, agent: member.self, text, after: [] },
+      depth: 0,
+    }
+  );
+}
+
+/** A revision is a step of its own, whose blocks follow those of the subtask. */
+export async function writeResult(
+  member: Member,
+  order: Order,
+  revision?: { readonly step: string; readonly after: readonly Block[] },
+): Promise<string> {
   const { id } = order.task;
+  const { step = id, after = [] } = revision ?? {};
   const { signal } = member.job;
   if (order.kind === 'vote' && teamOf(member).options !== undefined)
-    return chooseLabel(member, id, await describeSubtask(member, order, false));
+    return chooseLabel(member, step, [...(await describeSubtask(member, order, false)), ...after]);
   const isResearch = order.kind !== 'vote' && (await canResearch(member));
   const tools = listTeamTools(member, order.depth, awardSubtask, order.kind);
-  const thought = { step: id, part: id, tools, blocks: await describeSubtask(member, order, isResearch) };
+  const blocks = [...(await describeSubtask(member, order, isResearch)), ...after];
+  const thought = { step, part: step, tools, blocks };
   if (!isResearch) return writeText(member, signal, thought);
   try {
-    const given = order.kind === 'gather' ? [] : (teamOf(member).passages ?? []);
+    const given = order.kind === 'gather' ? [] : listGiven(teamOf(member));
     const { text, sources } = await writeResearch(member, signal, {
       ...thought,
       sources: given,
@@ -254,13 +285,19 @@ async function writeResult(member: Member, order: Order): Promise<string> {
   } catch (error) {
     // The server has just refused the tools.
     if (signal.aborted || (await canResearch(member))) throw error;
-    return writeResult(member, order);
+    return writeResult(member, order, revision);
   }
 }
 
 /** Writes a finding to the knowledge graph of the job's space, where only the team and the requester can read it. */
-export async function recordClaim({ job }: Member, id: string, text: string, subject: string): Promise<void> {
-  if (isPrivateJob(job.space.view())) return;
+export async function recordClaim(
+  { job }: Member,
+  id: string,
+  text: string,
+  subject: string,
+  by = job.agent.name,
+): Promise<void> {
+  if (job.direct !== undefined || isPrivateJob(job.space.view())) return;
   await openMemory(job.agent, job.space.id)
     .claim({
       id,
@@ -268,7 +305,7 @@ export async function recordClaim({ job }: Member, id: string, text: string, sub
       text: text.slice(0, claimCharsMax).toWellFormed(),
       subject: oneLine(subject, 200),
       tags: ['finding'],
-      evidence: [job.agent.name],
+      evidence: [by],
     })
     .catch(job.onProblem);
 }
@@ -278,10 +315,10 @@ async function describeSubtask(
   { kind, task }: Order,
   isResearch: boolean,
 ): Promise<readonly Block[]> {
-  const { plan, passages = [], cited } = teamOf(member);
+  const { plan, facts = [], cited } = teamOf(member);
   const parts = member.job.space
     .view()
-    .requirements.filter(({ id }) => id !== teamAnswer.id && findResult(member, id));
+    .requirements.filter(({ id }) => id !== teamAnswer.id && id !== task.id && findResult(member, id));
   const earlier = [...parts.map(({ id }) => id), ...task.after].map((id) => {
     const { author, content } = findResult(member, id)!;
     // Its citation numbers are not those of this prompt.
@@ -290,6 +327,7 @@ async function describeSubtask(
       : textOf(content);
     return { label: `result of ${nameOf(member, author)}`, text };
   });
+  const clues = kind === 'gather' ? facts.map(({ text }) => text) : [];
   const material = [
     ...(isResearch
       ? ['Use the tools for facts from the shared documents, and cite their numbered sources like [1].']
@@ -297,7 +335,8 @@ async function describeSubtask(
     ...(await describeBackground(member)),
     ...(await describeAttachments(member)),
     ...(await describeOwnDocuments(member, task.text)),
-    ...(kind === 'gather' ? [] : describeEvidence(passages, isResearch)),
+    ...(kind === 'gather' ? [] : describeEvidence(listGiven(teamOf(member)), isResearch)),
+    ...(clues.length === 0 ? [] : [{ label: 'facts of other colleagues', text: clues.join('\n') }]),
     ...earlier,
   ];
   if (kind === 'vote' && teamOf(member).options !== undefined) return [...material, userWords(member)];

@@ -3,7 +3,7 @@
  * its answer, so nobody dispatches. A member whose heartbeat has stopped is skipped.
  */
 import { AmpError } from '../../../../protocol/errors.ts';
-import { itemsMax, type TeamPlan } from '../../../../protocol/job/messages.ts';
+import { itemsMax, type TeamNote, type TeamPlan } from '../../../../protocol/job/messages.ts';
 import { runningIntentions } from '../../../../protocol/job/roles.ts';
 import { type ReplyTally, tallyReplies } from '../../../../protocol/selection/index.ts';
 import { BudgetUsedUp, errorTextOf } from '../../../jobs/job/index.ts';
@@ -17,6 +17,8 @@ const workId = 'items';
 const beginMs = 15_000;
 /** A member whose LLM fails this often in a row leaves the rest to others. A refusal of one item does not count. */
 const failuresMax = 3;
+/** An interruption loses the replies of this time at most. */
+const [batchMs, batchSizeMax] = [500, 200];
 const cutNotice = 'Only its beginning was read, because it exceeds the context window.';
 
 /** Answers the items that need this member's answer, until every item is decided. */
@@ -24,18 +26,23 @@ export async function voteOnItems(member: Member, plan: TeamPlan): Promise<void>
   const { job, self } = member;
   const place = teamOf(member).bids.findIndex(({ agent }) => agent === self);
   const release = job.hold([workId]);
+  const notes = batchNotes(member);
   try {
     const items = (await listItems(member, plan.each!)).slice(0, itemsMax);
     const tallyAll = followItems(member, items);
     const tried = new Set<number>();
+    let wanted: number[] = [];
     for (let failures = 0; ; ) {
-      let index = -1;
-      await untilSpace(member, job.signal, () => {
-        const tallies = tallyAll();
-        index = tallies.findIndex(({ next }, at) => next.includes(place) && !tried.has(at));
-        return index >= 0 || tallies.every(({ next }) => next.length === 0);
-      });
-      if (index < 0) return;
+      if (wanted.length === 0) {
+        await notes.flush();
+        await untilSpace(member, job.signal, () => {
+          const tallies = tallyAll();
+          wanted = tallies.flatMap(({ next }, at) => (next.includes(place) && !tried.has(at) ? [at] : []));
+          return wanted.length > 0 || tallies.every(({ next }) => next.length === 0);
+        });
+      }
+      const index = wanted.shift();
+      if (index === undefined) return;
       tried.add(index);
       const { file } = items[index]!;
       const id = {
@@ -53,15 +60,40 @@ export async function voteOnItems(member: Member, plan: TeamPlan): Promise<void>
           return { ...id, text: errorTextOf(error), isFailed: true };
         },
       );
-      await postNote(member, { item });
+      await notes.add(item);
       if (failures >= failuresMax)
         throw new Error(`its LLM failed on ${failuresMax} items in a row: ${item.text}`);
     }
   } catch (error) {
-    if (!job.signal.aborted) await job.giveUp([workId], error);
+    if (!job.signal.aborted) await notes.flush().then(() => job.giveUp([workId], error));
   } finally {
     release();
   }
+}
+
+/** In a direct job, replies that follow each other quickly share an entry. The reply of a slow LLM is posted at once. */
+function batchNotes(member: Member) {
+  let items: NonNullable<TeamNote['items']> = [];
+  let postedAtMs = 0;
+  let timer: ReturnType<typeof setTimeout> | undefined;
+  async function flush(): Promise<void> {
+    clearTimeout(timer);
+    timer = undefined;
+    if (items.length === 0) return;
+    const batch = items;
+    [items, postedAtMs] = [[], Date.now()];
+    await postNote(member, { items: batch });
+  }
+  return {
+    flush,
+    async add(item: NonNullable<TeamNote['item']>): Promise<void> {
+      if (member.job.direct === undefined) return postNote(member, { item });
+      items.push(item);
+      const waitMs = postedAtMs + batchMs - Date.now();
+      if (waitMs <= 0 || items.length >= batchSizeMax) return flush();
+      timer ??= setTimeout(() => void flush().catch(member.job.onProblem), waitMs);
+    },
+  };
 }
 
 async function answerItem(

@@ -2,9 +2,15 @@
 
 import { type Answer, decide, type Question } from '../../../../client/decisions/index.ts';
 import { openMemory } from '../../../../client/graph/index.ts';
-import { answerTopic, listBallots, onceGone } from '../../../../client/internal.ts';
+import { answerTopic, listBallots, makeId, onceGone } from '../../../../client/internal.ts';
+import type { Did } from '../../../../protocol/brand.ts';
 import { oneLine } from '../../../../protocol/fence.ts';
-import { type Poll, type PollVerdict, teamSizeMax } from '../../../../protocol/job/messages.ts';
+import {
+  type Poll,
+  type PollVerdict,
+  readJobMessage,
+  teamSizeMax,
+} from '../../../../protocol/job/messages.ts';
 import { isPrivateJob } from '../../../../protocol/privacy/index.ts';
 import { singleBallotForm } from '../answers.ts';
 import { type Member, postNote, report, teamOf, think, untilSpace } from './member.ts';
@@ -58,13 +64,12 @@ export async function holdVote(
   signal: AbortSignal,
   confidenceOf?: (outcome: string) => number | undefined,
 ): Promise<PollVerdict> {
-  const { agent, space } = member.job;
+  const { agent, space, direct } = member.job;
+  if (direct !== undefined) return holdDirectVote(member, wanted, signal, confidenceOf);
   const online = (await agent.listAgents(wanted.voters)).filter((one) => one.isOnline).map((one) => one.did);
   const voters = wanted.voters.filter((did) => online.includes(did) && space.members().includes(did));
   const poll = { ...wanted, voters };
-  await postNote(member, { poll });
-  const labels = poll.options.map(({ label }) => label);
-  await report(member, `calls a vote of ${voters.length}: ${labels.join(' | ')}`);
+  await announcePoll(member, poll);
   const lost = new AbortController();
   // BFT consensus tolerates missing voters by itself.
   const watched = poll.rule === 'byzantine' ? [] : voters;
@@ -73,26 +78,17 @@ export async function holdVote(
     const { outcome, certificate } = await decide(agent, space.id, {
       question: poll.question,
       topic: { kind: 'job', id: space.id },
-      options: labels.length > 1 ? labels : [...new Set([...labels, noneOfThese, 'no answer'])].slice(0, 2),
+      options: listOptions(poll),
       rule: poll.rule,
       voters,
       ...(poll.weights && {
         weights: Object.fromEntries(voters.map((did) => [did, poll.weights![did] ?? 1])),
       }),
-      deadlineMs: voters.every((did) => did in poll.decided) ? ballotMs.signOnly : ballotMs.withCalls,
+      deadlineMs: durationOf(poll),
       signal: AbortSignal.any([signal, lost.signal]),
     });
     const confidence = voters.length === wanted.voters.length ? confidenceOf?.(outcome) : undefined;
-    const ballots = listBallots(certificate);
-    const verdict = {
-      question: poll.question,
-      outcome,
-      ballots,
-      certificate,
-      ...(confidence && { confidence }),
-    };
-    await postNote(member, { verdict });
-    return verdict;
+    return await postVerdict(member, { question: poll.question, outcome, certificate }, confidence);
   } catch (error) {
     if (!lost.signal.aborted || signal.aborted) throw error;
     return holdVote(member, { ...poll, voters: voters.filter((did) => did !== lost.signal.reason) }, signal);
@@ -101,9 +97,97 @@ export async function holdVote(
   }
 }
 
+/** The voters post their signed ballots as entries, and the lead's node counts them. */
+async function holdDirectVote(
+  member: Member,
+  wanted: Poll,
+  signal: AbortSignal,
+  confidenceOf?: (outcome: string) => number | undefined,
+): Promise<PollVerdict> {
+  const { space } = member.job;
+  const isPresent = (did: Did) => space.members().includes(did);
+  const poll = { ...wanted, voters: wanted.voters.filter(isPresent) };
+  const { question } = poll;
+  const [id, closesAt] = [makeId(), Date.now() + durationOf(poll)];
+  const voters = poll.voters.map((did) => ({ did, weight: poll.weights?.[did] ?? 1 }));
+  const opened = { space: space.id, id, question, options: listOptions(poll), closesAt, voters };
+  const decision = await askToSign(member, { step: 'open', ...opened });
+  await announcePoll(member, { ...poll, decision });
+  const ballotOf = (did: Did) =>
+    space
+      .entries()
+      .map((entry) => (entry.from === did ? readJobMessage(entry).team?.ballot : undefined))
+      .find((ballot) => ballot?.decision === id)?.signed;
+  await untilSpace(
+    member,
+    signal,
+    () => Date.now() >= closesAt || poll.voters.every((did) => ballotOf(did) || !isPresent(did)),
+  );
+  if (poll.voters.some((did) => !ballotOf(did) && !isPresent(did)))
+    return holdDirectVote(member, poll, signal);
+  const ballots = poll.voters.flatMap((did) => ballotOf(did) ?? []);
+  const certificate = await askToSign(member, { step: 'count', decision, ballots });
+  const { option: outcome = 'undecided' } = certificate.outcome as { readonly option?: string };
+  await space.post({ type: 'decided', decision: id, outcome, certificate });
+  const confidence = poll.voters.length === wanted.voters.length ? confidenceOf?.(outcome) : undefined;
+  return postVerdict(member, { question, outcome, certificate }, confidence);
+}
+
+async function askToSign({ job }: Member, step: Record<string, unknown>): Promise<Record<string, unknown>> {
+  return (await job.agent.query('ballot', undefined, step)).items[0] as Record<string, unknown>;
+}
+
+function listOptions({ options }: Poll): readonly string[] {
+  const labels = options.map(({ label }) => label);
+  return labels.length > 1 ? labels : [...new Set([...labels, noneOfThese, 'no answer'])].slice(0, 2);
+}
+
+function durationOf({ voters, decided }: Poll): number {
+  return voters.every((did) => did in decided) ? ballotMs.signOnly : ballotMs.withCalls;
+}
+
+async function announcePoll(member: Member, poll: Poll): Promise<void> {
+  await postNote(member, { poll });
+  const labels = poll.options.map(({ label }) => label);
+  await report(member, `calls a vote of ${poll.voters.length}: ${labels.join(' | ')}`);
+}
+
+async function postVerdict(
+  member: Member,
+  counted: Omit<PollVerdict, 'ballots'>,
+  confidence: number | undefined,
+): Promise<PollVerdict> {
+  const verdict = {
+    ...counted,
+    ballots: listBallots(counted.certificate),
+    ...(confidence && { confidence }),
+  };
+  await postNote(member, { verdict });
+  return verdict;
+}
+
+function serveDirectVotes(member: Member): void {
+  let answered: unknown;
+  async function vote(poll: Poll, decision: Record<string, unknown>): Promise<void> {
+    const answer = await castBallot(member, { rule: poll.rule, options: listOptions(poll) });
+    const signed = await askToSign(member, { step: 'cast', decision, ...(answer as object) });
+    await postNote(member, { ballot: { decision: String(decision.id), signed } });
+  }
+  member.job.onChange(() => {
+    const { poll } = teamOf(member);
+    if (poll?.decision === undefined || poll.decision.id === answered) return;
+    answered = poll.decision.id;
+    if (poll.voters.includes(member.self)) vote(poll, poll.decision).catch(member.job.onProblem);
+  });
+}
+
 /** Votes in this job's polls until the returned function is called. */
 export function serveVotes(member: Member): () => void {
   const { job } = member;
+  if (job.direct !== undefined) {
+    serveDirectVotes(member);
+    return () => undefined;
+  }
   return answerTopic(
     job.agent,
     { kind: 'job', id: job.space.id },
@@ -112,7 +196,10 @@ export function serveVotes(member: Member): () => void {
   );
 }
 
-async function castBallot(member: Member, { rule, options }: Question): Promise<Answer> {
+async function castBallot(
+  member: Member,
+  { rule, options }: Pick<Question, 'rule' | 'options'>,
+): Promise<Answer> {
   const { job, self, loop } = member;
   await untilSpace(member, job.signal, () => teamOf(member).poll?.voters.includes(self) === true);
   const poll = teamOf(member).poll!;

@@ -52,14 +52,19 @@ const keepFilesRule = `Files in the sources are delivered as they are: do not re
 const briefRule = 'Answer from the text above. If one short sentence is enough, write only that.';
 export const notRun = 'The code in this answer was not run or tested.';
 
-/** The passages of the requester's search, then every result of another part or subtask, then the sources of those. */
+/** The passages of the requester's search and the pooled facts, then every result of another part or subtask, then the sources of those. */
 export function listEvidence(
   member: Member,
   passages: readonly Evidence[] = (teamOf(member).passages ?? []).filter(({ isAside }) => !isAside),
 ): readonly Evidence[] {
-  const { plan, cited } = teamOf(member);
+  const { plan, cited, facts = [] } = teamOf(member);
   const results = listResults(member).filter(({ content }) => content !== nothingToShare);
-  const first = [...(plan?.passages ?? []), ...passages];
+  const pooled = facts
+    .map(({ holder, clue: _, disputes: __, ...fact }, at) =>
+      holder === undefined ? fact : { ...fact, claim: `${member.self}/fact-${at}` },
+    )
+    .filter(({ text }) => !passages.some((one) => one.text === text));
+  const first = [...(plan?.passages ?? []), ...passages, ...pooled];
   const further: Evidence[] = [];
   function numberOf(source: Evidence | undefined): number | undefined {
     if (source === undefined) return undefined;
@@ -252,7 +257,7 @@ export async function describeAnswerTask(
   gaps: readonly Gap[],
 ): Promise<readonly Block[]> {
   const { plan } = teamOf(member);
-  const isPlanned = plan?.by === 'model' && plan.action !== 'answer';
+  const isPlanned = plan?.by === 'model' && (plan.action !== 'answer' || teamOf(member).facts !== undefined);
   const isLookup = !isPlanned && plan?.action !== 'split' && plan?.action !== 'each';
   const rules = [
     'Write the one final answer for the user, in the user’s language. Put the answer itself first.',

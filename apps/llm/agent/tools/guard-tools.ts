@@ -40,6 +40,7 @@ export function guardTools({ journal, budget, approvals, audit }: GuardComponent
     const kept = journal.load<ToolResult | 'started'>(key);
     if (typeof kept === 'object') return kept;
     const tool = tools.find((one) => one.name === name);
+    if (tool?.isWrite || tool?.needsApproval || tool?.price !== undefined) callContext.requireSpace?.();
     const { result, ...facts } =
       kept === 'started'
         ? failure('unknown', interrupted)
@@ -90,6 +91,10 @@ export function guardTools({ journal, budget, approvals, audit }: GuardComponent
   }
 
   async function run(tool: AgentTool, input: Record<string, unknown>, use: ToolUse): Promise<Ending> {
+    // A key begins with the requester, the work and the step.
+    const effect = { step: use.key.split(' ')[2] ?? '', tool: tool.name, digest: digestJson(input) };
+    if (tool.isWrite && (await use.callContext.announceEffect?.(effect)) === false)
+      return failure('unknown', `Another agent made this call before it left the job. ${unknownOutcome}`);
     use.callContext.onDoing?.(tool.describeCall?.(input) ?? `calls ${tool.name}`);
     if (tool.isWrite) journal.save(use.key, 'started');
     try {

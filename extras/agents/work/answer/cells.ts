@@ -1,7 +1,7 @@
 /** Matches words of a question to cell values, such as "Spain", "women", or "Anna" for "Anna Schmidt". */
 
 import type { Column } from '../../../../apps/documents/files/table/column.ts';
-import { commonWords, stopWords, veryCommonWords } from '../../../../discovery/lexicon/common-words.ts';
+import { commonWords, stopWords, veryCommonWords } from '../../../../protocol/text/common-words.ts';
 import type { NamedColumn } from './columns.ts';
 import { signs } from './lexicon.ts';
 import { otherNames } from './other-names.ts';

@@ -1,5 +1,5 @@
 /** English vocabulary for questions about tables: column synonyms and words that request an aggregate. Data only. */
-import { stopWords } from '../../../../discovery/lexicon/common-words.ts';
+import { stopWords } from '../../../../protocol/text/common-words.ts';
 import type { Aggregate, AskedPeriod, Compare } from './query.ts';
 
 /** Groups of synonyms for column names, separated by commas. */

@@ -2,7 +2,7 @@
 
 import { sortedOf } from '../../../../analysis/statistics.ts';
 import type { Table } from '../../../../apps/documents/files/table/table.ts';
-import { commonWords } from '../../../../discovery/lexicon/common-words.ts';
+import { commonWords } from '../../../../protocol/text/common-words.ts';
 import { readCells } from './cells.ts';
 import {
   type ColumnFind,

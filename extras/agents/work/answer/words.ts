@@ -1,6 +1,6 @@
 /** Words of questions, headers and cells, and how likely two of them mean the same. */
 import { distance } from 'fastest-levenshtein';
-import { stem } from '../../../../discovery/embed/stem.ts';
+import { stem } from '../../../../protocol/text/stem.ts';
 import { related, synonyms } from './lexicon.ts';
 
 export interface Word {

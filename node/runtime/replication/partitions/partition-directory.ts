@@ -20,7 +20,7 @@ import {
   type PartitionSet,
   type QueueLayout,
 } from '../../../../protocol/queue/partitions/index.ts';
-import { isMeshQueue, queueLimits } from '../../../../protocol/queue/requests.ts';
+import { isMeshQueue, isStateQueue, queueLimits } from '../../../../protocol/queue/requests.ts';
 import {
   type Gathering,
   type LeaderRows,
@@ -198,6 +198,7 @@ export class PartitionDirectory implements QueueDirectory {
   #findObstacle(queue: string, count: number): string | undefined {
     if (this.#parts.findGroup()?.external === undefined) return 'Partitions need NATS as the work store.';
     if (isMeshQueue(queue)) return 'Jobs and workflow runs stay in the shared log.';
+    if (isStateQueue(queue)) return 'The states of keys stay in the shared log.';
     if (!this.#layouts.has(queue) && this.#layouts.size >= queueLimits.queuesMax)
       return `At most ${queueLimits.queuesMax} queues can have the setting \`partitions\`.`;
     const { waiting = 0, working = 0 } =

@@ -1,0 +1,128 @@
+import { hash } from 'node:crypto';
+import {
+  existsSync,
+  globSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { gzipSync } from 'node:zlib';
+import { afterAll, describe, expect, test } from 'vitest';
+import { bundleLimits, packBundle, unpackBundle } from './archive.ts';
+import { readProject, refuseSecretsIn } from './read-project.ts';
+
+const root = mkdtempSync(join(tmpdir(), 'ampmesh-bundle-'));
+afterAll(() => rmSync(root, { recursive: true }));
+
+function writeProject(files: Readonly<Record<string, string>>): string {
+  const folder = mkdtempSync(join(root, 'project-'));
+  for (const [path, text] of Object.entries(files)) {
+    mkdirSync(dirname(join(folder, path)), { recursive: true });
+    writeFileSync(join(folder, path), text, { mode: path.endsWith('.sh') ? 0o755 : 0o644 });
+  }
+  return folder;
+}
+const refusal = (code: string, text: string) =>
+  expect.objectContaining({ code, message: expect.stringContaining(text) });
+
+describe('a project', () => {
+  test('arrives whole, without secrets, installed packages and ignored files, and packs to the same bundle again', async () => {
+    const kept = ['agents.ts', 'bin/run.sh', 'data/keep.csv', 'empty', 'naïve name.md', 'vendor/lib.tgz'];
+    const keys = ['.env', '.npmrc', 'certs/server.pem', 'prod.env'];
+    const folder = writeProject({
+      ...Object.fromEntries(
+        [
+          ...kept,
+          ...keys,
+          'data/big.csv',
+          '.git/config',
+          'node_modules/a/b.js',
+          'ampmesh-out/1/answer.md',
+          'env/pyvenv.cfg',
+          'out.log',
+        ].map((path) => [path, path]),
+      ),
+      empty: '',
+      'certs/server.pem': '-----BEGIN RSA PRIVATE KEY-----\nAAAA',
+      '.gitignore': '*.csv\n*.tgz\n',
+      '.deployignore': '*.log',
+      'data/.gitignore': '!keep.csv',
+    });
+    const { files, keyFiles } = readProject(folder);
+    expect([files.map(({ path }) => path), keyFiles]).toEqual([kept, keys]);
+    const packed = packBundle(files);
+    const copy = join(root, 'copy');
+    await unpackBundle(packed, hash('sha256', packed), copy);
+    for (const path of kept) expect(readFileSync(join(copy, path))).toEqual(readFileSync(join(folder, path)));
+    expect(statSync(join(copy, 'bin/run.sh')).mode & 0o100).toBe(0o100);
+    expect(packBundle(readProject(copy).files)).toEqual(packed);
+  });
+
+  test.each(['../outside.txt', '.env', 'sub', 'nothing'])('with a link to %s is refused', (target) => {
+    writeFileSync(join(root, 'outside.txt'), 'private');
+    const folder = writeProject({ '.env': 'A=1', 'sub/a': '' });
+    symlinkSync(target, join(folder, 'link'));
+    expect(() => readProject(folder)).toThrow(refusal('AMP-1502', 'link is neither'));
+  });
+
+  test.each([
+    [{ 'package.json': '{ "dependencies": { "zod": "4" } }' }, 'no package-lock.json'],
+    [{ 'package.json': '{ "dependencies": { "a": "file:../a" } }', 'package-lock.json': '{}' }, '../a'],
+    [{ 'requirements.txt': 'pydantic==2.0\n/opt/ampmesh/python[test]\n' }, '/opt/ampmesh/python,'],
+    [{ 'requirements.txt': './vendor/gone.whl\n' }, 'gone.whl'],
+    [{ 'pyproject.toml': '[project]\ndependencies = ["httpx"]' }, 'no uv.lock'],
+  ])('that no host could install is refused: %o', (files, reason) => {
+    expect(() => readProject(writeProject(files))).toThrow(refusal('AMP-1502', reason));
+  });
+
+  test('that is too large, or has the value of a secret, is refused', () => {
+    const folder = writeProject({
+      'a.ts': 'const key = "sk-0123456789abcdef";',
+      'requirements.txt': './vendor/a.whl',
+      'vendor/a.whl': '',
+    });
+    expect(() => refuseSecretsIn(readProject(folder), { KEY: 'sk-0123456789abcdef' })).toThrow(
+      refusal('AMP-1502', 'a.ts contains the value of KEY'),
+    );
+    truncateSync(join(folder, 'a.ts'), bundleLimits.bytesMax + 1);
+    expect(() => readProject(folder)).toThrow(refusal('AMP-1502', 'exceeds'));
+  });
+});
+
+describe('a bundle is refused before any file is written', () => {
+  const file = (path: string) => ({ path, content: Buffer.from('x'), isExecutable: false });
+  async function expectRefused(packed: Uint8Array, reason: string, sha256 = hash('sha256', packed)) {
+    await expect(unpackBundle(packed, sha256, join(root, 'host/bundle'))).rejects.toEqual(
+      refusal('AMP-2801', reason),
+    );
+    expect([existsSync(join(root, 'host')), globSync('x', { cwd: root })]).toEqual([false, []]);
+  }
+
+  test('if it was changed', () =>
+    expectRefused(
+      packBundle([file('b')]),
+      'not the one that the deployer has signed',
+      hash('sha256', packBundle([file('a')])),
+    ));
+
+  test.each(['../../x', 'a/../../../x', join(root, 'x'), '..\\x', 'C:x', 'a//x', '.. /x', 'a\0', ''])(
+    'if it has the path %j',
+    (path) => expectRefused(packBundle([file('fine'), file(path)]), 'it has the path'),
+  );
+
+  test('if it names a link, misstates a size, or inflates beyond the limit', async () => {
+    await expectRefused(
+      gzipSync('[{"path":"a","bytes":0,"isExecutable":false,"link":".."}]\n'),
+      'list of files',
+    );
+    await expectRefused(gzipSync('[{"path":"a","bytes":9,"isExecutable":false}]\nx'), 'sizes');
+    await expectRefused(Buffer.concat(Array(137).fill(gzipSync(Buffer.alloc(2 ** 20)))), 'too large');
+  });
+});

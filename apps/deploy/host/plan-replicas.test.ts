@@ -1,0 +1,208 @@
+import fc from 'fast-check';
+import { describe, expect, test } from 'vitest';
+import type { Deployment, Release } from '../plan/plan.ts';
+import { mergeVerdicts, planReplicas, shouldPrepare } from './plan-replicas.ts';
+import type { ReplicaReport } from './reports.ts';
+
+type Behaviour = 'works' | 'crashes' | 'fails its calls' | 'hangs';
+
+const release = (version: number): Release => ({
+  ...{ version, bundle: { sha256: '', bytes: 1 }, entries: [], secrets: {} },
+  ...{ trialMs: 3_000, isProven: false },
+});
+
+/** Hosts that share one view. A replica takes one step to start or to stop, and a step lasts a second. */
+class World {
+  readonly hosts = new Map<string, ReplicaReport[]>();
+  readonly deployment: Deployment;
+  verdicts = mergeVerdicts({ releases: [] } as never, []);
+  behaviourOf: (version: number, host: string) => Behaviour = () => 'works';
+  /** The extremes since the last `settle` began. */
+  seen = { runningMin: 0, changingMax: 0, versions: new Set<number>() };
+  #nextId = 0;
+
+  constructor(hostCount: number, replicas: Deployment['replicas']) {
+    for (let at = 0; at < hostCount; at += 1) this.hosts.set(`h${at}`, []);
+    this.deployment = { name: 'chat', replicas, lastVersion: 1, releases: [release(1)] };
+  }
+
+  get facts() {
+    const hosts = [...this.hosts].map(([host, replicas]) => ({
+      host,
+      machine: host,
+      room: 0.5,
+      running: replicas.length,
+      replicas,
+    }));
+    return { deployment: this.deployment, hosts, verdicts: this.verdicts };
+  }
+
+  /** The versions that run on each host. */
+  get layout(): string[] {
+    return [...this.hosts.values()].map((own) =>
+      own.flatMap((one) => (one.state === 'running' ? one.version : [])).join(''),
+    );
+  }
+
+  upgrade(): this {
+    this.deployment.releases.unshift(release(++this.deployment.lastVersion));
+    return this;
+  }
+
+  /** All hosts decide on the same reports, before any of them acts. */
+  step(): void {
+    const plans = [...this.hosts].map(([host, own]) => [own, planReplicas(host, this.facts)] as const);
+    for (const [host, own] of this.hosts) {
+      own.splice(0, own.length, ...own.filter(({ state }) => state !== 'stopping'));
+      for (const one of own) this.#advance(one, this.behaviourOf(one.version, host));
+    }
+    for (const [own, actions] of plans)
+      for (const action of actions) {
+        const replica = own.find(({ id }) => 'id' in action && id === action.id)!;
+        if (action.do === 'stop') replica.state = 'stopping';
+        if (action.do === 'keep') replica.isSurge = false;
+        if (action.do === 'start') {
+          const counts = { runningMs: 0, crashCount: 0, open: 0, done: 0, failed: 0 };
+          own.push({
+            id: this.#nextId++,
+            version: action.version,
+            isSurge: action.isSurge,
+            state: 'starting',
+            ...counts,
+          });
+        }
+        const heard = {
+          passed: action.do === 'pass' ? [action.version] : [],
+          rejected: action.do === 'reject' ? [action] : [],
+        };
+        this.verdicts = mergeVerdicts(this.deployment, [this.verdicts, heard]);
+      }
+  }
+
+  settle(stepCount = 120): this {
+    this.seen = { runningMin: Infinity, changingMax: 0, versions: new Set() };
+    for (let at = 0; at < stepCount; at += 1) {
+      this.step();
+      const all = [...this.hosts.values()].flat();
+      const changing = all.filter(({ isSurge, state }) => isSurge || state === 'stopping');
+      this.seen.runningMin = Math.min(this.seen.runningMin, this.layout.join('').length);
+      this.seen.changingMax = Math.max(this.seen.changingMax, changing.length);
+      for (const { version } of all) this.seen.versions.add(version);
+    }
+    return this;
+  }
+
+  #advance(one: ReplicaReport, behaviour: Behaviour): void {
+    if (one.state === 'running') {
+      one.runningMs += 1_000;
+      one[behaviour === 'works' ? 'done' : behaviour === 'hangs' ? 'open' : 'failed'] += 5;
+    }
+    one.state = behaviour === 'crashes' ? 'failing' : 'running';
+  }
+}
+
+describe('placement', () => {
+  test('replicas spread, and only those of a lost host move', () => {
+    const world = new World(4, 3).settle();
+    expect(world.layout).toEqual(['1', '1', '1', '']);
+    world.hosts.delete('h1');
+    expect(world.settle().layout).toEqual(['1', '1', '1']);
+    expect(world.seen.runningMin).toBe(2);
+  });
+
+  test('a host that joins later gets a replica before another host gives one up', () => {
+    const world = new World(1, 3).settle();
+    world.hosts.set('h1', []).set('h2', []);
+    expect(world.settle().layout).toEqual(['1', '1', '1']);
+    expect(world.seen.runningMin).toBe(3);
+  });
+
+  test('a host on which a proven version fails is replaced, and a first version that fails does not spread', () => {
+    const world = new World(4, 2);
+    world.behaviourOf = (_, host) => (host === 'h0' ? 'crashes' : 'works');
+    expect(world.settle().layout).toEqual(['', '1', '1', '']);
+    const broken = new World(4, 2);
+    broken.behaviourOf = () => 'crashes';
+    expect([...broken.settle().hosts.values()].map(({ length }) => length)).toEqual([1, 1, 0, 0]);
+  });
+
+  test('only two of the hosts without a replica install in advance', () => {
+    const { facts, hosts } = new World(6, 1).settle();
+    expect([...hosts.keys()].filter((host) => shouldPrepare(host, facts))).toEqual(['h0', 'h1', 'h2']);
+  });
+});
+
+describe('a rollout', () => {
+  test.each([3, 7, 'all'] as const)(
+    'of %s replicas replaces one at a time, and never has too few',
+    (replicas) => {
+      const world = new World(4, replicas).settle();
+      const before = world.layout;
+      expect(world.upgrade().settle().layout).toEqual(before.map((one) => one.replaceAll('1', '2')));
+      expect(world.seen).toMatchObject({ runningMin: before.join('').length, changingMax: 1 });
+    },
+  );
+
+  test.each(['crashes', 'fails its calls'] as const)(
+    'of a version that %s keeps the old one',
+    (behaviour) => {
+      const world = new World(3, 3).settle();
+      world.behaviourOf = (version) => (version === 2 ? behaviour : 'works');
+      expect(world.upgrade().settle().layout).toEqual(['1', '1', '1']);
+      expect(world.seen).toMatchObject({ runningMin: 3, changingMax: 1 });
+      expect(world.verdicts).toMatchObject({ passed: [1], rejected: [{ version: 2 }] });
+    },
+  );
+
+  test('waits while the calls of the new version hang, and a lost replica returns with the old version', () => {
+    const world = new World(4, 3).settle();
+    world.behaviourOf = (version) => (version === 2 ? 'hangs' : 'works');
+    expect(world.upgrade().settle().layout).toEqual(['12', '1', '1', '']);
+    world.hosts.delete('h1');
+    expect(world.settle().layout).toEqual(['12', '1', '1']);
+  });
+
+  test('passes over a host on which the proven version fails, which keeps its old replica', () => {
+    const world = new World(3, 'all').settle();
+    world.behaviourOf = (version, host) => (version === 2 && host === 'h1' ? 'crashes' : 'works');
+    expect(world.upgrade().settle().layout).toEqual(['2', '1', '2']);
+  });
+
+  test('is not undone by a host that rejects the proven version later', () => {
+    const { deployment, verdicts } = new World(2, 2).settle().upgrade().settle();
+    const late = { passed: [], rejected: [{ version: 2, reason: 'No registry.' }] };
+    expect(mergeVerdicts(deployment, [verdicts, late])).toEqual({ passed: [2, 1], rejected: [] });
+  });
+
+  test('replaces a first version that never started', () => {
+    const world = new World(2, 2);
+    world.behaviourOf = (version) => (version === 1 ? 'crashes' : 'works');
+    expect(world.settle().upgrade().settle().layout).toEqual(['2', '2']);
+  });
+});
+
+test('after any upgrades, losses, joins and changes of scale, the newest working version has the wanted replicas', () => {
+  const event = fc.tuple(fc.constantFrom('good', 'bad', 'lose', 'join', 'scale'), fc.nat(6), fc.nat(8));
+  fc.assert(
+    fc.property(fc.array(event, { maxLength: 8 }), (events) => {
+      const world = new World(3, 3).settle(5);
+      const bad = new Set<number>();
+      world.behaviourOf = (version) => (bad.has(version) ? 'fails its calls' : 'works');
+      for (const [at, [kind, number, stepCount]] of events.entries()) {
+        if (kind === 'good' || kind === 'bad') world.upgrade();
+        if (kind === 'bad') bad.add(world.deployment.lastVersion);
+        if (kind === 'lose' && world.hosts.size > 1)
+          world.hosts.delete([...world.hosts.keys()][number % world.hosts.size]!);
+        if (kind === 'join') world.hosts.set(`j${at}`, []);
+        if (kind === 'scale') world.deployment.replicas = number;
+        world.settle(stepCount);
+      }
+      const { version } = world.deployment.releases.find((one) => !bad.has(one.version))!;
+      const { layout, hosts } = world.settle();
+      expect(layout.join('')).toBe(String(version).repeat(Number(world.deployment.replicas)));
+      const counts = [...hosts.values()].map(({ length }) => length);
+      expect(Math.max(...counts) - Math.min(...counts)).toBeLessThanOrEqual(1);
+    }),
+    { seed: 1, numRuns: 100 },
+  );
+});

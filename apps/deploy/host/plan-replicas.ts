@@ -1,0 +1,214 @@
+/**
+ * Placement and rollout, as pure functions. All hosts have the same plan and the same reports, so they agree without a
+ * leader. While their views differ, they may start a replica too many, which is stopped again.
+ */
+import { compareText } from '../../../protocol/bytes.ts';
+import { compareRoom, judgeVersion } from '../../launch/autoscaler/plan-scaling.ts';
+import type { VersionVerdicts } from '../plan/change-plan.ts';
+import type { Deployment, Release } from '../plan/plan.ts';
+import type { DeploymentReport, HostReport, ReplicaReport } from './reports.ts';
+
+/** One admitted host, as it concerns one deployment. */
+export interface HostView {
+  readonly host: string;
+  readonly machine: string;
+  readonly room: number;
+  /** Its replicas of all deployments. */
+  readonly running: number;
+  readonly replicas: readonly ReplicaReport[];
+}
+
+export interface RolloutFacts {
+  readonly deployment: Deployment;
+  readonly hosts: readonly HostView[];
+  readonly verdicts: VersionVerdicts;
+}
+
+export type ReplicaAction =
+  | { readonly do: 'start'; readonly version: number; readonly isSurge: boolean; readonly isOnTrial: boolean }
+  /** The replica finishes its calls first. */
+  | { readonly do: 'stop'; readonly id: number; readonly why: string }
+  /** The surge replica takes the place of an old one. */
+  | { readonly do: 'keep'; readonly id: number }
+  | { readonly do: 'pass'; readonly version: number }
+  | { readonly do: 'reject'; readonly version: number; readonly reason: string };
+
+/** Hosts without a replica that install the version in advance, so that they take over quickly. */
+const standbyCount = 2;
+/** Replicas that start at once on one host. Between them, it notices when it is full. */
+const startingMax = 2;
+
+export function viewHost({ host, machine, room, deployments }: HostReport, name: string): HostView {
+  const running = deployments.reduce((sum, { replicas }) => sum + replicas.length, 0);
+  return {
+    host,
+    machine,
+    room,
+    running,
+    replicas: deployments.find((one) => one.name === name)?.replicas ?? [],
+  };
+}
+
+/** Combines the verdicts about the releases of a deployment. A pass is final, so no host can force the others back to an old bundle. */
+export function mergeVerdicts(
+  { releases }: Deployment,
+  all: readonly VersionVerdicts[],
+): Pick<DeploymentReport, 'passed' | 'rejected'> {
+  const passed = releases
+    .filter(({ version, isProven }) => isProven || all.some((one) => one.passed.includes(version)))
+    .map(({ version }) => version);
+  const rejections = all
+    .flatMap(({ rejected }) => rejected)
+    .filter(({ version }) => !passed.includes(version));
+  return {
+    passed,
+    rejected: releases.flatMap(({ version }) => rejections.find((one) => one.version === version) ?? []),
+  };
+}
+
+/** The release that should run: the newest that was not rejected. */
+export function findTarget({ deployment: { releases }, verdicts }: Omit<RolloutFacts, 'hosts'>): Release {
+  return (
+    releases.find(({ version }) => !verdicts.rejected.some((one) => one.version === version)) ??
+    releases.at(-1)!
+  );
+}
+
+export function countWanted({ deployment, hosts }: Omit<RolloutFacts, 'verdicts'>): number {
+  return deployment.replicas === 'all' ? hosts.length : deployment.replicas;
+}
+
+const isRegular = ({ isSurge, state }: ReplicaReport) => !isSurge && state !== 'stopping';
+const isRunning = ({ state }: ReplicaReport) => state === 'running';
+
+/**
+ * Returns how many replicas each host should have. Replicas stay where they are. A missing one goes to a host with the
+ * fewest, and one moves only from a host that has two more than another.
+ */
+export function placeReplicas(facts: RolloutFacts): ReadonlyMap<string, number> {
+  const { deployment, hosts, verdicts } = facts;
+  if (deployment.replicas === 'all') return new Map(hosts.map(({ host }) => [host, 1]));
+  // If a proven version fails, the cause is the host. It keeps trying, and another host gets a replica too.
+  const failsHere = (one: ReplicaReport) => one.state === 'failing' && verdicts.passed.includes(one.version);
+  const places = hosts.map((view) => {
+    const regular = view.replicas.filter(isRegular);
+    const failingCount = regular.filter(failsHere).length;
+    const ready = regular.filter(isRunning).length;
+    return { ...view, ready, failingCount, count: regular.length - failingCount };
+  });
+  const ranked = () =>
+    places.toSorted((a, b) => a.count - b.count || compareRoom(a, b) || compareText(a.host, b.host));
+  const emptiest = () => ranked().find(({ room, failingCount }) => room > 0 && failingCount === 0);
+  const sum = (what: 'count' | 'ready') => places.reduce((all, one) => all + one[what], 0);
+  const wanted = deployment.replicas;
+  const isSettled = sum('ready') === sum('count');
+  // Hosts can briefly disagree about room, and two of them must not stop a replica for one surplus.
+  const fullest = () => places.toSorted((a, b) => b.count - a.count || compareText(a.host, b.host))[0];
+  if (isSettled && sum('count') === wanted && (fullest()?.count ?? 0) - (emptiest()?.count ?? Infinity) >= 2)
+    emptiest()!.count += 1;
+  else if (isSettled || wanted === 0) while (sum('count') > wanted) fullest()!.count -= 1;
+  for (let next = emptiest(); next !== undefined && sum('count') < wanted; next = emptiest()) next.count += 1;
+  return new Map(
+    places.map(({ host, count, failingCount }) => [host, wanted === 0 ? 0 : count + failingCount]),
+  );
+}
+
+/** Whether this host should install the target before it has a replica of it. */
+export function shouldPrepare(self: string, facts: RolloutFacts): boolean {
+  if (!facts.verdicts.passed.includes(findTarget(facts).version) || countWanted(facts) === 0) return false;
+  const standbys = facts.hosts
+    .filter(({ replicas, room }) => replicas.length === 0 && room > 0)
+    .sort((a, b) => compareRoom(a, b) || compareText(a.host, b.host));
+  return standbys.findIndex(({ host }) => host === self) < standbyCount;
+}
+
+/** Returns this host's next steps. It is called again when they are done, and after each report. */
+export function planReplicas(self: string, facts: RolloutFacts): ReplicaAction[] {
+  const { hosts, verdicts } = facts;
+  const own = hosts.find(({ host }) => host === self)!.replicas.filter(({ state }) => state !== 'stopping');
+  const { version } = findTarget(facts);
+  const isProven = verdicts.passed.includes(version);
+  const verdict = isProven ? undefined : judgeTarget(own, facts);
+  if (verdict !== undefined) return [verdict];
+
+  const serving = hosts.flatMap(({ replicas }) => replicas.filter((one) => isRegular(one) && isRunning(one)));
+  // While the target is on trial, a lost replica returns with the version that serves.
+  const stable = isProven
+    ? undefined
+    : verdicts.passed.find((one) => serving.some((other) => other.version === one));
+  const isUseless = (one: ReplicaReport) =>
+    one.version !== version && (one.isSurge || (!isRunning(one) && one.version !== stable));
+  const useless = own.filter(isUseless);
+  if (useless.length > 0)
+    return useless.map(({ id }) => ({ do: 'stop', id, why: 'its version is not wanted' }));
+
+  const regular = own.filter(isRegular);
+  const surplus = regular.length - placeReplicas(facts).get(self)!;
+  const startingCount = regular.filter(({ state }) => state === 'installing' || state === 'starting').length;
+  if (surplus < 0)
+    return startingCount < startingMax
+      ? [{ do: 'start', version: stable ?? version, isSurge: false, isOnTrial: false }]
+      : [];
+  const worth = (one: ReplicaReport) => 2 * Number(isRunning(one)) + Number(one.version === version);
+  const worstFirst = regular.toSorted((a, b) => worth(a) - worth(b));
+  if (surplus > 0)
+    return worstFirst.slice(0, surplus).map(({ id }) => ({ do: 'stop', id, why: 'it is surplus' }));
+
+  const old = worstFirst.find((one) => one.version !== version);
+  const surge = own.find(({ isSurge }) => isSurge);
+  if (surge === undefined)
+    return findNextToUpgrade(facts, version, isProven) === self
+      ? [{ do: 'start', version, isSurge: true, isOnTrial: !isProven }]
+      : [];
+  if (old === undefined) return [{ do: 'keep', id: surge.id }];
+  if (!isProven || !isRunning(surge)) return [];
+  return [
+    { do: 'keep', id: surge.id },
+    { do: 'stop', id: old.id, why: `version ${version} replaces it` },
+  ];
+}
+
+/** One host at a time, and only when the replica before has ended its calls. A host on which the version fails is passed over. */
+function findNextToUpgrade({ hosts }: RolloutFacts, version: number, isProven: boolean): string | undefined {
+  const isBusy = (one: ReplicaReport) =>
+    one.version === version
+      ? !isProven || (one.isSurge && one.state !== 'failing')
+      : one.state === 'stopping' && !one.isSurge;
+  if (hosts.some(({ replicas }) => replicas.some(isBusy))) return undefined;
+  return hosts
+    .filter(({ replicas }) => !replicas.some((one) => one.isSurge && one.state !== 'stopping'))
+    .filter(({ replicas }) => replicas.some((one) => isRegular(one) && one.version !== version))
+    .map(({ host }) => host)
+    .sort(compareText)[0];
+}
+
+function judgeTarget(own: readonly ReplicaReport[], facts: RolloutFacts): ReplicaAction | undefined {
+  const target = findTarget(facts);
+  const { version, trialMs } = target;
+  const mine = own.filter((one) => one.version === version);
+  // Without a fallback there is nothing to go back to.
+  if (target === facts.deployment.releases.at(-1))
+    return mine.some(isRunning) ? { do: 'pass', version } : undefined;
+  const others = facts.hosts.flatMap(({ replicas }) =>
+    replicas.filter((one) => one.version !== version && isRegular(one)),
+  );
+  const old = {
+    done: others.reduce((sum, { done }) => sum + done, 0),
+    failed: others.reduce((sum, { failed }) => sum + failed, 0),
+  };
+  // A version that never worked is not worth keeping.
+  const isOldUseless = old.done === 0 && old.failed > 0;
+  for (const replica of mine) {
+    const { state, crashCount, problem = 'It crashed.', done, failed, open, runningMs } = replica;
+    if (state === 'failing' || crashCount > 0) return { do: 'reject', version, reason: problem };
+    const isOver = state === 'running' && runningMs >= trialMs;
+    const isWorse = judgeVersion(old, replica, Infinity) === 'worse' || (isOver && done === 0 && failed > 0);
+    if (isWorse && !isOldUseless) {
+      const reason = `It failed ${failed} of ${done + failed} calls, and the old version ${old.failed} of ${old.done + old.failed}.`;
+      return { do: 'reject', version, reason: `${reason} ${replica.problem ?? ''}`.trim() };
+    }
+    // Handlers that hang have neither succeeded nor failed yet.
+    if (isOver && (done + failed > 0 || open === 0 || trialMs === 0)) return { do: 'pass', version };
+  }
+  return undefined;
+}

@@ -1,0 +1,130 @@
+/** This host's replicas of one deployment. It carries out what `plan-replicas.ts` decides. */
+import { existsSync, readdirSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import type { VersionVerdicts } from '../plan/change-plan.ts';
+import type { Pass } from '../plan/pass.ts';
+import type { Deployment, Release } from '../plan/plan.ts';
+import type { BundleFolders } from './bundle-folders.ts';
+import {
+  findTarget,
+  mergeVerdicts,
+  planReplicas,
+  type ReplicaAction,
+  type RolloutFacts,
+  shouldPrepare,
+} from './plan-replicas.ts';
+import { Replica, type ReplicaInit } from './replica.ts';
+import { type DeploymentReport, reasonLengthMax } from './reports.ts';
+
+export interface ReplicaSetInit extends Pick<ReplicaInit, 'launch'> {
+  readonly machine: string;
+  readonly pass: Pass;
+  readonly bundles: BundleFolders;
+  /** Holds the home folders of the replicas. */
+  readonly folder: string;
+  log(line: string, version?: number): void;
+  onProblem(problem: unknown): void;
+}
+
+type Verdicts = Pick<DeploymentReport, 'passed' | 'rejected'>;
+
+export class ReplicaSet {
+  readonly #init: ReplicaSetInit;
+  readonly #replicas = new Set<Replica>();
+  #preparedVersion = 0;
+  verdicts: Verdicts;
+
+  constructor(init: ReplicaSetInit, verdicts: Verdicts = { passed: [], rejected: [] }) {
+    [this.#init, this.verdicts] = [init, verdicts];
+  }
+
+  /** The hashes of the bundles that its replicas run. */
+  get bundlesInUse(): string[] {
+    return [...this.#replicas].map(({ release }) => release.bundle.sha256);
+  }
+
+  report(name: string): DeploymentReport {
+    return { name, replicas: [...this.#replicas].map((one) => one.report()), ...this.verdicts };
+  }
+
+  learn(deployment: Deployment, heard: readonly VersionVerdicts[]): void {
+    this.verdicts = mergeVerdicts(deployment, [this.verdicts, ...heard]);
+    for (const one of this.#replicas) if (this.verdicts.passed.includes(one.release.version)) one.endTrial();
+  }
+
+  act(self: string, known: Omit<RolloutFacts, 'verdicts'>): void {
+    const facts = { ...known, verdicts: this.verdicts };
+    for (const action of planReplicas(self, facts)) this.#perform(action, facts.deployment);
+    const { version, bundle } = findTarget(facts);
+    if (version === this.#preparedVersion || !shouldPrepare(self, facts)) return;
+    this.#preparedVersion = version;
+    this.#init.bundles.open(bundle, (line) => this.#init.log(line, version)).catch(this.#init.onProblem);
+  }
+
+  retireAll(why: string): void {
+    for (const one of this.#replicas) this.#retire(one, why);
+    this.#preparedVersion = 0;
+  }
+
+  async stop(): Promise<void> {
+    await Promise.all([...this.#replicas].map((one) => one.stop()));
+  }
+
+  #perform(action: ReplicaAction, deployment: Deployment): void {
+    const { log, machine } = this.#init;
+    const find = (id: number) => [...this.#replicas].find((one) => one.id === id)!;
+    switch (action.do) {
+      case 'start':
+        return this.#start(deployment.releases.find(({ version }) => version === action.version)!, action);
+      case 'stop':
+        return this.#retire(find(action.id), action.why);
+      case 'keep':
+        find(action.id).isSurge = false;
+        return;
+      case 'pass':
+        log('This version is accepted.', action.version);
+        return this.learn(deployment, [{ passed: [action.version], rejected: [] }]);
+      case 'reject': {
+        const reason = `On ${machine}: ${action.reason}`.slice(0, reasonLengthMax).toWellFormed();
+        log(`This version is rejected. ${action.reason}`, action.version);
+        return this.learn(deployment, [{ passed: [], rejected: [{ version: action.version, reason }] }]);
+      }
+    }
+  }
+
+  #start(release: Release, { isSurge, isOnTrial }: Pick<ReplicaInit, 'isSurge' | 'isOnTrial'>): void {
+    const { pass, bundles, folder, launch } = this.#init;
+    const { version, bundle, secrets } = release;
+    const log = (line: string) => this.#init.log(line, version);
+    let id = 0;
+    while (this.#replicas.values().some((one) => one.id === id)) id += 1;
+    log(`Starting a replica${isOnTrial ? ', on trial' : ''}.`);
+    this.#deleteOldHomes(version);
+    this.#replicas.add(
+      new Replica({
+        ...{ id, release, isSurge, isOnTrial, launch, log },
+        home: join(folder, `v${version}-${id}`),
+        secrets: pass.did in secrets ? pass.open(secrets[pass.did]!) : {},
+        install: (onLine) => bundles.open(bundle, onLine),
+      }),
+    );
+  }
+
+  /** Those of replicas that were stopped with the service, and whose version was replaced meanwhile. */
+  #deleteOldHomes(version: number): void {
+    const { folder } = this.#init;
+    const inUse = [version, ...[...this.#replicas].map(({ release }) => release.version)];
+    for (const name of existsSync(folder) ? readdirSync(folder) : [])
+      if (!inUse.some((one) => name.startsWith(`v${one}-`)))
+        rmSync(join(folder, name), { recursive: true, force: true });
+  }
+
+  #retire(replica: Replica, why: string): void {
+    if (replica.report().state === 'stopping') return;
+    this.#init.log(`Stopping a replica, because ${why}.`, replica.release.version);
+    void replica
+      .retire()
+      .catch(this.#init.onProblem)
+      .finally(() => this.#replicas.delete(replica));
+  }
+}

@@ -1,0 +1,124 @@
+/** One replica on this host, from the installation of its bundle to the end of its last call. */
+import { rm } from 'node:fs/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { AmpError } from '../../../protocol/errors.ts';
+import type { Secrets } from '../plan/pass.ts';
+import type { Release } from '../plan/plan.ts';
+import { type ReplicaReport, reasonLengthMax } from './reports.ts';
+
+export interface ReplicaLaunch {
+  /** The installed bundle. */
+  readonly folder: string;
+  readonly entries: readonly string[];
+  /** The replica's own `AMPMESH_HOME`, which holds its agents' keys. */
+  readonly home: string;
+  readonly secrets: Secrets;
+  readonly isOnTrial: boolean;
+  readonly log: (line: string) => void;
+}
+
+export type ReplicaHealth = Pick<
+  ReplicaReport,
+  'state' | 'crashCount' | 'open' | 'done' | 'failed' | 'problem'
+>;
+
+/** The process of a replica, which its supervisor restarts. */
+export interface ReplicaProcess {
+  readonly health: ReplicaHealth;
+  endTrial(): void;
+  /** Resolves when the replica has ended its calls. It gets no new ones. */
+  drain(): Promise<void>;
+  stop(): Promise<void>;
+}
+
+export interface ReplicaInit extends Omit<ReplicaLaunch, 'folder' | 'entries'> {
+  readonly id: number;
+  readonly release: Release;
+  readonly isSurge: boolean;
+  install(log: (line: string) => void): Promise<string>;
+  launch(launch: ReplicaLaunch): ReplicaProcess;
+}
+
+/** A registry that is down may return. */
+const installAgainMs = 60_000;
+/** Shorter values, such as `1`, would make the log unreadable. */
+const redactedLengthMin = 6;
+
+export class Replica {
+  readonly id: number;
+  readonly release: Release;
+  readonly #init: ReplicaInit;
+  readonly #stopping = new AbortController();
+  isSurge: boolean;
+  #isOnTrial: boolean;
+  #process: ReplicaProcess | undefined;
+  #installProblem: string | undefined;
+  #readyAtMs: number | undefined;
+
+  constructor(init: ReplicaInit) {
+    [this.id, this.release, this.#init] = [init.id, init.release, init];
+    [this.isSurge, this.#isOnTrial] = [init.isSurge, init.isOnTrial];
+    void this.#start();
+  }
+
+  report(): ReplicaReport {
+    const { problem, state, ...counts } = this.#process?.health ?? {
+      ...{ crashCount: 0, open: 0, done: 0, failed: 0, problem: this.#installProblem },
+      state: this.#installProblem === undefined ? ('installing' as const) : ('failing' as const),
+    };
+    this.#readyAtMs = state === 'running' ? (this.#readyAtMs ?? performance.now()) : undefined;
+    return {
+      ...{ id: this.id, version: this.release.version, isSurge: this.isSurge, ...counts },
+      state: this.#stopping.signal.aborted ? 'stopping' : state,
+      runningMs: Math.max(0, Math.round(performance.now() - (this.#readyAtMs ?? Infinity))),
+      problem: problem && this.#redact(problem).slice(0, reasonLengthMax).toWellFormed(),
+    };
+  }
+
+  endTrial(): void {
+    if (this.#isOnTrial) this.#process?.endTrial();
+    this.#isOnTrial = false;
+  }
+
+  /** Lets the replica end its calls, however long they take, and deletes its home folder. */
+  async retire(): Promise<void> {
+    this.#stopping.abort();
+    await this.#process?.drain();
+    await this.#process?.stop();
+    await rm(this.#init.home, { recursive: true, force: true });
+  }
+
+  /** Stops it within seconds. It keeps its home folder, for the next start of the service. */
+  async stop(): Promise<void> {
+    this.#stopping.abort();
+    await this.#process?.stop();
+  }
+
+  async #start(): Promise<void> {
+    const { install, launch, home, secrets } = this.#init;
+    const { signal } = this.#stopping;
+    const log = (line: string) => this.#init.log(this.#redact(line));
+    while (!signal.aborted) {
+      try {
+        const folder = await install(log);
+        const { entries } = this.release;
+        if (!signal.aborted)
+          this.#process = launch({ folder, entries, home, secrets, log, isOnTrial: this.#isOnTrial });
+        return;
+      } catch (error) {
+        if (signal.aborted) return;
+        this.#installProblem = error instanceof AmpError ? error.what : String(error);
+        log(this.#installProblem);
+        // An abort ends the loop.
+        await sleep(installAgainMs, undefined, { signal }).catch(() => undefined);
+      }
+    }
+  }
+
+  #redact(text: string): string {
+    return Object.entries(this.#init.secrets)
+      .flatMap(([name, value]) => value.split(/\r?\n/).map((line) => [name, line] as const))
+      .filter(([, line]) => line.length >= redactedLengthMin)
+      .reduce((rest, [name, line]) => rest.replaceAll(line, () => `[${name}]`), text);
+  }
+}

@@ -1,0 +1,99 @@
+/** What each host publishes about itself, and the watch that collects it. Hosts, commands and the web UI share both. */
+import * as z from 'zod';
+import { type Agent, openTopic } from '../../../client/connection/index.ts';
+import { goneMs } from '../../launch/autoscaler/plan-scaling.ts';
+import { isProofFor, proofSchema } from '../plan/pass.ts';
+import { nameSchema, planLimits } from '../plan/plan.ts';
+
+export const reasonLengthMax = 400;
+const count = z.int().min(0);
+const reason = z.string().max(reasonLengthMax);
+
+const replicaSchema = z.object({
+  /** Unique among this host's replicas of the deployment. */
+  id: count,
+  version: count,
+  state: z.enum(['installing', 'starting', 'running', 'failing', 'stopping']),
+  /** It runs beside the replica that it will replace. */
+  isSurge: z.boolean(),
+  /** Since it became ready. */
+  runningMs: count,
+  crashCount: count,
+  /** Its calls and tasks. */
+  open: count,
+  done: count,
+  failed: count,
+  problem: reason.optional(),
+});
+
+const deploymentReportSchema = z.object({
+  name: nameSchema,
+  replicas: z.array(replicaSchema).max(2 * planLimits.replicasMax),
+  /** Each host repeats the verdicts that it has received, so they outlive the host that reached them. */
+  passed: z.array(count).max(planLimits.releasesMax),
+  rejected: z.array(z.object({ version: count, reason })).max(planLimits.releasesMax),
+});
+
+const reportSchema = z.object({
+  deployer: z.string().max(64),
+  proof: proofSchema,
+  /** The name of its node. */
+  machine: z.string().max(64),
+  /** The plan that it follows. */
+  serial: count,
+  /** The free share of its scarcest resource, or 0 if no further replica fits. */
+  room: z.number().min(0).max(1),
+  /** The hosts of this deployer that it knows, with itself. */
+  hostCount: count,
+  deployments: z.array(deploymentReportSchema).max(2 * planLimits.deploymentsMax),
+  isLeaving: z.boolean().optional(),
+});
+
+const messageSchema = z.object({
+  report: reportSchema.optional(),
+  /** Asks all hosts to report now. */
+  isRollCall: z.boolean().optional(),
+  /** Tells a deployer's hosts that the log has a plan with this serial. */
+  changed: z.object({ deployer: z.string(), serial: count }).optional(),
+});
+
+export type ReplicaReport = z.infer<typeof replicaSchema>;
+export type DeploymentReport = z.infer<typeof deploymentReportSchema>;
+export type HostMessage = z.infer<typeof messageSchema>;
+/** `host` is the DID of the agent that has sent it. */
+export type HostReport = z.infer<typeof reportSchema> & { readonly host: string };
+
+const hostsMax = 10_000;
+
+export type HostWatch = ReturnType<typeof watchHosts>;
+
+/** Keeps the latest report of each host whose proof is valid. The reader decides whether its pass is admitted. */
+export function watchHosts(agent: Agent, onMessage: (message: HostMessage) => void = () => undefined) {
+  const topic = openTopic(agent, 'ampmesh/deploy/1');
+  const heard = new Map<
+    string,
+    { readonly report: HostReport; readonly at: number; readonly heardAtMs: number }
+  >();
+  const stop = topic.subscribe(({ from: host, at, content }) => {
+    const message = messageSchema.safeParse(content).data;
+    if (message === undefined) return;
+    const { report } = message;
+    const before = heard.get(host);
+    const isNews = before === undefined ? heard.size < hostsMax : at >= before.at;
+    if (report !== undefined && isNews) {
+      const isKnown = JSON.stringify(before?.report.proof) === JSON.stringify(report.proof);
+      if (isKnown || isProofFor(report.proof, agent.mesh, host))
+        heard.set(host, { report: { ...report, host }, at, heardAtMs: performance.now() });
+    }
+    onMessage(message);
+  });
+  return {
+    stop,
+    publish: (message: HostMessage) => topic.publish(JSON.parse(JSON.stringify(message))),
+    list(): HostReport[] {
+      for (const [host, { heardAtMs }] of heard)
+        if (performance.now() - heardAtMs > goneMs) heard.delete(host);
+      return [...heard.values()].flatMap(({ report }) => (report.isLeaving ? [] : report));
+    },
+  };
+}

@@ -1,0 +1,132 @@
+/** The edits that a deployer makes to its plan. */
+import { randomUUID } from 'node:crypto';
+import type { AgentKey } from '../../../client/connection/index.ts';
+import { AmpError } from '../../../protocol/errors.ts';
+import { suggest } from '../../../protocol/suggest.ts';
+import { derivePass, type Pass, type Secrets } from './pass.ts';
+import {
+  type Deployment,
+  listAdmitted,
+  listDeployments,
+  type Plan,
+  planLimits,
+  type Release,
+} from './plan.ts';
+
+/** What the hosts know about a deployment's versions. */
+export interface VersionVerdicts {
+  readonly passed: readonly number[];
+  readonly rejected: readonly { readonly version: number; readonly reason: string }[];
+}
+
+/** The nonce of the pass that the deployer keeps for itself. */
+const ownNonce = 'own';
+
+/** @throws AmpError AMP-1502 */
+export function findDeployment(plan: Plan, name: string): Deployment {
+  const all = listDeployments(plan);
+  const found = all.find((one) => one.name === name);
+  if (found !== undefined) return found;
+  const names = all.map((one) => one.name);
+  const todo =
+    '"ampmesh deploy status" lists the deployments. Only the key that has deployed one can change it.';
+  throw new AmpError(
+    'AMP-1502',
+    `You have no deployment "${name}".${suggest(name, names)}`,
+    {},
+    undefined,
+    todo,
+  );
+}
+
+/** Returns the deployment, which is created if it is new. @throws AmpError AMP-1502 */
+export function openDeployment(plan: Plan, name: string): Deployment {
+  const known = plan.deployments.find((one) => one.name === name);
+  if (known?.releases.length) return known;
+  if (listDeployments(plan).length >= planLimits.deploymentsMax)
+    throw new AmpError('AMP-1502', `A deployer has at most ${planLimits.deploymentsMax} deployments.`);
+  const created = { name, replicas: 1, lastVersion: known?.lastVersion ?? 0, releases: [] };
+  plan.deployments = [...plan.deployments.filter((one) => one !== known), created];
+  return created;
+}
+
+/** The releases that the hosts have not rejected, the newest first. */
+export function listUsable({ releases }: Deployment, { passed, rejected }: VersionVerdicts): Release[] {
+  return releases
+    .filter(({ version }) => !rejected.some((one) => one.version === version))
+    .map((one) => ({ ...one, isProven: one.isProven || passed.includes(one.version) }));
+}
+
+/** Makes `release` the wanted one. Proven releases stay as its fallbacks. */
+export function addRelease(
+  deployment: Deployment,
+  release: Omit<Release, 'version'>,
+  verdicts: VersionVerdicts,
+): void {
+  const usable = listUsable(deployment, verdicts);
+  const proven = usable.filter(({ isProven }) => isProven);
+  // While no host answers, the verdicts are unknown.
+  const fallbacks = verdicts.passed.length > 0 ? proven : usable;
+  deployment.lastVersion += 1;
+  deployment.releases = [{ ...release, version: deployment.lastVersion }, ...fallbacks].slice(
+    0,
+    planLimits.releasesMax,
+  );
+}
+
+/** Goes back to the release before the one in use, and returns that. @throws AmpError AMP-1502 */
+export function rollBack(deployment: Deployment, verdicts: VersionVerdicts): Release {
+  const [, earlier, ...older] = listUsable(deployment, verdicts);
+  if (earlier === undefined) throw new AmpError('AMP-1502', `${deployment.name} has no earlier version.`);
+  deployment.lastVersion += 1;
+  deployment.releases = [{ ...earlier, version: deployment.lastVersion }, ...older];
+  return earlier;
+}
+
+/** Returns the pass with this name, which is created if it is new. Without `labels`, it keeps its own. */
+export async function admitPass(
+  plan: Plan,
+  key: AgentKey,
+  name: string,
+  labels?: readonly string[],
+): Promise<Pass> {
+  const known = plan.passes.find((one) => one.name === name);
+  if (known === undefined && plan.passes.length >= planLimits.passesMax)
+    throw new AmpError(
+      'AMP-1502',
+      `A deployer has at most ${planLimits.passesMax} passes. Hosts can share one.`,
+    );
+  const nonce = known?.nonce ?? randomUUID();
+  const pass = await derivePass(key, nonce);
+  if (known === undefined) plan.passes.push({ name, labels: [...(labels ?? [])], did: pass.did, nonce });
+  else if (labels !== undefined) known.labels = [...labels];
+  return pass;
+}
+
+/** The `secrets` of a new release. {@link sealSecrets} adds those for the hosts. @throws AmpError AMP-1502 */
+export async function sealOwnSecrets(key: AgentKey, secrets: Secrets): Promise<Release['secrets']> {
+  if (Buffer.byteLength(JSON.stringify(secrets)) > planLimits.secretBytesMax)
+    throw new AmpError('AMP-1502', `The secrets are larger than ${planLimits.secretBytesMax / 1024} KiB.`);
+  return Object.keys(secrets).length === 0
+    ? {}
+    : { [key.did]: (await derivePass(key, ownNonce)).seal(secrets) };
+}
+
+export async function readOwnSecrets(key: AgentKey, release: Release | undefined): Promise<Secrets> {
+  const sealed = release?.secrets[key.did];
+  return sealed === undefined ? {} : (await derivePass(key, ownNonce)).open(sealed);
+}
+
+/** Gives the secrets of each release to exactly the passes that may run it. */
+export async function sealSecrets(plan: Plan, key: AgentKey): Promise<void> {
+  for (const deployment of plan.deployments) {
+    const admitted = listAdmitted(plan, deployment);
+    for (const release of deployment.releases.filter(({ secrets }) => key.did in secrets)) {
+      const secrets = await readOwnSecrets(key, release);
+      const sealed = { [key.did]: release.secrets[key.did]! };
+      for (const { did, nonce } of plan.passes.filter((one) => admitted.includes(one.did)))
+        sealed[did] = release.secrets[did] ?? (await derivePass(key, nonce)).seal(secrets);
+      release.secrets = sealed;
+    }
+  }
+}

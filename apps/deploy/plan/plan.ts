@@ -1,0 +1,116 @@
+/** A deployer's plan: everything that it wants to run, and where. One signed document, replaced as a whole. */
+import * as z from 'zod';
+import type { AgentKey } from '../../../client/connection/index.ts';
+import { toBase64Url } from '../../../protocol/bytes.ts';
+import { signingBytes } from '../../../protocol/canonical.ts';
+import { didPattern } from '../../../protocol/did.ts';
+import { bundleLimits, isSafePath } from '../bundle/archive.ts';
+import { isSignedBy } from './pass.ts';
+
+export const planLimits = {
+  /** With their releases, they stay within the 256 files of a task. */
+  deploymentsMax: 50,
+  /** The wanted release, the one before it, and one more for a second rollback. */
+  releasesMax: 3,
+  passesMax: 100,
+  replicasMax: 1_000,
+  secretBytesMax: 32 * 1024,
+  bytesMax: 16 * 2 ** 20,
+} as const;
+
+/** It names folders, so it is safe on every file system. */
+export const namePattern = /^[a-z0-9][a-z0-9_-]{0,39}$/;
+export const nameSchema = z.string().regex(namePattern);
+const didSchema = z.string().regex(didPattern);
+
+const releaseSchema = z.object({
+  /** Counts from 1 and never repeats. A rollback is a new version with an earlier bundle. */
+  version: z.int().min(1),
+  bundle: z.object({
+    sha256: z.string().regex(/^[0-9a-f]{64}$/),
+    bytes: z.int().min(1).max(bundleLimits.packedBytesMax),
+  }),
+  /** The files that define agents. */
+  entries: z.array(z.string().refine(isSafePath)).min(1).max(100),
+  /** The same secrets, encrypted for the deployer and for each pass that may run this release. By DID. */
+  secrets: z.record(didSchema, z.string()),
+  trialMs: z.int().min(0),
+  /** It has passed a trial, so it needs no other. */
+  isProven: z.boolean(),
+});
+
+const deploymentSchema = z.object({
+  name: nameSchema,
+  /** `all` is one on each host. */
+  replicas: z.union([z.int().min(0).max(planLimits.replicasMax), z.literal('all')]),
+  /** Only hosts whose pass has this name or label take part. */
+  label: nameSchema.optional(),
+  lastVersion: z.int().min(0),
+  /** The newest first. A removed deployment has none. */
+  releases: z.array(releaseSchema).max(planLimits.releasesMax),
+});
+
+const passSchema = z.object({
+  name: nameSchema,
+  labels: z.array(nameSchema).max(32),
+  did: didSchema,
+  /** The deployer derives the pass from this and its own key. */
+  nonce: z.string().max(64),
+});
+
+const planSchema = z.object({
+  format: z.literal(1),
+  mesh: z.string(),
+  deployer: didSchema,
+  /** Increases with each change. A host never goes back to a lower one. */
+  serial: z.int().min(0),
+  passes: z.array(passSchema).max(planLimits.passesMax),
+  deployments: z.array(deploymentSchema),
+});
+
+export type Release = z.infer<typeof releaseSchema>;
+export type Deployment = z.infer<typeof deploymentSchema>;
+export type PlanPass = z.infer<typeof passSchema>;
+export type Plan = z.infer<typeof planSchema>;
+
+export interface PlanTerms {
+  readonly mesh: string;
+  readonly deployer: string;
+  /** The highest serial that the reader has seen. */
+  readonly serialMin: number;
+}
+
+const domain = 'amp/1/deploy-plan';
+
+export function createEmptyPlan(mesh: string, deployer: string): Plan {
+  return { format: 1, mesh, deployer, serial: 0, passes: [], deployments: [] };
+}
+
+export async function signPlan(plan: Plan, key: AgentKey): Promise<Plan & { readonly sig: string }> {
+  const checked = planSchema.parse(plan);
+  return { ...checked, sig: toBase64Url(await key.sign(signingBytes(domain, checked))) };
+}
+
+/** Returns the plan, or why it is refused. */
+export function checkPlan(signed: unknown, { mesh, deployer, serialMin }: PlanTerms): Plan | string {
+  const plan = planSchema.safeParse(signed).data;
+  if (plan === undefined) return 'it is malformed, or needs a newer release of ampmesh';
+  if (
+    plan.deployer !== deployer ||
+    !isSignedBy(deployer, signingBytes(domain, Object(signed)), Object(signed).sig)
+  )
+    return 'the deployer has not signed it';
+  if (plan.mesh !== mesh) return 'it is for another mesh';
+  return plan.serial < serialMin ? 'it is a replay of an earlier plan' : plan;
+}
+
+export function listDeployments(plan: Plan): Deployment[] {
+  return plan.deployments.filter(({ releases }) => releases.length > 0);
+}
+
+/** The DIDs of the passes whose hosts may run a deployment. */
+export function listAdmitted({ passes }: Plan, { label }: Pick<Deployment, 'label'>): string[] {
+  return passes
+    .filter(({ name, labels }) => label === undefined || name === label || labels.includes(label))
+    .map(({ did }) => did);
+}

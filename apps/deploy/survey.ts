@@ -1,0 +1,192 @@
+/** The state of all deployments, as commands and the web UI show it. Any agent of the mesh can collect it. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Agent } from '../../client/connection/index.ts';
+import { reasonOf, within } from '../../client/internal.ts';
+import { compareText } from '../../protocol/bytes.ts';
+import { countWanted, findTarget, mergeVerdicts, viewHost } from './host/plan-replicas.ts';
+import { type HostReport, type ReplicaReport, watchHosts } from './host/reports.ts';
+import type { VersionVerdicts } from './plan/change-plan.ts';
+import { type Deployment, listAdmitted, listDeployments, type Plan } from './plan/plan.ts';
+import { PlanReader } from './plan/plan-log.ts';
+
+export interface ShownReplica extends Omit<ReplicaReport, 'id' | 'isSurge' | 'runningMs'> {
+  readonly machine: string;
+  readonly isOnTrial: boolean;
+}
+
+export interface ShownDeployment {
+  readonly name: string;
+  readonly deployer: string;
+  readonly label?: string | undefined;
+  /** The version that should run, and the hash of its bundle. */
+  readonly version: number;
+  readonly bundle: string;
+  readonly wanted: number;
+  /** `ready` means that exactly the wanted replicas run, all with that version. */
+  readonly state: 'ready' | 'updating' | 'degraded';
+  /** Set if that version has failed all its calls. It is then `degraded`. */
+  readonly problem?: string | undefined;
+  readonly rejected: VersionVerdicts['rejected'];
+  readonly replicas: readonly ShownReplica[];
+}
+
+export interface ShownHost {
+  readonly machine: string;
+  readonly deployer: string;
+  readonly pass: string;
+  readonly labels: readonly string[];
+}
+
+export interface Survey {
+  readonly deployments: readonly ShownDeployment[];
+  readonly hosts: readonly ShownHost[];
+  /** Why the list may be incomplete. */
+  readonly problems: readonly string[];
+}
+
+/** Hosts answer a roll call within half a second, and name how many they are. */
+const rollCallMs = { min: 900, max: 6_000, poll: 50 };
+/** Longer than an election of the keepers. */
+const readMs = 8_000;
+const deployersMax = 100;
+/** Fewer failures without a success may be the fault of one caller. */
+const brokenFailuresMin = 3;
+
+/** The reports of the hosts that may run a deployment. */
+export function listHosts(
+  plan: Plan,
+  deployment: Pick<Deployment, 'label'>,
+  reports: readonly HostReport[],
+): HostReport[] {
+  const admitted = listAdmitted(plan, deployment);
+  return reports.filter(({ deployer, proof }) => deployer === plan.deployer && admitted.includes(proof.did));
+}
+
+export function readVerdicts(plan: Plan, deployment: Deployment, reports: readonly HostReport[]) {
+  const all = listHosts(plan, deployment, reports).flatMap(({ deployments }) => deployments);
+  return mergeVerdicts(
+    deployment,
+    all.filter(({ name }) => name === deployment.name),
+  );
+}
+
+export function describeDeployment(
+  plan: Plan,
+  deployment: Deployment,
+  reports: readonly HostReport[],
+): ShownDeployment {
+  const { name, label } = deployment;
+  const hosts = listHosts(plan, deployment, reports).map((one) => viewHost(one, name));
+  const verdicts = readVerdicts(plan, deployment, reports);
+  const { version, bundle } = findTarget({ deployment, verdicts });
+  const wanted = countWanted({ deployment, hosts });
+  const replicas = hosts
+    .toSorted((a, b) => compareText(a.machine, b.machine))
+    .flatMap(({ machine, replicas: own }) =>
+      own.map(({ id: _, runningMs: __, isSurge, ...replica }) => ({
+        ...{ machine, ...replica },
+        isOnTrial: isSurge && !verdicts.passed.includes(replica.version),
+      })),
+    );
+  const isProven = verdicts.passed.includes(version);
+  const readyCount = replicas.filter((one) => one.state === 'running' && one.version === version).length;
+  const settled = replicas.filter(({ state }) => state !== 'failing');
+  const isReady =
+    hosts.length > 0 && readyCount === wanted && settled.length === wanted && (isProven || wanted === 0);
+  const isStuck =
+    hosts.length === 0 ||
+    settled.length < replicas.length ||
+    (replicas.length === 0 && hosts.every(({ room }) => room === 0));
+  const problem = isProven ? describeFailures(replicas.filter((one) => one.version === version)) : undefined;
+  const state = problem !== undefined ? 'degraded' : isReady ? 'ready' : isStuck ? 'degraded' : 'updating';
+  return {
+    name,
+    deployer: plan.deployer,
+    label,
+    version,
+    bundle: bundle.sha256,
+    wanted,
+    state,
+    problem,
+    rejected: verdicts.rejected,
+    replicas,
+  };
+}
+
+function describeFailures(replicas: readonly ShownReplica[]): string | undefined {
+  const failed = replicas.reduce((sum, one) => sum + one.failed, 0);
+  if (failed < brokenFailuresMin || replicas.some(({ done }) => done > 0)) return undefined;
+  return `All its ${failed} calls have failed. ${replicas.find((one) => one.problem)?.problem ?? ''}`.trim();
+}
+
+export type Surveyor = ReturnType<typeof openSurvey>;
+
+/** @param ownDeployer its deployments are listed even if none of its hosts answers */
+export function openSurvey(agent: Agent, ownDeployer?: string) {
+  const watch = watchHosts(agent);
+  const known = new Map<string, { readonly reader: PlanReader; plan?: Plan }>();
+
+  /** Asks all hosts to report, and waits for their answers. */
+  async function callRoll(): Promise<HostReport[]> {
+    await watch.publish({ isRollCall: true });
+    await sleep(rollCallMs.min);
+    const isComplete = () =>
+      [...Map.groupBy(watch.list(), ({ deployer }) => deployer).values()].every((some) =>
+        some.every(({ hostCount }) => hostCount <= some.length),
+      );
+    for (let ms = rollCallMs.min; ms < rollCallMs.max; ms += rollCallMs.poll) {
+      if (isComplete() && (watch.list().length > 0 || ms > rollCallMs.max / 2)) break;
+      await sleep(rollCallMs.poll);
+    }
+    return watch.list();
+  }
+
+  async function readPlan(deployer: string): Promise<void> {
+    const entry = known.get(deployer) ?? { reader: new PlanReader(agent, { deployer, timeoutMs: 0 }) };
+    if (known.size >= 2 * deployersMax) known.clear();
+    known.set(deployer, entry);
+    const found = await entry.reader.read();
+    if (found !== undefined) entry.plan = found.plan;
+  }
+
+  /** Describes the reports that have arrived. Only those of admitted hosts count. */
+  async function describe(): Promise<Survey & { readonly plans: readonly Plan[] }> {
+    const deployers = new Set([ownDeployer ?? [], watch.list().map(({ deployer }) => deployer)].flat());
+    const problems = new Set<string>();
+    const read = [...deployers].slice(0, deployersMax).map(async (deployer) => {
+      const failure = await within(
+        readPlan(deployer).then(() => '', reasonOf),
+        readMs,
+      );
+      const plan = known.get(deployer)?.plan;
+      if (failure !== '')
+        problems.add(
+          `The keepers do not answer, so you cannot deploy. Replicas keep running. ${failure ?? 'See "ampmesh doctor".'}`,
+        );
+      if (failure !== '' && plan === undefined)
+        for (const { machine, deployments } of watch.list().filter((one) => one.deployer === deployer))
+          for (const { name, replicas } of deployments)
+            for (const { version, state } of replicas)
+              problems.add(`Unverified: on ${machine}, version ${version} of ${name} is ${state}.`);
+      return plan;
+    });
+    const plans = (await Promise.all(read)).filter((plan) => plan !== undefined);
+    const reports = watch.list();
+    const hosts = plans.flatMap((plan) =>
+      listHosts(plan, {}, reports).map(({ machine, deployer, proof }) => {
+        const { name, labels } = plan.passes.find(({ did }) => did === proof.did)!;
+        return { machine, deployer, pass: name, labels };
+      }),
+    );
+    return {
+      deployments: plans.flatMap((plan) =>
+        listDeployments(plan).map((one) => describeDeployment(plan, one, reports)),
+      ),
+      hosts: hosts.sort((a, b) => compareText(a.machine, b.machine)),
+      problems: [...problems],
+      plans,
+    };
+  }
+
+  return { watch, callRoll, describe };
+}

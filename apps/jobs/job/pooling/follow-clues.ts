@@ -1,0 +1,137 @@
+/**
+ * Pools what several agents know about a question. The question and each new fact are matched at every holder, and those
+ * that stand out are asked for their facts. It ends when no holder has anything new, or at a limit.
+ */
+import type { Did } from '../../../../protocol/brand.ts';
+import { factsMax, type PooledFact } from '../../../../protocol/job/messages.ts';
+import type { Pooling } from '../../../../protocol/job/pooling.ts';
+
+export interface Holder {
+  readonly agent: Did;
+  readonly name: string;
+}
+
+export interface ClueComponents<One extends Holder> {
+  readonly holders: readonly One[];
+  /** The holder's score for each of these facts, or for the question if there is none. */
+  match(holder: One, clues: readonly PooledFact[], pooled: readonly PooledFact[]): Promise<readonly number[]>;
+  /** The holder's new facts. It never rejects. `count` holders are asked at this time. */
+  ask(holder: One, pooled: readonly PooledFact[], count: number): Promise<readonly PooledFact[]>;
+  /** Passages of open folders that a fact leads to. They cost no LLM call. */
+  search(clue: PooledFact): Promise<readonly PooledFact[]>;
+  /** How many more holders the budget and the time allow. */
+  countAffordable(): number;
+  onRecruited?(holder: One, clue: PooledFact | undefined): void;
+  onRound?: ((pooling: Pooling) => void) | undefined;
+}
+
+/** A passage that is a first clue, like the question. `scores` says how well each holder's notes match it. */
+export interface Seed<One> {
+  readonly fact: PooledFact;
+  readonly scores: ReadonlyMap<One, number>;
+}
+
+export interface Recruit<One> {
+  readonly holder: One;
+  /** The position of the fact that leads to the holder. Without it, the question does. */
+  readonly clue: number | undefined;
+  readonly score: number;
+}
+
+/** With the plan and the answer, a job makes at most 25 LLM calls. */
+const asksMax = 23;
+// The numbers were chosen on the tasks of HiddenBench that have an odd id.
+export const scoreMin = 0.75;
+const shareOfBestMin = 0.3;
+/** A question that matches better than this has many clues itself, so one shared word is not enough. */
+const strongScore = 8;
+/** A fact that shares a person's full name with a note is followed even then. */
+const fullNameScore = 4;
+/** A holder must exceed the score at this rank by this factor, so that a word which many notes contain recruits nobody. */
+const crowd = { question: { rank: 16, factor: 1 }, fact: { rank: 4, factor: 1.25 } } as const;
+const roundSize = { first: 12, later: 6 } as const;
+/** A weak fact's clues are followed after those of a strong one. */
+const inheritedExponent = 0.5;
+
+export async function followClues<One extends Holder>(
+  parts: ClueComponents<One>,
+  seeds: readonly Seed<One>[] = [],
+) {
+  const { holders } = parts;
+  const facts: PooledFact[] = [];
+  const strengths: number[] = [];
+  const waiting = new Map<One, Recruit<One>>();
+  /** Those whose facts did not fit. */
+  const cut: Recruit<One>[] = [];
+  let askedCount = 0;
+  let bestScore = 0;
+
+  function add(found: readonly PooledFact[], clue: number | undefined, strength: number): boolean {
+    const fresh = found.filter(({ text }) => !facts.some((known) => known.text === text));
+    for (const fact of fresh.slice(0, factsMax - facts.length)) {
+      facts.push({ ...fact, ...(clue !== undefined && { clue }) });
+      strengths.push(strength);
+    }
+    return fresh.every(({ text }) => facts.some((known) => known.text === text));
+  }
+
+  function recruit(scores: readonly number[], clue: number | undefined): void {
+    const ranked = scores.toSorted((a, b) => b - a);
+    const { rank, factor } = clue === undefined ? crowd.question : crowd.fact;
+    const floor = Math.max(scoreMin, clue === undefined ? 0 : shareOfBestMin * ranked[0]!);
+    if (clue === undefined) bestScore = ranked[0]!;
+    for (const [at, holder] of holders.entries()) {
+      if (scores[at]! < floor || scores[at]! <= factor * (ranked[rank] ?? 0)) continue;
+      const score = scores[at]! * (clue === undefined ? 1 : strengths[clue]!);
+      const isNamed = clue !== undefined && scores[at]! >= fullNameScore;
+      const isWorthAsking = isNamed || score >= (bestScore - strongScore) / 2;
+      if (isWorthAsking && score > (waiting.get(holder)?.score ?? 0))
+        waiting.set(holder, { holder, clue, score });
+    }
+  }
+
+  async function follow(from: number): Promise<void> {
+    const clues = facts.slice(from);
+    const [scores, passages] = await Promise.all([
+      Promise.all(holders.map((holder) => parts.match(holder, clues, facts))),
+      Promise.all(clues.map(parts.search)),
+    ]);
+    for (const at of clues.length === 0 ? [0] : clues.keys())
+      recruit(
+        scores.map((own) => own[at] ?? 0),
+        clues.length === 0 ? undefined : from + at,
+      );
+    for (const [at, found] of passages.entries()) add(found, from + at, strengths[from + at]!);
+  }
+
+  await follow(0);
+  for (const { fact, scores } of seeds) {
+    add([fact], undefined, 1);
+    recruit(
+      holders.map((holder) => scores.get(holder) ?? 0),
+      facts.findIndex(({ text }) => text === fact.text),
+    );
+  }
+  for (let followed = facts.length; ; ) {
+    const size = askedCount === 0 ? roundSize.first : roundSize.later;
+    const room = Math.min(size, asksMax - askedCount, factsMax - facts.length, parts.countAffordable());
+    const round = [...waiting.values()].sort((a, b) => b.score - a.score).slice(0, Math.max(0, room));
+    askedCount += round.length;
+    parts.onRound?.({ facts, asking: round.map(({ holder, clue }) => ({ name: holder.name, clue })) });
+    const replies = await Promise.all(
+      round.map(({ holder, clue }) => {
+        waiting.delete(holder);
+        parts.onRecruited?.(holder, facts[clue ?? -1]);
+        return parts.ask(holder, [...facts], round.length);
+      }),
+    );
+    for (const [at, one] of round.entries())
+      if (!add(replies[at]!, one.clue, Math.min(1, one.score / bestScore) ** inheritedExponent))
+        cut.push(one);
+    if (followed === facts.length && round.length === 0) break;
+    const from = followed;
+    followed = facts.length;
+    if (from < followed) await follow(from);
+  }
+  return { facts, askedCount, unfollowed: [...cut, ...waiting.values()].sort((a, b) => b.score - a.score) };
+}

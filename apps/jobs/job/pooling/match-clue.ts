@@ -1,0 +1,97 @@
+/** How strongly a note is connected with a clue, which is a question or a fact. It needs no LLM and no index. */
+import { weightOf } from '../../../../protocol/text/common-words.ts';
+import { stem } from '../../../../protocol/text/stem.ts';
+
+/** A text's words and pairs of neighbouring words, each with its weight. */
+export type Terms = ReadonlyMap<string, number>;
+
+// The numbers were chosen on the tasks of HiddenBench that have an odd id.
+const weights = { name: 1.5, code: 3, pair: 1, pairOfNames: 2 } as const;
+/** A long sentence shares more words by chance. */
+const coverageExponent = 0.5;
+/** Scores are coarse, because an exact one would let a requester probe a note word by word. */
+const scoreStep = 0.25;
+const scoreMax = 20;
+/** The score of a shared name of two words, or of a code such as `sw-7`. */
+export const strongMatch = 2.5;
+const charsMax = 8_000;
+const namesMax = 12;
+
+const unspaced = String.raw`\p{sc=Han}\p{sc=Hiragana}\p{sc=Katakana}\p{sc=Thai}`;
+const letters = String.raw`(?:(?![${unspaced}])[\p{L}\p{N}\p{M}])+`;
+/** A character of a script without spaces, a word, or a code such as `sw-7`. */
+const token = new RegExp(`([${unspaced}])|${letters}(?:-\\d+)*`, 'gu');
+const sentences = new Intl.Segmenter(undefined, { granularity: 'sentence' });
+
+export function listTerms(text: string): Terms {
+  const terms = new Map<string, number>();
+  const add = (term: string, weight: number) => terms.set(term, Math.max(weight, terms.get(term) ?? 0));
+  const read = text.slice(0, charsMax).normalize('NFKC');
+  let last = { term: '', weight: 0, isName: false, end: 0 };
+  for (const { 0: word, 1: character, index } of read.matchAll(token)) {
+    const [lower, gap] = [word.toLowerCase(), read.slice(last.end, index)];
+    const isName = word !== lower && last.end > 0 && !/[\n.!?:]/.test(gap);
+    const isCode = /\d/.test(word) && /\p{L}/u.test(word);
+    const weight = isCode ? weights.code : character ? 0 : weightOf(lower) * (isName ? weights.name : 1);
+    const term = isCode ? lower : stem(lower);
+    if (weight > 0) add(term, weight);
+    if (gap.trim() === '' && last.term !== '') {
+      if (character) add(`${last.term} ${term}`, weights.pair / 2);
+      else if (last.weight > 0 && (weight > 0 || isName))
+        add(`${last.term} ${term}`, isName && last.isName ? weights.pairOfNames : weights.pair);
+    }
+    last = { term, weight, isName: word !== lower, end: index + word.length };
+  }
+  return terms;
+}
+
+/** The terms of each sentence. */
+export function readNote(text: string): readonly Terms[] {
+  return [...sentences.segment(text)].map(({ segment }) => listTerms(segment));
+}
+
+/** The score of the note's best sentence: 0 if it shares nothing with the clue, and about 1 for each rare word. */
+export function scoreNote(note: readonly Terms[], clue: Terms): number {
+  let best = 0;
+  for (const terms of note) {
+    let [shared, words, sharedWords] = [0, 0, 0];
+    for (const [term, own] of terms) {
+      const weight = clue.has(term) ? Math.max(own, clue.get(term)!) : 0;
+      shared += weight;
+      if (term.includes(' ')) continue;
+      words += weight || own;
+      sharedWords += weight;
+    }
+    best = Math.max(best, shared * (words === 0 ? 1 : 0.5 + sharedWords / words) ** coverageExponent);
+  }
+  return Math.min(scoreMax, Math.round(best / scoreStep) * scoreStep);
+}
+
+/** The terms of a fact that can lead to something new. The title of its list says little about it. */
+export function listNewTerms(fact: string, known: Terms): Terms {
+  return new Map([...listTerms(fact.replace(/^.{1,80}:\n/, ''))].filter(([term]) => !known.has(term)));
+}
+
+/** Whether the note has a name or a code that the clue lacks. */
+export function hasFurtherName(note: readonly Terms[], clue: Terms): boolean {
+  return note.some((terms) => [...terms].some(([term, weight]) => weight >= weights.name && !clue.has(term)));
+}
+
+/** The names and codes that the clue lacks, in the sentences of the text that match it best. */
+export function listFurtherNames(text: string, clue: Terms): readonly string[] {
+  const scored = [...sentences.segment(text.slice(0, charsMax))].map(({ segment }) => {
+    const terms = listTerms(segment);
+    return { segment, terms, score: scoreNote([terms], clue) };
+  });
+  const best = Math.max(...scored.map(({ score }) => score));
+  const names = scored
+    .filter(({ score }) => score >= best / 2)
+    .flatMap(({ segment, terms }) =>
+      (segment.match(token) ?? []).filter((word) =>
+        [word.toLowerCase(), stem(word.toLowerCase())].some(
+          (term) => terms.get(term)! >= weights.name && !clue.has(term),
+        ),
+      ),
+    );
+  return [...new Set(names)].slice(0, namesMax);
+}

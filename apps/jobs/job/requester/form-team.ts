@@ -1,0 +1,66 @@
+/** Turns a job's offers into its team and brief: chooses the members, checks who may read, and pools the facts. */
+import type { JobOffer } from '../../../../protocol/job/offer.ts';
+import { poolFacts, withFacts } from '../pooling/pool-facts.ts';
+import { withPrivateFinds } from '../pooling/search-clue.ts';
+import { chooseTeam, isOutsideFolders, type Retrieve, type Team } from './choose-team.ts';
+import { gatherBids } from './gather-bids.ts';
+import { markSharedModels, needsLead, recruitMembers } from './own-lead.ts';
+import { chooseReaders, type PassagesOnly } from './private-job.ts';
+import type { Run } from './run.ts';
+import { nobodyOffered } from './send-request.ts';
+import { findUnread } from './unread-files.ts';
+
+export async function formTeam(
+  run: Run,
+  hasOwnLead: boolean,
+  troubles: readonly string[] = [],
+): Promise<Team | PassagesOnly> {
+  const { agent, init, hooks, id, deadlineAtMs } = run;
+  const { bidding } = run.machine;
+  const { resumed } = hooks;
+  const retrieve = async () => withPrivateFinds(await hooks.retrieve(), run.privateFinds);
+  for (const offer of bidding.offers.values())
+    if (isOutsideFolders(offer, init)) bidding.offers.delete(offer.agent);
+  async function withOwnLead() {
+    void retrieve();
+    markSharedModels(bidding.offers, await recruitMembers(agent, init, id));
+    return formTeam(run, false);
+  }
+  const mayRecruit = hasOwnLead && init.signal?.aborted !== true;
+  const offers = [...bidding.offers.values()];
+  if (mayRecruit && needsLead(offers, init)) return withOwnLead();
+  const team =
+    resumed === undefined || offers.length === 0
+      ? await chooseReaders(agent, init, offers, { id, deadlineAtMs, retrieve })
+      : await chooseTeam(agent, init, offers, { retrieve, running: resumed.space.view() });
+  if (team === undefined) throw await nobodyOffered(run, troubles, (await retrieve()).notes);
+  // The owners may admit a shared model although they admit none of the bidders.
+  if ('passages' in team && mayRecruit) return withOwnLead();
+  if ('passages' in team)
+    return { ...team, passages: [...team.passages, ...((await run.pooled)?.facts ?? [])] };
+  for (const offer of team.offers.filter((one) => one.bid !== undefined && !run.reported.has(one.agent))) {
+    run.reported.add(offer.agent);
+    init.onOffer?.(offer);
+  }
+  for (const offer of team.passedOver) if (offer.bid !== undefined) bidding.offers.delete(offer.agent);
+  const unread = findUnread(init.files ?? [], [...bidding.offers.values()]);
+  if (unread !== undefined) init.onProblem?.(unread);
+  if (team.brief === undefined) return team;
+  run.pooled ??= poolFacts(run, offers, team.brief);
+  const pooled = await run.pooled;
+  if (pooled?.privateFinds !== undefined && run.privateFinds === undefined) {
+    run.privateFinds = pooled.privateFinds;
+    await restoreBids(run, offers, retrieve);
+    return formTeam(run, hasOwnLead, troubles);
+  }
+  return pooled ? { ...team, brief: withFacts(team.brief, pooled) } : team;
+}
+
+/** Puts back the bids that were passed over. A standing bid lacks the credential by which a private folder admits. */
+async function restoreBids(run: Run, offers: readonly JobOffer[], retrieve: Retrieve): Promise<void> {
+  const { agent, init } = run;
+  const called = offers.every(({ isGathered }) => isGathered)
+    ? await gatherBids(agent, init, { ...run, retrieve })
+    : [];
+  for (const offer of [...offers, ...(called ?? [])]) run.machine.bidding.offers.set(offer.agent, offer);
+}

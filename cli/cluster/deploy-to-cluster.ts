@@ -1,0 +1,66 @@
+/** Admits a cluster's hosts for the user's deployments, and deploys `--agents` to them. */
+import { existsSync, readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { reasonOf } from '../../client/connection/index.ts';
+import { writePrivateFile } from '../../node/local/private-file.ts';
+import { asDeployer, toName } from '../deploy/as-deployer.ts';
+import { prepareDeployment } from '../deploy/deploy-project.ts';
+import { awaitRollout } from '../deploy/follow-rollout.ts';
+import { issuePass } from '../deploy/manage-hosts.ts';
+import { note } from '../screen.ts';
+import type { ClusterPlan, HostHealth } from './cluster-plan.ts';
+
+/** Names the cluster's pass, and the deployment of its `--agents`. */
+const nameOf = (cluster: string) => toName(`cluster-${cluster}`);
+
+/** Returns the link of the cluster's pass. The hosts may be the keepers that are down, so the last link is kept. */
+export async function issueClusterPass(folder: string, cluster: string): Promise<string | undefined> {
+  const file = join(folder, 'pass');
+  const saved = existsSync(file) ? readFileSync(file, 'utf8') : undefined;
+  try {
+    const link = await asDeployer(
+      { json: true },
+      (deployer) => issuePass(deployer, nameOf(cluster)),
+      saved === undefined ? {} : { timeoutMs: 0 },
+    );
+    writePrivateFile(file, link);
+    return link;
+  } catch (error) {
+    if (saved === undefined)
+      note(`Warning: the hosts will take no deployments until the next "cluster up". ${reasonOf(error)}`);
+    return saved;
+  }
+}
+
+/**
+ * Checks and packs the agents, and returns a function that deploys them. That adds the result to the hosts' reports.
+ * @throws AmpError AMP-1501, AMP-1502
+ */
+export function prepareClusterDeployment(
+  { agents, env, slurm }: ClusterPlan,
+  cluster: string,
+  flags: { readonly json?: boolean },
+) {
+  const name = nameOf(cluster);
+  const publish = prepareDeployment([agents!], { ...flags, name, label: name, replicas: 'all', env });
+  return (reports: readonly HostHealth[]): Promise<readonly HostHealth[]> =>
+    asDeployer({ json: true }, async (deployer) => {
+      const { plan } = await publish(deployer);
+      // A Slurm job may wait in its queue for days.
+      if (slurm !== undefined) return reports;
+      const { rejected, replicas } = await awaitRollout(deployer.survey, plan, name, flags);
+      return reports.map((health) => {
+        const own = replicas.filter(({ machine }) => machine === health.machine);
+        const faults = [
+          ...rejected.map(({ version, reason }) => `Version ${version} of ${name} is rejected. ${reason}`),
+          ...own.flatMap(({ state, problem }) => (state === 'failing' ? `${name}: ${problem}` : [])),
+          ...(own.length === 0 && health.faults.length === 0 ? [`It has no replica of ${name}.`] : []),
+        ];
+        const parts = [
+          ...health.parts.filter((part) => part.name !== name),
+          ...own.map(({ state }) => ({ name, state })),
+        ];
+        return { ...health, parts, faults: [...health.faults, ...faults] };
+      });
+    });
+}

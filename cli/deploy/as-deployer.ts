@@ -1,0 +1,66 @@
+/** The connection and the key with which a `deploy` command acts. */
+
+import type { Plan } from '../../apps/deploy/plan/plan.ts';
+import { namePattern } from '../../apps/deploy/plan/plan.ts';
+import { changePlan } from '../../apps/deploy/plan/plan-log.ts';
+import { openSurvey, type Surveyor } from '../../apps/deploy/survey.ts';
+import { type Agent, type AgentKey, connectAgent, createAgentKey } from '../../client/connection/index.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import { findNodes, type NodeChoice } from '../find-nodes.ts';
+import { watchQueueRequests } from '../jobs/queue-notices.ts';
+import { openPersonKey } from '../person-key.ts';
+
+export interface Deployer {
+  readonly agent: Agent;
+  /** The user's own key. */
+  readonly key: AgentKey;
+  readonly survey: Surveyor;
+  /** Changes the plan, and notifies the hosts. */
+  change(edit: (plan: Plan) => void | Promise<void>): Promise<Plan>;
+}
+
+export async function asDeployer<Result>(
+  flags: NodeChoice,
+  act: (deployer: Deployer) => Promise<Result>,
+  { timeoutMs }: { readonly timeoutMs?: number } = {},
+): Promise<Result> {
+  const nodes = findNodes(flags, 'agent').map(({ agentUrl: url, token }) => ({ url, token }));
+  const key = await openPersonKey();
+  const agent = await connectAgent({
+    nodes,
+    name: 'deployer',
+    key: await createAgentKey(),
+    transient: true,
+    reachMs: 10_000,
+  });
+  watchQueueRequests(agent, { json: flags.json === true });
+  const survey = openSurvey(agent, key.did);
+  async function change(edit: (plan: Plan) => void | Promise<void>): Promise<Plan> {
+    const plan = await changePlan(agent, key, edit, timeoutMs);
+    await survey.watch.publish({ changed: { deployer: key.did, serial: plan.serial } });
+    return plan;
+  }
+  try {
+    return await act({ agent, key, survey, change });
+  } finally {
+    agent.close();
+  }
+}
+
+/** @throws AmpError AMP-1502 */
+export function checkName(what: string, name: string): string {
+  if (namePattern.test(name)) return name;
+  throw new AmpError(
+    'AMP-1502',
+    `"${name}" cannot be ${what}. Use up to 40 lower-case letters, digits, "-" and "_".`,
+  );
+}
+
+/** Turns the name of a folder, a machine or a cluster into a valid one. */
+export function toName(text: string): string {
+  const words = text
+    .toLowerCase()
+    .normalize('NFKD')
+    .replaceAll(/[^a-z0-9_-]+/g, '-');
+  return words.replaceAll(/^[_-]+|-+$/g, '').slice(0, 40) || 'agents';
+}

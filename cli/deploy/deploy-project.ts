@@ -1,0 +1,180 @@
+/** `ampmesh deploy`, `deploy rollback` and `deploy remove`. */
+import { hash } from 'node:crypto';
+import { basename, join } from 'node:path';
+import { isDeepStrictEqual, parseEnv } from 'node:util';
+import { packBundle } from '../../apps/deploy/bundle/archive.ts';
+import { readProject, refuseSecretsIn } from '../../apps/deploy/bundle/read-project.ts';
+import {
+  addRelease,
+  findDeployment,
+  openDeployment,
+  readOwnSecrets,
+  rollBack,
+  sealOwnSecrets,
+} from '../../apps/deploy/plan/change-plan.ts';
+import type { Secrets } from '../../apps/deploy/plan/pass.ts';
+import { type Deployment, listAdmitted, planLimits } from '../../apps/deploy/plan/plan.ts';
+import { readVerdicts } from '../../apps/deploy/survey.ts';
+import { readSavedText } from '../../apps/host/settings-file.ts';
+import { countOf } from '../../protocol/count-of.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import type { NodeChoice } from '../find-nodes.ts';
+import { readSpanMs } from '../jobs/as-person.ts';
+import { openPersonKey } from '../person-key.ts';
+import { json, note, print } from '../screen.ts';
+import { asDeployer, checkName, type Deployer, toName } from './as-deployer.ts';
+import { findEntries } from './find-entries.ts';
+import { type FollowFlags, followRollout } from './follow-rollout.ts';
+
+export interface DeployFlags extends FollowFlags {
+  readonly name?: string;
+  readonly replicas?: string;
+  readonly label?: string;
+  readonly env: readonly string[];
+  readonly envFile?: string;
+  readonly unset?: readonly string[];
+  readonly trial?: string;
+}
+
+/** Long enough to see a crash after the start, and some calls. */
+const trialMsDefault = 10_000;
+/** `--label` with this value removes the restriction. */
+const anyLabel = 'any';
+
+export async function deploy(paths: readonly string[], flags: DeployFlags): Promise<void> {
+  const publish = prepareDeployment(paths, flags);
+  await asDeployer(flags, async (deployer) => {
+    const { plan, name } = await publish(deployer);
+    await followRollout(deployer, plan, name, flags);
+  });
+}
+
+/** Checks and packs the project, and returns the function that publishes it. @throws AmpError AMP-1501, AMP-1502 */
+export function prepareDeployment(paths: readonly string[], flags: DeployFlags) {
+  const { folder, entries, variables } = findEntries(paths);
+  const name = checkName('the name of a deployment', flags.name ?? toName(basename(folder)));
+  const placement = readPlacement(flags);
+  const trialMs = Math.round(readSpanMs('--trial', flags.trial) ?? trialMsDefault);
+  const given = readSecrets(flags, variables);
+  const project = readProject(folder);
+  refuseSecretsIn(project, given);
+  const ignored = entries.find((entry) => !project.files.some(({ path }) => path === entry));
+  if (ignored !== undefined)
+    throw new AmpError('AMP-1502', `${ignored} defines agents, but is ignored or hidden.`);
+  const packed = packBundle(project.files);
+  const bundle = { sha256: hash('sha256', packed), bytes: packed.length };
+
+  return async ({ agent, key, survey, change }: Deployer) => {
+    if (flags.json !== true) {
+      note(
+        `Packed ${countOf(project.files.length, 'file')} into ${Math.ceil(packed.length / 1024)} KiB, with the agents of ${entries.join(', ')}.`,
+      );
+      if (project.keyFiles.length > 0)
+        note(
+          `Left out, because they may hold secrets: ${project.keyFiles.join(', ')}. --env and --env-file pass secrets.`,
+        );
+    }
+    await Promise.all([survey.callRoll(), agent.blobs.put(name, 'application/gzip', packed)]);
+    // All replicas need one key for their state. With the user's own, they continue the state of `agent dev`.
+    const stateKey =
+      process.env.AMPMESH_STATE_KEY || (await (await openPersonKey(join('agents', 'state.key'))).export());
+    const plan = await change(async (draft) => {
+      const deployment = Object.assign(openDeployment(draft, name), placement);
+      if (listAdmitted(draft, deployment).length === 0) throw describeMissingHosts(deployment);
+      const [latest] = deployment.releases;
+      const before = await readOwnSecrets(key, latest);
+      const secrets = Object.fromEntries(
+        Object.entries({ AMPMESH_STATE_KEY: stateKey, ...before, ...given }).filter(
+          ([variable]) => !flags.unset?.includes(variable),
+        ),
+      );
+      refuseSecretsIn(project, secrets);
+      const verdicts = readVerdicts(draft, deployment, survey.watch.list());
+      const isSame = isDeepStrictEqual(
+        [latest?.bundle.sha256, latest?.entries, before],
+        [bundle.sha256, entries, secrets],
+      );
+      const rejection = verdicts.rejected.find(({ version }) => version === latest?.version);
+      if (isSame && rejection === undefined) return;
+      if (isSame)
+        note(`Warning: The same code was rejected as version ${rejection!.version}. ${rejection!.reason}`);
+      const release = { bundle, entries: [...entries], trialMs, isProven: false };
+      addRelease(deployment, { ...release, secrets: await sealOwnSecrets(key, secrets) }, verdicts);
+    });
+    return { plan, name };
+  };
+}
+
+export async function rollBackDeployment(name: string, flags: FollowFlags): Promise<void> {
+  await asDeployer(flags, async (deployer) => {
+    const reports = await deployer.survey.callRoll();
+    let earlier = 0;
+    const plan = await deployer.change((draft) => {
+      const deployment = findDeployment(draft, name);
+      earlier = rollBack(deployment, readVerdicts(draft, deployment, reports)).version;
+    });
+    if (flags.json !== true)
+      note(
+        `Version ${findDeployment(plan, name).lastVersion} has the code and the secrets of version ${earlier}.`,
+      );
+    await followRollout(deployer, plan, name, flags);
+  });
+}
+
+export async function removeDeployment(name: string, flags: NodeChoice): Promise<void> {
+  await asDeployer(flags, ({ change }) =>
+    change((plan) => {
+      findDeployment(plan, name).releases = [];
+    }),
+  );
+  print(
+    flags.json === true
+      ? json({ removed: name })
+      : `Removed ${name}. Its replicas stop when their calls have ended.`,
+  );
+}
+
+/** Only what the flags name, because a deployment keeps its other options. */
+function readPlacement({ replicas, label }: DeployFlags): Partial<Pick<Deployment, 'replicas' | 'label'>> {
+  const isValid =
+    replicas === undefined ||
+    replicas === 'all' ||
+    (/^\d+$/.test(replicas) && Number(replicas) <= planLimits.replicasMax);
+  if (!isValid)
+    throw new AmpError(
+      'AMP-1502',
+      `--replicas takes "all" or a number up to ${planLimits.replicasMax}, not "${replicas}".`,
+    );
+  return {
+    ...(replicas !== undefined && { replicas: replicas === 'all' ? replicas : Number(replicas) }),
+    ...(label !== undefined && { label: label === anyLabel ? undefined : checkName('a label', label) }),
+  };
+}
+
+/** @param named by YAML files. They are copied if they are set. */
+function readSecrets({ env, envFile }: DeployFlags, named: readonly string[]): Secrets {
+  const unset = env.find((name) => process.env[name] === undefined);
+  if (unset !== undefined)
+    throw new AmpError(
+      'AMP-1502',
+      `--env takes the name of a variable, and ${unset.split('=')[0]} is not set.`,
+    );
+  const copy = (names: readonly string[]) =>
+    Object.fromEntries(
+      names.flatMap((name) => (process.env[name] === undefined ? [] : [[name, process.env[name]]])),
+    );
+  return {
+    ...copy(named),
+    ...(envFile === undefined ? {} : (parseEnv(readSavedText(envFile)) as Secrets)),
+    ...copy(env),
+  };
+}
+
+function describeMissingHosts({ label }: Deployment): AmpError {
+  const what =
+    label === undefined
+      ? 'You have admitted no host yet.'
+      : `You have admitted no host with the label "${label}".`;
+  const todo = `Run "ampmesh deploy invite${label === undefined ? '' : ` NAME --label ${label}`}" for other machines, or "ampmesh deploy allow" for this one.`;
+  return new AmpError('AMP-1502', `Nothing was deployed. ${what}`, {}, undefined, todo);
+}

@@ -1,0 +1,134 @@
+/** Who may deploy where: `deploy invite` and `dismiss` for a deployer, and `allow` and `revoke` for a machine's owner. */
+import { existsSync } from 'node:fs';
+import { admitPass } from '../../apps/deploy/plan/change-plan.ts';
+import { openPass, type PassLink, readPassLink, writePassLink } from '../../apps/deploy/plan/pass.ts';
+import { readSavedText } from '../../apps/host/settings-file.ts';
+import { machineName } from '../../node/local/home-folder.ts';
+import { accessOf, listLocalNodes } from '../../node/local/local-nodes.ts';
+import { readLocalView } from '../../node/local/node-client.ts';
+import { setTitle } from '../../node/local/own-command.ts';
+import { writePrivateFile } from '../../node/local/private-file.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import { suggest } from '../../protocol/suggest.ts';
+import { addPart, listParts, type PartStatus, removePart } from '../../server/service/index.ts';
+import { passFileOf } from '../../server/service/parts/deployer-part.ts';
+import { askService } from '../../server/service/service-client.ts';
+import { defaultOwner } from '../../server/service/supervisor.ts';
+import { exitCodes } from '../exit.ts';
+import type { NodeChoice } from '../find-nodes.ts';
+import { command, json, note, print } from '../screen.ts';
+import { asDeployer, checkName, type Deployer, toName } from './as-deployer.ts';
+
+/** Returns the link of the pass with this name, which is created if it is new. */
+export async function issuePass(
+  { agent, key, change }: Deployer,
+  name: string,
+  labels?: readonly string[],
+): Promise<string> {
+  let seed = '';
+  const { serial } = await change(async (plan) => {
+    ({ seed } = await admitPass(plan, key, name, labels));
+  });
+  return writePassLink({ mesh: agent.mesh, deployer: key.did, from: defaultOwner(), seed, serial });
+}
+
+export async function inviteHosts(
+  name: string,
+  flags: NodeChoice & { readonly label: readonly string[] },
+): Promise<void> {
+  checkName('the name of a pass', name);
+  const labels = flags.label.length === 0 ? undefined : flags.label.map((one) => checkName('a label', one));
+  const link = await asDeployer(flags, (deployer) => issuePass(deployer, name, labels));
+  if (flags.json === true) return print(json({ name, link }));
+  print(link);
+  note(
+    '',
+    'On each machine that should run your agents, run: ampmesh deploy allow "LINK"',
+    `Keep the link secret, because its holder gets your deployments' secrets. It works until "ampmesh deploy dismiss ${name}".`,
+  );
+}
+
+export async function dismissHosts(name: string, flags: NodeChoice): Promise<void> {
+  await asDeployer(flags, ({ change }) =>
+    change((plan) => {
+      const names = plan.passes.map((one) => one.name);
+      if (!names.includes(name))
+        throw new AmpError(
+          'AMP-1502',
+          `You have no pass "${name}".${suggest(name, names)} You have: ${names.join(', ') || 'none'}.`,
+        );
+      plan.passes = plan.passes.filter((one) => one.name !== name);
+    }),
+  );
+  if (flags.json === true) return print(json({ dismissed: name }));
+  print(
+    `The hosts with the pass ${name} get no more replicas or secrets. If you distrust them, change the secrets that they had.`,
+  );
+}
+
+/** Lets the deployer of a link run code on this machine. Its earlier pass is replaced. @throws AmpError AMP-1502 */
+export async function allowLink(link: PassLink): Promise<PartStatus> {
+  const [parts, service] = await Promise.all([listParts(), askService()]);
+  if (parts === undefined)
+    throw new AmpError('AMP-1502', 'This machine has no service yet. Run "ampmesh up" first.');
+  const node = listLocalNodes().find(({ pid }) => pid === service?.node.pid);
+  const status =
+    node && (await readLocalView<{ meshId: string }>(accessOf(node, 'operator', undefined), '/status'));
+  if (status !== undefined && status.meshId !== link.mesh)
+    throw new AmpError(
+      'AMP-1502',
+      'The link is for another mesh.',
+      {},
+      undefined,
+      'Join the deployer\'s mesh first, with a link from "ampmesh invite".',
+    );
+  const usual = `deploy-${toName(link.from)}`;
+  const name =
+    parts.find(({ kind, target }) => kind === 'deployer' && target === link.deployer)?.name ??
+    (parts.some((part) => part.name.toLowerCase() === usual) ? `${usual}-${link.deployer.slice(-6)}` : usual);
+  writePrivateFile(passFileOf(name), writePassLink(link));
+  // A process of its own keeps a crash of another part away from the replicas.
+  return addPart(name, { deployer: link.deployer, pass: openPass(link.seed).did, isolate: true });
+}
+
+/** Without a link, the user allows their own key. */
+export async function allowDeployer(given: string | undefined, flags: NodeChoice): Promise<void> {
+  // Every user of a machine can read a command line, until the process writes over it.
+  setTitle('deploy');
+  const text =
+    given === undefined
+      ? await asDeployer(flags, (deployer) => issuePass(deployer, toName(machineName())))
+      : given === '-' || (!given.startsWith('ampmesh:') && existsSync(given))
+        ? readSavedText(given)
+        : given;
+  const link = readPassLink(text);
+  const part = await allowLink(link);
+  if (part.problem !== undefined) process.exitCode = exitCodes.failure;
+  if (flags.json === true) return print(json(part));
+  print(
+    `${link.from} (${link.deployer}) may now run code on this machine.`,
+    'That code is not sandboxed. It can do all that your user can: read your files and keys, and use your network.',
+    ...(part.problem === undefined ? [] : [`The part ${part.name} fails: ${part.problem}`]),
+    ...(part.state === 'stopped' ? ['It starts with the service: run "ampmesh up".'] : []),
+    'To end this, run:',
+    command('ampmesh', 'deploy', 'revoke', part.name),
+  );
+}
+
+export async function revokeDeployer(wanted: string | undefined): Promise<void> {
+  const all = ((await listParts()) ?? []).filter(({ kind }) => kind === 'deployer');
+  const found = all.filter(
+    ({ name, target }) =>
+      wanted === undefined || [name, target].includes(wanted) || name === `deploy-${wanted}`,
+  );
+  if (found.length !== 1) {
+    const names = all.map(({ name }) => name).join(', ');
+    throw new AmpError(
+      'AMP-1502',
+      all.length === 0 ? 'This machine allows no deployer.' : `Name one of the deployers: ${names}.`,
+    );
+  }
+  print(
+    `Revoked ${await removePart(found[0]!.name)}. Its replicas have stopped, and its bundles and secrets are deleted.`,
+  );
+}

@@ -1,0 +1,108 @@
+/** `ampmesh deploy status`, which `ampmesh status` includes, and the logs of a deployment's replicas. */
+import { existsSync, globSync, readFileSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { fetchLogs } from '../../apps/deploy/host/replica-logs.ts';
+import { createProof, openPass, readPassLink } from '../../apps/deploy/plan/pass.ts';
+import { listDeployments } from '../../apps/deploy/plan/plan.ts';
+import { listHosts, type ShownReplica, type Survey } from '../../apps/deploy/survey.ts';
+import { reasonOf } from '../../client/connection/index.ts';
+import { homeFolder } from '../../node/local/home-folder.ts';
+import { exitCodes } from '../exit.ts';
+import type { NodeChoice } from '../find-nodes.ts';
+import { json, note, print, table } from '../screen.ts';
+import { asDeployer } from './as-deployer.ts';
+
+/** Hosts answer requests for lines, and push none. */
+const followMs = 1_000;
+
+export function describeReplica({ state, isOnTrial, problem }: ShownReplica): string {
+  if (state === 'failing') return `failing: ${problem}`;
+  return state === 'running' && isOnTrial ? 'on trial' : state;
+}
+
+export function surveyDeployments(flags: NodeChoice): Promise<Survey> {
+  return asDeployer(flags, async ({ survey }) => {
+    await survey.callRoll();
+    const { plans: _, ...found } = await survey.describe();
+    return found;
+  });
+}
+
+export async function showDeployments(flags: NodeChoice): Promise<void> {
+  const found = await surveyDeployments(flags);
+  const ok = found.problems.length === 0 && found.deployments.every(({ state }) => state !== 'degraded');
+  if (!ok) process.exitCode = exitCodes.failure;
+  if (flags.json === true) return print(json({ ok, ...found }));
+  printDeployments(found);
+  if (found.deployments.length === 0 && ok) print('Nothing is deployed.');
+  if (found.hosts.length === 0) return print('No host answers. "ampmesh deploy invite" admits some.');
+  const rows = found.hosts.map(({ machine, pass, labels, deployer }) => [
+    machine,
+    pass,
+    labels.join(', '),
+    `…${deployer.slice(-8)}`,
+  ]);
+  print('', table(['host', 'pass', 'labels', 'deployer'], rows));
+}
+
+export function printDeployments({ deployments, problems }: Survey): void {
+  for (const { name, state, version, bundle, wanted, label, replicas, rejected, problem } of deployments) {
+    const runningCount = replicas.filter((one) => one.state === 'running').length;
+    const where = label === undefined ? '' : ` on hosts with the label ${label}`;
+    print(
+      '',
+      `${name}: ${state}, version ${version} (${bundle.slice(0, 8)}), ${runningCount} of ${wanted} replicas${where}`,
+    );
+    const rows = replicas.map((one) =>
+      [one.machine, one.version, describeReplica(one), one.done + one.failed, one.failed, one.crashCount].map(
+        String,
+      ),
+    );
+    if (rows.length > 0) print(table(['machine', 'version', 'health', 'calls', 'failed', 'crashes'], rows));
+    if (problem !== undefined) print(`${problem} "ampmesh deploy rollback ${name}" goes back.`);
+    for (const one of rejected) print(`Version ${one.version} was rejected. ${one.reason}`);
+  }
+  for (const problem of problems) print(`note   ${problem}`);
+}
+
+/** Prints the lines of all hosts in the order of their times. Returns false if no deployment has this name. */
+export function showReplicaLogs(name: string, count: number, isFollowing: boolean): Promise<boolean> {
+  return asDeployer({ json: true }, async ({ agent, key, survey }) => {
+    await survey.callRoll();
+    const { plans } = await survey.describe();
+    const found = plans.flatMap((plan) =>
+      listDeployments(plan).flatMap((one) => (one.name === name ? { plan, one } : [])),
+    );
+    if (found.length === 0) return false;
+    const passFiles = existsSync(homeFolder('deployers'))
+      ? globSync('*/pass', { cwd: homeFolder('deployers') })
+      : [];
+    const passes = passFiles.map((file) =>
+      openPass(readPassLink(readFileSync(homeFolder('deployers', file), 'utf8')).seed),
+    );
+    const proofs = await Promise.all(
+      [key, ...passes].map((signer) => createProof(signer, agent.mesh, agent.did)),
+    );
+    const [cursors, failures] = [new Map<string, number>(), new Set<string>()];
+    for (let wanted = count; ; wanted = Number.MAX_SAFE_INTEGER) {
+      const hosts = found.flatMap(({ plan, one }) => listHosts(plan, one, survey.watch.list()));
+      const reading = hosts.map(async ({ host, machine }) => {
+        const request = { name, proofs, after: cursors.get(host) ?? 0, count: Math.max(1, wanted) };
+        const lines = await fetchLogs(agent, host, request).catch((error: unknown) => {
+          if (!failures.has(host))
+            note(`The lines of ${machine} are missing. ${reasonOf(error).replace(host, machine)}`);
+          failures.add(host);
+          process.exitCode = exitCodes.failure;
+          return [];
+        });
+        if (lines.length > 0) cursors.set(host, lines.at(-1)!.number);
+        return lines.map((line) => ({ ...line, machine }));
+      });
+      const lines = (await Promise.all(reading)).flat().sort((a, b) => a.atMs - b.atMs);
+      for (const { atMs, machine, version, text } of lines.slice(Math.max(0, lines.length - wanted)))
+        print(`${new Date(atMs).toLocaleString('sv')} ${machine} v${version}: ${text}`);
+      if (!isFollowing) return true;
+      await sleep(followMs);
+    }
+  });
+}

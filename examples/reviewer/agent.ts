@@ -1,0 +1,9 @@
+import { defineAgent, defineSkill } from 'ampmesh/client';
+
+const review = defineSkill({ name: 'review', description: 'Reviews a code change', readOnly: true });
+const system = 'List the bugs that this diff adds, each with its file and a fix.';
+
+export const reviewer = defineAgent({
+  name: 'reviewer',
+  skills: [review.handle((diff, self) => self.llm(diff, { system }))],
+});

@@ -1,0 +1,93 @@
+/**
+ * Builds `ampmesh-client`, the small npm package with `ampmesh/client` and `ampmesh/testing`. A project installs it
+ * under the name `ampmesh`, so its imports are the same as with the whole package.
+ *
+ * Usage: node scripts/build-client.ts FILE.tgz
+ */
+import { execFileSync } from 'node:child_process';
+import { copyFileSync, globSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { build } from 'esbuild';
+import { packTarball } from '../cli/agent/dev/archives.ts';
+import { readPackageInfo } from '../node/package-info.ts';
+import { describeBundle } from './describe-bundle.ts';
+
+const { root } = readPackageInfo();
+const entries = ['client', 'testing'];
+/** Programs pass their own schemas and documents to the client, so these libraries are shared with them. */
+const shared = ['yjs', 'zod'];
+
+const folder = mkdtempSync(join(tmpdir(), 'ampmesh-client-'));
+try {
+  await bundleCode();
+  const files = ['lib/*', 'LICENSE', 'package.json'].flatMap((one) => globSync(one, { cwd: folder }));
+  const packed = [...files, ...writeTypes()].map((path) => path.replaceAll('\\', '/')).sort();
+  writeFileSync(
+    process.argv[2]!,
+    packTarball(packed.map((path) => [`package/${path}`, readFileSync(join(folder, path))])),
+  );
+} finally {
+  rmSync(folder, { recursive: true, force: true });
+}
+
+async function bundleCode(): Promise<void> {
+  const { metafile } = await build({
+    absWorkingDir: root,
+    entryPoints: entries.map((name) => ({ in: `${name}/index.ts`, out: name })),
+    outdir: join(folder, 'lib'),
+    metafile: true,
+    bundle: true,
+    splitting: true,
+    platform: 'node',
+    format: 'esm',
+    target: 'node22',
+    minifyWhitespace: true,
+    minifySyntax: true,
+    // Node.js prints the whole line in which an uncaught error was made.
+    lineLimit: 160,
+    legalComments: 'none',
+    external: shared,
+    logLevel: 'error',
+  });
+  const used = Object.values(metafile.outputs).flatMap(({ inputs }) => Object.keys(inputs));
+  describeBundle(
+    used.map((path) => join(root, path)),
+    join(folder, 'lib'),
+  );
+  copyFileSync(join(root, 'LICENSE'), join(folder, 'LICENSE'));
+  const { version, license, engines, dependencies } = JSON.parse(
+    readFileSync(join(root, 'package.json'), 'utf8'),
+  );
+  const manifest = {
+    name: 'ampmesh-client',
+    description: 'The client and the test mesh of ampmesh, a peer-to-peer mesh for AI agents',
+    ...{ version, license, engines, type: 'module', sideEffects: false },
+    exports: Object.fromEntries(
+      entries.map((name) => [
+        `./${name}`,
+        { types: `./types/${name}/index.d.ts`, default: `./lib/${name}.js` },
+      ]),
+    ),
+    dependencies: Object.fromEntries(shared.map((name) => [name, dependencies[name]])),
+  };
+  writeFileSync(join(folder, 'package.json'), `${JSON.stringify(manifest, null, 2)}\n`);
+}
+
+/** Returns the declaration files that the entry points import, directly or not. */
+function writeTypes(): readonly string[] {
+  const tsc = [join(root, 'node_modules/typescript/bin/tsc'), '-p', 'tsconfig.client.json'];
+  execFileSync(process.execPath, [...tsc, '--outDir', join(folder, 'types')], {
+    cwd: root,
+    stdio: 'inherit',
+  });
+  const reached = new Set(entries.map((name) => join('types', name, 'index.d.ts')));
+  for (const file of reached)
+    for (const [, target] of readFileSync(join(folder, file), 'utf8').matchAll(
+      /["'](\.[^"']+)\.[jt]s["']/g,
+    )) {
+      const path = join(file, '..', `${target}.d.ts`);
+      if (statSync(join(folder, path), { throwIfNoEntry: false })) reached.add(path);
+    }
+  return [...reached];
+}

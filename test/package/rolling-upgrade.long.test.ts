@@ -1,0 +1,183 @@
+/** Three machines of release 0.5.0, all keepers, each with a node and an LLM agent. Their applications keep running. */
+import { type ChildProcess, execFile, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { promisify } from 'node:util';
+import { expect, onTestFinished, test } from 'vitest';
+import { ask, composeAnswer, connectAgent, createAgentKey, type JobResult } from '../../client/index.ts';
+import { readPackageInfo } from '../../node/package-info.ts';
+import { viewJob } from '../../protocol/job/job-view.ts';
+import { addressOf, startProgram } from '../calls/start-program.ts';
+import { bin } from '../harness/command.ts';
+import { nodesAsProcesses, until, untilKnown } from '../harness/nodes.ts';
+import { startModelServer } from '../models/model-server.ts';
+import { untilRedundant } from '../work/stores.ts';
+import { unpackRelease } from './unpack-release.ts';
+
+const machines = [0, 1, 2];
+/** On a busy machine, a restart takes longer than the default. */
+const reconnectMs = 300_000;
+
+test('a cluster of 0.5.0 is upgraded node by node and one node goes back, and no call, job or task is lost', {
+  timeout: 900_000,
+}, async () => {
+  const mesh = nodesAsProcesses();
+  onTestFinished(() => mesh.stop());
+  const old = unpackRelease('0.5.0', join(mesh.folder, 'old'));
+  const commands = machines.map(() => old);
+  for (const command of commands) await mesh.start({ command });
+
+  // The LLM repeats an order's code. It answers a detached job only after the next change of release.
+  let changed = Promise.withResolvers<void>();
+  const begun = new Set<string>();
+  async function reply({ text }: { readonly text: string }) {
+    if (text.includes('Choose the cheapest plan')) return { text: '{"plan":{"action":"answer"}}' };
+    const code = /order (\w+-\w+)/.exec(text)?.[1] ?? '';
+    if (code.startsWith('held') && !begun.has(code) && begun.add(code)) await changed.promise;
+    return { text: `The order ${code} has shipped.` };
+  }
+  const llm = await startModelServer({ scripts: { scripted: reply } });
+  onTestFinished(() => llm.stop());
+  function optionsAt(at: number) {
+    const { httpUrl, token } = mesh.nodes[at]!;
+    const own = {
+      AMPMESH_NODE: httpUrl,
+      AMPMESH_TOKEN: token,
+      AMPMESH_HOME: join(mesh.folder, `home-${at}`),
+    };
+    return { cwd: mesh.folder, env: { ...process.env, ...own } };
+  }
+  const run = async (at: number, ...args: string[]) =>
+    (await promisify(execFile)(process.execPath, [commands[at]!, ...args], optionsAt(at))).stdout.trim();
+  const hosts: ChildProcess[] = [];
+  onTestFinished(() => hosts.forEach((host) => void host.kill('SIGKILL')));
+  async function startClerk(at: number): Promise<void> {
+    const file = `clerk${at}.yaml`;
+    const model = { url: llm.url, name: 'scripted' };
+    writeFileSync(
+      join(mesh.folder, file),
+      JSON.stringify({ can: 'Knows whether an order has shipped', model }),
+    );
+    const host = spawn(process.execPath, [commands[at]!, 'agent', 'run', file], optionsAt(at));
+    hosts[at] = host;
+    let output = '';
+    for (const stream of [host.stdout, host.stderr]) stream.on('data', (text) => (output += text));
+    await until(() => output.includes('joined') || host.exitCode !== null);
+    expect(output).toContain('joined');
+  }
+  await Promise.all(machines.map(startClerk));
+
+  const oldClient = { client: join(mesh.folder, 'old/client/index.ts') };
+  const workers = await Promise.all([
+    startProgram('old-worker', mesh.nodes[1]!, oldClient),
+    startProgram('new-worker', mesh.nodes[2]!),
+  ]);
+  const agents = await Promise.all(
+    mesh.nodes.map(async (node, at) => {
+      const init = { nodes: [addressOf(node)], name: `application-${at}`, key: await createAgentKey() };
+      const agent = await connectAgent({ ...init, reconnectMs });
+      onTestFinished(() => agent.close());
+      return agent;
+    }),
+  );
+  for (const agent of agents) await untilKnown(agent, agents);
+  await untilRedundant(agents[0]!, 3);
+  const calling = { workers: ['old-worker', 'new-worker'] };
+  const callers = await Promise.all([
+    startProgram('old-caller', mesh.nodes[2]!, { ...oldClient, ...calling }),
+    startProgram('new-caller', mesh.nodes[0]!, calling),
+  ]);
+
+  const failures: string[] = [];
+  const owner = await createAgentKey();
+  const queues = agents.map((agent) => agent.queue<string, string>('orders', { owner }));
+  const tasks = machines.map(() => new Map<string, string>());
+  const jobs = machines.map((): JobResult[] => []);
+  let [isOver, runCount, slowestMs] = [false, 0, 0];
+  onTestFinished(() => {
+    isOver = true;
+  });
+  async function repeat(pauseMs: number, step: (count: number) => Promise<unknown>): Promise<void> {
+    for (let count = 0; !isOver; count++, await sleep(pauseMs)) {
+      const sinceMs = Date.now();
+      await step(count).catch((error: unknown) => failures.push(String(error)));
+      slowestMs = Math.max(slowestMs, Date.now() - sinceMs);
+    }
+  }
+  const lanes = machines.flatMap((at) => {
+    queues[at]!.serve(({ value }) => sleep(200, `${value} is packed`).finally(() => runCount++), {
+      concurrency: 4,
+    });
+    return [
+      repeat(100, async (count) => tasks[at]!.set(await queues[at]!.add(`${at}/${count}`), `${at}/${count}`)),
+      repeat(1_000, async (count) => {
+        const code = `live-m${at}n${count}`;
+        const job = await ask(agents[at]!, { query: `Has the order ${code} shipped?` });
+        expect(`${job.end}: ${composeAnswer(job).text}`).toContain(
+          `complete: The order ${code} has shipped.`,
+        );
+        jobs[at]!.push(job);
+      }),
+    ];
+  });
+  const listFailures = () => [...new Set([...failures, ...callers.flatMap(({ list }) => list('failed'))])];
+  /** Every caller reaches every worker, and every machine adds tasks and ends jobs. */
+  async function untilAllAdvance(): Promise<void> {
+    const count = () => [
+      ...callers.flatMap(({ list }) =>
+        calling.workers.map((to) => list('ok').filter((id) => id.includes(to)).length / 10),
+      ),
+      ...machines.flatMap((at) => [tasks[at]!.size / 10, jobs[at]!.length / 2]),
+    ];
+    const before = count();
+    await until(() => count().every((now, at) => now >= before[at]! + 1) || listFailures().length > 0);
+    expect(listFailures()).toEqual([]);
+  }
+
+  const detached: { at: number; id: string; code: string }[] = [];
+  await untilAllAdvance();
+  for (const [at, command] of [...machines.map((at) => [at, bin] as const), [0, old] as const]) {
+    const code = `held-n${detached.length}`;
+    detached.push({ at, code, id: await run(at, 'ask', `Has the order ${code} shipped?`, '--detach') });
+    await until(() => begun.has(code));
+    hosts[at]!.kill('SIGTERM');
+    await Promise.all([once(hosts[at]!, 'exit'), mesh.nodes[at]!.stop()]);
+    commands[at] = command;
+    await mesh.restart(at, { command, port: Number(new URL(mesh.nodes[at]!.httpUrl).port) });
+    await startClerk(at);
+    changed.resolve();
+    changed = Promise.withResolvers();
+    await untilAllAdvance();
+    expect(JSON.parse(await run(at, 'doctor', '--peers', '2', '--json'))).toMatchObject({
+      release: command === old ? '0.5.0' : readPackageInfo().version,
+      toleratedLosses: { queues: 1 },
+    });
+  }
+  isOver = true;
+  await Promise.all([...lanes, ...callers.map(({ child }) => child.stdin.end() && once(child, 'close'))]);
+
+  expect(listFailures()).toEqual([]);
+  const calls = callers.flatMap(({ list }) => list('ok')).sort();
+  expect(workers.flatMap(({ list }) => list('ran')).sort()).toEqual(calls);
+  const added = tasks.flatMap((own) => [...own]);
+  expect(await Promise.all(added.map(([id]) => queues[0]!.result(id)))).toEqual(
+    added.map(([, value]) => `${value} is packed`),
+  );
+  expect(await queues[1]!.stats()).toMatchObject({ done: added.length, waiting: 0, dead: 0 });
+  for (const { at, id, code } of detached)
+    expect(await run(at, 'jobs', 'result', id)).toContain(`The order ${code} has shipped.`);
+  // Release 0.5.0 keeps the record of a direct job, but cannot show it.
+  await mesh.nodes[0]!.stop();
+  await mesh.restart(0, { command: bin, port: Number(new URL(mesh.nodes[0]!.httpUrl).port) });
+  await until(() => agents[0]!.isUp);
+  for (const at of machines)
+    for (const { space, deliverable } of jobs[at]!) {
+      const { contributions } = viewJob((await agents[at]!.query('space', space)).items as never);
+      expect(contributions.map(({ id }) => id)).toContain(deliverable!.id);
+    }
+  console.log(
+    `${calls.length} calls, ${jobs.flat().length + detached.length} jobs and ${added.length} tasks, of which ${runCount - added.length} ran again. The longest wait was ${slowestMs} ms.`,
+  );
+});
