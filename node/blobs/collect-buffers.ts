@@ -22,7 +22,7 @@ type Collect = (options: {
 
 let collect: Collect | undefined;
 let passedBytes = 0;
-/** Size of the live buffers after the last major GC. */
+/** The smallest size of all buffers since the last major GC, which frees them only later, on another thread. */
 let usedBytes = 0;
 
 /** Reports transferred bytes whose buffers are now garbage, and runs a collection when one is due. */
@@ -32,7 +32,9 @@ export function countPassed(bytes: number): void {
   passedBytes = 0;
   collect ??= findCollector();
   collect({ type: 'minor', execution: 'sync' });
-  if (process.memoryUsage().arrayBuffers < usedBytes + oldBytesMax) return;
+  const { arrayBuffers } = process.memoryUsage();
+  usedBytes = Math.min(usedBytes, arrayBuffers);
+  if (arrayBuffers < usedBytes + oldBytesMax) return;
   collect({ type: 'major', execution: 'sync' });
   usedBytes = process.memoryUsage().arrayBuffers;
 }

@@ -2,26 +2,27 @@
  * Reads a libp2p stream with backpressure. libp2p's own iterator buffers without limit, so this one pauses the stream
  * while chunks are waiting, and the multiplexer's flow control then stops the sender.
  */
-import type { Stream } from '@libp2p/interface';
+import type { Stream, StreamMessageEvent } from '@libp2p/interface';
 
 /** High and low watermarks for pausing and resuming the stream. Heuristic values. */
 const waitingBytesMax = 512 * 1024;
 const waitingBytesLow = 128 * 1024;
+/** A resumed stream emits its whole buffer at once. Copying that into one chunk would double its memory. */
+const chunkBytesMax = 256 * 1024;
 
 /** Yields chunks until the remote side closes. Throws the stream's error if it ends abnormally. */
 export async function* readChunks(stream: Stream): AsyncGenerator<Uint8Array> {
-  const waiting: Uint8Array[] = [];
+  const waiting: StreamMessageEvent['data'][] = [];
   let waitingBytes = 0;
   let isOver = false;
-  let isPaused = false;
   let isResuming = false;
   let problem: Error | undefined;
   let wake = Promise.withResolvers<void>();
 
   function pauseWhenFull(): void {
-    if (isPaused || waitingBytes <= waitingBytesMax || stream.status !== 'open') return;
-    isPaused = true;
-    stream.pause();
+    // An open stream is no longer readable once it has emitted its last byte, and `pause` would then throw.
+    if (waitingBytes > waitingBytesMax && stream.status === 'open' && stream.readStatus === 'readable')
+      stream.pause();
   }
 
   /**
@@ -29,8 +30,9 @@ export async function* readChunks(stream: Stream): AsyncGenerator<Uint8Array> {
    * afterwards.
    */
   function resumeWhenLow(): void {
-    if (!isPaused || waitingBytes >= waitingBytesLow || stream.status !== 'open') return;
-    isPaused = false;
+    if (stream.readStatus !== 'paused' || waitingBytes >= waitingBytesLow) return;
+    // A stream that closed while it was paused still holds its last bytes.
+    if (stream.status !== 'open' && stream.readBufferLength === 0) return;
     isResuming = true;
     stream.resume();
     isResuming = false;
@@ -40,10 +42,12 @@ export async function* readChunks(stream: Stream): AsyncGenerator<Uint8Array> {
   function ring(): void {
     wake.resolve();
   }
-  const onMessage = ({ data }: { readonly data: { subarray(): Uint8Array } }): void => {
-    const chunk = data.subarray();
-    waiting.push(chunk);
-    waitingBytes += chunk.length;
+  const onMessage = ({ data }: StreamMessageEvent): void => {
+    if (data instanceof Uint8Array || data.byteLength <= chunkBytesMax) waiting.push(data);
+    else
+      for (let at = 0; at < data.byteLength; at += chunkBytesMax)
+        waiting.push(data.sublist(at, Math.min(data.byteLength, at + chunkBytesMax)));
+    waitingBytes += data.byteLength;
     if (!isResuming) pauseWhenFull();
     ring();
   };
@@ -65,7 +69,7 @@ export async function* readChunks(stream: Stream): AsyncGenerator<Uint8Array> {
     isOver = true;
   try {
     for (;;) {
-      const chunk = waiting.shift();
+      const chunk = waiting.shift()?.subarray();
       if (chunk !== undefined) {
         waitingBytes -= chunk.length;
         yield chunk;
