@@ -2,7 +2,7 @@
  * Transfers blobs between nodes, with one request per stream. The request is `{ sha256, offset }`, and the reply is a
  * `{ bytes }` header followed by raw bytes. The client verifies the hash, so a malicious node can only waste time. If a
  * node stalls, the next one resumes at the same offset. If request and header both have `isPaced`, the client
- * acknowledges what arrives (`file-pacer.ts`). Releases up to 0.5.0 do not.
+ * acknowledges what it reads (`file-pacer.ts`). Releases up to 0.5.0 do not.
  */
 import type { Stream } from '@libp2p/interface';
 import type { NodeId } from '../../protocol/brand.ts';
@@ -11,7 +11,7 @@ import { AmpError } from '../../protocol/errors.ts';
 import { widenWindow } from '../adapters/libp2p-patches/stream-window.ts';
 import { type BlobStore, sha256Pattern } from './blob-store.ts';
 import { countPassed } from './collect-buffers.ts';
-import { acknowledgeArrivals, FilePacer, type PacedTransfer } from './file-pacer.ts';
+import { acknowledgeChunks, FilePacer, type PacedTransfer } from './file-pacer.ts';
 import { readChunks } from './read-chunks.ts';
 import { windowBytesMax } from './send-window.ts';
 
@@ -131,7 +131,6 @@ export function createBlobExchange(components: BlobExchangeComponents, init: Blo
     try {
       stream.send(utf8(`${JSON.stringify({ sha256, offset, isPaced: true })}\n`));
       const reader = readWithHeader(stream, idleMs);
-      const acknowledging = acknowledgeArrivals(stream);
       const header = JSON.parse((await reader.header) || '{}') as Record<string, unknown>;
       if (header.busy === true) return 'busy';
       if (typeof header.bytes !== 'number') return undefined;
@@ -143,17 +142,10 @@ export function createBlobExchange(components: BlobExchangeComponents, init: Blo
             bytesMax,
           },
         );
-      if (header.isPaced === true) {
-        acknowledging.start();
-        widenWindow(stream, windowBytesMax);
-      }
+      if (header.isPaced === true) widenWindow(stream, windowBytesMax);
+      const body = header.isPaced === true ? acknowledgeChunks(stream, reader.body()) : reader.body();
       const startedAtMs = performance.now();
-      const bytes = await blobs.write(
-        sha256,
-        offset,
-        whole(reader.body(), header.bytes - offset),
-        header.bytes,
-      );
+      const bytes = await blobs.write(sha256, offset, whole(body, header.bytes - offset), header.bytes);
       const tookMs = Math.round(performance.now() - startedAtMs);
       components.onFetched?.({ sha256, node, offset, bytes, tookMs });
       return bytes;

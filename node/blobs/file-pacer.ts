@@ -1,6 +1,6 @@
 /**
  * Paces the files that this node sends, so that they fill the line and not its queues. The receiver acknowledges what
- * arrives: each byte that it sends back is a number of KiB. All transfers to one node share a window, and take turns.
+ * it reads: each byte that it sends back is a number of KiB. All transfers to one node share a window, and take turns.
  */
 import type { Stream } from '@libp2p/interface';
 import type { NodeId } from '../../protocol/brand.ts';
@@ -109,26 +109,24 @@ function wake({ waiting }: Receiver): void {
   for (const attempt of waiting) attempt();
 }
 
-/** Acknowledges the bytes that arrive on a stream, also those of the header, which is shorter than one unit. */
-export function acknowledgeArrivals(stream: Stream): { start(): void } {
-  let [openBytes, isStarted] = [0, false];
-  function acknowledge(): void {
+/**
+ * Passes the chunks of a stream on, and acknowledges each as it is read. A slow disk therefore slows the sender like a slow
+ * line, instead of filling the receiver's memory.
+ */
+export async function* acknowledgeChunks(
+  stream: Stream,
+  chunks: AsyncIterable<Uint8Array>,
+): AsyncGenerator<Uint8Array> {
+  let openBytes = 0;
+  for await (const chunk of chunks) {
+    openBytes += chunk.length;
     const count = Math.floor(openBytes / unitBytes);
-    if (!isStarted || count === 0 || stream.writeStatus !== 'writable') return;
-    openBytes -= count * unitBytes;
-    const counts = new Uint8Array(Math.ceil(count / 255)).fill(255);
-    counts[0] = count - 255 * (counts.length - 1);
-    stream.send(counts);
+    if (count > 0 && stream.writeStatus === 'writable') {
+      openBytes -= count * unitBytes;
+      const counts = new Uint8Array(Math.ceil(count / 255)).fill(255);
+      counts[0] = count - 255 * (counts.length - 1);
+      stream.send(counts);
+    }
+    yield chunk;
   }
-  stream.addEventListener('message', ({ data }) => {
-    openBytes += data.byteLength;
-    acknowledge();
-  });
-  return {
-    /** Call it once the sender has said that it reads acknowledgements. */
-    start() {
-      isStarted = true;
-      acknowledge();
-    },
-  };
 }

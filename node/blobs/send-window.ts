@@ -11,6 +11,8 @@ const firstBytes = 64 * 1024;
 const shareBytes = 8 * 1024;
 /** Fills 500 Mbit/s at a round trip of 130 ms. It is also what a receiver may have to buffer for one transfer. */
 export const windowBytesMax = 8 * 1024 * 1024;
+/** On a fast, short line, a longer queue gains nothing and would wait in the receiver's memory. */
+const queueBytesMax = 1024 * 1024;
 /** Estimates cover the last one or two periods of at least this length. Heuristic: longer than a pause of a process. */
 const periodMsMin = 100;
 /** A queue of over three times the target that lasts this long is probably caused by other traffic, or by a new route. */
@@ -67,7 +69,9 @@ export class SendWindow {
     // Without a queue the line has room, and the window doubles in each round trip.
     const aheadMs = queueMs < targetMs / 2 ? Math.max(targetMs, this.#baseMs) : targetMs;
     const bytesPerMs = Math.max(now.bytesPerMsMax, before.bytesPerMsMax);
-    const fitting = Math.min(windowBytesMax, bytesPerMs * (this.#baseMs + aheadMs) + shareBytes);
+    const lineBytes = bytesPerMs * this.#baseMs;
+    const aheadBytes = Math.min(bytesPerMs * aheadMs, Math.max(lineBytes, queueBytesMax));
+    const fitting = Math.min(windowBytesMax, lineBytes + aheadBytes + shareBytes);
     // The rate of the first round trip is known only at its end.
     this.bytes = deliveredBefore === 0 ? Math.max(fitting, firstBytes) : fitting;
     this.#queuedSinceMs = queueMs > 3 * targetMs ? (this.#queuedSinceMs ?? atMs) : undefined;
