@@ -44,7 +44,7 @@ class Recent {
 
 /** Number of entries retained. The count may exceed it between two evictions. */
 const levelsMax = 20_000;
-const awaitedMax = 4_096;
+const awaitedMax = 6_144;
 
 export class RecentDeliveries {
   /** Keyed by message id, in arrival order. */
@@ -71,8 +71,8 @@ export class RecentDeliveries {
     recent.isOutgoing = mail.isOutgoing;
     recent.senderNode = mail.senderNode;
     recent.alsoFrom = mail.alsoFrom;
-    // Evict rarely, because the scan must first skip all older entries that await no receipt.
-    if (this.#awaitedCount > awaitedMax * 2) this.#dropAwaited();
+    // Evict in larger batches, because the scan must first skip all older entries that await no receipt.
+    if (this.#awaitedCount > awaitedMax * 1.05) this.#dropAwaited();
   }
 
   unprocessed({ id, receiver }: MailKey): Awaited | undefined {
