@@ -7,6 +7,8 @@
 /** Entries per generation. Heuristic: 2^17 entries take 3 MiB and last half a minute at full load. */
 const generationEntriesMax = 1 << 17;
 const generationsMax = 6;
+/** The content hash of a forgotten message. No content has it. */
+const forgottenMark = 0;
 
 export type ReplayVerdict = 'new' | 'duplicate' | 'conflict' | 'too-old';
 
@@ -36,7 +38,7 @@ export class ReplayWindow {
     const [high, low] = hashText(key);
     const mark = hashText(content)[0];
     const known = this.#find(high, low);
-    if (known !== undefined) return known === mark ? 'duplicate' : 'conflict';
+    if (known !== forgottenMark) return known === mark ? 'duplicate' : 'conflict';
     if (messageAtMs < this.floorMs) return 'too-old';
     this.#current(nowMs).set(high, low, mark);
     return 'new';
@@ -47,26 +49,33 @@ export class ReplayWindow {
     return [...hashText(key), hashText(content)[0]].map(toDigits).join('');
   }
 
-  /** Restores a fingerprint that an earlier run recorded at `atMs`. */
+  /** Makes a recorded message new again, and returns the fingerprint that persists this. */
+  forget(key: string, nowMs: number): string {
+    const [high, low] = hashText(key);
+    this.#current(nowMs).set(high, low, forgottenMark);
+    return [high, low, forgottenMark].map(toDigits).join('');
+  }
+
+  /** Restores a fingerprint that an earlier run recorded at `atMs`. Call it in the order of recording. */
   restore(print: string, atMs: number): void {
     const [high, low, mark] = [0, 8, 16].map((at) => Number.parseInt(print.slice(at, at + 8), 16));
-    if (this.#find(high!, low!) === undefined) this.#current(atMs).set(high!, low!, mark!);
+    this.#current(atMs).set(high!, low!, mark!);
   }
 
   has(key: string): boolean {
-    return this.#find(...hashText(key)) !== undefined;
+    return this.#find(...hashText(key)) !== forgottenMark;
   }
 
   get entryCount(): number {
     return this.#generations.reduce((sum, one) => sum + one.size, 0);
   }
 
-  #find(high: number, low: number): number | undefined {
-    for (const generation of this.#generations) {
-      const mark = generation.get(high, low);
+  #find(high: number, low: number): number {
+    for (let at = this.#generations.length - 1; at >= 0; at--) {
+      const mark = this.#generations[at]!.get(high, low);
       if (mark !== undefined) return mark;
     }
-    return undefined;
+    return forgottenMark;
   }
 
   #current(nowMs: number): Generation {
@@ -78,11 +87,11 @@ export class ReplayWindow {
     )
       return last;
     const next = new Generation(nowMs);
-    this.#forget([...this.#generations, next], nowMs);
+    this.#retain([...this.#generations, next], nowMs);
     return next;
   }
 
-  #forget(generations: readonly Generation[], nowMs: number): void {
+  #retain(generations: readonly Generation[], nowMs: number): void {
     const kept = generations.slice(-generationsMax);
     if (kept.length < generations.length) this.floorMs = Math.max(this.floorMs, kept[0]!.openedAtMs);
     // Copying trims the array's spare capacity.
@@ -117,10 +126,10 @@ class Generation {
     // Grow by half at 7/8 load. The table stays tight because it is most of an idle node's per-message memory.
     if (this.size * 8 >= this.#capacity * 7) this.#grow();
     const at = this.#slotOf(high, low);
+    if (this.#table[at] === 0) this.size += 1;
     this.#table[at] = high;
     this.#table[at + 1] = low;
     this.#table[at + 2] = mark;
-    this.size += 1;
   }
 
   #slotOf(high: number, low: number): number {

@@ -61,10 +61,18 @@ export class ReplayService {
     // The text ends with the signature, which changes whenever the content does.
     const mark = content.slice(-90);
     const verdict = this.#window.add(key, mark, messageAtMs, this.#parts.clock.nowMs());
-    if (verdict !== 'new') return verdict;
-    if (this.#gathered.length === 0) this.#parts.turn.beforeCommit(() => this.#gather());
-    this.#gathered += this.#window.printOf(key, mark);
+    if (verdict === 'new') this.#persist(this.#window.printOf(key, mark));
     return verdict;
+  }
+
+  /** Forgets a message that was not delivered, so that another copy does not count as a duplicate. */
+  forget(key: string): void {
+    if (this.#window.has(key)) this.#persist(this.#window.forget(key, this.#parts.clock.nowMs()));
+  }
+
+  #persist(print: string): void {
+    if (this.#gathered.length === 0) this.#parts.turn.beforeCommit(() => this.#gather());
+    this.#gathered += print;
   }
 
   /** Rows that are older than twice the deduplication window are not needed. */
