@@ -43,16 +43,17 @@ export function watchProblems(
     labelNames: ['kind'],
     registers: [registry],
   });
-  const told = new Map<string, Problem & { unseenChecks: number }>();
+  const told = new Map<string, Problem & { unseenChecks: number; wasFault: boolean }>();
 
   function check(): void {
     const problems = list();
     for (const problem of problems) {
       const { kind, level, ...rest } = problem;
       const key = `${kind} ${problem.peer}`;
-      if (!told.has(key))
-        events.note({ kind: 'problem', problem: kind, isFault: level === 'fault', ...rest });
-      told.set(key, { ...problem, unseenChecks: 0 });
+      const [before, isFault] = [told.get(key), level === 'fault'];
+      if (before === undefined || (isFault && !before.wasFault))
+        events.note({ kind: 'problem', problem: kind, isFault, ...rest });
+      told.set(key, { ...problem, unseenChecks: 0, wasFault: isFault || before?.wasFault === true });
     }
     // While the node is isolated, do not report its other problems as resolved.
     for (const [key, one] of problems.some(({ kind }) => kind === 'alone') ? [] : told) {
