@@ -8,6 +8,7 @@ import {
   downloadDocument,
   findLinks,
   listDocuments,
+  notFound,
   querySchema,
   queryTable,
   readDocument,
@@ -50,7 +51,9 @@ export function showSearch(result: SearchResult) {
     details: describePassage(passage),
     isWeak: passage.score < relevantScoreMin,
   }));
-  return { ...result, passages, notes: describeGaps(result) };
+  // An answer needs a higher score if an owner is missing, but a passage that is shown as a match was found.
+  const isFound = passages.some(({ isWeak }) => !isWeak);
+  return { ...result, passages, notes: describeGaps(result).filter((note) => !isFound || note !== notFound) };
 }
 
 export async function filesAs({ person }: PageViewer, request: z.infer<typeof filesSchema>) {
