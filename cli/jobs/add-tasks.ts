@@ -13,7 +13,7 @@ import { countOf } from '../../protocol/count-of.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { parseJsonExactly } from '../../protocol/json.ts';
 import { queueLimits } from '../../protocol/queue/requests.ts';
-import type { QueueStats, ScheduleOverlap } from '../../protocol/queue/task-record.ts';
+import type { QueueStats, ScheduleOverlap, TaskRecord } from '../../protocol/queue/task-record.ts';
 import { decodeText } from '../../protocol/text/index.ts';
 import { exitCodes, reportError } from '../exit.ts';
 import { block, json, note, print } from '../screen.ts';
@@ -214,10 +214,17 @@ export async function printEnded(
   flags: PersonFlags & { readonly out: string },
 ): Promise<void> {
   const files = await saveResultFiles(agent, task, flags.out);
-  if (flags.json === true) print(json({ id: task.id, value: task.input.value, result, files }));
+  if (flags.json === true) print(json({ id: task.id, value: await readValue(agent, task), result, files }));
   else print(typeof result === 'string' ? block(result) : json(result ?? null));
   if (files.length > 0 && flags.json !== true) note(...files);
   if (task.isDegraded === true) note(`${task.id} is degraded: a part of its result is missing.`);
+}
+
+/** A long value is stored as a file. If that cannot be read, the result is still worth printing. */
+function readValue(agent: Agent, { id, input }: TaskRecord): Promise<unknown> {
+  return new QueueLink(agent, undefined)
+    .unpack(input)
+    .catch((error: Error) => note(`The value of ${id} is left out: ${error.message}`));
 }
 
 export async function readTaskLines(file: string): Promise<readonly string[]> {

@@ -36,7 +36,11 @@ export function watchQueueRequests(
       clearTimeout(timer);
     }
   };
+  return noteFirstWarning();
+}
 
+/** Returns the queue option that prints the first warning of a reply. */
+export function noteFirstWarning(): Pick<QueueInit, 'onWarning'> {
   let hasWarned = false;
   return {
     onWarning(warning) {
