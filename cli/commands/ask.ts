@@ -284,7 +284,7 @@ export function printOutcome(outcome: AskOutcome, intent: string, isJson: boolea
 
 /** Suggests attaching a file when no agent offers, because file-based agents offer only if one is attached. */
 function adviseFile(error: unknown): unknown {
-  if (!(error instanceof AmpError) || error.code !== 'AMP-1406') return error;
+  if (!(error instanceof AmpError) || error.code !== 'AMP-1406' || error.facts.isAlone === true) return error;
   // If agents reported failures, the error already names the cause.
   if (Array.isArray(error.facts.troubles) && error.facts.troubles.length > 0) return error;
   const what = `${error.what} To ask a specific agent, use --agent NAME. If you ask about a file, attach your file with --attach FILE.`;

@@ -1,6 +1,6 @@
 /** Broadcasts a job's request, asks agents that join the mesh later, and explains why nobody offered. */
 
-import type { Agent, FoundAgent } from '../../../../client/connection/index.ts';
+import type { Agent, AttachedAgent, FoundAgent } from '../../../../client/connection/index.ts';
 import { describeMissing, Replies } from '../../../../client/internal.ts';
 import type { Space } from '../../../../client/space/index.ts';
 import type { Did } from '../../../../protocol/brand.ts';
@@ -14,6 +14,8 @@ import type { Run } from './run.ts';
 
 /** The interval for discovering agents that joined the mesh after the job started. */
 const latecomersMs = 2_000;
+/** The most agents that a node lists. */
+const listedMax = 1_000;
 
 /** Sends the request to the mesh, or to the agents that it names. */
 export async function sendRequest(
@@ -100,11 +102,34 @@ export async function nobodyOffered(
     files.length === 0 || troubles.length > 0
       ? ''
       : `, or none can read ${files.map((file) => file.name).join(', ')}`;
+  const opening = `No agent${having} offers to help with that${unread}. ${[...searched, ...troubles, ...startable].map((one) => `${one} `).join('')}`;
+  const facts = { nearest, troubles, startable, ...(missing.size > 0 && { missing: [...missing.values()] }) };
+  const absence = troubles.length + startable.length === 0 ? await explainAbsence(agent) : undefined;
+  if (absence !== undefined)
+    return new AmpError(
+      'AMP-1406',
+      `${opening}${absence}`,
+      { ...facts, isAlone: true },
+      undefined,
+      'Run `ampmesh status` to check the node and its connections. To add an LLM, an agent or a folder, use `ampmesh add`.',
+    );
   return new AmpError(
     'AMP-1406',
-    `No agent${having} offers to help with that${unread}. ${[...searched, ...troubles, ...startable].map((one) => `${one} `).join('')}Nearest capabilities: ${nearest.join('; ') || 'none at all'}.${nearest.length > 0 && troubles.length === 0 ? ' If one of them has only just started, ask again.' : ''}${nearest.length > 0 ? ` ${multilingualAdvice}` : ''}`,
-    { nearest, troubles, startable, ...(missing.size > 0 && { missing: [...missing.values()] }) },
+    `${opening}Nearest capabilities: ${nearest.join('; ') || 'none at all'}.${nearest.length > 0 && troubles.length === 0 ? ' If one of them has only just started, ask again.' : ''}${nearest.length > 0 ? ` ${multilingualAdvice}` : ''}`,
+    facts,
   );
+}
+
+/** Says why no agent could have heard the request. Returns `undefined` if one may have. */
+async function explainAbsence(agent: Agent): Promise<string | undefined> {
+  if (!agent.isUp) return 'The connection to the node is lost.';
+  const found = await agent.query('agents', undefined, { limit: listedMax }).catch(() => undefined);
+  if (found?.explain?.knowsAll !== true || found.items.length >= listedMax) return undefined;
+  const isAble = ({ did, isOnline, capabilities }: AttachedAgent) =>
+    isOnline && did !== agent.did && capabilities.length > 0;
+  return (found.items as readonly AttachedAgent[]).some(isAble)
+    ? undefined
+    : 'The node reaches no agent that takes requests.';
 }
 
 /** An expert that joins the mesh while the job runs is asked directly. */
