@@ -30,6 +30,8 @@ const isTransient = (name: string) =>
   /^(snapshot-|backup\.json$)|\.(partial|sqlite-\w+|sqlite\.(pid|open)|db-\w+|db\.pid)$/.test(name);
 /** The node's file of settings, where it has one. */
 export const savedConfigFile = 'ampmesh.yaml';
+/** The state file of the service, if the service runs the node. */
+export const savedServiceFile = 'service.yaml';
 
 const listSchema = z.object({
   format: z.literal(1),
@@ -38,6 +40,8 @@ const listSchema = z.object({
   /** Where the node kept its data. */
   data: z.string(),
   config: z.string().optional(),
+  /** Where the service kept its state file. */
+  service: z.string().optional(),
   /** SHA-256 by path. */
   files: z.record(
     z.string().refine((path) => !isAbsolute(path) && !path.split(/[/\\]/).includes('..')),
@@ -50,6 +54,8 @@ export interface BackupSource {
   readonly name: string;
   readonly data: string;
   readonly config: string | undefined;
+  /** The state file of the service, if the service runs the node. */
+  readonly service?: string | undefined;
   /** The folder of the agents' keys and memories, if the backup should include it. */
   readonly agents?: string | undefined;
   /** Has the node copy its databases. Returns the path of each copy by the name of its database. */
@@ -59,11 +65,11 @@ export interface BackupSource {
 /** @throws AmpError AMP-1302 if an included agent is running, AMP-1303 if a copied database is damaged. */
 export async function writeBackup(
   folder: string,
-  { name, data, config, agents, snapshot }: BackupSource,
+  { name, data, config, service, agents, snapshot }: BackupSource,
 ): Promise<BackupList> {
   if (!relative(data, folder).startsWith('..'))
     throw new AmpError('AMP-2302', `${folder} lies inside the node's own data folder.`);
-  const list: BackupList = { format: 1, name, atMs: Date.now(), data, config, files: {} };
+  const list: BackupList = { format: 1, name, atMs: Date.now(), data, config, service, files: {} };
   await fillFolder(folder, async (draft) => {
     async function add(path: string, from: string): Promise<void> {
       if (isDatabase(path) && !path.startsWith('blobs')) verifyDatabase(from, draft);
@@ -85,6 +91,7 @@ export async function writeBackup(
     for (const path of listFiles(data))
       if (!Object.hasOwn(snapshots, path)) await add(path, join(data, path));
     if (config !== undefined) await add(savedConfigFile, config);
+    if (service !== undefined) await add(savedServiceFile, service);
     writeFileSync(join(draft, listFile), JSON.stringify(list, null, 2), { mode: 0o600, flush: true });
   });
   return list;

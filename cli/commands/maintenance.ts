@@ -1,18 +1,22 @@
 /** `ampmesh link|backup|restore|compact|purge|forget`: node maintenance. */
 
-import { cpSync, existsSync } from 'node:fs';
+import { cpSync, existsSync, readFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import type { Command } from 'commander';
 import { folderOfAgents } from '../../apps/host/agent-home.ts';
+import { writePrivateFile } from '../../node/local/private-file.ts';
 import type { Purged } from '../../node/maintenance/index.ts';
 import type { NamedMachine, PeopleChanged } from '../../node/operator/index.ts';
 import { countOf } from '../../protocol/count-of.ts';
 import { writeJoinLink } from '../../server/join-link.ts';
+import { askService, environmentFile, serviceFile } from '../../server/service/service-client.ts';
 import {
+  type BackupList,
   readBackupList,
   restoreAgents,
   restoreBackup,
   savedConfigFile,
+  savedServiceFile,
   writeBackup,
 } from '../backup-folder.ts';
 import { exitCodes } from '../exit.ts';
@@ -102,10 +106,12 @@ async function backUp(given: string, flags: OperatorFlags & { readonly agents?: 
     return made.files ?? { 'node.sqlite': made.file };
   }
   const agents = flags.agents === true ? folderOfAgents() : undefined;
+  const isOfService = (await askService())?.node.httpUrl === httpUrl && existsSync(serviceFile());
   const { files, atMs } = await writeBackup(folder, {
     name,
     data: dirname(tokenFile),
     config,
+    service: isOfService ? serviceFile() : undefined,
     agents,
     snapshot,
   });
@@ -117,6 +123,7 @@ async function backUp(given: string, flags: OperatorFlags & { readonly agents?: 
   );
   if (agents === undefined && existsSync(folderOfAgents()))
     note(`The agents' keys and memories in ${folderOfAgents()} are not included. --agents adds them.`);
+  if (isOfService) note(`The variables and secrets in ${environmentFile()} are not included.`);
 }
 
 async function restore(
@@ -132,6 +139,7 @@ async function restore(
   // Restore the settings file only if it is missing.
   if (list.config !== undefined && data === list.data && !existsSync(list.config))
     cpSync(join(data, savedConfigFile), list.config);
+  const isServiceReady = restoreService(list, data);
   if (flags.json === true) return print(json({ data, name: list.name, atMs: list.atMs }));
   const config =
     list.config === undefined
@@ -140,9 +148,25 @@ async function restore(
   print(
     `Restored "${list.name}" as of ${showMinute(list.atMs)} to ${data}.`,
     'Until it reaches another node, the restored node accepts tokens that were revoked after the backup. If the mesh has no other node, revoke them again.',
-    'The restored node has the same identity as the original, so never run both. Start it with this command, and add any flags that the original had:',
-    command('ampmesh', 'node', ...config, '--data', data),
+    `The restored node has the same identity as the original, so never run both. Start it with this command${isServiceReady ? '' : ', and add any flags that the original had'}:`,
+    isServiceReady ? command('ampmesh', 'up') : command('ampmesh', 'node', ...config, '--data', data),
   );
+}
+
+/** Puts the service's state file back if it is missing. Returns whether `ampmesh up` now starts what was backed up. */
+function restoreService(list: BackupList, data: string): boolean {
+  if (list.service === undefined) return false;
+  const saved = join(data, savedServiceFile);
+  const text = readFileSync(saved, 'utf8');
+  const isInPlace = data === list.data && list.service === serviceFile();
+  if (isInPlace && !existsSync(serviceFile())) writePrivateFile(serviceFile(), text);
+  const isReady = isInPlace && readFileSync(serviceFile(), 'utf8') === text;
+  if (!isReady) note(`${serviceFile()} was not changed. What the service ran is listed in ${saved}.`);
+  if (!existsSync(environmentFile()))
+    note(
+      `A backup does not include ${environmentFile()}. Put the service's secrets there before you start it.`,
+    );
+  return isReady;
 }
 
 async function compact(flags: OperatorFlags & { readonly history?: boolean }): Promise<void> {

@@ -1,0 +1,34 @@
+/** A machine loses its home folder, and gets its service back from a backup. */
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, expect, test, vi } from 'vitest';
+import { ownPortFlags, ServiceMachine } from './service-machine.ts';
+
+vi.setConfig({ testTimeout: 240_000, hookTimeout: 120_000 });
+const machine = new ServiceMachine(mkdtempSync(join(tmpdir(), 'ampmesh-backup-')));
+const home = join(machine.home, '.ampmesh');
+const stateFile = join(home, 'service.yaml');
+afterAll(async () => {
+  await machine.try('down');
+  rmSync(machine.home, { recursive: true, force: true });
+});
+
+test('a restore brings back what the service ran, and replaces no state file', async () => {
+  await machine.run('up', ...(await ownPortFlags()));
+  await machine.run('add', 'queue', 'serve', 'shout', '--', 'tr', 'a-z', 'A-Z');
+  const { did, mesh } = await machine.status();
+  expect((await machine.try('backup', 'monday')).said).toContain('service.env are not included');
+  await machine.run('down');
+
+  writeFileSync(stateFile, 'edited');
+  rmSync(join(home, 'node'), { recursive: true });
+  expect((await machine.try('restore', 'monday')).said).toContain(join(home, 'node/service.yaml'));
+  expect(readFileSync(stateFile, 'utf8')).toBe('edited');
+
+  rmSync(home, { recursive: true });
+  expect(await machine.run('restore', 'monday')).toContain('ampmesh up');
+  await machine.run('up', '--detach');
+  expect(await machine.status()).toMatchObject({ did, mesh });
+  expect(await machine.run('queue', 'add', 'shout', 'hello', '--wait')).toContain('HELLO');
+});
