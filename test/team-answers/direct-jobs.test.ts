@@ -17,6 +17,7 @@ import { verifyBallotCertificate } from '../../protocol/decisions/index.ts';
 import { directSkills } from '../../protocol/job/direct.ts';
 import { viewJob } from '../../protocol/job/job-view.ts';
 import { jobMessage } from '../../protocol/job/messages.ts';
+import { readBaseCommit } from '../../protocol/own-marks.ts';
 import { addressOfPlace } from '../../sim/programs/virtual-network.ts';
 import { pass } from '../workflows/flow-world.ts';
 import { createCostMeter } from './job-costs.ts';
@@ -53,6 +54,30 @@ test('only the lead’s node hears of a question, and only an agent with notes i
       expect(['n1', 'n2', 'n3'].map(skillsAt)).toEqual([[directSkills.job], [], [directSkills.bid]]);
     },
   );
+});
+
+test('a question from a repository is broadcast only if an agent without a bid may offer', () => {
+  const { makePeer, texts } = createCostMeter();
+  const roles = {
+    lead: { can: 'Knows the capital of Japan', node: 1 },
+    idle: { can: 'Repairs bicycles', node: 2 },
+  };
+  const baseCommit = 'a'.repeat(40);
+  return inTeamWorld({ roles, makePeer, reply: answerAlone, delayMs: () => 0 }, async ({ ask }) => {
+    expect((await ask(question, { baseCommit })).team.leads).toEqual(['lead']);
+    expect(texts.get('n2')!.filter((text) => text.includes(question))).toEqual([]);
+
+    const coder = await connectAgent({
+      ...{ nodes: [addressOfPlace(2)], name: 'coder', key: await createAgentKey() },
+      ...{ capabilities: [{ text: 'Changes the code' }], threshold: 0 },
+    });
+    const commits: unknown[] = [];
+    coder.on('message', (message) => message.type === 'broadcast' && commits.push(readBaseCommit(message)));
+    await pass(3_000);
+    await ask('Change the code', { baseCommit });
+    coder.close();
+    expect(commits[0]).toBe(baseCommit);
+  });
 });
 
 test.for([0, 20_000])(

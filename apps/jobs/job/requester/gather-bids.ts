@@ -30,7 +30,7 @@ export async function gatherBids(
   init: AskInit,
   { id, missing, retrieve }: Pick<Run, 'id' | 'missing'> & { readonly retrieve: Retrieve },
 ): Promise<readonly JobOffer[] | undefined> {
-  if ((init.needs ?? init.baseCommit ?? init.confidenceMin ?? init.models) !== undefined) return undefined;
+  if ((init.needs ?? init.confidenceMin ?? init.models) !== undefined) return undefined;
   const bidders = await listBidders(agent, init);
   if (bidders === undefined || bidders.length === 0) return undefined;
   const standing = bidders.map(({ bid }) => (init.files?.length ? undefined : readStandingBid(bid!.labels)));
