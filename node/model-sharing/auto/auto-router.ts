@@ -258,7 +258,7 @@ export function createAutoRouter(parts: AutoRouterComponents) {
     const isSet = (parts.settings().routerModels ?? []).length > 0;
     const why = isSet
       ? 'No model in the node’s setting routerModels is online and shared with you.'
-      : 'The node’s operator must list the models for ampmesh:auto in the setting routerModels.';
+      : `The node’s operator must list the models for ampmesh:auto in the setting routerModels. To allow all that the node’s own machine shares, run \`ampmesh up --set 'routerModels=*'\` there.`;
     return toFailure(`${why} ${offer}`, isSet ? 503 : 403, isSet ? 'AMP-2704' : 'AMP-2702');
   }
 
