@@ -13,7 +13,7 @@ import { countOf } from '../../protocol/count-of.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { parseJsonExactly } from '../../protocol/json.ts';
 import { queueLimits } from '../../protocol/queue/requests.ts';
-import type { QueueStats, ScheduleOverlap, TaskRecord } from '../../protocol/queue/task-record.ts';
+import type { QueueStats, ScheduleOverlap, TaskShown } from '../../protocol/queue/task-record.ts';
 import { decodeText } from '../../protocol/text/index.ts';
 import { exitCodes, reportError } from '../exit.ts';
 import { block, json, note, print } from '../screen.ts';
@@ -221,7 +221,7 @@ export async function printEnded(
 }
 
 /** A long value is stored as a file. If that cannot be read, the result is still worth printing. */
-function readValue(agent: Agent, { id, input }: TaskRecord): Promise<unknown> {
+function readValue(agent: Agent, { id, input }: TaskShown): Promise<unknown> {
   return new QueueLink(agent, undefined)
     .unpack(input)
     .catch((error: Error) => note(`The value of ${id} is left out: ${error.message}`));
