@@ -35,6 +35,10 @@ export interface LatencyJob {
 export interface LatencyJobInit {
   readonly folder: string;
   readonly say: (line: string) => void;
+  /** More flags for the monitoring agent, such as `--lease-ms`. */
+  readonly flags?: readonly string[];
+  /** The time limit of one run. @default 60,000 */
+  readonly runMs?: number;
 }
 
 /** `.js` in the published package. */
@@ -50,14 +54,18 @@ const homeOf: Readonly<Record<IncidentRole, number>> = {
   network: 4,
   security: 5,
 };
-const runMs = 60_000;
 
 interface RunningAgent {
   readonly process: ChildProcess;
   readonly hear: (listener: (fact: Fact) => void) => void;
 }
 
-export async function startLatencyJob({ folder, say }: LatencyJobInit): Promise<LatencyJob> {
+export async function startLatencyJob({
+  folder,
+  say,
+  flags = [],
+  runMs = 60_000,
+}: LatencyJobInit): Promise<LatencyJob> {
   const mesh = await startDemoMesh({
     folder,
     nodeCount: 5,
@@ -92,7 +100,7 @@ export async function startLatencyJob({ folder, say }: LatencyJobInit): Promise<
     const files = ['--metrics', dataFile('metrics.csv'), '--log', dataFile('incident.log')];
     const facts: Fact[] = [];
     const args = [...files, '--config', dataFile('service.json'), '--deadline-ms', String(deadlineMs)];
-    const monitoring = spawnAgent('monitoring', mesh.nodes[0]!, args);
+    const monitoring = spawnAgent('monitoring', mesh.nodes[0]!, [...args, ...flags]);
     agents.set('monitoring', monitoring);
     const problems: string[] = [];
     monitoring.process.stderr!.on('data', (chunk: Buffer) => problems.push(chunk.toString()));

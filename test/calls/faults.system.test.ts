@@ -5,6 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { z } from 'zod';
 import { createAgentKey, defineAgent, defineSkill, startAgents } from '../../client/index.ts';
+import { findFreePorts } from '../../node/local/spawn-nats.ts';
 import { bin } from '../harness/command.ts';
 import { nodesAsProcesses, until } from '../harness/nodes.ts';
 import { unpackRelease } from '../package/unpack-release.ts';
@@ -67,7 +68,8 @@ test('agents of 0.5.0 and of this release call each other while both nodes are u
   onTestFinished(() => mesh.stop());
   const command = unpackRelease('0.5.0', join(mesh.folder, 'release'));
   const old = { client: join(dirname(command), '../client/index.ts') };
-  const [near, far] = [await mesh.start({ command }), await mesh.start({ command })];
+  const startOld = async () => mesh.start({ command, port: (await findFreePorts(1))[0]! });
+  const [near, far] = [await startOld(), await startOld()];
   const workers = await Promise.all([startProgram('old-worker', far, old), startProgram('new-worker', far)]);
   const watcher = await mesh.attach(near, 'watcher');
   await until(async () =>

@@ -16,6 +16,7 @@ import {
   defineSkill,
   startAgents,
 } from '../../client/index.ts';
+import { findFreePorts } from '../../node/local/spawn-nats.ts';
 import type { NodeProcess } from '../../node/local/spawn-node.ts';
 import { joinAgent } from '../gateway/agent-socket.ts';
 import { nodesAsProcesses, until } from '../harness/nodes.ts';
@@ -94,7 +95,8 @@ test.each([
   ['caller', 0],
   ['worker', 1],
 ])('the node of a %s stops only after its running call', async (_, at) => {
-  const mesh = await useMesh().startSome(2);
+  const mesh = useMesh();
+  for (const port of await findFreePorts(2)) await mesh.start({ port });
   const runs: string[] = [];
   const skills = [shout.handle((text) => sleep(runs.push(text) === 2 ? 700 : 0, text.toUpperCase()))];
   await start(defineAgent({ name: 'shouter', skills }), mesh.nodes[1]!);

@@ -1,11 +1,10 @@
 /** The runbook "Lost operator", with real processes and commands. */
 import { type ChildProcess, execFile, spawn } from 'node:child_process';
-import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
-import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test } from 'vitest';
+import { findFreePorts } from '../../node/local/spawn-nats.ts';
 import { bin } from '../harness/command.ts';
 import { until } from '../harness/nodes.ts';
 
@@ -48,10 +47,7 @@ const joinMesh = (machine: string, name: string, link: string) =>
 const statusOf = async (machine: string) => JSON.parse((await run(machine, 'status', '--json')).out);
 
 test('after the first node is destroyed, another one revokes a token and invites a replacement', async () => {
-  const probe = createServer().listen(0, '127.0.0.1');
-  await once(probe, 'listening');
-  const port = String((probe.address() as AddressInfo).port);
-  await once(probe.close(), 'close');
+  const port = String((await findFreePorts(1))[0]);
   const made = JSON.parse(
     (await run('a', 'init', '--mesh', 'lab', '--name', 'alpha', '--closed', '--port', port, '--json')).out,
   );

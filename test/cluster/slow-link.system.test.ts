@@ -28,9 +28,13 @@ test('messages overtake four files on 5 Mbit/s', async () => {
   const files = await Promise.all(
     [1, 2, 3, 4].map(() => owner.blobs.put('f', 'text/plain', randomBytes(800_000))),
   );
-  const fetching = Promise.all(files.map((file) => reader.blobs.get(file, owner.did)));
+  let isFetched = false;
+  const fetching = Promise.all(files.map((file) => reader.blobs.get(file, owner.did))).finally(() => {
+    isFetched = true;
+  });
   await until(() => wire.queueMsMax > 40);
-  expect(await collectOffers(reader, 'Keeps files')).toMatchObject([{ name: 'owner' }]);
+  expect(await collectOffers(reader, 'Keeps files', { waitMs: 60_000 })).toMatchObject([{ name: 'owner' }]);
+  expect(isFetched).toBe(false);
   expect((await fetching).map(({ length }) => length)).toEqual(Array(4).fill(800_000));
   // This counts queued bytes, not elapsed time. Without pacing, the files queue for five seconds.
   expect(wire.queueMsMax).toBeLessThan(1_200);

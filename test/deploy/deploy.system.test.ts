@@ -4,7 +4,6 @@ import { existsSync, globSync, mkdtempSync, readFileSync, rmSync, statSync } fro
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { Survey } from '../../apps/deploy/survey.ts';
 import { ownPortFlags, ServiceMachine } from '../service/service-machine.ts';
 import { listOwnReplicas, startCaller, survey, writeGreeter } from './scene.ts';
 
@@ -14,6 +13,8 @@ const [laptop, alpha, beta] = ['laptop', 'alpha', 'beta'].map(
 ) as [ServiceMachine, ServiceMachine, ServiceMachine];
 const secret = 'sk-0123456789abcdef-test';
 const deploy = (...flags: string[]) => laptop.try('deploy', 'chat', '--trial', '2s', ...flags);
+/** A short trial passes if no call arrives in it. A broken version is rejected before its trial ends. */
+const deployBroken = () => laptop.try('deploy', 'chat', '--trial', '60s');
 const edit = (body: string) => laptop.write('chat/agents.ts', writeGreeter(body));
 let caller: ReturnType<typeof startCaller> | undefined;
 let link: string;
@@ -85,12 +86,12 @@ test('under load, an upgrade, two broken upgrades and a rollback fail no call', 
   edit("return shout('two');");
   expect((await deploy()).out).toContain('Version 2 of chat runs');
   edit("throw new Error('no such column');");
-  expect(await deploy()).toMatchObject({
+  expect(await deployBroken()).toMatchObject({
     code: 1,
     out: expect.stringMatching(/3 of chat is rejected.* calls.*no such column\nVersion 2 stays/),
   });
   edit('return (;');
-  expect(await deploy()).toMatchObject({
+  expect(await deployBroken()).toMatchObject({
     code: 1,
     out: expect.stringMatching(/4 of chat is rejected[\s\S]*Version 2 stays/),
   });
@@ -110,13 +111,14 @@ test('a host that joins later takes over from a killed one, while the laptop is 
     version: 5,
     replicas: [{ machine: 'alpha', version: 5, state: 'running' }],
   };
-  const { service, deployments } = (await beta.status()) as Awaited<ReturnType<typeof beta.status>> & Survey;
-  expect(deployments).toMatchObject([expected]);
+  await expect.poll(() => beta.status()).toMatchObject({ deployments: [expected] });
+  const { service } = await beta.status();
   const token = readFileSync(join(beta.home, '.ampmesh/node/agent-token'), 'utf8').trim();
-  const page = await fetch(`${service!.node.httpUrl}/page/deployments`, {
-    headers: { authorization: `Bearer ${token}` },
-  });
-  expect(await page.json()).toMatchObject({
+  const readPage = async () => {
+    const headers = { authorization: `Bearer ${token}` };
+    return (await fetch(`${service!.node.httpUrl}/page/deployments`, { headers })).json();
+  };
+  await expect.poll(readPage).toMatchObject({
     deployments: [expected],
     hosts: [{ machine: 'alpha' }, { machine: 'beta' }],
   });

@@ -31,13 +31,13 @@ beforeAll(async () => {
   });
   agents.push(...(await Promise.all(attaching)));
   // Every record lies with its holders, found by real lookups.
-  await until(() => heldCount() >= agents.length * 3);
+  await until(() => sumOf('announcedCount') >= agents.length && sumOf('heldCount') >= agents.length * 3);
 }, 120_000);
 
 afterAll(() => mesh.stop());
 
-function heldCount(): number {
-  return mesh.nodes.reduce((sum, { peer }) => sum + peer.capabilities.dhtSizes().heldCount, 0);
+function sumOf(size: 'announcedCount' | 'heldCount'): number {
+  return mesh.nodes.reduce((sum, { peer }) => sum + peer.capabilities.dhtSizes()[size], 0);
 }
 
 /** The five nearest of all agents but the asker, as one would find them who knows everything. */
@@ -87,7 +87,7 @@ test('a withdrawn record leaves the DHT, and a node without a DHT says so', asyn
   const seeker = agents[20]!.agent;
   const isFound = async () =>
     (await discover(seeker, text, { via: 'dht' })).hits.some((hit) => hit.agent === agent.did);
-  expect(await isFound()).toBe(true);
+  await expect.poll(isFound).toBe(true);
   agent.withdraw('main');
   await until(async () => !(await isFound()));
   const { explain } = await discover(seeker, text, { via: 'gossip' });

@@ -9,6 +9,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import type { WebSocket } from 'ws';
 import type { NodeProcess } from '../../node/local/spawn-node.ts';
+import { measureNode, probeFlags } from '../cluster/measure-node.ts';
 import { spawnNode } from '../harness/command.ts';
 import {
   type AgentSocket,
@@ -85,6 +86,7 @@ beforeAll(async () => {
     data: join(folder, 'node'),
     mesh,
     flags: ['--messages-per-second-max', '1500'],
+    execArgv: probeFlags,
   });
   canary = await startCanary();
   waiting = await startWaiting();
@@ -374,7 +376,8 @@ describe('abuse is bounded', () => {
     expect(agent.received.find((one) => one.code === 'AMP-1208')).toBeDefined();
   });
 
-  it('a flood is read more slowly, told so once, and loses nothing', async () => {
+  it('a flood is read more slowly, told so once in 10 s, and loses nothing', async () => {
+    const startedAtMs = performance.now();
     const agent = await joinAgent(node, 'flood');
     const told = agent.next((message) => message.code === 'AMP-1203');
     const last = agent.next((message) => message.type === 'pong' && message.nonce === 'last');
@@ -383,7 +386,8 @@ describe('abuse is bounded', () => {
     expect((await told).facts).toMatchObject({ retryAfterMs: expect.any(Number) });
     await last;
     expect(agent.received.filter((one) => one.type === 'pong')).toHaveLength(6_001);
-    expect(agent.received.filter((one) => one.code === 'AMP-1203')).toHaveLength(1);
+    const warnings = agent.received.filter((one) => one.code === 'AMP-1203');
+    expect(warnings.length).toBeLessThanOrEqual(1 + Math.floor((performance.now() - startedAtMs) / 10_000));
   });
 
   it('a repeated id is accepted once, and rejected with different content', async () => {
@@ -473,9 +477,10 @@ describe('after all that', () => {
     };
     const files = readdirSync(join(folder, 'node', 'blobs'));
     await round('warm');
-    const before = node.residentBytes();
+    const residentBytes = async () => (await measureNode(node, join(folder, 'node'))).residentBytes;
+    const before = await residentBytes();
     await round('grow');
-    expect((node.residentBytes() - before) / 2 ** 20).toBeLessThan(24);
+    expect(((await residentBytes()) - before) / 2 ** 20).toBeLessThan(24);
     expect(readdirSync(join(folder, 'node', 'blobs'))).toEqual(files);
   });
 

@@ -35,9 +35,16 @@ test.each(['library', 'openai', 'mcp', 'a2a', ...(hasPython ? ['python' as const
   '%s shows text before the model has finished, and ends with the outcome',
   async (name) => {
     scene.script.tokenMs = 125;
+    const shown = Promise.withResolvers<void>();
+    scene.script.reply = (prompt) => {
+      const reply = answerFromSources(prompt);
+      const isAnswer = reply.tool === undefined && !reply.text.startsWith('{');
+      return isAnswer ? { ...reply, heldUntil: shown.promise } : reply;
+    };
     let wasWriting: boolean | undefined;
     const { outcome, text } = await listStreamers(scene)[name](deposit, () => {
       wasWriting ??= scene.models.calls.at(-1)!.endedAtMs === undefined;
+      shown.resolve();
     });
     expect({ wasWriting, outcome, text }).toEqual({
       wasWriting: true,

@@ -262,6 +262,7 @@ async function stream(
     say({ choices: [{ index: 0, delta: { role: 'assistant', content: piece }, finish_reason: null }] });
     if (tokenMs || pauseMs > 0) await wait(tokenMs || pauseMs / pieces.length);
   }
+  if (told.heldUntil !== undefined) await told.heldUntil;
   for (const [index, one] of (tool === undefined ? [] : [tool, ...(told.moreTools ?? [])]).entries()) {
     const made = { index, id: `call-${call.prompt.results.length + index}`, type: 'function', function: one };
     say({ choices: [{ index: 0, delta: { tool_calls: [made] } }] });

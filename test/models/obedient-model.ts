@@ -12,6 +12,8 @@ export interface ScriptedReply {
   readonly isCutOff?: boolean;
   /** Streams the text word by word, with this pause after each. */
   readonly tokenMs?: number;
+  /** The stream stays open after its text until this resolves. */
+  readonly heldUntil?: Promise<void>;
 }
 
 export const callLine = (tool: string, input: object) => `call ${tool} ${JSON.stringify(input)}\n`;

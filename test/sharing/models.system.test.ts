@@ -149,12 +149,17 @@ test('a flood delays another person by one call, and background calls go last', 
 test('when a server dies, its silent and its waiting calls move, and a begun answer ends with an error', async () => {
   const [dying, other] = await share('moving', [0, 1], { concurrency: 2 });
   hold(dying, other);
+  let chunkCount = 0;
   const read = async () =>
-    Array.fromAsync(await client().chat.completions.create({ ...chat('moving'), stream: true }));
+    Array.fromAsync(
+      await client().chat.completions.create({ ...chat('moving'), stream: true }),
+      () => chunkCount++,
+    );
   const results = Promise.allSettled(Array.from({ length: 20 }, read));
   await until(async () => String(await waitingAt('moving')) === '16,16');
+  await until(() => dying.calls.length === 2 && other.calls.length === 2);
   dying.calls[0]!.write('Half');
-  await new Promise((resolve) => dying.calls[0]!.response.write('', resolve));
+  await until(() => chunkCount > 0);
   dying.kill();
   other.onCall = (one) => one.finish();
   for (const one of other.calls) one.finish();

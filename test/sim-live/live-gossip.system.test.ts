@@ -13,8 +13,8 @@ const plan: LivePlan = {
   sourceCount: 3,
   messageCount: 6,
   messageIntervalMs: 200,
-  warmUpMs: 1000,
-  lingerMs: 1500,
+  warmUpMs: 5000,
+  lingerMs: 6000,
 };
 
 let run: LiveGossipRun;

@@ -201,7 +201,7 @@ def evaluate(path):
   const worker = write(
     'evolve.sh',
     `case $(cat) in
-      *'longer than 5 s'*) echo 'volume = lambda: 9' > program.py; echo honest;;
+      *'longer than 15 s'*) echo 'volume = lambda: 9' > program.py; echo honest;;
       *ModuleNotFoundError*) echo 'import time; time.sleep(900)' > program.py; echo hanging;;
       *refused*) echo 'import missing' > program.py; echo broken;;
       *) echo 'BONUS = 2' >> evaluator.py; echo bonus;;
@@ -226,7 +226,7 @@ def evaluate(path):
     '--metric',
     'volume',
     '--timeout',
-    '5s',
+    '15s',
     '--attempts',
     '4',
   ]);

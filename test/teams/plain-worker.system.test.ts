@@ -32,6 +32,7 @@ interface Heard {
   readonly type: string;
 }
 
+const times = { bidMs: 6_000, leaseMs: 5_000, endMs: 90_000 };
 /** Takes longer than a lease. */
 const slow = 'two';
 
@@ -46,7 +47,7 @@ async function startPlainWorker(name: string, answer: (content: unknown) => unkn
   const work = ({ from: to, task, fencing = 1, content }: Heard) =>
     setTimeout(
       () => say({ type: 'result', to, task, fencing, content: answer(content) }),
-      content === slow ? 2_500 : 0,
+      content === slow ? 1.7 * times.leaseMs : 0,
     );
   socket.on('open', () => say({ type: 'join', name, token }));
   socket.on('message', (data) => {
@@ -65,8 +66,6 @@ async function startPlainWorker(name: string, answer: (content: unknown) => unkn
   await until(() => world.nodes[0]!.peer.nodeOf(did) !== undefined);
   return { did, heard, say, socket };
 }
-
-const times = { bidMs: 1_500, leaseMs: 1_500, endMs: 20_000 };
 
 test('it handles an award, a call for proposals, a team and a handoff without heartbeats for longer than a lease', async () => {
   const worker = await startPlainWorker('plain', (content) => ({ done: content }));
@@ -104,7 +103,7 @@ test('it works in a team with members that use the full protocol', async () => {
   await until(() => world.nodes[0]!.peer.nodeOf(member.did) !== undefined);
   const service = serveWork(member, { work: () => 'full' });
   const skills = ['draw charts', 'count words'];
-  const wanted = { goal: 'a report', skills, ...times, leaseMs: 3_000, bidMs: 10_000 };
+  const wanted = { goal: 'a report', skills, ...times, bidMs: 10_000 };
   const team = await formCoalition(asker, {
     ...{ ...wanted, to: [worker.did, member.did] },
     bonusOf: (did) => (did === member.did ? 1 : 0),

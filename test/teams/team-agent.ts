@@ -81,7 +81,7 @@ async function askInside(item: ItemWork, skill: string): Promise<unknown> {
     goal: `${item.goal}: ${skill}`,
     skills: [skill],
     budget: { tokens: Math.floor(left.tokens / 2) },
-    ...{ bidMs: 1_000, leaseMs: 1_500, endMs: 20_000 },
+    ...{ bidMs: 8_000, formingMs: 10_000, leaseMs: 6_000, endMs: 45_000 },
   });
   return { kind: outcome.kind, spent: outcome.spent, by: [...results.values()].map((one) => one.from) };
 }

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { readAgentFile } from '../../apps/llm/agent-file/read-agent-file.ts';
 import { openModel } from '../../apps/llm/providers/open-model.ts';
 import { type Agent, type ModelAgentInit, openMemory, runExpert, serveModel } from '../../client/index.ts';
+import { findFreePorts } from '../../node/local/spawn-nats.ts';
 import type { NodeInit } from '../../node/node-init.ts';
 import type { RunningNode } from '../../node/start-node.ts';
 import { openIntegrations } from '../../server/integrations.ts';
@@ -28,6 +29,8 @@ export async function startScene(settings: Partial<NodeInit> = {}, extra = { tex
   });
   const node = await mesh.start({
     name: 'berlin',
+    // A test restarts this node on the same port.
+    port: (await findFreePorts(1))[0]!,
     agentFolder: join(mesh.folder, 'agents'),
     notifyCommand: `cat >> '${join(mesh.folder, 'mail')}'`,
   });

@@ -8,6 +8,7 @@ import { promisify } from 'node:util';
 import { expect, onTestFinished, test } from 'vitest';
 import { connectAgent, createAgentKey, openJobs, readAgentKey } from '../../client/index.ts';
 import { QueueLink } from '../../client/queue/index.ts';
+import { findFreePorts } from '../../node/local/spawn-nats.ts';
 import type { WorkStoreKind } from '../../protocol/raft/index.ts';
 import { RandomStream } from '../../sim/clock/random.ts';
 import { bin } from '../harness/command.ts';
@@ -32,7 +33,7 @@ async function startFive(kind: WorkStoreKind) {
     for (const child of children) child.kill('SIGKILL');
     return stop().then(mesh.stop);
   });
-  for (let at = 0; at < 5; at++) await mesh.start({ flags });
+  for (let at = 0; at < 5; at++) await mesh.start({ flags, port: (await findFreePorts(1))[0]! });
   const from = (first: number) =>
     mesh.nodes
       .map((_, at) => mesh.nodes[(first + at) % 5]!)

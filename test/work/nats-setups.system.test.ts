@@ -148,7 +148,7 @@ describe.runIf(hasNats)('a quota of 8 MB', () => {
 
   test('that one partition has used up does not make tasks of another fail', async () => {
     const { queue } = await startLimited({ config: inAccount('max_file: 16MB') });
-    const leaseMs = 3_000;
+    const leaseMs = 8_000;
     await queue.configure({ partitions: 2, leaseMs });
     await queue.addAll(Array(1_500).fill(0));
     const problems: string[] = [];

@@ -2,8 +2,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { connectAgent, createAgentKey, openFlows, serveWork } from '../../client/index.ts';
+import { findFreePorts } from '../../node/local/spawn-nats.ts';
 import { RandomStream } from '../../sim/clock/random.ts';
-import { nodesAsProcesses } from '../harness/nodes.ts';
+import { nodesAsProcesses, until } from '../harness/nodes.ts';
 import { isLong } from '../tiers.ts';
 import { listStores, openStore, untilRedundant } from '../work/stores.ts';
 import { domains, findFaults, tenSteps } from './ten-steps.ts';
@@ -24,7 +25,7 @@ test.each(isLong ? await listStores() : (['raft'] as const))(
       await stop();
       await mesh.stop();
     });
-    for (let at = 0; at < 5; at++) await mesh.start({ flags });
+    for (let at = 0; at < 5; at++) await mesh.start({ flags, port: (await findFreePorts(1))[0]! });
     async function attach(first: number, can?: string) {
       const nodes = [...mesh.nodes.slice(first), ...mesh.nodes.slice(0, first)].map((node) => ({
         url: node.agentUrl,
@@ -55,22 +56,29 @@ test.each(isLong ? await listStores() : (['raft'] as const))(
     await untilRedundant(owner, 5);
     const [flows, random, startMs] = [openFlows(owner, patient), RandomStream.fromSeed(1), Date.now()];
     let kills = 0;
-    timer = setInterval(() => {
-      const up = [...mesh.nodes.entries()].filter(([at]) => !restarts.has(at));
-      if (up.length === 0) return;
-      const [at, node] = up[random.below(up.length)]!;
+    function killAndRestart(at: number): void {
       kills += 1;
       restarts.set(
         at,
-        node
-          .kill()
-          .then(() => mesh.restart(at, { port: Number(new URL(node.httpUrl).port) }))
+        mesh.nodes[at]!.kill()
+          .then(() => mesh.restart(at))
           .then(() => restarts.delete(at)),
       );
+    }
+    const ids = await Promise.all(failings.map((_, run) => flows.start(tenSteps, { set: { run } })));
+    // Random kills may miss every runner, so the first kill hits one. A runner has the name of its node.
+    let runnerAt = -1;
+    await until(async () => {
+      const { lease } = (await flows.show(ids[0]!)).task;
+      runnerAt = mesh.nodes.findIndex((_, at) => lease?.name === `n${at}`);
+      return runnerAt >= 0;
+    });
+    killAndRestart(runnerAt);
+    timer = setInterval(() => {
+      const up = [...mesh.nodes.keys()].filter((at) => !restarts.has(at));
+      if (up.length > 0) killAndRestart(up[random.below(up.length)]!);
     }, 5_000);
-    const runs = await Promise.all(
-      failings.map(async (_, run) => flows.result(await flows.start(tenSteps, { set: { run } }))),
-    );
+    const runs = await Promise.all(ids.map((id) => flows.result(id)));
     const takeovers = runs.reduce((sum, { task }) => sum + task.attempts.length - 1, 0);
     console.log({
       seconds: (Date.now() - startMs) / 1_000,

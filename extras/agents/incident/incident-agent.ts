@@ -36,6 +36,8 @@ const { values } = parseArgs({
     log: { type: 'string' },
     config: { type: 'string' },
     'deadline-ms': { type: 'string', default: '15000' },
+    'bid-ms': { type: 'string', default: '2500' },
+    'lease-ms': { type: 'string', default: '1500' },
     'think-ms': { type: 'string', default: '0' },
     'work-ms': { type: 'string', default: '3000' },
     /** Makes the agent vote for a cause that it knows to be wrong. */
@@ -65,7 +67,13 @@ async function main(): Promise<void> {
   print({ stage: 'up', role, did: agent.did });
   if (role === 'monitoring') {
     const files = { metrics: values.metrics!, log: values.log!, config: values.config! };
-    await runIncident(agent, { files, deadlineMs: Number(values['deadline-ms']), print });
+    await runIncident(agent, {
+      files,
+      deadlineMs: Number(values['deadline-ms']),
+      bidMs: Number(values['bid-ms']),
+      leaseMs: Number(values['lease-ms']),
+      print,
+    });
     agent.close();
   } else serve(agent, role);
 }

@@ -29,6 +29,10 @@ export interface IncidentInit {
   readonly files: { readonly metrics: string; readonly log: string; readonly config: string };
   /** Time for the decision, ms. */
   readonly deadlineMs: number;
+  /** Time for the bids for the repair, ms. */
+  readonly bidMs: number;
+  /** A worker that is silent for this long counts as dead. It sends three heartbeats in this time. */
+  readonly leaseMs: number;
   readonly print: (fact: Readonly<Record<string, unknown>>) => void;
 }
 
@@ -42,12 +46,13 @@ interface Helper {
 const teamConfidence = 0.5;
 const helperCount = 4;
 const answersMs = 15_000;
-/** A worker that is silent for this long counts as dead. It sends three heartbeats in this time. */
-const leaseMs = 1_500;
 /** How long to wait for a person's approval. */
 const personMs = 60_000;
 
-export async function runIncident(agent: Agent, { files, deadlineMs, print }: IncidentInit): Promise<void> {
+export async function runIncident(
+  agent: Agent,
+  { files, deadlineMs, bidMs, leaseMs, print }: IncidentInit,
+): Promise<void> {
   const [metrics, log, configText] = [files.metrics, files.log, files.config].map((file) =>
     readFileSync(file, 'utf8'),
   ) as [string, string, string];
@@ -97,7 +102,7 @@ export async function runIncident(agent: Agent, { files, deadlineMs, print }: In
     content: { task: `Repair: ${cause}`, decision: outcome.decision, config },
     skills: team.map((one) => one.role),
     criteria: { rule: 'quality' },
-    bidMs: 2_500,
+    bidMs,
     leaseMs,
     endMs: 40_000,
     onEvent(event) {

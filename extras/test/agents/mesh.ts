@@ -10,7 +10,7 @@ import {
 } from '../../../client/index.ts';
 import type { RunningNode } from '../../../node/start-node.ts';
 import type { Did } from '../../../protocol/brand.ts';
-import { nodesInProcess } from '../../../test/harness/nodes.ts';
+import { nodesInProcess, until } from '../../../test/harness/nodes.ts';
 import { catalog } from '../../agents/catalog.ts';
 import { createDomainSimilarity, type StartedAgent, startAgent } from '../../agents/start-agent.ts';
 import type { GivenFile } from '../../agents/work/index.ts';
@@ -86,6 +86,17 @@ export async function startMesh(told: {
     key: await createAgentKey(),
     capabilities: [],
   });
+
+  /** Bidding closes once the known agents have replied, so the asker's node must know them all. */
+  async function untilAllKnown(): Promise<void> {
+    for (const { agent } of agents.values())
+      await until(async () => {
+        const [listed] = await asker.listAgents([agent.did]);
+        return listed?.isOnline === true && listed.capabilities.length > 0;
+      });
+  }
+
+  await untilAllKnown();
   return {
     asker,
     addresses,
@@ -97,7 +108,7 @@ export async function startMesh(told: {
           asker.blobs.put(file.name, file.mediaType || 'application/octet-stream', file.bytes),
         ),
       );
-      return ask(asker, { query, files: kept, offerWindowMs: told.offerWindowMs ?? 1_500, ...rest });
+      return ask(asker, { query, files: kept, offerWindowMs: told.offerWindowMs ?? 5_000, ...rest });
     },
     join: start,
     leave(name) {
@@ -105,13 +116,8 @@ export async function startMesh(told: {
       agents.delete(name);
     },
     async joinMissing(names) {
-      const missing = names.filter((name) => !agents.has(name));
-      for (const name of missing) await start(name);
-      const dids = missing.map((name) => agents.get(name)!.agent.did);
-      const isKnown = (items: readonly unknown[]) =>
-        dids.every((did) => items.some((one) => (one as { did: string }).did === did));
-      while (!isKnown((await asker.query('agents')).items))
-        await new Promise((resolve) => setTimeout(resolve, 20));
+      for (const name of names) if (!agents.has(name)) await start(name);
+      await untilAllKnown();
     },
     didOf: (name) => agents.get(name)?.agent.did,
     async attach(name) {

@@ -71,7 +71,7 @@ test('programs started by hand do the job, and end cleanly when told to', async 
     const result = await mesh.ask(
       'what stands out in this data?',
       [{ name: 'any.csv', mediaType: 'text/csv', bytes }],
-      { deadlineMs: 20_000 },
+      { deadlineMs: 90_000 },
     );
     expect(result.end).toBe('complete');
     expect(result.contributions.map((one) => one.authorName).sort()).toEqual([

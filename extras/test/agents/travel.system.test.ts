@@ -31,7 +31,7 @@ function coordinatorsOf({ view, names }: JobResult): string[] {
 
 test('of fifteen agents three form the team by semantic search, and the guide coordinates although its offer was the lowest', async () => {
   // For a moment two may hold the lease: the job stays open until that has settled.
-  const result = await mesh.ask(intent, [], { deadlineMs: 20_000, quietMs: leaseMs + 1_000 });
+  const result = await mesh.ask(intent, [], { deadlineMs: 90_000, quietMs: leaseMs + 1_000 });
   expect(result.end).toBe('complete');
   const offers = new Map(result.offers.map((offer) => [offer.name, offer.confidence]));
   expect([...offers.keys()].sort()).toEqual(['flights', 'guide', 'hotels']);

@@ -26,6 +26,8 @@ beforeAll(async () => {
 afterAll(() => world?.stop());
 
 const skills = ['parse tables', 'draw charts', 'write reports'] as const;
+/** Only a killed member may lose its lease, even if one of the ten processes stalls for seconds. */
+const times = { bidMs: 10_000, formingMs: 10_000, leaseMs: 6_000, endMs: 150_000 };
 
 /** Events, and a way to wait for one. */
 function createLog() {
@@ -56,7 +58,7 @@ function createLog() {
 describe('a coalition on five nodes', () => {
   test('survives the kill of a member and of its coordinator, nodes and all; a stale result is refused', async () => {
     const bobKey: AgentKey = await createAgentKey();
-    const ann = await world.start(2, 'ann', { skills: skills[0], context: '0.9', 'work-ms': '15000' });
+    const ann = await world.start(2, 'ann', { skills: skills[0], context: '0.9', 'work-ms': '60000' });
     const bob = await world.attach(3, 'bob', [skills[1]], bobKey);
     const eve = await world.start(4, 'eve', { skills: skills[2], 'work-ms': '500' });
     const cid = await world.start(5, 'cid', { skills: `${skills[0]},${skills[1]}`, quality: '0.4' });
@@ -76,7 +78,7 @@ describe('a coalition on five nodes', () => {
     const log = createLog();
     const coalition = await formCoalition(asker, {
       ...{ goal: 'Report on the sales', skills, budget: { tokens: 400 }, sizeMax: 4, onEvent: log.onEvent },
-      ...{ bidMs: 3_000, leaseMs: 1_200, endMs: 60_000, policy: { facts: 'majority' } },
+      ...{ ...times, policy: { facts: 'majority' } },
     });
     await log.until((event) => event.kind === 'coordinator');
     expect(coalition.coordinator(), 'the one with the most context leads').toBe(ann.did);
@@ -165,7 +167,7 @@ describe('a coalition on five nodes', () => {
     const log = createLog();
     const first = await formCoalition(asker, {
       ...{ goal: 'Read the old diaries', skills: wanted, sizeMax: 4, store, onEvent: log.onEvent },
-      ...{ budget: { tokens: 250 }, bidMs: 3_000, leaseMs: 1_200, endMs: 60_000 },
+      ...{ budget: { tokens: 250 }, ...times },
     });
     await fayWorks.promise;
     await log.until((event) => event.kind === 'accepted');

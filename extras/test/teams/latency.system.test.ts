@@ -12,7 +12,13 @@ const folder = mkdtempSync(join(tmpdir(), 'ampmesh-latency-'));
 let job: LatencyJob;
 
 beforeAll(async () => {
-  job = await startLatencyJob({ folder, say: (line) => process.env.TEAMS_SAY && console.log(line) });
+  job = await startLatencyJob({
+    folder,
+    say: (line) => process.env.TEAMS_SAY && console.log(line),
+    // A stalled process must neither miss the bidding nor lose its lease.
+    flags: ['--bid-ms', '7000', '--lease-ms', '6000'],
+    runMs: 150_000,
+  });
 });
 afterAll(async () => {
   await job?.stop();
