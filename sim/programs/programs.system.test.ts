@@ -10,7 +10,6 @@ import { openScenario } from '../scenario/built-in.ts';
 import { planRuns } from '../scenario/run-task.ts';
 import { runTasks } from '../scenario/runner.ts';
 
-vi.setConfig({ testTimeout: 120_000 });
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-programs-'));
 afterAll(() => rmSync(folder, { recursive: true }));
 let fileCount = 0;

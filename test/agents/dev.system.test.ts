@@ -29,9 +29,7 @@ async function runUntil(command: readonly string[], text: string, env = {}) {
 
 beforeAll(() => mesh.start());
 
-test('the first program runs with one command, outside a project and without a node', {
-  timeout: 120_000,
-}, async () => {
+test('the first program runs with one command, outside a project and without a node', async () => {
   cpSync(example('agents/first.ts'), inFolder('first.ts'));
   const { code, stdout, stderr } = await runUntil(
     [...ampmesh, 'agent', 'dev', 'first.ts'],
@@ -43,9 +41,7 @@ test('the first program runs with one command, outside a project and without a n
   expect(stderr).toContain('reader → call count');
 });
 
-test('claims become facts on the temporary node, and a failed call without `await` ends no agent', {
-  timeout: 120_000,
-}, async () => {
+test('claims become facts on the temporary node, and a failed call without `await` ends no agent', async () => {
   const source = `import { defineAgent } from 'ampmesh/client';
 export const checkers = ['a', 'b'].map((name) => defineAgent({ name, onClaim: () => 'support' }));
 export const author = defineAgent({
@@ -63,9 +59,7 @@ export const author = defineAgent({
   expect(stderr.match(/failed: .*/g)).toEqual([expect.stringContaining('not a wildcard')]);
 });
 
-test('an edit replaces the agents, and one that does not load leaves them running', {
-  timeout: 120_000,
-}, async () => {
+test('an edit replaces the agents, and one that does not load leaves them running', async () => {
   mkdirSync(inFolder('edited'));
   const write = (name: string, text: string) => writeFileSync(inFolder(`edited/${name}`), text);
   const source = `import { defineAgent, defineSkill } from 'ampmesh/client';
@@ -98,7 +92,7 @@ export const a = defineAgent({ name: 'teller', skills: [defineSkill({ name: 'tel
   expect([refused.code, refused.stderr]).toEqual([1, expect.stringContaining('Did you mean "skills"?')]);
 });
 
-test('edits are noticed in a folder that was deleted and created again', { timeout: 120_000 }, async () => {
+test('edits are noticed in a folder that was deleted and created again', async () => {
   function write(word: string): void {
     mkdirSync(inFolder('branch/lib/words'), { recursive: true });
     writeFileSync(inFolder('branch/lib/words/word.ts'), `export const word = '${word}';`);
@@ -124,9 +118,7 @@ export const a = defineAgent({ name: 'speaker', onStart: (self) => self.log(word
   await ended;
 });
 
-test('the service keeps a file’s agents running, and adding it again runs its edit', {
-  timeout: 240_000,
-}, async () => {
+test('the service keeps a file’s agents running, and adding it again runs its edit', async () => {
   cpSync(example('agents/first.ts'), inFolder('agents.ts'));
   const run = (...words: string[]) => launch([...ampmesh, ...words], alone('service')).ended;
   const { stderr } = await run('up', ...(await ownPortFlags()));
@@ -148,7 +140,7 @@ test('the service keeps a file’s agents running, and adding it again runs its 
 test.each([
   ['triage.ts', 'commander: checkout: roll back, by 4 ballots'],
   ['channel.ts', 'logger: received 20 °C, 21 °C, 23 °C'],
-])('%s runs live', { timeout: 120_000 }, async (name, line) => {
+])('%s runs live', async (name, line) => {
   const { code, stdout, stderr } = await runUntil(
     [...ampmesh, 'agent', 'dev', example(`agents/${name}`)],
     line,
@@ -156,7 +148,7 @@ test.each([
   expect([code, stdout], stderr).toEqual([0, expect.stringContaining(line)]);
 });
 
-test('triage.ts runs in the simulator', { timeout: 180_000 }, async () => {
+test('triage.ts runs in the simulator', async () => {
   for (const name of ['triage.ts', 'triage.yaml']) cpSync(example(`agents/${name}`), inFolder(name));
   const flags = ['--seeds', '1', '--set', 'loss=0', '--out', 'triage'];
   // The simulator bundles the client's modules, which the command that is built for tests does not have.
@@ -165,9 +157,7 @@ test('triage.ts runs in the simulator', { timeout: 180_000 }, async () => {
   expect([code, stdout], stderr).toEqual([0, expect.stringMatching(/(rolledBack|roll back)\D+1\b/)]);
 });
 
-test('an agent with nothing but a WebSocket, and one with its own peer, do tasks', {
-  timeout: 120_000,
-}, async () => {
+test('an agent with nothing but a WebSocket, and one with its own peer, do tasks', async () => {
   const { agentUrl, agentToken } = mesh.nodes[0]!;
   launch([process.execPath, example('websocket.ts'), agentUrl, agentToken]);
   const near = await mesh.attach(0, 'near');

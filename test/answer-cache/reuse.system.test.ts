@@ -15,7 +15,6 @@ import {
 import { until } from '../harness/nodes.ts';
 import { fromRoot, useIntegrationMesh } from '../integrations/integration-mesh.ts';
 
-vi.setConfig({ testTimeout: 120_000 });
 const { mesh, atEnd, launch, carryJobs } = useIntegrationMesh();
 let asker: Agent;
 

@@ -1,7 +1,7 @@
 /** Coding agents and assistants as members of `ask` jobs and workflows, on two nodes. */
 import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { beforeAll, expect, test, vi } from 'vitest';
+import { beforeAll, expect, test } from 'vitest';
 import { type Agent, type AskInit, ask, requestTask, runFlow } from '../../client/index.ts';
 import { followJob } from '../../server/job-timeline.ts';
 import { until } from '../harness/nodes.ts';
@@ -9,7 +9,6 @@ import { ampmesh, fromRoot, untilAble, useIntegrationMesh } from '../integration
 import { startMcpClient } from './mcp-client.ts';
 import { cloneRepository, commitFiles, createRepository, runGit } from './repositories.ts';
 
-vi.setConfig({ testTimeout: 120_000 });
 const { mesh, launch, envFor, atEnd } = useIntegrationMesh();
 const repository = createRepository(mesh.folder, { 'old.txt': 'old\n' });
 const start = runGit(repository, 'rev-parse', 'HEAD');
@@ -34,7 +33,7 @@ beforeAll(async () => {
     );
     await untilAble(asker, `${clone.split('/').at(-1)}-coder-0`);
   }
-}, 120_000);
+});
 
 test('one of two coding agents does the work, on the commit of the requester', async () => {
   const { end, contributions } = await askCoder('write a.txt', { baseCommit: start, offerWindowMs: 2_000 });

@@ -3,14 +3,13 @@ import { execFile, spawn } from 'node:child_process';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { beforeAll, expect, test, vi } from 'vitest';
+import { beforeAll, expect, test } from 'vitest';
 import { until } from '../harness/nodes.ts';
 import { ampmesh, fromRoot, useIntegrationMesh } from '../integrations/integration-mesh.ts';
 import { hasChromium, inspectView, launchBrowser, watchFaults } from '../web-ui/browser.ts';
 import { startMcpClient } from './mcp-client.ts';
 import { createRepository, runGit } from './repositories.ts';
 
-vi.setConfig({ testTimeout: 180_000 });
 const { mesh, envFor, atEnd } = useIntegrationMesh();
 const guide = readFileSync(fromRoot('docs/task-board.md'), 'utf8');
 const listBlocks = (language: string) =>

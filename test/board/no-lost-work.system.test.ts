@@ -13,7 +13,6 @@ import { TaskLease } from '../../apps/build/board/task-lease.ts';
 import { ampmesh, useIntegrationMesh } from '../integrations/integration-mesh.ts';
 import { cloneRepository, createRepository, runGit } from './repositories.ts';
 
-vi.setConfig({ testTimeout: 120_000 });
 const { mesh, envFor } = useIntegrationMesh();
 const signal = new AbortController().signal;
 const exec = promisify(execFile);

@@ -19,7 +19,7 @@ import { hasSandbox } from './sandbox-probe.ts';
 vi.setConfig({ testTimeout: 400_000 });
 const { mesh, home, envFor, atEnd, serve } = useIntegrationMesh();
 const consent = hasSandbox ? [] : ['--no-sandbox'];
-beforeAll(() => mesh.start(), 120_000);
+beforeAll(() => mesh.start());
 
 function start(cwd: string, words: readonly string[], env: object = {}) {
   const child = spawn(ampmesh[0], [ampmesh[1], ...words], {

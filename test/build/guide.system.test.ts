@@ -45,7 +45,7 @@ test.runIf(hasSandbox)(
       await machine.try('down');
       await server.stop();
       rmSync(machine.home, { recursive: true, force: true });
-    }, 60_000);
+    });
     await machine.run('up', ...(await ownPortFlags()));
     await machine.run('add', server.url, '--only', 'played', '--window', '200000');
     await machine.untilOutput(/played/, 'models');

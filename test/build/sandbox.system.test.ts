@@ -20,7 +20,6 @@ import { callLine } from '../models/obedient-model.ts';
 import { startPlayedModel } from './played-model.ts';
 import { hasSandbox } from './sandbox-probe.ts';
 
-vi.setConfig({ testTimeout: 240_000 });
 const { mesh, serve, launch, atEnd } = useIntegrationMesh();
 const { signal } = new AbortController();
 const home = join(mesh.folder, 'user');
@@ -37,7 +36,7 @@ beforeAll(async () => {
   mkdirSync(home);
   writeFileSync(diary, 'dear diary');
   await mesh.start();
-}, 120_000);
+});
 afterEach(() => void vi.unstubAllEnvs());
 
 test('without bubblewrap nothing runs, unless the owner consents', async () => {

@@ -61,7 +61,7 @@ test('at 200 calls a second, a killed replica, a frozen one and a stopped node f
     [],
   );
   expect(ends.filter((end) => end === 'ok').length).toBeGreaterThan(ends.length / 2);
-}, 240_000);
+});
 
 test('agents of 0.5.0 and of this release call each other while both nodes are upgraded', async () => {
   const mesh = nodesAsProcesses();

@@ -89,7 +89,7 @@ test('a call between two nodes takes four socket messages and no commit', async 
   const { messages, writes } = await measure(false);
   expect([medianOf(messages), medianOf(writes)]).toEqual([4, 0]);
   expect((await measure(true)).writes).toContain(1);
-}, 120_000);
+});
 
 test.each([
   ['caller', 0],
@@ -141,36 +141,32 @@ test('a chain over three nodes is one trace, and metrics have the skill', async 
   expect(await (await route(nodes[1]!, 'GET', '/metrics')).text()).toMatch(
     /^ampmesh_calls_total\{skill="shout",end="ok".*\} 1$/m,
   );
-}, 120_000);
+});
 
-test.each(['award', 'call'])(
-  'the gate "%s" holds a call until a person decides',
-  async (gate) => {
-    const node = await useMesh('--gates', gate).start();
-    const { runs, shouter } = createShouter();
-    await start(shouter, node);
-    const caller = await start(user, node);
-    for (const verdict of ['deny', 'approve']) {
-      const ended = caller.call(shout, verdict).catch(() => 'refused');
-      async function list() {
-        const all: { id: string; answer?: object }[] = await (await route(node, 'GET', '/approvals')).json();
-        return all.filter(({ answer }) => answer === undefined);
-      }
-      await until(async () => (await list()).length > 0);
-      expect(runs).toEqual([]);
-      await route(node, 'POST', `/approvals/${(await list())[0]!.id}`, { verdict });
-      expect(await ended).toBe(verdict === 'deny' ? 'refused' : 'APPROVE');
+test.each(['award', 'call'])('the gate "%s" holds a call until a person decides', async (gate) => {
+  const node = await useMesh('--gates', gate).start();
+  const { runs, shouter } = createShouter();
+  await start(shouter, node);
+  const caller = await start(user, node);
+  for (const verdict of ['deny', 'approve']) {
+    const ended = caller.call(shout, verdict).catch(() => 'refused');
+    async function list() {
+      const all: { id: string; answer?: object }[] = await (await route(node, 'GET', '/approvals')).json();
+      return all.filter(({ answer }) => answer === undefined);
     }
-    expect(runs).toEqual(['approve']);
-    const state = { name: 'shouts', initial: {} };
-    const keyed = defineSkill({ name: 'keep', description: 'Keeps a text', state });
-    await expect(caller.call(keyed, 'unapproved', { key: 'a' })).rejects.toMatchObject({
-      code: 'AMP-1212',
-      facts: { outcome: 'not-started' },
-    });
-  },
-  120_000,
-);
+    await until(async () => (await list()).length > 0);
+    expect(runs).toEqual([]);
+    await route(node, 'POST', `/approvals/${(await list())[0]!.id}`, { verdict });
+    expect(await ended).toBe(verdict === 'deny' ? 'refused' : 'APPROVE');
+  }
+  expect(runs).toEqual(['approve']);
+  const state = { name: 'shouts', initial: {} };
+  const keyed = defineSkill({ name: 'keep', description: 'Keeps a text', state });
+  await expect(caller.call(keyed, 'unapproved', { key: 'a' })).rejects.toMatchObject({
+    code: 'AMP-1212',
+    facts: { outcome: 'not-started' },
+  });
+});
 
 test('revoking a token cancels its running call, and stops further ones', async () => {
   const node = await useMesh().start();
@@ -194,7 +190,7 @@ test('revoking a token cancels its running call, and stops further ones', async 
   expect(await ended).toBe('refused');
   await expect(caller.call(shout, 'b', { timeoutMs: 1_000 })).rejects.toThrow();
   expect(signals).toHaveLength(1);
-}, 120_000);
+});
 
 test('an agent without the library, which only answers awards, serves a skill that has the documented tag', async () => {
   const node = await useMesh().start();
@@ -207,4 +203,4 @@ test('an agent without the library, which only answers awards, serves a skill th
   plain.say({ type: 'result', to: from, task, fencing, content: 'A' });
   expect(await called).toBe('A');
   plain.close();
-}, 120_000);
+});

@@ -2,14 +2,12 @@
 import { chmodSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { bin } from '../harness/command.ts';
 import { until } from '../harness/nodes.ts';
 import { ServiceMachine } from '../service/service-machine.ts';
 import { configureServices, hasClusterServices } from './hosts/cluster-services.ts';
 import { type Namespace, TestNetwork, whyNoHosts } from './hosts/network.ts';
-
-vi.setConfig({ testTimeout: 240_000, hookTimeout: 240_000 });
 
 describe.skipIf(whyNoHosts() !== undefined || (!process.env.CI && !hasClusterServices()))('a site', () => {
   let network: TestNetwork;

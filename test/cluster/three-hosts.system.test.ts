@@ -42,7 +42,7 @@ describe.skipIf(whyNot !== undefined)('three hosts', { timeout: 300_000 }, () =>
     beta = await addMachine('beta', home, 11);
     gamma = await addMachine('gamma', open, 12, true);
     gamma.setClock(0);
-  }, 180_000);
+  });
   afterAll(() => network.stop());
 
   test('the guide leads from nothing to a mesh in which all reach each other', async () => {

@@ -212,4 +212,4 @@ test('1,000 changes before ten agents: no storm, at most 5 % duplicates; without
   expect(unchecked.duplicateShare).toBeGreaterThan(0.5);
   // Including announcements, the agents send fewer messages than the changes that they monitor.
   expect(checked.byAgents).toBeLessThan(1_000);
-}, 120_000);
+});

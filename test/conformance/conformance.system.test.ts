@@ -109,4 +109,4 @@ test('typed skills pass their rules, and a stream that ignores the window does n
   expect(await run('--skill first')).toMatchObject({ code: 0, role: 'skill', untested: [] });
   expect(await run('--skill split --stream')).toMatchObject({ code: 0, role: 'stream', untested: [] });
   expect(await run('--skill split --stream', 'hasty')).toMatchObject({ code: 99, broken: { rule: 'S4' } });
-}, 120_000);
+});

@@ -32,7 +32,7 @@ beforeAll(async () => {
   agents.push(...(await Promise.all(attaching)));
   // Every record lies with its holders, found by real lookups.
   await until(() => sumOf('announcedCount') >= agents.length && sumOf('heldCount') >= agents.length * 3);
-}, 120_000);
+});
 
 afterAll(() => mesh.stop());
 

@@ -80,7 +80,7 @@ beforeAll(async () => {
   await share('board-0', board, [asker.did]);
   await shareAsEarlierRelease();
   await until(async () => (await findOwners(asker, 'any')).length === 5);
-}, 120_000);
+});
 
 test('names lead across three owners, and each result has its chain', async () => {
   const question = 'Where is the maker of the pump that caused the flood in the cellar based?';

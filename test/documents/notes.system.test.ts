@@ -77,7 +77,7 @@ beforeAll(async () => {
     stop();
     await Promise.all(owners.map(({ stop }) => stop()));
   };
-}, 120_000);
+});
 
 test('a new share outdates a cached "I do not know"', async () => {
   expect((await ask(who)).text).toBe('I do not know.');

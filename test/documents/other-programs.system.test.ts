@@ -44,7 +44,7 @@ const read = (name: string, content: Buffer) => extractDocument(name, content, {
 const textOf = async (name: string, content: Buffer) =>
   (await read(name, content)).excerpts.map(({ text }) => text).join('\n');
 
-describe.skipIf(!hasPrograms)('other programs', { timeout: 120_000 }, () => {
+describe.skipIf(!hasPrograms)('other programs', () => {
   test.each(['doc', 'rtf', 'odt', 'pdf'])(
     'an agreement that is saved as %s keeps its values',
     async (format) => {

@@ -16,7 +16,6 @@ import { until } from '../harness/nodes.ts';
 import { untilAble, useIntegrationMesh } from '../integrations/integration-mesh.ts';
 import { writeFiles } from './owners.ts';
 
-vi.setConfig({ testTimeout: 180_000 });
 const { mesh, serve, atEnd } = useIntegrationMesh();
 
 test('an answer says that embeddings are missing, with or without an LLM, until they are done', async () => {

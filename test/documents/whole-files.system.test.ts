@@ -30,7 +30,7 @@ beforeAll(async () => {
   asker = await mesh.attach(node, 'asker');
   const folder = writeFiles(join(mesh.folder, 'files'), files);
   return (await startOwner(await mesh.attach(node, 'office'), join(mesh.folder, 'owner'), { folder })).stop;
-}, 120_000);
+});
 
 /** The LLM makes the tool call if it is offered tools. Then it answers with `write`. */
 async function answerWith(

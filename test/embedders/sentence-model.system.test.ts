@@ -84,12 +84,10 @@ test.skipIf(!isSentenceModelInstalled())(
     expect((await find(await mesh.attach(0, 'later')))[0]).toBe('minilm-1');
     expect(existsSync(socket)).toBe(false);
   },
-  240_000,
 );
 
 test.skipIf(!isSentenceModelInstalled())(
   'the process ends with the service, unless another program uses it',
-  { timeout: 240_000 },
   async () => {
     const modelsFolder = await fetchModelFiles(sentenceModels.auto, { home: modelHome });
     const machine = new ServiceMachine(join(mesh.folder, 'm'));

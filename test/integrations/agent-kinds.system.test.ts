@@ -226,7 +226,7 @@ beforeAll(async () => {
   for (const name of names)
     claims.set(name, await commons().claim({ type: 'fact', text: `${skills[name]}: ${secretOf(name)}` }));
   started = await startKinds(world, observer);
-}, 120_000);
+});
 
 describe.each(Object.entries(rows))('%s', (_, { gaps = {}, check }) => {
   test.concurrent.each(names.filter((name) => gaps[name] === undefined))('%s', (name) =>

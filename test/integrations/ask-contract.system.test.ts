@@ -103,7 +103,7 @@ describe('with scripts', () => {
       const place = { agent, store: createMemoryStore(), folder: join(mesh.folder, name) };
       scripts.atEnd(kind.serve({ ...place, note: vi.fn(), warn: vi.fn(), onDrain: vi.fn() }));
     }
-  }, 120_000);
+  });
 
   test.concurrent.for(names)('cache: %s', async (name) => {
     const query = `Who shoes horses in stable ${names.indexOf(name)}?`;
@@ -235,7 +235,7 @@ describe('with LLM agents', () => {
     }
     await untilFound(asker, 'In the accident');
     await untilFound(await connect(danaToken, 'dana'), 'The salary of Ida Berg');
-  }, 120_000);
+  });
 
   test.for(names)('findings: %s', async (name) => {
     const query = 'Who made the valve that failed in the accident?';

@@ -223,7 +223,6 @@ test.runIf(isLong)(
     expect(await ben.call('ask', { question: 'Tune my piano' })).toContain('in tune again');
     expect(ben.progress.join()).toContain('Too few nodes');
   },
-  120_000,
 );
 
 test.runIf(isLong)('if no node is running, one is started and keeps running', async () => {

@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
-import { beforeAll, expect, test, vi } from 'vitest';
+import { beforeAll, expect, test } from 'vitest';
 import {
   type Agent,
   askOrRecall,
@@ -15,7 +15,6 @@ import {
 import { until } from '../harness/nodes.ts';
 import { ampmesh, fromRoot, untilAble, useIntegrationMesh } from './integration-mesh.ts';
 
-vi.setConfig({ testTimeout: 120_000, hookTimeout: 60_000 });
 const { mesh, home, launch, serve } = useIntegrationMesh();
 let asker: Agent;
 

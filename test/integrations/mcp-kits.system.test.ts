@@ -75,7 +75,7 @@ function throughStdio(): RequestListener {
   };
 }
 
-describe.concurrent.each(['stdio', 'HTTP'])('over %s', { timeout: 180_000 }, (way) => {
+describe.concurrent.each(['stdio', 'HTTP'])('over %s', (way) => {
   test('the conformance suite passes', async () => {
     const url = await serve(way === 'HTTP' ? withToken : throughStdio());
     const { stdout } = await launch([...kit('conformance/dist/index.js'), 'server', '--url', url]).ended;

@@ -91,7 +91,7 @@ test('with equal bids the better record wins, and the lead changes when the reco
   for (let round = 0; round < 5; round += 1) expect(await findWinner()).toBe(shell);
   for (let round = 0; round < 20; round += 1) await fail(shell, 'script');
   for (let round = 0; round < 2; round += 1) expect(await findWinner()).toBe(coder);
-}, 120_000);
+});
 
 test('a coding agent works in a copy, asks a person, and returns a patch that applies', async () => {
   const { approvals } = mesh.nodes[0]!.peer;
@@ -212,5 +212,4 @@ test.runIf(isLong)(
     const { open } = composeAnswer(await ask(later, { query: 'Tune my piano', firstOfferMs: 30_000 }));
     expect(open).toEqual([expect.stringContaining('false-0: failed: it ended with exit code 1)')]);
   },
-  120_000,
 );

@@ -1,7 +1,7 @@
 /** One SIGTERM ends a worker whose node is gone. */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { expect, test, vi } from 'vitest';
+import { expect, test } from 'vitest';
 import { closeWhenDown } from '../../apps/host/close-when-down.ts';
 import { Swarm } from '../../apps/swarm/client/index.ts';
 import { ask } from '../../client/index.ts';
@@ -9,7 +9,6 @@ import { until } from '../harness/nodes.ts';
 import { startModelServer } from '../models/model-server.ts';
 import { ampmesh, untilAble, useIntegrationMesh } from './integration-mesh.ts';
 
-vi.setConfig({ testTimeout: 180_000 });
 const { mesh, launch, atEnd } = useIntegrationMesh();
 
 test('`agent run`, `build --join` and the opening of a search end when the node stops during a job', async () => {

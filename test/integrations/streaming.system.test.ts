@@ -24,7 +24,7 @@ beforeAll(async () => {
   scene = await startChatScene();
   stopRunner = runDetachedWork(scene.mesh.nodes[1]!);
   client = new OpenAI({ baseURL: `${scene.node.httpUrl}/v1`, apiKey: scene.node.agentToken });
-}, 180_000);
+});
 beforeEach(() => void Object.assign(scene.script, { tokenMs: 0, reply: undefined }));
 afterAll(async () => {
   await stopRunner?.();
@@ -98,7 +98,7 @@ test('only an owner with share: files sends an original, whole and logged once',
     const { agent } = await scene.share(name, 1, { folder: notes, ...knowledge });
     await expect(downloadDocument(scene.watcher, { owner: agent.did, file: 'b.md' })).rejects.toThrow(reason);
   }
-}, 120_000);
+});
 
 test('a stream appends a correction, which the next request does not pass on', async () => {
   scene.script.reply = (prompt) =>
@@ -224,4 +224,4 @@ test('a greeting, a long chat and a file without text are ordinary requests', as
     status: 401,
     code: 'invalid_api_key',
   });
-}, 120_000);
+});

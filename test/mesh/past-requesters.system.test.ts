@@ -5,9 +5,7 @@ import { nodesInProcess, until, untilKnown } from '../harness/nodes.ts';
 const mesh = nodesInProcess();
 afterAll(() => mesh.stop());
 
-test('after 250 questions, both nodes list only the agents, and know which has left', {
-  timeout: 240_000,
-}, async () => {
+test('after 250 questions, both nodes list only the agents, and know which has left', async () => {
   await mesh.startSome(2);
   const [near, far] = [await mesh.attach(0, 'near'), await mesh.attach(1, 'far')];
   const leavers = [];

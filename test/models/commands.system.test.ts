@@ -1,7 +1,7 @@
 /** Agents as people run them: from an empty folder, killed in the middle of an answer, and moved to another machine. */
 import { existsSync, mkdtempSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
+import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { ask, composeAnswer, requestTask } from '../../client/index.ts';
 import { callLine, obey } from './obedient-model.ts';
 import {
@@ -14,7 +14,6 @@ import {
   type Workshop,
 } from './workshop.ts';
 
-vi.setConfig({ testTimeout: 180_000, hookTimeout: 90_000 });
 let shop: Workshop;
 const stalled = Promise.withResolvers<void>();
 let stallCount = 0;

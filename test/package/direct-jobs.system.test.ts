@@ -99,7 +99,7 @@ beforeAll(async () => {
   for (const command of [old, old, bin]) await mesh.start({ command });
   asker = await mesh.attach(0, 'owner');
   await startAgent('earlier', old, 1);
-}, 180_000);
+});
 
 afterAll(async () => {
   for (const host of hosts.values()) host.kill('SIGKILL');

@@ -35,7 +35,7 @@ beforeAll(async () => {
   vi.stubEnv('AMPMESH_HOME', join(folder, 'data/home'));
   vi.stubEnv('AMPMESH_MODEL_URLS', models.url);
   node = await spawnNode({ name: 'local', data: join(folder, 'data'), mesh: 'examples' });
-}, 120_000);
+});
 
 afterAll(async () => {
   for (const child of children) child.kill('SIGKILL');

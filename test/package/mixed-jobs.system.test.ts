@@ -70,7 +70,7 @@ beforeAll(async () => {
         ).length === 4,
     );
   }
-}, 180_000);
+});
 
 afterAll(async () => {
   for (const end of endings) end();

@@ -99,7 +99,7 @@ test('table queries and Parquet files need no further installation', async () =>
   } finally {
     await runInstalled('down');
   }
-}, 180_000);
+});
 
 test('npm chooses the tested network libraries, and one copy of their interface', async () => {
   const empty = join(folder, 'resolved');
@@ -224,7 +224,7 @@ test('programs import the client and the node by name: in a clone without a buil
   const strict = ['--strict', '--module', 'nodenext', '--target', 'es2024', '--types', 'node'];
   await run(process.execPath, [tsc, '--ignoreConfig', '--noEmit', '--skipLibCheck', ...strict, 'program.ts']);
   expect(await run(process.execPath, ['program.ts'])).toBe(heard);
-}, 120_000);
+});
 
 test('a program starts a complete node from the installed package: web UI, MCP and a detached job work', async () => {
   cpSync(join(import.meta.dirname, 'server-program.ts'), join(home, 'server-program.ts'));
@@ -243,4 +243,4 @@ test('a program starts a complete node from the installed package: web UI, MCP a
     hasAskTool: true,
     isAnswered: true,
   });
-}, 120_000);
+});

@@ -23,7 +23,7 @@ vi.stubEnv('AMPMESH_MODEL_URLS', undefined);
 test.each([
   ['0c10ee5', false],
   ['5c722ab', true],
-])('work stored by %s is finished', { timeout: 180_000 }, async (commit, hasQueues) => {
+])('work stored by %s is finished', async (commit, hasQueues) => {
   const mesh = nodesAsProcesses();
   onTestFinished(() => mesh.stop());
   const release = join(mesh.folder, commit);

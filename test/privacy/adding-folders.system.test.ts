@@ -2,10 +2,9 @@
 import { cpSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, expect, test } from 'vitest';
 import { ownPortFlags, ServiceMachine } from '../service/service-machine.ts';
 
-vi.setConfig({ testTimeout: 180_000, hookTimeout: 180_000 });
 const machine = new ServiceMachine(mkdtempSync(join(tmpdir(), 'ampmesh-adding-')));
 const salary = 'What does Olga earn?';
 

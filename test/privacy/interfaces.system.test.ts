@@ -112,7 +112,7 @@ beforeAll(async () => {
     atEnd(serveModel(agent, { can: 'Answers questions', models: [{ name: 'mock', call: repeat }] }));
   }
   await until(async () => (await search('dana')).includes(secret));
-}, 180_000);
+});
 
 test('a person has one name on every node, and nobody else can take it', async () => {
   expect(await search('dana', 0)).toContain(secret);
@@ -136,7 +136,7 @@ test('a chat client’s follow-up stays private, although it sends the earlier a
   ).toEqual([]);
   expect((await chat('dana', `Find a title for this chat: ${answer}`)).status).toBe(400);
   expect(prompts.eve!.join()).not.toContain(secret);
-}, 120_000);
+});
 
 test('a guest gets the named folder and agent, and sees nothing else', async () => {
   const limits = { folders: [agents.handbook!.did], agents: [agents['eve-llm']!.did], tools: [] };
@@ -158,7 +158,7 @@ test('a guest gets the named folder and agent, and sees nothing else', async () 
     guest.send({ type: 'question', to: agents.wiki!.did, content: 'Parts?' }),
   ).rejects.toMatchObject(refused);
   await expect(requestTask(guest, agents['eve-llm']!.did, 'Parts?')).rejects.toMatchObject(refused);
-}, 120_000);
+});
 
 test('a user deletes a job on every node', async () => {
   const dana = await connect(tokens.dana!, 'asker', 0);
@@ -182,23 +182,19 @@ test('changes of a group and of the audience apply to the next search, and the l
   expect(await search('erik')).toContain(secret);
 });
 
-test.runIf(hasChromium)(
-  'the web UI shows the access log to the operator',
-  async () => {
-    const browser = await launchBrowser();
-    atEnd(() => browser.close());
-    const page = await browser.newPage();
-    const faults = watchFaults(page, mesh.nodes[0]!.httpUrl);
-    await page.goto(await linkOf(mesh.nodes[0]!));
-    await page.getByRole('link', { name: 'Access' }).click();
-    await page
-      .getByRole('row', { name: /dana.*payroll\.md.*dana-llm \(run by dana\)/ })
-      .first()
-      .waitFor();
-    expect([...(await inspectView(page, 'access')), ...faults]).toEqual([]);
-  },
-  120_000,
-);
+test.runIf(hasChromium)('the web UI shows the access log to the operator', async () => {
+  const browser = await launchBrowser();
+  atEnd(() => browser.close());
+  const page = await browser.newPage();
+  const faults = watchFaults(page, mesh.nodes[0]!.httpUrl);
+  await page.goto(await linkOf(mesh.nodes[0]!));
+  await page.getByRole('link', { name: 'Access' }).click();
+  await page
+    .getByRole('row', { name: /dana.*payroll\.md.*dana-llm \(run by dana\)/ })
+    .first()
+    .waitFor();
+  expect([...(await inspectView(page, 'access')), ...faults]).toEqual([]);
+});
 
 test('one purge on the operator node cleans every node', async () => {
   expect(await operate('POST /upkeep', { chore: 'purge' })).toMatchObject({ runningCount: 0, unheard: [] });

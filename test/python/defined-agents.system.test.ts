@@ -58,9 +58,7 @@ async def relay(text: str) -> str:
 agent.run()
 `;
 
-test('TypeScript and Python agents call each other with types, and an edit is reloaded', {
-  timeout: 180_000,
-}, async () => {
+test('TypeScript and Python agents call each other with types, and an edit is reloaded', async () => {
   const contract = {
     input: z.object({ a: z.int(), b: z.int() }),
     output: z.object({ total: z.int(), note: z.string().optional() }),
@@ -110,7 +108,7 @@ test('TypeScript and Python agents call each other with types, and an edit is re
   expect((await ended).code, said.stderr).toBe(0);
 });
 
-test('TypeScript and Python replicas share the state of a key', { timeout: 180_000 }, async () => {
+test('TypeScript and Python replicas share the state of a key', async () => {
   const keeper = `
 from ampmesh import Agent, Skill, State, Task
 

@@ -4,10 +4,9 @@ import { once } from 'node:events';
 import { cpSync, existsSync, mkdtempSync, readdirSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, expect, test, vi } from 'vitest';
+import { afterAll, expect, test } from 'vitest';
 import { ServiceMachine } from './service-machine.ts';
 
-vi.setConfig({ testTimeout: 240_000, hookTimeout: 120_000 });
 const machine = new ServiceMachine(mkdtempSync(join(tmpdir(), 'ampmesh-lifecycle-')));
 const flags = [
   '--detach',

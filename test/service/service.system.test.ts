@@ -19,7 +19,6 @@ import { until } from '../harness/nodes.ts';
 import { type ModelServer, startModelServer } from '../models/model-server.ts';
 import { ownPortFlags, ServiceMachine } from './service-machine.ts';
 
-vi.setConfig({ testTimeout: 180_000, hookTimeout: 180_000 });
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-service-'));
 const machine = new ServiceMachine(join(folder, 'home'));
 const stateFile = join(machine.home, '.ampmesh/service.yaml');
@@ -227,7 +226,7 @@ test('up and agent run wait for a node that does not respond for a while', async
   onTestFinished(async () => {
     agent.kill();
     await slow.try('down');
-  }, 60_000);
+  });
   const starting = slow.try('up', '--detach', '--set', 'listen=/ip4/127.0.0.1/tcp/0', '--set', 'port=0');
   try {
     await untilSilent(machine);

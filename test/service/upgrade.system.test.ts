@@ -20,7 +20,7 @@ test.skipIf(whyNoHosts() !== undefined)(
     onTestFinished(async () => {
       await Promise.all(machines.map((machine) => machine.try('down')));
       await network.stop();
-    }, 120_000);
+    });
     const release = join(network.folder, 'old');
     mkdirSync(release);
     execFileSync('sh', ['-ec', 'git archive 95d2d7fd | tar x -C "$0"', release]);

@@ -69,7 +69,7 @@ beforeAll(async () => {
   await scene.untilListed('big', 1);
   for (const query of [open, restricted])
     await until(async () => (await searchDocuments(dana, query)).passages.some(({ score }) => score > 0.4));
-}, 180_000);
+});
 
 test('without an LLM agent, the requester’s node leads with a shared model, in the requester’s name', async () => {
   const text = await answer(open);

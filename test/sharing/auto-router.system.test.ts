@@ -37,7 +37,7 @@ beforeAll(async () => {
     maxRetries: 0,
   });
   reset();
-}, 180_000);
+});
 afterEach(() => {
   expect([impostor.calls, servers.unlisted!.calls]).toEqual([[], []]);
   reset();

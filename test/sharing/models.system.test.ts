@@ -36,7 +36,7 @@ async function share(model: string, nodes: readonly number[], settings: Partial<
   return servers as [HeldServer, HeldServer];
 }
 
-beforeAll(() => scene.start(3, ['dana', 'erik']), 180_000);
+beforeAll(() => scene.start(3, ['dana', 'erik']));
 
 test('every node lists a shared model and forwards the four inference routes, with unknown fields', async () => {
   const [server] = await share('plain', [0]);

@@ -57,7 +57,7 @@ beforeAll(async () => {
     async () =>
       (await searchTools(dana, 'anything', { limit: 50 })).length > 0 && (await listTools(dana)).length === 6,
   );
-}, 180_000);
+});
 
 test('an assistant finds a tool with its arguments, and gets images, data and errors as they are', async () => {
   const found = await assistant.callTool({

@@ -7,7 +7,7 @@ import { until } from '../harness/nodes.ts';
 import { useScene } from './scene.ts';
 
 const scene = useScene();
-beforeAll(() => scene.start(2, []), 180_000);
+beforeAll(() => scene.start(2, []));
 
 test('shared models vote through /v1, and what one node has learned about them counts on another', async () => {
   for (const [model, reply] of [

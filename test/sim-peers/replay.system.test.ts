@@ -42,7 +42,7 @@ describe('full peers on virtual time', () => {
     expect(shared!.eventCount).toBeGreaterThan(10_000);
   });
 
-  test('one worker, two workers and no worker give one digest', { timeout: 120_000 }, async () => {
+  test('one worker, two workers and no worker give one digest', async () => {
     const file = { ...openScenario('peers-moves'), sweep: {} };
     const digests = [];
     for (const workerCount of [0, 1, 2]) {

@@ -35,9 +35,7 @@ async function killInTheMiddle(out: string): Promise<number> {
   return runsIn(out).length;
 }
 
-test('killed, resumed, sharded in three and merged: the same summary bytes as undisturbed', {
-  timeout: 120_000,
-}, async () => {
+test('killed, resumed, sharded in three and merged: the same summary bytes as undisturbed', async () => {
   const [whole, killed, all] = ['whole', 'killed', 'all'].map((name) => join(folder, name)) as [
     string,
     string,

@@ -45,7 +45,7 @@ describe.each(await listStores())('in %s', (kind) => {
     for (let at = 0; at < 3; at++) await mesh.start({ flags: store.flags });
     caller = await start(2, 'caller');
     await untilRedundant(caller.agent, 3);
-  }, 180_000);
+  });
   afterAll(async () => {
     await Promise.all(agents.map((one) => one.stop(0)));
     await mesh.stop();

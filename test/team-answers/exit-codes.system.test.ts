@@ -1,12 +1,10 @@
 /** `ampmesh ask` in real processes, over a real folder. The exit codes of right answers are a promise of every release. */
 import { cpSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, expect, test } from 'vitest';
 import { startOwner, writeFiles } from '../documents/owners.ts';
 import type { ToolPrompt } from '../models/plausible-model.ts';
 import { openWorkshop, type Workshop } from '../models/workshop.ts';
-
-vi.setConfig({ testTimeout: 180_000, hookTimeout: 120_000 });
 
 const lease =
   '# Lease\n\nThe rent is 1,200 euros a month. The notice period is 45 days. The balance of the deposit account was -340 euros in March.';

@@ -11,7 +11,7 @@ const tasks = [
   task('contracts-0', 'State the contracts', 2),
 ];
 
-test('the job completes, and no finished subtask is done again', { timeout: 240_000 }, async () => {
+test('the job completes, and no finished subtask is done again', async () => {
   const steps: string[] = [];
   const lastTaskStarted = Promise.withResolvers<void>();
   const killed = Promise.withResolvers<void>();

@@ -44,7 +44,7 @@ beforeAll(async () => {
     }),
   );
   for (const agent of agents) await untilKnown(agent, agents);
-}, 180_000);
+});
 afterAll(async () => {
   for (const stop of stops) stop();
   await mesh.stop();

@@ -2,7 +2,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { Client, StreamableHTTPClientTransport } from '@modelcontextprotocol/client';
-import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { openMemory } from '../../client/index.ts';
 import { openIntegrations } from '../../server/integrations.ts';
 import { runDetachedWork } from '../../server/job-runner.ts';
@@ -13,7 +13,6 @@ import { hasChromium, inspectView, launchBrowser } from '../web-ui/browser.ts';
 import { linkOf } from '../web-ui/scene.ts';
 import { office, replyAsOffice } from './office.ts';
 
-vi.setConfig({ testTimeout: 180_000, hookTimeout: 120_000 });
 let shop: Workshop;
 let stopRunner: () => Promise<void>;
 const question = 'How many vacation days do I get?';

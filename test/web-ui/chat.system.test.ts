@@ -18,7 +18,7 @@ const deposit = 'How big is the deposit in the lease?';
 const secret = 'zq91000';
 const longText = Array.from({ length: 2_000 }, (_, at) => `word${at}`).join(' ');
 
-describe.runIf(hasChromium)('the chat', { timeout: 180_000 }, () => {
+describe.runIf(hasChromium)('the chat', () => {
   let scene: ChatScene;
   let browser: Browser;
   let page: Page;
@@ -78,7 +78,7 @@ describe.runIf(hasChromium)('the chat', { timeout: 180_000 }, () => {
     page.setDefaultTimeout(60_000);
     faults = watchFaults(page, ada.httpUrl);
     await page.goto(await linkOf(ada));
-  }, 240_000);
+  });
   afterEach(() => {
     scene.script.reply = undefined;
     expect(faults.splice(0).filter((one) => !/status of 404|ERR_ABORTED/.test(one))).toEqual([]);

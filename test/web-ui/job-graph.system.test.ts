@@ -22,7 +22,6 @@ const question = 'Which venue should we book for the customer day: Harbour Hall,
 
 test.runIf(hasChromium)(
   'the graph grows while facts are pooled, and shows a clue that failed and a lead that was replaced',
-  { timeout: 180_000 },
   async () => {
     const mesh = nodesInProcess({ openIntegrations });
     onTestFinished(() => mesh.stop());

@@ -11,7 +11,7 @@ test('the owner of a machine adds and removes a folder, and an issued token cann
   onTestFinished(async () => {
     await machine.try('down');
     rmSync(machine.home, { recursive: true, force: true });
-  }, 90_000);
+  });
   const add = dirname(machine.write('Notes/a.md', 'Tea is served at four.'));
   await machine.run('up', ...(await ownPortFlags()));
   const httpUrl = (await machine.status()).service!.node.httpUrl!;
@@ -30,4 +30,4 @@ test('the owner of a machine adds and removes a folder, and an issued token cann
   expect((await call(owner)).folders).toMatchObject([{ target: add }]);
   await call(owner, { remove: 'Notes' });
   expect(await call(owner)).toEqual({ folders: [] });
-}, 120_000);
+});

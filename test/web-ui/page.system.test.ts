@@ -51,7 +51,7 @@ const attributeOf = (span: Span, name: string) =>
   Object.values(span.attributes.find(({ key }) => key === name)?.value ?? {})[0];
 const sum = (values: readonly unknown[]) => values.reduce((all: number, one) => all + Number(one), 0);
 
-describe.runIf(hasChromium)('the web UI', { timeout: 180_000 }, () => {
+describe.runIf(hasChromium)('the web UI', () => {
   let scene: Scene;
   let browser: Browser;
   let page: Page;
@@ -77,7 +77,7 @@ describe.runIf(hasChromium)('the web UI', { timeout: 180_000 }, () => {
     browser = await launchBrowser();
     page = await browser.newPage({ viewport: { width: 1440, height: 900 } });
     page.setDefaultTimeout(60_000);
-  }, 180_000);
+  });
   afterAll(async () => {
     await browser?.close();
     await scene?.stop();

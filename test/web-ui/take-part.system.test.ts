@@ -18,7 +18,7 @@ import { runDetachedWork } from '../../server/job-runner.ts';
 import { hasChromium, inspectView, launchBrowser, watchFaults } from './browser.ts';
 import { callRoute, fact, type Scene, startScene } from './scene.ts';
 
-describe.runIf(hasChromium)('a person at the web UI', { timeout: 180_000 }, () => {
+describe.runIf(hasChromium)('a person at the web UI', () => {
   let scene: Scene;
   let browser: Browser;
   let page: Page;
@@ -39,7 +39,7 @@ describe.runIf(hasChromium)('a person at the web UI', { timeout: 180_000 }, () =
     page.setDefaultTimeout(45_000);
     faults = watchFaults(page, scene.node.httpUrl);
     await page.goto(scene.node.httpUrl);
-  }, 180_000);
+  });
   // The browser logs each refusal of the node, which some tests ask for.
   afterEach(() => expect(faults.splice(0).filter((one) => !/status of 40[01]/.test(one))).toEqual([]));
   afterAll(async () => {

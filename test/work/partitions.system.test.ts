@@ -57,7 +57,7 @@ describe.runIf(hasNats)('a queue with partitions', () => {
     nats = await startMesh(mesh, 2);
     asker = await mesh.attach(1, 'asker');
     worker = await mesh.attach(await mesh.start({ neverKeeper: true }), 'worker');
-  }, 120_000);
+  });
   afterAll(() => nats.stop().then(mesh.stop));
 
   async function open(name: string, partitions = 4) {

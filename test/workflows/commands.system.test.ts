@@ -1,7 +1,7 @@
 /** `ampmesh flow` as people run it, on a real node with agents from files. */
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { afterAll, beforeAll, expect, test } from 'vitest';
 import { ask } from '../../client/index.ts';
 import { openIntegrations } from '../../server/integrations.ts';
 import { runDetachedWork } from '../../server/job-runner.ts';
@@ -10,7 +10,6 @@ import { openWorkshop, type Workshop } from '../models/workshop.ts';
 import { isLong } from '../tiers.ts';
 import { callRoute } from '../web-ui/scene.ts';
 
-vi.setConfig({ testTimeout: 120_000 });
 let shop: Workshop;
 let stopCarrying: () => Promise<void>;
 const flow = (...words: string[]) => shop.ampmesh(['flow', ...words], { node: 0 });
@@ -29,7 +28,7 @@ beforeAll(async () => {
     { count: 2 },
   );
   await shop.start('publisher', { can: 'Publishes releases', model });
-}, 180_000);
+});
 afterAll(async () => {
   await stopCarrying();
   await shop.stop();

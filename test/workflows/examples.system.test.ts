@@ -24,7 +24,7 @@ const examples = [
   ['incident-coalition', 'judge write review remedy health report', 'cause'],
 ] as const;
 
-describe('examples', { timeout: 180_000 }, () => {
+describe('examples', () => {
   let shop: Workshop;
   let stops: (() => Promise<void>)[];
   beforeAll(async () => {
@@ -35,7 +35,7 @@ describe('examples', { timeout: 180_000 }, () => {
     // The mesh has its keepers before anything is timed.
     const flows = openFlows(shop.asker);
     await flows.result(await flows.start({ steps: { a: { end: 'ready' } } }));
-  }, 180_000);
+  });
   afterAll(async () => {
     await Promise.all(stops.map((stop) => stop()));
     await shop.stop();

@@ -57,12 +57,12 @@ test('a model without full peers is animated from its events', () => {
   expect(events.filter(({ from, to }) => from !== undefined && to !== undefined).length).toBeGreaterThan(40);
 });
 
-describe.skipIf(!existsSync(executablePath))('the web UI', { timeout: 180_000 }, () => {
+describe.skipIf(!existsSync(executablePath))('the web UI', () => {
   let browser: Browser;
   beforeAll(async () => {
     browser = await chromium.launch({ executablePath, args: ['--no-sandbox'] });
     return () => browser.close();
-  }, 120_000);
+  });
 
   test('follows a live run, seeks to any time, and shows messages as plain text', async () => {
     const later = film(scenario);

@@ -168,5 +168,5 @@ test(
     expect(worked).toBeLessThan(2 * 60);
     expect(worked / before).toBeLessThan(11);
   },
-  isBig ? 900_000 : 60_000,
+  isBig ? 900_000 : undefined,
 );

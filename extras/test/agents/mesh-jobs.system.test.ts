@@ -128,24 +128,20 @@ describe('apps on five nodes', () => {
   });
 
   // `saas.test.ts` covers this case and the next without a mesh.
-  test.runIf(isLong)(
-    'a newcomer that joins while they work contributes to the app',
-    async () => {
-      let joined: Promise<unknown> | undefined;
-      const result = await mesh.ask('Build me a SaaS app for task management', [], {
-        deadlineMs,
-        quietMs: 4_000,
-        onSpace: () => {
-          joined = mesh.join('api-description', { pace: 0.04 });
-        },
-      });
-      await joined;
-      mesh.leave('api-description');
-      expect(result.contributions.map((one) => kindOf(one.content))).toContain('api-description');
-      expect((await filesOf(mesh, result, 'deployment')).map((file) => file.name)).toContain('openapi.json');
-    },
-    60_000,
-  );
+  test.runIf(isLong)('a newcomer that joins while they work contributes to the app', async () => {
+    let joined: Promise<unknown> | undefined;
+    const result = await mesh.ask('Build me a SaaS app for task management', [], {
+      deadlineMs,
+      quietMs: 4_000,
+      onSpace: () => {
+        joined = mesh.join('api-description', { pace: 0.04 });
+      },
+    });
+    await joined;
+    mesh.leave('api-description');
+    expect(result.contributions.map((one) => kindOf(one.content))).toContain('api-description');
+    expect((await filesOf(mesh, result, 'deployment')).map((file) => file.name)).toContain('openapi.json');
+  });
 
   test.runIf(isLong)(
     'without the frontend the mesh says what is missing, and the API-only app works',
@@ -162,7 +158,6 @@ describe('apps on five nodes', () => {
         await app.stop();
       }
     },
-    60_000,
   );
 
   /** The long tier also removes each of the six experts. */

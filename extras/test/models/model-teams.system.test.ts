@@ -12,7 +12,6 @@ vi.stubEnv('AMPMESH_OCR', 'off');
 
 /** Seconds; ample, since other tests share the cores. */
 const timeout = isLong ? 600 : 90;
-const limit = { timeout: (timeout + 30) * 1_000 };
 /** Of one agent in one job, when nothing comes of them. */
 const callsMax = 6;
 
@@ -59,7 +58,7 @@ describe.concurrent('the answer comes whole', () => {
     ['slow', 'cinemas'],
     ['busy', 'aquariums'],
   ] as const;
-  test.each(whole.filter(([manner]) => isAsked(manner)))('from %s models', limit, async (manner, domain) => {
+  test.each(whole.filter(([manner]) => isAsked(manner)))('from %s models', async (manner, domain) => {
     const end = await teams.ask(domain, { timeout });
     expectWholeAnswer(end);
     const said = end.summary!.contributions.map((one) => one.content).join('\n');
@@ -72,32 +71,32 @@ describe.concurrent('the answer comes whole', () => {
       expect(said).toContain('In answer to the concern "It says nothing about fire exits."');
   });
 
-  test('as JSON too', limit, async () => {
+  test('as JSON too', async () => {
     const { exitCode, stdout, summary } = await teams.ask('bakeries', { timeout, flags: ['--json'] });
     expect([exitCode, JSON.parse(stdout).answer]).toEqual([0, summary!.answer]);
   });
 });
 
 describe.concurrent('what is missing is named', () => {
-  test('a file that no agent can read, before any work starts', limit, async () => {
+  test('a file that no agent can read, before any work starts', async () => {
     const end = await teams.ask('bakeries', { timeout, files: { 'photo.png': '\0' } });
     expect(end.stderr).toContain('No agent here can read photo.png (image/png): nothing was started.');
     expect([end.exitCode, end.page]).toEqual([1, '']);
   });
 
-  test.runIf(isAsked('verbose'))('results that the lead could read only in part', limit, async () => {
+  test.runIf(isAsked('verbose'))('results that the lead could read only in part', async () => {
     const { exitCode, stdout, stderr } = await teams.ask('theatres', { timeout });
     expect([exitCode, stdout.length > verboseLength]).toEqual([1, true]);
     expect(stderr).toContain('exceeds the context window');
   });
 
-  test.runIf(isAsked('overflowing'))('from overflowing models', limit, async () => {
+  test.runIf(isAsked('overflowing'))('from overflowing models', async () => {
     const end = await teams.ask('railways', { timeout });
     expectNamed(end, 'railways');
     expectFewCalls(end, 'answered 500');
   });
 
-  test('a reviewer that is never content reads the draft once', limit, async () => {
+  test('a reviewer that is never content reads the draft once', async () => {
     const end = await teams.ask('lighthouses', { timeout });
     expectWholeAnswer(end);
     const reviews = [...end.calls.values()].flat().filter(({ prompt }) => prompt.text.includes('{"verdict"'));
@@ -110,7 +109,7 @@ describe.concurrent('what is missing is named', () => {
     ['useless', 'hospitals', 'declines instead of answering'],
   ] as const;
   const asked = broken.filter(([manner]) => isAsked(manner));
-  test.each(asked)('from %s models, with which no member can lead', limit, async (_manner, domain, why) => {
+  test.each(asked)('from %s models, with which no member can lead', async (_manner, domain, why) => {
     const end = await teams.ask(domain, { timeout });
     expect(end.exitCode).toBe(1);
     expect(end.stderr).toContain(why);

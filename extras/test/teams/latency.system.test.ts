@@ -78,7 +78,6 @@ describe('API latency increased tenfold', () => {
       ]);
       expectReAward(report);
     },
-    60_000,
   );
 
   test('a changed certificate is refused with its reason and exit code 1', () => {
