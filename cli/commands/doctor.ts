@@ -21,6 +21,7 @@ import { findNodes, findServiceNode } from '../find-nodes.ts';
 import { describeFullStore } from '../jobs/queue-notices.ts';
 import { type OperatorFlags, withOperatorFlags } from '../operator-calls.ts';
 import { json, print, table } from '../screen.ts';
+import { readFirstView } from '../silent-node.ts';
 import { findLanBlock, findSandboxBlock } from '../system-blocks.ts';
 import { findDeployments, printProblems } from './status.ts';
 
@@ -70,8 +71,7 @@ export function addDoctorCommand(program: Command): void {
       const faults = own === 'other' ? [] : listServiceFaults(service);
       if (own === undefined) return reportStopped(faults, flags);
       const node = own === 'other' ? findNodes(flags, 'operator')[0]! : own;
-      const limited = { signal: AbortSignal.timeout(answerMs) };
-      const status = await readView<Status>(node, '/status', limited);
+      const status = await readFirstView<Status>(node, '/status', answerMs);
       if (status.release === undefined)
         throw new AmpError(
           'AMP-1524',
