@@ -123,6 +123,11 @@ class Bidder:
             return
         skill, thread = await self.choose(asked["query"], self._skills), str(asked.get("thread", asked["id"]))
         if asked.get("job") and not skill.takes_text:
+            if asked.get("to") == self._connection.did and asked.get("ext", {}).get("chosen") == "by-name":
+                trouble = f'its skill takes typed input, so use "ampmesh tools call {self._name}/{skill.id}".'
+                head = {"to": asked["from"], "parent": asked["id"], "thread": thread, "task": asked["id"], "fencing": 0}
+                content = {"judging": {"forMs": 0, "trouble": trouble}}
+                await self._connection.send(type="progress", content=content, **head)
             return
         offer: Message = {"confidence": skill.confidence, "offer": skill.text}
         marks = {"pure": skill.is_pure, "taskOnly": not skill.is_for_teams}

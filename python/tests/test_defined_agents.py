@@ -1,6 +1,7 @@
 """Typed skills, handlers and faults, on the nodes of the fixture `mesh`."""
 
 import asyncio
+import subprocess
 from typing import Any
 
 import pytest
@@ -171,3 +172,12 @@ async def test_a_failed_call_in_the_background_fails_the_test(mesh: Mesh) -> Non
 def test_a_wrong_definition_is_refused(define: Any) -> None:
     with pytest.raises(AmpError, match="AMP-1502"):
         define(Agent("any"))
+
+
+async def test_a_named_agent_whose_skill_takes_typed_input_says_so(mesh: Mesh) -> None:
+    counter = Agent("counter")
+    counter.skill(count)(lambda given: Count(words=len(given.text.split())))
+    await mesh.start(counter)
+    command = [*mesh._command, "ask", "--agent", "counter", "How many words are these?"]
+    ended = await asyncio.to_thread(subprocess.run, command, cwd=mesh._folder, input="", capture_output=True, text=True)
+    assert "ampmesh tools call counter/count" in ended.stderr
