@@ -178,3 +178,56 @@ async def test_an_llm_runs_only_what_its_owner_allows(mesh: Mesh) -> None:
     assert "AmpError" in await mesh.user.tool(close)(n=1)
     assert ran == ["balance"]
     assert await mesh.user.call(refund, Number(n=1)) == "refund"
+
+
+async def test_a_stopping_node_gets_no_new_calls_and_open_calls_finish(mesh: Mesh) -> None:
+    worker, echo, release = Agent("worker"), Skill("echo", "Repeats a text"), asyncio.Event()
+    started: list[str] = []
+
+    @worker.skill(echo)
+    async def repeat(text: str) -> str:
+        started.append(text)
+        await release.wait()
+        return text
+
+    await mesh.start(worker)
+    running = asyncio.ensure_future(mesh.user.call(echo, "open", to=worker))
+    await mesh.until(lambda: started)
+    # A real node sends this frame only 2 s before it ends, which would make the test depend on the clock.
+    connection = mesh.user._connection
+    await connection._dispatch({"type": "call_drain", "request": "stop"})
+    held = asyncio.ensure_future(mesh.user.call(echo, "held", to=worker))
+    await mesh.until(lambda: mesh.user._caller.outgoing.view(worker.did).unsent)
+    release.set()
+    assert await running == "open"
+    assert started == ["open"]
+    await connection._socket.close()
+    assert await held == "held"
+    assert started == ["open", "held"]
+
+
+async def test_a_draining_agent_finishes_its_open_calls_and_takes_no_new_ones(mesh: Mesh) -> None:
+    worker, echo, release = Agent("worker"), Skill("echo", "Repeats a text"), asyncio.Event()
+    started: list[str] = []
+
+    @worker.skill(echo)
+    async def repeat(text: str) -> str:
+        started.append(text)
+        await release.wait()
+        return text
+
+    spare = Agent("spare")
+    spare.skill(echo)(lambda text: "spare")
+    await mesh.start(worker, spare)
+    running = asyncio.ensure_future(mesh.user.call(echo, "open", to=worker))
+    await mesh.until(lambda: started)
+    hooks = len(worker._connection.on_reconnect)
+    draining = asyncio.ensure_future(worker.drain())
+    await mesh.until(lambda: len(worker._connection.on_reconnect) > hooks)
+    # The node answers in order, so it has seen `call_drain` when it answers this.
+    await worker.discover("Repeats a text")
+    assert await asyncio.gather(*(mesh.user.call(echo, "new") for _ in range(8))) == ["spare"] * 8
+    assert not draining.done()
+    release.set()
+    await draining
+    assert (await running, started) == ("open", ["open"])
