@@ -212,7 +212,11 @@ export class LightWorld {
   }
 
   /** Returns the run's result. Its digest covers every event and the metrics. */
-  finish(metrics: Readonly<Record<string, number>>, series?: readonly SeriesPoint[]): RunResult {
+  finish(
+    metrics: Readonly<Record<string, number>>,
+    series?: readonly SeriesPoint[],
+    shareSeries?: readonly string[],
+  ): RunResult {
     this.kernel.digest.addText(JSON.stringify(metrics));
     return {
       metrics,
@@ -220,6 +224,7 @@ export class LightWorld {
       digest: this.kernel.digest.toString(),
       eventCount: this.kernel.eventCount,
       ...(series === undefined ? {} : { series }),
+      ...(shareSeries === undefined ? {} : { shareSeries }),
       ...this.log.result(),
     };
   }

@@ -305,7 +305,8 @@ function drawSeries(
   const isStepped = isOwn && 'steps' in runs[0]!.task.settings;
   const toX = (at: number) => (isOwn && !isStepped ? at / 1_000 : at);
   const isBounded =
-    typeOf(about, runs, name) !== 'number' &&
+    (runs.some(({ result }) => result.shareSeries?.includes(name)) ||
+      typeOf(about, runs, name) !== 'number') &&
     runs.every(({ result: { series = [] } }) =>
       series.every(({ metric, value }) => metric !== name || (value >= 0 && value <= 1)),
     );

@@ -146,6 +146,7 @@ function runScenario(scenario: GossipScenario, seed: number): RunResult {
     },
     digest: run.digest,
     series: reachOverDelay(counters, run.deliveriesWanted),
+    shareSeries: ['deliveredWithin'],
     eventCount: run.eventCount,
     ...log.result(),
   };

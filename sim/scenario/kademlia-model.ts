@@ -114,6 +114,7 @@ function runScenario(scenario: KademliaScenario, seed: number): RunResult {
       at: hops,
       value: (count ?? 0) / scenario.lookups,
     })),
+    shareSeries: ['hops'],
     eventCount: sums.requests,
     ...log.result(),
   };

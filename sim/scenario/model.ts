@@ -18,6 +18,8 @@ export interface RunResult {
   readonly digest: string;
   /** Figures over virtual time or over another axis, for plots. */
   readonly series?: readonly SeriesPoint[];
+  /** The series that are shares, although no metric of the same name is. Their intervals are clipped to 0 and 1. */
+  readonly shareSeries?: readonly string[];
   /** Work done, for progress; not part of the summary. */
   readonly eventCount: number;
   /** The run's events, oldest first, up to the model's limit. They are written to `events.jsonl`. */

@@ -164,6 +164,7 @@ class DriftRun {
         messagesPerTask: world.messageCount / tasks,
       },
       this.#series,
+      ['success'],
     );
   }
 

@@ -132,6 +132,7 @@ function runKnowledge(scenario: KnowledgeScenario, seed: number): RunResult {
       bytesPerClaim: world.byteCount / acknowledged.size,
     },
     series,
+    ['known', 'knownLeast'],
   );
 }
 
