@@ -147,7 +147,7 @@ async function restore(
       : ['--config', existsSync(list.config) ? list.config : join(data, savedConfigFile)];
   print(
     `Restored "${list.name}" as of ${showMinute(list.atMs)} to ${data}.`,
-    'Until it reaches another node, the restored node accepts tokens that were revoked after the backup. If the mesh has no other node, revoke them again.',
+    'Until it reaches another node, the restored node accepts tokens that were revoked after the backup. Revoke again those that no other node knows.',
     `The restored node has the same identity as the original, so never run both. Start it with this command${isServiceReady ? '' : ', and add any flags that the original had'}:`,
     isServiceReady ? command('ampmesh', 'up') : command('ampmesh', 'node', ...config, '--data', data),
   );

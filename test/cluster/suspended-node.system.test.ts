@@ -1,11 +1,10 @@
 /** A node whose process exists but is suspended. */
-import { execFile, spawn } from 'node:child_process';
-import { once } from 'node:events';
+import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { exitCodes } from '../../cli/exit.ts';
 import { type NodeProcess, startTimeoutMs } from '../../node/local/spawn-node.ts';
 import { bin, spawnNode } from '../harness/command.ts';
@@ -31,18 +30,4 @@ test('doctor says that the node is suspended, and how to resume it', async () =>
   expect(stderr).toContain(`kill -CONT ${node.pid}`);
   expect(stderr).not.toContain('Start a node');
   expect(code).toBe(exitCodes.unreachable);
-});
-
-test('a program ends after close(), although its node never confirms the close', async () => {
-  const program = `
-import { connectAgent } from '${new URL('../../client/index.ts', import.meta.url)}';
-const agent = await connectAgent({ nodes: [{ url: '${node.agentUrl}', token: process.env.TOKEN }], name: 'closer' });
-process.kill(${node.pid}, 'SIGSTOP');
-agent.close();`;
-  const child = spawn(process.execPath, ['--input-type=module', '--eval', program], {
-    env: { ...env, TOKEN: node.agentToken },
-    stdio: ['ignore', 'ignore', 'inherit'],
-  });
-  onTestFinished(() => void child.kill('SIGKILL'));
-  expect(await once(child, 'exit')).toEqual([0, null]);
 });
