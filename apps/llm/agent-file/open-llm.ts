@@ -1,6 +1,7 @@
 /** Opens an LLM for `serveModel`, from the settings that an agent file has under `model`. */
-import type { ModelOption } from '../agent/index.ts';
+import { isHostedModel, type ModelOption } from '../agent/index.ts';
 import { lookUpModel } from '../providers/catalogue.ts';
+import { isRemoteModel } from '../providers/describe-server.ts';
 import { openMeshModel } from '../providers/mesh-model.ts';
 import { openModel } from '../providers/open-model.ts';
 import { type ModelChoice, meshUrl } from './agent-fields.ts';
@@ -32,8 +33,12 @@ export async function openChoice(choice: ModelChoice, secrets: Secrets): Promise
   // The current models of these two providers all accept images.
   const { images = choice.provider === 'anthropic' || choice.provider === 'google' } = choice;
   const { window = listed.window, price = listed.price } = choice;
+  const { url, name } = choice;
+  const server = { url, headers: { ...(key && { authorization: `Bearer ${key}` }), ...headers } };
+  const hosted = choice.hosted ?? (isHostedModel({ endpoint: url }) || (await isRemoteModel(server, name)));
   return {
     ...choice,
+    hosted,
     window,
     price,
     images,

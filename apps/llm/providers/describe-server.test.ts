@@ -3,7 +3,9 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { expect, onTestFinished, test } from 'vitest';
+import { isHostedModel } from '../agent/index.ts';
 import { findLocalModel } from '../agent-file/local-model.ts';
+import { openLlm } from '../agent-file/open-llm.ts';
 import { fetchContextWindow } from './context-window.ts';
 import { describeServer } from './describe-server.ts';
 
@@ -82,4 +84,13 @@ test('LM Studio, vLLM and OpenRouter state their facts in their lists', async ()
     { name: 'vllm', window: 4_096 },
     { name: 'routed', window: 9_000, tools: true, price: { in: 2, out: 0 } },
   ]);
+});
+
+test('a cloud model of a local Ollama counts as hosted, unless the settings say otherwise', async () => {
+  const models = [{ name: 'huge:latest', remote_host: 'https://ollama.example' }, { name: 'qwen3:latest' }];
+  const url = await serve({ '/api/tags': { models } });
+  for (const name of ['huge', 'huge:latest', 'gpt-oss:120b-cloud'])
+    expect(isHostedModel(await openLlm({ url, name })), name).toBe(true);
+  expect(isHostedModel(await openLlm({ url, name: 'qwen3' }))).toBe(false);
+  expect(isHostedModel(await openLlm({ url, name: 'huge', hosted: false }))).toBe(false);
 });

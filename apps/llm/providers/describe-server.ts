@@ -65,12 +65,8 @@ const llamaSchema = z.object({
   modalities: maybe(z.object({ vision: maybe(z.boolean()) })),
 });
 
-/** Returns `undefined` if the server does not respond. With `isWanted`, it describes only some of the models. */
-export async function describeServer(
-  { url, headers = {}, isPlain }: ServerAddress,
-  isWanted: (name: string) => boolean = () => true,
-): Promise<ServerFacts | undefined> {
-  const read = <Facts>(schema: z.ZodType<Facts>, path: string, body?: object) =>
+function openReader({ url, headers = {} }: ServerAddress) {
+  return <Facts>(schema: z.ZodType<Facts>, path: string, body?: object) =>
     proxyFetch(`${url.replace(/\/v1$/, '')}${path}`, {
       ...{ headers, redirect: 'error', signal: AbortSignal.timeout(detailMs) },
       ...(body && { method: 'POST', body: JSON.stringify(body) }),
@@ -79,7 +75,24 @@ export async function describeServer(
         response.ok ? schema.parse(await response.json()) : void (await response.text()),
       )
       .catch(() => undefined);
+}
 
+function isCloudModel(name: string, pulled: z.infer<typeof ollamaListSchema> | undefined): boolean {
+  const own = pulled?.models.find((one) => [name, `${name}:latest`].includes(one.name));
+  return own?.remote_host !== undefined || /[:-]cloud$/.test(name);
+}
+
+/** Whether this is one of Ollama's cloud models. If the server does not respond, the name decides. */
+export async function isRemoteModel(server: ServerAddress, name: string): Promise<boolean> {
+  return isCloudModel(name, await openReader(server)(ollamaListSchema, '/api/tags'));
+}
+
+/** Returns `undefined` if the server does not respond. With `isWanted`, it describes only some of the models. */
+export async function describeServer(
+  { url, headers = {}, isPlain }: ServerAddress,
+  isWanted: (name: string) => boolean = () => true,
+): Promise<ServerFacts | undefined> {
+  const read = openReader({ url, headers });
   const signal = AbortSignal.timeout(listMs);
   const response = await proxyFetch(`${url}/models`, { headers, redirect: 'error', signal }).catch(
     () => undefined,
@@ -119,7 +132,7 @@ export async function describeServer(
       window:
         loaded?.models.find(named)?.context_length ??
         size.parse(Number(/^num_ctx\s+(\d+)/m.exec(parameters)?.[1])),
-      isRemote: pulled?.models.find(named)?.remote_host !== undefined || /[:-]cloud$/.test(name) || undefined,
+      isRemote: isCloudModel(name, pulled) || undefined,
     };
   }
 
