@@ -75,7 +75,7 @@ export async function callByKey(
   function explain(error: unknown): unknown {
     if (!(error instanceof AmpError) || error === signal?.reason) return error;
     if (error.code === 'AMP-2003' && !/deadline/.test(String(error.facts.reason)))
-      return failureOf('The replicas', skill, { kind: 'failed', message: error.what });
+      return failureOf('The replicas', skill, { kind: 'unknown', message: error.what });
     if (error.code === 'AMP-2003') return explainDelay();
     const isRefused = !isStored && ['AMP-1005', 'AMP-1212', 'AMP-2005'].includes(error.code);
     const todo =

@@ -92,7 +92,7 @@ async def call_by_key(
             )
             return AmpError("AMP-1505", f"{what} {todo}", {"outcome": "unknown", "kind": "deadline"})
         if is_ended:
-            return failure_of("The replicas", skill, {"kind": "failed", "message": str(error).rstrip(".")})
+            return failure_of("The replicas", skill, {"kind": "unknown", "message": str(error).rstrip(".")})
         if not isinstance(error, AmpError):
             return error
         is_refused = not is_stored and error.code in ("AMP-1005", "AMP-1212", "AMP-2005")

@@ -107,5 +107,5 @@ async def request_task(
     raise AmpError(
         code,
         f"{worker.name} failed at the task: {end['reason']}.",
-        {"outcome": "failed" if end["type"] == "failure" else "not-started"},
+        {"outcome": {"failure": "failed", "decline": "not-started"}.get(end["type"], "unknown")},
     )

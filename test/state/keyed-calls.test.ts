@@ -70,6 +70,25 @@ test('the state follows a key to a replica that starts after the only one and it
     expect(await user.call(show, '', { key })).toBe('hello,slow');
   }));
 
+test('a call that loses all of its attempts has the outcome `unknown`', () =>
+  testMesh(async ({ user, start, sleep }) => {
+    let begun = Promise.withResolvers<void>();
+    const hang = say.handle(() => {
+      begun.resolve();
+      return new Promise<string>(() => undefined);
+    });
+    let ended: Promise<unknown> | undefined;
+    for (let attempt = 1; attempt <= 10; attempt += 1) {
+      const [replica] = await start(defineAgent({ name: `chat-${attempt}`, skills: [hang] }));
+      ended ??= user.call(say, 'hello', { key, timeoutMs: 600_000 }).catch((error) => error);
+      await begun.promise;
+      begun = Promise.withResolvers();
+      replica.agent.close();
+      await sleep(10_000);
+    }
+    expect(await ended).toMatchObject({ code: 'AMP-1430', facts: { outcome: 'unknown' } });
+  }));
+
 test('a replica that stops finishes its call first', () =>
   testMesh(async ({ user, start, sleep }) => {
     const [chat] = await start(defineChat('chat'));
