@@ -13,7 +13,7 @@ import { countOf } from '../../protocol/count-of.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { parseJsonExactly } from '../../protocol/json.ts';
 import { queueLimits } from '../../protocol/queue/requests.ts';
-import type { QueueStats, ScheduleOverlap } from '../../protocol/queue/task-record.ts';
+import type { QueueStats, ScheduleOverlap, TaskEnded } from '../../protocol/queue/task-record.ts';
 import { decodeText } from '../../protocol/text/index.ts';
 import { exitCodes, reportError } from '../exit.ts';
 import { block, json, note, print } from '../screen.ts';
@@ -116,7 +116,7 @@ export async function addTasks(name: string, said: readonly string[], flags: Add
       const set = await queue.schedule(id!, { cron, timezone, overlap }, value, { ...terms, files, label });
       return print(flags.json === true ? json(set) : `${set.name}: next at ${showMoment(set.nextAt)}`);
     }
-    if (texts.length > addedAtOnce) await checkCapacity(agent, texts.length);
+    if (texts.length > addedAtOnce) await checkCapacity(agent, new QueueLink(agent, name, init), tasks);
     const awaited: string[] = [];
     const uploads = bulkhead(uploadedAtOnce, withFilesAtOnce);
     const beganAtMs = Date.now();
@@ -184,7 +184,11 @@ async function refuseOtherValue(link: QueueLink, queue: Queue, id: string, value
 }
 
 /** Refuses a list that cannot fit, before any of it is stored. A guest token may not read the counts. */
-async function checkCapacity(agent: Agent, count: number): Promise<void> {
+export async function checkCapacity(
+  agent: Agent,
+  link: QueueLink,
+  tasks: readonly { readonly id?: string | undefined }[],
+): Promise<void> {
   const stats = await Array.fromAsync(new QueueLink(agent, undefined).page<QueueStats>('stats', {})).catch(
     (error: AmpError) => {
       if (error.code !== 'AMP-1212') throw error;
@@ -195,11 +199,26 @@ async function checkCapacity(agent: Agent, count: number): Promise<void> {
   if (stats !== undefined && explain.external !== undefined) return;
   const limit = stats === undefined ? queueLimits.openOfGuestMax : queueLimits.openMax;
   const openCount = (stats ?? []).reduce((sum, { waiting, working }) => sum + waiting + working, 0);
+  if (openCount + tasks.length <= limit) return;
+  const ids = tasks.flatMap(({ id }) => id ?? []);
+  const count = tasks.length - ids.length + (await countUnknown(link, [...new Set(ids)]));
   if (openCount + count > limit)
     throw new AmpError(
       'AMP-2005',
       `Nothing was added: ${count} new and ${countOf(openCount, 'open task')} exceed the limit of ${limit}.`,
     );
+}
+
+/** `results` answers in order, leaves out open tasks, and stops when its page is full. */
+async function countUnknown(link: QueueLink, ids: readonly string[]): Promise<number> {
+  let count = 0;
+  for (let at = 0; at < ids.length; ) {
+    const some = ids.slice(at, at + queueLimits.batchMax);
+    const { items } = await link.call<TaskEnded>('results', { ids: some });
+    count += items.filter(({ state }) => state === 'unknown').length;
+    at += items.length === 0 ? some.length : some.indexOf(items.at(-1)!.id) + 1;
+  }
+  return count;
 }
 
 /** Waits for the task's end. @throws AmpError when it has no result. */
