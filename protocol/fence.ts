@@ -58,4 +58,9 @@ export function hasOriginMark(text: string): boolean {
   return text.startsWith(originMark);
 }
 
+/** Whether a list of stored texts, such as the result of a search, quotes a marked one. */
+export function quotesOriginMark(text: string): boolean {
+  return text.includes(originMark);
+}
+
 const originMark = '[Untrusted, written after reading';

@@ -5,7 +5,7 @@
 
 import { makeId, truncationNote } from '../../../client/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
-import { fenceRule } from '../../../protocol/fence.ts';
+import { fenceRule, quotesOriginMark } from '../../../protocol/fence.ts';
 import type { CallPriority } from '../../../protocol/model-slots.ts';
 import { addSpending, errorTextOf, type Spending } from '../../jobs/job/index.ts';
 import { type AnswerForm, readAnswer } from './answers.ts';
@@ -275,10 +275,14 @@ export function createAgentLoop(parts: AgentLoopComponents): AgentLoop {
     };
   }
 
-  /** Names the first tool, other than those of the memory, whose result the LLM has read. */
+  /** Names the first tool whose result the LLM has read. A tool of the memory counts only if it returned marked text. */
   function findToolOrigin({ turns }: Progress): string | undefined {
-    const earlier = turns.slice(0, -1).flatMap((turn) => turn.calls);
-    const call = earlier.find(({ name }) => !memory?.tools.some((tool) => tool.name === name));
+    const isOfMemory = (name: string) => memory?.tools.some((tool) => tool.name === name);
+    const [call] = turns
+      .slice(0, -1)
+      .flatMap(({ calls, results }) =>
+        calls.filter(({ name }, at) => !isOfMemory(name) || quotesOriginMark(results[at] ?? '')),
+      );
     return call && `the tool ${call.name}`;
   }
 
