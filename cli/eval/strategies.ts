@@ -4,7 +4,7 @@ import { basename, join } from 'node:path';
 import type { EvalCase } from '../../analysis/cases.ts';
 import { checkAttachments, upload } from '../../apps/documents/files/attachments.ts';
 import { attachmentReader } from '../../apps/documents/host/attachment-reader.ts';
-import { serveFolder } from '../../apps/documents/host/serve-folder.ts';
+import { type Knowledge, serveFolder } from '../../apps/documents/host/serve-folder.ts';
 import type { ModelOption } from '../../apps/llm/agent/index.ts';
 import {
   type AskInit,
@@ -65,7 +65,7 @@ export function readStrategy(
   const roles = chosen.map((folder) => ({
     name: basename(folder),
     can: 'Answers questions from its documents',
-    folder,
+    knowledge: { folder, share: 'passages' as const },
   }));
   if (roles.length > 0) return (modelFor) => startTeam(modelFor, {}, () => roles);
   throw new AmpError(
@@ -87,7 +87,7 @@ function callPlainly(model: ModelOption, hasFacts: boolean): Strategy {
 
 type Role = Pick<ModelAgentInit, 'can' | 'instructions'> & {
   readonly name: string;
-  readonly folder?: string;
+  readonly knowledge?: Knowledge | undefined;
 };
 
 function describeTeam(facts: readonly string[], size: number): readonly Role[] {
@@ -130,8 +130,7 @@ export async function startTeam(
       const folder = join(data, 'agents', role.name);
       mkdirSync(folder, { recursive: true });
       const seat = { agent, store: createMemoryStore(), folder, note: () => undefined, warn: note };
-      const shared =
-        role.folder === undefined ? undefined : serveFolder(seat, { folder: role.folder, share: 'passages' });
+      const shared = role.knowledge && serveFolder(seat, role.knowledge);
       await shared?.ready;
       const models = [modelFor(role.name)];
       const stopModel = serveModel(agent, {

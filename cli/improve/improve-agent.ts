@@ -42,7 +42,7 @@ export async function improveAgent(path: string, flags: ImproveFlags): Promise<v
     throw new AmpError('AMP-1502', `--rounds must be a whole number from 1 to ${roundsMax}.`);
   const file = readAgentFile(path, readSaved(path, 'The agent’s file'), note);
   const saved = readForEditing(path);
-  const folder = findKnowledge(path, file);
+  const knowledge = findKnowledge(path, file);
   const proposerFile = flags.proposer === undefined ? file : readAgentFile(flags.proposer);
   const cases = readCases(flags.cases);
   const split = splitCases(cases);
@@ -66,7 +66,7 @@ export async function improveAgent(path: string, flags: ImproveFlags): Promise<v
   const llm = await openMeteredLlm(path, file, flags.record);
   const proposer = await openMeteredLlm(flags.proposer ?? path, proposerFile, flags.record);
   const costs = { agent: llm.used, proposer: proposer.used };
-  const agent = await openTrialAgent(file, folder, llm);
+  const agent = await openTrialAgent(file, knowledge, llm);
   const result = await searchInstructions({
     ...{ instructions: file.instructions ?? '', split, rounds, hasFeedback: feedback.length > 0 },
     answer(instructions, one) {

@@ -2,7 +2,7 @@
 import { dirname, resolve } from 'node:path';
 import type { EvalCase } from '../../analysis/cases.ts';
 import { findEnclosingRule } from '../../apps/documents/host/private-places.ts';
-import { checkFolder } from '../../apps/documents/host/serve-folder.ts';
+import { checkFolder, type Knowledge } from '../../apps/documents/host/serve-folder.ts';
 import { errorTextOf } from '../../apps/jobs/job/index.ts';
 import { countTokens, type Model, type ModelOption, priceOfCall } from '../../apps/llm/agent/index.ts';
 import type { AgentFile } from '../../apps/llm/agent-file/agent-fields.ts';
@@ -47,24 +47,29 @@ export async function openMeteredLlm(path: string, file: AgentFile, record: stri
 }
 
 /**
- * Returns the folder of the agent's documents.
+ * Returns the folder of the agent's documents, with the limits on what it shares.
  * @throws AmpError AMP-1502 for a private folder, whose content could reach the proposer and the instructions
  */
-export function findKnowledge(path: string, { knowledge }: AgentFile): string | undefined {
+export function findKnowledge(path: string, { knowledge }: AgentFile): Knowledge | undefined {
   if (knowledge === undefined) return undefined;
   const folder = checkFolder(resolve(dirname(path), knowledge.folder));
-  if (knowledge.with === undefined && findEnclosingRule(folder) === undefined) return folder;
+  if (knowledge.with === undefined && findEnclosingRule(folder) === undefined)
+    return { folder, share: knowledge.share, exclude: knowledge.exclude };
   throw new AmpError(
     'AMP-1502',
     `${folder} is a private folder, and its content could end up in the instructions, which serve everybody. Improve a copy of ${path} whose \`knowledge\` is an open folder.`,
   );
 }
 
-export async function openTrialAgent({ name, can }: AgentFile, folder: string | undefined, llm: MeteredLlm) {
+export async function openTrialAgent(
+  { name, can }: AgentFile,
+  knowledge: Knowledge | undefined,
+  llm: MeteredLlm,
+) {
   let current = '';
   // One agent has no rivals to wait for. `isPrivate` keeps no findings, which would help the version that runs second.
   const team = await startTeam(llm.modelFor, { offerWindowMs: 0, quietMs: 0, isPrivate: true }, () => [
-    { name, can, instructions: current || undefined, ...(folder && { folder }) },
+    { name, can, instructions: current || undefined, knowledge },
   ]);
 
   async function answer(instructions: string, one: EvalCase): Promise<Reply> {
