@@ -136,10 +136,11 @@ export function openChats(
     return { chat: head.id };
   }
 
-  /** The conversation is deleted even if a job cannot be erased. The result says so. */
+  /** The conversation is deleted even if a job cannot be erased. The result says so, and that attachments remain. */
   async function remove(id: string) {
     await stop(id);
-    const spaces = store.listTurns(store.find(id).id).flatMap(({ space }) => space ?? []);
+    const turns = store.listTurns(store.find(id).id);
+    const spaces = turns.flatMap(({ space }) => space ?? []);
     const agent = await delegate.agent();
     store.remove(id);
     const erase = (space: string) =>
@@ -150,7 +151,13 @@ export function openChats(
           reasonOf,
         );
     const problem = (await Promise.all(spaces.map(erase))).find((one) => one !== undefined);
-    return { warning: problem && `Deleted here, but its jobs may remain on other nodes: ${problem}.` };
+    const warnings = [
+      problem && `Deleted here, but its jobs may remain on other nodes: ${problem}.`,
+      // Files are stored by hash, so another conversation or job may use the same one.
+      turns.some(({ files }) => files.length > 0) &&
+        'The deleted conversation’s attachments remain on the nodes that stored them. An operator can limit how long with the setting keepFilesDays.',
+    ];
+    return { warning: warnings.filter(Boolean).join(' ') || undefined };
   }
 
   async function stop(id: string): Promise<void> {
