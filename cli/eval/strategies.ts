@@ -1,11 +1,12 @@
 /** The ways of answering that `ampmesh eval` compares. Teams run on a real node that the evaluation starts for itself. */
+import { hash } from 'node:crypto';
 import { mkdirSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import type { EvalCase } from '../../analysis/cases.ts';
-import { checkAttachments, upload } from '../../apps/documents/files/attachments.ts';
+import { checkAttachments, mediaTypeOfName, upload } from '../../apps/documents/files/attachments.ts';
 import { attachmentReader } from '../../apps/documents/host/attachment-reader.ts';
 import { type Knowledge, serveFolder } from '../../apps/documents/host/serve-folder.ts';
-import type { ModelOption } from '../../apps/llm/agent/index.ts';
+import { describeUnread, type ModelOption, readAttachment } from '../../apps/llm/agent/index.ts';
 import {
   type AskInit,
   ask,
@@ -16,7 +17,6 @@ import {
 } from '../../client/index.ts';
 import { createWordSimilarity } from '../../node/adapters/embedders/open-words.ts';
 import { AmpError } from '../../protocol/errors.ts';
-import { decodeSavedText } from '../../protocol/text/index.ts';
 import { note } from '../screen.ts';
 import { startOwnNode } from './own-node.ts';
 
@@ -77,12 +77,21 @@ export function readStrategy(
 function callPlainly(model: ModelOption, hasFacts: boolean): Strategy {
   return {
     async answer({ ask: question, facts, attach }) {
-      const files = attach.map((path) => `${basename(path)}:\n${decodeSavedText(readFileSync(path))}`);
+      const files = await Promise.all(attach.map(quoteFile));
       const prompt = [...(hasFacts ? facts : []), ...files, question].join('\n\n');
       return model.call({ system: '', prompt, signal: new AbortController().signal });
     },
     stop: async () => undefined,
   };
+}
+
+/** Extracts the text as the agents do, so that the baseline has the same material. */
+async function quoteFile(path: string): Promise<string> {
+  const [name, bytes] = [basename(path), readFileSync(path)];
+  const file = { name, mediaType: mediaTypeOfName(name), sha256: hash('sha256', bytes), bytes: bytes.length };
+  const { block, unread } = await readAttachment(file, async () => bytes, { models: [], attachmentReader });
+  for (const one of unread) if (!one.isMinor) note(`${one.file} ${one.reason}.`);
+  return block === undefined ? describeUnread(file) : `${name}:\n${block.text}`;
 }
 
 type Role = Pick<ModelAgentInit, 'can' | 'instructions'> & {

@@ -12,7 +12,7 @@ export type { Audit, AuditedCall, CallContext } from './call-context.ts';
 export { type ModelOption, priceOfCall } from './calling/choose-model.ts';
 export { fitWindow, readWindow, windowTokensDefault } from './calling/fit-context-window.ts';
 export { isHostedModel } from './confine.ts';
-export { readAttachment } from './documents/read-attachment.ts';
+export { describeUnread, readAttachment } from './documents/read-attachment.ts';
 export { agentLoopBuckets, pruneJournal } from './journal.ts';
 export { isMemoryRow } from './memory/memory-store.ts';
 export type { Model, ModelAnswer, ModelRequest, ToolCall, ToolTurn } from './model.ts';
