@@ -63,7 +63,7 @@ beforeAll(async () => {
   team = await startTeam(
     () => model,
     {},
-    () => [{ name: 'office', can: 'Answers questions', folder }],
+    () => [{ name: 'office', can: 'Answers questions', knowledge: { folder, share: 'passages' } }],
   );
 });
 
