@@ -19,7 +19,10 @@ test.each(['one', 'facts'])('%s gets the text of documents', { timeout: 60_000 }
     return join(folder, file);
   });
   const start = readStrategy(name, []);
-  const echo = await start(() => ({ name: 'echo', call: async ({ prompt }) => ({ text: prompt }) }));
+  const echo = await start(() => ({
+    name: 'echo',
+    call: async ({ prompt }) => ({ text: prompt, tokenCount: 0 }),
+  }));
   const { text } = await echo.answer({ ask: 'Sum?', attach, expect: [], avoid: [], answers: [], facts: [] });
   expect(text.split('\n\n')).toEqual([
     'a.txt:\nPlain words.',
