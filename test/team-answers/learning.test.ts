@@ -13,6 +13,8 @@ import {
   reportTeam,
   startAgents,
 } from '../../client/index.ts';
+import { teamRecordSchema } from '../../discovery/learning/team-record.ts';
+import { gradeJob } from '../../node/runtime/reputation/grade-job.ts';
 import { verifyBallotCertificate } from '../../protocol/decisions/index.ts';
 import { learningFeature } from '../../protocol/selection/index.ts';
 import { addressOfPlace } from '../../sim/programs/virtual-network.ts';
@@ -56,6 +58,16 @@ test('ratings give the lead to the right agent although its name comes last, and
       Awaited<ReturnType<Agent['discover']>>[number],
     ];
     expect(hits.map(({ factors }) => factors.because.reputationMean! > 0.5)).toEqual([true, false, false]);
+  }));
+
+test('the grades of 32 voters fit a team record', () =>
+  inTeamWorld({ ...quick, roles: copiesOf(32), reply: replyOf([]) }, async ({ ask }) => {
+    const { view } = await ask(question(0), { vote: 32 });
+    expect(view.team!.plan!.tasks).toHaveLength(32);
+    const { members } = gradeJob(view, view.team!, []);
+    expect(teamRecordSchema.shape.members.parse(members).map(({ score }) => score)).toEqual(
+      Array(31).fill(1),
+    );
   }));
 
 test('after a trial, each of two agents leads in the subject that it is right about', () => {

@@ -5,7 +5,7 @@ import { listCurrent } from '../../../protocol/job/roles.ts';
 import { type TeamView, teamAnswer } from '../../../protocol/job/team.ts';
 import type { EdgeMessageOf } from '../../../protocol/messages.ts';
 import { type EvidenceSource, groupAnswers, sortLabels } from '../../../protocol/selection/index.ts';
-import { contentText } from './team-record.ts';
+import { contentText, membersMax } from './team-record.ts';
 
 type Members = TeamRecord['members'];
 
@@ -23,7 +23,7 @@ export function gradeJob(view: JobView, team: TeamView, contributors: Members): 
     team.plan?.action === 'vote' ? gradeVoters(view, team) : gradeAuthors(view, team, contributors);
   return {
     source,
-    members: members.map((member) => {
+    members: members.slice(0, membersMax).map((member) => {
       const { edition, sharedModel } = team.bids.find(({ agent }) => agent === member.agent) ?? {};
       return { ...member, ...(edition && { edition }), ...(sharedModel && { model: sharedModel }) };
     }),

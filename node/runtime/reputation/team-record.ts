@@ -5,7 +5,8 @@ import type { UnsignedOutcome } from '../../../protocol/coalition/index.ts';
 import type { JobView } from '../../../protocol/job/job-view.ts';
 import type { Envelope } from '../../../protocol/messages.ts';
 
-const membersMax = 31;
+/** Nodes refuse a team record with more members. */
+export const membersMax = 31;
 const skillsMax = 16;
 
 /** The observed part of a team record. The signer and the kind of task are added later. */
