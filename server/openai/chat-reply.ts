@@ -114,7 +114,7 @@ export function describeRest(answer: CallerAnswer, origin: string): string {
         ? [`This answer is incomplete. The job ended as "${end}".`]
         : [];
   const gaps = [...verdict, ...list('Still open:', isUnsourced === true ? [] : open)];
-  return ['', ...gaps, ...list('Files (they need the same token):', links)].join('\n\n');
+  return ['', ...gaps, ...list('Files (they need a token with the "ask" permission):', links)].join('\n\n');
 }
 
 /** The shape that Open WebUI reads. It merges sources that have the same id, so each has its number. */
