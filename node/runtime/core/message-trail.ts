@@ -28,13 +28,16 @@ export interface MessageTrailInit {
 type TrailListener = (envelope: Envelope, way: 'sent' | 'received') => void;
 
 const aboutMax = 1_000;
+/** How many of the oldest rows one scan finds. */
+const oldestMax = 32;
 
 export class MessageTrail {
   readonly #parts: MessageTrailComponents;
   readonly #init: MessageTrailInit;
-  /** Message count of each row, oldest first. Sequence numbers have no gaps, so row keys can be derived from it. */
-  readonly #rows: number[] = [];
-  #storedCount = 0;
+  /** Keys of the rows that are deleted next. A key holds the sequence numbers of its first and last message. */
+  #oldestKeys: string[] = [];
+  /** The sequence number of the last deleted message. */
+  #droppedSeq = 0;
   #seq = 0;
   #gathered: MeshEvent[] = [];
   #lastSeen = '';
@@ -43,11 +46,10 @@ export class MessageTrail {
   constructor(parts: MessageTrailComponents, init: MessageTrailInit) {
     this.#parts = parts;
     this.#init = init;
-    for (const { key } of this.#parts.store.scan(trailBucket, '', '', Number.MAX_SAFE_INTEGER)) {
-      const [first = 0, last = 0] = key.split('-').map(Number);
-      this.#addRow(last - first + 1);
-      this.#seq = last;
-    }
+    const rows = this.#parts.store.scan(trailBucket, '', '', Number.MAX_SAFE_INTEGER);
+    if (rows.length === 0) return;
+    this.#droppedSeq = Number.parseInt(rows[0]!.key, 10) - 1;
+    this.#seq = lastSeqOf(rows.at(-1)!.key);
   }
 
   saw(envelope: Envelope, way: 'sent' | 'received'): void {
@@ -92,34 +94,33 @@ export class MessageTrail {
   #write(): void {
     const key = `${padded(this.#gathered[0]!.seq)}-${padded(this.#seq)}`;
     this.#parts.turn.persist(trailBucket, key, JSON.stringify(this.#gathered));
-    this.#addRow(this.#gathered.length);
     this.#gathered = [];
-    while (this.#storedCount > this.#init.messagesMax && this.#rows.length > 1) this.#dropOldest();
+    // The new row is not committed yet, so it is never found as the oldest.
+    while (this.#seq - this.#droppedSeq > this.#init.messagesMax && this.#findOldest()) this.#dropOldest();
   }
 
   /** Deletes the messages that are older. */
   dropBefore(beforeMs: number): void {
     this.#parts.turn.flush();
-    while (this.#rows.length > 0) {
-      const row = this.#parts.store.get(trailBucket, this.#oldestKey());
+    for (let key = this.#findOldest(); key !== undefined; key = this.#findOldest()) {
+      const row = this.#parts.store.get(trailBucket, key);
       if (row !== undefined && (JSON.parse(row as string) as MeshEvent[]).at(-1)!.atMs >= beforeMs) return;
       this.#dropOldest();
     }
   }
 
-  #oldestKey(): string {
-    const first = this.#seq - this.#storedCount + 1;
-    return `${padded(first)}-${padded(first + this.#rows[0]! - 1)}`;
+  #findOldest(): string | undefined {
+    if (this.#oldestKeys.length === 0)
+      this.#oldestKeys = this.#parts.store
+        .scan(trailBucket, padded(this.#droppedSeq + 1), '', oldestMax)
+        .map(({ key }) => key);
+    return this.#oldestKeys[0];
   }
 
   #dropOldest(): void {
-    this.#parts.turn.persist(trailBucket, this.#oldestKey(), null);
-    this.#storedCount -= this.#rows.shift()!;
-  }
-
-  #addRow(count: number): void {
-    this.#rows.push(count);
-    this.#storedCount += count;
+    const key = this.#oldestKeys.shift()!;
+    this.#parts.turn.persist(trailBucket, key, null);
+    this.#droppedSeq = lastSeqOf(key);
   }
 
   /**
@@ -172,4 +173,8 @@ export function causeIdsOf(event: MeshEvent): readonly string[] {
 
 function padded(seq: number): string {
   return String(seq).padStart(14, '0');
+}
+
+function lastSeqOf(key: string): number {
+  return Number(key.slice(key.indexOf('-') + 1));
 }
