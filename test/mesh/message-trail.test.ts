@@ -16,8 +16,8 @@ test('the trail keeps the newest messages, also across a restart', () => {
       mesh.run(20);
     }
     const rows = mesh.componentsOf(0).store.scan(trailBucket, '', '', 1_000);
-    const kept = rows.flatMap(({ value }) => JSON.parse(value as string) as { id: string }[]);
-    expect(kept.map(({ id }) => id)).toEqual(sent.slice(-50));
+    const kept = rows.flatMap(({ value }) => JSON.parse(value as string) as { message: string }[]);
+    expect(kept.map(({ message }) => message)).toEqual(sent.slice(-50));
     mesh.crash(0);
     mesh.restart(0);
   }
