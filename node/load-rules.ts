@@ -49,7 +49,7 @@ export function warnOfFirstFailure(): OnRuleFailure {
   let hasWarned = false;
   return (error) => {
     if (!hasWarned)
-      process.emitWarning(`A replaced rule failed, so the default applied: ${error}`, { code: 'AMP-2405' });
+      process.emitWarning(`A replaced rule failed: ${error}`, { code: 'AMP-2405' });
     hasWarned = true;
   };
 }
