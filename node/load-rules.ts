@@ -48,8 +48,7 @@ export function digestSharedRules(rules: LearningRules | undefined): string | un
 export function warnOfFirstFailure(): OnRuleFailure {
   let hasWarned = false;
   return (error) => {
-    if (!hasWarned)
-      process.emitWarning(`A replaced rule failed: ${error}`, { code: 'AMP-2405' });
+    if (!hasWarned) process.emitWarning(`A replaced rule failed: ${error}`, { code: 'AMP-2405' });
     hasWarned = true;
   };
 }

@@ -55,7 +55,7 @@ export function addCommand(program: Command): void {
     )
     .option(
       '--agent <file>',
-      'agent file that each owner of documents runs in the benchmark "documents". With this flag, the benchmark also measures the answers of `ampmesh ask`',
+      'agent file that each owner of documents runs in the benchmark "documents". With this flag, the benchmark measures the answers of `ampmesh ask` instead of searches',
     )
     .option(
       '--release <folder>',
