@@ -6,6 +6,7 @@ import { readBranch, uploadBundle } from '../../apps/build/board/branch.ts';
 import { findBoard, openBoardSession, showBoardTask } from '../../apps/build/board/index.ts';
 import { openLocalBranch } from '../../apps/build/board/local-branch.ts';
 import { type MergeQueueEvent, runMergeQueue } from '../../apps/build/board/merge-queue.ts';
+import { readSavedWork, saveWork } from '../../apps/build/board/saved-work.ts';
 import { TaskLease } from '../../apps/build/board/task-lease.ts';
 import { nodesInProcess } from '../harness/nodes.ts';
 import { cloneRepository, commitFiles, createRepository, runGit } from './repositories.ts';
@@ -234,4 +235,24 @@ test('bad input is refused before anything is added or tested', async () => {
   commitFiles(home, 'Second', { b: readFileSync(join(home, 'a.txt')) });
   await expect(findBoard(cloneRepository(home, '--depth=1'))).rejects.toThrow('--unshallow');
   await expect(findBoard(mesh.folder)).rejects.toMatchObject({ code: 'AMP-1502' });
+});
+
+test('sandboxed work still needs a sandbox after a rejection and an unsandboxed hand-in', async () => {
+  const { clone, coder, start, land } = await openScene('one');
+  const { board } = coder;
+  const { base } = await start('one');
+  await coder.giveBack('one', {});
+  const commit = commitFiles(clone, 'Break', { broken: '' });
+  const lease = (await TaskLease.claim(board, { id: 'one', stage: 'work' }))!;
+  await saveWork(board, lease, { repository: clone, base, commit, lfsStores: [], workTree: clone }, true);
+  await lease.end('release', { stage: 'land' });
+  expect(await land()).toContain('exit code 1');
+  expect(await readSavedWork(board, await board.call('show', { id: 'one' }))).toMatchObject({
+    needsSandbox: true,
+  });
+  await start('one');
+  commitFiles(clone, 'Repair', { fixed: '' });
+  await coder.handIn('one', {});
+  expect(await land()).toContain('one landed');
+  expect(await readBranch(board)).toMatchObject({ needsSandbox: true });
 });

@@ -209,8 +209,10 @@ class MergeQueue {
     }
     const { reason, log } = result;
     const short = reason.slice(0, 1_000).toWellFormed();
-    if (work !== undefined)
-      await lease.checkpoint({ commit: work.commit, rejection: `${short}\n\n${log}`.trim() }, [work.file]);
+    if (work !== undefined) {
+      const { file, ...saved } = work;
+      await lease.checkpoint({ ...saved, rejection: `${short}\n\n${log}`.trim() }, [file]);
+    }
     await lease.end('fail', { error: short, stage: stages.work });
     this.#init.onEvent({ type: 'reopened', id, reason: short });
     if ((await this.#board.find(id))?.state === 'dead')

@@ -41,7 +41,9 @@ export async function saveWork(
   await checkObjects(repository, [commit, `^${base}`]);
   const missing = await findMissingContent(range);
   if (missing !== undefined) throw new GitError(`Nothing was handed in: ${missing}.`);
-  await lease.checkpoint({ commit, needsSandbox }, [
+  // The commits may continue those of a sandboxed worker, even without sharing their history.
+  const earlier = await readSavedWork(board, await board.call('show', { id: lease.id }));
+  await lease.checkpoint({ commit, needsSandbox: needsSandbox || earlier?.needsSandbox }, [
     await uploadBundle(board, repository, commit, base, lfsStores),
   ]);
 }
