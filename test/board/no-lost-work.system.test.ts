@@ -227,3 +227,11 @@ test('task add --from adds only the open items of a Markdown file', async () => 
   expect((await (await openScene(cwd)).session.list()).tasks).toMatchObject([{ title: 'Open' }]);
   expect(stderr).toContain('Skipped 2');
 });
+
+test('the commits of an agent that fails are kept, but an unchanged copy is not', async () => {
+  const { work } = await openScene(createRepository(mesh.folder), 'one', 'two');
+  expect(await work('exit 1')).not.toContain('kept in');
+  const log = await work(`touch half; ${commit('Half')}; exit 1`);
+  expect(log).toContain('failed');
+  expect(runGit(keptIn(log), 'log', '-1', '--format=%s')).toBe('Half');
+});

@@ -178,9 +178,12 @@ async function doTask(
       signal: AbortSignal.any([signal, timeout]),
       onEdit: trace,
     })
-    .catch((error: unknown) => {
+    .catch(async (error: unknown) => {
       signal.throwIfAborted();
-      throw timeout.aborted ? new Error(`it took longer than ${timeoutMs / 1_000} s`) : error;
+      const isLate = timeout.aborted;
+      const kept = await keepWork(copy, task.id, await hasWork(copy, clean).catch(() => true));
+      if (kept !== '') init.note(`${task.id} ${kept}`);
+      throw isLate ? new Error(`it took longer than ${timeoutMs / 1_000} s`) : error;
     });
   let commit: string | undefined;
   try {
@@ -229,6 +232,11 @@ async function keepWork(copy: WorkingCopy, id: string, keepsCopy: boolean): Prom
       `The .git folders of nested repositories are kept in ${await keepFolder(copy.nestedFolder, id)}.`,
     );
   return places.join(' ');
+}
+
+async function hasWork(copy: WorkingCopy, clean: Snapshot): Promise<boolean> {
+  const now = await copy.snapshot();
+  return now.tree !== clean.tree || findEditedSubmodule(clean, now) !== undefined || hasOtherCommits(copy);
 }
 
 /** True if the agent left a stash, or commits on a branch that is not checked out. */
