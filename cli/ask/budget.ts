@@ -47,6 +47,15 @@ export function listBudgetGaps(spent: Spending = {}, budget: Spending = {}): rea
   return isUnpriced ? [...over, unpriced] : over;
 }
 
+/** For the plan of a run whose LLMs are not all known yet. */
+export function listBudgetWarnings({ cost, tokens, calls }: Spending): readonly string[] {
+  return cost === undefined || (tokens ?? calls) !== undefined
+    ? []
+    : [
+        'The budget limits only the cost, so an LLM without a price has NO limit. Add tokens=NUMBER to --budget.',
+      ];
+}
+
 export function describeAmounts({ calls, tokens, cost }: Spending): string {
   return [
     ...(calls === undefined ? [] : [`${calls} ${calls === 1 ? 'call' : 'calls'}`]),

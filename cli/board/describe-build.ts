@@ -6,12 +6,13 @@ import {
   type BuildTerms,
   describeProtected,
   listUnguarded,
+  makefiles,
   type Plan,
 } from '../../apps/build/team/index.ts';
 import type { Spending } from '../../apps/jobs/job/index.ts';
 import { countOf } from '../../protocol/count-of.ts';
 import { oneLine } from '../../protocol/fence.ts';
-import { describeAmounts } from '../ask/budget.ts';
+import { describeAmounts, listBudgetWarnings } from '../ask/budget.ts';
 import { block, type Line } from '../screen.ts';
 
 export const unguardedTitle =
@@ -54,6 +55,12 @@ export function describePlan(
     ...section(unguardedTitle, listUnguarded(tests)),
     ...section('Toolchains from your PATH', sandbox?.toolchains ?? []),
     ...section('No worker may change', protect.length === 0 ? [] : [describeProtected(protect)]),
+    ...section('Warnings', [
+      ...(protect.some((path) => makefiles.includes(path))
+        ? ['The makefile is protected. If the build must edit it, name only your tests with --protect.']
+        : []),
+      ...listBudgetWarnings(budget),
+    ]),
     '',
     `Budget: ${describeAmounts(budget)}.${spent.calls ? ` Planning used ${describeAmounts(spent)}.` : ''}`,
     sandbox !== undefined

@@ -18,7 +18,7 @@ import { type Agent, reasonOf } from '../../client/connection/index.ts';
 import { countOf } from '../../protocol/count-of.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { oneLine } from '../../protocol/fence.ts';
-import { describeAmounts, parseBudget } from '../ask/budget.ts';
+import { describeAmounts, listBudgetWarnings, parseBudget } from '../ask/budget.ts';
 import { lastLines, section } from '../board/describe-build.ts';
 import { chooseProtected, type Terminal } from '../board/plan-build.ts';
 import { block, json, note, print } from '../screen.ts';
@@ -121,6 +121,7 @@ export async function planSearch(
     ...section('Toolchains from your PATH', sandbox?.toolchains ?? []),
     ...section('Warnings', [
       ...listWarnings(search),
+      ...listBudgetWarnings(budget),
       ...(isHoldoutVisible ? ['Workers outside the sandbox could read the holdout.'] : []),
       ...(flags.acp === undefined
         ? []
@@ -145,7 +146,7 @@ export async function planSearch(
               editable,
               line,
               timing: scoring.timing,
-              warnings: listWarnings(search),
+              warnings: [...listWarnings(search), ...listBudgetWarnings(budget)],
               scores: measured.scores,
             }),
           ]

@@ -63,3 +63,11 @@ test.each([
   const judge = (after: string) => findShortfall(readTestCounts(before), readTestCounts(after));
   expect([judge(good), judge(short)]).toEqual([undefined, expect.stringContaining('before the build')]);
 });
+
+test.each([
+  ['make test', ['Makefile'], ['GNUmakefile', 'makefile', 'Makefile']],
+  ['make test', ['a.c'], []],
+  ['npm test', ['Makefile'], []],
+])('"%s" with the files %j protects the makefiles %j', (command, names, expected) => {
+  expect(listProtectedPaths(names, [command]).slice(0, -1)).toEqual(expected);
+});

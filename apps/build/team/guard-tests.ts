@@ -18,6 +18,8 @@ const allTestSettings = 'the settings of test runners';
 const sharedSettingsPath = /(^|\/)(package\.json|pyproject\.toml|setup\.cfg)$/;
 const selectingSetting =
   /^[+-].*(\b(addopts|testpaths|testPathIgnorePatterns|testMatch)\b|"(jest|mocha|ava)": *\{)/m;
+/** `make` reads the first of these that exists. */
+export const makefiles = ['GNUmakefile', 'makefile', 'Makefile'];
 const packageScripts = z.object({ scripts: z.record(z.string(), z.string()) });
 
 export function isProtected(path: string, protect: readonly string[]): boolean {
@@ -34,11 +36,16 @@ export function describeProtected(protect: readonly string[]): string {
   return oneLine(names.join(', '), 600);
 }
 
-/** The test files among `files`, those that the commands name, and the test runners' settings. */
+/** The test files among `files`, those that the commands name, the makefile that they run, and the test runners' settings. */
 export function listProtectedPaths(files: readonly string[], commands: readonly string[]): string[] {
   if (commands.length === 0) return [];
   const named = new Set(commands.flatMap((command) => command.split(/[\s"';&|<>=()]+/).map(posix.normalize)));
-  return [...files.filter((path) => named.has(path) || testPath.test(path)), allTestSettings];
+  const checks = files.filter((path) => named.has(path) || testPath.test(path));
+  // A new makefile with an earlier name would replace the existing one.
+  const made = commands.some((command) => /\bmake\b/.test(command))
+    ? makefiles.slice(0, makefiles.findLastIndex((name) => files.includes(name)) + 1)
+    : [];
+  return [...new Set([...checks, ...made]), allTestSettings];
 }
 
 /** Says how `commit` changes the user's checks, if it does. */

@@ -4,7 +4,7 @@
  */
 export { Build, type BuildTerms, checkMayBuild, listBuilds, startBuild } from './build.ts';
 export { type Builder, createBuilder, type WorkspaceSettings } from './builder.ts';
-export { describeProtected, isProtected, listProtectedPaths } from './guard-tests.ts';
+export { describeProtected, isProtected, listProtectedPaths, makefiles } from './guard-tests.ts';
 export { workWithLlm } from './llm-worker.ts';
 export { checkPlan, type Plan } from './plan.ts';
 export { type BuildReport, runChecksAt } from './review-build.ts';

@@ -61,7 +61,6 @@ export async function listScorerFiles(
   for (const command of all) {
     for (const word of /\b(npm|pnpm|yarn|bun)\b/.test(command) ? command.split(/[\s;&|"']+/) : [])
       if (Object.hasOwn(scripts, word)) all.add(scripts[word]!);
-    if (/\bmake\b/.test(command)) all.add('Makefile makefile GNUmakefile');
     for (const [, name] of command.matchAll(/ -m ([\w.]+)/g)) all.add(`${name!.replaceAll('.', '/')}.py`);
   }
   const named = [
