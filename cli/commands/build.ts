@@ -34,7 +34,7 @@ export function addBuildCommand(program: Command): void {
     .option('--setup <command>', 'shell command that runs before the checks, such as "npm ci"')
     .option(
       '--protect <path>',
-      'a file or folder that no worker may change. You can repeat this flag (default with --test: the existing test files, the files that the command names, and the settings of test runners)',
+      'a file or folder that no worker may change. You can repeat this flag (default with --test: the existing test files, the files that the command names, its makefile, and the settings of test runners)',
       collect,
     )
     .option('--agent <file>', 'agent file with the LLM and the instructions (default: "model: auto")')
