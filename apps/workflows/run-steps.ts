@@ -138,16 +138,18 @@ async function conclude(run: FlowRun, flow: Flow): Promise<FlowOutcome> {
   return { end: halted.end, reason: [halted.reason, ...stuck].join(' ') };
 }
 
-/** Undoes each task that finished or has an unknown outcome, using the agent that ran it. */
-export async function undoStep(run: StepRun, step: FlowStep): Promise<void> {
+/**
+ * Undoes each task that finished or has an unknown outcome, using the agent that ran it. `done` is the journal that
+ * recorded the step.
+ */
+export async function undoStep(run: StepRun, step: FlowStep, done = run.journal): Promise<void> {
   const { journal } = run;
   if (step.kind !== 'ask' || step.undo === undefined || journal.find('undone', run.key) !== undefined) return;
-  const mayHaveActed = (key: string) =>
-    !['failed', 'declined'].includes(journal.find('failed', key)?.how ?? '');
-  const actions = journal.list('given', `${run.key}/do.`).filter(({ key }) => mayHaveActed(key));
+  const mayHaveActed = (key: string) => !['failed', 'declined'].includes(done.find('failed', key)?.how ?? '');
+  const actions = done.list('given', `${run.key}/do.`).filter(({ key }) => mayHaveActed(key));
   let problem: string | undefined;
   for (const [at, { key, to, item, allowed }] of [...actions.entries()].reverse()) {
-    const scope = new Map(run.scope).set(step.name, journal.find('answered', key)?.output ?? null);
+    const scope = new Map(run.scope).set(step.name, done.find('answered', key)?.output ?? null);
     if (item !== undefined) scope.set('item', item);
     const terms = {
       tries: undoTries,

@@ -4,13 +4,13 @@
 import * as z from 'zod';
 import { AmpError } from '../../../protocol/errors.ts';
 import { oneLine } from '../../../protocol/fence.ts';
-import type { Flow } from '../definition/flow-fields.ts';
+import type { Flow, FlowStep } from '../definition/flow-fields.ts';
 import { conditionHolds, readOutputData } from '../definition/placeholders.ts';
 import { taskOfStep, undoOfStep } from '../definition/step-references.ts';
 import { listSeats } from '../patterns/ask-step.ts';
 import { performStep } from '../patterns/perform-step.ts';
 import { undoStep } from '../run-steps.ts';
-import type { FlowQuestion } from '../running/flow-journal.ts';
+import { FlowJournal, type FlowQuestion } from '../running/flow-journal.ts';
 import { giveTask, phraseTask } from '../running/give-task.ts';
 import {
   allEnded,
@@ -20,7 +20,7 @@ import {
   type StepRun,
   stepFailure,
 } from '../running/run-context.ts';
-import { type FlowStanding, type LoopGap, noteNews } from './recurring-state.ts';
+import { type FlowStanding, type LoopGap, type LoopUndo, noteNews } from './recurring-state.ts';
 
 const gapsForm = z.object({
   gaps: z.array(
@@ -49,7 +49,7 @@ export async function runLoopRound(
   const signal = AbortSignal.any([run.lost, run.cancelled]);
   const looking: StepRun = { ...run, key: 'look', terms: {}, hasEffect: false, scope: flow.values, signal };
   const seats = listSeats(looking, loop.who);
-  const acted = new Map<LoopGap, () => Promise<void>>();
+  let hasActed = false;
 
   function leave(gap: LoopGap, why: string): void {
     gap.left = oneLine(why, 300);
@@ -100,9 +100,10 @@ export async function runLoopRound(
       const isGone = !now.delete(gap.id);
       if (isGone) standing.gaps.splice(standing.gaps.indexOf(gap), 1);
       if (gap.unchecked === undefined) continue;
+      const attempt = gap.unchecked.undo;
       learn(standing, gap, isGone);
       noteNews(standing, isGone ? 'fixed' : 'did not help', `${gap.what} (${gap.action})`);
-      if (!isGone) await acted.get(gap)?.();
+      if (!isGone && attempt !== undefined) await undo(gap, attempt);
       if (!isGone && gap.tries >= loop.tries) leave(gap, `${gap.action} did not help; tries: ${gap.tries}`);
     }
     const capacity = gapsMax - standing.gaps.filter((one) => one.looker === looker).length;
@@ -126,19 +127,17 @@ export async function runLoopRound(
       });
   }
 
-  async function act(gap: LoopGap): Promise<void> {
-    const step = flow.steps.find(({ name }) => name === gap.action);
-    if (step === undefined) return leave(gap, `the loop has no action "${gap.action}"`);
-    const key = `${step.name}/${markOfFacts(gap.looker, gap.id, gap.sinceRound, gap.tries)}`;
+  function prepareAttempt(gap: LoopGap, step: FlowStep, tries: number, event: unknown): StepRun {
+    const key = `${step.name}/${markOfFacts(gap.looker, gap.id, gap.sinceRound, tries)}`;
     function allow(question: FlowQuestion): void {
       if (gap.allowed.includes(question.id)) return;
       gap.question = question;
       throw stepFailure('It waits for a person.');
     }
-    const scope = new Map(flow.values).set('gap', gap.what).set('gap-id', gap.id);
+    const scope = new Map(flow.values).set('event', event).set('gap', gap.what).set('gap-id', gap.id);
     // The agent sees the gap's text even if the task omits it, so rules and approvers must see it too.
     const terms = { ...step, does: [...new Set([...(step.does ?? []), gap.what, gap.id])] };
-    const own = {
+    return {
       ...run,
       id,
       key,
@@ -151,6 +150,24 @@ export async function runLoopRound(
       allow,
       shunned: listPoor(standing, step.name),
     };
+  }
+
+  /** Undoes the gap's last attempt, which may belong to an earlier round. */
+  async function undo(gap: LoopGap, { event, entries }: LoopUndo): Promise<void> {
+    const step = flow.steps.find(({ name }) => name === gap.action)!;
+    const own = prepareAttempt(gap, step, gap.tries - 1, event);
+    await undoStep(own, step, new FlowJournal({ entries }));
+    gap.question = undefined;
+    const { problem } = journal.find('undone', own.key) ?? {};
+    if (problem !== undefined) leave(gap, `${step.name} is NOT undone: ${problem}`);
+  }
+
+  async function act(gap: LoopGap): Promise<void> {
+    const step = flow.steps.find(({ name }) => name === gap.action);
+    if (step === undefined) return leave(gap, `the loop has no action "${gap.action}"`);
+    const event = flow.values.get('event');
+    const own = prepareAttempt(gap, step, gap.tries, event);
+    const { key, scope } = own;
     for (const entry of gap.begun ?? [])
       if (!journal.find(entry.type, entry.key)) journal.add(entry.type, entry.key, entry);
     gap.begun = undefined;
@@ -178,13 +195,12 @@ export async function runLoopRound(
     }
     gap.tries += 1;
     gap.allowed = [];
-    gap.unchecked = { by: journal.list('given', `${key}/`).map(({ to }) => to) };
-    acted.set(gap, async () => {
-      await undoStep(own, step);
-      gap.question = undefined;
-      const { problem } = journal.find('undone', key) ?? {};
-      if (problem !== undefined) leave(gap, `${step.name} is NOT undone: ${problem}`);
-    });
+    const entries = journal.entries.filter((one) => one.key.startsWith(`${key}/do.`));
+    gap.unchecked = {
+      by: journal.list('given', `${key}/`).map(({ to }) => to),
+      ...(step.kind === 'ask' && step.undo !== undefined && { undo: { event, entries } }),
+    };
+    hasActed = true;
   }
 
   const lookers = await look('before');
@@ -192,7 +208,7 @@ export async function runLoopRound(
     .filter(({ looker }) => lookers.includes(looker))
     .slice(0, loop.most);
   for (const gap of due) await act(gap);
-  if (acted.size > 0) await look('after');
+  if (hasActed) await look('after');
   return due.length > 0 || lookers.length < seats.length;
 }
 

@@ -22,7 +22,13 @@ export interface LoopGap {
   /** The reason why the gap was left to a person. */
   left?: string;
   /** The last attempt, until an observation shows whether it helped. */
-  unchecked?: { readonly by: readonly string[] } | undefined;
+  unchecked?: { readonly by: readonly string[]; readonly undo?: LoopUndo } | undefined;
+}
+
+/** What an action's `undo` needs in a later round, which has another trigger and a new journal. */
+export interface LoopUndo {
+  readonly event: unknown;
+  readonly entries: readonly FlowEntry[];
 }
 
 export interface FlowDay {
