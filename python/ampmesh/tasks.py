@@ -1,6 +1,7 @@
 """Tasks that were awarded to this agent."""
 
 import asyncio
+import json
 import math
 import threading
 import time
@@ -18,6 +19,10 @@ from .wire import CALL_MARK, Content, Message, as_text, log, now_ms, reason_of
 
 # A longer result goes as a file, since a message has 256 KiB.
 INLINE_BYTES_MAX = 200_000
+# The `ext` field of an award that its requester may send again after a crash.
+REPEATABLE_MARK = "amp/repeatable"
+# More answers than a worker produces while a crashed requester is replaced.
+ANSWERS_MAX = 1024
 
 
 class Request:
@@ -104,6 +109,10 @@ class Task(Request):
         self._connection.loop.call_soon_threadsafe(self._connection.spawn, said)
 
 
+def is_repeatable(award: Message) -> bool:
+    return award.get("ext", {}).get(REPEATABLE_MARK) is True
+
+
 class Tasks:
     """An award is acknowledged only when its work is done, so the node redelivers it after a crash."""
 
@@ -111,6 +120,8 @@ class Tasks:
         self._connection, self._work = connection, work
         self._limiter = limiter
         self._open: dict[tuple[str, str], tuple[Message, asyncio.Task[None]]] = {}
+        # The answers to repeatable awards as JSON, oldest first.
+        self._answers: dict[tuple[str, str, int], str] = {}
 
     def is_open(self, message: Message) -> bool:
         return any(award["id"] == message["id"] for award, _ in self._open.values())
@@ -123,6 +134,9 @@ class Tasks:
         if key in self._open and self._open[key][0]["fencing"] >= award["fencing"]:
             self._connection.spawn(self._connection.confirm(award, "delivered"))
             return
+        if (answer := self._answers.get((*key, award["fencing"]))) and is_repeatable(award):
+            self._connection.spawn(self._repeat(award, answer))
+            return
         self.cancel(award)
         self._open[key] = (award, self._connection.spawn(self._run(award)))
 
@@ -130,6 +144,17 @@ class Tasks:
         if known := self._open.pop((message["from"], message["task"]), None):
             known[1].cancel()
             self._connection.spawn(self._connection.confirm(known[0], "delivered"))
+
+    async def _repeat(self, award: Message, answer: str) -> None:
+        await self._connection.send(**{**json.loads(answer), "parent": award["id"]})
+        await self._connection.confirm(award, "processed")
+
+    async def _answer(self, award: Message, **answer: Any) -> None:
+        await self._connection.send(**answer)
+        if is_repeatable(award):
+            self._answers[award["from"], award["task"], award["fencing"]] = json.dumps(answer, ensure_ascii=False)
+            if len(self._answers) > ANSWERS_MAX:
+                del self._answers[next(iter(self._answers))]
 
     async def _run(self, award: Message) -> None:
         task = Task(self._connection, award)
@@ -140,12 +165,12 @@ class Tasks:
                 task.progress(0)
                 seconds = (award["deadlineAt"] - now_ms()) / 1000 if "deadlineAt" in award else None
                 made = await asyncio.wait_for(self._work(task), seconds)
-                await self._connection.send(type="result", **task._head, **await task._pack(made))
+                await self._answer(award, type="result", **task._head, **await task._pack(made))
             except (Refusal, Reported) as error:
                 reason = f"{error.name}: {error}" if isinstance(error, Reported) else str(error)
-                await self._connection.send(type="failure", reason=reason.rstrip(".")[:500], **task._head)
+                await self._answer(award, type="failure", reason=reason.rstrip(".")[:500], **task._head)
             except Exception as error:
                 log.exception("failed at task %s", task.id, extra={"is_reported": True})
-                await self._connection.send(type="failure", reason=reason_of(error), **task._head)
+                await self._answer(award, type="failure", reason=reason_of(error), **task._head)
             self._open.pop((task.sender, task.id), None)
             await self._connection.confirm(award, "processed")
