@@ -153,9 +153,22 @@ export function listFolder(given: string, filesMax = Number.POSITIVE_INFINITY, r
 
 /** Where commands save their results by default, and what `ask --out` has written for a private job. */
 function listSavedAnswers(folder: string, names: ReadonlySet<string>): readonly string[] {
-  const isAnswer = names.has('answer.md') && names.has('job.json');
-  const job = isAnswer ? readFileSync(join(folder, 'job.json'), 'utf8') : '';
-  return ['ampmesh-out', ...(job.includes('"privateOwners"') ? ['answer.md', 'job.json'] : [])];
+  // A result's files get a number if the folder has other files with their names.
+  const hasAnswer = names.values().some((name) => /^answer(-\d+)?\.md$/.test(name));
+  const summaries = hasAnswer ? [...names].filter((name) => /^job(-\d+)?\.json$/.test(name)) : [];
+  return ['ampmesh-out', ...summaries.flatMap((name) => listPrivateResult(folder, name))];
+}
+
+/** The entries of `folder` that belong to the result with this summary, if its job was private. */
+function listPrivateResult(folder: string, summary: string): readonly string[] {
+  const text = readFileSync(join(folder, summary), 'utf8');
+  if (!text.includes('"privateOwners"')) return [];
+  try {
+    return (JSON.parse(text) as { written: string[] }).written.map((path) => path.split('/')[0]!);
+  } catch {
+    // The summary is incomplete or was edited.
+    return [summary, 'answer.md', 'certificate.json'];
+  }
 }
 
 /** Lock files and automatic backups. A file such as `plan.md.bak` counts only beside its original. */
