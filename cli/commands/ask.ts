@@ -238,6 +238,7 @@ async function runCommand(said: string | undefined, flags: AskFlags): Promise<vo
       ...budget,
     };
     if (isLabelling) {
+      if (flags.share === true) note('The labels are not shared: --share does not apply to --each.');
       const { runLabels } = await import('../labels/run-labels.ts');
       process.exitCode = await runLabels({
         ...init,

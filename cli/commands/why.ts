@@ -222,6 +222,7 @@ export async function gatherWhy(
     missing: [
       ...silent.map((node) => `${node.name} does not answer: the chain may be incomplete.`),
       ...notAsked.map((one) => `${one} was not asked: the chain may be incomplete.`),
+      ...(steps.length < stepsMax ? [] : [`Only ${stepsMax} steps are shown: the chain may be incomplete.`]),
     ],
   };
 }

@@ -2,6 +2,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
+import { askVia } from '../../apps/jobs/ask/index.ts';
 import { recallAnswer } from '../../apps/jobs/cache/index.ts';
 import { memberWay } from '../../apps/launch/adapters/member-flags.ts';
 import { judgeTrial } from '../../cli/eval/trial.ts';
@@ -116,6 +117,11 @@ test.concurrent('another user gets a cached answer only after it is shared, and 
   const first = await ask(ann, query, { answers });
   expect(JSON.stringify(await openMemory(bob, 'commons').query())).not.toContain('knots');
   await expect(ask(ann, query, { answers, isShared: true, isPrivate: true })).rejects.toThrow('AMP-2402');
+  const problems: unknown[] = [];
+  const onProblem = (problem: unknown) => problems.push(problem);
+  const runner = { isDetached: false, run: async () => first };
+  await askVia(ann, { query, isShared: true, onProblem }, { runner, isPlain: true });
+  expect(problems).toMatchObject([{ code: 'AMP-2402' }]);
   await ask(ann, query, { answers, isShared: true });
   const shared = await ask(bob, query);
   expect(shared.remembered).toMatchObject({ sharedBy: ann.did, madeBy: ['sailor'], verifiedBy: [] });

@@ -1,6 +1,7 @@
 /** The path from a question to its answer. */
 
 import type { Agent } from '../../../client/connection/index.ts';
+import { AmpError } from '../../../protocol/errors.ts';
 import type { RecalledResult, RecallInit } from '../cache/index.ts';
 import { type AskInit, type JobResult, runJob } from '../job/index.ts';
 import { readCache } from './cache.ts';
@@ -27,6 +28,8 @@ async function runStages(agent: Agent, given: RoutedInit, route: Route): Promise
   checkRequest(init);
   // 1. Cache: reuse the answer to the same request.
   const isPlain = route.isPlain === true || isGuest || init.folders !== undefined;
+  if (isPlain && init.isShared === true)
+    init.onProblem?.(new AmpError('AMP-2402', 'The answer is not shared: this request bypasses the cache.'));
   const cache = isPlain ? undefined : await readCache(agent, init);
   if (cache?.earlier !== undefined) return cache.earlier;
 
