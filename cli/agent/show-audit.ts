@@ -5,9 +5,10 @@
 
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type AuditLine, readAuditLog } from '../../apps/llm/agent-file/audit-log.ts';
+import { type AuditLine, auditFileOf, readAuditLog } from '../../apps/llm/agent-file/audit-log.ts';
 import { readAgentKey } from '../../client/connection/index.ts';
 import { countOf } from '../../protocol/count-of.ts';
+import { AmpError } from '../../protocol/errors.ts';
 import { createCheckingKeys } from '../commands/certificate.ts';
 import { json, note, print, table } from '../screen.ts';
 import { findKeptAgent } from './find-agent.ts';
@@ -17,7 +18,12 @@ const shownMax = 50;
 
 async function* readCalls(said: string): AsyncGenerator<AuditLine> {
   const { folder } = findKeptAgent(said, { withTools: true });
-  if (!existsSync(join(folder, 'key'))) return;
+  const file = auditFileOf(folder);
+  if (!existsSync(file)) return;
+  if (!existsSync(join(folder, 'key')))
+    throw new AmpError('AMP-2105', `${file} cannot be verified, because the agent's key is missing.`, {
+      file,
+    });
   const { did } = await readAgentKey(readFileSync(join(folder, 'key'), 'utf8'));
   yield* readAuditLog(folder, did, createCheckingKeys());
 }
