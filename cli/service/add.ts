@@ -82,12 +82,14 @@ async function adviseOnReaders(name: string): Promise<void> {
     );
 }
 
-async function addAgentFile(path: string, flags: AddFlags): Promise<PartStatus> {
+/** Ignoring a flag such as `--with` would leave open what the user meant to restrict. */
+async function refuseFolderFlags(flags: AddFlags, advice: string): Promise<void> {
   if (Object.values(await readFolderFlags(flags)).some((value) => value !== undefined))
-    throw new AmpError(
-      'AMP-1502',
-      'Those flags are for a folder. In an agent file, use the field `knowledge`.',
-    );
+    throw new AmpError('AMP-1502', `Those flags are for a folder. ${advice}`);
+}
+
+async function addAgentFile(path: string, flags: AddFlags): Promise<PartStatus> {
+  await refuseFolderFlags(flags, 'In an agent file, use the field `knowledge`.');
   const { readAgentFile } = await import('../../apps/llm/agent-file/read-agent-file.ts');
   const file = readAgentFile(path);
   await saveSecretsNamedIn(JSON.stringify(file));
@@ -96,6 +98,7 @@ async function addAgentFile(path: string, flags: AddFlags): Promise<PartStatus> 
 
 /** Adding a running file again restarts it with its current code, unless that does not load. */
 async function addSourceFile(path: string, flags: AddFlags): Promise<void> {
+  await refuseFolderFlags(flags, 'They do not restrict who may call an agent.');
   const words = ['agent', 'dev', path, '--no-watch'];
   const running =
     (await askService())?.parts.filter(
@@ -132,6 +135,9 @@ export async function addCommand(first: string, flags: AddFlags): Promise<void> 
     throw new AmpError('AMP-1502', 'A service can run "queue serve", "land", "agent run" and "agent serve".');
   if (own.some((word) => /^--(env|token)(=|$)/.test(word)))
     throw new AmpError('AMP-1502', `Put --env before "${first}", and give a token as --token-file.`);
+  // The flags after `first` belong to that command.
+  if (given.slice(0, -words.length).some((word) => /^--(with|readers|hosted)(=|$)/.test(word)))
+    throw new AmpError('AMP-1502', `Those flags are for a folder. They do not restrict "${first}".`);
   await saveVariables(flags.env);
   await saveSecretsNamedIn(JSON.stringify(own));
   const base = first === 'land' ? 'land' : subject?.startsWith('-') === false ? basename(subject) : first;
