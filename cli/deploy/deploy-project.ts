@@ -56,7 +56,7 @@ export function prepareDeployment(paths: readonly string[], flags: DeployFlags) 
   const placement = readPlacement(flags);
   const trialMs = Math.round(readSpanMs('--trial', flags.trial) ?? trialMsDefault);
   const given = readSecrets(flags, variables);
-  const project = readProject(folder);
+  const project = readProject(folder, flags.envFile);
   refuseSecretsIn(project, given);
   const ignored = entries.find((entry) => !project.files.some(({ path }) => path === entry));
   if (ignored !== undefined)

@@ -33,6 +33,19 @@ const refusal = (code: string, text: string) =>
   expect.objectContaining({ code, message: expect.stringContaining(text) });
 
 describe('a project', () => {
+  test('leaves out its file of secrets, and what its repository ignores', () => {
+    const inside = ['agents.ts', 'credentials.json', 'kept.json', 'secrets.txt', 'logs/a.txt'];
+    const repository = writeProject({
+      ...Object.fromEntries(inside.map((path) => [`team/agents/${path}`, path])),
+      '.git/config': '',
+      '.gitignore': '*.json\nlogs/\n',
+      'team/agents/.deployignore': '!kept.json',
+    });
+    const folder = join(repository, 'team/agents');
+    const { files, keyFiles } = readProject(folder, join(folder, 'secrets.txt'));
+    expect([files.map(({ path }) => path), keyFiles]).toEqual([['agents.ts', 'kept.json'], ['secrets.txt']]);
+  });
+
   test('arrives whole, without secrets, installed packages and ignored files, and packs to the same bundle again', async () => {
     const kept = ['agents.ts', 'bin/run.sh', 'data/keep.csv', 'empty', 'naïve name.md', 'vendor/lib.tgz'];
     const keys = ['.env', '.npmrc', 'certs/server.pem', 'prod.env'];

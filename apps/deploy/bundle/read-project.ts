@@ -1,8 +1,9 @@
 /** Chooses the files of a project that belong in its bundle, and checks that a host can install them. */
 import { existsSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { isAbsolute, join, posix, relative, sep } from 'node:path';
-import ignore, { type Ignore } from 'ignore';
+import ignore from 'ignore';
 import { AmpError } from '../../../protocol/errors.ts';
+import { type IgnoreFile, isIgnored, readOuterIgnores } from '../../documents/host/list-folder.ts';
 import { type BundleFile, bundleLimits, isSafePath } from './archive.ts';
 import { requirementsFiles } from './install.ts';
 
@@ -10,11 +11,6 @@ export interface Project {
   readonly files: readonly BundleFile[];
   /** Files that were left out because their names or contents are those of keys. */
   readonly keyFiles: readonly string[];
-}
-
-interface Rules {
-  readonly base: string;
-  readonly patterns: Ignore;
 }
 
 /** Hidden files hold credentials, such as `.env` and `.npmrc`, and `ampmesh-out` holds the user's answers. */
@@ -29,9 +25,14 @@ const secretLengthMin = 16;
 const wrong = (what: string, todo: string) => new AmpError('AMP-1502', what, {}, undefined, todo);
 const leaveOut = 'Name it in .gitignore or .deployignore.';
 
-/** @throws AmpError AMP-1502 if the project is too large, links outside itself, or cannot be installed elsewhere */
-export function readProject(folder: string): Project {
+/**
+ * @param secretsFile is left out, whatever its name
+ * @throws AmpError AMP-1502 if the project is too large, links outside itself, or cannot be installed elsewhere
+ */
+export function readProject(folder: string, secretsFile?: string): Project {
   const root = realpathSync(folder);
+  // A pipe, such as /dev/stdin, has no real path.
+  const secrets = secretsFile && statSync(secretsFile).isFile() ? realpathSync(secretsFile) : undefined;
   const [files, keyFiles]: [BundleFile[], string[]] = [[], []];
   let bytes = 0;
 
@@ -49,26 +50,29 @@ export function readProject(folder: string): Project {
         'Name data and build output in .gitignore or .deployignore.',
       );
     const content = readFileSync(real);
-    if (privateKey.test(content.toString('latin1', 0, 4_096))) keyFiles.push(path);
+    if (real === secrets || privateKey.test(content.toString('latin1', 0, 4_096))) keyFiles.push(path);
     else files.push({ path, content, isExecutable: (info.mode & 0o100) !== 0 });
   }
 
-  function walk(base: string, outer: readonly Rules[]): void {
+  function walk(base: string, outer: readonly IgnoreFile[]): void {
     const texts = ['.gitignore', '.deployignore'].map((name) => join(root, base, name)).filter(existsSync);
     const patterns = ignore().add(texts.map((file) => readFileSync(file, 'utf8')).join('\n'));
-    const rules = [...outer, { base, patterns }];
+    const rules = [...outer, { folder: join(root, base), rules: patterns }];
     const entries = readdirSync(join(root, base), { withFileTypes: true });
     for (const entry of entries.sort((a, b) => (a.name < b.name ? -1 : 1))) {
       const path = `${base}${entry.name}${entry.isDirectory() ? '/' : ''}`;
       if (keyFileName.test(entry.name)) keyFiles.push(path);
-      else if (neverBundled.test(entry.name) || (isIgnored(path, rules) && !alwaysBundled.test(path)))
+      else if (
+        neverBundled.test(entry.name) ||
+        (isIgnored(join(root, path), entry.isDirectory(), rules) && !alwaysBundled.test(path))
+      )
         continue;
       else if (!entry.isDirectory()) addFile(path);
       else if (!existsSync(join(root, path, 'pyvenv.cfg'))) walk(path, rules);
     }
   }
 
-  walk('', []);
+  walk('', readOuterIgnores(root));
   checkLocks(files);
   return { files, keyFiles };
 }
@@ -85,12 +89,6 @@ export function refuseSecretsIn({ files }: Project, secrets: Readonly<Record<str
         `Read it from the environment instead. Or: ${leaveOut}`,
       );
   }
-}
-
-/** As in Git, the innermost file with a matching pattern decides. */
-function isIgnored(path: string, rules: readonly Rules[]): boolean {
-  const verdicts = rules.map(({ base, patterns }) => patterns.test(path.slice(base.length)));
-  return verdicts.findLast(({ ignored, unignored }) => ignored || unignored)?.ignored === true;
 }
 
 function checkLocks(files: readonly BundleFile[]): void {

@@ -68,7 +68,7 @@ const excludedByDefault = [
   ],
 ];
 
-interface IgnoreFile {
+export interface IgnoreFile {
   readonly folder: string;
   readonly rules: Ignore;
 }
@@ -180,7 +180,7 @@ function isEditorFile(name: string, siblings: ReadonlySet<string>): boolean {
 const relativeName = (from: string, path: string) => relative(from, path).replaceAll(sep, '/');
 
 /** As in git, the deepest file with a matching rule decides. */
-function isIgnored(path: string, isFolder: boolean, ignores: readonly IgnoreFile[]): boolean {
+export function isIgnored(path: string, isFolder: boolean, ignores: readonly IgnoreFile[]): boolean {
   for (const { folder, rules } of ignores.toReversed()) {
     const { ignored, unignored } = rules.test(`${relativeName(folder, path)}${isFolder ? '/' : ''}`);
     if (ignored || unignored) return ignored;
@@ -194,7 +194,7 @@ function readIgnoreFile(folder: string): IgnoreFile {
 }
 
 /** The `.gitignore` files between the repository's top and `root`, except those that ignore `root` itself. */
-function readOuterIgnores(root: string): readonly IgnoreFile[] {
+export function readOuterIgnores(root: string): readonly IgnoreFile[] {
   const parents: string[] = [];
   for (let folder = root; !existsSync(join(folder, '.git')); folder = dirname(folder)) {
     if (dirname(folder) === folder) return [];
