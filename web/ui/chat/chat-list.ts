@@ -96,7 +96,7 @@ export function ChatList({ current }: { readonly current: string | undefined }) 
               })
             : para(
                 '',
-                `“${dialog.head.title}” and its answers are erased on every machine. Attached files are not erased. You cannot undo this.`,
+                `“${dialog.head.title}” and its answers are erased on every machine. Attached files, and excerpts in the knowledge graph, remain. You cannot undo this.`,
               ),
         ),
       ),
