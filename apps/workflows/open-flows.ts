@@ -191,8 +191,11 @@ export function openFlows(agent: Agent, init: QueueInit = {}): Flows {
       if (task.state !== 'done' && changed.length > 0)
         throw new AmpError('AMP-2004', `${id} was interrupted, and can only continue unchanged.`);
       if (task.state !== 'done') return (await queue.retry(id)).id;
+      // An `undo` can fail for some of a step's items and succeed for others.
+      const isPartlyUndone = (name: string) =>
+        shown.entries.some(({ type, key }) => type === 'answered' && key.startsWith(`${name}/undo/`));
       const outdated = [
-        ...steps.filter(({ state }) => state === 'undone'),
+        ...steps.filter(({ name, state }) => state === 'undone' || isPartlyUndone(name)),
         // A step without `with` receives every value, and its agent may have used any of them.
         ...written.filter(
           (step) =>
@@ -204,7 +207,7 @@ export function openFlows(agent: Agent, init: QueueInit = {}): Flows {
       const standing = steps.filter(
         ({ name, kind, state, output }) =>
           output !== undefined &&
-          (state === 'not undone' ||
+          ((state === 'not undone' && !isPartlyUndone(name)) ||
             (state === 'done' &&
               kind !== 'person' &&
               !outdated.some((one) => one.name === name || earlier.get(name)!.has(one.name)))),

@@ -129,6 +129,21 @@ describe('the backbone', () => {
     expect((await flows.result(await flows.retry(id, {}, { repeatsEffects: true }))).output).toBe('paid');
   });
 
+  shows('a retry does not reuse a step that was partly undone', async ({ hire, run, flows }) => {
+    await hire(baker, ({ task }) => {
+      if (task === 'refund ann') throw new Error('The account is closed');
+      return task === 'list' ? '["ann", "ben"]' : 'done';
+    });
+    const steps = {
+      list: { ask: 'list', who: baker },
+      pay: { ask: 'pay {{item}}', each: 'list', who: baker, does: 'pay', undo: 'refund {{item}}' },
+      stop: { fail: 'no', after: 'pay' },
+    };
+    const { id, steps: shown } = await run({ steps });
+    expect(shown.find(({ name }) => name === 'pay')?.state).toBe('not undone');
+    await expect(flows.retry(id)).rejects.toThrow('would run pay again');
+  });
+
   shows(
     'an answer of the wrong form is corrected, and so is a value in a retry',
     async ({ hire, run, flows }) => {
