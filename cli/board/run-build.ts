@@ -74,7 +74,10 @@ export async function runBuild(
         'AMP-2002',
         'This folder has no build yet. Give a goal: ampmesh build "a task tracker"',
       );
-    else note(`The build ${build.board.name}: ${oneLine(build.terms.goal, 100)}`);
+    else {
+      note(`The build ${build.board.name}: ${oneLine(build.terms.goal, 100)}`);
+      if (flags.cancel !== true) checkResumedFlags(build.terms, flags);
+    }
     const { repository } = await findBoard('.');
     // From now on, the command without a goal means this build.
     if (saved?.report !== undefined) await saveSearch(undefined);
@@ -101,6 +104,21 @@ export async function runBuild(
     builder?.stop();
     agent.close();
   }
+}
+
+/** A build keeps its terms. @throws AmpError AMP-1502 for a new test, because "complete" would imply that it passed */
+export function checkResumedFlags({ tests }: Pick<BuildTerms, 'tests'>, flags: BuildFlags): void {
+  const added = flags.test?.find((given) => !tests.some(({ command }) => command === given));
+  if (added !== undefined)
+    throw new AmpError(
+      'AMP-1502',
+      `This build was started without the test "${oneLine(added, 100)}", and its tests cannot change.`,
+      {},
+      undefined,
+      'Leave the flag out to continue. Or end the build with --cancel, and start a new one.',
+    );
+  if (flags.protect?.length || (flags.budget ?? flags.setup) !== undefined)
+    note('It keeps the --protect, --budget and --setup with which it was started.');
 }
 
 /** The running build with this goal. Without a goal: the latest running build of this repository, or else the latest. */
