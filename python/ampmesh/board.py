@@ -53,11 +53,15 @@ class HeldTask:
     _board: "Board" = field(repr=False)
     _renewal: asyncio.Task[None] = field(repr=False)
     _step: int = field(default=0, repr=False)
+    _needs_sandbox: bool = field(default=False, repr=False)
 
     async def hand_in(self, commit: str = "HEAD") -> None:
         """Pass a branch or commit to the merge queue. The task closes when it lands."""
         self._step += 1
         payload = await self._board._bundle_work(commit)
+        # The commits may continue those of a sandboxed worker.
+        if self._needs_sandbox:
+            payload["value"]["needsSandbox"] = True
         await self._board._report("checkpoint", self.id, self.fencing, step=self._step, **payload)
         await self._release(stage="land")
 
@@ -156,6 +160,7 @@ class Board:
             recently_edited=[path for path in fresh if any(_overlap(f"./{path}", key) for key in keys or ["."])],
             _board=self,
             _renewal=renewal,
+            _needs_sandbox=work.get("needsSandbox") is True,
         )
 
     async def _renew(self, claimed: Message) -> None:
