@@ -39,7 +39,7 @@ export async function summarise(passages: readonly Sampled[]): Promise<readonly 
   // Omit numbers and codes: they are the most sensitive terms and the least informative about a topic.
   const terms = passages.map(({ text }) =>
     [...listTerms(text)]
-      .filter(([term, weight]) => weight >= 0.5 && /^\D{3,24}$/.test(term))
+      .filter(([term, weight]) => weight >= 0.5 && /^\P{Nd}{3,24}$/u.test(term))
       .map(([term]) => term),
   );
   const overall = countTerms(terms);
