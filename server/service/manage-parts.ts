@@ -3,7 +3,11 @@
 import { existsSync, realpathSync, statSync } from 'node:fs';
 import { basename, dirname, resolve, sep } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { changeAudienceFile, readAudienceFile } from '../../apps/documents/host/audience-file.ts';
+import {
+  changeAudienceFile,
+  readAudienceFile,
+  writeAudienceFile,
+} from '../../apps/documents/host/audience-file.ts';
 import { hasCommonName, hasSameFiles, markFileOf } from '../../apps/documents/host/folder-presence.ts';
 import { type Listing, listFolder } from '../../apps/documents/host/list-folder.ts';
 import {
@@ -127,6 +131,7 @@ export async function addFolder(
   }
   const chosen = moved ?? chooseName(names, { folder }, parts);
   const isTaken = (known ?? moved) === undefined && (await isNameUsedElsewhere(`${owner}/${chosen}`));
+  if ((known ?? moved ?? options.with) === undefined) inheritAudience(folder, folderOfAgent(`${chosen}-0`));
   changeAudienceFile(folderOfAgent(`${chosen}-0`), {
     audience: options.with,
     readers: options.readers,
@@ -140,6 +145,13 @@ export async function addFolder(
   };
   if (moved === undefined) return addPart(chosen, entry);
   return { ...(await savePart(entry, () => moved)), movedFrom: String(parts[moved]!.folder) };
+}
+
+/** A removed share leaves its rule behind, which must not replace that of a private folder around the new share. */
+function inheritAudience(folder: string, agentFolder: string): void {
+  const [enclosing, left] = [findEnclosingRule(folder), readAudienceFile(agentFolder)?.rule];
+  if (enclosing !== undefined && left !== undefined && !isDeepStrictEqual(left, enclosing))
+    writeAudienceFile(agentFolder, {}, enclosing);
 }
 
 /** A private folder that was moved into `folder` stays a share of its own. */

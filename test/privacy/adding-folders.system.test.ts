@@ -98,3 +98,14 @@ test('an open folder that moves to another drive does not expose the private fol
   expect(await machine.run('add', 'nas/works/board')).toContain('board has moved');
   await machine.untilOutput(/zqfalcon/, ...merger, '--token-file', 'dana.token');
 });
+
+test('a share inside a private folder is private, even with the name of a removed open share', async () => {
+  machine.write('plans/public.md', 'The open day is in May.');
+  machine.write('nas/works/board/plans/sale.md', 'The buyer is called zqheron.');
+  expect(await machine.run('add', 'plans')).toContain('open to the whole mesh');
+  await machine.run('remove', 'plans');
+  expect(await machine.run('add', 'nas/works/board/plans')).toContain('is shared with finance.');
+  const buyer = ['search', 'What is the buyer called?'];
+  await machine.untilOutput(/plans: sale.md/, ...buyer, '--token-file', 'dana.token');
+  expect((await machine.try(...buyer)).said).not.toContain('zqheron');
+});
