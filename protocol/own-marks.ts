@@ -93,6 +93,8 @@ export function readBaseCommit({ ext }: { readonly ext?: unknown }): string | un
 
 /** Part of the capability version of a program that runs for any `ask`, and repeats a task after a restart. */
 export const atLeastOnceVersion = 'at-least-once';
+/** Part of the capability version of a program that has declared side effects. */
+export const atMostOnceVersion = 'at-most-once';
 
 /** Among a node's features, before the digest of a replaced rule that all nodes must share. */
 export const sharedRulesFeature = 'rules:';

@@ -7,7 +7,7 @@ import type { Did } from '../../protocol/brand.ts';
 import type { Amount } from '../../protocol/budget/amount.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { ResourceNeeds } from '../../protocol/own-marks.ts';
-import { needing } from '../../protocol/own-marks.ts';
+import { atMostOnceVersion, needing } from '../../protocol/own-marks.ts';
 import { Breakers, readWork, toAmount } from '../../protocol/work/index.ts';
 import type { Agent } from '../connection/index.ts';
 import { makeId, sleep } from '../connection/index.ts';
@@ -22,6 +22,8 @@ export type FanOutTargets =
       readonly min?: number;
       readonly count?: number;
       readonly needs?: ResourceNeeds;
+      /** @internal Skips programs that have declared side effects. */
+      readonly isQuestion?: boolean;
     };
 
 export interface GetDoneInit extends Omit<RequestTaskInit, 'fencing'> {
@@ -151,10 +153,14 @@ async function findOrCall(
     return [[], targets];
   }
   const { capability, needs, count: limit = 8, min: similarityMin = 0.3 } = targets;
-  const find = async () =>
-    (await agent.discover(capability, { limit, needs, similarityMin, without: [agent.did] })).flatMap(
-      ({ hits }) => hits,
-    );
+  const find = async () => {
+    const skills = await agent.discover(capability, { limit, needs, similarityMin, without: [agent.did] });
+    const hits = skills.flatMap(({ hits }) => hits);
+    if (targets.isQuestion !== true || hits.length === 0) return hits;
+    const listed = await agent.listAgents([...new Set(hits.map((hit) => hit.agent))]);
+    const acting = listed.filter(({ versions }) => versions?.some((one) => one.includes(atMostOnceVersion)));
+    return hits.filter((hit) => !acting.some(({ did }) => did === hit.agent));
+  };
   let found = await find();
   if (found.length === 0 && mayCall) {
     const id = makeId();

@@ -48,7 +48,7 @@ export const memberWay: AgentWay = {
       )
       .option(
         '--side-effects',
-        'declare that the program has side effects, such as making a payment. The program then never runs for `ampmesh ask`. If a task is interrupted, the program does not run again for that task',
+        'declare that the program has side effects, such as making a payment. The program then makes no offer for `ampmesh ask`. If a restart interrupts a task outside a coalition, the task fails with an unknown outcome',
       )
       .option(
         '--pure',

@@ -16,7 +16,7 @@ import {
 import { offerForAsks, serveWork, type Work, type WorkHandler } from '../../../client/work/index.ts';
 import { oneLine } from '../../../protocol/fence.ts';
 import { limits } from '../../../protocol/limits.ts';
-import { atLeastOnceVersion } from '../../../protocol/own-marks.ts';
+import { atLeastOnceVersion, atMostOnceVersion } from '../../../protocol/own-marks.ts';
 import type { AgentKind, AgentSeat } from '../../host/agent-kind.ts';
 import { notifyRequester, recordStart } from './interrupted-tasks.ts';
 import { serveVotes } from './member-votes.ts';
@@ -44,7 +44,7 @@ export function kindOfMember(
   const { findObstacle } = worker;
   // Removing --pure changes the version, so answers that were cached until then are not reused.
   const version = {
-    name: isPure ? 'pure' : hasSideEffects ? 'at-most-once' : atLeastOnceVersion,
+    name: isPure ? 'pure' : hasSideEffects ? atMostOnceVersion : atLeastOnceVersion,
     trafficShare: 1,
   };
   return {

@@ -116,7 +116,7 @@ function createAskTool(member: Member, depth: number, award: AwardSubtask): Agen
 /** Commands, Python agents and other workers answer as they answer any task. */
 async function askOutside({ job }: Member, capability: string, question: string, context: CallContext) {
   job.direct?.requireSpace();
-  const { content } = await getDone(job.agent, { capability }, question, {
+  const { content } = await getDone(job.agent, { capability, isQuestion: true }, question, {
     tries: 1,
     deadlineMs: outsideMs,
     signal: context.signal,
