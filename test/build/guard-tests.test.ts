@@ -71,3 +71,10 @@ test.each([
 ])('"%s" with the files %j protects the makefiles %j', (command, names, expected) => {
   expect(listProtectedPaths(names, [command]).slice(0, -1)).toEqual(expected);
 });
+
+test('a script is protected if the command enters its folder', () => {
+  const files = ['app/check.sh', 'app/main.py', 'app/ci/run.sh'];
+  const protect = (command: string) => listProtectedPaths(files, [command]).slice(0, -1);
+  expect(protect('cd app && sh check.sh')).toEqual(['app/check.sh']);
+  expect(protect('cd app; cd ci; ./run.sh')).toEqual(['app/ci/run.sh']);
+});

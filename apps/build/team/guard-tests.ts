@@ -39,13 +39,21 @@ export function describeProtected(protect: readonly string[]): string {
 /** The test files among `files`, those that the commands name, the makefile that they run, and the test runners' settings. */
 export function listProtectedPaths(files: readonly string[], commands: readonly string[]): string[] {
   if (commands.length === 0) return [];
-  const named = new Set(commands.flatMap((command) => command.split(/[\s"';&|<>=()]+/).map(posix.normalize)));
+  const named = new Set(commands.flatMap(listNamedPaths));
   const checks = files.filter((path) => named.has(path) || testPath.test(path));
   // A new makefile with an earlier name would replace the existing one.
   const made = commands.some((command) => /\bmake\b/.test(command))
     ? makefiles.slice(0, makefiles.findLastIndex((name) => files.includes(name)) + 1)
     : [];
   return [...new Set([...checks, ...made]), allTestSettings];
+}
+
+/** Each word as a path from the top folder, and from each folder that the command enters with `cd`. */
+function listNamedPaths(command: string): readonly string[] {
+  const words = command.split(/[\s"';&|<>=()]+/);
+  const entered = words.filter((_, at) => words[at - 1] === 'cd');
+  const folders = ['.', ...entered, ...entered.map((_, at) => posix.join(...entered.slice(0, at + 1)))];
+  return folders.flatMap((folder) => words.map((word) => posix.join(folder, word)));
 }
 
 /** Says how `commit` changes the user's checks, if it does. */
