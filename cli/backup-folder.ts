@@ -164,11 +164,13 @@ async function fillFolder(folder: string, fill: (draft: string) => Promise<void>
       `${folder} is not empty. Choose another folder, or stop any node that uses this folder and then move the folder away.`,
       { folder },
     );
-  // Create the draft inside the folder, which may be on a separate file system.
-  const draft = mkdtempSync(join(folder, 'unfinished-'));
+  // Create the draft inside the folder, which may be on a separate file system. It is hidden, so that no share reads it.
+  const draft = mkdtempSync(join(folder, '.unfinished-'));
   try {
     await fill(draft);
-    for (const name of readdirSync(draft)) renameSync(join(draft, name), join(folder, name));
+    // A share recognizes the folder by its store and a token, so the store moves first.
+    for (const name of new Set([storeFile, ...readdirSync(draft).sort()]))
+      renameSync(join(draft, name), join(folder, name));
   } finally {
     rmSync(draft, { recursive: true });
   }

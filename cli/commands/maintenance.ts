@@ -1,15 +1,16 @@
 /** `ampmesh link|backup|restore|compact|purge|forget`: node maintenance. */
 
 import { cpSync, existsSync, readFileSync } from 'node:fs';
-import { dirname, join, resolve } from 'node:path';
+import { join, resolve } from 'node:path';
 import type { Command } from 'commander';
 import { folderOfAgents } from '../../apps/host/agent-home.ts';
 import { writePrivateFile } from '../../node/local/private-file.ts';
 import type { Purged } from '../../node/maintenance/index.ts';
 import type { NamedMachine, PeopleChanged } from '../../node/operator/index.ts';
 import { countOf } from '../../protocol/count-of.ts';
+import { AmpError } from '../../protocol/errors.ts';
 import { writeJoinLink } from '../../server/join-link.ts';
-import { askService, environmentFile, serviceFile } from '../../server/service/service-client.ts';
+import { environmentFile, serviceFile } from '../../server/service/service-client.ts';
 import {
   type BackupList,
   readBackupList,
@@ -19,6 +20,7 @@ import {
   savedServiceFile,
   writeBackup,
 } from '../backup-folder.ts';
+import { findBackupSource } from '../backup-source.ts';
 import { exitCodes } from '../exit.ts';
 import {
   callAsOperator,
@@ -27,7 +29,7 @@ import {
   showMinute,
   withOperatorFlags,
 } from '../operator-calls.ts';
-import { findJoinFacts, findOwnNode, printSecret } from '../own-node.ts';
+import { findJoinFacts, printSecret } from '../own-node.ts';
 import { command, json, note, print } from '../screen.ts';
 import { showSize } from './doctor.ts';
 
@@ -42,7 +44,11 @@ export function addMaintenanceCommands(program: Command): void {
     .option('--node <name|url>', 'name or URL of a node that runs on this machine (env: AMPMESH_NODE)')
     .action(printLink);
   withOperatorFlags(
-    add('backup <folder>', 'back up a running node into a new folder', '  ampmesh backup /backups/monday'),
+    add(
+      'backup <folder>',
+      'back up a running node, or a stopped service, into a new folder',
+      '  ampmesh backup /backups/monday',
+    ),
   )
     .option('--agents', "also copy the keys and memories of this machine's agents; stop the agents first")
     .action(backUp);
@@ -95,25 +101,17 @@ async function printLink(flags: OperatorFlags): Promise<void> {
 }
 
 async function backUp(given: string, flags: OperatorFlags & { readonly agents?: boolean }): Promise<void> {
-  const { name, httpUrl, tokenFile, config } = findOwnNode(flags);
+  const source = await findBackupSource(flags);
+  const { name, service } = source;
   const folder = resolve(given);
-  async function snapshot() {
-    type Snapshots = { file: string; files?: Record<string, string> };
-    const made = await callAsOperator<Snapshots>({ ...flags, node: httpUrl }, 'POST /upkeep', {
-      chore: 'snapshot',
-    });
-    // Release 5c722ab copies only its main store.
-    return made.files ?? { 'node.sqlite': made.file };
-  }
   const agents = flags.agents === true ? folderOfAgents() : undefined;
-  const isOfService = (await askService())?.node.httpUrl === httpUrl && existsSync(serviceFile());
-  const { files, atMs } = await writeBackup(folder, {
-    name,
-    data: dirname(tokenFile),
-    config,
-    service: isOfService ? serviceFile() : undefined,
-    agents,
-    snapshot,
+  const { files, atMs } = await writeBackup(folder, { ...source, agents }).catch((error: unknown) => {
+    if (!(error instanceof AmpError) || error.code !== 'AMP-1302') throw error;
+    const todo =
+      service === undefined
+        ? 'Stop that agent first, or leave out --agents.'
+        : 'Run "ampmesh down", repeat this command, and then run "ampmesh up".';
+    throw new AmpError(error.code, error.what, error.facts, error, todo);
   });
   const fileCount = Object.keys(files).length;
   if (flags.json === true) return print(json({ folder, name, atMs, fileCount }));
@@ -123,7 +121,8 @@ async function backUp(given: string, flags: OperatorFlags & { readonly agents?: 
   );
   if (agents === undefined && existsSync(folderOfAgents()))
     note(`The agents' keys and memories in ${folderOfAgents()} are not included. --agents adds them.`);
-  if (isOfService) note(`The variables and secrets in ${environmentFile()} are not included.`);
+  if (service !== undefined)
+    note(`Your shared folders and the variables and secrets in ${environmentFile()} are not included.`);
 }
 
 async function restore(

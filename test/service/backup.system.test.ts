@@ -2,10 +2,9 @@
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, expect, test, vi } from 'vitest';
+import { afterAll, expect, test } from 'vitest';
 import { ownPortFlags, ServiceMachine } from './service-machine.ts';
 
-vi.setConfig({ testTimeout: 240_000, hookTimeout: 120_000 });
 const machine = new ServiceMachine(mkdtempSync(join(tmpdir(), 'ampmesh-backup-')));
 const home = join(machine.home, '.ampmesh');
 const stateFile = join(home, 'service.yaml');
@@ -31,4 +30,26 @@ test('a restore brings back what the service ran, and replaces no state file', a
   await machine.run('up', '--detach');
   expect(await machine.status()).toMatchObject({ did, mesh });
   expect(await machine.run('queue', 'add', 'shout', 'hello', '--wait')).toContain('HELLO');
+});
+
+test('a backup inside a shared folder is not shared, and one with the agents works once the service is down', async () => {
+  machine.write('office/leave.md', 'Every employee has 30 vacation days.');
+  await machine.run('add', 'office');
+  await machine.run('backup', 'office/backup');
+  machine.write('office/parking.md', 'Visitors park in the yard.');
+  await machine.untilOutput(/parking.md/, 'search', 'Where do visitors park?');
+  await machine.untilPart('office', ({ summary }) => summary?.includes('from 2 files'));
+  expect((await machine.try('search', 'backup token')).said).not.toContain('backup/');
+
+  const { did } = await machine.status();
+  const key = readFileSync(join(home, 'agents/office-0/key'), 'utf8');
+  expect((await machine.try('backup', 'tuesday', '--agents')).said).toContain('Run "ampmesh down"');
+  await machine.run('down');
+  await machine.run('backup', 'tuesday', '--agents');
+  rmSync(home, { recursive: true });
+  await machine.run('restore', 'tuesday');
+  await machine.run('up', '--detach');
+  expect(await machine.status()).toMatchObject({ did });
+  expect(readFileSync(join(home, 'agents/office-0/key'), 'utf8')).toBe(key);
+  await machine.untilOutput(/parking.md/, 'search', 'Where do visitors park?');
 });

@@ -33,8 +33,16 @@ const refusal = (code: string, text: string) =>
   expect.objectContaining({ code, message: expect.stringContaining(text) });
 
 describe('a project', () => {
-  test('leaves out its file of secrets, and what its repository ignores', () => {
-    const inside = ['agents.ts', 'credentials.json', 'kept.json', 'secrets.txt', 'logs/a.txt'];
+  test('leaves out its file of secrets, a node’s data, and what its repository ignores', () => {
+    const inside = [
+      'agents.ts',
+      'credentials.json',
+      'kept.json',
+      'secrets.txt',
+      'logs/a.txt',
+      'data/node.sqlite',
+      'data/token',
+    ];
     const repository = writeProject({
       ...Object.fromEntries(inside.map((path) => [`team/agents/${path}`, path])),
       '.git/config': '',
@@ -43,7 +51,10 @@ describe('a project', () => {
     });
     const folder = join(repository, 'team/agents');
     const { files, keyFiles } = readProject(folder, join(folder, 'secrets.txt'));
-    expect([files.map(({ path }) => path), keyFiles]).toEqual([['agents.ts', 'kept.json'], ['secrets.txt']]);
+    expect([files.map(({ path }) => path), keyFiles]).toEqual([
+      ['agents.ts', 'kept.json'],
+      ['data/', 'secrets.txt'],
+    ]);
   });
 
   test('arrives whole, without secrets, installed packages and ignored files, and packs to the same bundle again', async () => {

@@ -3,7 +3,12 @@ import { existsSync, readdirSync, readFileSync, realpathSync, statSync } from 'n
 import { isAbsolute, join, posix, relative, sep } from 'node:path';
 import ignore from 'ignore';
 import { AmpError } from '../../../protocol/errors.ts';
-import { type IgnoreFile, isIgnored, readOuterIgnores } from '../../documents/host/list-folder.ts';
+import {
+  type IgnoreFile,
+  isIgnored,
+  isNodeData,
+  readOuterIgnores,
+} from '../../documents/host/list-folder.ts';
 import { type BundleFile, bundleLimits, isSafePath } from './archive.ts';
 import { requirementsFiles } from './install.ts';
 
@@ -68,6 +73,7 @@ export function readProject(folder: string, secretsFile?: string): Project {
       )
         continue;
       else if (!entry.isDirectory()) addFile(path);
+      else if (isNodeData(new Set(readdirSync(join(root, path))))) keyFiles.push(path);
       else if (!existsSync(join(root, path, 'pyvenv.cfg'))) walk(path, rules);
     }
   }

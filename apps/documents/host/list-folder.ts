@@ -97,6 +97,7 @@ export function listFolder(given: string, filesMax = Number.POSITIVE_INFINITY, r
     const names = new Set(entries.map(({ name }) => name));
     const ignores = names.has('.gitignore') ? [...inherited, readIgnoreFile(folder)] : inherited;
     listing.folders.push(folder);
+    if (isNodeData(names)) return;
     const answers = isSkipped === undefined ? [] : listSavedAnswers(folder, names);
     for (const entry of entries) {
       const path = join(folder, entry.name);
@@ -149,6 +150,11 @@ export function listFolder(given: string, filesMax = Number.POSITIVE_INFINITY, r
 
   attempt(root, () => visit(root, readOuterIgnores(root)));
   return listing;
+}
+
+/** Whether a folder with these entries is a node's data folder or its backup. Both hold the node's keys and tokens. */
+export function isNodeData(names: ReadonlySet<string>): boolean {
+  return names.has('node.sqlite') && (names.has('token') || names.has('agent-token'));
 }
 
 /** Where commands save their results by default, and what `ask --out` has written for a private job. */
