@@ -219,7 +219,7 @@ function listTools(words: readonly string[], flags: NodeChoice): Promise<void> {
 async function call(id: string, text: string, flags: NodeChoice): Promise<void> {
   const input = await (async () => JSON.parse(text))().catch(() => undefined);
   if (typeof input !== 'object' || input === null || Array.isArray(input))
-    throw new AmpError('AMP-1502', `The arguments must be a JSON object, such as '{"path": "notes.md"}'.`);
+    throw new AmpError('AMP-1502', `The arguments must be a JSON object, such as '{"NAME": "value"}'.`);
   const cancelled = new AbortController();
   for (const signal of ['SIGINT', 'SIGTERM'])
     process.once(signal, () => cancelled.abort(new Error('The call was cancelled.')));

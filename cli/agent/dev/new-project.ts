@@ -36,7 +36,9 @@ export function writeNewProject(names: readonly string[], language: Language): v
               .replaceAll(/[^\w.-]/g, '-'),
             private: true,
             type: 'module',
-            scripts: { dev: 'ampmesh agent dev', test: 'tsc && node --test' },
+            engines: { node: '>=22.18' },
+            // Without the pattern, an older Node.js finds no test and reports success.
+            scripts: { dev: 'ampmesh agent dev', test: 'tsc && node --test "**/*.test.ts"' },
             dependencies: { ampmesh: `file:${vendored}`, zod: dependencies?.zod },
             devDependencies: {
               '@types/node': devDependencies?.['@types/node'],
