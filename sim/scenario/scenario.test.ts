@@ -465,6 +465,8 @@ suite('sweeps', () => {
     expect(() => parseSeeds('x')).toThrow(/AMP-1903/);
     expect(parseValues('0..0.4 step 0.1')).toEqual([0, 0.1, 0.2, 0.3, 0.4]);
     expect(parseValues('a,b')).toEqual(['a', 'b']);
+    for (const repeated of ['0.1,0.15,0.150', [0.1, 0.15, 0.15]])
+      expect(parseValues(repeated)).toEqual([0.1, 0.15]);
     expect(expandGrid({ a: [1, 2], b: ['x', 'y'] })).toEqual([
       { a: 1, b: 'x' },
       { a: 1, b: 'y' },

@@ -38,12 +38,15 @@ export function describeSeeds(seeds: readonly number[]): string {
   return parts.map(([first, last]) => (first === last ? `${first}` : `${first}..${last}`)).join(',');
 }
 
-/** Values of one swept parameter: a list, or `0..0.4 step 0.05`. @throws AmpError AMP-1903 */
+/**
+ * Values of one swept parameter: a list, or `0..0.4 step 0.05`. Duplicates are removed, because their identical runs
+ * would narrow the confidence intervals. @throws AmpError AMP-1903
+ */
 export function parseValues(value: ScalarValue | readonly ScalarValue[]): readonly ScalarValue[] {
-  if (Array.isArray(value)) return value as readonly ScalarValue[];
+  if (Array.isArray(value)) return [...new Set<ScalarValue>(value)];
   if (typeof value !== 'string') return [value as ScalarValue];
   const match = /^\s*(-?[\d.]+)\.\.(-?[\d.]+)(?:\s+step\s+([\d.]+))?\s*$/.exec(value);
-  if (match === null) return value.split(',').map((part) => toScalar(part.trim()));
+  if (match === null) return [...new Set(value.split(',').map((part) => toScalar(part.trim())))];
   const [first, last, step] = [Number(match[1]), Number(match[2]), Number(match[3] ?? 1)];
   const count = Math.floor((last - first) / step + 1e-9) + 1;
   if (!(step > 0) || !(count >= 1 && count <= runsMax))
