@@ -109,7 +109,7 @@ export function sortCandidates(skill: Skill) {
 export interface Probe {
   readonly node: NodeId;
   readonly agents: ReadonlySet<string>;
-  /** Whether a connection over a distance had to be opened for it. */
+  /** Whether the probe first needs a new connection to a distant node, which doubles its allowed travel time. */
   readonly needsDial: boolean;
   readonly dueAtMs: number;
 }

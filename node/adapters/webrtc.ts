@@ -36,6 +36,7 @@ export class WebRtc {
   }
 
   async stop(): Promise<void> {
+    // A failed load was already reported to the caller of `start`.
     await this.#loading?.catch(() => undefined);
     this.isOn = false;
     await this.#transport?.stop();

@@ -13,7 +13,7 @@ const [laptop, alpha, beta] = ['laptop', 'alpha', 'beta'].map(
 ) as [ServiceMachine, ServiceMachine, ServiceMachine];
 const secret = 'sk-0123456789abcdef-test';
 const deploy = (...flags: string[]) => laptop.try('deploy', 'chat', '--trial', '2s', ...flags);
-/** A short trial passes if no call arrives in it. A broken version is rejected before its trial ends. */
+/** Uses a long trial, because a trial without calls passes. Failed calls end it early, so the test does not wait. */
 const deployBroken = () => laptop.try('deploy', 'chat', '--trial', '60s');
 const edit = (body: string) => laptop.write('chat/agents.ts', writeGreeter(body));
 let caller: ReturnType<typeof startCaller> | undefined;

@@ -1,4 +1,4 @@
-/** What a call with a key promises to its caller, its handler and the owner of the state. */
+/** The guarantees of keyed calls, for the caller, the handler and the state's owner. */
 import { testMesh } from 'ampmesh/testing';
 import { expect, test } from 'vitest';
 import { createAgentKey, defineAgent, defineSkill, listTools, startAgents } from '../../client/index.ts';

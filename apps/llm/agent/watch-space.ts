@@ -1,6 +1,6 @@
 /**
  * An LLM agent that watches a space's knowledge graph, and answers open questions there without being asked. It waits
- * until the watchers have added their facts, and answers again if an answer is disputed.
+ * until the watching agents have added their facts, and answers again if an answer is disputed.
  */
 
 import type { Agent } from '../../../client/connection/index.ts';

@@ -152,7 +152,7 @@ export async function runLoopRound(
     };
   }
 
-  /** Undoes the gap's last attempt, which may belong to an earlier round. */
+  /** Runs the `undo` of the last action taken for this gap. That action may have run in an earlier round. */
   async function undo(gap: LoopGap, { event, entries }: LoopUndo): Promise<void> {
     const step = flow.steps.find(({ name }) => name === gap.action)!;
     const own = prepareAttempt(gap, step, gap.tries - 1, event);

@@ -286,6 +286,7 @@ export function createPeerDialer(components: PeerDialerComponents, init: PeerDia
   /** Returns the known addresses of a peer. Queries the DHT only if there are none, and no neighbour relays to it. */
   async function findAddresses(candidate: Candidate, peer: PeerId, signal: AbortSignal) {
     async function readKnown() {
+      // `getInfo` rejects for a peer that the store does not know.
       const stored = await libp2p.peerStore.getInfo(peer).catch(() => undefined);
       return [...candidate.addresses, ...(stored?.multiaddrs.map(String) ?? [])];
     }

@@ -41,7 +41,7 @@ const chanceMax = 0.01;
 const comparisonsMax = 20;
 /** A place outweighs the others if their sum stays below these multiples of it. One of a few places often has half. */
 const restMax = { ofMany: 1.1, ofFew: 0.5 } as const;
-/** A place is compared with the others' mean if none of them exceeds this multiple of it. */
+/** The largest row is tested for being the others' mean only if the second largest is at most this share of it. */
 const secondMax = 0.7;
 /** If the largest row is data, about this share of the others is nearer to their mean. */
 const usualNearerShare = 0.65;

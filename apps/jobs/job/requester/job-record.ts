@@ -107,7 +107,7 @@ export function createJobRecord(
       for (const { agent: from, ...spent } of by)
         note({ ...jobMessage(id, { spent }), to: agent.did }, from, names.get(from) ?? from.slice(-8));
     },
-    /** Shows the facts so far on the job's page. A job that has its facts within a second sends nothing. */
+    /** Records the facts pooled so far, for the web UI. The write is delayed, so quick pooling causes none. */
     notePooling({ facts, asking }: Pooling): void {
       if (agent.nodeFeatures?.includes(directJobsFeature) !== true) return;
       const shown = facts.map(({ by, holder, place, text, clue, disputes }) => ({

@@ -123,6 +123,7 @@ export async function nobodyOffered(
 /** Says why no agent could have heard the request. Returns `undefined` if one may have. */
 async function explainAbsence(agent: Agent): Promise<string | undefined> {
   if (!agent.isUp) return 'The connection to the node is lost.';
+  // If the query fails, the caller still throws its general error.
   const found = await agent.query('agents', undefined, { limit: listedMax }).catch(() => undefined);
   if (found?.explain?.knowsAll !== true || found.items.length >= listedMax) return undefined;
   const isAble = ({ did, isOnline, capabilities }: AttachedAgent) =>

@@ -71,7 +71,7 @@ export async function voteOnItems(member: Member, plan: TeamPlan): Promise<void>
   }
 }
 
-/** In a direct job, replies that follow each other quickly share an entry. The reply of a slow LLM is posted at once. */
+/** Batches a direct job's replies that arrive within `batchMs` of the last post. A later reply is posted at once. */
 function batchNotes(member: Member) {
   let items: NonNullable<TeamNote['items']> = [];
   let postedAtMs = 0;
