@@ -383,7 +383,7 @@ async function startOn(
         checks: { store: true, listening: transport.addresses().length > 0, gateway: true },
       }),
       metrics: metrics.render,
-      resend: (id) => resend(peer, clock, id),
+      resend: (id) => peer.delivery.resend(id),
       answerApproval: (id, { verdict, option, reason }, by) =>
         peer.approvals.answer(id, {
           verdict,
@@ -464,13 +464,6 @@ function blobCandidates(peer: MeshPeer, hint: string | undefined): readonly Node
     | undefined;
   const all = [...(hinted === undefined ? [] : [hinted]), ...peer.peers()];
   return [...new Set(all)].filter((node) => node !== peer.self);
-}
-
-function resend(peer: MeshPeer, clock: SystemClock, id: string): boolean {
-  const messages = peer.delivery.machine.list().filter((mail) => mail.id === id && mail.state === 'dead');
-  for (const message of messages)
-    peer.delivery.step({ type: 'resend', id, receiver: message.receiver, atMs: clock.nowMs() });
-  return messages.length > 0;
 }
 
 function urlHost(host: string): string {

@@ -85,8 +85,8 @@ export interface HttpComponents {
   readonly findMessage: (id: string) => unknown;
   readonly isReady: () => { readonly ok: boolean; readonly checks: Readonly<Record<string, boolean>> };
   readonly metrics: () => Promise<{ readonly contentType: string; readonly text: string }>;
-  /** Resends a dead letter. Returns false if the id is unknown. */
-  readonly resend: (id: string) => boolean;
+  /** Resends a dead letter. Returns `undefined` if the id is unknown. */
+  readonly resend: (id: string) => Checked<unknown> | undefined;
   /** Records a person's answer to a pending approval. */
   readonly answerApproval: (id: string, answer: ApprovalRequest, by: string) => Checked<unknown>;
   readonly dial: (address: string) => Promise<string>;
@@ -160,7 +160,8 @@ export function createHttpApp(components: HttpComponents, init: HttpInit): Expre
     response.type(contentType).send(text);
   });
   serve('POST /mail/:id/resend', ({ params: { id = '' } }, response) => {
-    if (components.resend(id)) response.json({ resent: id });
+    const resent = components.resend(id);
+    if (resent !== undefined) answer(resent, response);
     else response.status(404).json({ error: `There is no dead letter ${id}.` });
   });
   serve('POST /approvals/:id', express.json({ limit: '16kb' }), ({ params: { id = '' }, body }, response) => {

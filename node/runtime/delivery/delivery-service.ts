@@ -9,6 +9,7 @@ import { additionsFeature, hasAdditions } from '../../../protocol/delivery/addit
 import { DeliveryMachine } from '../../../protocol/delivery/delivery-machine.ts';
 import { deadBucket, mailBucket } from '../../../protocol/delivery/saved-mail.ts';
 import type { DeliveryEffect, DeliveryInput, Mail, NodeReceipt } from '../../../protocol/delivery/types.ts';
+import { accept, type Checked, refuse } from '../../../protocol/errors.ts';
 import { limits } from '../../../protocol/limits.ts';
 import type { Persist } from '../../../protocol/machine.ts';
 import { isJobTraffic } from '../../../protocol/own-marks.ts';
@@ -316,6 +317,25 @@ export class DeliveryService implements TimerOwner {
     for (const { mail, reason } of this.machine.deadLetters())
       if (mail.from === agent)
         this.#queueSenderReceipt(agent, { id: mail.id, receiver: mail.receiver, level: 'dead', reason });
+  }
+
+  /**
+   * Resends a dead letter to its receivers, or returns `undefined` if the id is unknown. The TTL is signed, and other
+   * nodes drop an expired message, so it stays a dead letter for their agents.
+   */
+  resend(id: string): Checked<{ readonly resent: string }> | undefined {
+    const atMs = this.#core.clock.nowMs();
+    const mails = this.machine.deadLetters().flatMap(({ mail }) => (mail.id === id ? mail : []));
+    if (mails.length === 0) return undefined;
+    const skipped: Did[] = [];
+    for (const { receiver, text } of mails) {
+      const node = this.#parts.presence.registry.locate(receiver)?.node ?? this.#core.self;
+      if (node !== this.#core.self && expiryOf(JSON.parse(text), atMs) <= atMs) skipped.push(receiver);
+      else this.step({ type: 'resend', id, receiver, atMs });
+    }
+    if (skipped.length === 0) return accept({ resent: id });
+    const reason = 'It has expired, and other nodes do not accept expired messages.';
+    return refuse('AMP-1011', `The message was not resent to ${skipped.join(', ')}. ${reason}`);
   }
 
   applyReceipts(node: NodeId, record: Receipts): void {
