@@ -16,7 +16,7 @@ import type { Libp2pTransport } from './adapters/libp2p-transport-types.ts';
 import { openWorkStore } from './adapters/nats/index.ts';
 import { createSecureRng } from './adapters/secure-rng.ts';
 import { openSqliteStore, type SqliteStore } from './adapters/sqlite-store.ts';
-import { createSystemClock, type SystemClock } from './adapters/system-clock.ts';
+import { createSystemClock } from './adapters/system-clock.ts';
 import { type BlobExchange, createBlobExchange } from './blobs/blob-exchange.ts';
 import { createBlobPorts } from './blobs/blob-port.ts';
 import { type BlobStore, createBlobStore } from './blobs/blob-store.ts';

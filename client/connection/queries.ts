@@ -50,6 +50,7 @@ export interface FoundAgent {
     readonly text: string;
     readonly tags?: readonly string[];
     readonly audience?: 'mesh' | readonly string[];
+    readonly version?: { readonly name: string };
   };
 }
 

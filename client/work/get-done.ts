@@ -156,10 +156,9 @@ async function findOrCall(
   const find = async () => {
     const skills = await agent.discover(capability, { limit, needs, similarityMin, without: [agent.did] });
     const hits = skills.flatMap(({ hits }) => hits);
-    if (targets.isQuestion !== true || hits.length === 0) return hits;
-    const listed = await agent.listAgents([...new Set(hits.map((hit) => hit.agent))]);
-    const acting = listed.filter(({ versions }) => versions?.some((one) => one.includes(atMostOnceVersion)));
-    return hits.filter((hit) => !acting.some(({ did }) => did === hit.agent));
+    return hits.filter(
+      ({ record }) => !(targets.isQuestion && record.version?.name.includes(atMostOnceVersion)),
+    );
   };
   let found = await find();
   if (found.length === 0 && mayCall) {

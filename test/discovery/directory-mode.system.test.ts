@@ -1,7 +1,8 @@
-/** Real nodes in DHT mode: sends a message to an agent that the sender's node does not know. */
+/** Real nodes in DHT mode, where a node knows neither all agents nor their capabilities. */
 import { afterAll, expect, test } from 'vitest';
-import { type Agent, connectAgent } from '../../client/index.ts';
+import { type Agent, connectAgent, getDone, serveWork } from '../../client/index.ts';
 import type { RunningNode } from '../../node/start-node.ts';
+import { atLeastOnceVersion, atMostOnceVersion } from '../../protocol/own-marks.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';
 
 /** One more agent than a node announces to a new neighbour. */
@@ -41,4 +42,24 @@ test('five real nodes: a message reaches an agent that its sender’s node has n
   await until(() => heard.length > 0);
   expect(heard).toEqual(['Are you there?']);
   expect(near.peer.nodeOf(stranger.did)).toBe(far.peer.self);
+});
+
+test('a question skips a program with side effects that only the DHT knows', async () => {
+  const [near, far] = [await mesh.start(), await mesh.start()];
+  const capability = 'Pays invoices of suppliers';
+  for (const [name, text] of [
+    [atMostOnceVersion, capability],
+    [atLeastOnceVersion, 'Lists invoices of suppliers'],
+  ] as const) {
+    const worker = await host(far, name);
+    serveWork(worker, { work: () => name });
+    await worker.announce({ text, version: { name, trafficShare: 1 } });
+  }
+  const asker = await host(near, 'asker');
+  await until(async () => (await asker.discover(capability))[0]?.hits.length === 2);
+
+  expect((await getDone(asker, { capability, isQuestion: true }, 'Is 17 paid?')).content).toBe(
+    atLeastOnceVersion,
+  );
+  expect((await getDone(asker, { capability }, 'Pay 17.')).content).toBe(atMostOnceVersion);
 });

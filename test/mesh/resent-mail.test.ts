@@ -32,7 +32,12 @@ test.each([false, true])(
 
 test.each([
   { claim: 'is resent on its own node', node: 0, result: { ok: true }, counts: [1, 0] },
-  { claim: 'stays a dead letter for another node', node: 1, result: { refusal: { code: 'AMP-1011' } }, counts: [0, 1] },
+  {
+    claim: 'stays a dead letter for another node',
+    node: 1,
+    result: { refusal: { code: 'AMP-1011' } },
+    counts: [0, 1],
+  },
 ])('an expired message $claim', ({ node, result, counts }) => {
   const mesh = createSimMesh(2, 1);
   const [ann, ben] = [mesh.join(0, 'ann'), mesh.join(node, 'ben')];
