@@ -95,7 +95,8 @@ export async function listStaff(agent: Agent, flow: Flow) {
     const lack = `${step} needs ${countOf(count, 'agent')} for "${oneLine(who, 100)}"${isStrict ? ', with these words in the capability,' : ''} and finds ${hits.length}.`;
     const risks = listed
       .filter(
-        ({ versions }) => own && hasEffect(own) && versions?.some((one) => one.includes(atLeastOnceVersion)),
+        ({ did, versions = [hits.find((hit) => hit.did === did)?.version] }) =>
+          own && hasEffect(own) && versions.some((one) => one?.includes(atLeastOnceVersion)),
       )
       .map(
         ({ name }) =>

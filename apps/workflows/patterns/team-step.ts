@@ -10,6 +10,7 @@ import { type FlowStep, flowLimits } from '../definition/flow-fields.ts';
 import { findRuling } from '../definition/flow-rules.ts';
 import { listPlaceholders, outputText } from '../definition/placeholders.ts';
 import { passRules } from '../running/await-approval.ts';
+import { describeAgents } from '../running/describe-agents.ts';
 import { bookTask } from '../running/flow-budget.ts';
 import type { FlowEntry } from '../running/flow-journal.ts';
 import { phraseTask } from '../running/give-task.ts';
@@ -86,16 +87,20 @@ async function awaitJob(run: StepRun, { key, task: id, grant, text }: FlowEntry<
 }
 
 /** The agents that may join the team because no rule matches them. Returns `undefined` if there are no such rules. */
-async function listUnguarded({ agent, rules }: StepRun, text: string): Promise<readonly Did[] | undefined> {
+export async function listUnguarded(
+  { agent, rules }: Pick<StepRun, 'agent' | 'rules'>,
+  text: string,
+): Promise<readonly Did[] | undefined> {
   const all = await rules();
   if (all.every(({ never, person }) => never.length + person.length === 0)) return undefined;
   const [found] = await agent.discover([oneLine(text, 500).toWellFormed()], {
     limit: 32,
     similarityMin: 0.1,
   });
-  const near = found?.hits.map((hit) => hit.agent) ?? [];
-  const listed = near.length === 0 ? [] : await agent.listAgents(near);
-  return listed
-    .filter(({ did, capabilities }) => findRuling(all, [did, ...capabilities]) === undefined)
+  const hits = found?.hits ?? [];
+  const near = [...new Set(hits.map((hit) => hit.agent))];
+  const described = await describeAgents({ agent, rules }, near, hits);
+  return described
+    .filter(({ did, can }) => findRuling(all, [did, ...can]) === undefined)
     .map(({ did }) => did);
 }

@@ -8,6 +8,7 @@ import type { Did } from '../../../protocol/brand.ts';
 import { isDid } from '../../../protocol/did.ts';
 import { oneLine } from '../../../protocol/fence.ts';
 import { readMentions } from '../definition/flow-rules.ts';
+import { describeAgents } from './describe-agents.ts';
 import { type StepRun, stepFailure } from './run-context.ts';
 
 export interface SoughtWorker {
@@ -27,6 +28,8 @@ export interface FittingAgent {
   readonly weight: number;
   /** The capability text that matched. */
   readonly can: string;
+  /** The version of that capability, if a search found it. */
+  readonly version?: string | undefined;
   /** Semantically close, but lacking the requested words: "Writes release notes" for "Publishes releases". */
   readonly isLoose: boolean;
 }
@@ -90,6 +93,7 @@ export async function findFitting(
       similarity: hit.factors.similarity,
       weight: weigh(hit),
       can: hit.record.text,
+      version: hit.record.version?.name,
       isLoose: !isSaidBy(hit.record.text),
     }));
   const hits = nearBest(
@@ -140,7 +144,7 @@ export async function findWorker(
     const chosen = agent.isUp ? await choose() : undefined;
     if (chosen !== undefined) {
       const { did, can, isLoose } = chosen;
-      const { name = did.slice(-8), capabilities = [] } = (await agent.listAgents([did]))[0] ?? {};
+      const { name, can: capabilities } = (await describeAgents(run, [did]))[0]!;
       if (isLoose)
         journal.say(
           `${run.key}/${did}`,
