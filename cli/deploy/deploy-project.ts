@@ -3,7 +3,7 @@ import { hash } from 'node:crypto';
 import { basename, join } from 'node:path';
 import { isDeepStrictEqual, parseEnv } from 'node:util';
 import { packBundle } from '../../apps/deploy/bundle/archive.ts';
-import { readProject, refuseSecretsIn } from '../../apps/deploy/bundle/read-project.ts';
+import { addToDeployIgnore, readProject, refuseSecretsIn } from '../../apps/deploy/bundle/read-project.ts';
 import {
   addRelease,
   findDeployment,
@@ -16,6 +16,7 @@ import type { Secrets } from '../../apps/deploy/plan/pass.ts';
 import { type Deployment, listAdmitted, planLimits } from '../../apps/deploy/plan/plan.ts';
 import { readVerdicts } from '../../apps/deploy/survey.ts';
 import { readSavedText } from '../../apps/host/settings-file.ts';
+import { reasonOf } from '../../client/connection/index.ts';
 import { countOf } from '../../protocol/count-of.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { NodeChoice } from '../find-nodes.ts';
@@ -57,6 +58,7 @@ export function prepareDeployment(paths: readonly string[], flags: DeployFlags) 
   const trialMs = Math.round(readSpanMs('--trial', flags.trial) ?? trialMsDefault);
   const given = readSecrets(flags, variables);
   const project = readProject(folder, flags.envFile);
+  for (const path of project.secretsPaths) excludeFromLaterBundles(folder, path);
   refuseSecretsIn(project, given);
   const ignored = entries.find((entry) => !project.files.some(({ path }) => path === entry));
   if (ignored !== undefined)
@@ -74,10 +76,11 @@ export function prepareDeployment(paths: readonly string[], flags: DeployFlags) 
           `Left out, because they may hold secrets: ${project.keyFiles.join(', ')}. --env and --env-file pass secrets.`,
         );
     }
-    await Promise.all([survey.callRoll(), agent.blobs.put(name, 'application/gzip', packed)]);
+    await survey.callRoll();
     // All replicas need one key for their state. With the user's own, they continue the state of `agent dev`.
     const stateKey =
       process.env.AMPMESH_STATE_KEY || (await (await openPersonKey(join('agents', 'state.key'))).export());
+    let upload: Promise<unknown> | undefined;
     const plan = await change(async (draft) => {
       const deployment = Object.assign(openDeployment(draft, name), placement);
       if (listAdmitted(draft, deployment).length === 0) throw describeMissingHosts(deployment);
@@ -89,6 +92,9 @@ export function prepareDeployment(paths: readonly string[], flags: DeployFlags) 
         ),
       );
       refuseSecretsIn(project, secrets);
+      // Only the plan has the secrets of earlier versions, so the upload waits for this check.
+      upload ??= agent.blobs.put(name, 'application/gzip', packed);
+      await upload;
       const verdicts = readVerdicts(draft, deployment, survey.watch.list());
       const isSame = isDeepStrictEqual(
         [latest?.bundle.sha256, latest?.entries, before],
@@ -132,6 +138,15 @@ export async function removeDeployment(name: string, flags: NodeChoice): Promise
       ? json({ removed: name })
       : `Removed ${name}. Its replicas stop when their calls have ended.`,
   );
+}
+
+/** A read-only project can still be deployed, so a failure is only a warning. */
+function excludeFromLaterBundles(folder: string, path: string): void {
+  try {
+    note(`Added ${path} to ${addToDeployIgnore(folder, path)}, so that later bundles leave it out too.`);
+  } catch (error) {
+    note(`Warning: A deployment without --env-file would bundle ${path}. ${reasonOf(error)}`);
+  }
 }
 
 /** Only what the flags name, because a deployment keeps its other options. */

@@ -1,5 +1,5 @@
 /** Chooses the files of a project that belong in its bundle, and checks that a host can install them. */
-import { existsSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs';
+import { appendFileSync, existsSync, readdirSync, readFileSync, realpathSync, statSync } from 'node:fs';
 import { isAbsolute, join, posix, relative, sep } from 'node:path';
 import ignore from 'ignore';
 import { AmpError } from '../../../protocol/errors.ts';
@@ -16,6 +16,8 @@ export interface Project {
   readonly files: readonly BundleFile[];
   /** Files that were left out because their names or contents are those of keys. */
   readonly keyFiles: readonly string[];
+  /** The paths under which a later bundle would contain the file of secrets. */
+  readonly secretsPaths: readonly string[];
 }
 
 /** Hidden files hold credentials, such as `.env` and `.npmrc`, and `ampmesh-out` holds the user's answers. */
@@ -39,6 +41,7 @@ export function readProject(folder: string, secretsFile?: string): Project {
   // A pipe, such as /dev/stdin, has no real path.
   const secrets = secretsFile && statSync(secretsFile).isFile() ? realpathSync(secretsFile) : undefined;
   const [files, keyFiles]: [BundleFile[], string[]] = [[], []];
+  const secretsPaths: string[] = [];
   let bytes = 0;
 
   function addFile(path: string): void {
@@ -55,6 +58,7 @@ export function readProject(folder: string, secretsFile?: string): Project {
         'Name data and build output in .gitignore or .deployignore.',
       );
     const content = readFileSync(real);
+    if (real === secrets) secretsPaths.push(path);
     if (real === secrets || privateKey.test(content.toString('latin1', 0, 4_096))) keyFiles.push(path);
     else files.push({ path, content, isExecutable: (info.mode & 0o100) !== 0 });
   }
@@ -80,7 +84,20 @@ export function readProject(folder: string, secretsFile?: string): Project {
 
   walk('', readOuterIgnores(root));
   checkLocks(files);
-  return { files, keyFiles };
+  return { files, keyFiles, secretsPaths };
+}
+
+/**
+ * Names a file in the `.deployignore` beside it, which no other ignore file overrides, and returns the path of that list.
+ * @throws if the list cannot be written, or does not apply to the file
+ */
+export function addToDeployIgnore(folder: string, path: string): string {
+  if (alwaysBundled.test(path)) throw wrong('It is bundled even if ignored.', 'Move it.');
+  const list = posix.join(posix.dirname(path), '.deployignore');
+  const file = join(folder, list);
+  const lacksNewline = existsSync(file) && /[^\n]$/.test(readFileSync(file, 'utf8'));
+  appendFileSync(file, `${lacksNewline ? '\n' : ''}/${posix.basename(path).replaceAll(/[*[\]]/g, '\\$&')}\n`);
+  return list;
 }
 
 /** Every node of the mesh can fetch a bundle. @throws AmpError AMP-1502 if a file has the value of a secret */
