@@ -29,6 +29,8 @@ import { sharesOnlyNames } from './shares-only-names.ts';
 export interface SearchInit extends DocumentFilter {
   /** Search only these owners. Each is a DID or a name; `legal` also matches `legal-0`. */
   readonly owners?: readonly string[] | undefined;
+  /** Search only the owners among these DIDs. Unlike `owners`, it may list agents that share no documents. */
+  readonly among?: readonly string[] | undefined;
   /** Search again for the rare names in the best passages. @default true */
   readonly followLinks?: boolean | undefined;
   /** Looks for the documents that refer to this one. */
@@ -99,7 +101,10 @@ export async function searchDocuments(
   if (![limit, ownerLimit].every((count) => Number.isInteger(count) && count >= 1 && count <= passagesMax))
     throw new AmpError('AMP-1502', `A search returns 1 to ${passagesMax} passages.`);
   const filter = checkFilter(init);
-  const { owners, offline } = await listOwners(agent, text, init);
+  // Discovery may send its text to other nodes, and named agents need no ranking.
+  const listed = await listOwners(agent, init.among === undefined ? text : 'documents', init);
+  const isAmong = (owner: { readonly agent: Did }) => init.among?.includes(owner.agent) ?? true;
+  const [owners, offline] = [listed.owners.filter(isAmong), listed.offline.filter(isAmong)];
   const travel = await findTravel(
     agent,
     owners.slice(0, askedMax).map((owner) => owner.agent),
@@ -127,7 +132,9 @@ export async function searchDocuments(
     return { ...all, passages, score: passages[0]?.score ?? 0 };
   };
   const isAll =
-    init.all === true || (init.owners ?? init.about) !== undefined || Object.keys(filter).length > 0;
+    init.all === true ||
+    (init.owners ?? init.among ?? init.about) !== undefined ||
+    Object.keys(filter).length > 0;
   const candidates = init.all === true ? owners : owners.slice(0, askedMax);
   const replies = new Map<Did, OwnerReply | string>();
   const isNamed = findTitlesIn(text);

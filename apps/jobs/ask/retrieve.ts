@@ -57,15 +57,17 @@ async function findPassages(
   init: AskInit,
   text: string,
 ): Promise<Retrieved & { search?: FirstSearch }> {
-  const scope = { owners: init.folders, signal: init.signal, directory: {} };
+  // For a guest, `only` names the LLM agents, and the token names the folders.
+  const isGuest = (await readRequesterIdentity(agent))?.identity.limits !== undefined;
+  // The fallback's question was open to all folders, and its answer must still report that search's gaps.
+  const among = isGuest || init.chosen === 'by-guess' ? undefined : init.only;
+  const scope = { owners: init.folders, among, signal: init.signal, directory: {} };
   const limits = { ...candidatePassages, ...scope };
   const result = await searchDocuments(agent, text, limits).catch((problem: unknown) => {
     init.onProblem?.(problem);
     return undefined;
   });
   if (result === undefined) return { passages: [], notes: ['The search of the shared documents failed.'] };
-  // For a guest, `only` names the LLM agents, and the token names the folders.
-  const isGuest = (await readRequesterIdentity(agent))?.identity.limits !== undefined;
   const isAllowed = (owner: { readonly agent: Did }) => isGuest || (init.only?.includes(owner.agent) ?? true);
   const allowed = result.passages.filter(isAllowed);
   // Owners that share answers only are asked as members. A request with files is about those files.

@@ -31,17 +31,11 @@ export function createClueSearch(agent: Agent, init: AskInit, brief: TeamBrief, 
   /** Returns an open passage that shares a name with the fact, if there is one. */
   async function search({ text, holder }: PooledFact): Promise<PooledFact[]> {
     if (holder === undefined) return [];
-    const scope = { signal: init.signal, limit: 10 };
-    const found = await searchDocuments(agent, text.slice(0, 1_000).toWellFormed(), scope).catch(
+    const scope = { among: init.only, signal: init.signal, limit: 10 };
+    const result = await searchDocuments(agent, text.slice(0, 1_000).toWellFormed(), scope).catch(
       (problem: unknown) => void init.onProblem?.(problem),
     );
-    if (found === undefined) return [];
-    const isAllowed = (owner: Pick<Passage, 'agent'>) => init.only?.includes(owner.agent) ?? true;
-    const result = {
-      ...found,
-      passages: found.passages.filter(isAllowed),
-      answersOnly: found.answersOnly.filter(isAllowed),
-    };
+    if (result === undefined) return [];
     const terms = listNewTerms(text, known);
     const linked = result.passages.filter((one) => scoreNote(readNote(one.text), terms) >= strongMatch);
     const isPrivate = (one: Passage) =>
