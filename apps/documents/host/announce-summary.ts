@@ -78,6 +78,9 @@ export function describeOwner(
   };
 }
 
+/** Whether an earlier run of this agent has shared a folder. */
+export const hasAnnounced = (store: AgentStore) => store.keys(announcedBucket).length > 0;
+
 /** Announces the records that changed, and withdraws the topics that are gone, also those of an earlier run. */
 export function announceRecords(
   agent: Agent,

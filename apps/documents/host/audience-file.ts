@@ -29,6 +29,9 @@ const fileSchema = z.object({ given: ruleSchema, rule: ruleSchema });
 
 const fileOf = (agentFolder: string) => join(agentFolder, 'audience.json');
 
+/** Also true for a damaged file. */
+export const hasAudienceFile = (agentFolder: string) => existsSync(fileOf(agentFolder));
+
 /** @throws AmpError AMP-1502 */
 export function readAudienceFlag(flag: string, text: string | undefined): string[] | undefined {
   if (text === undefined) return undefined;

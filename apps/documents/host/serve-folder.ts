@@ -11,12 +11,12 @@ import type { AgentSeat } from '../../host/agent-kind.ts';
 import { type DocumentSource, keepNotes, serveDocuments, watchAudience } from '../client/index.ts';
 import { openAccessLog } from './access-log.ts';
 import { announceRecords, describeDocuments, type SummaryKind } from './announce-summary.ts';
-import { openAudienceFile } from './audience-file.ts';
 import { describeShare } from './describe-share.ts';
 import { eraseRemoved, isErasing, makeErasing, rewriteIndex } from './erase-text.ts';
 import type { Converters } from './extract/extracted.ts';
 import { FolderIndex } from './folder-index.ts';
 import { markFileOf } from './folder-presence.ts';
+import { openRule } from './open-rule.ts';
 import { PassageIndex } from './passage-index.ts';
 import {
   findEnclosingRule,
@@ -73,12 +73,12 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
   const { share, summary: kind = share === 'answers' ? 'vectors' : 'words' } = knowledge;
   const given = { audience: knowledge.with, readers: knowledge.readers, allowsHosted: knowledge.hosted };
   rememberPlace(seat.folder, knowledge.folder);
-  const rule = openAudienceFile(seat.folder, given, warn, findEnclosingRule(knowledge.folder));
+  const { rule, recovery } = openRule(seat, given, findEnclosingRule(knowledge.folder));
   const isPrivate = () => rule().audience !== undefined;
   const log = openAccessLog(seat.folder, knowledge.keepLogDays);
   const choice = chooseEmbedder(agent.nodeFeatures ?? [], knowledge.embeddings);
   const index = openIndex(join(seat.folder, 'documents-2.db'), warn);
-  if (isPrivate() && index.size === 0) makeErasing(index.db);
+  if (recovery === undefined && isPrivate() && index.size === 0) makeErasing(index.db);
   const ready = Promise.withResolvers<void>();
   let version = index.version();
   let stamps = index.stamps();
@@ -89,6 +89,8 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
   let isErasureDue = false;
 
   async function announce(): Promise<void> {
+    // An announcement replaces the record from which the audience is recovered.
+    if (recovery !== undefined && !(await recovery)) return;
     isQueued = false;
     if (isStopped) return;
     const { space, unread, hasEmbedderFailed, hasRead, isEmbedding } = folderIndex;
@@ -219,7 +221,7 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
       audience.stop();
       log.close();
       await folderIndex.stop();
-      await announcing;
+      await Promise.all([recovery, announcing]);
       index.close();
     },
   };
