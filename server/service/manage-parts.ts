@@ -3,6 +3,7 @@
 import { existsSync, realpathSync, statSync } from 'node:fs';
 import { basename, dirname, resolve, sep } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
+import { isMap } from 'yaml';
 import {
   changeAudienceFile,
   readAudienceFile,
@@ -57,7 +58,8 @@ export async function listParts(): Promise<readonly PartStatus[] | undefined> {
 }
 
 /**
- * Saves a part, and returns its status once it runs or fails. A part with the same target is replaced.
+ * Saves a part, and returns its status once it runs or fails. A part with the same target is replaced,
+ * but an agent file or a command keeps the settings that `entry` lacks.
  * @param names The first is used that no other target has.
  * @throws AmpError AMP-1501 for invalid settings, AMP-1502 if all names are taken
  */
@@ -79,8 +81,17 @@ async function savePart(
   let isChanged = false;
   const name = await editServiceFile((document, { parts }) => {
     const chosen = choose(saved, parts);
-    isChanged = parts[chosen] !== undefined && !isDeepStrictEqual(parts[chosen], saved);
-    document.setIn(['parts', chosen], document.createNode(saved));
+    const earlier = parts[chosen];
+    const merged = keepSettings(earlier ?? {}, saved);
+    isChanged = earlier !== undefined && !isDeepStrictEqual(earlier, merged);
+    const node = document.getIn(['parts', chosen]);
+    // Only changed fields are written, so that the comments of the others stay.
+    if (isMap(node)) {
+      for (const field of Object.keys({ ...earlier, ...merged }))
+        if (!(field in merged)) node.delete(field);
+        else if (!isDeepStrictEqual(earlier?.[field], merged[field]))
+          node.set(field, document.createNode(merged[field]));
+    } else document.setIn(['parts', chosen], document.createNode(merged));
     return chosen;
   });
   if ((await askService('reload')) === undefined) return stopped(name, saved);
@@ -93,6 +104,14 @@ async function savePart(
   if (isChanged) await awaitService((status) => find(status)?.state !== stateBefore, 5_000);
   else await new Promise((done) => setTimeout(done, 100));
   return find(await awaitService(isSettled, startMs)) ?? stopped(name, saved);
+}
+
+/** Keeps the settings that only the state file can give. A command's `PATH` is that of the shell that adds it. */
+function keepSettings({ env: earlierEnv, ...earlier }: PartEntry, given: PartEntry): PartEntry {
+  if (!['agent', 'run'].includes(describeEntry(given).kind)) return given;
+  const { PATH: _, ...own } = (earlierEnv ?? {}) as PartEntry;
+  const env = { ...own, ...(given.env as object) };
+  return { ...earlier, ...given, ...(Object.keys(env).length > 0 && { env }) };
 }
 
 /**

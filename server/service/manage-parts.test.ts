@@ -1,0 +1,30 @@
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterAll, expect, test, vi } from 'vitest';
+import { addPart } from './manage-parts.ts';
+import { serviceFile } from './service-client.ts';
+import { readServiceState } from './service-file.ts';
+
+const home = mkdtempSync(join(tmpdir(), 'ampmesh-parts-'));
+vi.stubEnv('AMPMESH_HOME', home);
+afterAll(() => rmSync(home, { recursive: true }));
+
+const writePart = (line: string) => writeFileSync(serviceFile(), `node: {}\nparts:\n  ${line}\n`);
+
+test('adding an agent file again keeps its settings and comments', async () => {
+  const agent = join(home, 'legal.yaml');
+  writeFileSync(agent, 'name: legal\ncan: Law\ninstructions: Help.\nmodel: auto\n');
+  writePart('legal: { agent: legal.yaml, count: 2, isolate: true } # busy');
+  await addPart('legal', { agent });
+  expect(readServiceState().parts.legal).toEqual({ agent, count: 2, isolate: true });
+  expect(readFileSync(serviceFile(), 'utf8')).toContain('# busy');
+});
+
+test("adding a command again keeps its variables, and takes the shell's PATH", async () => {
+  writePart('land: { run: [land], cwd: /srv, env: { LEVEL: 1.10, PATH: /old } }');
+  for (const env of [{ PATH: '/new' }, undefined]) {
+    await addPart('land', { run: ['land'], cwd: '/srv', env });
+    expect(readServiceState().parts.land!.env).toEqual({ LEVEL: '1.10', ...env });
+  }
+});
