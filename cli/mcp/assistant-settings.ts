@@ -2,7 +2,18 @@
 import { existsSync } from 'node:fs';
 import { join, relative, resolve } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
-import { applyEdits, type JSONPath, modify, type ParseError, parse as parseJson } from 'jsonc-parser';
+import {
+  applyEdits,
+  createScanner,
+  findNodeAtLocation,
+  type JSONPath,
+  modify,
+  type Node,
+  type ParseError,
+  parse as parseJson,
+  parseTree,
+  visit,
+} from 'jsonc-parser';
 import { parse as parseToml, stringify as writeToml } from 'smol-toml';
 
 export interface AssistantSettings {
@@ -160,17 +171,61 @@ export function editJson(text: string, path: JSONPath, value: unknown): string {
   const eol = text.includes('\r\n') ? '\r\n' : '\n';
   const indent = /^[ \t]+(?=")/m.exec(text)?.[0] ?? '  ';
   const formattingOptions = { eol, insertSpaces: !indent.includes('\t'), tabSize: indent.length };
+  const root = parseTree(text);
+  const old = root && findNodeAtLocation(root, path);
+  if (old !== undefined && value === undefined) return removeNode(text, old, eol);
+  // The comments inside a replaced value move in front of it.
+  const kept =
+    old === undefined
+      ? text
+      : text.slice(0, old.offset) + copyComments(text, old, eol) + text.slice(old.offset);
   // A new key goes first, because behind the last one it would take over that one's comment.
-  return applyEdits(text, modify(text, path, value, { formattingOptions, getInsertionIndex: () => 0 }));
+  return applyEdits(kept, modify(kept, path, value, { formattingOptions, getInsertionIndex: () => 0 }));
 }
 
-/** Removes the `ampmesh` table from TOML text. Its trailing comments stay, because they describe the next table. */
+/** Removes a property or list item, and one comma. `modify` would also remove the comments up to its neighbours. */
+function removeNode(text: string, value: Node, eol: string): string {
+  const node = value.parent?.type === 'property' ? value.parent : value;
+  const siblings = node.parent!.children!;
+  const previous = siblings[siblings.indexOf(node) - 1];
+  const comma = findComma(text, node) ?? (previous && findComma(text, previous));
+  const rest = comma === undefined ? text : text.slice(0, comma) + text.slice(comma + 1);
+  const start = comma !== undefined && comma < node.offset ? node.offset - 1 : node.offset;
+  const before = rest.slice(0, start) + copyComments(text, node, eol);
+  const after = rest.slice(start + node.length);
+  const isLineEnd = /^[ \t]*\r?\n/.test(after);
+  return (isLineEnd ? before.replace(/\r?\n[ \t]*$/, '') : before) + after;
+}
+
+/** Returns the offset of the comma that follows a node, if one does. */
+function findComma(text: string, { offset, length }: Node): number | undefined {
+  const scanner = createScanner(text, true);
+  scanner.setPosition(offset + length);
+  scanner.scan();
+  return text[scanner.getTokenOffset()] === ',' ? scanner.getTokenOffset() : undefined;
+}
+
+/** Returns the comments inside a node, one per line. */
+function copyComments(text: string, { offset, length }: Node, eol: string): string {
+  const indent = /^[ \t]*/.exec(text.slice(text.lastIndexOf('\n', offset) + 1))![0];
+  let comments = '';
+  visit(text, {
+    onComment(at, size) {
+      if (at > offset && at < offset + length) comments += text.slice(at, at + size) + eol + indent;
+    },
+  });
+  return comments;
+}
+
+/** Removes the `ampmesh` table from TOML text, but not its comments. */
 function withoutTable(text: string, servers: string): string {
   const own = new RegExp(`^\\s*\\[${servers}\\.["']?${name}["']?[.\\]]`);
   let isInside = false;
-  const kept = text.split(/(?<=\n)/).filter((line) => {
+  const kept = text.split(/(?<=\n)/).map((line) => {
     if (/^\s*\[/.test(line)) isInside = own.test(line);
-    return !isInside || /^\s*#/.test(line);
+    if (!isInside || /^\s*#/.test(line)) return line;
+    // A "#" inside a string starts no comment.
+    return /^(?:[^"'#]|"(?:[^"\\]|\\.)*"|'[^']*')*(#.*)/s.exec(line)?.[1] ?? '';
   });
   return kept.join('');
 }
