@@ -1,5 +1,6 @@
 /** Work that git keeps outside a commit, and unusual git settings, with a worker and a merge queue on a real node. */
 import { execFile } from 'node:child_process';
+import { once } from 'node:events';
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -234,3 +235,26 @@ test('the commits of an agent that fails are kept, but an unchanged copy is not'
   expect(log).toContain('failed');
   expect(runGit(keptIn(log), 'log', '-1', '--format=%s')).toBe('Half');
 });
+
+test.each(['throws', 'returns'])(
+  'the changes of an agent that %s after losing its lease are kept',
+  async (end) => {
+    const { board } = (await openScene(createRepository(mesh.folder), 'one')).session;
+    const [drain, lines] = [new AbortController(), [] as string[]];
+    await serveBoard(board, {
+      ...{ setup: undefined, signal, name: 'worker', concurrency: 1, timeoutMs: 60_000, drain: drain.signal },
+      async work({ cwd, signal: lost }) {
+        drain.abort();
+        await sh(cwd, 'echo half > half');
+        await Promise.all([
+          once(lost, 'abort'),
+          TaskLease.resume(board, await board.call('show', { id: 'one' })).releaseQuietly(),
+        ]);
+        if (end === 'throws') throw lost.reason;
+        return 'Done';
+      },
+      note: (line) => lines.push(line),
+    });
+    expect(readFileSync(join(keptIn(lines.join('\n')), 'half'), 'utf8')).toBe('half\n');
+  },
+);

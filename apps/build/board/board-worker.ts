@@ -179,10 +179,11 @@ async function doTask(
       onEdit: trace,
     })
     .catch(async (error: unknown) => {
-      signal.throwIfAborted();
+      init.signal.throwIfAborted();
       const isLate = timeout.aborted;
-      const kept = await keepWork(copy, task.id, await hasWork(copy, clean).catch(() => true));
+      const kept = await keepWork(copy, task.id, await hasWork(copy, clean, init.signal).catch(() => true));
       if (kept !== '') init.note(`${task.id} ${kept}`);
+      lease.signal.throwIfAborted();
       throw isLate ? new Error(`it took longer than ${timeoutMs / 1_000} s`) : error;
     });
   let commit: string | undefined;
@@ -234,8 +235,9 @@ async function keepWork(copy: WorkingCopy, id: string, keepsCopy: boolean): Prom
   return places.join(' ');
 }
 
-async function hasWork(copy: WorkingCopy, clean: Snapshot): Promise<boolean> {
-  const now = await copy.snapshot();
+/** @param signal replaces the copy's own signal, which aborts when the lease is lost */
+async function hasWork(copy: WorkingCopy, clean: Snapshot, signal: AbortSignal): Promise<boolean> {
+  const now = await copy.snapshot(signal);
   return now.tree !== clean.tree || findEditedSubmodule(clean, now) !== undefined || hasOtherCommits(copy);
 }
 

@@ -189,6 +189,6 @@ export async function createWorkingCopy(init: WorkingCopyInit) {
       for (const repository of [path, reader]) mkdirSync(join(repository, '.git/info'), { recursive: true });
       writeToBoth('info/exclude', patterns.join(''));
     },
-    snapshot: () => takeSnapshot({ path, base: commit, reader, nestedFolder, signal }),
+    snapshot: (stop = signal) => takeSnapshot({ path, base: commit, reader, nestedFolder, signal: stop }),
   };
 }
