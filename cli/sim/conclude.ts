@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { countOf } from '../../protocol/count-of.ts';
 import { type Ablation, findAblation } from '../../sim/scenario/ablation.ts';
 import { answerStudyQuestion } from '../../sim/scenario/answer.ts';
-import { isAllRefused, listCaveats } from '../../sim/scenario/caveats.ts';
+import { isAllRefused, listCaveats, listUnrecordedMetrics } from '../../sim/scenario/caveats.ts';
 import { thresholdFailedStatus } from '../../sim/scenario/experiment.ts';
 import { describeFits } from '../../sim/scenario/figures.ts';
 import { describeUsage, findUsage } from '../../sim/scenario/llm-responses.ts';
@@ -29,7 +29,10 @@ const shownMax = 5;
 
 /** A failed threshold names its seeds and how to look at one. */
 export function conclude(results: OpenedResults, folder: string, summary: Summary, isJson: boolean): void {
-  const warnings = listCaveats(results.record.about, results.runs).map((caveat) => `Warning: ${caveat}`);
+  const unrecorded = listUnrecordedMetrics(results.record.about, results.runs);
+  const warnings = listCaveats(results.record.about, results.runs)
+    .filter((caveat) => !unrecorded.includes(caveat))
+    .map((caveat) => `Warning: ${caveat}`);
   // The first warning then explains every number in the summary.
   if (isAllRefused(results.runs)) note(warnings.shift()!);
   const ablation = findAblation(results.record.about, summary, results.runs);
@@ -51,6 +54,8 @@ export function conclude(results: OpenedResults, folder: string, summary: Summar
   for (const { task, what } of findMisses(results).slice(0, shownMax))
     note(`${what}; again: ${replayCommand(results.record.scenario, task)}`);
   nameFailed(results);
+  // These come last, so that a long output cannot hide a misspelt name.
+  for (const caveat of unrecorded) note(`Warning: ${caveat}`);
 }
 
 /** Says how many runs are finished, and how to get the others. For failed runs, {@link nameFailed} gives the advice. */

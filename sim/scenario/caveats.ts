@@ -13,9 +13,6 @@ import { expandGrid } from './sweep.ts';
 
 export function listCaveats(about: ScenarioAbout, runs: readonly FinishedRun[]): readonly string[] {
   const { metrics } = about;
-  const unknown = metrics.filter((name) => !isKnown(runs, name));
-  const recorded = [...new Set(runs.flatMap(({ result }) => Object.keys(result.metrics)))];
-  const spelling = unknown.map((name) => suggest(name, recorded)).join('') || ' Check the spelling.';
   const unused = (about.unusedParameters ?? []).filter((name) => runs.some(({ task }) => name in task.point));
   return [
     describeRefused(runs),
@@ -27,8 +24,7 @@ export function listCaveats(about: ScenarioAbout, runs: readonly FinishedRun[]):
       (name) =>
         `\`$${name}\` is used nowhere in the scenario, so changing ${name} has no effect. Write \`$${name}\` where its value belongs${about.model.name === 'peers' ? `, such as \`settings: { ${name}: $${name} }\`` : ''}.`,
     ),
-    unknown.length > 0 &&
-      `No agent counted or measured ${unknown.join(', ')} in any run.${spelling} For an event that may never happen, call \`context.count(name, 0)\` at the start.`,
+    ...listUnrecordedMetrics(about, runs),
     ...metrics.flatMap((metric) => [
       describeCensored(runs, metric),
       describeTrend(runs, metric),
@@ -37,6 +33,17 @@ export function listCaveats(about: ScenarioAbout, runs: readonly FinishedRun[]):
     ]),
     ...new Set(runs.flatMap(({ result }) => result.notes ?? [])),
   ].filter((sentence) => typeof sentence === 'string');
+}
+
+/** Returns one caveat for each metric that no run recorded, with the nearest recorded name. */
+export function listUnrecordedMetrics(about: ScenarioAbout, runs: readonly FinishedRun[]): readonly string[] {
+  const recorded = [...new Set(runs.flatMap(({ result }) => Object.keys(result.metrics)))];
+  return [...new Set([...about.metrics, ...about.thresholds.map(({ metric }) => metric)])]
+    .filter((name) => !isKnown(runs, name))
+    .map(
+      (name) =>
+        `No agent counted or measured ${name} in any run.${suggest(name, recorded) || ' Check the spelling.'} For an event that may never happen, call \`context.count(name, 0)\` at the start.`,
+    );
 }
 
 /** Finds misspelt metrics before any run. They are only warnings, because code can also compute a name. */
