@@ -35,6 +35,7 @@ export interface Scale {
 }
 
 export const palette = { main: '#2563a8', accent: '#c2410c', grid: '#e2e6ea', faint: '#57606a' };
+const defaultWidth = 720;
 /** Without the footer. */
 export const chartHeight = 380;
 /** Characters per line of the vertical axis title, at the normal font size. */
@@ -48,20 +49,33 @@ export function scaleOf({ min, max, isLog }: Omit<Axis, 'label' | 'ticks'>, from
   return (isLog === true ? scaleLog<number>() : scaleLinear<number>()).domain([min, max]).range([from, to]);
 }
 
-/** Returns a complete SVG document, which can also be embedded in HTML. */
-export function renderChart(chart: Chart): string {
-  const { width = 720, footerHeight = 0, isCaptioned = false } = chart;
-  const yTitle = fitTitle(chart.y.label, sideCharsMax);
-  const [left, right] = [78 + yTitle.extraMargin, width - 24];
-  const xTitle = fitTitle(chart.x.label, (right - left + 48) / titleSizes.char);
-  const [top, bottom] = [isCaptioned ? 20 : 44, chartHeight - 62 - xTitle.extraMargin];
-  const height = chartHeight + footerHeight;
-  const scale: Scale = { x: scaleOf(chart.x, left, right), y: scaleOf(chart.y, bottom, top), bottom };
-  const centred = `text-anchor="middle" fill="${palette.faint}"`;
+/** Returns a complete SVG document, which can also be embedded in HTML. Further charts become panels below the first. */
+export function renderChart(chart: Chart, ...more: readonly Chart[]): string {
+  const { width = defaultWidth } = chart;
+  let height = 0;
+  const panels = [chart, ...more].map((panel) => {
+    const top = height;
+    height += chartHeight + (panel.footerHeight ?? 0);
+    return top === 0 ? drawPanel(panel) : `<g transform="translate(0 ${top})">\n${drawPanel(panel)}\n</g>`;
+  });
   return [
     `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${width} ${height}" width="${width}" height="${height}" role="img" font-family="system-ui, sans-serif" font-size="12">`,
     `<title>${escapeXml(chart.title)}</title><desc>${escapeXml(chart.description)}</desc>`,
     `<rect width="${width}" height="${height}" fill="#fff"/>`,
+    ...panels,
+    '</svg>\n',
+  ].join('\n');
+}
+
+function drawPanel(chart: Chart): string {
+  const { width = defaultWidth, isCaptioned = false } = chart;
+  const yTitle = fitTitle(chart.y.label, sideCharsMax);
+  const [left, right] = [78 + yTitle.extraMargin, width - 24];
+  const xTitle = fitTitle(chart.x.label, (right - left + 48) / titleSizes.char);
+  const [top, bottom] = [isCaptioned ? 20 : 44, chartHeight - 62 - xTitle.extraMargin];
+  const scale: Scale = { x: scaleOf(chart.x, left, right), y: scaleOf(chart.y, bottom, top), bottom };
+  const centred = `text-anchor="middle" fill="${palette.faint}"`;
+  return [
     isCaptioned ? '' : drawText(left, 24, chart.title, 'font-size="15" font-weight="600"'),
     ...chart.y.ticks.map(
       ({ at, text }) =>
@@ -89,7 +103,6 @@ export function renderChart(chart: Chart): string {
         `transform="translate(${n(14 + yTitle.row * i)} ${n((top + bottom) / 2)}) rotate(-90)" ${centred}${yTitle.style}`,
       ),
     ),
-    '</svg>\n',
   ].join('\n');
 }
 

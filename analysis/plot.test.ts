@@ -73,3 +73,18 @@ test('a logarithmic axis is labelled, and intervals have caps', () => {
     expect(svg).not.toContain('log scale');
   expect(draw([1, 2]).match(/m-5 0h10/g)).toHaveLength(4);
 });
+
+test.each([
+  [7, [7]],
+  [8, [4, 4]],
+  [24, [6, 6, 6, 6]],
+])('%i lines are drawn in panels of %j, with equal axes', (length, sizes) => {
+  const lines = Array.from({ length }, (_, i) => ({
+    name: `line ${i}`,
+    isCurve: true,
+    points: [0, i + 1].map((x) => ({ x, y: x * i })),
+  }));
+  const panels = drawPlot({ ...names, lines }).split('<g ');
+  expect(panels.map((one) => one.match(/>line \d+</g)!.length)).toEqual(sizes);
+  expect(new Set(panels.map((one) => one.match(/>[\d.]+</g)!.join())).size).toBe(1);
+});

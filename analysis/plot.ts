@@ -56,7 +56,6 @@ export interface PlotInit {
 export const widths = { wide: 640, narrow: 360 };
 /** A palette that colour-blind readers can distinguish (Okabe and Ito 2008). */
 export const colours = ['#0072b2', '#d55e00', '#009e73', '#cc79a7', '#56b4e9', '#e69f00', '#555555'];
-const dashes = ['none', '7 4', '2 4', '10 3 2 3'];
 /** A circle, square, diamond and triangle, relative to their centre. */
 const markers = [
   'm-3.5 0a3.5 3.5 0 1 0 7 0a3.5 3.5 0 1 0-7 0',
@@ -74,7 +73,7 @@ const logRatioMin = 30;
 const axisShare = 0.62;
 const legendSizes = { char: 6.6, row: 18, key: 44, margin: 12 };
 
-/** Returns a complete SVG document. */
+/** Returns a complete SVG document. More than seven lines are split into panels with equal axes. */
 export function drawPlot(given: PlotInit, width = widths.wide): string {
   const { init, zeroAt } = placeZero(given);
   const points = init.lines.flatMap(({ points, samples = [], traces = [], fit = [] }) =>
@@ -88,18 +87,29 @@ export function drawPlot(given: PlotInit, width = widths.wide): string {
     isLogLog ? lowest : 0,
     ...points.flatMap(({ y, low = y, high = y }) => [y, clip(low), clip(high)]),
   ]);
-  const legend = drawLegend(init, width);
-  return renderChart({
+  const frame = {
     title: init.title,
     description: `${init.yName} by ${init.xName}`,
     x: labelScale(chooseXAxis(init, width, zeroAt), zeroAt === undefined ? '' : ' after 0'),
     y: labelScale(numberAxis(init.yName, { min, max, isLog: isLogLog }, 5)),
     width,
     isCaptioned: true,
-    footerHeight: legend.height,
-    draw: (scale) =>
-      [...init.lines.map((_, index) => drawLine(init, index, scale, clip)), legend.svg].join('\n'),
+  };
+  const [first, ...more] = splitLines(init.lines).map((lines) => {
+    const panel = { ...init, lines };
+    const legend = drawLegend(panel, width);
+    const draw = (scale: Scale) =>
+      [...lines.map((_, index) => drawLine(panel, index, scale, clip)), legend.svg].join('\n');
+    return { ...frame, footerHeight: legend.height, draw };
   });
+  return renderChart(first!, ...more);
+}
+
+/** Spreads the lines evenly over the fewest panels in which each line has its own colour. */
+function splitLines(lines: readonly PlotLine[]): readonly (readonly PlotLine[])[] {
+  const count = Math.max(1, Math.ceil(lines.length / colours.length));
+  const startOf = (panel: number) => Math.ceil((panel * lines.length) / count);
+  return Array.from({ length: count }, (_, panel) => lines.slice(startOf(panel), startOf(panel + 1)));
 }
 
 function labelScale(axis: Axis, more = ''): Axis {
@@ -275,13 +285,11 @@ function drawLegend({ lines, isLogLog }: PlotInit, width: number): { svg: string
   return { svg: [...entries, ...notes].join('\n'), height: height + keys.length * (row + 4) };
 }
 
-/** After all colours are used, they repeat with dashes. */
 function styleOf(index: number) {
-  const colour = colours[index % colours.length]!;
-  const dash = dashes[Math.floor(index / colours.length) % dashes.length];
+  const colour = colours[index]!;
   return {
     colour,
-    stroke: `stroke="${colour}" stroke-width="2" stroke-dasharray="${dash}"`,
+    stroke: `stroke="${colour}" stroke-width="2" stroke-dasharray="none"`,
     mark: (at: string) => `<path d="M${at}${markers[index % markers.length]}" fill="${colour}"/>`,
   };
 }
