@@ -1,11 +1,12 @@
 /** Maps a caller's A2A tasks to the mesh, as an award to one agent or as a job, and maps the replies to task states. */
-import { Message, Part } from '@a2a-js/sdk';
+import { Message, Part, Role } from '@a2a-js/sdk';
 import { RequestMalformedError, UnsupportedOperationError } from '@a2a-js/sdk/errors';
 import * as z from 'zod';
 import { contentOfParts, partOfFile } from '../../apps/launch/adapters/a2a-parts.ts';
 import { type Agent, type Delivered, makeId, reasonOf } from '../../client/connection/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { askOptions } from '../../protocol/job/ask-options.ts';
+import { limits } from '../../protocol/limits.ts';
 import type { FileReference } from '../../protocol/messages.ts';
 import { askForCaller, type CallerQuestion } from '../callers/ask-for-caller.ts';
 import { type IntegrationCaller, keptMs, openDelegate } from '../callers/delegate.ts';
@@ -13,6 +14,8 @@ import { type BookedTask, hasEnded, openTaskBook } from './task-store.ts';
 
 /** The maximum number of running jobs per caller. Each holds a space. */
 const jobsMax = 64;
+/** A result that is only a question. One with further fields, such as a coding agent's empty patch, is finished. */
+const questionResult = z.strictObject({ markdown: z.string(), needsInput: z.literal(true) });
 
 export type CallerTasks = ReturnType<typeof openCallerTasks>;
 
@@ -51,6 +54,12 @@ export function openCallerTasks(caller: IntegrationCaller, webhookHosts: readonl
         return book.setState(id, 'COMPLETED', message.content, by);
       case 'result': {
         const files = (message.attachments ?? []).map((file) => partOfFile(file, origin, message.from));
+        const question = questionResult.safeParse(message.content).data;
+        if (question !== undefined) {
+          if (files.length > 0) book.setResult(id, '', files, by);
+          book.change(id, { needsAward: true });
+          return book.setState(id, 'INPUT_REQUIRED', question.markdown, by);
+        }
         book.setResult(id, message.content, files, by);
         return book.setState(id, 'COMPLETED');
       }
@@ -147,10 +156,14 @@ export function openCallerTasks(caller: IntegrationCaller, webhookHosts: readonl
       const { attachments, parts } = await keepFiles(agent, message.parts, place.origin);
       const isNew = message.taskId === '';
       const task = isNew ? openTask(message, place) : findToGoOn(message);
-      const { id, contextId, worker: to, question } = task;
+      const { id, contextId, worker: to, question, needsAward = false } = task;
+      const fencing = (task.fencing ?? 1) + Number(needsAward);
+      const files = [...(task.files ?? []), ...attachments].slice(-limits.attachmentsMax);
       const said = Message.toJSON({ ...message, parts, taskId: id, contextId }) as object;
       if (isNew) book.rows.put({ ...task, history: [said] });
       else book.change(id, { history: [...task.history, said], ...(to === undefined && { job: makeId() }) });
+      if (to !== undefined && (needsAward || attachments.length > 0))
+        book.change(id, { needsAward: false, fencing, files });
       if (!isNew) book.setState(id, 'WORKING');
       const content = contentOfParts(message.parts);
       const context = { a2a: { messageId: message.messageId, contextId } };
@@ -169,9 +182,13 @@ export function openCallerTasks(caller: IntegrationCaller, webhookHosts: readonl
           };
           return void runJob(book.find(id), asked).catch(caller.onProblem);
         }
-        const sent = isNew
-          ? agent.send({ ...head, type: 'award', id, task: id, fencing: 1, deadlineAt: task.at + keptMs })
-          : agent.send({ ...head, type: 'answer', parent: question ?? id });
+        const turn = needsAward
+          ? { content: formatHistory([...task.history, said]), attachments: files }
+          : { id };
+        const sent =
+          isNew || needsAward
+            ? agent.send({ ...head, ...turn, type: 'award', task: id, fencing, deadlineAt: task.at + keptMs })
+            : agent.send({ ...head, type: 'answer', parent: question ?? id });
         await sent.catch((error: unknown) => book.setState(id, 'FAILED', reasonOf(error)));
       }
       return { id, pass };
@@ -196,6 +213,16 @@ export function openCallerTasks(caller: IntegrationCaller, webhookHosts: readonl
 
 function isWaitingForCaller({ status }: BookedTask): boolean {
   return status.state === 'TASK_STATE_INPUT_REQUIRED';
+}
+
+/** A new award repeats the conversation, because the agent may have kept nothing of the last one. */
+function formatHistory(history: readonly object[]): string {
+  const turns = history.map((one) => {
+    const { role, parts } = Message.fromJSON(one);
+    const content = contentOfParts(parts);
+    return `${role === Role.ROLE_AGENT ? 'Agent' : 'User'}: ${typeof content === 'string' ? content : JSON.stringify(content)}`;
+  });
+  return turns.join('\n\n');
 }
 
 /** Bytes go to the node's files; the task's history holds their addresses. */

@@ -3,6 +3,7 @@ import { EventEmitter } from 'node:events';
 import { TaskNotFoundError } from '@a2a-js/sdk/errors';
 import { partOfContent } from '../../apps/launch/adapters/a2a-parts.ts';
 import type { TeamContent } from '../../client/connection/index.ts';
+import type { FileReference } from '../../protocol/messages.ts';
 import type { CallerAnswer } from '../callers/ask-for-caller.ts';
 import { openIntegrationRows } from '../callers/caller-records.ts';
 import { type IntegrationCaller, keptMs } from '../callers/delegate.ts';
@@ -31,6 +32,12 @@ export interface BookedTask {
   readonly webhooks: readonly Webhook[];
   /** Id of the agent's last question. */
   readonly question?: string;
+  /** True if the agent's last result was a question. That ended its award, so the reply needs a new one. */
+  readonly needsAward?: boolean;
+  /** The fencing number of the latest award. @default 1 */
+  readonly fencing?: number;
+  /** The files that the caller has sent to the agent. */
+  readonly files?: readonly FileReference[];
   /** For a mesh job: the conversation that the caller's next message in this task or context continues. */
   readonly next?: CallerAnswer['next'] | undefined;
   /** The job of the latest turn. @default the task's id */
