@@ -45,3 +45,20 @@ test.each([
   expect(readFinalAnswer({ text: exam }, reply)?.value).toBe(option);
   expect(readFinalAnswer({ text: exam.replaceAll('\n', ' ') }, reply)?.value).toBe(option);
 });
+
+test.each(['Write to Ann.', 'Tell Ann: (A) yes (B) no'])(
+  'tool calls agree only if their sentences match: %s',
+  (text) => {
+    const [pay, refuse] = ['We will pay, so it is (A).', 'We will not pay, so it is (A).'];
+    const calls = [
+      { to: 'ann', body: refuse },
+      { to: 'ann', body: pay },
+      { body: pay, to: 'ann' },
+    ].map((input) => ({ name: 'send', arguments: input }));
+    for (const replies of [calls, calls.map((call) => [call, call])])
+      expect(groupAnswers({ text }, [0, 1, 2], (at) => JSON.stringify(replies[at]))).toMatchObject([
+        { replies: [1, 2], isExact: false },
+        { replies: [0], isExact: false },
+      ]);
+  },
+);

@@ -3,6 +3,7 @@ import { oneLine } from '../fence.ts';
 import {
   findData,
   findMarkedAnswer,
+  findToolCalls,
   isSameData,
   isSameValue,
   listCodeBlocks,
@@ -152,7 +153,8 @@ export function groupAnswers<Reply>(
   const asked = new Set(listTokens(question.text));
   const stated = replies.flatMap((reply) => {
     const answer = readFinalAnswer(question, textOf(reply));
-    return answer === undefined ? [] : [{ reply, ...answer, tokens: listTokens(answer.text) }];
+    const calls = question.options === undefined ? findToolCalls(textOf(reply)) : undefined;
+    return answer === undefined ? [] : [{ reply, ...answer, calls, tokens: listTokens(answer.text) }];
   });
   const groups: (typeof stated)[] = [];
   for (const one of stated.toSorted((a, b) => a.tokens.length - b.tokens.length)) {
@@ -174,19 +176,26 @@ export function groupAnswers<Reply>(
       // The options of a ballot must differ, also if two long answers begin alike.
       const isUsable = label !== '' && !labels.has(label);
       labels.add(label);
+      // Calls that differ only in sentences may mean the same, so a good score for one must not refute the other.
+      const hasVariant =
+        shortest.calls !== undefined &&
+        stated.some((one) => !members.includes(one) && isSameData(shortest.calls, one.calls));
       return {
         label: isUsable ? label : `Answer ${at + 1}: ${oneLine(label, labelLengthMax - 20)}`.trim(),
         replies: members.map(({ reply }) => reply),
-        isExact: isBare(shortest),
+        isExact: isBare(shortest) && !hasVariant,
         isOpenEnded: kind === 'open',
       };
     });
 }
 
-type Stated = FinalAnswer & { readonly tokens: readonly string[] };
+type Stated = FinalAnswer & { readonly tokens: readonly string[]; readonly calls: object | undefined };
 
 /** `short` has no more words than `long`. */
 function agrees(short: Stated, long: Stated, asked: ReadonlySet<string>): boolean {
+  // A tool acts on every argument, so each call must contain the other, including its sentences.
+  if (short.calls && long.calls)
+    return isSameData(short.calls, long.calls, true) && isSameData(long.calls, short.calls, true);
   const kinds = [short.kind, long.kind];
   if (kinds.includes('option') || kinds.includes('open')) return short.value === long.value;
   if (short.data && long.data && isSameData(short.data, long.data)) return true;

@@ -48,6 +48,14 @@ export function findData(reply: string): object | undefined {
   return undefined;
 }
 
+/** The reply's JSON, if it is one `{ name, arguments }` or a list of them. */
+export function findToolCalls(reply: string): object | undefined {
+  const data = findData(reply);
+  const calls = [data].flat();
+  const isCall = (one: unknown) => Object.keys(Object(one)).sort().join() === 'arguments,name';
+  return calls.length > 0 && calls.every(isCall) ? data : undefined;
+}
+
 /** The contents of the fenced blocks. */
 export function listCodeBlocks(reply: string): readonly string[] {
   return reply.split(/^[ \t]*```.*$/m).filter((_, at) => at % 2 === 1);
