@@ -2,7 +2,7 @@
 import * as z from 'zod';
 import { countOf } from '../../../../protocol/count-of.ts';
 import { oneLine } from '../../../../protocol/fence.ts';
-import { type Batch, type Evidence, itemsMax } from '../../../../protocol/job/messages.ts';
+import { type Batch, type Evidence, type Gap, itemsMax } from '../../../../protocol/job/messages.ts';
 import {
   checkCitations,
   type DocumentTool,
@@ -28,6 +28,7 @@ import {
 } from '../team/items.ts';
 import { type Member, postNote, teamOf } from '../team/member.ts';
 import { askOwnersFor, passageTokens } from './document-access.ts';
+import type { Notebook } from './notebook.ts';
 
 /** A section fills at most half of the lead's context window. Longer ones are read less carefully. */
 const sectionPassagesMax = 24;
@@ -39,7 +40,7 @@ const shape = {
   ...filterShape,
 };
 
-export function createAskEach(member: Member): DocumentTool<typeof shape> {
+export function createAskEach(member: Member, notebook: Notebook): DocumentTool<typeof shape> {
   return {
     description:
       'Ask one question of every matching shared file. The team reads each file whole. Filter to save time.',
@@ -73,10 +74,20 @@ export function createAskEach(member: Member): DocumentTool<typeof shape> {
         left -= countTokens(labelOf(one) + one.text) + 8;
         return left >= 0;
       });
+      for (const [at, one] of found.entries()) {
+        const { by, owner, file, place } = one;
+        const key = digestJson([question, owner, place]);
+        const isSeen = at < sources.length || notebook.cut[key] === null;
+        notebook.cut[key] = isSeen ? null : { by, owner, file, digest: digestSource(one) };
+      }
       const { readCount, unread } = measureBatch(member, batch);
       const cut = `Only ${sources.length} of ${found.length} results for “${oneLine(question, 100)}” fitted into the LLM’s context window.`;
       const overflow = sources.length < found.length ? [cut] : [];
-      const summary = `Read ${readCount} of ${countOf(files.length, 'file')}. Those read but not shown have nothing on the question.`;
+      const rest =
+        overflow.length === 0
+          ? 'Those read but not shown have nothing on the question.'
+          : `Ask the same question with a filter for the results of ${describeFiles(found.slice(sources.length))}.`;
+      const summary = `Read ${readCount} of ${countOf(files.length, 'file')}. ${rest}`;
       const failed = unread.length === 0 ? [] : [`Not read: ${oneLine(unread.join('; '), 1_000)}`];
       return {
         sources,
@@ -85,6 +96,26 @@ export function createAskEach(member: Member): DocumentTool<typeof shape> {
       };
     },
   };
+}
+
+const digestSource = ({ by, place = '', text }: Evidence) => digestJson([by, place, text]);
+
+function describeFiles(results: readonly Pick<Evidence, 'by' | 'file'>[]): string {
+  const names = [...new Set(results.map(({ by, file }) => `${by}: ${file}`))];
+  return oneLine(`${countOf(names.length, 'file')}: ${names.join('; ')}`, 500);
+}
+
+/** Names the files whose results were cut, unless the LLM got the result from another call or read the whole file. */
+export function listCutGaps({ cut, sources }: Notebook): readonly Gap[] {
+  const seen = new Set(sources.map(digestSource));
+  const lost = Object.values(cut)
+    .flatMap((one) => one ?? [])
+    .filter(({ owner, file, digest }) => {
+      const read = sources.filter((one) => one.owner === owner && one.file === file && one.passageCount);
+      return !seen.has(digest) && read.length < (read[0]?.passageCount ?? 1);
+    });
+  const reason = 'the results did not fit into the LLM’s context window';
+  return lost.length === 0 ? [] : [{ text: describeFiles(lost), reason }];
 }
 
 /** Every member computes the same list. */

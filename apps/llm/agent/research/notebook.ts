@@ -7,6 +7,11 @@ export interface Notebook {
   readonly sources: Evidence[];
   /** What the tools could not reach, for the user. */
   readonly limits: string[];
+  /** The results of `ask_each`, by a digest of the question and the section. `null` once the LLM has seen one. */
+  readonly cut: Record<
+    string,
+    (Pick<Evidence, 'by' | 'owner' | 'file'> & { readonly digest: string }) | null
+  >;
   /** The results of the agent's other tools. Their facts need no citation. */
   readonly results: string[];
   /** What the document tools said beside their sources, such as how many files they read. */
@@ -21,7 +26,15 @@ export interface Notebook {
 }
 
 export function openNotebook(journal: Rows, key: string, first: readonly Evidence[]): Notebook {
-  const empty = { sources: [...first], limits: [], results: [], notes: [], quotable: [], matches: [] };
+  const empty = {
+    sources: [...first],
+    limits: [],
+    cut: {},
+    results: [],
+    notes: [],
+    quotable: [],
+    matches: [],
+  };
   const state = { ...empty, ...journal.load<Omit<Notebook, 'add' | 'save'>>(key) };
   return {
     ...state,

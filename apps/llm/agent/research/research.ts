@@ -173,7 +173,7 @@ export async function createResearchTools(
   const tools: Record<string, DocumentTool> = {
     ...documentTools,
     // Members that are asked by the lead do not occupy the whole team.
-    ...(depth === 0 && { ask_each: createAskEach(member) }),
+    ...(depth === 0 && { ask_each: createAskEach(member, notebook) }),
     calculate: {
       description: 'Calculate, as in "(120.50 + 80) * 1.19" or "2026-03-31 - 45 days".',
       shape: calculationShape,

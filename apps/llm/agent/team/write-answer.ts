@@ -219,7 +219,7 @@ async function writeDraft(
   return {
     ...draft,
     background: [...draft.background, ...listAnswers().map(({ text }) => text)],
-    gaps: [...gaps, ...cut],
+    gaps: [...gaps, ...cut, ...draft.gaps.filter(({ text }) => !gaps.some((one) => one.text === text))],
   };
 }
 

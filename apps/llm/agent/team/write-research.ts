@@ -1,6 +1,7 @@
 /** Writes one text with the research tools: the lead's answer, or a member's result. */
-import type { Evidence } from '../../../../protocol/job/messages.ts';
+import type { Evidence, Gap } from '../../../../protocol/job/messages.ts';
 import type { Thought } from '../agent-loop.ts';
+import { listCutGaps } from '../research/ask-each.ts';
 import { openNotebook } from '../research/notebook.ts';
 import { createResearchTools, isSmallLlm } from '../research/research.ts';
 import { findRepairs, isBesideThePoint, type Material } from './check-draft.ts';
@@ -10,6 +11,8 @@ export interface Researched extends Required<Material> {
   readonly text: string;
   /** What the tools could not reach. */
   readonly limits: readonly string[];
+  /** The results of `ask_each` that the LLM never saw. */
+  readonly gaps: readonly Gap[];
 }
 
 /** `sources` are those that the prompt numbers. The tools add to them. Only the lead's answer has `depth` 0. */
@@ -50,5 +53,10 @@ export async function writeResearch(
     },
   });
   const isUndone = first !== undefined && isBesideThePoint(text, first, material);
-  return { ...material, text: isUndone ? first! : text, limits: notebook.limits };
+  return {
+    ...material,
+    text: isUndone ? first! : text,
+    limits: notebook.limits,
+    gaps: listCutGaps(notebook),
+  };
 }
