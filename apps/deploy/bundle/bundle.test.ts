@@ -33,6 +33,14 @@ const refusal = (code: string, text: string) =>
   expect.objectContaining({ code, message: expect.stringContaining(text) });
 
 describe('a project', () => {
+  test('leaves out files that are named for secrets, and is refused if another file has an API key', () => {
+    const harmless = { 'secrets.ts': `sk-proj-${'X'.repeat(40)} task-${'aB3'.repeat(14)}` };
+    const { files, keyFiles } = readProject(writeProject({ ...harmless, 'conf/Secrets.json': '{}' }));
+    expect([files.map(({ path }) => path), keyFiles]).toEqual([['secrets.ts'], ['conf/Secrets.json']]);
+    const leaking = writeProject({ 'app.py': `KEY = "sk-proj-${'aB3'.repeat(14)}"` });
+    expect(() => readProject(leaking)).toThrow(refusal('AMP-1502', 'app.py contains an API key'));
+  });
+
   test('leaves out its file of secrets, a node’s data, and what its repository ignores', () => {
     const inside = [
       'agents.ts',

@@ -24,6 +24,9 @@ export interface Project {
 const neverBundled = /^(\.(?!python-version$).*|node_modules|__pycache__|ampmesh-out)$/;
 const keyFileName = /^\.env(\.|$)|^\.(npmrc|netrc)$|\.env$|\.(key|p12|pfx)$|^id_(rsa|ecdsa|ed25519)$/;
 const privateKey = /^-----BEGIN [A-Z ]*PRIVATE KEY-----\r?\n|"private_key": *"-----BEGIN/m;
+const secretsName = /(^|\/)(secrets?|credentials)\.(json|ya?ml|toml|ini)$/i;
+/** Keys of OpenAI, Anthropic, Hugging Face and GitHub. Unlike a placeholder, a real key has letters of both cases. */
+const apiKey = /(?<![\w-])(?:sk-|hf_|gh[op]_|github_pat_)(?=[\w-]{0,40}[a-z][A-Z])[\w-]{34}/;
 /** A host cannot install without these, so `.gitignore` does not apply to them. */
 const alwaysBundled = /^(vendor(\/|$)|package-lock\.json$|uv\.lock$|requirements\.(txt|lock)$)/;
 /** A shorter value, such as a port, occurs in code by chance. */
@@ -34,7 +37,7 @@ const leaveOut = 'Name it in .gitignore or .deployignore.';
 
 /**
  * @param secretsFile is left out, whatever its name
- * @throws AmpError AMP-1502 if the project is too large, links outside itself, or cannot be installed elsewhere
+ * @throws AmpError AMP-1502 if the project is too large, contains an API key, links outside itself, or cannot be installed elsewhere
  */
 export function readProject(folder: string, secretsFile?: string): Project {
   const root = realpathSync(folder);
@@ -59,7 +62,13 @@ export function readProject(folder: string, secretsFile?: string): Project {
       );
     const content = readFileSync(real);
     if (real === secrets) secretsPaths.push(path);
-    if (real === secrets || privateKey.test(content.toString('latin1', 0, 4_096))) keyFiles.push(path);
+    if (real === secrets || secretsName.test(path) || privateKey.test(content.toString('latin1', 0, 4_096)))
+      keyFiles.push(path);
+    else if (apiKey.test(content.toString('latin1')))
+      throw wrong(
+        `${path} contains an API key, and every member can read a bundle.`,
+        `Pass the key with --env instead. Or: ${leaveOut}`,
+      );
     else files.push({ path, content, isExecutable: (info.mode & 0o100) !== 0 });
   }
 
