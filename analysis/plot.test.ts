@@ -88,3 +88,9 @@ test.each([
   expect(panels.map((one) => one.match(/>line \d+</g)!.length)).toEqual(sizes);
   expect(new Set(panels.map((one) => one.match(/>[\d.]+</g)!.join())).size).toBe(1);
 });
+
+test('the lines of a grid are split by their panel', () => {
+  const lines = [...'abcabcabc'].map((panel) => ({ name: `line ${panel}`, panel, points: [{ x: 1, y: 1 }] }));
+  const panels = drawPlot({ ...names, lines }).split('<g ');
+  expect(panels.map((one) => one.match(/(?<=>line )\w(?=<)/g)!.join(''))).toEqual(['aaa', 'bbb', 'ccc']);
+});

@@ -22,6 +22,8 @@ export interface PlotPoint {
 
 export interface PlotLine {
   readonly name: string;
+  /** If the plot is split, lines with the same value share a panel. */
+  readonly panel?: string;
   readonly points: readonly PlotPoint[];
   /** Draws the intervals as a band and omits the markers. */
   readonly isCurve?: boolean;
@@ -105,8 +107,11 @@ export function drawPlot(given: PlotInit, width = widths.wide): string {
   return renderChart(first!, ...more);
 }
 
-/** Spreads the lines evenly over the fewest panels in which each line has its own colour. */
+/** Splits the lines by `panel`, or else evenly, so that each line of a panel has its own colour. */
 function splitLines(lines: readonly PlotLine[]): readonly (readonly PlotLine[])[] {
+  const groups = [...Map.groupBy(lines, ({ panel }) => panel).values()];
+  if (lines.length > colours.length && groups.length > 1 && groups.length < lines.length)
+    return groups.flatMap(splitLines);
   const count = Math.max(1, Math.ceil(lines.length / colours.length));
   const startOf = (panel: number) => Math.ceil((panel * lines.length) / count);
   return Array.from({ length: count }, (_, panel) => lines.slice(startOf(panel), startOf(panel + 1)));

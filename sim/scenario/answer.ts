@@ -75,7 +75,7 @@ function describeInteraction({ labels = {} }: ScenarioAbout, found: Comparison):
   const other = Object.keys(found.point)[0]!;
   const [name, otherName] = [labels[factor] ?? factor, labels[other] ?? other];
   const effects = `by ${show(found.leftMean)} when ${otherName} is ${found.point[other]}, and by ${show(found.rightMean)} when ${otherName} is ${found.otherPoint?.[other]}`;
-  return `The effect of ${name} depends on ${otherName} (adjusted ${showP(found.p)}): going from ${name} = ${from} to ${name} = ${to} changes ${found.metric} ${effects}.`;
+  return `The effect of ${name} depends on ${otherName} (${showP(found.p)}, adjusted for the number of interactions): going from ${name} = ${from} to ${name} = ${to} changes ${found.metric} ${effects}.`;
 }
 
 /**

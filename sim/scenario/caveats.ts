@@ -138,14 +138,16 @@ function describeCensored(runs: readonly FinishedRun[], metric: string): string 
 /** Grid points that a warning names. */
 const pointsMax = 3;
 
-/** Warns if a metric was moving the same way at the end of most runs of a grid point. Noise moves it both ways. */
+/** Warns if a metric was moving at the end of most runs of a grid point, mainly one way. Noise moves it both ways. */
 function describeTrend(runs: readonly FinishedRun[], metric: string): string | undefined {
   const groups = groupByPoint(runs);
   const found = groups.flatMap((group) =>
     (['rising', 'falling'] as const)
-      .filter(
-        (way) => 2 * group.filter(({ result }) => result.trends?.[metric] === way).length > group.length,
-      )
+      .filter((way) => {
+        const moving = group.flatMap(({ result }) => result.trends?.[metric] ?? []);
+        const count = moving.filter((one) => one === way).length;
+        return 2 * (count >= 0.75 * moving.length ? moving.length : count) > group.length;
+      })
       .map((way) => ({ way, task: group[0]!.task })),
   );
   if (found.length === 0) return undefined;
@@ -154,7 +156,7 @@ function describeTrend(runs: readonly FinishedRun[], metric: string): string | u
   const more = found.length > pointsMax ? ` and ${found.length - pointsMax} more` : '';
   const where = groups.length > 1 ? ` (${points.join('; ')}${more})` : '';
   const key = 'steps' in found[0]!.task.settings ? 'steps' : 'phases.runMs';
-  return `${metric} was still ${ways} when ${runs.length === 1 ? 'the run' : 'most runs'} ended${where}, so its value depends on the length of the run. That is normal for a running total. If you need a settled value, raise \`${key}\`.`;
+  return `${metric} was still ${ways} when ${runs.length === 1 ? 'the run' : 'many runs'} ended${where}, so its value depends on the length of the run. That is normal for a running total. If you need a settled value, raise \`${key}\`.`;
 }
 
 /**

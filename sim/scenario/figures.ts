@@ -359,6 +359,7 @@ function drawSeries(
       {
         name: labelPoint(point, about.labels),
         shortName: describePoint(point),
+        panel: JSON.stringify(Object.values(point).slice(0, -1)),
         points,
         traces,
         isCurve: isOwn && points.length > 1,

@@ -224,6 +224,23 @@ describe('the warning about a metric that is still changing', () => {
     expect(named(study(code, { metrics, steps: 100, until: { metric: 'rising', atLeast: 90 } }))).toBeNull();
   });
 
+  test.each([
+    [3, 1, ['rising was still rising']],
+    [2, 2, null],
+    [3, 0, null],
+  ])('with %i of six runs rising and %i falling is %j', (up, down, warnings) => {
+    const { file, runs } = study(
+      model(`c.measure('rising', 1)`),
+      { metrics: ['rising'] },
+      [1, 2, 3, 4, 5, 6],
+    );
+    const moved = runs.map((run, at) => {
+      const trends = { rising: at < up ? 'rising' : 'falling' } as const;
+      return at < up + down ? { ...run, result: { ...run.result, trends } } : run;
+    });
+    expect(named({ caveats: listCaveats(file, moved).join('\n') })).toEqual(warnings);
+  });
+
   test('covers the settle phase of a behaviour', () => {
     const code = `export default (i, n, s, e, t = 0) => ({ start: (c) => c.after(100, 'go'), on(m, c) { t++; ${measure} c.after(100, 'go'); } });`;
     const keys = {
