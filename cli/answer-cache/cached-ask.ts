@@ -128,7 +128,7 @@ function describeSimilar(similar: SimilarAnswer): readonly string[] {
   const lines = answer.slice(0, shown.charsMax).toWellFormed().split('\n', shown.linesMax);
   return [
     ...describeSource('A similar question was answered in', similar),
-    `That answer may not fit. The two questions differ in ${similar.difference}.`,
+    `That answer may not fit. The earlier question differs in ${similar.difference}.`,
     ...[...lines, ...(lines.join('\n') === answer ? [] : ['…'])].map((line) => `  > ${line}`),
     '',
   ];

@@ -143,6 +143,10 @@ describe('formatting an agent’s output for people', () => {
     );
   });
 
+  test('an empty list does not become a table', () => {
+    expect(readableText({ errors: [] })).toBe('**errors**\n\n(none)');
+  });
+
   test('JSON in a text is parsed, and other text is unchanged', () => {
     expect(readableText('```json\n{"answer": "Yes, on Monday."}\n```')).toBe('Yes, on Monday.');
     expect(readableText('Use {braces} as **you** like.')).toBe('Use {braces} as **you** like.');

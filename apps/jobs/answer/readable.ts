@@ -79,6 +79,7 @@ function describeNested(key: string, value: object, depth: number): readonly str
 }
 
 function describeList(list: readonly unknown[], depth: number): readonly string[] {
+  if (list.length === 0) return ['(none)'];
   const shown = list.slice(0, listedMax);
   const rest = list.length > shown.length ? [`… and ${list.length - shown.length} more`] : [];
   const records = shown.filter(

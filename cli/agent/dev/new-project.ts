@@ -62,6 +62,7 @@ export function writeNewProject(names: readonly string[], language: Language): v
       ? listPythonSteps(process.platform)
       : [command('npm', 'install'), command('npm', 'test')]),
     command('ampmesh', 'agent', 'dev'),
+    ...(language === 'python' ? [] : ['The test needs Node.js 22.18 or newer.']),
     `The guide is ${join(root, 'docs/write-agents.md')}`,
   );
 }
