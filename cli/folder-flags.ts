@@ -1,4 +1,6 @@
 /** The options of a shared folder, for `ampmesh share` and `ampmesh add`. */
+import { existsSync } from 'node:fs';
+import { isAbsolute, relative, resolve, sep } from 'node:path';
 import { type Command, Option } from 'commander';
 import type { SummaryKind } from '../apps/documents/host/announce-summary.ts';
 import type { Converters } from '../apps/documents/host/extract/extracted.ts';
@@ -51,7 +53,7 @@ export function addFolderFlags(command: Command): Command {
     )
     .option(
       '--exclude <pattern>',
-      'do not share these files. The pattern is that of a .gitignore file, as in "drafts/" or "*.old.*". Repeat the flag for more',
+      'do not share these files. Give a path, or a .gitignore pattern such as "drafts/" or "*.old.*". Repeat the flag for more, all in one command',
       (value: string, before: readonly string[] = []) => [...before, value],
     )
     .option('--keep-log <days>', 'how long to keep the access log (default: 90)')
@@ -70,7 +72,7 @@ export function addFolderFlags(command: Command): Command {
 }
 
 /** Options that were not given are `undefined`. @throws AmpError AMP-1502 */
-export async function readFolderFlags(flags: FolderFlags) {
+export async function readFolderFlags(flags: FolderFlags, folder = '.') {
   const { readAudienceFlag } = await import('../apps/documents/host/audience-file.ts');
   const keepLogDays = flags.keepLog === undefined ? undefined : Number(flags.keepLog);
   if (
@@ -84,11 +86,21 @@ export async function readFolderFlags(flags: FolderFlags) {
     readers: readAudienceFlag('--readers', flags.readers),
     hosted: flags.hosted && flags.hosted === 'allow',
     keepLogDays,
-    exclude: flags.exclude && [...flags.exclude],
+    exclude: flags.exclude?.flatMap((one) => readExclusion(one, folder)),
     summary: flags.summary,
     converters: flags.convert && (await readConverters(flags.convert)),
     embeddings: readEmbeddings(flags),
   };
+}
+
+/** As a pattern, a path from the shell would match nothing. So a path inside the folder also gets its own pattern. */
+function readExclusion(given: string, folder: string): readonly string[] {
+  const inside = [resolve(given), resolve(folder, given)]
+    .filter((path) => isAbsolute(given) || existsSync(path))
+    .map((path) => relative(folder, path))
+    .find((path) => path !== '' && path.split(sep)[0] !== '..' && !isAbsolute(path));
+  const pattern = inside?.replaceAll(sep, '/').replaceAll(/[*[\]\\]/g, '\\$&');
+  return pattern === undefined || pattern === given.replace(/\/$/, '') ? [given] : [given, `/${pattern}`];
 }
 
 function readEmbeddings({ embeddings: url, embeddingsModel: model }: FolderFlags) {

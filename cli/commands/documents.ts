@@ -41,7 +41,7 @@ async function share(given: string, flags: FolderFlags & NodeChoice): Promise<vo
       .replaceAll(/^[^\p{L}\p{N}]+|[^\p{L}\p{N} ._-]/gu, '')
       .slice(0, 56) || 'documents';
   const readers = await (await import('../check-names.ts')).resolveMachines(flags.readers, flags);
-  const { share = 'passages', ...options } = await readFolderFlags({ ...flags, readers });
+  const { share = 'passages', ...options } = await readFolderFlags({ ...flags, readers }, folder);
   const knowledge = { folder, share, ...options } as const;
   await runAgentsOf([createShareKind(name, knowledge)], flags, {
     first: 0,

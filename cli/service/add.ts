@@ -52,9 +52,13 @@ export async function add(target: string | undefined, given: AddFlags): Promise<
   if (isFile && languageOf(target) !== undefined) return addSourceFile(resolve(target), flags);
   if (isFile)
     throw new AmpError('AMP-1502', `${target} is neither a folder nor an agent file (.yaml, .ts or .py).`);
-  const options = await readFolderFlags(flags);
+  const options = await readFolderFlags(flags, target);
   if (options.embeddings !== undefined) await saveSecretsNamedIn('"env:AMPMESH_EMBEDDER_KEY"');
   const added = await addFolder(target, { name: flags.name, force: flags.force, ...options });
+  if (added.noLongerExcluded !== undefined)
+    note(
+      `Warning: --exclude replaces the earlier patterns, so these no longer apply: ${added.noLongerExcluded.join(', ')}. To keep their files out, give all patterns in one command.`,
+    );
   const isRead = ({ name, summary }: PartStatus) => name === added.name && summary !== undefined;
   if (added.state === 'running') await awaitService((now) => now?.parts.some(isRead) ?? true, announcedMs);
   if (added.movedFrom !== undefined && flags.json !== true)

@@ -2,7 +2,7 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test, vi } from 'vitest';
-import { addPart } from './manage-parts.ts';
+import { addFolder, addPart } from './manage-parts.ts';
 import { serviceFile } from './service-client.ts';
 import { readServiceState } from './service-file.ts';
 
@@ -27,4 +27,11 @@ test("adding a command again keeps its variables, and takes the shell's PATH", a
     await addPart('land', { run: ['land'], cwd: '/srv', env });
     expect(readServiceState().parts.land!.env).toEqual({ LEVEL: '1.10', ...env });
   }
+});
+
+test('adding a folder again names the exclusions that it drops', async () => {
+  const folder = mkdtempSync(join(home, 'notes-'));
+  writePart(`notes: ${JSON.stringify({ folder, exclude: ['hr/', 'old/'] })}`);
+  expect((await addFolder(folder)).noLongerExcluded).toBeUndefined();
+  expect((await addFolder(folder, { exclude: ['old/', 'new/'] })).noLongerExcluded).toEqual(['hr/']);
 });

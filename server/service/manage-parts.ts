@@ -129,7 +129,7 @@ export async function addFolder(
     readonly name?: string | undefined;
     readonly force?: boolean | undefined;
   } = {},
-): Promise<PartStatus & { readonly movedFrom?: string }> {
+): Promise<PartStatus & { readonly movedFrom?: string; readonly noLongerExcluded?: readonly string[] }> {
   requireService();
   const folder = path.startsWith('~') ? resolveStatePath(path) : resolve(path);
   const info = statSync(folder, { throwIfNoEntry: false });
@@ -162,8 +162,15 @@ export async function addFolder(
     ...(isTaken && { owner: `${owner}@${machineName()}`.slice(0, 32) }),
     ...JSON.parse(JSON.stringify(options)),
   };
-  if (moved === undefined) return addPart(chosen, entry);
-  return { ...(await savePart(entry, () => moved)), movedFrom: String(parts[moved]!.folder) };
+  const dropped = [parts[chosen]?.exclude ?? []]
+    .flat()
+    .map(String)
+    .filter((one) => !one.startsWith('!') && options.exclude?.includes(one) === false);
+  return {
+    ...(await (moved === undefined ? addPart(chosen, entry) : savePart(entry, () => moved))),
+    ...(moved !== undefined && { movedFrom: String(parts[moved]!.folder) }),
+    ...(dropped.length > 0 && { noLongerExcluded: dropped }),
+  };
 }
 
 /** A removed share leaves its rule behind, which must not replace that of a private folder around the new share. */

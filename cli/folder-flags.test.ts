@@ -1,0 +1,24 @@
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, relative } from 'node:path';
+import { afterAll, expect, test } from 'vitest';
+import { listFolder } from '../apps/documents/host/list-folder.ts';
+import { readFolderFlags } from './folder-flags.ts';
+
+const folder = mkdtempSync(join(tmpdir(), 'ampmesh-exclude-'));
+const secret = join(folder, 'hr [2026]');
+mkdirSync(secret);
+for (const file of [join(secret, 'pay.md'), join(folder, 'open.md')]) writeFileSync(file, 'text');
+afterAll(() => rmSync(folder, { recursive: true }));
+
+test.each([
+  ['an absolute path', secret],
+  ['a path from the current folder', relative('.', secret)],
+  ['a path from the shared folder', './hr [2026]/'],
+  ['a name with brackets', 'hr [2026]'],
+  ['a pattern', 'pay.*'],
+])('--exclude accepts %s', async (_, given) => {
+  const { exclude } = await readFolderFlags({ exclude: [given] }, folder);
+  const { files } = listFolder(folder, undefined, { isSkipped: () => false, exclude });
+  expect(files.map(({ file }) => file)).toEqual(['open.md']);
+});
