@@ -33,7 +33,7 @@ export async function formTeam(
     resumed === undefined || offers.length === 0
       ? await chooseReaders(agent, init, offers, { id, deadlineAtMs, retrieve })
       : await chooseTeam(agent, init, offers, { retrieve, running: resumed.space.view() });
-  if (team === undefined) throw await nobodyOffered(run, troubles, (await retrieve()).notes);
+  if (team === undefined) throw await nobodyOffered(run, troubles, await retrieve());
   // The owners may admit a shared model although they admit none of the bidders.
   if ('passages' in team && mayRecruit) return withOwnLead();
   if ('passages' in team)

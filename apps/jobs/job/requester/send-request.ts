@@ -10,6 +10,7 @@ import { baseCommitMark, detachedMark, needing } from '../../../../protocol/own-
 import { findOwners, notFound } from '../../../documents/client/index.ts';
 import type { Audience } from '../shortlist.ts';
 import { type AskInit, askDeadlineMs, earlierRequests } from './ask-types.ts';
+import type { Retrieved } from './choose-team.ts';
 import type { Run } from './run.ts';
 
 /** The interval for discovering agents that joined the mesh after the job started. */
@@ -81,7 +82,7 @@ export function broadcastRest(init: AskInit) {
 export async function nobodyOffered(
   { agent, init: { query, files = [], needs }, machine: { bidding }, missing }: Run,
   otherTroubles: readonly string[],
-  searchNotes: readonly string[],
+  { passages: [match], notes: searchNotes }: Retrieved,
 ): Promise<AmpError> {
   const { startable } = bidding;
   const troubles = [...bidding.listTroubles(Date.now()), ...otherTroubles.map((one) => `No LLM: ${one}`)];
@@ -95,6 +96,11 @@ export async function nobodyOffered(
     searchNotes.includes(notFound) && (await findOwners(agent, query).catch(() => [])).length > 0;
   const searched = [
     ...[...missing.values()].map((one) => `${describeMissing(one)}.`),
+    ...(match && files.length === 0 && needs === undefined
+      ? [
+          `${match.by} has matching passages, which \`ampmesh search\` shows. If it has only just started, ask again.`,
+        ]
+      : []),
     ...searchNotes.filter((note) => note !== notFound),
     ...(hasOwners ? [`${notFound} \`ampmesh search\` shows the nearest passages.`] : []),
   ];
