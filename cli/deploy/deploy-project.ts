@@ -19,6 +19,7 @@ import { readSavedText } from '../../apps/host/settings-file.ts';
 import { reasonOf } from '../../client/connection/index.ts';
 import { countOf } from '../../protocol/count-of.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { oneLine } from '../../protocol/fence.ts';
 import type { NodeChoice } from '../find-nodes.ts';
 import { readSpanMs } from '../jobs/as-person.ts';
 import { openPersonKey } from '../person-key.ts';
@@ -70,6 +71,7 @@ export function prepareDeployment(paths: readonly string[], flags: DeployFlags) 
     if (flags.json !== true) {
       note(
         `Packed ${countOf(project.files.length, 'file')} into ${Math.ceil(packed.length / 1024)} KiB, with the agents of ${entries.join(', ')}.`,
+        `Every member can read them: ${oneLine(project.files.map(({ path }) => path).join(', '), 500)}`,
       );
       if (project.keyFiles.length > 0)
         note(

@@ -33,6 +33,12 @@ const refusal = (code: string, text: string) =>
   expect.objectContaining({ code, message: expect.stringContaining(text) });
 
 describe('a project', () => {
+  test('is refused for a short password, but not for a word or a setting', () => {
+    const project = readProject(writeProject({ 'db.yml': 'postgres://app:Zq8vLm2p@eu-west-1/app' }));
+    expect(() => refuseSecretsIn(project, { PASSWORD: 'postgres', REGION: 'eu-west-1' })).not.toThrow();
+    expect(() => refuseSecretsIn(project, { DB_PASSWORD: 'Zq8vLm2p' })).toThrow('db.yml contains');
+  });
+
   test('leaves out files that are named for secrets, and is refused if another file has an API key', () => {
     const harmless = { 'secrets.ts': `sk-proj-${'X'.repeat(40)} task-${'aB3'.repeat(14)}` };
     const { files, keyFiles } = readProject(writeProject({ ...harmless, 'conf/Secrets.json': '{}' }));

@@ -24,13 +24,15 @@ export interface Project {
 const neverBundled = /^(\.(?!python-version$).*|node_modules|__pycache__|ampmesh-out)$/;
 const keyFileName = /^\.env(\.|$)|^\.(npmrc|netrc)$|\.env$|\.(key|p12|pfx)$|^id_(rsa|ecdsa|ed25519)$/;
 const privateKey = /^-----BEGIN [A-Z ]*PRIVATE KEY-----\r?\n|"private_key": *"-----BEGIN/m;
-const secretsName = /(^|\/)(secrets?|credentials)\.(json|ya?ml|toml|ini)$/i;
-/** Keys of OpenAI, Anthropic, Hugging Face and GitHub. Unlike a placeholder, a real key has letters of both cases. */
-const apiKey = /(?<![\w-])(?:sk-|hf_|gh[op]_|github_pat_)(?=[\w-]{0,40}[a-z][A-Z])[\w-]{34}/;
+const secretsName = /(^|\/)(secrets?|credentials)([._-]\w+)?\.(json|ya?ml|toml|ini)$|\.tfstate(\.backup)?$/i;
+/** Keys of OpenAI, Anthropic, Hugging Face, GitHub and Stripe. Unlike placeholders, real keys mix kinds of characters. */
+const apiKey =
+  /(?<![\w-])(?:sk-|hf_|gh[op]_|github_pat_)(?=[\w-]{0,40}[a-z][A-Z])[\w-]{34}|\bsk_live_(?=\w{0,24}\d)\w{24}/;
 /** A host cannot install without these, so `.gitignore` does not apply to them. */
 const alwaysBundled = /^(vendor(\/|$)|package-lock\.json$|uv\.lock$|requirements\.(txt|lock)$)/;
-/** A shorter value, such as a port, occurs in code by chance. */
-const secretLengthMin = 16;
+/** A short value, such as a port or a word, occurs in code by chance. A short password seldom does. */
+const isDistinctive = ([name, value]: readonly [string, string]) =>
+  value.length >= 16 || (value.length >= 8 && /PASS|SECRET|TOKEN|KEY/i.test(name) && /\d/.test(value));
 
 const wrong = (what: string, todo: string) => new AmpError('AMP-1502', what, {}, undefined, todo);
 const leaveOut = 'Name it in .gitignore or .deployignore.';
@@ -111,7 +113,7 @@ export function addToDeployIgnore(folder: string, path: string): string {
 
 /** Every node of the mesh can fetch a bundle. @throws AmpError AMP-1502 if a file has the value of a secret */
 export function refuseSecretsIn({ files }: Project, secrets: Readonly<Record<string, string>>): void {
-  for (const [name, value] of Object.entries(secrets).filter(([, one]) => one.length >= secretLengthMin)) {
+  for (const [name, value] of Object.entries(secrets).filter(isDistinctive)) {
     const found = files.find(({ content }) =>
       Buffer.from(content.buffer, content.byteOffset, content.length).includes(value),
     );
