@@ -1,7 +1,7 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, relative } from 'node:path';
-import { afterAll, expect, test } from 'vitest';
+import { afterAll, expect, onTestFinished, test, vi } from 'vitest';
 import { listFolder } from '../apps/documents/host/list-folder.ts';
 import { readFolderFlags } from './folder-flags.ts';
 
@@ -21,4 +21,11 @@ test.each([
   const { exclude } = await readFolderFlags({ exclude: [given] }, folder);
   const { files } = listFolder(folder, undefined, { isSkipped: () => false, exclude });
   expect(files.map(({ file }) => file)).toEqual(['open.md']);
+});
+
+test('only a pattern that matches nothing gets a warning', async () => {
+  const write = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
+  onTestFinished(() => write.mockRestore());
+  await readFolderFlags({ exclude: [secret, 'hrr/', '!Trash'] }, folder);
+  expect(write.mock.calls.join().match(/"[^"]*" matches no file/g)).toEqual(['"hrr/" matches no file']);
 });

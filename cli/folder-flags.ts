@@ -5,6 +5,10 @@ import { type Command, Option } from 'commander';
 import type { SummaryKind } from '../apps/documents/host/announce-summary.ts';
 import type { Converters } from '../apps/documents/host/extract/extracted.ts';
 import { AmpError } from '../protocol/errors.ts';
+import { note } from './screen.ts';
+
+/** In a larger folder, patterns are not checked for matches. */
+const checkedFilesMax = 50_000;
 
 export interface FolderFlags {
   readonly name?: string;
@@ -53,7 +57,7 @@ export function addFolderFlags(command: Command): Command {
     )
     .option(
       '--exclude <pattern>',
-      'do not share these files. Give a path, or a .gitignore pattern such as "drafts/" or "*.old.*". Repeat the flag for more, all in one command',
+      'do not share these files. Give a path, or a .gitignore pattern such as "drafts/" or "*.old.*". Repeat the flag for more',
       (value: string, before: readonly string[] = []) => [...before, value],
     )
     .option('--keep-log <days>', 'how long to keep the access log (default: 90)')
@@ -72,7 +76,7 @@ export function addFolderFlags(command: Command): Command {
 }
 
 /** Options that were not given are `undefined`. @throws AmpError AMP-1502 */
-export async function readFolderFlags(flags: FolderFlags, folder = '.') {
+export async function readFolderFlags(flags: FolderFlags, folder?: string) {
   const { readAudienceFlag } = await import('../apps/documents/host/audience-file.ts');
   const keepLogDays = flags.keepLog === undefined ? undefined : Number(flags.keepLog);
   if (
@@ -86,11 +90,31 @@ export async function readFolderFlags(flags: FolderFlags, folder = '.') {
     readers: readAudienceFlag('--readers', flags.readers),
     hosted: flags.hosted && flags.hosted === 'allow',
     keepLogDays,
-    exclude: flags.exclude?.flatMap((one) => readExclusion(one, folder)),
+    exclude:
+      flags.exclude &&
+      (folder === undefined ? [...flags.exclude] : await readExclusions(flags.exclude, folder)),
     summary: flags.summary,
     converters: flags.convert && (await readConverters(flags.convert)),
     embeddings: readEmbeddings(flags),
   };
+}
+
+/** Warns of each pattern that matches nothing, because a typo would leave its files shared. */
+async function readExclusions(given: readonly string[], folder: string): Promise<string[]> {
+  const { listFolder } = await import('../apps/documents/host/list-folder.ts');
+  const { default: ignore } = await import('ignore');
+  const { files } = listFolder(folder, checkedFilesMax);
+  return given.flatMap((one) => {
+    const patterns = readExclusion(one, folder);
+    const rules = ignore({ allowRelativePaths: true }).add(patterns);
+    if (
+      !one.startsWith('!') &&
+      files.length <= checkedFilesMax &&
+      !files.some(({ file }) => rules.ignores(file))
+    )
+      note(`Warning: --exclude "${one}" matches no file that would be shared.`);
+    return patterns;
+  });
 }
 
 /** As a pattern, a path from the shell would match nothing. So a path inside the folder also gets its own pattern. */

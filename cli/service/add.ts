@@ -11,8 +11,17 @@ import { proxyVariable } from '../../node/adapters/proxy-fetch.ts';
 import { stopMs } from '../../node/local/follow-supervisor.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { addFolder, addPart, type PartStatus, removePart, toPartName } from '../../server/service/index.ts';
-import { askService, awaitService, environmentFile } from '../../server/service/service-client.ts';
-import { readServiceVariables, saveServiceVariables } from '../../server/service/service-file.ts';
+import {
+  askService,
+  awaitService,
+  environmentFile,
+  serviceFile,
+} from '../../server/service/service-client.ts';
+import {
+  readServiceState,
+  readServiceVariables,
+  saveServiceVariables,
+} from '../../server/service/service-file.ts';
 import { languageOf } from '../agent/dev/source-files.ts';
 import { describeUnknownNames, resolveMachines } from '../check-names.ts';
 import { exitCodes } from '../exit.ts';
@@ -52,13 +61,9 @@ export async function add(target: string | undefined, given: AddFlags): Promise<
   if (isFile && languageOf(target) !== undefined) return addSourceFile(resolve(target), flags);
   if (isFile)
     throw new AmpError('AMP-1502', `${target} is neither a folder nor an agent file (.yaml, .ts or .py).`);
-  const options = await readFolderFlags(flags, target);
+  const { exclude: alsoExclude, ...options } = await readFolderFlags(flags, target);
   if (options.embeddings !== undefined) await saveSecretsNamedIn('"env:AMPMESH_EMBEDDER_KEY"');
-  const added = await addFolder(target, { name: flags.name, force: flags.force, ...options });
-  if (added.noLongerExcluded !== undefined)
-    note(
-      `Warning: --exclude replaces the earlier patterns, so these no longer apply: ${added.noLongerExcluded.join(', ')}. To keep their files out, give all patterns in one command.`,
-    );
+  const added = await addFolder(target, { name: flags.name, force: flags.force, alsoExclude, ...options });
   const isRead = ({ name, summary }: PartStatus) => name === added.name && summary !== undefined;
   if (added.state === 'running') await awaitService((now) => now?.parts.some(isRead) ?? true, announcedMs);
   if (added.movedFrom !== undefined && flags.json !== true)
@@ -66,7 +71,11 @@ export async function add(target: string | undefined, given: AddFlags): Promise<
       `${added.name} has moved from ${added.movedFrom}. It keeps its name, its audience and the corrections of unchanged passages.`,
     );
   report(added, flags);
-  if (flags.json !== true) await adviseOnReaders(added.name);
+  if (flags.json === true) return;
+  const patterns = [readServiceState().parts[added.name]?.exclude ?? []].flat();
+  if (patterns.length > 0)
+    note(`Excluded: ${patterns.join(', ')}. To remove a pattern, edit ${serviceFile()}.`);
+  await adviseOnReaders(added.name);
 }
 
 /** By default, a model on another machine may not read a private folder, so its answers would be bare passages. */

@@ -29,9 +29,9 @@ test("adding a command again keeps its variables, and takes the shell's PATH", a
   }
 });
 
-test('adding a folder again names the exclusions that it drops', async () => {
+test('further exclusions keep the earlier ones', async () => {
   const folder = mkdtempSync(join(home, 'notes-'));
-  writePart(`notes: ${JSON.stringify({ folder, exclude: ['hr/', 'old/'] })}`);
-  expect((await addFolder(folder)).noLongerExcluded).toBeUndefined();
-  expect((await addFolder(folder, { exclude: ['old/', 'new/'] })).noLongerExcluded).toEqual(['hr/']);
+  writePart(`notes: ${JSON.stringify({ folder, exclude: ['old/', 'hr/', '!old/'] })}`);
+  await addFolder(folder, { alsoExclude: ['old/'] });
+  expect(readServiceState().parts.notes!.exclude).toEqual(['hr/', '!old/', 'old/']);
 });

@@ -124,12 +124,15 @@ export async function addFolder(
   {
     name,
     force,
+    alsoExclude,
     ...options
   }: Omit<FolderSettings, 'folder'> & {
     readonly name?: string | undefined;
     readonly force?: boolean | undefined;
+    /** Extends the folder's patterns, whereas `exclude` replaces them. */
+    readonly alsoExclude?: readonly string[] | undefined;
   } = {},
-): Promise<PartStatus & { readonly movedFrom?: string; readonly noLongerExcluded?: readonly string[] }> {
+): Promise<PartStatus & { readonly movedFrom?: string }> {
   requireService();
   const folder = path.startsWith('~') ? resolveStatePath(path) : resolve(path);
   const info = statSync(folder, { throwIfNoEntry: false });
@@ -162,15 +165,14 @@ export async function addFolder(
     ...(isTaken && { owner: `${owner}@${machineName()}`.slice(0, 32) }),
     ...JSON.parse(JSON.stringify(options)),
   };
-  const dropped = [parts[chosen]?.exclude ?? []]
-    .flat()
-    .map(String)
-    .filter((one) => !one.startsWith('!') && options.exclude?.includes(one) === false);
-  return {
-    ...(await (moved === undefined ? addPart(chosen, entry) : savePart(entry, () => moved))),
-    ...(moved !== undefined && { movedFrom: String(parts[moved]!.folder) }),
-    ...(dropped.length > 0 && { noLongerExcluded: dropped }),
-  };
+  // The last matching pattern decides, so a repeated one moves to the end.
+  if (alsoExclude !== undefined)
+    entry.exclude = [
+      ...[entry.exclude ?? []].flat().filter((one) => !alsoExclude.includes(one)),
+      ...alsoExclude,
+    ];
+  if (moved === undefined) return addPart(chosen, entry);
+  return { ...(await savePart(entry, () => moved)), movedFrom: String(parts[moved]!.folder) };
 }
 
 /** A removed share leaves its rule behind, which must not replace that of a private folder around the new share. */
