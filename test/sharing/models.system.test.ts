@@ -125,8 +125,11 @@ test('a flood delays another person by one call, and background calls go last', 
       headers,
       signal: stopped.signal,
     }).catch(() => undefined);
-  for (let count = 0; count < 1_000; count += 1) void send('dana');
-  await until(async () => (await waitingAt('flooded'))[0] === 999);
+  // A thousand connections at once would exceed the server's listen backlog.
+  for (let count = 1; count <= 1_000; count += 1) {
+    void send('dana');
+    if (count % 200 === 0) await until(async () => (await waitingAt('flooded'))[0] === count - 1);
+  }
   void send('erik', { 'x-ampmesh-priority': 'background' });
   await until(async () => (await waitingAt('flooded'))[0] === 1_000);
   void send('erik');
