@@ -23,6 +23,15 @@ test.each([
   expect(files.map(({ file }) => file)).toEqual(['open.md']);
 });
 
+test.each(['#1 bonus.md', '!urgent.md'])('--exclude accepts the file name %s', async (name) => {
+  writeFileSync(join(folder, name), 'text');
+  onTestFinished(() => rmSync(join(folder, name)));
+  const { exclude } = await readFolderFlags({ exclude: [name, secret] }, folder);
+  const { files } = listFolder(folder, undefined, { isSkipped: () => false, exclude });
+  expect(files.map(({ file }) => file)).toEqual(['open.md']);
+  expect(exclude).toHaveLength(2);
+});
+
 test('only a pattern that matches nothing gets a warning', async () => {
   const write = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
   onTestFinished(() => write.mockRestore());

@@ -1,6 +1,6 @@
 /** The options of a shared folder, for `ampmesh share` and `ampmesh add`. */
 import { existsSync } from 'node:fs';
-import { isAbsolute, relative, resolve, sep } from 'node:path';
+import { dirname, isAbsolute, join, relative, resolve, sep } from 'node:path';
 import { type Command, Option } from 'commander';
 import type { SummaryKind } from '../apps/documents/host/announce-summary.ts';
 import type { Converters } from '../apps/documents/host/extract/extracted.ts';
@@ -124,7 +124,11 @@ function readExclusion(given: string, folder: string): readonly string[] {
     .map((path) => relative(folder, path))
     .find((path) => path !== '' && path.split(sep)[0] !== '..' && !isAbsolute(path));
   const pattern = inside?.replaceAll(sep, '/').replaceAll(/[*[\]\\]/g, '\\$&');
-  return pattern === undefined || pattern === given.replace(/\/$/, '') ? [given] : [given, `/${pattern}`];
+  if (pattern === undefined) return [given];
+  const isOnlyPath = isAbsolute(given) && !existsSync(join(folder, dirname(given)));
+  // A leading # would start a comment, and a leading ! would share more.
+  if (isOnlyPath || /^([#!]|\.\.?[/\\])/.test(given)) return [`/${pattern}`];
+  return pattern === given.replace(/\/$/, '') ? [given] : [given, `/${pattern}`];
 }
 
 function readEmbeddings({ embeddings: url, embeddingsModel: model }: FolderFlags) {

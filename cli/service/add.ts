@@ -30,6 +30,7 @@ import { type FolderFlags, readFolderFlags } from '../folder-flags.ts';
 import { json, note, print } from '../screen.ts';
 import { isModelServer } from '../share-flags.ts';
 import { readServerPart, refuseServerFlags } from './add-server.ts';
+import { describeOverlaps, exclusionsOf } from './overlapping-shares.ts';
 
 export interface AddFlags extends FolderFlags {
   readonly env: readonly string[];
@@ -71,8 +72,10 @@ export async function add(target: string | undefined, given: AddFlags): Promise<
       `${added.name} has moved from ${added.movedFrom}. It keeps its name, its audience and the corrections of unchanged passages.`,
     );
   report(added, flags);
+  const { parts } = readServiceState();
+  for (const warning of describeOverlaps(added.name, parts)) note(warning);
   if (flags.json === true) return;
-  const patterns = [readServiceState().parts[added.name]?.exclude ?? []].flat();
+  const patterns = exclusionsOf(parts[added.name]);
   if (patterns.length > 0)
     note(`Excluded: ${patterns.join(', ')}. To remove a pattern, edit ${serviceFile()}.`);
   await adviseOnReaders(added.name);
@@ -188,7 +191,11 @@ async function addWords(
 }
 
 export async function remove(name: string): Promise<void> {
-  print(`Removed ${await removePart(name)}.`);
+  const parts = existsSync(serviceFile()) ? readServiceState().parts : {};
+  const removed = await removePart(name);
+  print(`Removed ${removed}.`);
+  const patterns = exclusionsOf(parts[removed]);
+  if (patterns.length > 0) note(`If you add it again, repeat its exclusions: ${patterns.join(', ')}`);
 }
 
 /** Copies the variables that settings name as `"env:NAME"` from this shell to the service. */
