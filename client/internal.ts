@@ -38,6 +38,7 @@ export {
 } from './decisions/index.ts';
 export { aFunction, checkOptions } from './define/index.ts';
 export { createChecker, untilAnswered } from './graph/index.ts';
+export { maskSecrets } from './mask-secrets.ts';
 export { fetchModels, type OpenAiAccess, startOwnLead } from './models/index.ts';
 export {
   describeTaskState,

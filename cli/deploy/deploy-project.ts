@@ -71,7 +71,7 @@ export function prepareDeployment(paths: readonly string[], flags: DeployFlags) 
     if (flags.json !== true) {
       note(
         `Packed ${countOf(project.files.length, 'file')} into ${Math.ceil(packed.length / 1024)} KiB, with the agents of ${entries.join(', ')}.`,
-        `Every member can read them: ${oneLine(project.files.map(({ path }) => path).join(', '), 500)}`,
+        `Once they are deployed, every member can read them: ${oneLine(project.files.map(({ path }) => path).join(', '), 500)}`,
       );
       if (project.keyFiles.length > 0)
         note(

@@ -1,4 +1,5 @@
 /** The I/O shell that runs an agent's state machines: timers, storage and hashing. */
+
 import { sha256 } from '@noble/hashes/sha2.js';
 import type {
   CancelTimer,
@@ -9,6 +10,7 @@ import type {
   SetTimer,
   TimerFired,
 } from '../../protocol/machine.ts';
+import { maskSecrets } from '../mask-secrets.ts';
 import type { AgentStore } from './agent-store.ts';
 
 export type TeamContent = string | Record<string, unknown>;
@@ -87,7 +89,7 @@ const delayMsMax = 2 ** 31 - 1;
 /** An error's message, truncated to fit the `reason` field of a protocol message. */
 export function reasonOf(error: unknown): string {
   const text = error instanceof Error ? error.message : String(error);
-  return text.slice(0, reasonLengthMax) || 'failed';
+  return maskSecrets(text).slice(0, reasonLengthMax) || 'failed';
 }
 
 const reasonLengthMax = 500;

@@ -8,6 +8,7 @@ import { credentialSchema, type Identity, isInAudience } from '../../protocol/pr
 import { CallRefusal, type IncomingCall, Limiter, type Place, ReportedError } from '../calls/index.ts';
 import { identify } from '../connection/index.ts';
 import { askPerson } from '../decisions/index.ts';
+import { maskSecrets } from '../mask-secrets.ts';
 import type { Work } from '../work/index.ts';
 import { type CallContext, runInContext } from './call-context.ts';
 import { llmRuleOf } from './define-skill.ts';
@@ -186,7 +187,9 @@ export const mayUse = (skill: SkillInit, caller: Identity) =>
 function toReported({ errors = [] }: SkillInit, error: unknown): Error {
   const declared = errors.find((one) => error instanceof one);
   const { name: _name, message: _message, cause: _cause, stack: _stack, ...fields } = Object(error);
-  const message = error instanceof AmpError ? error.what : String(Object(error).message ?? error);
+  const message = maskSecrets(
+    error instanceof AmpError ? error.what : String(Object(error).message ?? error),
+  );
   if (declared !== undefined) return new ReportedError(declared.name, message, fields);
   const { name = 'Error', constructor: own } = Object(error);
   return new ReportedError(

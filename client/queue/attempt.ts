@@ -1,4 +1,5 @@
 /** Runs one attempt at a task in its worker: does the work, renews the lease meanwhile, and reports the outcome. */
+
 import { AmpError } from '../../protocol/errors.ts';
 import { readJsonObject } from '../../protocol/json.ts';
 import type { FileReference } from '../../protocol/messages.ts';
@@ -9,6 +10,7 @@ import {
   type TaskPayload,
 } from '../../protocol/queue/requests.ts';
 import type { ReportAnswer, TaskClaimed } from '../../protocol/queue/task-record.ts';
+import { maskSecrets } from '../mask-secrets.ts';
 import { type CheckpointInit, whileKeepingState } from './durable-state.ts';
 import type { QueueLink } from './queue-link.ts';
 import type { QueuedTask, ServeQueueInit } from './queue-types.ts';
@@ -214,7 +216,7 @@ export class Attempt<Value, State> {
       this.#freeSlot();
       if (error instanceof GivenBack)
         return void (await report('release', { ...this.#fenced, delayMs: error.delayMs }));
-      const text = (error instanceof Error ? error.message : String(error)).slice(
+      const text = maskSecrets(error instanceof Error ? error.message : String(error)).slice(
         0,
         queueLimits.errorLengthMax + 1,
       );

@@ -18,7 +18,7 @@ from .running import call
 from .tasks import Caller, Task
 from .typed import Skill, misuse, read_input
 from .values import encode, show
-from .wire import AUDIENCE_TAG, CALLS_TAG, IDEMPOTENT_TAG, TOOLS_TAG, AmpError, Message, log, now_ms
+from .wire import AUDIENCE_TAG, CALLS_TAG, IDEMPOTENT_TAG, TOOLS_TAG, AmpError, Message, log, mask_secrets, now_ms
 
 TOOL_REQUEST, TOOLS_SKILL = "amp/1/shared-tools", "amp:tools"
 # A capability record has 4 KiB. Larger schemas are left out of it, and are still checked.
@@ -134,7 +134,7 @@ class SkillHandler:
             encode("", data)
         except AmpError:
             data = None
-        return Reported((declared or type(error)).__name__, str(error), data)
+        return Reported((declared or type(error)).__name__, mask_secrets(str(error)), data)
 
     def describe(self) -> Message:
         """The fields that a typed skill adds to its capability."""

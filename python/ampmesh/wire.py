@@ -3,6 +3,7 @@
 import difflib
 import json
 import logging
+import os
 import secrets
 import time
 import uuid
@@ -14,6 +15,7 @@ Content = str | dict[str, Any]
 Value = TypeVar("Value")
 
 REMEMBERED_MAX = 4096
+MASKED_LENGTH_MIN = 6
 TOOLS_TAG = "amp/tools"
 # Tags of a skill's capability.
 CALLS_TAG, IDEMPOTENT_TAG, AUDIENCE_TAG = "amp/calls", "amp/idempotent", "amp/audience"
@@ -56,8 +58,19 @@ def as_text(content: Any) -> str:
     return content if isinstance(content, str) else json.dumps(content, ensure_ascii=False, allow_nan=False)
 
 
+def mask_secrets(text: str) -> str:
+    """The counterpart of client/connection/mask-secrets.ts."""
+    names = os.environ.get("AMPMESH_SECRETS", "").split(",")
+    lines = {line: name for name in names for line in os.environ.get(name, "").splitlines()}
+    for line in sorted(lines, key=len, reverse=True):
+        if len(line) >= MASKED_LENGTH_MIN:
+            text = text.replace(line, f"[{lines[line]}]")
+    return text
+
+
 def reason_of(error: BaseException) -> str:
-    return (str(error) if isinstance(error, AmpError) else f"{type(error).__name__}: {error}").rstrip(".")[:500]
+    text = str(error) if isinstance(error, AmpError) else f"{type(error).__name__}: {error}"
+    return mask_secrets(text).rstrip(".")[:500]
 
 
 def remember(known: dict[str, Value], key: str, value: Value) -> None:

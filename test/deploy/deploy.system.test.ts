@@ -33,6 +33,10 @@ beforeAll(async () => {
   laptop.write('chat/vendor/README', '');
   laptop.write('chat/.env', `API_KEY=${secret}`);
   laptop.write('chat/counter.yaml', 'can: Counts the words of a text\nrun: [wc, -w]\n');
+  laptop.write(
+    'chat/courier.yaml',
+    `can: Sends parcels\nrun: [sh, -c, 'echo rejected $API_KEY >&2; exit 1']\n`,
+  );
   edit("return shout('one');");
   const script =
     'npm pack ../shout --pack-destination vendor && npm install --offline --no-audit ./vendor/shout-1.0.0.tgz';
@@ -73,6 +77,8 @@ test('a project runs only on the machines that allow its deployer, and its secre
     '',
     expect.stringContaining('only the deployer'),
   ]);
+  const failed = await beta.try('ask', '--agent', 'courier-0', 'Send the parcel');
+  expect(failed.out + failed.said).toContain('rejected [API_KEY]');
   const files = globSync('{laptop,alpha,beta}/.ampmesh/**', { cwd: folder }).map((path) =>
     join(folder, path),
   );
@@ -82,7 +88,7 @@ test('a project runs only on the machines that allow its deployer, and its secre
 test('under load, an upgrade, two broken upgrades and a rollback fail no call', async () => {
   caller = startCaller(laptop, 40, 'greet');
   await expect.poll(async () => (await caller!.read()).answers).toHaveProperty('ONE');
-  rmSync(join(laptop.home, 'chat/counter.yaml'));
+  for (const name of ['counter', 'courier']) rmSync(join(laptop.home, `chat/${name}.yaml`));
   edit("return shout('two');");
   expect((await deploy()).out).toContain('Version 2 of chat runs');
   edit("throw new Error('no such column');");

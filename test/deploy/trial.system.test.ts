@@ -14,20 +14,20 @@ import { defineAgent, defineSkill } from 'ampmesh/client';
 class Missing extends Error {}
 const handle = (text: string) => {
   if (text === 'hang') return new Promise<string>(() => undefined);
-  throw text === 'declared' ? new Missing() : new Error('broken');
+  throw text === 'declared' ? new Missing() : new Error('broken at ' + process.env.DB_URL);
 };
 const read = defineSkill({ name: 'read', description: 'Reads', readOnly: true, errors: [Missing] });
 const write = defineSkill({ name: 'write', description: 'Writes' });
 export const agent = defineAgent({ name: 'typescript', skills: [read.handle(handle), write.handle(handle)] });
 `,
   python: `
-import asyncio
+import asyncio, os
 from ampmesh import Agent, Skill
 class Missing(Exception): pass
 async def handle(text: str) -> str:
     if text == "hang":
         await asyncio.Future()
-    raise Missing() if text == "declared" else ValueError("broken")
+    raise Missing() if text == "declared" else ValueError("broken at " + os.environ["DB_URL"])
 agent = Agent("python")
 agent.skill(Skill("read", "Reads", read_only=True, errors=[Missing]))(handle)
 agent.skill(Skill("write", "Writes"))(handle)
@@ -43,6 +43,9 @@ beforeAll(async () => {
   const variables = {
     AMPMESH_NODE: agentUrl,
     AMPMESH_TOKEN: agentToken,
+    AMPMESH_SECRETS: 'DB_USER,DB_URL',
+    DB_USER: 'reporter',
+    DB_URL: 'db://reporter:password@host',
     VIRTUAL_ENV: join(mesh.folder, 'venv'),
   };
   for (const [name, value] of Object.entries(variables)) vi.stubEnv(name, value);
@@ -90,10 +93,15 @@ test.each(['typescript', 'python'] as const)(
       await call('write', 'hang', 1_000);
       await expect.poll(() => counts).toMatchObject({ open: 0, failed: 3 });
       // A question of `ask` arrives as a task.
-      await expect(requestTask(caller, canary.did, 'x', { skill: 'read' })).rejects.toThrow('broken');
+      await expect(requestTask(caller, canary.did, 'x', { skill: 'read' })).rejects.toThrow(
+        'broken at [DB_URL]',
+      );
       await expect.poll(() => counts).toMatchObject({ open: 0, failed: 4 });
       host.endTrial();
       await expect.poll(() => call('read', 'x')).toBe('failed');
+      await expect(
+        caller.calls.call({ skill: 'write', value: 'x', timeoutMs: 60_000 }, { replicas: () => [canary] }),
+      ).rejects.toThrow('broken at [DB_URL]');
       // During an upgrade, two replicas share a node.
       await second.load([file]);
       expect(await second.start({ isOnTrial: false })).toBe(true);

@@ -1,6 +1,7 @@
 /** One replica on this host, from the installation of its bundle to the end of its last call. */
 import { rm } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { maskSecrets } from '../../../client/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import type { Secrets } from '../plan/pass.ts';
 import type { Release } from '../plan/plan.ts';
@@ -41,8 +42,6 @@ export interface ReplicaInit extends Omit<ReplicaLaunch, 'folder' | 'entries'> {
 
 /** A registry that is down may return. */
 const installAgainMs = 60_000;
-/** Shorter values, such as `1`, would make the log unreadable. */
-const redactedLengthMin = 6;
 
 export class Replica {
   readonly id: number;
@@ -71,7 +70,7 @@ export class Replica {
       ...{ id: this.id, version: this.release.version, isSurge: this.isSurge, ...counts },
       state: this.#stopping.signal.aborted ? 'stopping' : state,
       runningMs: Math.max(0, Math.round(performance.now() - (this.#readyAtMs ?? Infinity))),
-      problem: problem && this.#redact(problem).slice(0, reasonLengthMax).toWellFormed(),
+      problem: problem && maskSecrets(problem, this.#init.secrets).slice(0, reasonLengthMax).toWellFormed(),
     };
   }
 
@@ -97,7 +96,7 @@ export class Replica {
   async #start(): Promise<void> {
     const { install, launch, home, secrets } = this.#init;
     const { signal } = this.#stopping;
-    const log = (line: string) => this.#init.log(this.#redact(line));
+    const log = (line: string) => this.#init.log(maskSecrets(line, secrets));
     while (!signal.aborted) {
       try {
         const folder = await install(log);
@@ -113,12 +112,5 @@ export class Replica {
         await sleep(installAgainMs, undefined, { signal }).catch(() => undefined);
       }
     }
-  }
-
-  #redact(text: string): string {
-    return Object.entries(this.#init.secrets)
-      .flatMap(([name, value]) => value.split(/\r?\n/).map((line) => [name, line] as const))
-      .filter(([, line]) => line.length >= redactedLengthMin)
-      .reduce((rest, [name, line]) => rest.replaceAll(line, () => `[${name}]`), text);
   }
 }

@@ -64,7 +64,11 @@ function superviseReplica(replica: ReplicaLaunch, node: NodeAccess): ReplicaProc
     {
       launch() {
         shareWithReplica(home);
-        const own = { AMPMESH_HOME: home, AMPMESH_NODE: relocateNode(node).name };
+        const own = {
+          AMPMESH_HOME: home,
+          AMPMESH_NODE: relocateNode(node).name,
+          AMPMESH_SECRETS: Object.keys(secrets).join(),
+        };
         return {
           args: commandArguments('deploy', 'replica'),
           cwd: folder,
