@@ -73,6 +73,8 @@ export async function add(target: string | undefined, given: AddFlags): Promise<
     );
   report(added, flags);
   const { parts } = readServiceState();
+  if (added.unmatchedExclusions !== undefined)
+    note(`Warning: these exclusions match no file in the new place: ${added.unmatchedExclusions.join(', ')}`);
   for (const warning of describeOverlaps(added.name, parts)) note(warning);
   if (flags.json === true) return;
   const patterns = exclusionsOf(parts[added.name]);

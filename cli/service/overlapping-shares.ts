@@ -44,6 +44,6 @@ function describeOverlap(sharing: Share, excluding: Share): readonly string[] {
     .map(({ file }) => file);
   if (exposed.length === 0) return [];
   return [
-    `Warning: "${sharing.name}" shares files that "${excluding.name}" excludes: ${oneLine(exposed.join(', '), 300)}. To hide them, add ${sharing.folder} again with --exclude.`,
+    `Warning: "${sharing.name}" shares files that "${excluding.name}" excludes: ${oneLine(exposed.join(', '), 300)}. To hide them, add ${sharing.folder} again with --name "${sharing.name}" and --exclude.`,
   ];
 }

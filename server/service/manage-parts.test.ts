@@ -1,4 +1,4 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, expect, test, vi } from 'vitest';
@@ -34,4 +34,20 @@ test('further exclusions keep the earlier ones', async () => {
   writePart(`notes: ${JSON.stringify({ folder, exclude: ['old/', 'hr/', '!old/'] })}`);
   await addFolder(folder, { alsoExclude: ['old/'] });
   expect(readServiceState().parts.notes!.exclude).toEqual(['hr/', '!old/', 'old/']);
+});
+
+test('exclusions follow a share whose files have moved into a subfolder', async () => {
+  const folder = mkdtempSync(join(home, 'all-'));
+  mkdirSync(join(folder, 'notes/hr'), { recursive: true });
+  writeFileSync(join(folder, 'notes/hr/pay.md'), 'text');
+  writePart(`notes: ${JSON.stringify({ folder: join(home, 'gone'), exclude: ['/hr', 'old/', '/lost'] })}`);
+  expect(await addFolder(folder, { name: 'notes' })).toMatchObject({ unmatchedExclusions: ['/lost'] });
+  expect(readServiceState().parts.notes!.exclude).toEqual(['**/hr', 'old/', '/lost']);
+});
+
+test('a second open share of a folder starts with the exclusions of the first', async () => {
+  const folder = mkdtempSync(join(home, 'notes-'));
+  writePart(`notes: ${JSON.stringify({ folder, exclude: ['hr/'] })}`);
+  await addFolder(folder, { name: 'firm' });
+  expect(readServiceState().parts.firm!.exclude).toEqual(['hr/']);
 });

@@ -22,6 +22,7 @@ import { accessOf, listLocalNodes } from '../../node/local/local-nodes.ts';
 import { readView } from '../../node/local/node-client.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { suggest } from '../../protocol/suggest.ts';
+import { moveExclusions } from './move-exclusions.ts';
 import { describeEntry, openPart, partKinds } from './part-kinds.ts';
 import type { FolderSettings } from './parts/folder-part.ts';
 import {
@@ -132,7 +133,7 @@ export async function addFolder(
     /** Extends the folder's patterns, whereas `exclude` replaces them. */
     readonly alsoExclude?: readonly string[] | undefined;
   } = {},
-): Promise<PartStatus & { readonly movedFrom?: string }> {
+): Promise<PartStatus & { readonly movedFrom?: string; readonly unmatchedExclusions?: readonly string[] }> {
   requireService();
   const folder = path.startsWith('~') ? resolveStatePath(path) : resolve(path);
   const info = statSync(folder, { throwIfNoEntry: false });
@@ -159,8 +160,13 @@ export async function addFolder(
     readers: options.readers,
     allowsHosted: options.hosted,
   });
+  const isOpenCopy = known !== undefined && parts[chosen] === undefined && options.with === undefined;
+  const earlier = [parts[isOpenCopy ? known : chosen]?.exclude ?? []].flat().map(String);
+  const { exclude, unmatched } =
+    moved === undefined ? { exclude: earlier, unmatched: [] } : moveExclusions(earlier, folder);
   const entry = {
     ...parts[chosen],
+    ...(exclude.length > 0 && { exclude }),
     folder,
     ...(isTaken && { owner: `${owner}@${machineName()}`.slice(0, 32) }),
     ...JSON.parse(JSON.stringify(options)),
@@ -172,7 +178,11 @@ export async function addFolder(
       ...alsoExclude,
     ];
   if (moved === undefined) return addPart(chosen, entry);
-  return { ...(await savePart(entry, () => moved)), movedFrom: String(parts[moved]!.folder) };
+  return {
+    ...(await savePart(entry, () => moved)),
+    movedFrom: String(parts[moved]!.folder),
+    ...(unmatched.length > 0 && { unmatchedExclusions: unmatched }),
+  };
 }
 
 /** A removed share leaves its rule behind, which must not replace that of a private folder around the new share. */
