@@ -9,10 +9,17 @@ const maskedLengthMin = 6;
 export function maskSecrets(text: string, secrets: Secrets = readListedSecrets()): string {
   const lines = Object.entries(secrets)
     .flatMap(([name, value]) => value.split(/\r?\n/).map((line) => ({ name, line })))
-    .filter(({ line }) => line.length >= maskedLengthMin);
+    .filter(({ line }) => line.length >= maskedLengthMin)
+    .flatMap(({ name, line }) => listSpellings(line).map((one) => ({ name, line: one })));
   // One secret can contain another, as a URL contains a user name.
   lines.sort((a, b) => b.line.length - a.line.length);
   return lines.reduce((rest, { name, line }) => rest.replaceAll(line, () => `[${name}]`), text);
+}
+
+/** HTTP clients quote the URL of a failed request. */
+function listSpellings(value: string): readonly string[] {
+  const inForm = String(new URLSearchParams({ '': value })).slice(1);
+  return [...new Set([value, encodeURIComponent(value.toWellFormed()), inForm])];
 }
 
 function readListedSecrets(): Secrets {

@@ -9,6 +9,7 @@ import time
 import uuid
 from collections.abc import Iterable
 from typing import Any, TypeVar
+from urllib.parse import quote, quote_plus
 
 Message = dict[str, Any]
 Content = str | dict[str, Any]
@@ -64,7 +65,9 @@ def mask_secrets(text: str) -> str:
     lines = {line: name for name in names for line in os.environ.get(name, "").splitlines()}
     for line in sorted(lines, key=len, reverse=True):
         if len(line) >= MASKED_LENGTH_MIN:
-            text = text.replace(line, f"[{lines[line]}]")
+            raw = os.fsencode(line)
+            for spelling in dict.fromkeys([line, quote(raw), quote(raw, safe=""), quote_plus(raw)]):
+                text = text.replace(spelling, f"[{lines[line]}]")
     return text
 
 

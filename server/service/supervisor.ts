@@ -34,6 +34,8 @@ import { type Launch, SupervisedProcess, type SupervisedProcessInit } from './su
 const sharedHost = 'parts';
 /** The variables that a node reads. Others may change without restarting it. */
 const nodeVariable = /^(AMPMESH_|HF_|NODE_|SSL_)|_PROXY$/i;
+/** Saved variables that are settings. Parts mask the values of all others in their errors. */
+const plainVariable = /^(PATH|LANG|LC_ALL|NO_PROXY|(AMPMESH|HF|NODE|SSL)_(?!\w*(KEY|TOKEN)$)\w+)$/i;
 /** Parts that have run this long in a process of their own did not cause the crashes of the shared one. */
 const isolationMs = 2 * stableMs;
 
@@ -161,7 +163,9 @@ export class Supervisor {
     const names =
       key === 'node'
         ? Object.keys({ ...before.env, ...now.env }).filter((name) => nodeVariable.test(name))
-        : Object.keys(before.env).filter((name) => name !== 'PATH' && name !== 'AMPMESH_NODE');
+        : Object.keys(before.env).filter(
+            (name) => !['PATH', 'AMPMESH_NODE', 'AMPMESH_SECRETS'].includes(name),
+          );
     return (
       !isDeepStrictEqual([before.args, before.cwd], [now.args, now.cwd]) ||
       names.some((name) => before.env[name] !== now.env[name])
@@ -176,6 +180,7 @@ export class Supervisor {
     const { AMPMESH_EMBEDDER_MODELS_FOLDER: models } = settings;
     const env = {
       ...shared,
+      ...this.#partVariables(),
       ...(models !== undefined && { AMPMESH_EMBEDDER_MODELS_FOLDER: models }),
       AMPMESH_NODE: this.#node?.httpUrl,
     };
@@ -183,6 +188,11 @@ export class Supervisor {
     if (name !== undefined) return launchCommand(parts[name]!, env);
     const program = fileURLToPath(new URL(`part-host${extname(import.meta.url)}`, import.meta.url));
     return { args: [...commandFlags(), program], cwd, env };
+  }
+
+  #partVariables(): Readonly<Record<string, string>> {
+    const secrets = Object.keys(this.#variables).filter((name) => !plainVariable.test(name));
+    return { ...this.#variables, AMPMESH_SECRETS: secrets.join() };
   }
 
   #startProcess(key: string): void {
@@ -242,7 +252,7 @@ export class Supervisor {
     const { owner = defaultOwner(), indexProcesses, node } = this.#state!;
     const keepDays = resolveSettings({ flags: {}, environment: toNodeVariables(node) }).values
       .keepHistoryDays;
-    const order = { parts: this.#partsOf(key), node: this.#node!, variables: this.#variables, isRetry };
+    const order = { parts: this.#partsOf(key), node: this.#node!, variables: this.#partVariables(), isRetry };
     this.#processes.get(key)?.send({ ...order, owner, keepDays, indexProcesses } satisfies HostOrder);
   }
 

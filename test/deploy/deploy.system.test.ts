@@ -153,3 +153,14 @@ test('a revoked deployer’s replicas stop, and its next version does not run', 
     'The deployment chat is degraded. It has 0 of 1 replica.',
   );
 });
+
+test('an agent that is added, not deployed, masks its secrets too', async () => {
+  beta.env.CRM_KEY = secret;
+  const file = beta.write(
+    'crm/crm.ts',
+    writeGreeter("throw new Error('rejected ' + process.env.CRM_KEY);", '').replace("'greeter'", "'crm'"),
+  );
+  await beta.run('add', file, '--env', 'CRM_KEY');
+  const { out, said } = await beta.try('ask', '--agent', 'crm', 'Hello');
+  expect(out + said).toContain('rejected [CRM_KEY]');
+});

@@ -14,20 +14,20 @@ import { defineAgent, defineSkill } from 'ampmesh/client';
 class Missing extends Error {}
 const handle = (text: string) => {
   if (text === 'hang') return new Promise<string>(() => undefined);
-  throw text === 'declared' ? new Missing() : new Error('broken at ' + process.env.DB_URL);
+  throw text === 'declared' ? new Missing() : new Error('broken at ' + process.env.DB_URL + '?' + new URLSearchParams({ db: process.env.DB_URL }));
 };
 const read = defineSkill({ name: 'read', description: 'Reads', readOnly: true, errors: [Missing] });
 const write = defineSkill({ name: 'write', description: 'Writes' });
 export const agent = defineAgent({ name: 'typescript', skills: [read.handle(handle), write.handle(handle)] });
 `,
   python: `
-import asyncio, os
+import asyncio, os, urllib.parse
 from ampmesh import Agent, Skill
 class Missing(Exception): pass
 async def handle(text: str) -> str:
     if text == "hang":
         await asyncio.Future()
-    raise Missing() if text == "declared" else ValueError("broken at " + os.environ["DB_URL"])
+    raise Missing() if text == "declared" else ValueError("broken at " + os.environ["DB_URL"] + "?" + urllib.parse.urlencode({"db": os.environ["DB_URL"]}))
 agent = Agent("python")
 agent.skill(Skill("read", "Reads", read_only=True, errors=[Missing]))(handle)
 agent.skill(Skill("write", "Writes"))(handle)
@@ -94,7 +94,7 @@ test.each(['typescript', 'python'] as const)(
       await expect.poll(() => counts).toMatchObject({ open: 0, failed: 3 });
       // A question of `ask` arrives as a task.
       await expect(requestTask(caller, canary.did, 'x', { skill: 'read' })).rejects.toThrow(
-        'broken at [DB_URL]',
+        'broken at [DB_URL]?db=[DB_URL]',
       );
       await expect.poll(() => counts).toMatchObject({ open: 0, failed: 4 });
       host.endTrial();
