@@ -32,6 +32,21 @@ test.each(['#1 bonus.md', '!urgent.md'])('--exclude accepts the file name %s', a
   expect(exclude).toHaveLength(2);
 });
 
+test.each([
+  ['NFC', 'NFD'],
+  ['NFD', 'NFC'],
+])('a name typed as %s excludes a file saved as %s', async (typed, saved) => {
+  const name = 'Gehälter [1].md';
+  writeFileSync(join(folder, name.normalize(saved)), 'text');
+  onTestFinished(() => rmSync(join(folder, name.normalize(saved))));
+  const { exclude } = await readFolderFlags(
+    { exclude: [name.normalize(typed), relative('.', secret)] },
+    folder,
+  );
+  const { files } = listFolder(folder, undefined, { isSkipped: () => false, exclude });
+  expect(files.map(({ file }) => file)).toEqual(['open.md']);
+});
+
 test('only a pattern that matches nothing gets a warning', async () => {
   const write = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
   onTestFinished(() => write.mockRestore());

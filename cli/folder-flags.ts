@@ -104,16 +104,17 @@ async function readExclusions(given: readonly string[], folder: string): Promise
   const { listFolder } = await import('../apps/documents/host/list-folder.ts');
   const { default: ignore } = await import('ignore');
   const { files } = listFolder(folder, checkedFilesMax);
-  return given.flatMap((one) => {
-    const patterns = readExclusion(one, folder);
+  function mayMatch(patterns: readonly string[]): boolean {
     const rules = ignore({ allowRelativePaths: true }).add(patterns);
-    if (
-      !one.startsWith('!') &&
-      files.length <= checkedFilesMax &&
-      !files.some(({ file }) => rules.ignores(file))
-    )
-      note(`Warning: --exclude "${one}" matches no file that would be shared.`);
-    return patterns;
+    return files.length > checkedFilesMax || files.some(({ file }) => rules.ignores(file));
+  }
+  return given.flatMap((one) => {
+    // A Mac can save "ä" as two code points, while a keyboard types one.
+    const spellings = [...new Set([one, one.normalize('NFC'), one.normalize('NFD')])];
+    const matching = spellings.map((spelling) => readExclusion(spelling, folder)).filter(mayMatch);
+    if (matching.length === 0 && !one.startsWith('!'))
+      note(`Warning: --exclude "${one}" matches no file, so it hides nothing.`);
+    return [...new Set([...readExclusion(one, folder), ...matching.flat()])];
   });
 }
 
@@ -125,7 +126,7 @@ function readExclusion(given: string, folder: string): readonly string[] {
     .find((path) => path !== '' && path.split(sep)[0] !== '..' && !isAbsolute(path));
   const pattern = inside?.replaceAll(sep, '/').replaceAll(/[*[\]\\]/g, '\\$&');
   if (pattern === undefined) return [given];
-  const isOnlyPath = isAbsolute(given) && !existsSync(join(folder, dirname(given)));
+  const isOnlyPath = !existsSync(join(folder, dirname(given)));
   // A leading # would start a comment, and a leading ! would share more.
   if (isOnlyPath || /^([#!]|\.\.?[/\\])/.test(given)) return [`/${pattern}`];
   return pattern === given.replace(/\/$/, '') ? [given] : [given, `/${pattern}`];

@@ -1,7 +1,7 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterAll, expect, test } from 'vitest';
+import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { describeOverlaps } from './overlapping-shares.ts';
 
 const outer = mkdtempSync(join(tmpdir(), 'ampmesh-overlap-'));
@@ -19,4 +19,14 @@ test.each([
   const parts = { outer: { folder: outer, exclude: ofOuter }, inner: { folder: inner, exclude: ofInner } };
   for (const added of Object.keys(parts))
     expect(describeOverlaps(added, parts)).toEqual(warnings.map((one) => expect.stringContaining(one)));
+});
+
+test('a copy of an excluded file gets a warning, and another file of that name does not', () => {
+  const copy = mkdtempSync(join(tmpdir(), 'ampmesh-copy-'));
+  onTestFinished(() => rmSync(copy, { recursive: true }));
+  const parts = { outer: { folder: outer, exclude: ['pay.md'] }, copy: { folder: copy } };
+  writeFileSync(join(copy, 'pay.md'), 'text');
+  expect(describeOverlaps('copy', parts)).toEqual([expect.stringContaining('excludes: pay.md. ')]);
+  writeFileSync(join(copy, 'pay.md'), 'another text');
+  expect(describeOverlaps('copy', parts)).toEqual([]);
 });

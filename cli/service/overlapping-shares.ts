@@ -1,8 +1,8 @@
-/** Finds files that one shared folder excludes, while a folder inside or around it shares them. */
-import { existsSync, realpathSync } from 'node:fs';
-import { sep } from 'node:path';
+/** Finds files that one shared folder excludes, while a folder inside it, one around it or a copy of it shares them. */
+import { existsSync, realpathSync, statSync } from 'node:fs';
+import { join, sep } from 'node:path';
 import ignore from 'ignore';
-import { isIgnored, listFolder } from '../../apps/documents/host/list-folder.ts';
+import { isIgnored, type ListedFile, listFolder } from '../../apps/documents/host/list-folder.ts';
 import { openPrivatePlaces } from '../../apps/documents/host/private-places.ts';
 import { oneLine } from '../../protocol/fence.ts';
 import { resolveStatePath, type ServiceState } from '../../server/service/service-file.ts';
@@ -25,11 +25,15 @@ export function describeOverlaps(added: string, parts: ServiceState['parts']): r
   const own = shares.find(({ name }) => name === added);
   if (own === undefined) return [];
   return shares
-    .filter((other) => other !== own && (contains(own, other.folder) || contains(other, own.folder)))
-    .flatMap((other) => [...describeOverlap(own, other), ...describeOverlap(other, own)]);
+    .filter((other) => other !== own)
+    .flatMap((other) => [
+      ...describeOverlap(own, other),
+      ...(areNested(own, other) ? describeOverlap(other, own) : []),
+    ]);
 }
 
 const contains = ({ folder }: Share, path: string) => `${path}${sep}`.startsWith(`${folder}${sep}`);
+const areNested = (a: Share, b: Share) => contains(a, b.folder) || contains(b, a.folder);
 
 function describeOverlap(sharing: Share, excluding: Share): readonly string[] {
   if (excluding.exclude.length === 0) return [];
@@ -39,9 +43,16 @@ function describeOverlap(sharing: Share, excluding: Share): readonly string[] {
     isSkipped: (path) => privateShareOf(path) !== undefined,
     exclude: sharing.exclude,
   });
-  const exposed = files
-    .filter(({ path }) => contains(excluding, path) && isIgnored(path, false, [{ ...excluding, rules }]))
-    .map(({ file }) => file);
+  function isExcluded({ path, file, bytes }: ListedFile): boolean {
+    const original = areNested(sharing, excluding) ? path : join(excluding.folder, file);
+    return (
+      contains(excluding, original) &&
+      isIgnored(original, false, [{ ...excluding, rules }]) &&
+      existsSync(original) &&
+      statSync(original).size === bytes
+    );
+  }
+  const exposed = files.filter(isExcluded).map(({ file }) => file);
   if (exposed.length === 0) return [];
   return [
     `Warning: "${sharing.name}" shares files that "${excluding.name}" excludes: ${oneLine(exposed.join(', '), 300)}. To hide them, add ${sharing.folder} again with --name "${sharing.name}" and --exclude.`,
