@@ -43,6 +43,7 @@ const programs = [
   'extras/bench/calls/party.ts',
   'node/adapters/embedders/sentence-server.ts',
   'node/adapters/signing/signing-worker.ts',
+  'apps/documents/records/scan-worker.ts',
   'sim/scenario/*-worker.ts',
   'extras/sim/replications/*-worker.ts',
   ...extraModules.map((name) => `extras/${name}.ts`),

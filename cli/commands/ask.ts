@@ -1,5 +1,6 @@
 /** `ampmesh ask`: sends a request to the mesh and prints the answer. */
 
+import { readWindow } from '../../protocol/sources/index.ts';
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { text as readText } from 'node:stream/consumers';
@@ -41,6 +42,8 @@ interface AskFlags {
   readonly budget?: string;
   readonly agent?: string;
   readonly folders?: string;
+  readonly since?: string;
+  readonly until?: string;
   readonly maxAge?: string;
   readonly sameAs?: string;
   readonly fresh?: boolean;
@@ -65,6 +68,7 @@ export function addAskCommand(program: Command): void {
       `Examples:
   ampmesh ask "what stands out in this data?" --attach sales.csv
   ampmesh ask "summarise these notes" --attach a.txt b.txt --out notes
+  ampmesh ask "why does checkout fail?" --since 30m
   ampmesh ask "make it shorter" --continue
   ampmesh ask "is 1,001 a prime?" --vote auto
   ampmesh ask "what kind of ticket?" --attach tickets.txt --each line --options bug,feature
@@ -98,6 +102,8 @@ Exit codes: 0 complete; 1 something is missing or could not be read, or an agent
       'ask only these agents. Give their names, separated by commas. "ampmesh agents" lists the names',
     )
     .option('--folders <names>', 'use only these shared folders. Give their names, separated by commas')
+    .option('--since <time>', 'start of the time window for logs and other records, such as 30m, 08:02 or 2026-03-09T08:02Z. The sources also report what changed in it')
+    .option('--until <time>', 'end of that window (default: now)')
     .option(...needsFlag)
     .option(
       '--review',
@@ -165,7 +171,11 @@ async function runCommand(said: string | undefined, flags: AskFlags): Promise<vo
   const attach = [
     ...new Set([...(earlier?.attached ?? []), ...given.map((path) => (earlier ? resolve(path) : path))]),
   ];
+  // Another node may run the job later, and in another time zone.
+  const { since, until } = readWindow(flags, Date.now());
   const team = {
+    ...(since !== undefined && { since: new Date(since).toISOString() }),
+    ...(until !== undefined && { until: new Date(until).toISOString() }),
     conversation: earlier?.conversation,
     vote,
     options: flags.options,

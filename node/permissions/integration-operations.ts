@@ -38,6 +38,8 @@ export const mcpToolRules = {
   list_documents: ask,
   read_document: ask,
   query_table: ask,
+  search_records: ask,
+  list_changes: ask,
   search_memory: ask,
   add_memory: ask,
   traces: ask,

@@ -20,6 +20,9 @@ export const askOptions = {
     .describe('Agents that answer independently and vote'),
   /** With `vote`: the labels from which each voter must choose. */
   options: z.array(z.string()).readonly().optional().describe('Labels to vote on'),
+  /** The time window for logs and other records, as `readWindow` takes it. */
+  since: z.string().max(64).optional().describe('Start of the time window for logs: ISO time, or 30m'),
+  until: z.string().max(64).optional(),
   /** The LLM budget of the whole job, across all agents. */
   budget: z.strictObject({ tokens: limit, cost: limit, calls: limit }).exactOptional(),
 };

@@ -106,6 +106,9 @@ export const evidenceSchema = z.object({
   query: z.object({ sql: z.string(), sheet: z.string().optional() }).optional(),
   /** Only a name in another passage led to it. It would mislead an LLM without tools, which therefore does not get it. */
   isAside: z.boolean().optional(),
+  /** Log lines, rows or commits, which are no passage of a document. `at` is the time of the first, in Unix ms. */
+  isRecord: z.boolean().optional(),
+  at: z.number().min(-8e15).max(8e15).optional(),
   /** An earlier job's finding points to it. */
   isRecalled: z.boolean().optional(),
   /** The first lines of the file, unless the passage has them. */
@@ -127,6 +130,8 @@ export const pooledFactSchema = evidenceSchema.extend({
   holder: didField.optional(),
   /** The position of the fact that led to it. Without it, the question did. */
   clue: z.int().min(0).optional(),
+  /** The identifier or name that both facts have. */
+  link: line.optional(),
   /** The position of an earlier fact that, as its holder says, it contradicts. */
   disputes: z.int().min(0).optional(),
 });
@@ -145,6 +150,20 @@ export const gapSchema = z.object({
 });
 export type Gap = z.infer<typeof gapSchema>;
 
+const checkedSchema = z.object({
+  /** The names of the sources that answered. */
+  answered: lines,
+  /** One sentence for each source or holder that was offline or late, or that failed. */
+  unanswered: lines,
+  /** What the sources assumed, or did not read. */
+  notices: lines,
+  /** The clues that were not followed, or that led to a holder that gave nothing. */
+  dropped: lines,
+  /** The time window, in words. */
+  window: line.optional(),
+});
+export type Checked = z.infer<typeof checkedSchema>;
+
 export const briefSchema = z.object({
   /** The best first. */
   bids: z.array(bidSchema).max(teamSizeMax),
@@ -160,6 +179,8 @@ export const briefSchema = z.object({
     .array(gapSchema.extend({ holder: didField.optional() }))
     .max(16)
     .optional(),
+  /** How far the sources were asked. */
+  checked: checkedSchema.optional(),
   /** Set if owners share documents with the requester, so that an LLM with tools can look further. */
   research: z
     .object({
@@ -169,6 +190,8 @@ export const briefSchema = z.object({
       only: lines.optional(),
       /** More passages than `passages`, for an LLM that is not misled by them. */
       passages: z.array(evidenceSchema).max(64),
+      /** Some source has logs, rows or commits. */
+      hasRecords: z.boolean().optional(),
       /** The job's budget. */
       budgetTokens: z.number().optional(),
     })

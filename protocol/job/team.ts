@@ -47,12 +47,17 @@ export interface TeamView extends TeamBrief {
   readonly isImpure?: boolean;
 }
 
-/** Returns `undefined` for a job without a lead. Only the requester briefs, and only the leads write the other notes. */
+/**
+ * Returns `undefined` for a job without a lead, unless the requester has posted its evidence as a brief without bids. Only
+ * the requester briefs, and only the leads write the other notes.
+ */
 export function viewTeam(
   ordered: readonly Envelope[],
   asker: Did | undefined,
-  leads: readonly Did[] | undefined,
+  providers: readonly Did[] | undefined,
 ): TeamView | undefined {
+  const isEvidence = (entry: Envelope) => entry.from === asker && readJobMessage(entry).team?.brief?.bids.length === 0;
+  const leads = providers ?? (ordered.some(isEvidence) ? [] : undefined);
   if (leads === undefined) return undefined;
   const awards: TeamView['awards'][number][] = [];
   const items: TeamView['items'][number][] = [];
@@ -97,6 +102,6 @@ const weakPassagesMax = 3;
 export function listGiven(team: TeamView): readonly Evidence[] {
   const weak = team.plan?.action === 'vote' ? team.research?.passages.slice(0, weakPassagesMax) : undefined;
   const { passages = weak ?? [], facts = [] } = team;
-  const further = facts.filter(({ text }) => !passages.some((one) => one.text === text));
-  return [...passages, ...further.map(({ holder: _, clue: __, disputes: ___, ...source }) => source)];
+  const further = facts.filter(({ text, isAside }) => !isAside && !passages.some((one) => one.text === text));
+  return [...passages, ...further.map(({ holder: _, clue: __, disputes: ___, link: ____, ...source }) => source)];
 }

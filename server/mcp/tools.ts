@@ -9,6 +9,7 @@ import {
   filterShape,
   searchDocuments,
   searchToolDescription,
+  sourceTools,
   withFilter,
 } from '../../apps/documents/client/index.ts';
 import { type DescribedOperation, meshOperations } from '../../apps/llm/tools/mesh-operations.ts';
@@ -181,6 +182,8 @@ export const mcpTools: Readonly<Record<McpToolName, McpTool>> = {
   list_documents: toDocumentTool(documentTools.list_documents),
   read_document: toDocumentTool(documentTools.read_document),
   query_table: toDocumentTool(documentTools.query_table),
+  search_records: toDocumentTool(sourceTools.search_records),
+  list_changes: toDocumentTool(sourceTools.list_changes),
   search_memory: toTool(meshOperations.search_memory),
   add_memory: toTool(meshOperations.add_memory),
   traces: toTool(meshOperations.traces),

@@ -33,6 +33,11 @@ export async function answerFileRequest({ files, share }: DocumentSource, reques
     return { ...none, files: all.slice(0, list!.limit), matchCount: all.length };
   }
   const file = findFile(files, read.file);
+  const log = await files.readInPlace?.({ ...read, file }, limit);
+  if (log !== undefined) {
+    const passages = log.passages.map((one) => ({ ...one, score: 0 }));
+    return { ...none, passages, matchCount: log.count, ...(files.download && { hasOriginal: true }) };
+  }
   const [all, version] = [files.read(file), files.version?.(file)];
   const selected = all.filter((passage, at) => isSelected(passage, all[at + 1], read));
   if (selected.length === 0) throw new Error(`nothing matches. ${describeOutline(all)}`);
@@ -47,6 +52,7 @@ export async function answerFileRequest({ files, share }: DocumentSource, reques
 function findFile(files: FileSource<Excerpt>, wanted: string): string {
   if (files.count(wanted) !== undefined) return wanted;
   const near = files.list({ path: wanted.slice(0, 1_000) }).map(({ file }) => file);
+  if (near.includes(wanted)) return wanted;
   if (near.length === 1) return near[0]!;
   throw new Error(
     near.length === 0

@@ -55,12 +55,14 @@ export function describeLimits({
   unanswered,
   unreadBy,
   pendingBy = [],
-}: Pick<SearchResult, 'unanswered' | 'unreadBy' | 'pendingBy'>): readonly string[] {
+  notices = [],
+}: Pick<SearchResult, 'unanswered' | 'unreadBy' | 'pendingBy' | 'notices'>): readonly string[] {
   return [
     ...unanswered.map(
       ({ name, reason }) => `${oneLine(name, 64)} was not searched: ${oneLine(reason, 200)}.`,
     ),
     ...unreadBy.map(({ name, count }) => `${oneLine(name, 64)} could not read ${count} of its files.`),
+    ...notices.map((notice) => oneLine(notice, 400)),
     ...pendingBy.map(({ name, count }) =>
       count === 0
         ? `${oneLine(name, 64)} is still indexing: some files were searched only by keywords, so a passage in other words may be missing. Ask again later.`

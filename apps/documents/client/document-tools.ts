@@ -63,9 +63,9 @@ export interface DocumentTool<Shape extends z.ZodRawShape = z.ZodRawShape> {
   run(input: z.infer<z.ZodObject<Shape>>, context: DocumentToolContext): Promise<DocumentToolResult>;
 }
 
-const tool = <Shape extends z.ZodRawShape>(definition: DocumentTool<Shape>) => definition;
+export const tool = <Shape extends z.ZodRawShape>(definition: DocumentTool<Shape>) => definition;
 /** LLMs often send `null` or an empty text for an argument that they do not use. */
-const optional = <Type extends z.ZodType>(type: Type) =>
+export const optional = <Type extends z.ZodType>(type: Type) =>
   z.preprocess((value) => (value === null || value === '' ? undefined : value), type.optional()).optional();
 const text = optional(z.string());
 const number = optional(z.coerce.number());
@@ -297,6 +297,14 @@ export function toEvidence(passage: Passage): Evidence {
     ...(reference?.isLikelyChange && { isLikelyChange: true }),
     ...(reference?.isInPassing && { isInPassing: true }),
   };
+}
+
+/** A copy at another owner may lie in a private folder, which the team must not learn of. */
+export function toBriefed(passage: Passage): Evidence {
+  return toEvidence({
+    ...passage,
+    copies: passage.copies?.filter(({ name = passage.name }) => name === passage.name),
+  });
 }
 
 /** Names a source for an LLM: its owner, place, title, headings and date. */

@@ -1,5 +1,6 @@
 /** Ranks the owners of documents for a query, by the summaries that they announce. */
 
+import { recordsTag } from '../../../protocol/sources/index.ts';
 import type { Agent } from '../../../client/connection/index.ts';
 import { identify, readRequesterIdentity } from '../../../client/internal.ts';
 import type { Did } from '../../../protocol/brand.ts';
@@ -18,6 +19,8 @@ export interface Owner {
   readonly similarity: number;
   /** False if the owner announces no summary or a provisional one, so only a search can reveal its contents. */
   readonly hasSummary: boolean;
+  /** It also has logs, rows, commits or a command's output. */
+  readonly hasRecords?: boolean;
   /** The folder is private, and only its owner knows whether this agent may use it. */
   readonly isRestricted?: boolean;
   /** The audience that a private folder announces. */
@@ -46,6 +49,7 @@ export async function findOwners(
       agent: did,
       similarity: 0,
       hasSummary: record.tags?.includes(noSummaryTag) !== true,
+      ...(record.guarantees?.includes(recordsTag) && { hasRecords: true }),
       ...((Array.isArray(record.audience) || readEpoch(record.tags) !== undefined) && {
         isRestricted: true,
         ...readAudienceTags(record.tags),

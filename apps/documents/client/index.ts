@@ -52,6 +52,7 @@ export {
   documentTools,
   filterShape,
   labelOf,
+  toBriefed,
   toEvidence,
   withFilter,
 } from './document-tools.ts';
@@ -110,6 +111,7 @@ export {
   type Passage,
   partialSearchScoreMin,
   passagesPart,
+  type RecordScope,
   type ReferredDocument,
   relevantScoreMin,
   type ScoredExcerpt,
@@ -126,4 +128,9 @@ export {
 } from './search-documents.ts';
 export { checkFilter, type DocumentFilter, matchesFilter } from './search-filter.ts';
 export { findTitlesIn, selectEvidence, toWords } from './select-evidence.ts';
+export { askSource, type SourceAnswer } from './sources/ask-source.ts';
+export { citeRecords, groupRecords, narrowToRows } from './sources/cite-records.ts';
+export { listSources, type Source, type SourceAccess } from './sources/list-sources.ts';
+export { rankChanges } from './sources/rank-changes.ts';
+export { sourceTools } from './sources/source-tools.ts';
 export { watchAudience } from './watch-audience.ts';

@@ -3,6 +3,8 @@
  * not available, the same content travels as a `question` and its `answer`.
  */
 
+import { identifiersMax, sourceReplySchema, sourceRequestSchema } from '../../../protocol/sources/index.ts';
+import { answerSourceRequest, searchRecords } from './sources/answer-source-request.ts';
 import * as z from 'zod';
 import type { Agent, Delivered } from '../../../client/connection/index.ts';
 import { makeId, readRequesterIdentity, reasonOf, sendOrReport, waitFor } from '../../../client/internal.ts';
@@ -52,6 +54,10 @@ const requestSchema = filterSchema.extend({
   about: referredSchema.optional(),
   /** Asks for the link graph around `text` instead of passages. */
   wantsLinks: z.boolean().optional(),
+  /** A request of the source contract, instead of a search. */
+  records: sourceRequestSchema.optional(),
+  /** The search covers only documents. */
+  skipsRecords: z.boolean().optional(),
   ...fileRequestFields,
 });
 export type OwnerRequest = z.infer<typeof requestSchema>;
@@ -75,6 +81,9 @@ const replySchema = z.object({
   isRefused: z.boolean().optional(),
   /** For each reader of an `admit` request: why it may not read, or `null` if it may. */
   faults: z.array(z.string().max(200).nullable()).max(candidatesMax).optional(),
+  records: sourceReplySchema.optional(),
+  /** For each identifier of a lookup: the number of passages that have it. */
+  hitCounts: z.array(z.int().min(0)).max(identifiersMax).optional(),
   links: linkGraphSchema.optional(),
   notes: z.array(noteSchema).max(listedNotesMax).readonly().optional(),
   ...fileReplyFields,
@@ -180,20 +189,27 @@ export async function answerRequest(
   source: DocumentSource,
   request: OwnerRequest,
 ): Promise<Omit<OwnerReply, 'name'>> {
-  const { text, wantsLinks, ...init } = request;
+  const { text, wantsLinks, records, skipsRecords, ...init } = request;
   const isRestricted = !isOpenSource(source);
   const aboutFiles = await answerFileRequest(source, request);
   if (source.share === 'answers') {
     // An exact score would reveal, word by word, what a document contains. Filters would reveal names and dates.
-    const [best] = wantsLinks ? [] : await source.search(text, { limit: 1 });
+    const [best] = wantsLinks || records ? [] : await source.search(text, { limit: 1 });
     return { passages: [], score: Math.round((best?.score ?? 0) * 10) / 10, isWithheld: true, isRestricted };
   }
   const pendingCount = source.pendingCount?.() ?? 0;
   const state = { isRestricted, pendingCount, unreadCount: (source.unreadCount?.() ?? 0) + pendingCount };
   if (wantsLinks) return { passages: [], score: 0, links: source.links?.(text, init.limit), ...state };
   if (aboutFiles !== undefined) return { ...aboutFiles, ...state };
+  if (records !== undefined) return { ...(await answerSourceRequest(source, records, init.limit)), ...state };
   const wasEmbedding = source.isEmbedding?.();
-  const found = await source.search(text, init);
+  const [documents, scanned] = await Promise.all([
+    source.search(text, init),
+    skipsRecords ? undefined : searchRecords(source, text, init),
+  ]);
+  const found = scanned?.passages.length
+    ? [...documents, ...scanned.passages].sort((a, b) => b.score - a.score).slice(0, init.limit)
+    : documents;
   const isEmbedding = wasEmbedding || source.isEmbedding?.();
   const { files, notes } = source;
   const own = found.map((one) => ({
@@ -211,6 +227,7 @@ export async function answerRequest(
     matchCount,
     ...state,
     ...(isEmbedding && { isEmbedding }),
+    ...(scanned?.notices.length && { records: { records: [], notices: scanned.notices } }),
   };
 }
 

@@ -1,5 +1,6 @@
 /** Document passages, and an agent's local passage index. */
 
+import type { SourceReply, SourceRequest } from '../../../protocol/sources/index.ts';
 import * as z from 'zod';
 import type { Did } from '../../../protocol/brand.ts';
 import { oneLine } from '../../../protocol/fence.ts';
@@ -128,10 +129,20 @@ export interface SourceSearchInit extends DocumentFilter {
   readonly about?: ReferredDocument | undefined;
 }
 
+export interface RecordScope extends Pick<DocumentFilter, 'path'> {
+  readonly deadlineAtMs?: number;
+  /** Leaves out the files that `search` covers. */
+  readonly skipsIndexed?: boolean;
+}
+
 /** An agent's own documents. */
 export interface DocumentSource {
   /** The best passages first. */
   search(query: string, init?: SourceSearchInit): Promise<readonly ScoredExcerpt[]>;
+  /** The passages that may contain this identifier. Without it, `search` is used. */
+  lookUp?(identifier: string): readonly Excerpt[];
+  /** Answers from logs, rows and commits, which are read in place. Its reply has no credentials. */
+  readonly records?: ((request: SourceRequest, scope?: RecordScope) => Promise<SourceReply>) | undefined;
   /** Changes whenever a document is added, edited or deleted. */
   version(): string;
   /** Files that could not be read, and so are not searched. */

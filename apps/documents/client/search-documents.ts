@@ -33,6 +33,8 @@ export interface SearchInit extends DocumentFilter {
   readonly among?: readonly string[] | undefined;
   /** Search again for the rare names in the best passages. @default true */
   readonly followLinks?: boolean | undefined;
+  /** Search only documents, and no logs, databases or history. @default false */
+  readonly skipsRecords?: boolean | undefined;
   /** Looks for the documents that refer to this one. */
   readonly about?: ReferredDocument | undefined;
   /** The agent's own documents, to be searched like those of another owner. */
@@ -69,6 +71,8 @@ export interface SearchResult {
   readonly unreadBy: readonly { readonly agent: Did; readonly name: string; readonly count: number }[];
   /** Owners that are still indexing, each with its number of files that were not searched: 0 if only embeddings are missing. */
   readonly pendingBy?: SearchResult['unreadBy'];
+  /** What owners did not read of their logs and databases. */
+  readonly notices?: readonly string[];
   /** The search's filter, if no file of any owner that replied matches it. */
   readonly unmatchedFilter?: DocumentFilter;
   /** The private folders that replied. */
@@ -111,7 +115,8 @@ export async function searchDocuments(
   );
   const ask: AskOwner = async (owner, request) => {
     const { timeoutMs = 5_000 + travel([owner]) } = init;
-    const asked = { ...request, ...filter, ...(init.about && { about: init.about }) };
+    const { about, skipsRecords } = init;
+    const asked = { ...request, ...filter, ...(about && { about }), ...(skipsRecords && { skipsRecords }) };
     const reply =
       owner === agent.did
         ? await answerRequest(init.own!, asked).then((one) => ({ name: agent.name, ...one }), reasonOf)
@@ -143,7 +148,7 @@ export async function searchDocuments(
   const isGood = ({ score, passages: [best] }: OwnerReply) =>
     score - (best !== undefined && isNamed(best) ? titleBonus : 0) >= scoreWanted &&
     (best === undefined || replies.size >= askedForNameMin || !sharesOnlyNames(text, best.text));
-  let round = isAll ? candidates : chooseFirstRound(owners);
+  let round = isAll ? candidates : chooseFirstRound(owners, init.skipsRecords !== true);
   while (round.length > 0) {
     const latest = await Promise.all(round.map((owner) => ask(owner.agent, { text, limit: ownerLimit })));
     for (const [at, reply] of latest.entries()) replies.set(round[at]!.agent, reply);
@@ -232,13 +237,15 @@ export async function listOfflineOwners(agent: Agent): Promise<SearchResult['una
     .map(({ did, name }) => ({ agent: did, name, reason: 'it is offline' }));
 }
 
-function chooseFirstRound(owners: readonly Owner[]): readonly Owner[] {
+/** A summary says nothing about an owner's records. */
+function chooseFirstRound(owners: readonly Owner[], wantsRecords: boolean): readonly Owner[] {
+  const isKnown = (owner: Owner) => owner.hasSummary && !(wantsRecords && owner.hasRecords);
   const similarityMin = Math.min(promising.similarity, promising.shareOfBest * (owners[0]?.similarity ?? 0));
   return [
     ...owners
-      .filter((owner) => owner.hasSummary && owner.similarity >= similarityMin)
+      .filter((owner) => isKnown(owner) && owner.similarity >= similarityMin)
       .slice(0, firstRoundMax),
-    ...owners.filter((owner) => !owner.hasSummary).slice(0, askedMax - firstRoundMax),
+    ...owners.filter((owner) => !isKnown(owner)).slice(0, askedMax - firstRoundMax),
   ];
 }
 
@@ -275,7 +282,9 @@ export async function listGaps(agent: Agent, replies: ReadonlyMap<Did, OwnerRepl
       count: unreadCount - pendingCount,
     }))
     .filter(({ count }) => count > 0);
+  const notices = answered.flatMap(({ name, records }) => records?.notices?.map((one) => `${name}: ${one}`) ?? []);
   return {
+    ...(notices.length > 0 && { notices }),
     unanswered: failed.map(({ owner, reason }) => ({
       agent: owner,
       name: known.find(({ did }) => did === owner)?.name ?? owner,

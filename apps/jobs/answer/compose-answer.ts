@@ -109,9 +109,9 @@ export function composeAnswer(result: JobFacts, init: ComposeInit = {}): JobAnsw
   }));
   const inAnswer = told.map((one) => parts.find((part) => part.contribution === one)!);
   const { team } = result.view;
-  const footer =
-    written === undefined ? describeUnusedPassages(team) : describeGrounds(team, init.certificateLink);
   const body = join(inAnswer);
+  const footer =
+    written === undefined ? describeUnusedPassages(team, body) : describeGrounds(team, init.certificateLink);
   const text = [body, ...footer].filter((one) => one !== '').join('\n\n');
   const open = listOpen(result);
   const isNotFound = parts.length === 0 || team?.outcome?.isNotFound === true;

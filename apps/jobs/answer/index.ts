@@ -13,3 +13,4 @@ export { firstParagraph, inlineText } from './markdown-text.ts';
 export { readableText, readableTitle } from './readable.ts';
 export { type OfferFacts, type RankedPart, rankParts } from './relevance.ts';
 export { reportTeam, type TeamReport } from './team-report.ts';
+export { describeChecked, describeEvidence } from './describe-evidence.ts';

@@ -1,14 +1,15 @@
 /** How a team with a lead reached its answer, with names instead of DIDs: for `--json`, the web UI and the answer. */
+import { describeChecked, describeEvidence, evidenceHeading } from './describe-evidence.ts';
 import { oneLine } from '../../../protocol/fence.ts';
 import type { JobView } from '../../../protocol/job/job-view.ts';
 import { listCurrent } from '../../../protocol/job/roles.ts';
 import { type TeamView, teamAnswer } from '../../../protocol/job/team.ts';
-import { mergeLimits, notFound, quotePassage } from '../../documents/client/index.ts';
+import { mergeLimits, notFound } from '../../documents/client/index.ts';
 import { readableText } from './readable.ts';
 
 export type TeamReport = NonNullable<ReturnType<typeof reportTeam>>;
 
-/** Returns `undefined` for a job without a lead. Field names are stable. */
+/** Returns `undefined` for a job without a lead or evidence from sources. Field names are stable. */
 export function reportTeam(view: JobView) {
   const { team } = view;
   if (team === undefined) return undefined;
@@ -51,13 +52,16 @@ export function reportTeam(view: JobView) {
         text: readableText(content),
       })),
     /** What the agents knew. `clue` is the position of the fact that led to this one, `disputes` of one that it contradicts. */
-    facts: (team.facts ?? []).map(({ by, place, text, clue, disputes }) => ({
+    facts: (team.facts ?? []).map(({ by, place, text, clue, disputes, link, at }) => ({
       by,
       place,
       text,
       clue,
       disputes,
+      link,
+      at,
     })),
+    checked: team.checked,
     /** The clues that were not followed, unless the team made up for them. */
     unfollowed: (team.unfollowed ?? [])
       .filter(({ text }) => outcome?.missing.some((gap) => gap.text === text) ?? true)
@@ -162,6 +166,7 @@ export function describeGrounds(team: TeamView | undefined, certificateLink?: st
     ...(sources.length === 0 ? [] : [`Sources: ${sources.join('; ')}`]),
     ...(team.outcome?.coverage === undefined ? [] : [plain(team.outcome.coverage)]),
     ...listNotes(team).map(plain),
+    ...listChecked(team, listNotes(team)),
     ...(team.outcome?.writtenBy === undefined ? [] : [`Written by ${plain(team.outcome.writtenBy)}.`]),
     ...(counts === undefined
       ? []
@@ -194,13 +199,21 @@ function listNotes({ plan, outcome, searchNotes = [], passages = [], facts }: Te
   );
 }
 
-/** When no LLM wrote an answer, the passages that the search found are still of use. */
-export function describeUnusedPassages({
-  passages = [],
-}: Pick<TeamView, 'passages'> = {}): readonly string[] {
-  if (passages.length === 0) return [];
-  const quoted = passages.map(({ by, place, text }) => quotePassage(text, `${by}: ${place}`));
-  return ['No LLM wrote an answer. These passages match the question:', ...quoted];
+/** When no LLM wrote an answer, what the sources gave is still of use, unless `body` has it. */
+export function describeUnusedPassages(
+  team: Pick<TeamView, 'passages' | 'facts' | 'checked'> = {},
+  body = '',
+): readonly string[] {
+  const quoted = body.startsWith(evidenceHeading) ? [] : describeEvidence(team);
+  const isPassages = quoted.length > 0 && !team.facts?.length;
+  const opening = isPassages ? ['No LLM wrote an answer. These passages match the question:'] : [];
+  return [...opening, ...quoted, ...listChecked(team, [])];
+}
+
+function listChecked({ checked }: Pick<TeamView, 'checked'>, shown: readonly string[]): readonly string[] {
+  return describeChecked(checked)
+    .filter((line) => !shown.includes(line))
+    .map((line) => oneLine(line, 2_000).replaceAll(/[\\[\]<*`]/g, '\\$&'));
 }
 
 function namesOf({ bids }: TeamView): (did: string) => string {

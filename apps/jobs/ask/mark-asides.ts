@@ -1,7 +1,6 @@
 /** Most passages that only a name led to are unrelated to the question, and mislead a small LLM. */
 import type { Evidence } from '../../../protocol/job/messages.ts';
-import { findLaterVersions, findTitlesIn, type Passage } from '../../documents/client/index.ts';
-import { toBriefed } from './prepare-research.ts';
+import { findLaterVersions, findTitlesIn, type Passage, toBriefed } from '../../documents/client/index.ts';
 
 /** Such a passage is no aside if the query or the best direct matches have its title, or if it may amend another. */
 export function markAsides(used: readonly Passage[], query: string): Evidence[] {

@@ -13,14 +13,15 @@ import {
   type SearchInit,
   type SearchResult,
   tableName,
-  toEvidence,
+  toBriefed,
 } from '../../documents/client/index.ts';
 import type { AskInit } from '../job/index.ts';
 
 const passagesMax = 12;
 const laterMax = 3;
 /** What the lead gets if no passage is relevant. */
-const [weakMax, weakScoreMin] = [3, 0.2];
+const weakMax = 3;
+export const weakScoreMin = 0.2;
 const [runnersUpMax, runnerUpScoreMin] = [6, 0.1];
 /** A memo of this length costs few tokens, so it is a runner-up with any score. */
 const shortChars = 400;
@@ -39,6 +40,8 @@ export interface FirstSearch {
   readonly references: readonly Passage[];
   /** The only owners that the request allows. */
   readonly only: readonly string[] | undefined;
+  readonly scope: SearchInit;
+  readonly isGuest: boolean;
 }
 
 /** Of private folders, the team gets only those in `privateOwners`. Returns `undefined` if no owner may be asked. */
@@ -47,8 +50,9 @@ export async function prepareResearch(
   init: AskInit,
   searches: readonly FirstSearch[],
   privateOwners: readonly { readonly agent: string }[],
+  hasRecords = false,
 ): Promise<TeamBrief['research']> {
-  if (searches.every(({ result }) => result.owners === 0)) return undefined;
+  if (!hasRecords && searches.every(({ result }) => result.owners === 0)) return undefined;
   const { only } = searches[0]!;
   const isInJob = (owner: { readonly agent: string }) =>
     privateOwners.some((one) => one.agent === owner.agent);
@@ -114,17 +118,10 @@ export async function prepareResearch(
       0,
       Math.max(laterMax, passagesMax - used.length) + recalled.length + Math.ceil(references.length / 2),
     ),
+    ...(hasRecords && { hasRecords }),
     ...(only && { only: [...owners.keys()].slice(0, 64) }),
     ...(init.budget?.tokens !== undefined && { budgetTokens: init.budget.tokens }),
   };
-}
-
-/** A copy at another owner may lie in a private folder, which the team must not learn of. */
-export function toBriefed(passage: Passage): Evidence {
-  return toEvidence({
-    ...passage,
-    copies: passage.copies?.filter(({ name = passage.name }) => name === passage.name),
-  });
 }
 
 const isFirstOfFile = (one: Passage, at: number, all: readonly Passage[]) =>

@@ -1,5 +1,6 @@
 /** The retrieval stage: searches the shared documents for the passages from which an LLM lead starts. */
 
+import { followQuestion } from './follow-question.ts';
 import type { Agent } from '../../../client/connection/index.ts';
 import { readRequesterIdentity } from '../../../client/internal.ts';
 import type { Did } from '../../../protocol/brand.ts';
@@ -10,6 +11,7 @@ import {
   describeNotices,
   hasRelevantPassage,
   listPrivateOwners,
+  notFound,
   relevantScoreMin,
   searchDocuments,
   selectEvidence,
@@ -24,7 +26,7 @@ import { type FirstSearch, findChanges, prepareResearch, withLikelyChanges } fro
  */
 const candidatePassages = { limit: 50, ownerLimit: 15, scoreWanted: 0.75 } as const;
 
-/** The search starts with the first call. A job that only agents without an LLM take makes none. */
+/** The search starts with the first call. */
 export function retrieve(agent: Agent, init: AskInit): Retrieve {
   let found: Promise<Retrieved> | undefined;
   return () => (found ??= search(agent, init));
@@ -42,13 +44,31 @@ async function search(agent: Agent, init: AskInit): Promise<Retrieved> {
     (one, at) => at === all.findIndex(({ by, text }) => by === one.by && text === one.text),
   );
   const notes = (found.find((one) => one.passages.length > 0) ?? found[0])?.notes ?? [];
-  const privateOwners = mergeOwners(found.flatMap((one) => one.privateOwners ?? []));
   const privateScores = new Map(found.flatMap((one) => [...(one.privateScores ?? [])]));
   const searches = found.flatMap((one) => one.search ?? []);
-  const research = await prepareResearch(agent, init, searches, privateOwners).catch(
+
+  const failures: string[] = [];
+  const followed = await followQuestion(agent, init, searches).catch((problem: unknown) => {
+    failures.push('The search of logs and other sources failed.');
+    return void init.onProblem?.(problem);
+  });
+  const { facts = [], sources } = followed ?? {};
+  const privateOwners = mergeOwners([
+    ...found.flatMap((one) => one.privateOwners ?? []),
+    ...(sources?.listPrivateOwners(facts) ?? []),
+  ]);
+  const research = await prepareResearch(agent, init, searches, privateOwners, sources?.hasRecords).catch(
     (problem: unknown) => void init.onProblem?.(problem),
   );
-  return { passages, notes, privateOwners, privateScores, research };
+  return {
+    passages,
+    notes: [...notes.filter((note) => note !== notFound || facts.every(({ isAside }) => isAside)), ...failures],
+    privateOwners,
+    privateScores,
+    research,
+    followed,
+    checked: followed?.describe(facts, privateOwners),
+  };
 }
 
 /** The requester searches, so that the owners' permissions apply to the requester. */
@@ -62,7 +82,7 @@ async function findPassages(
   // The fallback's question was open to all folders, and its answer must still report that search's gaps.
   const among = isGuest || init.chosen === 'by-guess' ? undefined : init.only;
   const scope = { owners: init.folders, among, signal: init.signal, directory: {} };
-  const limits = { ...candidatePassages, ...scope };
+  const limits = { ...candidatePassages, ...scope, skipsRecords: true };
   const result = await searchDocuments(agent, text, limits).catch((problem: unknown) => {
     init.onProblem?.(problem);
     return undefined;
@@ -85,6 +105,6 @@ async function findPassages(
     notes: [...gaps, ...describeNotices(used)].slice(0, 16),
     privateOwners: listPrivateOwners({ ...result, answersOnly }, used),
     privateScores: new Map(answersOnly.map((owner) => [owner.agent, owner.score])),
-    search: { text, result, used, references, only: isGuest ? undefined : init.only },
+    search: { text, result, used, references, scope, isGuest, only: isGuest ? undefined : init.only },
   };
 }

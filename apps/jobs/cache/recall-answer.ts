@@ -107,7 +107,7 @@ export async function keepAnswer(
     if (init.isFresh === true && composeAnswer(earlier.result).text !== composeAnswer(result).text)
       forgetSimilar(topic, init);
   }
-  const flaw = isExcluded ? 'it continues a conversation, or uses --vote or --each' : describeFlaw(result);
+  const flaw = isExcluded ? 'it continues a conversation, or uses --vote, --each or a time window' : describeFlaw(result);
   if (flaw !== undefined) {
     if (init.isShared === true)
       init.onProblem?.(new AmpError('AMP-2402', `The answer is not shared: ${flaw}.`));
@@ -143,8 +143,10 @@ function isSpecial({
   vote,
   isByzantine,
   each,
-}: Pick<AskInit, 'conversation' | 'vote' | 'isByzantine' | 'each'>): boolean {
-  return Boolean(conversation?.length || vote || isByzantine || each);
+  since,
+  until,
+}: Pick<AskInit, 'conversation' | 'vote' | 'isByzantine' | 'each' | 'since' | 'until'>): boolean {
+  return Boolean(conversation?.length || vote || isByzantine || each || since || until);
 }
 
 function describeFlaw({

@@ -33,6 +33,9 @@ export {
   type Terms,
 } from './pooling/match-clue.ts';
 export { poolAmong } from './pooling/pool-facts.ts';
+export { followSources } from './pooling/sources/follow-sources.ts';
+export { graphName } from './pooling/sources/graph-source.ts';
+export { openSources } from './pooling/sources/open-sources.ts';
 export {
   type AskInit,
   askDeadlineMs,

@@ -3,6 +3,7 @@
  * next starts, so that the answer resumes after a failure, pause or kill.
  */
 
+import type { Evidence } from '../../../protocol/job/messages.ts';
 import { makeId, truncationNote } from '../../../client/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { fenceRule, quotesOriginMark } from '../../../protocol/fence.ts';
@@ -37,6 +38,8 @@ export interface Thought {
   /** Offered in addition to the agent's own tools. */
   readonly tools?: readonly AgentTool[];
   readonly history?: ModelRequest['history'] | undefined;
+  /** Gives a tool's result the number by which the text cites it. */
+  readonly cite?: (source: Evidence) => number;
   /** Receives what each of the agent's own tools returned. */
   readonly onOwnResult?: (text: string) => void;
   /** Returns what is wrong with a finished text. The model then gets one chance to repair it. */
@@ -302,10 +305,12 @@ export function createAgentLoop(parts: AgentLoopComponents): AgentLoop {
         key: `${key} ${progress.turns.length}.${results.length}`,
       };
       const { text, isError } = await parts.callTool(tools, call, use);
-      if (!isError && !thought.tools?.includes(tools.find(({ name }) => name === call.name)!))
-        thought.onOwnResult?.(text);
+      const tool = tools.find(({ name }) => name === call.name);
       const shown = clipToTokens(text, await parts.readResultTokensMax());
-      results.push(`${isError === true ? 'Error: ' : ''}${shown}`);
+      const source = isError ? undefined : tool?.describeSource?.(Object(call.input));
+      const number = source && thought.cite?.({ ...source, text: shown });
+      if (!isError && !thought.tools?.includes(tool!)) thought.onOwnResult?.(text);
+      results.push(`${isError === true ? 'Error: ' : ''}${shown}${number ? `\n(Cite this result as [${number}].)` : ''}`);
       journal.save(key, progress);
       await callContext.onStep?.(
         `${call.name} ${clipToTokens(JSON.stringify(call.input ?? {}), 200)}\n${results.at(-1)}`,

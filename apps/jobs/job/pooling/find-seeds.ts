@@ -1,33 +1,48 @@
-/** Passages as clues: those that the question found, and those that an earlier job's finding adds. */
+/** The first clues for the holders: what the sources gave, the passages of the search, and those of earlier findings. */
 import type { PooledFact, TeamBrief } from '../../../../protocol/job/messages.ts';
 import { isPrivateJob } from '../../../../protocol/privacy/index.ts';
 import { type ClueComponents, type Holder, type Seed, scoreMin } from './follow-clues.ts';
 import { listFurtherNames, type Terms } from './match-clue.ts';
+import type { Followed } from './sources/follow-sources.ts';
 
 const [foundMax, recalledMax] = [2, 3];
 
-/** Returns the passages that share a name with a holder's note. Other words are ignored, because they would match most notes. */
+/**
+ * Returns the facts of the brief, and then the passages that share a name with a holder's note. Other words are ignored,
+ * because they would match most notes.
+ */
 export async function findSeeds<One extends Holder>(
   brief: TeamBrief,
   question: Terms,
   { holders, match }: Pick<ClueComponents<One>, 'holders' | 'match'>,
-): Promise<readonly Seed<One>[]> {
-  // In a private job, a private passage may have led to an open one.
-  if (isPrivateJob({ team: brief }) || holders.length === 0) return [];
-  const passages: readonly PooledFact[] = [
-    ...(brief.passages ?? []).filter(({ isAside }) => !isAside).slice(0, foundMax),
+  followed: Followed | undefined,
+): Promise<readonly Required<Seed<One>>[]> {
+  const { facts = [] } = brief;
+  const found = [
+    ...(brief.passages ?? followed?.weakPassages ?? []).filter(({ isAside }) => !isAside).slice(0, foundMax),
     ...(brief.research?.passages ?? []).filter(({ isRecalled }) => isRecalled).slice(0, recalledMax),
   ];
-  const named = passages
-    .map((fact) => ({ fact, clue: { ...fact, text: listFurtherNames(fact.text, question).join(', ') } }))
-    .filter(({ clue }) => clue.text !== '');
-  if (named.length === 0) return [];
-  const clues = named.map(({ clue }) => clue);
-  const scores = await Promise.all(holders.map((holder) => match(holder, clues, [])));
-  return named
-    .map(({ fact }, at) => ({
+  // In a private job, a private passage may have led to an open one.
+  const passages = isPrivateJob({ team: brief }) ? [] : found.filter(({ text }) => !facts.some((one) => one.text === text));
+
+  function toClue(fact: PooledFact): PooledFact {
+    const names = fact.isRecord ? [] : listFurtherNames(fact.text, question);
+    const clues = (followed?.search.listClues(fact) ?? [])
+      .filter(({ isName }) => !isName || facts.includes(fact))
+      .map(({ text }) => text);
+    return { ...fact, text: fact.isAside ? '' : [...new Set([...names, ...clues])].join(', ') };
+  }
+  const all = [...facts, ...passages].map((fact) => ({ fact, clue: toClue(fact) }));
+  const clues = all.map(({ clue }) => clue).filter(({ text }) => text !== '');
+  const scores = await Promise.all(holders.map((holder) => (clues.length === 0 ? [] : match(holder, clues, []))));
+
+  return all
+    .map(({ fact, clue }) => ({
       fact,
-      scores: new Map(holders.map((one, own) => [one, scores[own]![at] ?? 0])),
+      scores: new Map(holders.map((one, own) => [one, scores[own]![clues.indexOf(clue)] ?? 0])),
     }))
-    .filter(({ scores: own }) => own.values().some((score) => score >= scoreMin));
+    .filter((seed, at) => at < facts.length || isRecruiting(seed));
 }
+
+export const isRecruiting = <One>({ scores }: Required<Seed<One>>) =>
+  scores.values().some((score) => score >= scoreMin);

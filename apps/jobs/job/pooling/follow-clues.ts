@@ -1,7 +1,8 @@
 /**
- * Pools what several agents know about a question. The question and each new fact are matched at every holder, and those
- * that stand out are asked for their facts. It ends when no holder has anything new, or at a limit.
+ * Follows a question through sources and holders. Each new fact is looked up in the sources. It is also matched at every
+ * holder, and those that stand out are asked for their facts. It ends when nobody has anything new, or at a limit.
  */
+import { strongMatch } from './match-clue.ts';
 import type { Did } from '../../../../protocol/brand.ts';
 import { factsMax, type PooledFact } from '../../../../protocol/job/messages.ts';
 import type { Pooling } from '../../../../protocol/job/pooling.ts';
@@ -17,18 +18,26 @@ export interface ClueComponents<One extends Holder> {
   match(holder: One, clues: readonly PooledFact[], pooled: readonly PooledFact[]): Promise<readonly number[]>;
   /** The holder's new facts. It never rejects. `count` holders are asked at this time. */
   ask(holder: One, pooled: readonly PooledFact[], count: number): Promise<readonly PooledFact[]>;
-  /** Passages of open folders that a fact leads to. They cost no LLM call. */
-  search(clue: PooledFact): Promise<readonly PooledFact[]>;
+  /** What the facts from this position on lead to in the sources, each with its `clue`. It costs no LLM call. */
+  search(facts: readonly PooledFact[], from: number): Promise<readonly PooledFact[]>;
   /** How many more holders the budget and the time allow. */
   countAffordable(): number;
   onRecruited?(holder: One, clue: PooledFact | undefined): void;
   onRound?: ((pooling: Pooling) => void) | undefined;
 }
 
-/** A passage that is a first clue, like the question. `scores` says how well each holder's notes match it. */
+/** The components of a run among sources alone. */
+export const withoutHolders = {
+  holders: [],
+  match: async () => [],
+  ask: async () => [],
+  countAffordable: () => 0,
+} satisfies Omit<ClueComponents<Holder>, 'search'>;
+
+/** A first clue, like the question. It has `scores`, one for each holder, if the sources have already been asked about it. */
 export interface Seed<One> {
   readonly fact: PooledFact;
-  readonly scores: ReadonlyMap<One, number>;
+  readonly scores?: ReadonlyMap<One, number>;
 }
 
 export interface Recruit<One> {
@@ -63,6 +72,9 @@ export async function followClues<One extends Holder>(
   const waiting = new Map<One, Recruit<One>>();
   /** Those whose facts did not fit. */
   const cut: Recruit<One>[] = [];
+  /** The facts that match too many holders equally, and the holders that were asked in vain. */
+  const crowded = new Set<number>();
+  const fruitless: Recruit<One>[] = [];
   let askedCount = 0;
   let bestScore = 0;
 
@@ -80,6 +92,7 @@ export async function followClues<One extends Holder>(
     const { rank, factor } = clue === undefined ? crowd.question : crowd.fact;
     const floor = Math.max(scoreMin, clue === undefined ? 0 : shareOfBestMin * ranked[0]!);
     if (clue === undefined) bestScore = ranked[0]!;
+    else if (ranked[0]! >= strongMatch && ranked[0]! <= factor * (ranked[rank] ?? 0)) crowded.add(clue);
     for (const [at, holder] of holders.entries()) {
       if (scores[at]! < floor || scores[at]! <= factor * (ranked[rank] ?? 0)) continue;
       const score = scores[at]! * (clue === undefined ? 1 : strengths[clue]!);
@@ -94,25 +107,25 @@ export async function followClues<One extends Holder>(
     const clues = facts.slice(from);
     const [scores, passages] = await Promise.all([
       Promise.all(holders.map((holder) => parts.match(holder, clues, facts))),
-      Promise.all(clues.map(parts.search)),
+      parts.search([...facts], from),
     ]);
     for (const at of clues.length === 0 ? [0] : clues.keys())
       recruit(
         scores.map((own) => own[at] ?? 0),
         clues.length === 0 ? undefined : from + at,
       );
-    for (const [at, found] of passages.entries()) add(found, from + at, strengths[from + at]!);
+    for (const found of passages) add([found], found.clue, strengths[found.clue!]!);
   }
 
   await follow(0);
   for (const { fact, scores } of seeds) {
-    add([fact], undefined, 1);
+    add([fact], fact.clue, 1);
     recruit(
-      holders.map((holder) => scores.get(holder) ?? 0),
+      holders.map((holder) => scores?.get(holder) ?? 0),
       facts.findIndex(({ text }) => text === fact.text),
     );
   }
-  for (let followed = facts.length; ; ) {
+  for (let followed = seeds.every(({ scores }) => scores) ? facts.length : 0; ; ) {
     const size = askedCount === 0 ? roundSize.first : roundSize.later;
     const room = Math.min(size, asksMax - askedCount, factsMax - facts.length, parts.countAffordable());
     const round = [...waiting.values()].sort((a, b) => b.score - a.score).slice(0, Math.max(0, room));
@@ -128,10 +141,12 @@ export async function followClues<One extends Holder>(
     for (const [at, one] of round.entries())
       if (!add(replies[at]!, one.clue, Math.min(1, one.score / bestScore) ** inheritedExponent))
         cut.push(one);
+    fruitless.push(...round.filter((_, at) => replies[at]!.length === 0));
     if (followed === facts.length && round.length === 0) break;
     const from = followed;
     followed = facts.length;
     if (from < followed) await follow(from);
   }
-  return { facts, askedCount, unfollowed: [...cut, ...waiting.values()].sort((a, b) => b.score - a.score) };
+  const unfollowed = [...cut, ...waiting.values()].sort((a, b) => b.score - a.score);
+  return { facts, askedCount, unfollowed, crowded, fruitless };
 }

@@ -1,4 +1,5 @@
 /** How strongly a note is connected with a clue, which is a question or a fact. It needs no LLM and no index. */
+import { findIdentifiers } from '../../../../protocol/sources/index.ts';
 import { weightOf } from '../../../../protocol/text/common-words.ts';
 import { stem } from '../../../../protocol/text/stem.ts';
 
@@ -6,7 +7,7 @@ import { stem } from '../../../../protocol/text/stem.ts';
 export type Terms = ReadonlyMap<string, number>;
 
 // The numbers were chosen on the tasks of HiddenBench that have an odd id.
-const weights = { name: 1.5, code: 3, pair: 1, pairOfNames: 2 } as const;
+const weights = { name: 1.5, code: 3, pair: 1, pairOfNames: 2, hyphenated: 1.4 } as const;
 /** A long sentence shares more words by chance. */
 const coverageExponent = 0.5;
 /** Scores are coarse, because an exact one would let a requester probe a note word by word. */
@@ -21,6 +22,9 @@ const unspaced = String.raw`\p{sc=Han}\p{sc=Hiragana}\p{sc=Katakana}\p{sc=Thai}`
 const letters = String.raw`(?:(?![${unspaced}])[\p{L}\p{N}\p{M}])+`;
 /** A character of a script without spaces, a word, or a code such as `sw-7`. */
 const token = new RegExp(`([${unspaced}])|${letters}(?:-\\d+)*`, 'gu');
+/** Not a year, a round amount, or a part of a date or a decimal. */
+export const shortNumber = /(?<![\w.,:/$€£-])(?!(?:19|20)\d\d\b|\d+00\b)\d{4,5}(?![\w:/-]|[.,]\d)/g;
+export const hyphenated = /(?<![\p{L}\d_/.-])\p{L}{2,}(?:[-_]\p{L}{2,})+(?![\p{L}\d_=-])/gu;
 const sentences = new Intl.Segmenter(undefined, { granularity: 'sentence' });
 
 export function listTerms(text: string): Terms {
@@ -42,8 +46,21 @@ export function listTerms(text: string): Terms {
     }
     last = { term, weight, isName: word !== lower, end: index + word.length };
   }
+  for (const whole of listWholeTerms(read)) add(whole, /\d|-.+-/.test(whole) ? weights.code : weights.hyphenated);
   return terms;
 }
+
+/**
+ * Identifiers, numbers and hyphenated names as single terms, so that they outrank look-alikes that share their parts. The
+ * space keeps them out of a sentence's count of words.
+ */
+function listWholeTerms(text: string): readonly string[] {
+  const wholes = [...findIdentifiers(text), ...(text.match(shortNumber) ?? []), ...(text.match(hyphenated) ?? [])];
+  return wholes.map((one) => `= ${one.toLowerCase()}`);
+}
+
+export const splitSentences = (text: string) =>
+  [...sentences.segment(text)].map(({ segment }) => segment.trim());
 
 /** The terms of each sentence. */
 export function readNote(text: string): readonly Terms[] {

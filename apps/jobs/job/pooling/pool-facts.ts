@@ -2,18 +2,21 @@
  * The stage before a team works: the requester pools the facts that agents hold, and puts them into the brief. So every
  * lead and voter has them all, and each holder applies its permissions to the requester.
  */
+import { describeHolders, mergeChecked } from './describe-checked.ts';
+import type { Followed } from './sources/follow-sources.ts';
 import type { Agent, AttachedAgent } from '../../../../client/connection/index.ts';
 import { makeId, readRequesterIdentity } from '../../../../client/internal.ts';
 import type { Did } from '../../../../protocol/brand.ts';
 import { countOf } from '../../../../protocol/count-of.ts';
 import { AmpError } from '../../../../protocol/errors.ts';
 import { oneLine } from '../../../../protocol/fence.ts';
-import { factsMax, type Gap, type PooledFact, type TeamBrief } from '../../../../protocol/job/messages.ts';
+import type { Gap, PooledFact, TeamBrief } from '../../../../protocol/job/messages.ts';
 import type { JobOffer } from '../../../../protocol/job/offer.ts';
 import {
   factCharsMax,
   factsReplySchema,
   matchReplySchema,
+  type Pooling,
   poolingSkills,
   questionCharsMax,
 } from '../../../../protocol/job/pooling.ts';
@@ -24,7 +27,7 @@ import { createJobBudget } from '../requester/job-budget.ts';
 import type { Pooled, Run } from '../requester/run.ts';
 import { errorTextOf } from '../retry.ts';
 import { findRemainder, type Spending } from '../spending.ts';
-import { findSeeds } from './find-seeds.ts';
+import { findSeeds, isRecruiting } from './find-seeds.ts';
 import { followClues, type Holder, type Recruit, type Seed, scoreMin } from './follow-clues.ts';
 import { listTerms } from './match-clue.ts';
 import { createClueSearch } from './search-clue.ts';
@@ -47,24 +50,36 @@ export async function poolFacts(
   const { agent, init } = run;
   if (!isPoolable(init) || offers.every(({ bid }) => bid?.match === undefined)) return undefined;
   const lead = offers.find((offer) => offer.agent === brief.bids[0]?.agent);
-  const isColleague = ({ offer, bid }: JobOffer) => bid?.match !== undefined && offer !== lead?.offer;
-  const calls = createCalls(run, offers, brief);
+  const { followed } = await run.hooks.retrieve();
+  const hasRecords = followed?.sources.hasRecords === true;
+  // The lead knows its own notes, but they may be a link between two sources.
+  const isColleague = ({ offer, bid }: JobOffer) =>
+    bid?.match !== undefined && (offer !== lead?.offer || hasRecords || brief.facts !== undefined);
+  const calls = createCalls(run, offers, brief, followed);
   const { isWanted, alone } = judgeBids(init, offers, brief);
   const colleagues = offers.filter(isColleague);
-  if (!isWanted && (colleagues.length === 0 || brief.passages === undefined)) return undefined;
+  if (!isWanted && (colleagues.length === 0 || (brief.passages ?? brief.facts ?? followed?.weakPassages[0]) === undefined)) return undefined;
   // A guest has no calls.
   if ((await readRequesterIdentity(agent))?.identity.limits !== undefined) return undefined;
   // The question of a private job goes only to those that have bid on it.
   const holders = await listHolders(agent, init, offers, isPrivateJob({ team: brief }));
-  const seeds = await findSeeds<Holder>(brief, calls.known, { holders: colleagues, match: calls.match });
-  const hasOthers = holders.some(({ agent: did }) => !alone?.some((one) => one.agent === did));
+  const seeds = await findSeeds<Holder>(brief, calls.known, { holders: colleagues, match: calls.match }, followed);
+  const mayLeadOn = followed?.sources.isEmpty === false && (hasRecords || alone?.[0]?.bid?.hasLead === true);
+  const hasOthers = mayLeadOn || holders.some(({ agent: did }) => !alone?.some((one) => one.agent === did));
   const hasVoterWithout = init.vote !== undefined && offers.length > (alone?.length ?? 0);
-  if (!(isWanted && (hasOthers || hasVoterWithout)) && seeds.length === 0) return undefined;
+  if (!(isWanted && (hasOthers || hasVoterWithout)) && !seeds.some(isRecruiting)) return undefined;
   if (calls.countAffordable() < 1) return undefined;
+
+  const { ofHolders, ...collected } = await collectFacts(calls, holders, seeds);
+  const { facts = [] } = collected;
+  followed?.search.finish(facts);
+  const privateFinds = calls.readPrivateFinds(facts);
+  const inJob = [...(brief.delegation?.owners ?? []), ...(privateFinds?.privateOwners ?? [])];
   return {
-    ...(await collectFacts(calls, holders, seeds)),
+    ...collected,
+    checked: mergeChecked(followed?.describe(facts, inJob), ofHolders),
     settled: new Set(holders.map((one) => one.agent).filter((did) => !calls.open.has(did))),
-    privateFinds: calls.readPrivateFinds(),
+    privateFinds,
   };
 }
 
@@ -82,7 +97,7 @@ function judgeBids({ vote }: AskInit, offers: readonly JobOffer[], { passages }:
 }
 
 /** Earlier requests go to the holders, and after a private answer they may repeat its words. */
-function isPoolable({ isTrial, each, folders, files = [], signal, conversation }: AskInit): boolean {
+export function isPoolable({ isTrial, each, folders, files = [], signal, conversation }: AskInit): boolean {
   const isPrivate = conversation?.some(({ privateOwners }) => privateOwners);
   return !(isTrial || each || folders || files.length > 0 || signal?.aborted || isPrivate);
 }
@@ -127,7 +142,8 @@ export async function poolAmong(
     // Pooling ends halfway to the deadline.
     deadlineAtMs: Date.now() + 2 * asked.timeoutMs,
   };
-  return collectFacts({ ...createCalls(run, [], { bids: [] }), search: async () => [] }, holders);
+  const { ofHolders: _, ...collected } = await collectFacts(createCalls(run, [], { bids: [] }), holders);
+  return collected;
 }
 
 async function collectFacts(
@@ -135,12 +151,13 @@ async function collectFacts(
   holders: readonly Holder[],
   seeds?: readonly Seed<Holder>[],
 ) {
-  const { facts, unfollowed } = await followClues({ ...calls, holders }, seeds);
+  const result = await followClues({ ...calls, holders }, seeds);
+  const { facts, unfollowed } = result;
   const gaps = [...calls.failures.values(), ...describeUnfollowed(unfollowed, facts)].slice(0, 2 * gapsMax);
-  return { ...(facts.length > 0 && { facts }), ...(gaps.length > 0 && { unfollowed: gaps }) };
+  return { ofHolders: describeHolders(result, calls.failures), ...(facts.length > 0 && { facts }), ...(gaps.length > 0 && { unfollowed: gaps }) };
 }
 
-function createCalls(run: PoolingRun, offers: readonly JobOffer[], brief: TeamBrief) {
+function createCalls(run: PoolingRun, offers: readonly JobOffer[], brief: TeamBrief, followed?: Followed) {
   const { agent, init, id, budget } = run;
   const question = [earlierRequests(init), init.query, ...(init.options ?? [])]
     .join('\n')
@@ -148,6 +165,8 @@ function createCalls(run: PoolingRun, offers: readonly JobOffer[], brief: TeamBr
     .slice(-questionCharsMax)
     .toWellFormed();
   const known = listTerms(question);
+  const clueSearch = createClueSearch(followed, init, known);
+  const isShown = (fact: PooledFact, did: Did) => fact.holder !== did && !clueSearch.isPrivate(fact);
   // Half of the time and of the budget stays for the answer.
   const endAtMs = (Date.now() + run.deadlineAtMs) / 2;
   const callsMax = Math.min(
@@ -171,7 +190,7 @@ function createCalls(run: PoolingRun, offers: readonly JobOffer[], brief: TeamBr
     facts.map(({ text }) => text.slice(0, factCharsMax).toWellFormed());
   const splitFacts = ({ agent: did }: Holder, facts: readonly PooledFact[]) => ({
     own: textsOf(facts.filter(({ holder }) => holder === did)),
-    clues: textsOf(facts.filter(({ holder }) => holder !== did)),
+    clues: textsOf(facts.filter((fact) => isShown(fact, did))),
   });
 
   function fail({ agent: did, name }: Holder, reason: string): void {
@@ -183,10 +202,12 @@ function createCalls(run: PoolingRun, offers: readonly JobOffer[], brief: TeamBr
   async function match(holder: Holder, clues: readonly PooledFact[], pooled: readonly PooledFact[]) {
     const bid = offers.find((offer) => offer.agent === holder.agent)?.bid;
     if (clues.length === 0 && bid !== undefined && init.options === undefined) return [bid.match!];
-    if (failures.has(holder.agent)) return [];
-    const value = { question, clues: textsOf(clues), own: splitFacts(holder, pooled).own };
+    const shown = clues.filter((clue) => !clueSearch.isPrivate(clue));
+    if (failures.has(holder.agent) || (clues.length > 0 && shown.length === 0)) return [];
+    const value = { question, clues: textsOf(shown), own: splitFacts(holder, pooled).own };
     try {
-      return matchReplySchema.parse((await call(holder, poolingSkills.match, value, matchLimits)) ?? []);
+      const scores = matchReplySchema.parse((await call(holder, poolingSkills.match, value, matchLimits)) ?? []);
+      return clues.length === 0 ? scores : clues.map((clue) => scores[shown.indexOf(clue)] ?? 0);
     } catch (error) {
       // An agent that is offline or has no notes is no holder.
       if (!(error instanceof AmpError && error.facts.outcome === 'not-started'))
@@ -207,7 +228,7 @@ function createCalls(run: PoolingRun, offers: readonly JobOffer[], brief: TeamBr
       budget.noteSpent(did, spent);
       if (problem !== undefined) fail(holder, problem);
       else if (hasMore === true) open.add(did);
-      const others = [...pooled.keys()].filter((at) => pooled[at]!.holder !== did);
+      const others = [...pooled.keys()].filter((at) => isShown(pooled[at]!, did));
       return facts.map(({ disputes: clue, ...fact }) => {
         const disputes = others[clue ?? -1];
         return { ...fact, by, holder: did, ...(disputes !== undefined && { disputes }) };
@@ -232,8 +253,10 @@ function createCalls(run: PoolingRun, offers: readonly JobOffer[], brief: TeamBr
     init.onJudging?.(name, `is asked for its notes${reason}`);
   }
 
-  const clueSearch = createClueSearch(agent, init, brief, known);
-  const onRound = isPrivateJob({ team: brief }) ? undefined : run.onPooling;
+  function onRound(pooling: Pooling): void {
+    if (!isPrivateJob({ team: brief }) && !pooling.facts.some(clueSearch.isPrivate)) run.onPooling?.(pooling);
+  }
+
   return { ...clueSearch, match, ask, countAffordable, onRecruited, onRound, known, failures, open };
 }
 
@@ -262,16 +285,10 @@ function describeUnfollowed(recruits: readonly Recruit<Holder>[], facts: readonl
 /** The brief with the facts. The owner of a private folder has given none, so its lead still asks it. */
 export function withFacts(
   brief: TeamBrief,
-  { settled, facts: open, unfollowed, privateFinds }: Pooled,
+  { settled, facts, unfollowed, checked }: Pooled,
 ): TeamBrief {
-  const linked = isPrivateJob({ team: brief }) ? (privateFinds?.linked ?? []) : [];
-  const facts = open
-    ?.concat(
-      linked.map(({ passage, clue }) => ({ ...passage, clue: open.findIndex(({ text }) => text === clue) })),
-    )
-    .slice(0, factsMax);
   const isSettled = (did: string) =>
     settled.has(did) && !brief.delegation?.owners.some((one) => one.agent === did);
   const bids = brief.bids.map((bid) => (isSettled(bid.agent) ? { ...bid, isPooled: true } : bid));
-  return { ...brief, ...(facts && { facts }), ...(unfollowed && { unfollowed }), bids };
+  return { ...brief, ...(facts && { facts }), ...(unfollowed && { unfollowed }), ...(checked && { checked }), bids };
 }

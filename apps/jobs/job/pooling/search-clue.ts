@@ -1,70 +1,48 @@
-/** Follows a pooled fact into the shared folders. What a private folder has on it stays apart from the open facts. */
-import type { Agent } from '../../../../client/connection/index.ts';
-import type { Evidence, PooledFact, TeamBrief } from '../../../../protocol/job/messages.ts';
-import { mergeOwners } from '../../../../protocol/privacy/index.ts';
-import {
-  listPrivateOwners,
-  type Passage,
-  searchDocuments,
-  toEvidence,
-} from '../../../documents/client/index.ts';
+/** Follows pooled facts into the sources. What a private source has on them makes the job private. */
+import { factsMax, type PooledFact } from '../../../../protocol/job/messages.ts';
+import { mergeOwners, type PrivateOwner } from '../../../../protocol/privacy/index.ts';
 import type { AskInit } from '../requester/ask-types.ts';
 import type { Retrieved } from '../requester/choose-team.ts';
-import { listNewTerms, readNote, scoreNote, strongMatch, type Terms } from './match-clue.ts';
+import type { Terms } from './match-clue.ts';
+import type { Followed } from './sources/follow-sources.ts';
+import { searchWords } from './sources/search-words.ts';
 
-/** What open facts led to in private folders. It makes the job private, and is never a clue for a holder. */
-export interface PrivateFinds extends Required<Pick<Retrieved, 'privateOwners' | 'privateScores'>> {
-  /** Each with the text of the fact that led to it. */
-  readonly linked: readonly { readonly passage: Evidence; readonly clue: string }[];
-}
-
-const privatePassagesMax = 8;
+export type PrivateFinds = Required<Pick<Retrieved, 'privateOwners' | 'privateScores'>>;
 
 /** `known` are the words of the question, which the first search has used. */
-export function createClueSearch(agent: Agent, init: AskInit, brief: TeamBrief, known: Terms) {
-  let finds: PrivateFinds | undefined;
-  const isNew = ({ text }: Pick<Evidence, 'text'>) =>
-    ![...(brief.passages ?? []), ...(finds?.linked ?? []).map(({ passage }) => passage)].some(
-      (one) => one.text === text,
-    );
+export function createClueSearch(followed: Followed | undefined, { onProblem }: AskInit, known: Terms) {
+  /** The private owners that share only answers, and have one. */
+  const answering: (PrivateOwner & { readonly score: number })[] = [];
 
-  /** Returns an open passage that shares a name with the fact, if there is one. */
-  async function search({ text, holder }: PooledFact): Promise<PooledFact[]> {
-    if (holder === undefined) return [];
-    const scope = { among: init.only, signal: init.signal, limit: 10 };
-    const result = await searchDocuments(agent, text.slice(0, 1_000).toWellFormed(), scope).catch(
-      (problem: unknown) => void init.onProblem?.(problem),
-    );
-    if (result === undefined) return [];
-    const terms = listNewTerms(text, known);
-    const linked = result.passages.filter((one) => scoreNote(readNote(one.text), terms) >= strongMatch);
-    const isPrivate = (one: Passage) =>
-      one.isRestricted === true || listPrivateOwners({ ...result, answersOnly: [] }, [one]).length > 0;
-    const [first] = linked.filter(isPrivate);
-    // The search has followed that passage's names inside its own folder.
-    const further = result.passages.filter(({ via }) =>
-      via?.some(({ name, file }) => name === first?.name && file === first.file),
-    );
-    const used = [...new Set(first ? [first, ...further] : [])].filter(isNew);
-    const owners = listPrivateOwners(result, used);
-    if (owners.length > 0) {
-      const scores = result.answersOnly.map(({ agent: did, score }) => [did, score] as const);
-      finds = {
-        linked: [
-          ...(finds?.linked ?? []),
-          ...used.map((one) => ({ passage: toEvidence(one), clue: text })),
-        ].slice(0, privatePassagesMax),
-        privateOwners: mergeOwners([...(finds?.privateOwners ?? []), ...owners]),
-        privateScores: keepBest([...(finds?.privateScores ?? []), ...scores]),
-      };
-    }
-    return linked
-      .filter((one) => !isPrivate(one) && isNew(one))
-      .slice(0, 1)
-      .map(toEvidence);
+  async function searchAll({ sources, search }: Followed, facts: readonly PooledFact[], from: number) {
+    const byWords = facts.map(async (fact, clue) => {
+      if (clue < from || fact.holder === undefined || sources.isEmpty) return [];
+      const found = await searchWords(sources, fact, known);
+      answering.push(...found.answering);
+      return found.passages.map((passage) => ({ ...passage, clue }));
+    });
+    const [exact, ...alike] = await Promise.all([search.step(facts, from, factsMax - facts.length), ...byWords]);
+    const isCovered = (one: PooledFact) => exact.some(({ by, place }) => by === one.by && place === one.place);
+    return [...exact, ...alike.flat().filter((one) => !isCovered(one))];
   }
 
-  return { search, readPrivateFinds: () => finds };
+  return {
+    async search(facts: readonly PooledFact[], from: number): Promise<readonly PooledFact[]> {
+      const found = followed && (await searchAll(followed, facts, from).catch((problem) => void onProblem?.(problem)));
+      return found ?? [];
+    },
+    /** Such a fact is never a clue for a holder. */
+    isPrivate: (fact: PooledFact) => followed?.sources.isPrivate(fact) === true,
+    readPrivateFinds(facts: readonly PooledFact[]): PrivateFinds | undefined {
+      const added = facts.slice(followed?.facts.length);
+      const privateOwners = mergeOwners([
+        ...(followed?.sources.listPrivateOwners(added) ?? []),
+        ...answering.map(({ agent, epoch }) => ({ agent, epoch })),
+      ]);
+      const privateScores = keepBest(answering.map(({ agent, score }) => [agent, score]));
+      return privateOwners.length === 0 ? undefined : { privateOwners, privateScores };
+    },
+  };
 }
 
 const keepBest = (scores: readonly (readonly [string, number])[]) =>
@@ -74,7 +52,6 @@ export function withPrivateFinds(first: Retrieved, finds: PrivateFinds | undefin
   if (finds === undefined) return first;
   return {
     ...first,
-    passages: [...first.passages, ...finds.linked.map(({ passage }) => passage)],
     privateOwners: mergeOwners([...(first.privateOwners ?? []), ...finds.privateOwners]),
     privateScores: keepBest([...(first.privateScores ?? []), ...finds.privateScores]),
   };

@@ -3,6 +3,7 @@
  * the selection policy ranks them: the best bidder will lead.
  */
 
+import type { Followed } from '../pooling/sources/follow-sources.ts';
 import type { Agent } from '../../../../client/connection/index.ts';
 import { fitMin } from '../../../../client/internal.ts';
 import { AmpError } from '../../../../protocol/errors.ts';
@@ -31,6 +32,9 @@ export interface Retrieved {
   readonly privateScores?: ReadonlyMap<string, number>;
   /** Set if any owner shares documents with the requester. */
   readonly research?: TeamBrief['research'];
+  /** What the question led to in all sources. */
+  readonly followed?: Followed | undefined;
+  readonly checked?: TeamBrief['checked'];
 }
 
 /** Searches once, however often it is called. It never rejects. */
@@ -113,10 +117,12 @@ export async function chooseTeam(
   const isFixed = init.review === true || running !== undefined;
   const chosen = chooseOffers(isFixed ? promising : await keepProven(agent, init, promising));
   const parts = init.only === undefined ? keepOneCoder(chosen, running) : chosen;
-  const isWhole = parts.some((offer) => offer.suffices === true) && init.only === undefined;
+  const isContested = bidders.length > 0 && !running && (await hasOtherSources(init, parts, retrieve));
+  const isWhole = parts.some((offer) => offer.suffices === true) && init.only === undefined && !isContested;
   const isWanted = (bid: TeamBid): boolean =>
     // A follow-up needs an LLM, because only the lead sees the conversation.
     parts.length === 0 ||
+    isContested ||
     (init.only ?? init.conversation) !== undefined ||
     bid.fit >= fitMin ||
     bid.knowledge >= fitMin ||
@@ -144,6 +150,18 @@ export async function chooseTeam(
   };
 }
 
+export const isPassageOffer = ({ provides }: JobOffer) => provides.some(({ id }) => id.startsWith(passagesPart));
+
+/** Whether open sources match a request for which only code agents offer. Their reply may then be beside the point. */
+export async function hasOtherSources(init: AskInit, offers: readonly JobOffer[], retrieve: Retrieve): Promise<boolean> {
+  const agents = offers.filter((offer) => !isPassageOffer(offer));
+  const isOnlyCode = agents.length > 0 && agents.every(({ isPlain, isCoder }) => isPlain && !isCoder);
+  if (!isOnlyCode || (init.only ?? init.needs ?? init.files?.[0]) !== undefined) return false;
+
+  const { passages, followed, privateOwners = [] } = await retrieve();
+  return privateOwners.length === 0 && passages.length + (followed?.facts.length ?? 0) > 0;
+}
+
 /** Keeps the coding agent that a running job has hired, or else the most confident. Busy agents are less confident. */
 function keepOneCoder(offers: readonly JobOffer[], running: JobView | undefined): readonly JobOffer[] {
   const coders = offers.filter((offer) => offer.isCoder === true).sort((a, b) => b.confidence - a.confidence);
@@ -168,7 +186,7 @@ export function isOutsideFolders({ agent, provides }: JobOffer, { folders }: Ask
 function writeBrief(
   init: AskInit,
   { bids, voting }: Pick<TeamBrief, 'bids' | 'voting'>,
-  { passages, notes, research }: Retrieved,
+  { passages, notes, research, followed, checked }: Retrieved,
 ): TeamBrief {
   const { conversation, isByzantine, each, options, isTrial, budget = {} } = init;
   const isNearMiss = ({ isSearchable, knowledge }: TeamBid) =>
@@ -182,6 +200,8 @@ function writeBrief(
     ...(passages.length > 0 && { passages: [...passages] }),
     ...(notes.length > 0 && { searchNotes: [...notes] }),
     ...(research && { research }),
+    ...(followed?.facts.length && { facts: [...followed.facts] }),
+    ...(checked && { checked }),
     ...(init.folders && { folders: [...init.folders] }),
     ...(voting && { voting, ...(bids.length > 1 && { vote: bids.length }) }),
     ...(options && { options: [...options] }),

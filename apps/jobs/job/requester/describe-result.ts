@@ -38,7 +38,7 @@ export function describeResult(
       view.contributions.every((one) => one.cacheable === true) &&
       view.team?.isImpure !== true &&
       // Documents change, and their owners need not be members whose versions the cache compares.
-      (view.team?.passages ?? view.team?.searchNotes) === undefined &&
+      (view.team?.passages ?? view.team?.searchNotes ?? view.team?.checked) === undefined &&
       view.team?.conversation === undefined,
     names: facts.names,
     view,

@@ -1,8 +1,9 @@
 /** Turns a job's offers into its team and brief: chooses the members, checks who may read, and pools the facts. */
+import { listOfflineHolders, mergeChecked } from '../pooling/describe-checked.ts';
 import type { JobOffer } from '../../../../protocol/job/offer.ts';
-import { poolFacts, withFacts } from '../pooling/pool-facts.ts';
+import { isPoolable, poolFacts, withFacts } from '../pooling/pool-facts.ts';
 import { withPrivateFinds } from '../pooling/search-clue.ts';
-import { chooseTeam, isOutsideFolders, type Retrieve, type Team } from './choose-team.ts';
+import { chooseTeam, hasOtherSources, isOutsideFolders, type Retrieve, type Team } from './choose-team.ts';
 import { gatherBids } from './gather-bids.ts';
 import { markSharedModels, needsLead, recruitMembers } from './own-lead.ts';
 import { chooseReaders, type PassagesOnly } from './private-job.ts';
@@ -28,7 +29,7 @@ export async function formTeam(
   }
   const mayRecruit = hasOwnLead && init.signal?.aborted !== true;
   const offers = [...bidding.offers.values()];
-  if (mayRecruit && needsLead(offers, init)) return withOwnLead();
+  if (mayRecruit && (needsLead(offers, init) || (await hasOtherSources(init, offers, retrieve)))) return withOwnLead();
   const team =
     resumed === undefined || offers.length === 0
       ? await chooseReaders(agent, init, offers, { id, deadlineAtMs, retrieve })
@@ -36,8 +37,10 @@ export async function formTeam(
   if (team === undefined) throw await nobodyOffered(run, troubles, await retrieve());
   // The owners may admit a shared model although they admit none of the bidders.
   if ('passages' in team && mayRecruit) return withOwnLead();
-  if ('passages' in team)
-    return { ...team, passages: [...team.passages, ...((await run.pooled)?.facts ?? [])] };
+  if ('passages' in team) {
+    const { facts = team.facts, checked = team.checked } = (await run.pooled) ?? {};
+    return { ...team, facts, checked };
+  }
   for (const offer of team.offers.filter((one) => one.bid !== undefined && !run.reported.has(one.agent))) {
     run.reported.add(offer.agent);
     init.onOffer?.(offer);
@@ -53,7 +56,13 @@ export async function formTeam(
     await restoreBids(run, offers, retrieve);
     return formTeam(run, hasOwnLead, troubles);
   }
-  return pooled ? { ...team, brief: withFacts(team.brief, pooled) } : team;
+
+  const brief = pooled ? withFacts(team.brief, pooled) : team.brief;
+  const hasMaterial = (brief.facts ?? brief.passages) !== undefined || offers.some(({ bid }) => bid?.match);
+  const mayBeMissed = hasMaterial && isPoolable(init) && brief.delegation?.folders === undefined;
+  const unanswered = mayBeMissed ? await listOfflineHolders(agent, init) : [];
+  const checked = mergeChecked(brief.checked, { unanswered });
+  return { ...team, brief: { ...brief, ...(checked && { checked }) } };
 }
 
 /** Puts back the bids that were passed over. A standing bid lacks the credential by which a private folder admits. */

@@ -2,6 +2,7 @@
  * Gets the bids for a request without a broadcast. Standing bids are in the directory, and only agents whose bid depends
  * on the request are called.
  */
+import { sourceSkill } from '../../../../protocol/sources/index.ts';
 import type { Agent, AttachedAgent } from '../../../../client/connection/index.ts';
 import { plainConfidence, readMissingReason } from '../../../../client/internal.ts';
 import { AmpError } from '../../../../protocol/errors.ts';
@@ -74,7 +75,7 @@ async function listBidders(agent: Agent, { only }: AskInit): Promise<readonly At
   // The bare passages that an owner offers are of no use once an LLM agent bids.
   const mayOffer = ({ name, capabilities, bid }: AttachedAgent) =>
     bid === undefined &&
-    (isAutoscalerName(name) || capabilities.some((text) => text !== documentsCapability.text));
+    (isAutoscalerName(name) || capabilities.some((text) => text !== documentsCapability.text && text !== sourceSkill.description));
   return explain?.knowsAll === true && items.length < 1_000 && !others.some(mayOffer) ? bidders : undefined;
 }
 

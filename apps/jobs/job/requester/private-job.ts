@@ -3,6 +3,9 @@
  * Its team then has only LLM agents that every such owner admits, and nobody joins it later.
  */
 
+import { describeEvidence } from '../../answer/index.ts';
+import { jobMessage, type PooledFact } from '../../../../protocol/job/messages.ts';
+import type { Space } from '../../../../client/space/index.ts';
 import type { Agent } from '../../../../client/connection/index.ts';
 import { readRequesterIdentity, signDelegation } from '../../../../client/internal.ts';
 import { connectSpace } from '../../../../client/space/index.ts';
@@ -19,16 +22,18 @@ import {
   unlistedReader,
 } from '../../../../protocol/privacy/index.ts';
 import { type SharedModel, toReaderKey } from '../../../../protocol/shared-models.ts';
-import { askToAdmit, candidatesMax, passagesPart, quotePassage } from '../../../documents/client/index.ts';
+import { askToAdmit, candidatesMax, passagesPart } from '../../../documents/client/index.ts';
 import { type AskInit, countNeededBids, type JobResult, searchText } from './ask-types.ts';
-import { chooseTeam, type Retrieve, type Retrieved, type Team } from './choose-team.ts';
+import { chooseTeam, isPassageOffer, type Retrieve, type Retrieved, type Team } from './choose-team.ts';
 import { describeResult } from './describe-result.ts';
 import { findUsedModels, listUsedModels, modelServersMax, toServerReaders } from './model-readers.ts';
 import type { Run } from './run.ts';
 
-/** No team may read the passages, so the requester gets them as they are. */
+/** No LLM may read the passages and facts, or there is none, so the requester gets them as they are. */
 export interface PassagesOnly {
   readonly passages: Retrieved['passages'];
+  readonly facts: readonly PooledFact[];
+  readonly checked: Retrieved['checked'];
   readonly notes: Retrieved['notes'];
   readonly owners: readonly PrivateOwner[];
   /** Why each LLM agent that bid was left out. */
@@ -52,22 +57,25 @@ export async function chooseReaders(
 ): Promise<Team | PassagesOnly | undefined> {
   const hooks = { retrieve: job.retrieve, running: undefined };
   const open = made.length === 0 ? undefined : await chooseTeam(agent, init, made, hooks);
-  const isPassages = ({ provides }: JobOffer) => provides.some(({ id }) => id.startsWith(passagesPart));
   const inherited = (init.conversation ?? []).flatMap((turn) => turn.privateOwners ?? []);
-  const needsPassages = open?.brief !== undefined || (open?.offers ?? []).every(isPassages);
+  const needsPassages = open?.brief !== undefined || (open?.offers ?? []).every(isPassageOffer);
   if (!needsPassages && inherited.length === 0) return open;
 
-  const { passages, notes, privateOwners = [], privateScores } = await job.retrieve();
+  const { passages, notes, privateOwners = [], privateScores, followed, checked } = await job.retrieve();
   const owners = mergeOwners([...inherited, ...privateOwners]);
+  const found = { passages, notes, owners, checked, facts: followed?.facts ?? [] };
+  const hasEvidence = found.facts.length > 0 || (passages.length > 0 && followed?.sources.hasRecords === true);
+  if (owners.length === 0 && open?.brief === undefined && hasEvidence && init.needs === undefined && countNeededBids(init) === 0)
+    return { ...found, reasons: [] };
   if (owners.length === 0 && open !== undefined) return delegate(agent, init, open, { ...job, owners });
   if (owners.length === 0) {
     // A folder makes no offer to a guest.
     const isGuest = (await readRequesterIdentity(agent))?.identity.limits !== undefined;
-    return isGuest && passages.length > 0 ? { passages, notes, owners, reasons: [] } : undefined;
+    return isGuest && passages.length > 0 ? { ...found, reasons: [] } : undefined;
   }
 
   const { admitted, reasons, models, wantedReader } = await admitBidders(agent, owners, made);
-  if (admitted.length === 0) return { passages, notes, owners, reasons, wantedReader };
+  if (admitted.length === 0) return { ...found, reasons, wantedReader };
   if (init.isByzantine === true)
     throw new AmpError('AMP-1502', 'A Byzantine vote cannot be erased, so it cannot use a private folder.');
   if (admitted.length < countNeededBids(init))
@@ -163,6 +171,13 @@ async function delegate(
   return delegation === undefined ? team : { ...team, brief: { ...team.brief, delegation } };
 }
 
+/** Records the facts of a job without a lead, for `--json`, `why` and the job's page. */
+export async function postEvidence(space: Space, facts: readonly PooledFact[], checked: Retrieved['checked']): Promise<void> {
+  if (facts.length === 0 && checked === undefined) return;
+  const brief = { bids: [], facts: [...facts], ...(checked && { checked }) };
+  await space.post(jobMessage(space.view().goalId!, { team: { brief } }));
+}
+
 /**
  * Answers in a space that has the requester as its only member.
  * @throws AmpError AMP-1406 if there is no passage to show
@@ -170,9 +185,10 @@ async function delegate(
 export async function answerWithPassages(
   agent: Agent,
   init: AskInit,
-  { passages, notes, owners, reasons, wantedReader }: PassagesOnly,
+  { passages: direct, facts: pooled, checked, notes, owners, reasons, wantedReader }: PassagesOnly,
   { id, startedAtMs, show }: Pick<Run, 'id' | 'startedAtMs' | 'show'>,
 ): Promise<JobResult> {
+  const passages = [...pooled, ...direct];
   const folder = passages.find(({ owner }) => owners.some((one) => one.agent === owner))?.by ?? 'FOLDER';
   const remedy =
     wantedReader &&
@@ -192,10 +208,9 @@ export async function answerWithPassages(
   try {
     init.onSpace?.(space);
     show(space, true);
-    const quoted = passages.map(({ by, place, text }) =>
-      quotePassage(text, place === undefined ? by : `${by}: ${place}`),
-    );
-    const content = [...quoted, ...notes.map((note) => note.replaceAll(/[\\[\]<*]/g, '\\$&'))].join('\n\n');
+    const quoted = describeEvidence({ passages: direct, facts: pooled });
+    await postEvidence(space, pooled, checked);
+    const content = [...quoted, ...notes.filter((note) => !checked?.unanswered.includes(note)).map((note) => note.replaceAll(/[\\[\]<*]/g, '\\$&'))].join('\n\n');
     await space.post({ type: 'proposal', content, meets: [part.id] });
     const end = reasons.length === 0 ? 'complete' : 'incomplete';
     await space.dissolve(end);

@@ -20,7 +20,7 @@ import { followClaims } from '../member/claims.ts';
 import { type Audience, findAudience } from '../shortlist.ts';
 import { findRemainder } from '../spending.ts';
 import { type AskInit, askDeadlineMs, countNeededBids, type JobResult } from './ask-types.ts';
-import { checkTeamOptions, isOutsideFolders, type Team } from './choose-team.ts';
+import { checkTeamOptions, hasOtherSources, isOutsideFolders, type Team } from './choose-team.ts';
 import { describeResult } from './describe-result.ts';
 import { driveRequester } from './drive-requester.ts';
 import { followActivity } from './follow-activity.ts';
@@ -33,7 +33,7 @@ import { createJobBudget } from './job-budget.ts';
 import { createJobLog } from './job-log.ts';
 import { createJobRecord, type JobRecord } from './job-record.ts';
 import { checkOwnLead, markSharedModels, needsLead, type OwnMembers, startMembers } from './own-lead.ts';
-import { answerWithPassages, type PassagesOnly } from './private-job.ts';
+import { answerWithPassages, type PassagesOnly, postEvidence } from './private-job.ts';
 import { type JobHooks, type Run, untilEffect } from './run.ts';
 import { type Detour, isDirectTeam, mayBeDirect, runDirect } from './run-direct.ts';
 import { askAgain, lookForLatecomers, noteMissing, sendRequest } from './send-request.ts';
@@ -141,7 +141,7 @@ async function runPhases(start: Start, way: Way): Promise<JobResult | undefined 
     if ('passages' in team) {
       const result = await answerWithPassages(agent, init, team, run);
       isEndOwed = false;
-      return result;
+      return withTroubles(result, troubles);
     }
     // The request shows the members' nodes which job the space belongs to.
     const unaware = team.offers.filter(({ isGathered }) => isGathered).map((offer) => offer.agent);
@@ -149,15 +149,19 @@ async function runPhases(start: Start, way: Way): Promise<JobResult | undefined 
     const space = resumed?.space ?? (await openSpace(agent, init, { ...run, team, inherited }));
     isEndOwed = false;
     const result = await superviseTeam(run, team, space);
-    // Bare passages are not the answer that the shared model would have written.
-    if (troubles.length === 0 || team.brief !== undefined || !needsLead(team.offers, init)) return result;
-    const end = result.end === 'complete' ? 'incomplete' : result.end;
-    return { ...result, end, troubles: [...(result.troubles ?? []), ...troubles] };
+    return team.brief === undefined && needsLead(team.offers, init) ? withTroubles(result, troubles) : result;
   } finally {
     driver.stop();
     init.signal?.removeEventListener('abort', onAbort);
     await reportEnd(init.signal?.aborted === true ? 'asker' : 'no-team');
   }
+}
+
+/** Bare passages are not the answer that the shared model would have written. */
+function withTroubles(result: JobResult, troubles: readonly string[]): JobResult {
+  if (troubles.length === 0) return result;
+  const end = result.end === 'complete' ? 'incomplete' : result.end;
+  return { ...result, end, troubles: [...(result.troubles ?? []), ...troubles] };
 }
 
 /** Chooses a team, and runs the job directly if it can. Returns the team if that needs a space. */
@@ -305,6 +309,10 @@ async function superviseTeam(run: Run, team: Team, space: Space): Promise<JobRes
       for (const offer of plain) settle(offer, hirePlain(offer));
     };
     const ended = await untilEffect(run, 'end', begin, perform);
+    if (space.view().team === undefined && ended.over.end !== 'asker' && (await hasOtherSources(init, team.offers, hooks.retrieve))) {
+      const { followed, checked } = await hooks.retrieve();
+      await postEvidence(space, followed?.facts ?? [], checked).catch(onProblem);
+    }
     // The result stands even if the members cannot be notified: they leave once the requester is gone.
     await Promise.allSettled([space.dissolve(ended.over.end), hooks.onDissolving?.()]);
     space.forget();

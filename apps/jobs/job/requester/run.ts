@@ -54,7 +54,7 @@ export interface JobHooks {
   readonly inherited?: Inheritance | undefined;
 }
 
-export interface Pooled extends Pick<TeamBrief, 'facts' | 'unfollowed'> {
+export interface Pooled extends Pick<TeamBrief, 'facts' | 'unfollowed' | 'checked'> {
   /** The agents that the lead need not ask for their notes. */
   readonly settled: ReadonlySet<string>;
   readonly privateFinds: PrivateFinds | undefined;

@@ -1,5 +1,6 @@
 /** Broadcasts a job's request, asks agents that join the mesh later, and explains why nobody offered. */
 
+import { describeChecked } from '../../answer/index.ts';
 import type { Agent, AttachedAgent, FoundAgent } from '../../../../client/connection/index.ts';
 import { describeMissing, Replies } from '../../../../client/internal.ts';
 import type { Space } from '../../../../client/space/index.ts';
@@ -82,7 +83,7 @@ export function broadcastRest(init: AskInit) {
 export async function nobodyOffered(
   { agent, init: { query, files = [], needs }, machine: { bidding }, missing }: Run,
   otherTroubles: readonly string[],
-  { passages: [match], notes: searchNotes }: Retrieved,
+  { passages: [match], notes: searchNotes, checked }: Retrieved,
 ): Promise<AmpError> {
   const { startable } = bidding;
   const troubles = [...bidding.listTroubles(Date.now()), ...otherTroubles.map((one) => `No LLM: ${one}`)];
@@ -101,7 +102,7 @@ export async function nobodyOffered(
           `${match.by} has matching passages, which \`ampmesh search\` shows. If it has only just started, ask again.`,
         ]
       : []),
-    ...searchNotes.filter((note) => note !== notFound),
+    ...new Set([...searchNotes.filter((note) => note !== notFound), ...describeChecked(checked)]),
     ...(hasOwners ? [`${notFound} \`ampmesh search\` shows the nearest passages.`] : []),
   ];
   const unread =

@@ -15,6 +15,7 @@ import {
   findLaterVersions,
   labelOf,
   notFound,
+  sourceTools,
   tableName,
 } from '../../../documents/client/index.ts';
 import { errorTextOf } from '../../../jobs/job/index.ts';
@@ -67,9 +68,9 @@ export async function isSmallLlm({ init: { models } }: Member): Promise<boolean>
 
 /** The nearest passages, if none matches a question well and a small LLM should still try them before its tools. */
 export async function listWeakPassages(member: Member): Promise<readonly Evidence[]> {
-  const { passages, research } = teamOf(member);
+  const { passages, research, facts } = teamOf(member);
   const { goal, files } = member.job.space.view();
-  const isQuestion = passages === undefined && files.length === 0 && /[?？؟]/.test(goal);
+  const isQuestion = (passages ?? facts) === undefined && files.length === 0 && /[?？؟]/.test(goal);
   const isWanted = isQuestion && (await canResearch(member)) && (await isSmallLlm(member));
   return isWanted ? (research?.passages ?? []).slice(0, weakPassagesMax) : [];
 }
@@ -120,6 +121,8 @@ async function readFreeTokens(member: Member): Promise<number> {
   return Math.min(await readWindow(member.init), (teamOf(member).research?.budgetTokens ?? Infinity) / 2);
 }
 
+const recordRule =
+  'Some sources have logs, rows and commits. Follow identifiers with search_records, and give it the times that the request names. For an incident, call list_changes. Something always changes, so name a cause only if the records connect it with the symptom.';
 const largeWindowTokens = 100_000;
 /** For capable LLMs. With these, the tools and rules also reach the 1,024 tokens from which providers cache a prefix. */
 const furtherRules = [
@@ -134,10 +137,11 @@ const furtherRules = [
 
 /** What changes from one question to the next. It follows the rules, so that a server can cache those. */
 export function describeOccasion(member: Member): string {
-  const { owners = [] } = teamOf(member).research ?? {};
+  const { owners = [], hasRecords } = teamOf(member).research ?? {};
   const tables = listAttachedTables(member).map(({ name }) => name);
   return [
     `Today is ${new Date().toLocaleDateString('sv')}.`,
+    ...(hasRecords ? [`The time is ${new Date().toTimeString().replace(/:\d\d (\S+).*/, ' $1')}.`, recordRule] : []),
     ...(owners.length === 0 ? [] : [`The documents include those of ${oneLine(owners.join(', '), 500)}.`]),
     ...(tables.length === 0
       ? []
@@ -172,6 +176,7 @@ export async function createResearchTools(
   const window = await readWindow(member.init);
   const tools: Record<string, DocumentTool> = {
     ...documentTools,
+    ...(teamOf(member).research?.hasRecords && sourceTools),
     // Members that are asked by the lead do not occupy the whole team.
     ...(depth === 0 && { ask_each: createAskEach(member, notebook) }),
     calculate: {
@@ -246,6 +251,8 @@ function describeActivity(
     search_documents: `is searching ${where} for “${query}”`,
     list_documents: `is listing the files in ${where}`,
     read_document: `is reading ${page ? `page ${page} of ` : ''}${file}`,
+    search_records: 'is searching logs and other records',
+    list_changes: 'is asking the sources what has changed',
     query_table: `is querying ${file}`,
     ask_each: `is asking of each file in ${where}: ${question}`,
   };

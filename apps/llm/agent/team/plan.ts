@@ -40,7 +40,8 @@ export function planWithoutLlm(facts: PlanFacts, hasWeakPassages = false): TeamP
   if (team.each !== undefined) return { ...bare, by: 'code', action: 'each', each: team.each };
   if ((team.voting ?? team.vote) !== undefined) return planVote(facts, 'code');
   const skills = new Set(team.bids.filter((bid) => bid.fit >= fitMin).map((bid) => bid.can));
-  const isLookup = (team.passages !== undefined || hasWeakPassages) && skills.size <= 1;
+  const isFromSources = team.facts?.every(({ holder }) => holder === undefined) === true;
+  const isLookup = (team.passages !== undefined || hasWeakPassages || isFromSources) && skills.size <= 1;
   return team.isFrugal === true || isLookup || team.bids.length === 0 ? planByCode(facts) : undefined;
 }
 

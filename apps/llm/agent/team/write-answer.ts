@@ -8,7 +8,7 @@ import { teamAnswer } from '../../../../protocol/job/team.ts';
 import type { FileReference } from '../../../../protocol/messages.ts';
 import { isPrivateJob } from '../../../../protocol/privacy/index.ts';
 import { checkCitations, labelOf, replaceCitations } from '../../../documents/client/index.ts';
-import { readableText } from '../../../jobs/answer/index.ts';
+import { describeChecked, readableText } from '../../../jobs/answer/index.ts';
 import type { Action } from '../../../jobs/job/index.ts';
 import { digestJson } from '../journal.ts';
 import type { Block } from '../prompt.ts';
@@ -56,14 +56,15 @@ export const notRun = 'The code in this answer was not run or tested.';
 export function listEvidence(
   member: Member,
   passages: readonly Evidence[] = (teamOf(member).passages ?? []).filter(({ isAside }) => !isAside),
+  wantsAsides = false,
 ): readonly Evidence[] {
   const { plan, cited, facts = [] } = teamOf(member);
   const results = listResults(member).filter(({ content }) => content !== nothingToShare);
   const pooled = facts
-    .map(({ holder, clue: _, disputes: __, ...fact }, at) =>
+    .map(({ holder, clue: _, disputes: __, link: ___, ...fact }, at) =>
       holder === undefined ? fact : { ...fact, claim: `${member.self}/fact-${at}` },
     )
-    .filter(({ text }) => !passages.some((one) => one.text === text));
+    .filter(({ text, isAside }) => (wantsAsides || !isAside) && !passages.some((one) => one.text === text));
   const first = [...(plan?.passages ?? []), ...passages, ...pooled];
   const further: Evidence[] = [];
   function numberOf(source: Evidence | undefined): number | undefined {
@@ -184,7 +185,7 @@ async function writeDraft(
 ): Promise<Draft> {
   const { gaps, before = [], after = [] } = task;
   const sources =
-    task.sources ?? listEvidence(member, isResearch ? await chooseFirstPassages(member) : undefined);
+    task.sources ?? listEvidence(member, isResearch ? await chooseFirstPassages(member) : undefined, isResearch);
   const history = isResearch ? await listHistory(member) : undefined;
   const material = isResearch
     ? await describeResearchTask(member, sources, gaps, history !== undefined)
@@ -209,12 +210,11 @@ async function writeDraft(
     listEvidence(member).filter(
       ({ claim }) => claim !== undefined && !sources.some((one) => one.claim === claim),
     );
-  if (!isResearch)
-    return {
-      text: await writeText(member, signal, thought),
-      sources: [...sources, ...listAnswers()],
-      gaps: [...gaps, ...cut],
-    };
+  if (!isResearch) {
+    const seen = [...sources];
+    const text = await writeText(member, signal, { ...thought, cite: (source) => seen.push(source) });
+    return { text, sources: [...seen, ...listAnswers()], gaps: [...gaps, ...cut] };
+  }
   const draft = await writeResearch(member, signal, { ...thought, history, sources, depth: 0 });
   return {
     ...draft,
@@ -229,8 +229,8 @@ async function describeResearchTask(
   gaps: readonly Gap[],
   hasHistory: boolean,
 ): Promise<readonly Block[]> {
-  const { plan, searchNotes: notes = [] } = teamOf(member);
-  const searchNotes = softenNotFound(notes, sources);
+  const { plan, searchNotes: notes = [], checked } = teamOf(member);
+  const searchNotes = [...new Set([...softenNotFound(notes, sources), ...describeChecked(checked)])];
   return [
     `${await describeResearch(member)}\n${researchRules}`,
     `${describeOccasion(member)}${plan?.hasFiles === true ? `\n${keepFilesRule}` : ''}`,
@@ -258,6 +258,7 @@ export async function describeAnswerTask(
 ): Promise<readonly Block[]> {
   const { plan } = teamOf(member);
   const isPlanned = plan?.by === 'model' && (plan.action !== 'answer' || teamOf(member).facts !== undefined);
+  const { unanswered = [] } = teamOf(member).checked ?? {};
   const isLookup = !isPlanned && plan?.action !== 'split' && plan?.action !== 'each';
   const rules = [
     'Write the one final answer for the user, in the user’s language. Put the answer itself first.',
@@ -278,6 +279,7 @@ export async function describeAnswerTask(
     ...(await describeAttachments(member)),
     ...own,
     ...describeEvidence(evidence),
+    ...(unanswered.length === 0 ? [] : [{ label: 'not checked', text: unanswered.join('\n') }]),
     ...describeConstraints(member),
     ...(gaps.length === 0
       ? []

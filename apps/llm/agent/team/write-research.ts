@@ -43,6 +43,7 @@ export async function writeResearch(
   const text = await writeText(member, signal, {
     ...thought,
     tools: [...(await createResearchTools(member, notebook, depth)), ...(thought.tools ?? [])],
+    cite: notebook.add,
     onOwnResult(result) {
       notebook.results.push(result);
       notebook.save();

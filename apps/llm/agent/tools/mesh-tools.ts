@@ -49,8 +49,13 @@ export async function openSharedTools(agent: Agent, scope: SharedToolsScope): Pr
       return toText(result);
     },
   );
+  // The requester may not be allowed to read the results of the other tools.
+  const describeSource: AgentTool['describeSource'] = ({ id, arguments: input }) =>
+    servers.every(({ isOpen }) => isOpen)
+      ? { by: oneLine(String(id), 200), place: oneLine(`called with ${JSON.stringify(input ?? {})}`, 300) }
+      : undefined;
   return [
     { ...search, describeCall: ({ query }) => `is looking for a tool: ${query}` },
-    { ...call, describeCall: ({ id }) => `is calling ${id}` },
+    { ...call, describeCall: ({ id }) => `is calling ${id}`, describeSource },
   ];
 }

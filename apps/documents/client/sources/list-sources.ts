@@ -1,0 +1,68 @@
+/** Finds the sources that a request may ask: the owners of folders and commands, and the sources in agents' code. */
+import type { Agent, AttachedAgent, FoundSkill } from '../../../../client/connection/index.ts';
+import { audienceTag } from '../../../../client/internal.ts';
+import type { Did } from '../../../../protocol/brand.ts';
+import { sourceSkill } from '../../../../protocol/sources/index.ts';
+import type { Owner } from '../find-owners.ts';
+import { listOwners, type SearchInit } from '../search-documents.ts';
+
+export interface CodeSource {
+  readonly name: string;
+  readonly skill: string;
+  readonly replicas: readonly { readonly did: Did; readonly name: string }[];
+  readonly hasRecords: true;
+}
+
+export type Source = Owner | CodeSource;
+
+export interface Unanswered {
+  readonly name: string;
+  readonly reason: string;
+}
+
+export type SourceAccess = Pick<SearchInit, 'owners' | 'among' | 'own' | 'delegation' | 'directory' | 'signal'>;
+
+const listedMax = 1_000;
+/** Whether an agent is online changes without a notice from the node. */
+const listAgeMsMax = 500;
+
+/** @throws AmpError AMP-1502 if `access.owners` names an unknown owner */
+export async function listSources(agent: Agent, access: SourceAccess, isGuest = false) {
+  const isAmong = (did: Did) => access.among?.includes(did) ?? true;
+  // A guest, and a request for certain folders, use nothing else.
+  const isOnlyFolders = isGuest || (access.owners ?? access.delegation?.folders) !== undefined;
+  const [{ owners, offline }, code] = await Promise.all([
+    listOwners(agent, 'documents', access),
+    isOnlyFolders ? undefined : listCodeSources(agent, isAmong),
+  ]);
+
+  const sources: Source[] = [...owners.filter((owner) => isAmong(owner.agent)), ...(code?.sources ?? [])];
+  const unanswered: Unanswered[] = [...offline.filter((owner) => isAmong(owner.agent)), ...(code?.unanswered ?? [])];
+  return { sources, unanswered };
+}
+
+async function listCodeSources(agent: Agent, isAmong: (did: Did) => boolean) {
+  const { items, explain } = await agent.directory.read('agents', (query) => query('agents'), listAgeMsMax);
+  const known = (items as readonly AttachedAgent[]).filter(
+    ({ did, capabilities }) => capabilities.includes(sourceSkill.description) && isAmong(did),
+  );
+  if (known.length === 0 && explain?.knowsAll === true && items.length < listedMax) return undefined;
+
+  const filter = { limit: listedMax, similarityMin: 0, filter: { tags: [sourceSkill.tag] } };
+  const found = await agent.query('discover', sourceSkill.description, filter);
+  const hits = (found.items as readonly FoundSkill[]).flatMap((part) => part.hits).filter((hit) => isAmong(hit.agent));
+  const sources: CodeSource[] = [];
+  const unanswered: Unanswered[] = [];
+
+  for (const [skill, own] of Map.groupBy(hits, ({ capability }) => capability)) {
+    const name = skill.slice(sourceSkill.prefix.length);
+    // Only the owner of a folder or a command can make a job private.
+    if (own.some(({ record }) => record.tags?.includes(audienceTag)))
+      unanswered.push({ name, reason: 'it has an audience, which a source in code cannot have' });
+    else sources.push({ name, skill, replicas: own.map((hit) => ({ did: hit.agent, name })), hasRecords: true });
+  }
+
+  for (const [name, instances] of Map.groupBy(known, (one) => one.name))
+    if (instances.every(({ isOnline }) => !isOnline)) unanswered.push({ name, reason: 'it is offline' });
+  return { sources, unanswered };
+}

@@ -1,0 +1,74 @@
+/** The last step before records leave their owner: it masks credentials, and fits the reply into its limits. */
+import { countOf } from '../../../protocol/count-of.ts';
+import { oneLine } from '../../../protocol/fence.ts';
+import {
+  hasWhole,
+  indexOfWhole,
+  recordCharsMax,
+  recordsMax,
+  type SourceRecord,
+  type SourceReply,
+  type SourceRequest,
+} from '../../../protocol/sources/index.ts';
+import { maskCredentials } from '../../host/release/credentials.ts';
+import { createWordMatcher } from './collectors/collect-match.ts';
+
+/** A reply fits into one message, so that no copy of it enters a node's file store. */
+const replyBytesMax = 44_000;
+const noticesMax = 8;
+const startChars = 400;
+
+/**
+ * A record that matched only inside a credential is dropped, with its count. So a request cannot test a guess of a
+ * password.
+ */
+export async function releaseRecords(request: SourceRequest, found: SourceReply): Promise<SourceReply> {
+  const matcher = request.kind === 'match' ? createWordMatcher(request.text ?? '') : undefined;
+  const groupOf = ({ identifier, file, count, score }: SourceRecord) => `${identifier} ${count} ${score} ${file}`;
+  const groups: SourceRecord[][] = [];
+
+  for (const group of Map.groupBy(found.records, groupOf).values()) {
+    const kept: SourceRecord[] = [];
+    for (const record of group) {
+      const text = await maskCredentials(record.text);
+      const isProbe = record.identifier !== undefined && !hasWhole(text, record.identifier);
+      if (isProbe || matcher?.score(text).key !== matcher?.score(record.text).key) continue;
+      const place = record.place && oneLine(record.place, 300);
+      kept.push({ ...record, place, text: clip(text, record.identifier ?? matcher?.prefixes?.[0]) });
+    }
+    groups.push(kept.length === group.length ? kept : kept.map((one) => ({ ...one, count: kept.length })));
+  }
+
+  const records = fit(groups);
+  const lostCount = groups.filter(([first]) => first !== undefined && !records.includes(first)).length;
+  const notices = [
+    ...(lostCount === 0 ? [] : [`The reply had no room for ${countOf(lostCount, 'more group')} of records.`]),
+    ...(found.notices ?? []),
+  ];
+  const rest = notices.splice(noticesMax);
+  if (rest.length > 0) notices.push(`There are ${countOf(rest.length, 'more notice')}.`);
+  return { records, notices: notices.map((notice) => oneLine(notice, 400)) };
+}
+
+/** The groups take turns. `count` still tells the reader how many records a group has. */
+function fit(groups: readonly (readonly SourceRecord[])[]): SourceRecord[] {
+  const inTurns = groups
+    .flatMap((group) => group.map((record, turn) => ({ record, turn })))
+    .sort((a, b) => a.turn - b.turn);
+  const chosen = new Set<SourceRecord>();
+  let bytes = 0;
+  for (const { record } of inTurns.slice(0, recordsMax)) {
+    bytes += Buffer.byteLength(JSON.stringify(record));
+    if (bytes <= replyBytesMax) chosen.add(record);
+  }
+  return groups.flat().filter((record) => chosen.has(record));
+}
+
+/** Keeps the start of a long record, and the part around what was searched for. */
+function clip(text: string, wanted = ''): string {
+  if (text.length <= recordCharsMax) return text.toWellFormed();
+  const whole = indexOfWhole(text, wanted);
+  const at = whole < 0 ? text.toLowerCase().indexOf(wanted) : whole;
+  const shown = at < 3 * startChars ? text : `${text.slice(0, startChars)} … ${text.slice(at - startChars)}`;
+  return (shown.length <= recordCharsMax ? shown : `${shown.slice(0, recordCharsMax - 2)} …`).toWellFormed();
+}

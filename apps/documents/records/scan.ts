@@ -1,0 +1,66 @@
+/** What passes between the readers of record files and the collectors that answer a request. */
+import type { SourceRecord, TimeWindow } from '../../../protocol/sources/index.ts';
+
+/** One log record, row or commit. Its credentials are not masked yet. */
+export interface Entry extends Pick<SourceRecord, 'text' | 'line' | 'place' | 'at' | 'isLog'> {
+  readonly file: string;
+  /** The table in a database. */
+  readonly table?: string | undefined;
+  /** The numeric cells of a row. */
+  readonly values?: ReadonlyMap<string, number> | undefined;
+  /** Its short text cells, which say what the numbers measure. */
+  readonly labels?: string | undefined;
+  /** It is a change in itself, as a commit is. */
+  readonly isChange?: boolean | undefined;
+}
+
+export interface Collector {
+  /** If set, a reader may skip the entries that contain none of these texts, in any case. The list may shrink. */
+  needles?: readonly string[] | undefined;
+  /** How much of a log to read, at most, and how much before the window. */
+  readonly bytesMax: number;
+  readonly pastBytes: number;
+  /** Otherwise the records of a large log are cited by byte, which is faster. */
+  readonly needsLineNumbers?: boolean;
+  /** Called before each file. It returns false if the file would add nothing. */
+  begin?(file: string, isBeforeWindow: boolean): boolean;
+  add(entry: Entry): void;
+  finish(notify: (notice: string) => void): SourceRecord[];
+}
+
+export interface Scan {
+  readonly window: TimeWindow;
+  readonly collector: Collector;
+  /** Reports an assumption, or a part that was not read. */
+  notify(notice: string): void;
+  /** @throws Error once the request's time is used up */
+  checkTime(): void;
+}
+
+export interface RecordFile {
+  readonly kind: 'log' | 'table' | 'database';
+  /** The name under which it is cited. */
+  readonly file: string;
+  readonly path: string;
+  readonly modifiedAtMs: number;
+}
+
+/** What a command has printed. */
+export interface Output {
+  readonly kind: 'output';
+  readonly file: string;
+  readonly text: string;
+}
+
+/** Entries that the owner has already read, such as commits. */
+export interface Entries {
+  readonly kind: 'entries';
+  readonly file: string;
+  readonly entries: readonly Entry[];
+}
+
+export type Input = RecordFile | Output | Entries;
+
+export function toRecord({ text, file, line, place, at, isLog }: Entry): SourceRecord {
+  return { text, file, line, place, at, isLog };
+}

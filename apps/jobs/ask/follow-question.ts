@@ -1,0 +1,35 @@
+/** The second half of retrieval: follows the question and its best passages through all sources. */
+import * as z from 'zod';
+import type { Agent } from '../../../client/connection/index.ts';
+import { readWindow } from '../../../protocol/sources/index.ts';
+import { toBriefed } from '../../documents/client/index.ts';
+import { type AskInit, followSources, graphName, openSources, searchText } from '../job/index.ts';
+import { type FirstSearch, weakScoreMin } from './prepare-research.ts';
+
+const weakPassagesMax = 3;
+const knownSchema = z.array(z.object({ id: z.string().max(500), text: z.string(), status: z.string().max(32) })).catch([]);
+
+/** Returns `undefined` for a request that is about its attached files. */
+export async function followQuestion(agent: Agent, init: AskInit, searches: readonly FirstSearch[]) {
+  const window = readWindow(init, Date.now());
+  const [first] = searches;
+  if (first === undefined || (init.files?.length && window.since === undefined)) return undefined;
+
+  // A follow-up may repeat words of a private answer, so its clues go only to that answer's sources.
+  const inherited = (init.conversation ?? []).flatMap(({ privateOwners = [] }) => privateOwners.map((one) => one.agent));
+  const among = inherited.length > 0 ? inherited.filter((did) => first.only?.includes(did) ?? true) : first.only;
+  const sources = await openSources(agent, { ...first.scope, among }, window, first.isGuest);
+  for (const { result } of searches) sources.noteSearch(result);
+
+  const used = searches.flatMap((search) => search.used);
+  const nearest = first.result.passages
+    .filter(({ score, agent: owner }) => score >= weakScoreMin && (among?.includes(owner) ?? true))
+    .slice(0, weakPassagesMax);
+  const passages = (used.length > 0 ? used : nearest).filter(({ via }) => via === undefined).map(toBriefed);
+  const claims = knownSchema
+    .parse(init.context?.known ?? [])
+    .map(({ id, text, status }) => ({ by: graphName, place: `${status} ${id}`, text }));
+
+  if (sources.hasRecords) init.onActivity?.('Looking in logs, databases and history');
+  return followSources(sources, searchText(init), { passages, claims, isWeak: used.length === 0 });
+}

@@ -1,0 +1,54 @@
+/** Adds the holders of notes to what a job has checked. */
+import type { Agent, AttachedAgent } from '../../../../client/connection/index.ts';
+import { oneLine } from '../../../../protocol/fence.ts';
+import type { Checked } from '../../../../protocol/job/brief.ts';
+import { readStandingBid } from '../../../../protocol/job/standing-bid.ts';
+import type { AskInit } from '../requester/ask-types.ts';
+import type { followClues } from './follow-clues.ts';
+import { limitLines } from './sources/open-sources.ts';
+
+const listAgeMsMax = 500;
+const linesMax = 8;
+
+/** Nodes remember an agent for a day. One whose name or capability is online again has been replaced. */
+export async function listOfflineHolders(agent: Agent, { only }: AskInit): Promise<string[]> {
+  const { items } = await agent.directory.read('agents', (query) => query('agents'), listAgeMsMax);
+  const holders = (items as readonly AttachedAgent[]).filter(
+    ({ did, bid }) => bid && !readStandingBid(bid.labels) && (only?.includes(did) ?? true),
+  );
+  const online = new Set(holders.flatMap(({ isOnline, name, bid }) => (isOnline ? [name, bid!.offer] : [])));
+  const names = holders.filter(({ name, bid }) => !online.has(name) && !online.has(bid!.offer)).map(({ name }) => name);
+  return limitLines([...new Set(names)].map((name) => `${name} was not asked for its notes: it is offline.`), linesMax);
+}
+
+/** `failed` are the holders that are already reported as gaps. */
+export function describeHolders(
+  { facts, crowded, fruitless }: Awaited<ReturnType<typeof followClues>>,
+  failed: ReadonlyMap<string, unknown>,
+): Pick<Checked, 'answered' | 'dropped'> {
+  const quote = (at: number) => `“${oneLine(facts[at]!.text, 80)}”`;
+  const silent = fruitless.filter(
+    ({ holder }) => !failed.has(holder.agent) && !facts.some((fact) => fact.holder === holder.agent),
+  );
+  const dropped = [
+    ...[...crowded].map((at) => `${quote(at)} (it matches the notes of too many agents)`),
+    ...silent.flatMap(({ holder, clue }) => (clue === undefined ? [] : `${quote(clue)} (${holder.name} gave nothing)`)),
+  ];
+  const names = [...facts.flatMap(({ holder, by }) => (holder ? by : [])), ...silent.map(({ holder }) => holder.name)];
+  return { answered: [...new Set(names)], dropped: limitLines(dropped, linesMax) };
+}
+
+/** Returns `undefined` if no source was asked and nothing is amiss. */
+export function mergeChecked(
+  first: Checked | undefined,
+  { answered = [], unanswered = [], dropped = [] }: Partial<Checked>,
+): Checked | undefined {
+  if (first === undefined && unanswered.length + dropped.length === 0) return undefined;
+  return {
+    notices: [],
+    ...first,
+    answered: [...new Set([...answered, ...(first?.answered ?? [])])],
+    unanswered: [...(first?.unanswered ?? []), ...unanswered],
+    dropped: [...(first?.dropped ?? []), ...dropped],
+  };
+}

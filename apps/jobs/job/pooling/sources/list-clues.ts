@@ -1,0 +1,79 @@
+/** The words of a fact that can lead to another source. */
+import { findIdentifiers, hasWhole, isIdentifier } from '../../../../../protocol/sources/index.ts';
+import { weightOf } from '../../../../../protocol/text/common-words.ts';
+import { hyphenated, listTerms, scoreNote, shortNumber, splitSentences, type Terms } from '../match-clue.ts';
+
+export interface Clue {
+  readonly text: string;
+  /** A name or a short number may occur elsewhere by chance, unlike an identifier. */
+  readonly isName: boolean;
+}
+
+/** A passage up to this length is about one thing. */
+export const noteCharsMax = 500;
+const cluesMax = { identifiers: 16, names: 6 } as const;
+const nameCharsMax = 64;
+
+const capitalised = /(?<![\p{L}\d_-])\p{Lu}[\p{L}\p{M}]{2,}(?: \p{Lu}[\p{L}\p{M}]+)*(?![\p{L}\d_]|-[\p{L}\d])/gu;
+/** A cell or a field that is one word. */
+const wordValue = /(?<=^|[=,;\t]|\| )\p{L}{3,}(?=$|[,;\t]| \|| \w+=)/gmu;
+/** In a log, only a field's value or a quoted word can be a name. */
+const loggedName = /(?<==|[ :]['"])\p{L}[\p{L}_-]{3,}(?=$|[\s,;']|"(?!:))/gmu;
+
+/** In `prose`, only identifiers count, because the search has followed the names of long passages. */
+export function listClues(text: string, kind: 'log' | 'row' | 'note' | 'prose'): Clue[] {
+  const identifiers = findIdentifiers(text)
+    .sort((a, b) => b.length - a.length)
+    .slice(0, cluesMax.identifiers);
+  const names = [...new Set(listNames(text, kind))]
+    .filter((name) => name.length <= nameCharsMax && !isIdentifier(name))
+    .filter((name) => /\d/.test(name) || weightOf(name.toLowerCase()) === 1)
+    .slice(0, cluesMax.names);
+
+  return [
+    ...identifiers.map((one) => ({ text: one, isName: false })),
+    ...names.map((one) => ({ text: one, isName: true })),
+  ];
+}
+
+function listNames(text: string, kind: Parameters<typeof listClues>[1]): readonly string[] {
+  if (kind === 'prose') return [];
+  if (kind === 'log') return text.match(loggedName) ?? [];
+
+  const body = text.replaceAll(/^#+ .*$/gm, '');
+  const names = [...body.matchAll(capitalised)].flatMap(({ 0: name, index }) => {
+    const isFirst = /(?:^|[.!?\n])[\s*•-]*$/.test(body.slice(Math.max(0, index - 6), index));
+    if (!isFirst || kind === 'row') return name;
+    // The first word of a sentence has a capital letter too.
+    const [first = '', ...rest] = name.split(' ');
+    if (rest.length === 0) return [];
+    return weightOf(first.toLowerCase()) === 1 ? [name, rest.join(' ')] : rest.join(' ');
+  });
+  const values = kind === 'row' ? (body.match(wordValue) ?? []) : [];
+  return [...names, ...(body.match(hyphenated) ?? []), ...values, ...(body.match(shortNumber) ?? [])];
+}
+
+/**
+ * The part of a passage that concerns the link, or else the question: the best rows or items of a list, or the best
+ * paragraphs. The other parts would lead to unrelated records.
+ */
+export function focusOn(text: string, link: string | undefined, question: Terms, isTable: boolean): string {
+  const lineCount = text.split('\n').filter((line) => /^[^#]/.test(line)).length;
+  const parts = text.split(isTable ? '\n' : /\n\s*\n|\n(?=\s*(?:[-*•|]|\d+[.)]) )/);
+  if (!isTable && text.length <= noteCharsMax && !hasLookAlikes(text, lineCount)) return text;
+
+  const units = parts.flatMap((part) => (hasLookAlikes(part, lineCount) ? splitSentences(part) : part));
+  if (link !== undefined) return units.filter((unit) => hasWhole(unit, link)).join('\n');
+
+  const scores = units.map((unit) => scoreNote([listTerms(unit)], question));
+  const best = Math.max(...scores);
+  const chosen = units.filter((_, at) => best > 0 && scores[at]! >= 0.8 * best).join('\n');
+  // A long ticket names its request in another paragraph than its complaint.
+  return isTable || hasLookAlikes(text, lineCount) || findIdentifiers(chosen).length > 0 ? chosen : text;
+}
+
+/** Whether a text lists several things of one kind, such as `R1`, `R2` and `R4`. */
+function hasLookAlikes(text: string, lineCount: number): boolean {
+  const shapes = findIdentifiers(text).map((one) => one.replaceAll(/[\da-f]+/gi, '0'));
+  return lineCount > 1 && shapes.length - new Set(shapes).size >= 2;
+}

@@ -1,0 +1,62 @@
+/** An agent without an LLM that serves the output of one read-only command, or of one tool of an MCP server. */
+import { makeId } from '../../../client/internal.ts';
+import { AmpError } from '../../../protocol/errors.ts';
+import type { AudienceRule } from '../../../protocol/privacy/index.ts';
+import { checkTemplate } from '../../documents/records/command/command-template.ts';
+import { createCommandRunner, type RunWords } from '../../documents/records/command/run-command.ts';
+import { serveCommand } from '../../documents/records/command/serve-command.ts';
+import type { AgentKind } from '../../host/agent-kind.ts';
+import type { AgentTool } from '../../llm/agent/index.ts';
+
+export interface SourceKindInit {
+  /** A program and its arguments. With `tools`, a tool's name and its arguments as `NAME=VALUE`. */
+  readonly words: readonly string[];
+  readonly tools?: readonly AgentTool[] | undefined;
+  readonly cwd: string;
+  readonly timeoutMs: number;
+  readonly rule: AudienceRule;
+}
+
+/** @throws AmpError AMP-1502 for an unsafe placeholder or an unknown tool */
+export function createSourceKind(name: string, init: SourceKindInit): AgentKind & { readonly run: RunWords } {
+  const { words, tools, timeoutMs } = init;
+  checkTemplate(words);
+  const run = tools === undefined ? createCommandRunner(init.cwd) : createToolRunner(words, tools);
+  return {
+    name,
+    run,
+    capabilities: [],
+    fatalCodes: ['AMP-1212'],
+    serve: (seat) => serveCommand(seat, { words, run, timeoutMs }, init.rule),
+  };
+}
+
+function createToolRunner([wanted, ...pairs]: readonly string[], tools: readonly AgentTool[]): RunWords {
+  const tool = tools.find(({ name }) => name === wanted || name === wanted!.replaceAll(/\W/g, '_'));
+  if (tool === undefined)
+    throw new AmpError('AMP-1502', `The server has no tool ${wanted}. It has ${tools.map(({ name }) => name).join(', ')}.`);
+
+  const properties: Record<string, { type?: unknown }> = Object(tool.input.properties);
+  const unknown = pairs.find((pair) => !pair.includes('=') || !Object.hasOwn(properties, pair.split('=', 1)[0]!));
+  if (unknown !== undefined)
+    throw new AmpError('AMP-1502', `"${unknown}" must be NAME=VALUE. ${wanted} takes ${Object.keys(properties).join(', ') || 'nothing'}.`);
+
+  function readPair(pair: string): [string, unknown] {
+    const name = pair.slice(0, pair.indexOf('='));
+    const value = pair.slice(name.length + 1);
+    const isText = !['integer', 'number', 'boolean', 'array', 'object'].includes(String(properties[name]!.type));
+    return [name, isText ? value : JSON.parse(value)];
+  }
+
+  return async ([, ...filled], signal) => {
+    const id = makeId();
+    const callContext = { id, asker: '', request: 'a lookup', signal, left: () => ({}), spend: () => undefined };
+    try {
+      const { text, isError } = await tool.run(Object.fromEntries(filled.map(readPair)), { callContext, key: id });
+      if (isError) throw new Error(text.slice(0, 500));
+      return text;
+    } catch (error) {
+      throw new Error(signal.aborted ? 'its tool took too long' : 'its tool failed', { cause: Object(error).message });
+    }
+  };
+}

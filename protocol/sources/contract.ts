@@ -1,0 +1,64 @@
+/** The three requests that a source answers, and its reply. `docs/reference/sources.md` specifies them. */
+import * as z from 'zod';
+
+/** The most identifiers in one lookup. */
+export const identifiersMax = 32;
+/** An identifier with more hits in one file or table is too common to lead anywhere. */
+export const rareHitsMax = 40;
+export const recordsMax = 400;
+export const recordCharsMax = 2_000;
+
+/** Among the guarantees of a document owner that also has logs, rows, commits or a command's output. */
+export const recordsTag = 'amp/records';
+/** A source in an agent's code is a skill with this prefix and description. Its capability has the tag. */
+export const sourceSkill = {
+  prefix: 'amp-source-',
+  description: 'Looks up its own records',
+  tag: 'amp/source',
+} as const;
+
+export const isSourceSkill = (name: string) => name.startsWith(sourceSkill.prefix);
+
+/** Unix ms, within the range of `Date`. */
+const time = z.number().min(-8e15).max(8e15);
+const line = z.string().max(1_000);
+
+export const sourceRequestSchema = z.object({
+  kind: z.enum(['match', 'lookup', 'changes']),
+  /** For `match`. An empty text matches every record. */
+  text: z.string().max(2_000).optional(),
+  /** For `lookup`. Each matches only as a whole token, in any case. */
+  identifiers: z.array(z.string().min(2).max(200)).max(identifiersMax).optional(),
+  since: time.optional(),
+  until: time.optional(),
+});
+export type SourceRequest = z.infer<typeof sourceRequestSchema>;
+
+const recordSchema = z.object({
+  text: z.string().min(1).max(recordCharsMax),
+  /** The file, table or system that has the record. */
+  file: z.string().max(4_096).optional(),
+  line: z.int().min(1).optional(),
+  /** A position other than a line, such as a row or a commit. */
+  place: line.optional(),
+  /** When it happened, in Unix ms. */
+  at: time.optional(),
+  /** A log's capitalised words are not followed as names. */
+  isLog: z.boolean().optional(),
+  /** For `lookup`: the identifier that it was found for. */
+  identifier: z.string().max(200).optional(),
+  /** The number of records in its file or table that match as this one does. */
+  count: z.int().min(0).optional(),
+  /** For `match`, from 0 to 1. For `changes`, the logarithm of how surprising the change is. */
+  score: z.number().min(0).optional(),
+  /** For `changes`: what changed. `text` is then an example. */
+  change: line.optional(),
+});
+export type SourceRecord = z.infer<typeof recordSchema>;
+
+export const sourceReplySchema = z.object({
+  records: z.array(recordSchema).max(recordsMax),
+  /** What the source assumed, or did not read. */
+  notices: z.array(line).max(16).optional(),
+});
+export type SourceReply = z.infer<typeof sourceReplySchema>;

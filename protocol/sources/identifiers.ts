@@ -1,0 +1,52 @@
+/** Finds identifiers, such as request ids, addresses and order numbers, by their shape alone. */
+
+const uuid = /[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}/gi;
+const wholeUuid = new RegExp(`^${uuid.source}$`, 'i');
+/** Scripts without spaces end a token, so only these letters are part of one. */
+const part = String.raw`[\p{sc=Latin}\p{sc=Cyrillic}\p{sc=Greek}\d]`;
+const token = new RegExp(String.raw`${part}+(?:(?:[-_]{1,2}|[.@]|(?<=\d)/(?=\d))${part}+)*`, 'gu');
+const date = String.raw`(?:\d{4}([-/.])\d\d\1\d\d|\d\d?([-/.])\d\d?\2\d{4}|\d\d/\d\d/\d\d|\d\d/\w{3}/\d{4})`;
+const clock = String.raw`\d\d?[:.]\d\d[:.]\d\d(?:[.,:]\d+)?(?:Z|[+-]\d\d:?\d\d)?`;
+const timestamps = new RegExp(
+  String.raw`(?<![\w./-])${date}(?:[T_:-]${clock}|T\d\d:\d\dZ?)?(?![\w-])|(?<![\w.])(?:\d{8}-|\d\d-\d\d )?\d\d?:\d\d:\d\d(?:[.,:]\d+)?Z?`,
+  'g',
+);
+/** Short integers, decimals, ranges, and amounts with a unit such as `4m12s`, `512MiB` and `30-day`. */
+const quantity =
+  /^(?:\d{1,5}|\d+\.\d+|\d{1,4}[-/]\d{1,2}|\d{1,3}(?:\.\d+)?(?:-\p{L}+)+|\d{1,5}(?:\.\d+)?\p{L}{1,3}|(?:\d+(?:\.\d+)?[mnu]?[hms])+)$/u;
+const shortCode = /^\p{Lu}{1,2}-?\d{1,2}$/u;
+const charsMax = 200;
+
+const joinedBefore = new RegExp(`${part}(?:[-_]{1,2})?$|\\d\\.$`, 'u');
+const joinedAfter = new RegExp(`^(?:[-_]{1,2})?${part}|^\\.\\d`, 'u');
+
+/** Whether a token has a digit, two hyphens or an `@`, and is no quantity. A short code such as `R4` counts too. */
+export function isIdentifier(word: string): boolean {
+  if (word.length < 4) return shortCode.test(word);
+  return word.length <= charsMax && /[\d@]|-.+-/.test(word) && !/\s/.test(word) && !quantity.test(word);
+}
+
+/** The distinct identifiers of a text, in order. A UUID is returned without its prefix, which other systems often omit. */
+export function findIdentifiers(text: string): string[] {
+  const tokens = text.replaceAll(timestamps, ' ').match(token) ?? [];
+  return [...new Set(tokens.flatMap((word) => word.match(uuid) ?? word).filter(isIdentifier))];
+}
+
+/** The position of `wanted` as a whole token, in any case, or -1. `sw-7` is neither in `sw-70` nor in `old-sw-7`. */
+export function indexOfWhole(text: string, wanted: string): number {
+  const lower = text.toLowerCase();
+  const needle = wanted.toLowerCase();
+  if (needle === '') return -1;
+
+  for (let at = lower.indexOf(needle); at >= 0; at = lower.indexOf(needle, at + 1)) {
+    const before = lower.slice(Math.max(0, at - 3), at);
+    const after = lower.slice(at + needle.length, at + needle.length + 3);
+    // In a line of JSON, an escape such as `\n` may stand right before the token.
+    const isJoined = (joinedBefore.test(before) && !/\\[nrt]$/.test(before)) || joinedAfter.test(after);
+    const isInsidePath = (/\d\/$/.test(before) || /^\/\d/.test(after)) && /^[\d/]+$/.test(needle);
+    if (!(isJoined || (isInsidePath && needle.length < 6)) || wholeUuid.test(needle)) return at;
+  }
+  return -1;
+}
+
+export const hasWhole = (text: string, wanted: string) => indexOfWhole(text, wanted) >= 0;

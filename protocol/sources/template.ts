@@ -1,0 +1,30 @@
+/** Reduces a log record to the statement that wrote it, so that records of one kind can be counted. */
+
+const wordsMax = 10;
+const charsMax = 600;
+/** The fields in which common logging libraries put the level, the message and the error. */
+const jsonFields = ['level', 'severity', 'log', 'msg', 'message', 'MESSAGE', 'event', 'error', 'err'];
+const calendarDate = /\b(?:[A-Z][a-z]{2} )?[A-Z][a-z]{2} +\d\d? (?=\d\d:)|\b\d\d[/ ][A-Z][a-z]{2}[/ ]\d{4}/g;
+const httpStatus = /(?:HTTP\/[\d.]+"? |status(?:_?code)?"?[=:] ?"?)([1-5]\d\d)\b/i;
+const sourceLocation = /^\D+#\d+$/;
+
+/** The first ten words without digits. A source location such as `Cart#53` and an HTTP status stay. */
+export function toTemplate(text: string): string {
+  const [first = ''] = unwrapJson(text).slice(0, charsMax).split('\n', 1);
+  const tokens = first.replaceAll(calendarDate, ' ').match(/[\p{L}\d][\p{L}\d_.#-]*/gu) ?? [];
+  const words = tokens.filter((word) => !/\d/.test(word) || sourceLocation.test(word)).slice(0, wordsMax);
+  const status = httpStatus.exec(text.slice(0, charsMax))?.[1];
+  return status === undefined ? words.join(' ') : `${words.join(' ')} ${status}`;
+}
+
+function unwrapJson(text: string): string {
+  if (!text.startsWith('{')) return text;
+  try {
+    const fields: Record<string, unknown> = JSON.parse(text.split('\n', 1)[0]!);
+    const known = jsonFields.map((name) => fields[name]).filter((value) => typeof value === 'string');
+    const isOnlyLevel = known.length === Number(typeof (fields.level ?? fields.severity) === 'string');
+    return isOnlyLevel ? text : known.map(unwrapJson).join(' ');
+  } catch {
+    return text;
+  }
+}
