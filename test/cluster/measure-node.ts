@@ -3,7 +3,8 @@ import { existsSync, globSync, readFileSync, rmSync, statSync } from 'node:fs';
 import type { NodeProcess } from '../../node/local/spawn-node.ts';
 import { until } from '../harness/nodes.ts';
 
-export type Figure = 'liveBytes' | 'residentBytes' | 'diskBytes' | 'processorMs';
+/** `liveBytes` is the heap with its buffers, and `dataBytes` is the same without compiled code. */
+export type Figure = 'liveBytes' | 'dataBytes' | 'residentBytes' | 'diskBytes' | 'processorMs';
 
 export const probeFlags = ['--expose-gc', '--import', new URL('memory-probe.ts', import.meta.url).href];
 

@@ -13,7 +13,8 @@ import { isLong } from '../tiers.ts';
 import { type Figure, measureNode, probeFlags } from './measure-node.ts';
 import { startMixedLoad } from './mixed-load.ts';
 
-const minutes = isLong ? 120 : 0;
+/** A shorter run finds only large leaks, because a node that still warms up can exceed the limit too. */
+const minutes = isLong ? Number(process.env.AMPMESH_SOAK_MINUTES ?? 120) : 0;
 const samplesFile = '.scratch/soak.jsonl';
 /** A step brings three messages, each to one of three nodes. */
 const burstSteps = 24_000;
@@ -80,7 +81,9 @@ test.skipIf(minutes === 0)(
       const own = samples.filter(
         ({ node, minute }) => node === name && minute >= burstMinutes + settleMinutes,
       );
-      for (const figure of ['liveBytes', 'residentBytes', 'diskBytes'] as const) {
+      expect(own.length, 'samples after the burst has settled').toBeGreaterThan(2);
+
+      for (const figure of ['dataBytes', 'residentBytes', 'diskBytes'] as const) {
         const slope = perHour(own, figure) / 1e6;
         console.log(
           `${name} ${figure}: ${(own.at(-1)![figure] / 1e6).toFixed(1)} MB, ${slope.toFixed(2)} MB an hour`,
