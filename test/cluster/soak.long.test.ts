@@ -14,7 +14,7 @@ import { type Figure, measureNode, probeFlags } from './measure-node.ts';
 import { startMixedLoad } from './mixed-load.ts';
 
 /** A shorter run finds only large leaks, because a node that still warms up can exceed the limit too. */
-const minutes = isLong ? Number(process.env.AMPMESH_SOAK_MINUTES ?? 120) : 0;
+const minutes = isLong ? Number(process.env.SOAK_MINUTES ?? 120) : 0;
 const samplesFile = '.scratch/soak.jsonl';
 /** A step brings three messages, each to one of three nodes. */
 const burstSteps = 24_000;
