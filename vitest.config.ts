@@ -1,20 +1,16 @@
+import { existsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { defineConfig } from 'vitest/config';
-import { BaseSequencer, type TestSpecification } from 'vitest/node';
-import { type Tier, tier } from './test/tiers.ts';
+import { DurationReporter } from './test/harness/duration-reporter.ts';
+import { reproductions, slowFiles } from './test/tier-lists.ts';
+import { tier } from './test/tiers.ts';
 
-const filesOf: Record<Tier, { include: string[]; exclude: string[] }> = {
-  quick: { include: ['**/*.test.ts'], exclude: ['**/*.system.test.ts', '**/*.long.test.ts'] },
-  system: { include: ['**/*.system.test.ts'], exclude: [] },
-  long: { include: ['**/*.test.ts'], exclude: [] },
-};
 /** Without a tier, as in `npx vitest run FILE`, any file can be named and the commands run from source. */
 const hasTier = process.env.AMPMESH_TEST_TIER !== undefined;
-const { include, exclude } = filesOf[hasTier ? tier : 'long'];
 
 /**
- * The quick tier's files share a few processes, which load and optimise the code only once. These files need a fresh one.
+ * Files without a tier in their name share a few processes, which load and optimise the code only once. These files need a fresh one.
  */
 const isolated = [
   // They need libraries and caches that nothing has used yet.
@@ -30,19 +26,31 @@ const isolated = [
   // It measures the heap.
   'test/crdt/mutants.test.ts',
 ];
-const sharesProcesses = hasTier && tier === 'quick';
+
+const missing = [...isolated, ...slowFiles, ...reproductions].filter(
+  (path) => !existsSync(join(import.meta.dirname, path)),
+);
+if (hasTier && missing.length > 0)
+  throw new Error(`vitest.config.ts or test/tier-lists.ts names missing files: ${missing.join(', ')}`);
+
+const filesOf = {
+  quick: {
+    fresh: isolated,
+    sharing: ['**/*.test.ts'],
+    exclude: ['**/*.system.test.ts', '**/*.long.test.ts', ...slowFiles, ...reproductions],
+  },
+  system: {
+    fresh: ['**/*.system.test.ts', ...isolated.filter((path) => slowFiles.includes(path))],
+    sharing: slowFiles,
+    exclude: reproductions,
+  },
+  long: { fresh: ['**/*.test.ts'], sharing: [], exclude: [] },
+};
+const { fresh, sharing, exclude } = filesOf[hasTier ? tier : 'long'];
 
 /** Only a test that hangs should reach this limit, even on a busy machine. */
 const timeoutMs = { quick: 180_000, system: 300_000, long: 3_600_000 }[hasTier ? tier : 'system'];
 
-/** Vitest starts large files first. The benchmarks' file is small but runs longest, and would end alone. */
-class BenchmarksFirst extends BaseSequencer {
-  override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
-    const rank = ({ moduleId }: TestSpecification) =>
-      moduleId.endsWith('/benchmarks.system.test.ts') ? 0 : 1;
-    return (await super.sort(files)).sort((a, b) => rank(a) - rank(b));
-  }
-}
 const shared = {
   exclude: ['**/node_modules/**', 'dist/**', '.scratch/**', ...exclude],
   testTimeout: timeoutMs,
@@ -66,18 +74,18 @@ const shared = {
 export default defineConfig({
   test: {
     ...shared,
-    include,
+    include: fresh,
     globalSetup: hasTier ? ['test/harness/build-once.ts'] : [],
-    sequence: { sequencer: BenchmarksFirst },
-    ...(sharesProcesses && {
+    ...(process.env.CI && { reporters: ['default', new DurationReporter()] }),
+    ...(sharing.length > 0 && {
       projects: [
-        { extends: false, test: { ...shared, name: 'isolated', include: isolated } },
+        { extends: false, test: { ...shared, name: 'isolated', include: fresh } },
         {
           extends: false,
           test: {
             ...shared,
             name: 'shared',
-            include,
+            include: sharing,
             exclude: [...shared.exclude, ...isolated],
             isolate: false,
             // Otherwise V8 collects the whole heap whenever a test waits.
