@@ -1,4 +1,4 @@
-/** Conflicts between agents on three real nodes, and a long thread summed up on request. */
+/** Conflicts between agents on three real nodes, and a long thread summed up on request. Deadlines run in virtual time. */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import {
   type Agent,
@@ -16,6 +16,7 @@ import {
   summariseThread,
 } from '../../client/index.ts';
 import { type NodesInProcess, nodesInProcess, until } from '../harness/nodes.ts';
+import { onVirtualNodes } from '../harness/virtual-nodes.ts';
 
 let world: NodesInProcess;
 let agents: readonly [Agent, Agent, Agent];
@@ -46,29 +47,30 @@ beforeAll(async () => {
 afterAll(() => world?.stop());
 
 describe('a resource', () => {
-  test('goes to the highest-valuing agent, its lease expires, and no agent starves', async () => {
-    const [ann, bob, cid] = agents;
-    const end = stewardResource(cid, { resource: 'gpu', units: 1, leaseMs: 1_500 });
-    const ask = (agent: Agent, utility: number) =>
-      requestResource(agent, cid.did, { resource: 'gpu', utility, waitMs: 8_000 });
-    const dan = await world.attach(world.nodes[0]!, 'dan');
-    const first = await ask(ann, 1);
-    const order: string[] = [];
-    const waiting = [
-      ask(bob, 5).then((held) => {
-        order.push('bob');
-        held.release();
-      }),
-      ask(dan, 90).then((held) => {
-        order.push('dan');
-        held.release();
-      }),
-    ];
-    await new Promise((resolve) => first.lost.addEventListener('abort', resolve));
-    await Promise.all(waiting);
-    expect(order).toEqual(['dan', 'bob']);
-    end();
-  });
+  test('goes to the highest-valuing agent, its lease expires, and no agent starves', () =>
+    onVirtualNodes(3, async (attach) => {
+      const [ann, bob, cid] = await Promise.all([attach(0, 'ann'), attach(1, 'bob'), attach(2, 'cid')]);
+      const end = stewardResource(cid, { resource: 'gpu', units: 1, leaseMs: 1_500 });
+      const ask = (agent: Agent, utility: number) =>
+        requestResource(agent, cid.did, { resource: 'gpu', utility, waitMs: 8_000 });
+      const dan = await attach(0, 'dan');
+      const first = await ask(ann, 1);
+      const order: string[] = [];
+      const waiting = [
+        ask(bob, 5).then((held) => {
+          order.push('bob');
+          held.release();
+        }),
+        ask(dan, 90).then((held) => {
+          order.push('dan');
+          held.release();
+        }),
+      ];
+      await new Promise((resolve) => first.lost.addEventListener('abort', resolve));
+      await Promise.all(waiting);
+      expect(order).toEqual(['dan', 'bob']);
+      end();
+    }));
 
   test('clashes are predicted from what members announce in the knowledge graph', async () => {
     const nowMs = Date.now();
@@ -84,42 +86,43 @@ describe('a resource', () => {
 });
 
 describe('a conflict', () => {
-  test('is bargained out: each side gets what matters to it', async () => {
-    const [ann, bob] = agents;
-    const issues = [
-      { name: 'price', options: ['low', 'high'] },
-      { name: 'date', options: ['soon', 'late'] },
-    ];
-    // Ann cares for the price, Bob for the date.
-    const over = Promise.withResolvers<unknown>();
-    const end = serveBargains(
-      bob,
-      () => ({
-        worths: [
-          [0, 1],
-          [0, 1],
-        ],
-        weights: [1, 3],
-        reserve: 0.3,
-      }),
-      over.resolve,
-    );
-    const deal = await bargain(ann, bob.did, {
-      ...{
-        issues,
-        worths: [
-          [1, 0],
-          [1, 0],
-        ],
-        weights: [3, 1],
-        reserve: 0.3,
-        deadlineMs: 2_000,
-      },
-    });
-    expect(deal).toMatchObject({ kind: 'deal', deal: { price: 'low', date: 'late' } });
-    expect(await over.promise).toMatchObject({ kind: 'deal', deal: { price: 'low', date: 'late' } });
-    end();
-  });
+  test('is bargained out: each side gets what matters to it', () =>
+    onVirtualNodes(2, async (attach) => {
+      const [ann, bob] = await Promise.all([attach(0, 'ann'), attach(1, 'bob')]);
+      const issues = [
+        { name: 'price', options: ['low', 'high'] },
+        { name: 'date', options: ['soon', 'late'] },
+      ];
+      // Ann cares for the price, Bob for the date.
+      const over = Promise.withResolvers<unknown>();
+      const end = serveBargains(
+        bob,
+        () => ({
+          worths: [
+            [0, 1],
+            [0, 1],
+          ],
+          weights: [1, 3],
+          reserve: 0.3,
+        }),
+        over.resolve,
+      );
+      const deal = await bargain(ann, bob.did, {
+        ...{
+          issues,
+          worths: [
+            [1, 0],
+            [1, 0],
+          ],
+          weights: [3, 1],
+          reserve: 0.3,
+          deadlineMs: 2_000,
+        },
+      });
+      expect(deal).toMatchObject({ kind: 'deal', deal: { price: 'low', date: 'late' } });
+      expect(await over.promise).toMatchObject({ kind: 'deal', deal: { price: 'low', date: 'late' } });
+      end();
+    }));
 
   test('is settled by its rule where that is sure enough, and by a person where it is not', async () => {
     const [ann] = agents;

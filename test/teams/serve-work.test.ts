@@ -1,5 +1,5 @@
-/** One way of doing work for all ways of giving it, between agents on two real nodes. */
-import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+/** One way of doing work for all ways of giving it, between agents on two nodes in virtual time. */
+import { describe, expect, test } from 'vitest';
 import {
   type Agent,
   callForProposals,
@@ -13,27 +13,27 @@ import {
 } from '../../client/index.ts';
 import type { MessageId } from '../../protocol/brand.ts';
 import { createMessageId } from '../../protocol/message-id.ts';
-import { type NodesInProcess, nodesInProcess, until } from '../harness/nodes.ts';
+import { type Attach, onVirtualNodes } from '../harness/virtual-nodes.ts';
 
-let world: NodesInProcess;
+let attachTo: Attach;
 let asker: Agent;
 const makeId = (): MessageId =>
   createMessageId(Date.now(), { bytes: (count) => crypto.getRandomValues(new Uint8Array(count)) });
 const times = { bidMs: 1_500, leaseMs: 3_000, endMs: 20_000 };
 const skills = ['add up numbers'];
 
-beforeAll(async () => {
-  world = nodesInProcess();
-  await world.startSome(2);
-  asker = await world.attach(world.nodes[0]!, 'asker');
-});
-afterAll(() => world?.stop());
-
-async function attach(name: string, text = 'Adds up numbers of any kind'): Promise<Agent> {
-  const agent = await world.attach(world.nodes[1]!, name, [{ text }]);
-  await until(() => world.nodes[0]!.peer.nodeOf(agent.did) !== undefined);
-  return agent;
+/** Gives the test two new nodes, with the requester on the first. */
+function testOnMesh(name: string, play: () => Promise<void>): void {
+  test(name, () =>
+    onVirtualNodes(2, async (attach) => {
+      attachTo = attach;
+      asker = await attach(0, 'asker');
+      await play();
+    }),
+  );
 }
+
+const attach = (name: string, text = 'Adds up numbers of any kind') => attachTo(1, name, [{ text }]);
 const sum = (content: Work['content']) =>
   String(content)
     .match(/\d+/g)!
@@ -53,7 +53,7 @@ async function handOff(from: Agent, to: Agent, content: string): Promise<Deliver
 }
 
 describe('a worker with nothing but `serveWork`', () => {
-  test('serves an award, a call for proposals, a team and a handoff', async () => {
+  testOnMesh('serves an award, a call for proposals, a team and a handoff', async () => {
     const worker = await attach('worker');
     const done: Work[] = [];
     const service = serveWork(worker, {
@@ -94,7 +94,7 @@ describe('a worker with nothing but `serveWork`', () => {
     service.stop();
   });
 
-  test('offers only what it announced, and nothing when it is full', async () => {
+  testOnMesh('offers only what it announced, and nothing when it is full', async () => {
     const worker = await attach('baker', 'Bakes bread');
     const busy = Promise.withResolvers<string>();
     const begun = Promise.withResolvers<void>();
@@ -128,7 +128,7 @@ describe('a worker with nothing but `serveWork`', () => {
     service.stop();
   });
 
-  test('hands work off, the result reaches the requester, and a refusal is an error', async () => {
+  testOnMesh('hands work off, the result reaches the requester, and a refusal is an error', async () => {
     const [middle, last] = await Promise.all([attach('middle'), attach('last')]);
     const reasons: unknown[] = [];
     const services = [
@@ -161,7 +161,7 @@ describe('a worker with nothing but `serveWork`', () => {
     for (const service of services) service.stop();
   });
 
-  test('resumes its work after a restart', async () => {
+  testOnMesh('resumes its work after a restart', async () => {
     const worker = await attach('forgetful');
     const store = createMemoryStore();
     const begun = Promise.withResolvers<void>();
