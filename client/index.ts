@@ -270,6 +270,8 @@ export {
   type Ballot,
   defineAgent,
   defineSkill,
+  defineSource,
+  type SourceInit,
   defineTopic,
   type GraphClaim,
   type KeyedWork,
@@ -412,3 +414,4 @@ export {
   type WorkHandler,
   type WorkService,
 } from './work/index.ts';
+export type { SourceRecord, TimeWindow } from '../protocol/sources/index.ts';

@@ -90,6 +90,8 @@ export function addServiceCommands(program: Command): void {
       'keep a folder shared, or an agent or a worker running',
       `  ampmesh add ~/Documents
   ampmesh add ~/payroll --with finance
+  ampmesh add /var/log/nginx
+  ampmesh add --source "kubectl get pods -o wide"
   ampmesh add legal.yaml
   ampmesh add agents.ts
   ampmesh add ollama
@@ -107,6 +109,7 @@ export function addServiceCommands(program: Command): void {
     'accept names of people and groups that the mesh does not know yet, and a folder that resembles a missing private one',
   );
   addPart.option('--mcp <server>', 'share the tools of this MCP server: its command or URL');
+  addPart.option('--source <command>', 'let questions search the output of this read-only command, or with --mcp of this tool. It may use {since}, {until} and NAME={id} (see docs/sources.md)');
   addToolFlags(addModelFlags(addServerFlags(addPart)));
   for (const [name, what] of Object.entries({ queue: 'queue serve', land: 'land', agent: 'agent run' }))
     addPart

@@ -22,12 +22,12 @@ const toFlag = (name: string) => `--${name.replace(/[A-Z]/g, (letter) => `-${let
 
 type ServerFlags = ShareFlags & { readonly name?: string; readonly mcp?: string; readonly json?: boolean };
 
-function listGiven(flags: object): string[] {
+export function listGiven(flags: object): string[] {
   return Object.entries(flags).flatMap(([name, value]) => ([value ?? []].flat().length > 0 ? name : []));
 }
 
 /** An ignored budget or audience would share more than the user means to. */
-function refuseFlag(name: string | undefined, what: string): void {
+export function refuseFlag(name: string | undefined, what: string): void {
   if (name !== undefined) throw new AmpError('AMP-1502', `${toFlag(name)} does not apply to ${what}.`);
 }
 

@@ -1,5 +1,6 @@
 /** The worker's side of skills: announcing them, bidding, offering, and taking them as calls and as tasks. */
 
+import { isSourceSkill, sourceSkill } from '../../protocol/sources/index.ts';
 import { callLimits, callMark, callsTag, idempotentTag } from '../../protocol/calls/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { jobMessage } from '../../protocol/job/messages.ts';
@@ -47,6 +48,7 @@ export function listCapabilities(
     const tags = [
       tagOf(skill.name),
       callsTag,
+      ...(isSourceSkill(skill.name) ? [sourceSkill.tag] : []),
       ...(isIdempotent(skill) ? [idempotentTag] : []),
       ...(skill.audience ? [audienceTag] : []),
     ];
@@ -77,7 +79,7 @@ export function serveSkills(
   const has = `It has ${names.join(', ') || 'no skills'}`;
   const describeMissing = (name: string) =>
     `${self.name} has no skill ${name}.${suggest(name, names)} ${has}`;
-  const stateless = skills.filter(({ skill }) => skill.state === undefined);
+  const stateless = skills.filter(({ skill }) => skill.state === undefined && !isSourceSkill(skill.name));
   const serveTool = serveSkillTools(agent, stateless);
   const stopStates = serveStates(skills, self, init);
   /** The latest messages that assigned work, by sender and task. `Work` lacks their names and marks. */

@@ -21,6 +21,7 @@ from .node import File
 from .queues import Queue, QueuedTask
 from .searching import Passage, SearchResult
 from .skills import Broadcast, CallForBids
+from .sources import Window
 from .tasks import Caller, Task
 from .typed import Skill, State, Topic
 from .values import FileData
@@ -59,4 +60,5 @@ __all__ = [
     "Task",
     "Topic",
     "Trace",
+    "Window",
 ]

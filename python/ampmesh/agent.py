@@ -34,6 +34,7 @@ from .searching import Documents, SearchResult, search
 from .serving import TOOL_REQUEST, SkillHandler, describe_tools
 from .skills import DEFAULT_THRESHOLD, Bidder, Broadcast, Capability, discover
 from .streaming import Listeners
+from .sources import FindRecords, ListChanges, define_source
 from .tasks import Task, Tasks
 from .typed import HandlerOptions, In, Out, Part, Skill, Topic, check_options, dump, misuse
 from .votes import Decision, Rule, answer_ballot, answer_invitation, decide, is_vote_invitation
@@ -105,6 +106,22 @@ class Agent(Handlers):
             return function
 
         return add
+
+    def source(
+        self,
+        name: str,
+        *,
+        lookup: FindRecords | None = None,
+        match: FindRecords | None = None,
+        changes: ListChanges | None = None,
+    ) -> None:
+        """Add a source, which every question then asks without an LLM. Every member of the mesh can read its records.
+
+        `lookup` gets an identifier and a `Window`, `match` the question and a `Window`, and `changes` only a `Window`.
+        Each returns a list of texts, or of dicts with `text`.
+        """
+        skill, answer = define_source(name, lookup, match, changes)
+        self.skill(skill)(answer)
 
     def can(
         self, text: str, *, confidence: float = 0.6, examples: Iterable[str] = (), pure: bool = False
@@ -365,6 +382,8 @@ class Agent(Handlers):
         budget: Budget | None = None,
         vote: int | Literal["auto"] | None = None,
         options: Sequence[str] | None = None,
+        since: str | None = None,
+        until: str | None = None,
         on_text: Callable[[str], object] | None = None,
         on_text_reset: Callable[[], object] | None = None,
         on_activity: Callable[[str], object] | None = None,
@@ -377,9 +396,10 @@ class Agent(Handlers):
         listeners = Listeners(on_text, on_text_reset, on_activity)
         node = self._joined.node if self._joined else self._find()[0]
         given = {"budget": budget, "vote": vote, "options": None if options is None else list(options)}
+        given |= {"since": since, "until": until}
         settings = {name: one for name, one in given.items() if one is not None}
         if settings and to is not None:
-            raise AmpError("AMP-1502", "`budget` and `vote` apply only to a team job. Do not combine them with `to`.")
+            raise AmpError("AMP-1502", "`budget`, `vote` and `since` apply only to a team job, and not with `to`.")
         self._asking.append(as_text(content))
         try:
             return await asyncio.wait_for(

@@ -15,6 +15,7 @@ from .incoming import Emit, Reported, describe_error
 from .limiter import Context, Limiter, Refusal, waiting
 from .models import dump, json_schema
 from .running import call
+from .sources import SOURCE_PREFIX, SOURCE_TAG
 from .tasks import Caller, Task
 from .typed import Skill, misuse, read_input
 from .values import encode, show
@@ -144,6 +145,7 @@ class SkillHandler:
         # A message must not have these keys.
         fits = len(text) <= SCHEMA_BYTES_MAX and not any(f'"{key}":' in text for key in ("prototype", "constructor"))
         marks = {CALLS_TAG: True, IDEMPOTENT_TAG: self.skill.is_idempotent, AUDIENCE_TAG: "audience" in self.options}
+        marks[SOURCE_TAG] = self.skill.name.startswith(SOURCE_PREFIX)
         tags = [f"skill:{self.skill.name}", *(tag for tag, is_set in marks.items() if is_set)]
         return {"tags": tags, **(schemas if fits else {})}
 

@@ -9,6 +9,7 @@ export const partKinds: Readonly<Record<string, () => Promise<PartKind<unknown>>
   agent: async () => (await import('./parts/agent-part.ts')).agentPart,
   models: async () => (await import('./parts/models-part.ts')).modelsPart,
   mcp: async () => (await import('./parts/mcp-part.ts')).mcpPart,
+  source: async () => (await import('./parts/source-part.ts')).sourcePart,
   deployer: async () => (await import('./parts/deployer-part.ts')).deployerPart,
 };
 

@@ -12,6 +12,8 @@ const toolArguments: Record<McpToolName, object> = {
   search_documents: { query: 'tea' },
   list_documents: {},
   read_document: { file: 'lease.md' },
+  search_records: { identifiers: ['ord-7731'] },
+  list_changes: { since: '30m' },
   query_table: { file: 'invoices.csv', sql: 'FROM t' },
   search_memory: { query: 'tea' },
   add_memory: { text: 'Tea is hot' },

@@ -190,7 +190,7 @@ export async function openMcpTools(
 const isReadOnly = (tool: Tool | undefined) => tool?.annotations?.readOnlyHint === true;
 
 /** Splits a command line at spaces outside quotes. No shell is involved, so `$`, `*` and `\` are literal. */
-function splitWords(line: string): readonly string[] {
+export function splitWords(line: string): readonly string[] {
   return (line.match(/(?:"[^"]*"|'[^']*'|\S)+/g) ?? []).map((word) =>
     word.replaceAll(/"([^"]*)"|'([^']*)'/g, '$1$2'),
   );

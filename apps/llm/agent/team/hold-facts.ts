@@ -41,7 +41,7 @@ import type { ModelAgentInit } from '../assemble-agent-loop.ts';
 import type { CallContext } from '../call-context.ts';
 import { digestJson } from '../journal.ts';
 import type { Block } from '../prompt.ts';
-import { chooseParagraphs, splitNotes } from './paragraphs.ts';
+import { chooseParagraphs, notesMax, splitNotes } from './paragraphs.ts';
 
 type Fact = FactsReply['facts'][number];
 
@@ -51,7 +51,10 @@ const passagesMax = { perClue: 3, shown: 6 } as const;
 /** Returns `undefined` for an agent that has nothing which a requester's search cannot find. */
 export function holdFacts(loop: AgentLoop, init: ModelAgentInit) {
   const { instructions = '', documents, tools = [], memory } = init;
-  const notes = splitNotes(instructions).map((text) => ({ text, terms: readNote(text) }));
+  const texts = splitNotes(instructions);
+  if (texts.length > notesMax)
+    init.onProblem?.(`pools only the first ${notesMax} of its ${texts.length} notes. Share the others as a folder.`);
+  const notes = texts.slice(0, notesMax).map((text) => ({ text, terms: readNote(text) }));
   if (notes.length === 0 && documents?.share !== 'answers') return undefined;
 
   /** A folder may become private at any time. */

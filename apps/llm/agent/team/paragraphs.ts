@@ -14,7 +14,7 @@ const paragraphsMax = 256;
 /** The result of a member that passes nothing on. It is not evidence. */
 export const nothingToShare = 'I have no notes on this that I can share.';
 
-export function splitParagraphs(instructions: string): readonly string[] {
+export function splitParagraphs(instructions: string, countMax = paragraphsMax): readonly string[] {
   const paragraphs: string[] = [];
   const pieces = new RegExp(`[^]{1,${paragraphChars.max}}(?:\\s|$)|[^]{1,${paragraphChars.max}}`, 'gu');
   for (const piece of instructions.split(/\n\s*\n/).flatMap((paragraph) => paragraph.match(pieces) ?? []))
@@ -23,18 +23,36 @@ export function splitParagraphs(instructions: string): readonly string[] {
         ? `${paragraphs.pop()}\n${piece.trim()}`
         : piece.trim(),
     );
-  return paragraphs.slice(0, paragraphsMax);
+  return paragraphs.slice(0, countMax);
 }
 
-/** Like the paragraphs, but each item of a list is a note of its own. It keeps the line that introduces the list. */
+const listItem = /(?:^|\n)(?:[-*•]|\d+[.)]) /;
+/** Each clue is compared with this many notes at most. */
+export const notesMax = 2_000;
+
+/** Like the paragraphs, but each item of a list is a whole note of its own. It keeps the line that introduces the list. */
 export function splitNotes(instructions: string): readonly string[] {
-  const notes = splitParagraphs(instructions).flatMap((paragraph) => {
-    const [head = '', ...items] = paragraph.split(/(?:^|\n)(?:[-*•]|\d+[.)]) /);
-    const [, before = head, title = ''] =
-      (items.length > 0 && /^([\s\S]*\n|)(.{1,80}:)\s*$/.exec(head)) || [];
-    return [before, ...items.map((item) => `${title}\n${item}`)].map((note) => note.trim());
-  });
-  return notes.filter((note) => note !== '' && note.length <= factCharsMax).slice(0, paragraphsMax);
+  const notes: string[] = [];
+  let prose = '';
+  let title = '';
+
+  for (const block of instructions.split(/\n\s*\n/)) {
+    const [head = '', ...items] = block.split(listItem);
+    prose = `${prose}\n\n${head}`.trim();
+    if (items.length === 0) continue;
+
+    // Blank lines between its items do not end a list.
+    if (prose !== '') {
+      title = /(?<=^|\n).{1,80}:$/.exec(prose)?.[0] ?? '';
+      notes.push(...splitParagraphs(prose.slice(0, prose.length - title.length), Infinity));
+      prose = '';
+    }
+    for (const item of items) {
+      const pieces = title.length + item.length < factCharsMax ? [item] : splitParagraphs(item, Infinity);
+      notes.push(...pieces.map((piece) => `${title}\n${piece}`));
+    }
+  }
+  return [...notes, ...splitParagraphs(prose, Infinity)].map((note) => note.trim()).filter((note) => note !== '');
 }
 
 /** A call whose answer is the chosen notes, word for word. The LLM has them whole in its instructions. */
