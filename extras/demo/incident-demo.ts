@@ -1,92 +1,136 @@
-/** `ampmesh demo incident`: agents on three nodes find the cause of an outage, of which each knows one part. */
-import { readFileSync, rmSync } from 'node:fs';
-import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
-import type { AgentKind } from '../../apps/host/agent-kind.ts';
-import { askDeadlineMs } from '../../apps/jobs/job/index.ts';
-import { openModelKind } from '../../apps/launch/yaml/llm-agent-kind.ts';
-import { type Model, serveModel } from '../../apps/llm/agent/index.ts';
-import { addModelAdvice, findLocalModel } from '../../apps/llm/agent-file/local-model.ts';
-import { readAgentFile } from '../../apps/llm/agent-file/read-agent-file.ts';
-import { summariseJob } from '../../cli/ask/job-summary.ts';
+/** `ampmesh demo incident`: one question finds the cause of an outage on three machines. It runs only ordinary commands. */
+import { execFile } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { type AddressInfo, createServer } from 'node:net';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { promisify } from 'node:util';
+import { findLocalModel } from '../../apps/llm/agent-file/local-model.ts';
+import type { summariseJob } from '../../cli/ask/job-summary.ts';
 import { showMarkdown } from '../../cli/ask/show-markdown.ts';
-import { runAsk } from '../../cli/run-ask.ts';
 import { block, json, print } from '../../cli/screen.ts';
-import type { PooledFact } from '../../protocol/job/messages.ts';
-import { knownEverywhere, startDemoMesh } from './demo-mesh.ts';
-import { type DemoInit, hostAgents } from './demo-team.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import type { DemoInit } from './demo-team.ts';
+import { startLog, writeInventory, writeNotes, writeRepository } from './incident-files.ts';
 
-const examples = fileURLToPath(new URL('../../examples/incident', import.meta.url));
-const names = ['shop', 'racks', 'cabling', 'network', 'canteen'];
+type Summary = ReturnType<typeof summariseJob>;
+
 const question = 'Why does checkout keep failing with a timeout?';
+const shares = { office: ['notes'], shop: ['logs'], ops: ['inventory', 'network'] } as const;
+/** Announcements travel by gossip, which has no event for "known everywhere". */
+const announced = { everyMs: 300, timesMax: 50 } as const;
 
 export async function runIncidentDemo({ out, isJson, stopped }: DemoInit): Promise<void> {
-  const say = (text: string) => void (isJson || print(block(text)));
-  const folder = join(out, `.mesh-${process.pid}`);
-  say(
-    `Starting ${names.length} agents on three nodes. Each knows only its own notes, from examples/incident.`,
-  );
-  const model = await findLocalModel();
-  const mesh = await startDemoMesh({ folder, nodeCount: 3, mesh: `demo-${process.pid}`, pace: 1 });
-  let stopAgents: (() => Promise<void>) | undefined;
+  const show = (text: string) => void (isJson || print(block(text)));
+  const root = mkdtempSync(join(tmpdir(), 'ampmesh-demo-'));
+  const interrupted = new AbortController();
+  // The services run in the background, so every way to end the demo must stop them.
+  const interrupt = () => interrupted.abort();
+  for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(signal, interrupt);
+  const machines = openMachines(root, show, interrupted.signal);
+  const stopLog = startLog(join(root, 'shop/logs'));
+
   try {
-    const open = model === undefined ? openWithoutLlm : openModelKind;
-    const kinds = await Promise.all(names.map((name) => open(join(examples, `${name}.yaml`), say)));
-    stopAgents = await hostAgents(kinds, { nodes: mesh.nodes, folder, say, question, ownerCount: 0 });
-    await knownEverywhere(mesh.nodes, names);
-    say(
-      model === undefined
-        ? `\nNo LLM was found, so each agent passes on its best matching note.\n${addModelAdvice}`
-        : `\nThe LLM ${model.name} at ${model.url} chooses the notes, and writes the answer.`,
-    );
-    say(`\n> ampmesh ask "${question}"\n`);
-    const interrupted = new AbortController();
-    void stopped?.then(() => interrupted.abort());
-    const { result, answer, files } = await runAsk({
-      ...{ intent: question, attach: [], out: join(out, 'incident'), deadlineMs: askDeadlineMs },
-      ...{ nodes: mesh.nodes, signal: interrupted.signal, write: isJson ? undefined : print },
-      isColoured: process.stdout.isTTY === true && process.env.NO_COLOR === undefined,
-      columns: process.stdout.columns,
-    });
-    const jobs = [{ name: 'incident', ...summariseJob(result, question, answer), files }];
-    if (isJson) print(json({ nodes: 3, jobs }));
-    say(['', question, ...drawChain(result.view.team?.facts ?? [])].join('\n'));
-    say(['', ...(model ? [showMarkdown(answer.text, process.stdout)] : []), ...answer.open].join('\n'));
+    writeNotes(join(root, 'office/notes'));
+    writeInventory(join(root, 'ops/inventory'));
+    writeRepository(join(root, 'ops/network'));
+    show('Three nodes on this computer share notes, a growing log, a SQLite inventory and a git repository.\n');
+    await startMesh(machines);
+
+    const model = await findLocalModel();
+    if (model !== undefined) await machines.type('office', ['add', model.url], ['--only', model.name]);
+    const asked = await machines.type('office', ['ask', question], ['--json', '--out', resolve(out, 'incident')]);
+    const summary: Summary = JSON.parse(asked);
+    if (isJson) print(json({ nodes: 3, jobs: [{ name: 'incident', ...summary }] }));
+    show(['', showMarkdown(summary.answer, process.stdout), ...summary.open].join('\n'));
+    show(['', question, ...drawChain(summary.team?.facts ?? []), ''].join('\n'));
+    if (model === undefined) show('If Ollama, LM Studio or llama.cpp is running, its LLM also writes an answer.');
     if (stopped === undefined) return;
-    say('Ask your own in another terminal: npx ampmesh ask "Why do uploads to Wren hang?"\nCtrl-C ends it.');
-    await stopped;
+
+    const home = `AMPMESH_HOME="${machines.homeOf('office')}"`;
+    show(`Ask your own in another terminal: ${home} npx ampmesh ask "What changed?" --since 10m\nCtrl-C ends it.`);
+    await Promise.race([stopped, once(interrupted.signal, 'abort')]);
+  } catch (error) {
+    if (!interrupted.signal.aborted) throw error;
   } finally {
-    await stopAgents?.();
-    await mesh.stop();
-    rmSync(folder, { recursive: true, force: true });
+    stopLog();
+    await machines.stop();
+    rmSync(root, { recursive: true, force: true });
   }
 }
 
-/** Each fact stands below the one that led to it. */
-function drawChain(facts: readonly PooledFact[], from?: number, indent = ''): readonly string[] {
-  return facts.flatMap(({ by, text, clue }, at) =>
-    clue === from ? [`${indent}└ ${by}: ${text}`, ...drawChain(facts, at, `${indent}  `)] : [],
+async function startMesh({ type, run }: ReturnType<typeof openMachines>): Promise<void> {
+  async function start(machine: string, link: readonly string[] = []): Promise<void> {
+    const settings = ['port=0', 'embedder=builtin'].flatMap((one) => ['--set', one]);
+    const address = `127.0.0.1:${await findFreePort()}`;
+    await type(machine, ['up', ...link], ['--name', machine, '--detach', '--address', address, ...settings]);
+  }
+
+  await start('office');
+  const link = /ampmesh:join#[\w-]+/.exec(await type('office', ['invite', '--uses', '2']))![0];
+  const joined = await Promise.allSettled(
+    Object.entries(shares).map(async ([machine, folders]) => {
+      if (machine !== 'office') await start(machine, [link]);
+      for (const folder of folders) await type(machine, ['add', folder]);
+    }),
   );
+  for (const result of joined) if (result.status === 'rejected') throw result.reason;
+
+  for (let count = 0; count < announced.timesMax; count += 1) {
+    const agents = await run('office', ['agents', '--json']);
+    if (Object.values(shares).flat().every((folder) => agents.includes(`/${folder}"`))) return;
+    await sleep(announced.everyMs);
+  }
 }
 
-/** In place of an LLM: it chooses the note that is offered first, and its answer is the list of facts. */
-const listFacts: Model = async ({ schema, prompt }) => {
-  if (schema !== undefined)
-    return { text: JSON.stringify({ notes: [1], plan: { action: 'answer' } }), tokenCount: 0 };
-  const facts = [...prompt.matchAll(/^`{3,} (\[\d+\]) .*\n(.*)$/gm)].map(
-    ([, number, text]) => `- ${text} ${number}`,
-  );
-  return {
-    text: ['No LLM is running, so here are only the facts that the agents pooled.', '', ...facts].join('\n'),
-    tokenCount: 0,
-  };
-};
+/** Each machine is a folder with its own `AMPMESH_HOME`. */
+function openMachines(root: string, show: (text: string) => void, signal: AbortSignal) {
+  const homeOf = (machine: string) => join(root, machine, '.ampmesh');
+  const inherited = Object.entries(process.env).filter(([name]) => !name.startsWith('AMPMESH_'));
 
-function openWithoutLlm(path: string, say: (line: string) => void): AgentKind {
-  const { name, can, instructions = '' } = readAgentFile(path, readFileSync(path, 'utf8'), say);
+  async function run(machine: string, words: readonly string[]): Promise<string> {
+    const cwd = join(root, machine);
+    mkdirSync(cwd, { recursive: true });
+    const env = { ...Object.fromEntries(inherited), AMPMESH_HOME: homeOf(machine) };
+    const options = { cwd, env, ...(words[0] === 'ask' && { signal }) };
+    const { stdout } = await promisify(execFile)(process.execPath, [process.argv[1]!, ...words], options).catch(
+      (error: { stdout: string; stderr: string }) => {
+        // A partial answer is shown with what it lacks.
+        if (words[0] === 'ask' && error.stdout.includes('"answer"')) return error;
+        throw new AmpError('AMP-1505', `"ampmesh ${words[0]}" failed on ${machine}: ${error.stderr}${error.stdout}`);
+      },
+    );
+    return stdout;
+  }
+
   return {
-    ...{ name, capabilities: [{ text: can }], threshold: 0 },
-    serve: ({ agent }) =>
-      serveModel(agent, { can, instructions, models: [{ name: 'none', call: listFacts }] }),
+    homeOf,
+    run,
+    /** Prints a command, and runs it. `flags` only fit it into one computer, or change its output. */
+    type(machine: string, words: readonly string[], flags: readonly string[] = []): Promise<string> {
+      signal.throwIfAborted();
+      const shown = words.map((word) => (/[ #]/.test(word) ? `"${word.replace(/#.*/, '#…')}"` : word));
+      show(`${machine}$ ampmesh ${shown.join(' ')}`);
+      return run(machine, [...words, ...flags]);
+    },
+    stop: () => Promise.allSettled(Object.keys(shares).map((machine) => run(machine, ['down']))),
   };
+}
+
+async function findFreePort(): Promise<number> {
+  const server = createServer().listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const { port } = server.address() as AddressInfo;
+  await once(server.close(), 'close');
+  return port;
+}
+
+/** Each fact's first line stands below the one that led to it. */
+function drawChain(facts: NonNullable<Summary['team']>['facts'], from?: number, indent = ''): readonly string[] {
+  return facts.flatMap(({ by, text, clue }, at) => {
+    const line = text.split('\n', 1)[0]!.replace(/^\S+Z /, '');
+    return clue === from ? [`${indent}└ ${by.replace(/^.*\//, '')}: ${line}`, ...drawChain(facts, at, `${indent}  `)] : [];
+  });
 }

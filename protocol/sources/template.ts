@@ -1,6 +1,7 @@
 /** Reduces a log record to the statement that wrote it, so that records of one kind can be counted. */
 
 const wordsMax = 10;
+const prefixCharsMax = 64;
 const charsMax = 600;
 /** The fields in which common logging libraries put the level, the message and the error. */
 const jsonFields = ['level', 'severity', 'log', 'msg', 'message', 'MESSAGE', 'event', 'error', 'err'];
@@ -18,12 +19,14 @@ export function toTemplate(text: string): string {
 }
 
 function unwrapJson(text: string): string {
-  if (!text.startsWith('{')) return text;
+  // A container runtime or syslog may put a time and a name before it.
+  const start = text.slice(0, prefixCharsMax).indexOf('{"');
+  if (start < 0) return text;
   try {
-    const fields: Record<string, unknown> = JSON.parse(text.split('\n', 1)[0]!);
+    const fields: Record<string, unknown> = JSON.parse(text.slice(start).split('\n', 1)[0]!);
     const known = jsonFields.map((name) => fields[name]).filter((value) => typeof value === 'string');
     const isOnlyLevel = known.length === Number(typeof (fields.level ?? fields.severity) === 'string');
-    return isOnlyLevel ? text : known.map(unwrapJson).join(' ');
+    return isOnlyLevel ? text : [text.slice(0, start), ...known.map(unwrapJson)].join(' ');
   } catch {
     return text;
   }

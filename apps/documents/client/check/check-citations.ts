@@ -64,7 +64,12 @@ export function checkCitations(
 
   return sentences.flatMap(({ text, cited, end, own, claim, claimed, stated, ...sentence }) => {
     const unknown = listCitations(text).filter((number) => sources[number - 1] === undefined);
-    const unstated = sentence.unstated.filter((fact) => !derived.has(fact));
+    const counts = claimed.filter((fact) => !sentence.unstated.includes(fact) && isOwnCount(fact, [...stated, ...given]));
+    const itemsMax = Math.max(own.length, countItems(own.join('\n')), countItems(answer));
+    const impossible = own.length === 0 ? [] : counts.filter((fact) => Number(fact.readings[0]) > itemsMax);
+    const unstated = [...sentence.unstated.filter((fact) => !derived.has(fact)), ...impossible];
+    for (const fact of own.length === 0 ? [] : counts)
+      if (!impossible.includes(fact)) onRemark?.(`No source states the count “${fact.text}”, so it was not checked.`);
     if (onRemark && claimed.length === 0 && own.length > 0 && hasForeignUnit(claim))
       onRemark(`Numbers in words were not checked in: “${oneLine(text.replaceAll(citation, ''), 80)}”`);
     const copied = claimed.filter(
@@ -110,6 +115,15 @@ export function checkCitations(
     ];
   });
 }
+
+/** A count in words that no source states. "One" and "two" are too often no facts. */
+function isOwnCount(fact: Fact, known: readonly Fact[]): boolean {
+  const isKnown = known.some((one) => one.kind === 'number' && isSameAmount(fact, one));
+  return fact.form === 'word' && Number(fact.readings[0]) > 2 && !isKnown;
+}
+
+/** The most things that a text can list. A conjunction may join the last two. */
+const countItems = (text: string) => text.split(/[,;|、\n]+|\. /).length + 1;
 
 /** Returns the facts of a source, and finds them once. A table's scale may be declared in another passage. */
 export function cacheFacts(sources: readonly string[]): (text: string) => readonly Fact[] {

@@ -2,6 +2,7 @@
  * An LLM agent as a holder of facts. It matches clues against its instructions and its folder without an LLM call, and
  * reveals only scores. When it is asked, its LLM chooses what may be passed on.
  */
+import { noteChoice } from './withheld-notes.ts';
 import * as z from 'zod';
 import type { IncomingCall } from '../../../../client/internal.ts';
 import { oneLine } from '../../../../protocol/fence.ts';
@@ -113,8 +114,8 @@ export function holdFacts(loop: AgentLoop, init: ModelAgentInit) {
             },
           ];
     // One call serves one kind of source.
-    const { blocks, form } =
-      (passages[0]?.score ?? -1) >= (offered[0]?.score ?? 0)
+    const isFromFolder = (passages[0]?.score ?? -1) >= (offered[0]?.score ?? 0);
+    const { blocks, form } = isFromFolder
         ? stateClaims(
             passages.map(({ note }) => note),
             asked,
@@ -123,11 +124,14 @@ export function holdFacts(loop: AgentLoop, init: ModelAgentInit) {
             offered.map(({ note }) => note.text),
             asked,
           );
-    return loop.fill(
+    const facts = await loop.fill(
       form,
       { step: `facts ${digestJson([known, blocks])}`, blocks: [...known, ...blocks] },
       context,
     );
+    const texts = isFromFolder ? [] : offered.map(({ note }) => note.text);
+    noteChoice(loop, asked.job, texts, facts.map(({ text }) => text));
+    return facts;
   }
 
   async function giveFacts({ value, from, signal, trace }: IncomingCall): Promise<FactsReply> {

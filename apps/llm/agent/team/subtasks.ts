@@ -3,6 +3,7 @@
  * and awards again. The winner posts its result to the space itself, so the result outlives the lead.
  */
 
+import { withoutWithheld } from './withheld-notes.ts';
 import * as z from 'zod';
 import { openMemory } from '../../../../client/graph/index.ts';
 import { callForProposals, serveContracts } from '../../../../client/work/index.ts';
@@ -222,7 +223,8 @@ async function makeResult(member: Member, order: Order): Promise<string> {
 
 /** Without a plan by a capable LLM, an agent that has only its instructions passes on whole notes. */
 async function quoteNotes(member: Member, { kind, task }: Order): Promise<string | undefined> {
-  const { instructions = '', tools = [], documents, memory } = member.init;
+  const { tools = [], documents, memory } = member.init;
+  const { instructions = '' } = withoutWithheld(member) ?? member.init;
   const hasMore = tools.length > 0 || (documents ?? memory) !== undefined;
   if (kind !== 'gather' || teamOf(member).plan?.by !== 'code' || instructions === '' || hasMore)
     return undefined;
@@ -269,7 +271,8 @@ export async function writeResult(
   const isResearch = order.kind !== 'vote' && (await canResearch(member));
   const tools = listTeamTools(member, order.depth, awardSubtask, order.kind);
   const blocks = [...(await describeSubtask(member, order, isResearch)), ...after];
-  const thought = { step, part: step, tools, blocks };
+  const system = order.kind === 'gather' ? withoutWithheld(member)?.system : undefined;
+  const thought = { step, part: step, tools, blocks, ...(system && { system }) };
   if (!isResearch) return writeText(member, signal, thought);
   try {
     const given = order.kind === 'gather' ? [] : listGiven(teamOf(member));
@@ -348,7 +351,7 @@ async function describeSubtask(
       { label: 'question', text: task.text },
       member.init.documents?.share === 'answers'
         ? 'Answer from your documents, briefly and in your own words, even if you can answer only a part. Name file and page.'
-        : 'Quote everything from your notes that bears on this question, word for word, even if it answers only a part. Add nothing else. If nothing does, say so.',
+        : 'Quote everything from your notes that bears on this question, word for word, even if it answers only a part. Leave out confidential notes. Add nothing else. If nothing does, say so.',
     ];
   return [
     ...material,
