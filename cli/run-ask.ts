@@ -1,6 +1,6 @@
 /** Runs `ampmesh ask`: uploads the attachments, shows a timeline, and writes the answer and its files to a folder. */
 
-import { type AttachedFile, checkAttachments, upload } from '../apps/documents/files/attachments.ts';
+import { type AttachedFile, upload } from '../apps/documents/files/attachments.ts';
 import {
   type Agent,
   type AskInit,
@@ -17,6 +17,7 @@ import { followJob } from '../server/job-timeline.ts';
 import { askRemembering, type RecallChoice } from './answer-cache/cached-ask.ts';
 import { findMembers } from './as-agent.ts';
 import { type Delivery, deliver } from './ask/deliver.ts';
+import { readAttachFlag } from './attach.ts';
 import { followEvents } from './follow-events.ts';
 import { type Line, live } from './screen.ts';
 import { createTimeline, type Timeline } from './timeline.ts';
@@ -68,7 +69,7 @@ export interface AskOutcome extends Delivery {
  * help; Error when the signal aborts before any agent took the job.
  */
 export async function runAsk(init: AskCommandInit): Promise<AskOutcome> {
-  const attached = checkAttachments([...init.attach, ...(init.made ?? [])]);
+  const attached = await readAttachFlag([...init.attach, ...(init.made ?? [])]);
   const watching = new AbortController();
   const startedAtMs = Date.now();
   const key = init.key ?? (await createAgentKey());

@@ -2,9 +2,11 @@
  * The two built-in tokens, which a node generates into files in its data folder: the operator token and the agent
  * token.
  */
+
 import { randomBytes } from 'node:crypto';
 import { chmodSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { tokenPrefix } from '../protocol/token-record.ts';
 import { hashToken } from './gateway/guards.ts';
 import { type Access, agentAccess, operatorAccess } from './permissions/index.ts';
 
@@ -34,9 +36,14 @@ export function accessByOwn({ token, agentToken }: OwnTokens): ReadonlyMap<strin
   ]);
 }
 
-/** Reads a token file, creating it with 256 random bits if necessary. Only the node's OS user may read it. */
+/** A new token with 256 random bits. */
+export function createToken(): string {
+  return tokenPrefix + randomBytes(32).toString('base64url');
+}
+
+/** Reads a token file, creating it if necessary. Only the node's OS user may read it. */
 function openToken(file: string): string {
-  if (!existsSync(file)) writeFileSync(file, `${randomBytes(32).toString('base64url')}\n`, { mode: 0o600 });
+  if (!existsSync(file)) writeFileSync(file, `${createToken()}\n`, { mode: 0o600 });
   chmodSync(file, 0o600);
   return readFileSync(file, 'utf8').trim();
 }

@@ -49,3 +49,6 @@ export function isNewerToken(next: TokenRecord, known: TokenRecord | undefined):
   if (known.revoked === true) return false;
   return next.revoked === true || next.at > known.at;
 }
+
+/** Starts every new token, so that scanners recognise it. Tokens without it are valid too. */
+export const tokenPrefix = 'ampt_';

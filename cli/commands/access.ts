@@ -1,14 +1,16 @@
 /** `ampmesh access`: the access log of this machine's shared folders, and changes to their audience. */
+
 import { globSync } from 'node:fs';
 import { type Command, Option } from 'commander';
 import { accessColumns, describeAccess, describeRule } from '../../apps/documents/client/index.ts';
-import { listSharedFolders, readAccess } from '../../apps/documents/host/access-log.ts';
+import { readAccess } from '../../apps/documents/host/access-log.ts';
 import {
   readAudienceFile,
   readAudienceFlag,
   writeAudienceFile,
 } from '../../apps/documents/host/audience-file.ts';
 import { folderOfAgent } from '../../apps/host/agent-home.ts';
+import { listSharedFolders } from '../../apps/host/release/registry.ts';
 import { reasonOf } from '../../client/connection/index.ts';
 import { countOf } from '../../protocol/count-of.ts';
 import { AmpError } from '../../protocol/errors.ts';

@@ -1,9 +1,10 @@
 /** The ways of answering that `ampmesh eval` compares. Teams run on a real node that the evaluation starts for itself. */
+
 import { hash } from 'node:crypto';
 import { mkdirSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import type { EvalCase } from '../../analysis/cases.ts';
-import { checkAttachments, mediaTypeOfName, upload } from '../../apps/documents/files/attachments.ts';
+import { mediaTypeOfName, upload } from '../../apps/documents/files/attachments.ts';
 import { attachmentReader } from '../../apps/documents/host/attachment-reader.ts';
 import { type Knowledge, serveFolder } from '../../apps/documents/host/serve-folder.ts';
 import { describeUnread, type ModelOption, readAttachment } from '../../apps/llm/agent/index.ts';
@@ -17,6 +18,7 @@ import {
 } from '../../client/index.ts';
 import { createWordSimilarity } from '../../node/adapters/embedders/open-words.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { readAttachFlag } from '../attach.ts';
 import { note } from '../screen.ts';
 import { startOwnNode } from './own-node.ts';
 
@@ -161,7 +163,8 @@ export async function startTeam(
   return {
     async answer(one) {
       await staff(rolesFor(one));
-      const files = await Promise.all(checkAttachments(one.attach).map((file) => upload(asker, file)));
+      const attached = await readAttachFlag(one.attach);
+      const files = await Promise.all(attached.map((file) => upload(asker, file)));
       const result = await ask(asker, { query: one.ask, files, ...options, firstOfferMs: 30_000 });
       // Without the list of sources and the dissent, which may contain the expected words by themselves.
       const parts = composeAnswer(result).parts.filter(({ isInAnswer }) => isInAnswer);

@@ -3,9 +3,10 @@
 import { checkAnswer, type EvalCase } from '../../analysis/cases.ts';
 import { wilsonInterval } from '../../analysis/intervals.ts';
 import { meanOf } from '../../analysis/statistics.ts';
-import { checkAttachments, upload } from '../../apps/documents/files/attachments.ts';
+import { upload } from '../../apps/documents/files/attachments.ts';
 import { type Agent, type AskInit, ask, composeAnswer, rateAnswer } from '../../client/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { readAttachFlag } from '../attach.ts';
 
 /** The share of the case's checks that the answer passes; 0 without a whole answer. The mesh learns it too. */
 export async function scoreCase(
@@ -14,7 +15,8 @@ export async function scoreCase(
   one: EvalCase,
   onProblem: (problem: string) => void,
 ): Promise<number> {
-  const files = await Promise.all(checkAttachments(one.attach).map((file) => upload(agent, file)));
+  const attached = await readAttachFlag(one.attach);
+  const files = await Promise.all(attached.map((file) => upload(agent, file)));
   try {
     const result = await ask(agent, { query: one.ask, files, ...members, offerWindowMs: 0, quietMs: 200 });
     const { text, open } = composeAnswer(result);

@@ -3,13 +3,14 @@
 import { checkAnswer, type EvalCase, scoreReply } from '../../analysis/cases.ts';
 import { meanOf } from '../../analysis/statistics.ts';
 import { passagesPart } from '../../apps/documents/client/index.ts';
-import { checkAttachments, upload } from '../../apps/documents/files/attachments.ts';
+import { upload } from '../../apps/documents/files/attachments.ts';
 import { readableText } from '../../apps/jobs/answer/index.ts';
 import type { JobOffer } from '../../apps/jobs/job/index.ts';
 import { type Agent, type AskInit, ask, composeAnswer, type JobResult } from '../../client/index.ts';
 import type { Did } from '../../protocol/brand.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { learningFeature } from '../../protocol/selection/index.ts';
+import { readAttachFlag } from '../attach.ts';
 
 export interface TrialInit {
   /** How the mesh records the scores. Without it, nothing is recorded. */
@@ -44,7 +45,8 @@ export async function tryAgents(
       undefined,
       'Upgrade the node.',
     );
-  const files = await Promise.all(checkAttachments(one.attach).map((file) => upload(agent, file)));
+  const attached = await readAttachFlag(one.attach);
+  const files = await Promise.all(attached.map((file) => upload(agent, file)));
   const request: AskInit = {
     query: one.ask,
     files,

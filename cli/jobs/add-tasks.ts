@@ -5,7 +5,7 @@ import { createReadStream, existsSync } from 'node:fs';
 import { buffer } from 'node:stream/consumers';
 import { isDeepStrictEqual } from 'node:util';
 import { bulkhead } from 'cockatiel';
-import { checkAttachments, checkTaskFiles, upload } from '../../apps/documents/files/attachments.ts';
+import { checkTaskFiles, upload } from '../../apps/documents/files/attachments.ts';
 import { saveResultFiles } from '../../apps/host/task-files.ts';
 import type { Agent } from '../../client/connection/index.ts';
 import { isPassing, type Queue, QueueLink } from '../../client/queue/index.ts';
@@ -15,6 +15,7 @@ import { parseJsonExactly } from '../../protocol/json.ts';
 import { queueLimits } from '../../protocol/queue/requests.ts';
 import type { QueueStats, ScheduleOverlap, TaskEnded, TaskShown } from '../../protocol/queue/task-record.ts';
 import { decodeText } from '../../protocol/text/index.ts';
+import { readAttachFlag } from '../attach.ts';
 import { exitCodes, reportError } from '../exit.ts';
 import { block, json, note, print } from '../screen.ts';
 import { asPerson, type PersonFlags, readSpanMs, readWhole } from './as-person.ts';
@@ -99,7 +100,7 @@ export async function addTasks(name: string, said: readonly string[], flags: Add
     label: text.slice(0, 80).toWellFormed(),
     id: flags.unique === true ? hash('sha256', text).slice(0, 32) : id,
   }));
-  const attached = checkAttachments(flags.attach ?? []);
+  const attached = await readAttachFlag(flags.attach ?? []);
   const delayMs = readSpanMs('--delay', flags.delay);
   const terms = {
     key,

@@ -1,13 +1,14 @@
 /** `ampmesh ask --detach`: starts a job that the mesh runs without this process. */
 
 import { hasOwnPermissions } from '../../apps/documents/client/index.ts';
-import { checkAttachments, upload } from '../../apps/documents/files/attachments.ts';
+import { upload } from '../../apps/documents/files/attachments.ts';
 import { openJobs, type StartJobInit } from '../../apps/jobs/detached/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { describeRedundancy } from '../../protocol/raft/redundancy.ts';
 import type { RecallChoice } from '../answer-cache/cached-ask.ts';
 import { startWithCache } from '../answer-cache/detached-answers.ts';
 import { findMembers } from '../as-agent.ts';
+import { readAttachFlag } from '../attach.ts';
 import { command, json, note, print } from '../screen.ts';
 import { asPerson, type PersonFlags, readWhole } from './as-person.ts';
 
@@ -20,7 +21,7 @@ export async function detachJob(
     readonly recall: RecallChoice;
   },
 ): Promise<void> {
-  const attached = checkAttachments(attach);
+  const attached = await readAttachFlag(attach);
   const priority = readWhole('--priority', flags.priority);
   await asPerson(flags, async (agent, init) => {
     const { only, models } = await findMembers(agent, flags.agents);

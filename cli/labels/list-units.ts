@@ -1,13 +1,11 @@
 /** Divides the attachments of `ask --each --vote` into units of work that are done, saved and resumed as a whole. */
+
 import { hash } from 'node:crypto';
 import { readFileSync } from 'node:fs';
-import {
-  type AttachedFile,
-  checkAttachments,
-  mediaTypeOfName,
-} from '../../apps/documents/files/attachments.ts';
+import { type AttachedFile, mediaTypeOfName } from '../../apps/documents/files/attachments.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { ItemKind } from '../../protocol/job/messages.ts';
+import { readAttachFlag } from '../attach.ts';
 import { isTableName, readItemRows } from './read-rows.ts';
 
 /** The name and the value of each column of a table's row. */
@@ -36,7 +34,7 @@ export async function listUnits(paths: readonly string[], init: UnitsInit): Prom
   function add(unit: Unit): void {
     if (units.push(unit) > unitsMax) throw tooMany();
   }
-  for (const file of checkAttachments(paths, unitsMax)) {
+  for (const file of await readAttachFlag(paths, unitsMax)) {
     if (file.bytes > fileBytesMax)
       throw new AmpError('AMP-1502', `${file.path} is larger than ${fileBytesMax / 2 ** 20} MiB. Split it.`);
     const bytes = readFileSync(file.path);

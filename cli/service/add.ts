@@ -4,6 +4,8 @@ import { existsSync, statSync } from 'node:fs';
 import { basename, extname, resolve } from 'node:path';
 import { describeRule } from '../../apps/documents/client/index.ts';
 import { readAudienceFile } from '../../apps/documents/host/audience-file.ts';
+import { describeWithheld } from '../../apps/documents/host/describe-withheld.ts';
+import { listFolder } from '../../apps/documents/host/list-folder.ts';
 import { folderOfAgent } from '../../apps/host/agent-home.ts';
 import { reasonOf } from '../../client/connection/index.ts';
 import { fetchModels } from '../../client/models/index.ts';
@@ -18,6 +20,7 @@ import {
   serviceFile,
 } from '../../server/service/service-client.ts';
 import {
+  type PartEntry,
   readServiceState,
   readServiceVariables,
   saveServiceVariables,
@@ -30,7 +33,6 @@ import { type FolderFlags, readFolderFlags } from '../folder-flags.ts';
 import { json, note, print } from '../screen.ts';
 import { isModelServer } from '../share-flags.ts';
 import { readServerPart, refuseServerFlags } from './add-server.ts';
-import { describeOverlaps, exclusionsOf } from './overlapping-shares.ts';
 
 export interface AddFlags extends FolderFlags {
   readonly env: readonly string[];
@@ -75,12 +77,19 @@ export async function add(target: string | undefined, given: AddFlags): Promise<
   const { parts } = readServiceState();
   if (added.unmatchedExclusions !== undefined)
     note(`Warning: these exclusions match no file in the new place: ${added.unmatchedExclusions.join(', ')}`);
-  for (const warning of describeOverlaps(added.name, parts)) note(warning);
-  if (flags.json === true) return;
   const patterns = exclusionsOf(parts[added.name]);
+  if (added.state === 'running') noteWithheld(added.name, String(parts[added.name]!.folder), patterns);
+  if (flags.json === true) return;
   if (patterns.length > 0)
     note(`Excluded: ${patterns.join(', ')}. To remove a pattern, edit ${serviceFile()}.`);
   await adviseOnReaders(added.name);
+}
+
+const exclusionsOf = (entry: PartEntry | undefined) => [entry?.exclude ?? []].flat().map(String);
+
+function noteWithheld(name: string, folder: string, exclude: readonly string[]): void {
+  const { withheld } = listFolder(folder, undefined, { exclude, agentFolder: folderOfAgent(`${name}-0`) });
+  for (const line of describeWithheld(withheld)) note(`${name} ${line}`);
 }
 
 /** By default, a model on another machine may not read a private folder, so its answers would be bare passages. */

@@ -4,7 +4,7 @@ import { existsSync, writeFileSync } from 'node:fs';
 import { parse } from 'node:path';
 import { stringify } from 'yaml';
 import { findBaseCommit } from '../../apps/build/git/index.ts';
-import { checkAttachments, upload } from '../../apps/documents/files/attachments.ts';
+import { upload } from '../../apps/documents/files/attachments.ts';
 import {
   checkFlow,
   checkRules,
@@ -19,6 +19,7 @@ import {
   type WrittenRules,
 } from '../../apps/workflows/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { readAttachFlag } from '../attach.ts';
 import { confirm } from '../confirm.ts';
 import { exitCodes } from '../exit.ts';
 import { asPerson, type PersonFlags } from '../jobs/as-person.ts';
@@ -56,7 +57,7 @@ export async function runFlowFile(path: string, flags: FlowFlags): Promise<void>
     !(await confirm('Start the workflow anyway?'))
   )
     throw new AmpError('AMP-2601', 'The workflow was not started.');
-  const attached = checkAttachments(flags.attach ?? []);
+  const attached = await readAttachFlag(flags.attach ?? []);
   await asPerson(flags, async (agent, init) => {
     const flows = openFlows(agent, init);
     const rules = await followRules(agent)();

@@ -1,11 +1,11 @@
 /** Token administration for the operator. It generates each token's secret and shows it only once. */
 
-import { randomBytes } from 'node:crypto';
 import { type Checked, refuse } from '../../protocol/errors.ts';
 import type { GuestLimits } from '../../protocol/privacy/index.ts';
 import type { TokenRecord } from '../../protocol/token-record.ts';
 import { hashToken } from '../gateway/guards.ts';
 import { deriveTokenKey } from '../gateway/token-key.ts';
+import { createToken } from '../own-tokens.ts';
 import { guestRight, readRights, rightNames } from '../permissions/index.ts';
 import type { TokenService } from '../runtime/tokens/index.ts';
 import type { MembershipAdmin, UnconfirmedNode } from './membership-admin.ts';
@@ -46,7 +46,7 @@ export function createTokenAdmin(
           `"${unknown}" is not a permission; there are ${rightNames.join(', ')}.`,
           'may',
         );
-      const token = randomBytes(32).toString('base64url');
+      const token = createToken();
       const hash = hashToken(token);
       const made = service.create({ name, may: limits ? [guestRight] : may, expiresAt, hash });
       if (!made.ok) return made;

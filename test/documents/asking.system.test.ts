@@ -1,15 +1,17 @@
 /** `ask` over documents and attachments, on a real node. The LLMs are scripted. */
+
 import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { json } from 'node:stream/consumers';
 import { beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { notFound } from '../../apps/documents/client/index.ts';
-import { checkAttachments, mediaTypeOfName } from '../../apps/documents/files/attachments.ts';
+import { mediaTypeOfName } from '../../apps/documents/files/attachments.ts';
 import { attachmentReader } from '../../apps/documents/host/attachment-reader.ts';
 import type { Knowledge } from '../../apps/documents/host/serve-folder.ts';
 import { createPassageExpert } from '../../apps/launch/folder/passage-expert.ts';
 import type { ModelRequest } from '../../apps/llm/agent/index.ts';
 import { openModel } from '../../apps/llm/providers/open-model.ts';
+import { readAttachFlag } from '../../cli/attach.ts';
 import {
   type Agent,
   ask,
@@ -272,14 +274,14 @@ test('with `search` a model gets cited passages through its tool', async () => {
   );
 });
 
-test('an attached folder stands for its visible files, up to the limit', () => {
+test('an attached folder stands for its visible files, up to the limit', async () => {
   const folder = writeFiles(join(mesh.folder, 'folder'), {
     'a.md': 'a',
     'sub/a.md': 'b',
     'empty.py': '',
     '.env': 'c',
   });
-  expect(checkAttachments([folder]).map(({ name }) => name)).toEqual(['folder-a.md', 'sub-a.md']);
+  expect((await readAttachFlag([folder])).map(({ name }) => name)).toEqual(['folder-a.md', 'sub-a.md']);
   writeFiles(folder, Object.fromEntries(Array.from({ length: 63 }, (_, at) => [`${at}.txt`, 'x'])));
-  expect(() => checkAttachments([folder])).toThrow(expect.objectContaining({ code: 'AMP-1502' }));
+  await expect(readAttachFlag([folder])).rejects.toThrow(expect.objectContaining({ code: 'AMP-1502' }));
 });

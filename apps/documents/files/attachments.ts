@@ -1,10 +1,13 @@
 /** Validates the files attached to a request, then streams them to the node. */
+
 import { createHash } from 'node:crypto';
 import { accessSync, constants, createReadStream, type Stats, statSync } from 'node:fs';
 import { basename, dirname, extname, join, resolve } from 'node:path';
 import type { Agent } from '../../../client/connection/index.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import type { FileReference } from '../../../protocol/messages.ts';
+import { releaseFiles } from '../../host/release/release-files.ts';
+import type { Withheld } from '../../host/release/withheld.ts';
 import { listFolder } from '../host/list-folder.ts';
 
 export interface AttachedFile {
@@ -19,18 +22,52 @@ const attachmentsMax = 64;
 const namedMax = 10;
 const listedMin = 1_000;
 
+export interface AttachInit {
+  readonly filesMax?: number | undefined;
+  /** Must tell the user. It is called for each folder that has such files. */
+  readonly onWithheld: (withheld: readonly Withheld[]) => void;
+}
+
 /**
- * Checks all files at once, and expands folders.
+ * Replaces each folder with those of its files that may reach the whole mesh, and checks all files.
+ * @throws AmpError AMP-1502
+ */
+export async function releaseAttachments(
+  paths: readonly string[],
+  { filesMax = attachmentsMax, onWithheld }: AttachInit,
+): Promise<readonly AttachedFile[]> {
+  const named = new Set(paths.map((path) => resolve(path)));
+  const files: string[] = [];
+
+  for (const path of paths) {
+    if (lookAt(path).isFolder !== true) {
+      files.push(path);
+      continue;
+    }
+
+    const listed = expandFolder(path, Math.max(filesMax, listedMin));
+    const init = { root: path, named: listed.filter((file) => named.has(resolve(file))) };
+    const { released, withheld } = await releaseFiles(listed, 'mesh', init);
+    if (withheld.length > 0) onWithheld(withheld);
+    if (released.length === 0) throw notSent([`${path} holds no files to attach`]);
+    for (const file of released) files.push(file);
+  }
+  return checkAttachments(files, filesMax);
+}
+
+function notSent(problems: readonly string[]): AmpError {
+  return new AmpError('AMP-1502', `The request was not sent: ${problems.join('; ')}.`, { files: problems });
+}
+
+/**
+ * Checks files that the user has named one by one.
  * @throws AmpError AMP-1502 that names each one which cannot be sent, and why.
  */
 export function checkAttachments(
   paths: readonly string[],
   filesMax = attachmentsMax,
 ): readonly AttachedFile[] {
-  const expanded = paths.map((path) => expandFolder(path, Math.max(filesMax, listedMin)));
-  const unique = [
-    ...new Map(expanded.flatMap(({ files }) => files).map((path) => [resolve(path), path])).values(),
-  ];
+  const unique = [...new Map(paths.map((path) => [resolve(path), path])).values()];
   const looked = unique.map((path) => ({ path, ...lookAt(path) }));
   const problems = looked.flatMap(({ path, info, problem = 'is empty' }) =>
     info !== undefined && info.size > 0 ? [] : [`${path} ${problem}`],
@@ -39,9 +76,7 @@ export function checkAttachments(
     problems.push(
       `there are more than ${filesMax} files: pack them into a zip archive, or use \`ampmesh share\``,
     );
-  problems.push(...expanded.flatMap((one) => one.problems));
-  if (problems.length > 0)
-    throw new AmpError('AMP-1502', `The request was not sent: ${problems.join('; ')}.`, { files: problems });
+  if (problems.length > 0) throw notSent(problems);
   const names = new Map<string, number>();
   const byName = Map.groupBy(unique, (path) => basename(path));
   return looked.map(({ path, info }) => {
@@ -70,25 +105,16 @@ export function checkTaskFiles(paths: readonly string[]): readonly AttachedFile[
   });
 }
 
-/** A folder stands for the files that `ampmesh share` would index, without the empty ones. */
-function expandFolder(
-  path: string,
-  listedMax: number,
-): {
-  readonly files: readonly string[];
-  readonly problems: readonly string[];
-} {
-  if (lookAt(path).isFolder !== true) return { files: [path], problems: [] };
+/** A folder stands for its visible files, without the empty ones. */
+function expandFolder(path: string, listedMax: number): readonly string[] {
   const listed = listFolder(path, listedMax);
   const files = listed.files.filter(({ bytes }) => bytes > 0).map(({ file }) => join(path, file));
   const problems = listed.unread
     .slice(0, namedMax)
     .map(({ file, reason }) => `${join(path, file)} ${reason}`);
   if (listed.files.length > listedMax) problems.push(`${path} holds more than ${listedMax} files`);
-  return {
-    files,
-    problems: files.length + problems.length === 0 ? [`${path} holds no files to attach`] : problems,
-  };
+  if (problems.length > 0) throw notSent(problems);
+  return files;
 }
 
 function lookAt(path: string): {

@@ -1,5 +1,5 @@
 /** An owner's access log: one file of JSON lines for each day, in the agent's folder. */
-import { appendFileSync, existsSync, globSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { appendFileSync, globSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { folderOfAgents } from '../../host/agent-home.ts';
 import { type DocumentAccess, groupAccess, type SharedFolderAccess } from '../client/index.ts';
@@ -30,12 +30,6 @@ export function openAccessLog(agentFolder: string, keepDays = keepLogDaysDefault
       appendFileSync(join(agentFolder, fileOf(access.at)), `${JSON.stringify(access)}\n`, { mode: 0o600 }),
     close: () => clearInterval(timer),
   };
-}
-
-/** The names of this machine's agents that share a folder, or did. */
-export function listSharedFolders(): readonly string[] {
-  const names = existsSync(folderOfAgents()) ? readdirSync(folderOfAgents()) : [];
-  return names.filter((name) => existsSync(join(folderOfAgents(), name, 'audience.json'))).sort();
 }
 
 export function readAccess(name: string, { limit, sinceMs = 0, person }: AccessFilter): SharedFolderAccess {

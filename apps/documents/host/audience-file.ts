@@ -1,36 +1,21 @@
 /** The rule of a shared folder, in a file that `ampmesh access set` changes while the owner runs. */
-import { existsSync, readFileSync, utimesSync } from 'node:fs';
-import { join } from 'node:path';
-import * as z from 'zod';
+
+import { existsSync, utimesSync } from 'node:fs';
 import { writePrivateFile } from '../../../node/internal.ts';
-import { isDid } from '../../../protocol/did.ts';
 import { AmpError } from '../../../protocol/errors.ts';
-import { type AudienceRule, personNamePattern } from '../../../protocol/privacy/index.ts';
+import type { AudienceRule } from '../../../protocol/privacy/index.ts';
+import {
+  audienceFileOf,
+  audienceListSchema,
+  readAudienceFile,
+  ruleSchema,
+} from '../../host/release/stored-rule.ts';
 import { describeRule } from '../client/index.ts';
 
-const namesMax = 256;
-export const audienceListSchema = z
-  .array(
-    z
-      .string({ error: 'must be the name of a person or a group, or a DID' })
-      .refine((one) => isDid(one) || personNamePattern.test(one), {
-        error: 'must be the lower-case name of a person or a group, or a DID',
-      }),
-  )
-  .max(namesMax, { error: `must have at most ${namesMax} entries; use a group` });
-
-const ruleSchema = z.object({
-  audience: audienceListSchema.optional(),
-  readers: audienceListSchema.optional(),
-  allowsHosted: z.boolean().optional(),
-});
-/** `given` is the rule with which the owner was started. */
-const fileSchema = z.object({ given: ruleSchema, rule: ruleSchema });
-
-const fileOf = (agentFolder: string) => join(agentFolder, 'audience.json');
+export { audienceListSchema, readAudienceFile };
 
 /** Also true for a damaged file. */
-export const hasAudienceFile = (agentFolder: string) => existsSync(fileOf(agentFolder));
+export const hasAudienceFile = (agentFolder: string) => existsSync(audienceFileOf(agentFolder));
 
 /** @throws AmpError AMP-1502 */
 export function readAudienceFlag(flag: string, text: string | undefined): string[] | undefined {
@@ -40,14 +25,8 @@ export function readAudienceFlag(flag: string, text: string | undefined): string
   throw new AmpError('AMP-1502', `${flag} ${read.error.issues[0]!.message}.`);
 }
 
-/** Returns `undefined` for an agent that shares no folder. */
-export function readAudienceFile(agentFolder: string): z.infer<typeof fileSchema> | undefined {
-  const file = fileOf(agentFolder);
-  return existsSync(file) ? fileSchema.parse(JSON.parse(readFileSync(file, 'utf8'))) : undefined;
-}
-
 export function writeAudienceFile(agentFolder: string, given: AudienceRule, rule: AudienceRule): void {
-  writePrivateFile(fileOf(agentFolder), `${JSON.stringify({ given, rule }, null, 2)}\n`);
+  writePrivateFile(audienceFileOf(agentFolder), `${JSON.stringify({ given, rule }, null, 2)}\n`);
   // Other shares watch the agents' folders, and rescan now in case they contain this folder.
   utimesSync(agentFolder, new Date(), new Date());
 }
@@ -85,7 +64,7 @@ export function openAudienceFile(
   };
   const before = read();
   if (before === 'damaged')
-    warn(`refuses everybody, because ${fileOf(agentFolder)} is damaged. Delete it, and start again.`);
+    warn(`refuses everybody, because ${audienceFileOf(agentFolder)} is damaged. Delete it, and start again.`);
   else {
     const first = (given.audience === undefined && enclosing) || given;
     const kept = mergeRule(before ?? { given, rule: first }, given);

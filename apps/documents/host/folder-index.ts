@@ -1,9 +1,12 @@
 /** Keeps the index of a folder current: reads what changed, embeds it in the background, and watches for edits. */
+
 import { constants, existsSync, type FSWatcher, watch } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { setTimeout as sleep, setImmediate as yieldTurn } from 'node:timers/promises';
 import { reasonOf } from '../../../client/internal.ts';
 import { quantizeDense } from '../../../discovery/internal.ts';
+import { folderOfAgents } from '../../host/agent-home.ts';
+import { readNamedPaths } from '../../host/release/withheld.ts';
 import {
   type Extracted,
   type ScoredExcerpt,
@@ -11,6 +14,7 @@ import {
   tooLargeReason,
   type UnreadFile,
 } from '../client/index.ts';
+import { describeWithheld } from './describe-withheld.ts';
 import { extractDocument, readerStamp } from './extract/extract-document.ts';
 import { type Converters, extractionLimits } from './extract/extracted.ts';
 import { findAbsence } from './folder-presence.ts';
@@ -43,15 +47,8 @@ export interface FolderIndexInit {
   readonly onChange: () => void;
   readonly onProgress: (task: 'reading' | 'embedding', done: number, total: number) => void;
   readonly onProblem: (problem: string) => void;
-  /** Subfolders with a rule of their own, which are left out. A change of them shows in the folder `watched`. */
-  readonly privateFolders?: {
-    open(): (path: string) => string | undefined;
-    /** Subfolders that have the files of a missing private folder, with the name of its share. */
-    findMoved?(listing: Listing): ReadonlyMap<string, string>;
-    /** Copies of private folders. They are shared, because only their owner knows whether that is meant. */
-    findCopies?(listing: Listing): readonly { readonly name: string; readonly path: string }[];
-    readonly watched: string;
-  };
+  /** The share's entry in the machine's registry of protected files. */
+  readonly agentFolder?: string;
   /** With this, a folder that is missing or not mounted keeps its index, and is not searched until it returns. */
   readonly presence?: { readonly markFile: string; onAbsence(problem: string | undefined): void };
 }
@@ -92,7 +89,7 @@ export class FolderIndex {
   hasEmbedderFailed = false;
   /** The files that the last scan could not read. */
   unread: readonly UnreadFile[] = [];
-  /** The private subfolders that the last scan met. */
+  /** The paths that the last scan withheld. */
   leftOut: readonly string[] = [];
 
   constructor(init: FolderIndexInit) {
@@ -174,12 +171,13 @@ export class FolderIndex {
     await Promise.resolve();
     const listing = this.#list();
     if (this.#isAbsent(listing)) return this.#watch([]);
-    const { files, folders, unread, leftOut } = listing;
+    const { files, folders, unread, withheld } = listing;
+    // A change of the registry shows in the folder of all agents.
     const isWatched = this.#watch([
       ...folders,
-      ...[this.#init.privateFolders?.watched ?? ''].filter(existsSync),
+      ...(this.#init.agentFolder === undefined ? [] : [folderOfAgents()]).filter(existsSync),
     ]);
-    this.leftOut = leftOut;
+    this.leftOut = withheld.map(({ path }) => path);
     if (listing.excluded.length > 0)
       this.#report(
         `leaves out recycle bins, conflict copies and libraries: ${listing.excluded.slice(0, 5).join(', ')}${listing.excluded.length > 5 ? ' and more' : ''}. --exclude '!NAME' shares one.`,
@@ -187,13 +185,15 @@ export class FolderIndex {
     if (!this.#isChecked) await this.#checkStored(files);
     const { converters, extract = extractDocument } = this.#init;
     const version = `${indexVersion}.${readerStamp(converters)}`;
+    const isNamed = readNamedPaths(this.#init.exclude);
+    const stampOf = ({ file, stamp }: ListedFile) => `${version}${isNamed(file) ? '-unmasked' : ''} ${stamp}`;
     const stamps = index.stamps();
     const present = new Set(files.map(({ file }) => file));
     const removed = [...stamps.keys()].filter((file) => !present.has(file));
     // New and edited files come before those that only need a newer reader, and recent files before old ones.
     const isUpgrade = (listed: ListedFile) => Number(isStillValid(stamps.get(listed.file), listed));
     const changed = files
-      .filter(({ file, stamp }) => stamps.get(file) !== `${version} ${stamp}`)
+      .filter((listed) => stamps.get(listed.file) !== stampOf(listed))
       .sort(
         (a, b) => isUpgrade(a) - isUpgrade(b) || isImage(a) - isImage(b) || b.modifiedAtMs - a.modifiedAtMs,
       );
@@ -203,7 +203,12 @@ export class FolderIndex {
     const read = (listed: ListedFile | undefined) =>
       listed &&
       extractListed(listed, (file, content) =>
-        extract(file, content, { skipsHidden: true, converters, signal: this.#stopped.signal }),
+        extract(file, content, {
+          skipsHidden: true,
+          masksCredentials: !isNamed(file),
+          converters,
+          signal: this.#stopped.signal,
+        }),
       );
     // Two files are read at once, and stored in order.
     let next = read(changed[0]);
@@ -214,7 +219,7 @@ export class FolderIndex {
       if (this.#stopped.signal.aborted) return false;
       // A file that has vanished, perhaps with its drive, is left to the next scan.
       if (extracted.excerpts.length === 0 && !existsSync(listed.path)) return false;
-      index.put(listed.file, `${version} ${listed.stamp}`, extracted, listed);
+      index.put(listed.file, stampOf(listed), extracted, listed);
       if (!isUpgrade(listed)) this.pendingCount -= 1;
       onProgress('reading', at + 1, changed.length);
       if (at < changed.length - 1) this.#wakeEmbedder.resolve();
@@ -233,28 +238,11 @@ export class FolderIndex {
     return isWatched;
   }
 
-  /** Lists the folder without its private subfolders, and reports those. */
+  /** Lists what the share may serve, and reports the rest. */
   #list(): Listing {
-    const { folder, exclude, privateFolders } = this.#init;
-    const shareOf = privateFolders?.open();
-    const list = (moved?: ReadonlyMap<string, string>) =>
-      listFolder(folder, undefined, {
-        isSkipped: (path) => (moved?.get(path) ?? shareOf?.(path)) !== undefined,
-        exclude,
-      });
-    const whole = list();
-    const moved = privateFolders?.findMoved?.(whole);
-    const listing = moved?.size ? list(moved) : whole;
-    for (const path of listing.leftOut)
-      this.#report(
-        moved?.has(path)
-          ? `leaves out ${path}, which has the files of the missing private folder ${moved.get(path)}. If it has moved there, run \`ampmesh add\` with that path.`
-          : `leaves out ${path}, which is private as ${shareOf!(path)}. Only \`ampmesh access set --open\` ends that.`,
-      );
-    for (const { name, path } of privateFolders?.findCopies?.(listing) ?? [])
-      this.#report(
-        `shares ${path} with the whole mesh, although it has the files of the private folder ${name}. Move that copy away, or leave it out with --exclude.`,
-      );
+    const { folder, exclude, agentFolder } = this.#init;
+    const listing = listFolder(folder, undefined, { exclude, agentFolder });
+    for (const line of describeWithheld(listing.withheld)) this.#report(line);
     return listing;
   }
 

@@ -1,8 +1,12 @@
 /** Lists the files of a folder that may be shared: not hidden, not ignored by git, and not behind a link. */
+
 import { existsSync, lstatSync, readdirSync, readFileSync, realpathSync } from 'node:fs';
 import { dirname, isAbsolute, join, relative, sep } from 'node:path';
 import ignore, { type Ignore } from 'ignore';
 import { decodeSavedText } from '../../../protocol/text/index.ts';
+import { openExit, type SendingShare } from '../../host/release/exit.ts';
+import { isNodeFolder } from '../../host/release/own-files.ts';
+import type { Withheld } from '../../host/release/withheld.ts';
 import type { UnreadFile } from '../client/index.ts';
 
 export interface ListedFile {
@@ -20,16 +24,16 @@ export interface Listing {
   /** Every folder that was entered, to be watched. */
   readonly folders: readonly string[];
   readonly unread: readonly UnreadFile[];
-  /** The subfolders that were skipped. */
-  readonly leftOut: readonly string[];
+  /** What the machine protects, except what the share's own patterns match now. */
+  readonly withheld: readonly Withheld[];
   /** The files and subfolders that a share leaves out by default, relative to the folder. */
   readonly excluded: readonly string[];
 }
 
-export interface ShareRules {
+export interface ShareRules extends SendingShare {
   /** Gets the real path of each subfolder. */
-  readonly isSkipped: (path: string) => boolean;
-  /** Patterns as in `.gitignore`. They win over all other rules, so `!node_modules` shares that folder. */
+  readonly isSkipped?: (path: string) => boolean;
+  /** Patterns as in `.gitignore`. They win over the defaults, so `!node_modules` shares that folder. */
   readonly exclude?: readonly string[] | undefined;
 }
 
@@ -74,8 +78,9 @@ export interface IgnoreFile {
 }
 
 /**
- * Never throws: a folder that cannot be listed is named in `unread`. Stops at one file more than `filesMax`.
- * With the `rules` of a share, saved answers, recycle bins and the like are left out too.
+ * A folder that cannot be listed is named in `unread`. Stops at one file more than `filesMax`.
+ * With the `rules` of a share, it lists only what the exit releases, and no recycle bins and the like.
+ * @throws Error if the share's record of its exclusions cannot be read or written
  */
 export function listFolder(given: string, filesMax = Number.POSITIVE_INFINITY, rules?: ShareRules): Listing {
   const { isSkipped, exclude = [] } = rules ?? {};
@@ -84,9 +89,10 @@ export function listFolder(given: string, filesMax = Number.POSITIVE_INFINITY, r
     files: [] as ListedFile[],
     folders: [] as string[],
     unread: [] as UnreadFile[],
-    leftOut: [] as string[],
+    withheld: [] as Withheld[],
     excluded: [] as string[],
   };
+  const exit = rules && openExit('mesh', { root, share: rules });
   const [defaults, own] = [rules ? excludedByDefault : [], exclude].map((patterns) => ({
     folder: root,
     rules: ignore({ allowRelativePaths: true }).add(patterns),
@@ -97,13 +103,12 @@ export function listFolder(given: string, filesMax = Number.POSITIVE_INFINITY, r
     const names = new Set(entries.map(({ name }) => name));
     const ignores = names.has('.gitignore') ? [...inherited, readIgnoreFile(folder)] : inherited;
     listing.folders.push(folder);
-    if (isNodeData(names)) return;
-    const answers = isSkipped === undefined ? [] : listSavedAnswers(folder, names);
+    if (isNodeFolder(folder)) return;
     for (const entry of entries) {
       const path = join(folder, entry.name);
       if (
+        exit?.isOwnExclusion(path, entry.isDirectory()) ||
         entry.name.startsWith('.') ||
-        answers.includes(entry.name) ||
         (!entry.isDirectory() && isEditorFile(entry.name, names)) ||
         isIgnored(path, entry.isDirectory(), [...ignores, own!])
       )
@@ -117,7 +122,10 @@ export function listFolder(given: string, filesMax = Number.POSITIVE_INFINITY, r
   function add(path: string, ignores: readonly IgnoreFile[]): void {
     const info = lstatSync(path);
     const file = relativeName(root, path);
-    if (info.isDirectory() && isSkipped?.(path)) listing.leftOut.push(path);
+    if (info.isDirectory() && isSkipped?.(path)) return;
+
+    const verdict = exit?.check(path, info.isDirectory());
+    if (verdict !== undefined) listing.withheld.push({ path, ...verdict });
     else if (info.isDirectory()) visit(path, ignores);
     else if (info.isFile())
       listing.files.push({
@@ -149,32 +157,17 @@ export function listFolder(given: string, filesMax = Number.POSITIVE_INFINITY, r
   }
 
   attempt(root, () => visit(root, readOuterIgnores(root)));
-  return listing;
+  if (exit === undefined || rules?.agentFolder === undefined) return listing;
+
+  exit.save();
+  const copies = exit.findCopies(listing.files);
+  for (const [{ path }, verdict] of copies) listing.withheld.push({ path, ...verdict });
+  return { ...listing, files: listing.files.filter((file) => !copies.has(file)) };
 }
 
 /** Whether a folder with these entries is a node's data folder or its backup. Both hold the node's keys and tokens. */
 export function isNodeData(names: ReadonlySet<string>): boolean {
   return names.has('node.sqlite') && (names.has('token') || names.has('agent-token'));
-}
-
-/** Where commands save their results by default, and what `ask --out` has written for a private job. */
-function listSavedAnswers(folder: string, names: ReadonlySet<string>): readonly string[] {
-  // A result's files get a number if the folder has other files with their names.
-  const hasAnswer = names.values().some((name) => /^answer(-\d+)?\.md$/.test(name));
-  const summaries = hasAnswer ? [...names].filter((name) => /^job(-\d+)?\.json$/.test(name)) : [];
-  return ['ampmesh-out', ...summaries.flatMap((name) => listPrivateResult(folder, name))];
-}
-
-/** The entries of `folder` that belong to the result with this summary, if its job was private. */
-function listPrivateResult(folder: string, summary: string): readonly string[] {
-  const text = readFileSync(join(folder, summary), 'utf8');
-  if (!text.includes('"privateOwners"')) return [];
-  try {
-    return (JSON.parse(text) as { written: string[] }).written.map((path) => path.split('/')[0]!);
-  } catch {
-    // The summary is incomplete or was edited.
-    return [summary, 'answer.md', 'certificate.json'];
-  }
 }
 
 /** Lock files and automatic backups. A file such as `plan.md.bak` counts only beside its original. */

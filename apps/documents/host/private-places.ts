@@ -1,38 +1,16 @@
-/** Recognises this machine's private folders, so that a share of an enclosing folder leaves them out. */
-import { appendFileSync, existsSync, readFileSync, realpathSync, statSync } from 'node:fs';
-import { dirname, isAbsolute, join, resolve } from 'node:path';
+/** Finds this machine's private folders, so that a new or moved share gets the right audience. */
 import type { AudienceRule } from '../../../protocol/privacy/index.ts';
-import { folderOfAgent } from '../../host/agent-home.ts';
-import { listSharedFolders } from './access-log.ts';
-import { readAudienceFile } from './audience-file.ts';
-import { findHolders, hasSameFiles, markFileOf } from './folder-presence.ts';
+import { listEnclosing, toRealPath } from '../../host/release/exit.ts';
+import { findHolders, markFileOf } from '../../host/release/file-sample.ts';
+import { listPaths, listPlaces, type RegisteredShare, readRegistry } from '../../host/release/registry.ts';
 import { type Listing, listFolder } from './list-folder.ts';
 
-/** One JSON string on each line: the paths that the share has had, and the identities of the folders there. */
-const fileOf = (agentFolder: string) => join(agentFolder, 'shared-places');
-const readPlaces = (file: string) => (existsSync(file) ? readFileSync(file, 'utf8').split('\n') : []);
+const listPrivateShares = () => readRegistry().filter(({ rule }) => rule.audience !== undefined);
 
-/** A folder's path, and an identity that survives a rename. The creation time tells a reused inode number apart. */
-function listPlaces(path: string): readonly string[] {
-  const info = statSync(path, { bigint: true, throwIfNoEntry: false });
-  if (info === undefined) return [];
-  return [realpathSync(path), `${info.ino} ${info.birthtimeNs || info.dev}`].map((one) =>
-    JSON.stringify(one),
-  );
-}
-
-export function rememberPlace(agentFolder: string, folder: string): void {
-  const known = readPlaces(fileOf(agentFolder));
-  const lines = listPlaces(folder).flatMap((place) => (known.includes(place) ? [] : `${place}\n`));
-  if (lines.length > 0) appendFileSync(fileOf(agentFolder), lines.join(''), { mode: 0o600, flush: true });
-}
-
-/** Returns a function that names the private share of a folder. A stopped or removed share keeps its rule. */
-export function openPrivatePlaces(): (path: string) => string | undefined {
+/** Returns a function that finds the private share of a folder. */
+export function openPrivatePlaces(): (path: string) => RegisteredShare | undefined {
   const shares = new Map(
-    listSharedFolders()
-      .filter((name) => readRule(name)?.audience !== undefined)
-      .flatMap((name) => readPlaces(fileOf(folderOfAgent(name))).map((place) => [place, name] as const)),
+    listPrivateShares().flatMap((share) => share.places.map((place) => [place, share] as const)),
   );
   return (path) =>
     shares.size === 0 ? undefined : listPlaces(path).flatMap((place) => shares.get(place) ?? [])[0];
@@ -44,56 +22,17 @@ export function openPrivatePlaces(): (path: string) => string | undefined {
  * @returns the name of the missing private share for each such subfolder
  */
 export function findMovedPrivate(listing: Listing, own: string): ReadonlyMap<string, string> {
-  function hasFiles(place: string): boolean {
-    try {
-      const path: string = JSON.parse(place);
-      return isAbsolute(path) && listFolder(path, 1).files.length > 0;
-    } catch {
-      // The last line is empty, or was cut by a crash.
-      return false;
-    }
-  }
+  const hasFiles = (path: string) => listFolder(path, 1).files.length > 0;
   return new Map(
-    listSharedFolders()
-      .filter((name) => folderOfAgent(name) !== own && readRule(name)?.audience !== undefined)
-      .filter((name) => !readPlaces(fileOf(folderOfAgent(name))).some(hasFiles))
-      .flatMap((name) =>
-        findHolders(listing, markFileOf(folderOfAgent(name))).map((path) => [path, name] as const),
+    listPrivateShares()
+      .filter((share) => share.agentFolder !== own && !listPaths(share).some(hasFiles))
+      .flatMap(({ name, agentFolder }) =>
+        findHolders(listing, markFileOf(agentFolder!)).map((path) => [path, name] as const),
       ),
   );
 }
 
-/** The private shares whose files `listing` also has, each with the folder that holds the copy. */
-export function findPrivateCopies(
-  listing: Listing,
-  folder: string,
-): readonly { name: string; path: string }[] {
-  // Inside a private folder, these are the originals, which their owner has opened.
-  if (findEnclosingRule(folder) !== undefined) return [];
-  return listSharedFolders()
-    .filter((name) => readRule(name)?.audience !== undefined)
-    .flatMap((name) => {
-      const markFile = markFileOf(folderOfAgent(name));
-      if (!hasSameFiles(listing, markFile)) return [];
-      const holders = findHolders(listing, markFile);
-      return (holders.length > 0 ? holders : [folder]).map((path) => ({ name, path }));
-    });
-}
-
 /** The rule of the private share that is or contains `folder`. */
 export function findEnclosingRule(folder: string): AudienceRule | undefined {
-  const shareOf = openPrivatePlaces();
-  for (let path = existsSync(folder) ? realpathSync(folder) : resolve(folder); ; path = dirname(path)) {
-    const name = shareOf(path);
-    if (name !== undefined) return readRule(name);
-    if (dirname(path) === path) return undefined;
-  }
-}
-
-function readRule(name: string): AudienceRule | undefined {
-  try {
-    return readAudienceFile(folderOfAgent(name))?.rule;
-  } catch {
-    return { audience: [] };
-  }
+  return listEnclosing(toRealPath(folder)).map(openPrivatePlaces()).find(Boolean)?.rule;
 }

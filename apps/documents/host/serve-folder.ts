@@ -6,8 +6,8 @@ import { reasonOf } from '../../../client/internal.ts';
 import { type EmbedderChoice, embedderChoice, openModelEmbedder } from '../../../node/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { embedderFeature } from '../../../protocol/own-marks.ts';
-import { folderOfAgents } from '../../host/agent-home.ts';
 import type { AgentSeat } from '../../host/agent-kind.ts';
+import { rememberPlace } from '../../host/release/registry.ts';
 import { type DocumentSource, keepNotes, serveDocuments, watchAudience } from '../client/index.ts';
 import { openAccessLog } from './access-log.ts';
 import { announceRecords, describeDocuments, type SummaryKind } from './announce-summary.ts';
@@ -18,13 +18,7 @@ import { FolderIndex } from './folder-index.ts';
 import { markFileOf } from './folder-presence.ts';
 import { openRule } from './open-rule.ts';
 import { PassageIndex } from './passage-index.ts';
-import {
-  findEnclosingRule,
-  findMovedPrivate,
-  findPrivateCopies,
-  openPrivatePlaces,
-  rememberPlace,
-} from './private-places.ts';
+import { findEnclosingRule } from './private-places.ts';
 import { isDamage } from './search/database.ts';
 import { shareFiles } from './share-files.ts';
 
@@ -175,12 +169,7 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
     onProgress: (task, done, total) =>
       progress?.(task === 'reading' ? 'reads files' : 'embeds passages', done, total),
     onProblem: warn,
-    privateFolders: {
-      open: openPrivatePlaces,
-      findMoved: (listing) => findMovedPrivate(listing, seat.folder),
-      findCopies: (listing) => (isPrivate() ? [] : findPrivateCopies(listing, knowledge.folder)),
-      watched: folderOfAgents(),
-    },
+    agentFolder: seat.folder,
     presence: {
       markFile: markFileOf(seat.folder),
       onAbsence(problem) {

@@ -1,6 +1,8 @@
 /** An indexed folder as whole files, which other agents list, read and query. */
-import { open, realpath } from 'node:fs/promises';
+
+import { open, readFile, realpath } from 'node:fs/promises';
 import { join, sep } from 'node:path';
+import { maskCredentials } from '../../host/release/credentials.ts';
 import {
   chunkBytes,
   type DocumentSource,
@@ -12,6 +14,8 @@ import {
 } from '../client/index.ts';
 import type { FolderIndex } from './folder-index.ts';
 import { queryFile } from './tables/query-file.ts';
+
+const onlyPassages = 'it contains credentials, so only its masked passages are shared';
 
 /** `version` changes with the index. Only indexed files can be reached, so the folder's ignore rules apply. */
 export function shareFiles(
@@ -27,14 +31,34 @@ export function shareFiles(
       known = { version: now, files: new Map(index.list().map((one) => [one.file, one])) };
     return known.files;
   }
+  function hasCredentials(file: string): boolean {
+    const notices = folderIndex.index.unread();
+    return notices.some((notice) => 'hasCredentials' in notice && `${notice.file}/`.startsWith(`${file}/`));
+  }
+  async function download(request: DownloadRequest): Promise<FileChunk> {
+    if (hasCredentials(request.file)) throw new Error(onlyPassages);
+    return readChunk(folder, request);
+  }
   return {
     list: (filter) => [...listAll().values()].filter((file) => matchesFilter(file, filter)),
     count: (file) => listAll().get(file)?.passageCount,
     version: (file) => folderIndex.index.versionOf(file),
     read: (file) => folderIndex.index.read(file),
-    query: (request) => queryFile(join(folder, request.file), request),
-    download: share === 'files' ? (request) => readChunk(folder, request) : undefined,
+    async query(request) {
+      const path = join(folder, request.file);
+      return queryFile(hasCredentials(request.file) ? await readMasked(path) : path, request);
+    },
+    download: share === 'files' ? download : undefined,
   };
+}
+
+/** SQL can reshape a value, so the table is masked, and not the result. */
+async function readMasked(path: string): Promise<Uint8Array> {
+  if (!/\.[ct]sv$/i.test(path)) throw new Error(onlyPassages);
+  const text = await readFile(path, 'latin1');
+  const masked = await maskCredentials(text);
+  if (masked === text) throw new Error(onlyPassages);
+  return Buffer.from(masked, 'latin1');
 }
 
 async function readChunk(folder: string, { file, offset }: DownloadRequest): Promise<FileChunk> {

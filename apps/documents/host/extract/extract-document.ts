@@ -45,13 +45,15 @@ export function extractDocument(
   bytes: Uint8Array,
   {
     skipsHidden,
+    masksCredentials,
     converters,
     signal,
   }: Omit<ExtractRequest, 'name' | 'bytes'> & { readonly signal?: AbortSignal } = {},
 ): Promise<Extracted> {
   const unreadable = (reason: string) => ({ excerpts: [], unread: [{ file: name, reason }] });
   if (bytes.length > fileBytesMax) return Promise.resolve(unreadable(tooLargeReason));
-  const readOn = (thread: Thread) => enqueue(thread, { name, bytes, skipsHidden, converters }, signal);
+  const readOn = (thread: Thread) =>
+    enqueue(thread, { name, bytes, skipsHidden, masksCredentials, converters }, signal);
   const isSpareUseful =
     main.fileCount > 0 &&
     spare.fileCount === 0 &&

@@ -66,6 +66,8 @@ export type Converters = Readonly<Record<string, string>>;
 /** Tells the owner of a file what was skipped on purpose. Unlike other unread content, that is not a failure. */
 export interface HiddenNotice extends UnreadFile {
   readonly isHidden: true;
+  /** The original file must not leave the machine. */
+  readonly hasCredentials?: true;
   /** Readers learn this number, because a total of the other rows would mislead them. */
   readonly rowCount?: number | undefined;
 }
@@ -75,11 +77,13 @@ export interface ExtractRequest {
   readonly bytes: Uint8Array;
   /** Leaves out what the author hid, and adds a {@link HiddenNotice} to `unread`. */
   readonly skipsHidden?: boolean | undefined;
+  /** Masks credentials, skips an archive's files of secrets, and adds a {@link HiddenNotice} for either. */
+  readonly masksCredentials?: boolean | undefined;
   readonly converters?: Converters | undefined;
 }
 
 /** Increase it when stored indexes must read their files again. */
-export const extractionVersion = 8;
+export const extractionVersion = 9;
 
 const mebibyte = 2 ** 20;
 export const extractionLimits = {

@@ -1,8 +1,10 @@
 /** Chooses a reader by a file's content and name, and reads the files inside archives and e-mails. */
+
 import { isUtf8 } from 'node:buffer';
-import { extname } from 'node:path';
+import { basename, extname } from 'node:path';
 import iconv from 'iconv-lite';
 import { decodeText } from '../../../../protocol/text/index.ts';
+import { checkName } from '../../../host/release/withheld.ts';
 import type { Excerpt, Extracted, UnreadFile } from '../../client/index.ts';
 import { sheetLibrary } from '../../files/spreadsheet.ts';
 import { inflateZipEntry, listZipEntries, type ZipEntry } from '../../files/zip.ts';
@@ -18,6 +20,7 @@ import {
   Unreadable,
 } from './extracted.ts';
 import { linesOf } from './flow.ts';
+import { maskContent } from './mask-content.ts';
 import { Package } from './office/package.ts';
 import { readDoc } from './office/read-doc.ts';
 import { readDocx } from './office/read-docx.ts';
@@ -34,6 +37,7 @@ import { describePassages } from './split-passages.ts';
 
 const { unpackedBytesMax, archiveEntriesMax, archiveDepthMax } = extractionLimits;
 const unpackedTooLarge = `unpacks to more than the limit of ${showMebibytes(unpackedBytesMax)}`;
+const maskedReason = "has credentials, which are masked. --exclude '!PATH' shares them";
 const hiddenEntry = /(^|\/)(\.|__MACOSX)|\/$/;
 /** A forwarded mail in a mailbox in an archive, with its attachments. */
 const nestingMax = 6;
@@ -46,7 +50,7 @@ interface Budget {
 
 /** Never throws: what cannot be read is named in `unread`. Entries of an archive are called `archive.zip/entry`. */
 export async function readFile(request: ExtractRequest, runTool: RunTool): Promise<Extracted> {
-  const { name, bytes: content, skipsHidden, converters = {} } = request;
+  const { name, bytes: content, skipsHidden, masksCredentials, converters = {} } = request;
   const excerpts: Excerpt[] = [];
   const unread: (UnreadFile | HiddenNotice)[] = [];
   const left: Budget = { bytes: unpackedBytesMax, entries: archiveEntriesMax };
@@ -67,7 +71,22 @@ export async function readFile(request: ExtractRequest, runTool: RunTool): Promi
     };
     try {
       if (depth > nestingMax) throw new Unreadable(`is nested deeper than the limit of ${nestingMax} files`);
-      const found = await convertAndRead(file, open(), reading);
+      const secret = masksCredentials && depth > 0 ? checkName(basename(file), false) : undefined;
+      if (secret !== undefined) {
+        unread.push({
+          file,
+          reason: `${secret.reason}, and is left out`,
+          isHidden: true,
+          hasCredentials: true,
+        });
+        return;
+      }
+
+      const original = await convertAndRead(file, open(), reading);
+      const found = masksCredentials ? await maskContent(original) : original;
+      if (found !== original)
+        unread.push({ file, reason: maskedReason, isHidden: true, hasCredentials: true });
+
       const isArchive = 'isArchive' in found;
       if (isArchive && archiveDepth >= archiveDepthMax)
         throw new Unreadable(`is nested deeper than the limit of ${archiveDepthMax} archives`);

@@ -1,0 +1,58 @@
+/** The exclusions of one share. What a pattern has matched stays excluded after a rename, until the pattern is removed. */
+import { isAbsolute, relative, sep } from 'node:path';
+import { type Exclusions, identifyPlace } from './registry.ts';
+import { compilePatterns } from './withheld.ts';
+
+/** Beyond this number, further files are excluded only by their current names. */
+const matchedFilesMax = 20_000;
+
+export type OpenExclusions = ReturnType<typeof openExclusions>;
+
+export function openExclusions({ folder, patterns, matched: stored }: Exclusions) {
+  const rules = compilePatterns(patterns);
+  // A pattern such as `*.draft` describes a state, which a rename is meant to end.
+  const lasting = compilePatterns(patterns.filter((one) => /^!|\/./.test(one) || !/[*?]/.test(one)));
+  const matched = new Map(Object.entries(stored).filter(([, name]) => rules.ignores(name)));
+
+  function remember(place: string | undefined, name: string): void {
+    const isLasting = name.endsWith('/') || (matched.size < matchedFilesMax && lasting.ignores(name));
+    if (place !== undefined && isLasting && !matched.has(place)) matched.set(place, name);
+  }
+
+  return {
+    /** Whether a pattern matches this real path now. */
+    matches(path: string, isFolder: boolean): boolean {
+      const inside = patterns.length === 0 ? undefined : nameInside(folder, path);
+      if (!inside) return false;
+
+      const name = isFolder ? `${inside}/` : inside;
+      if (!rules.ignores(name)) return false;
+      remember(identifyPlace(path), name);
+      return true;
+    },
+
+    /** The name under which a pattern has matched this file or folder. */
+    findEarlierName(path: string): string | undefined {
+      if (matched.size === 0) return undefined;
+      const identity = identifyPlace(path);
+      const name = matched.get(path) ?? matched.get(identity ?? '');
+      if (name === undefined) return undefined;
+
+      // An editor saves by replacing the file, and git history has only paths.
+      remember(path, name);
+      remember(identity, name);
+      return name;
+    },
+
+    /** Whether the patterns exclude this path of the share. */
+    excludes: (name: string) => rules.ignores(name),
+
+    toStored: (): Exclusions => ({ folder, patterns, matched: Object.fromEntries(matched) }),
+  };
+}
+
+/** The path relative to `folder` with `/` between folders, `''` for the folder itself, and `undefined` outside it. */
+export function nameInside(folder: string, path: string): string | undefined {
+  const steps = relative(folder, path);
+  return steps.split(sep)[0] === '..' || isAbsolute(steps) ? undefined : steps.replaceAll(sep, '/');
+}
