@@ -1,9 +1,11 @@
 /** The options of a shared folder, for `ampmesh share` and `ampmesh add`. */
+
 import { existsSync } from 'node:fs';
 import { dirname, isAbsolute, join, relative, resolve, sep } from 'node:path';
 import { type Command, Option } from 'commander';
 import type { SummaryKind } from '../apps/documents/host/announce-summary.ts';
 import type { Converters } from '../apps/documents/host/extract/extracted.ts';
+import { type Inclusion, inclusions } from '../apps/documents/records/inclusions.ts';
 import { AmpError } from '../protocol/errors.ts';
 import { note } from './screen.ts';
 
@@ -17,6 +19,7 @@ export interface FolderFlags {
   readonly hosted?: 'allow' | 'forbid';
   readonly files?: boolean;
   readonly exclude?: readonly string[];
+  readonly include?: string;
   readonly keepLog?: string;
   readonly summary?: SummaryKind;
   readonly convert?: readonly string[];
@@ -60,6 +63,10 @@ export function addFolderFlags(command: Command): Command {
       'do not share these files. Give a path, or a .gitignore pattern such as "drafts/" or "*.old.*". Repeat the flag for more',
       (value: string, before: readonly string[] = []) => [...before, value],
     )
+    .option(
+      '--include <kinds>',
+      'also share these, separated by commas: logs (gzipped and large ones), databases (SQLite), history (git), deleted (files in that history), or none. "ampmesh add" includes the first three if a new folder has them',
+    )
     .option('--keep-log <days>', 'how long to keep the access log (default: 90)')
     .addOption(
       new Option(
@@ -93,10 +100,19 @@ export async function readFolderFlags(flags: FolderFlags, folder?: string) {
     exclude:
       flags.exclude &&
       (folder === undefined ? [...flags.exclude] : await readExclusions(flags.exclude, folder)),
+    include: flags.include === undefined ? undefined : readInclusions(flags.include),
     summary: flags.summary,
     converters: flags.convert && (await readConverters(flags.convert)),
     embeddings: readEmbeddings(flags),
   };
+}
+
+function readInclusions(given: string): Inclusion[] {
+  const names = given === 'none' ? [] : given.split(',').map((name) => name.trim());
+  const unknown = names.find((name) => !inclusions.includes(name as Inclusion));
+  if (unknown !== undefined)
+    throw new AmpError('AMP-1502', `--include takes ${inclusions.join(', ')} or none, not "${unknown}".`);
+  return inclusions.filter((one) => names.includes(one) || (one === 'history' && names.includes('deleted')));
 }
 
 /** Warns of each pattern that matches nothing, because a typo would leave its files shared. */

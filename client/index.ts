@@ -209,6 +209,7 @@ export type {
   TaskRecord,
   TaskShown,
 } from '../protocol/queue/task-record.ts';
+export type { SourceRecord, TimeWindow } from '../protocol/sources/index.ts';
 export type { Moderated, Quarantined } from '../protocol/space/moderation.ts';
 export type {
   ChatMessage,
@@ -271,7 +272,6 @@ export {
   defineAgent,
   defineSkill,
   defineSource,
-  type SourceInit,
   defineTopic,
   type GraphClaim,
   type KeyedWork,
@@ -279,6 +279,7 @@ export {
   type Self,
   type Skill,
   type SkillWork,
+  type SourceInit,
   type StateInit,
   startAgents,
   type Topic,
@@ -414,4 +415,3 @@ export {
   type WorkHandler,
   type WorkService,
 } from './work/index.ts';
-export type { SourceRecord, TimeWindow } from '../protocol/sources/index.ts';

@@ -1,6 +1,5 @@
 /** `ampmesh ask`: sends a request to the mesh and prints the answer. */
 
-import { readWindow } from '../../protocol/sources/index.ts';
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { text as readText } from 'node:stream/consumers';
@@ -12,6 +11,7 @@ import { describeMissing } from '../../client/connection/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { parseVote } from '../../protocol/job/ask-options.ts';
 import { type ItemKind, itemKinds } from '../../protocol/job/messages.ts';
+import { readWindow } from '../../protocol/sources/index.ts';
 import { answersKeptMs } from '../answer-cache/answer-files.ts';
 import { describeRemembered } from '../answer-cache/cached-ask.ts';
 import { chooseWording } from '../answer-cache/own-wordings.ts';
@@ -102,7 +102,10 @@ Exit codes: 0 complete; 1 something is missing or could not be read, or an agent
       'ask only these agents. Give their names, separated by commas. "ampmesh agents" lists the names',
     )
     .option('--folders <names>', 'use only these shared folders. Give their names, separated by commas')
-    .option('--since <time>', 'start of the time window for logs and other records, such as 30m, 08:02 or 2026-03-09T08:02Z. The sources also report what changed in it')
+    .option(
+      '--since <time>',
+      'start of the time window for logs and other records, such as 30m, 08:02 or 2026-03-09T08:02Z. The sources also report what changed in it',
+    )
     .option('--until <time>', 'end of that window (default: now)')
     .option(...needsFlag)
     .option(

@@ -109,7 +109,10 @@ export function addServiceCommands(program: Command): void {
     'accept names of people and groups that the mesh does not know yet, and a folder that resembles a missing private one',
   );
   addPart.option('--mcp <server>', 'share the tools of this MCP server: its command or URL');
-  addPart.option('--source <command>', 'let questions search the output of this read-only command, or with --mcp of this tool. It may use {since}, {until} and NAME={id} (see docs/sources.md)');
+  addPart.option(
+    '--source <command>',
+    'let questions search the output of this read-only command, or with --mcp of this tool. It may use {since}, {until} and NAME={id} (see docs/sources.md)',
+  );
   addToolFlags(addModelFlags(addServerFlags(addPart)));
   for (const [name, what] of Object.entries({ queue: 'queue serve', land: 'land', agent: 'agent run' }))
     addPart

@@ -8,7 +8,11 @@ import { splitWords } from '../../apps/llm/tools/mcp-tools.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { addPart, type PartStatus, toPartName } from '../../server/service/index.ts';
 import { describeEntry, openPart } from '../../server/service/part-kinds.ts';
-import { openSourceKind, type SourceSettings, sourceTimeoutMs } from '../../server/service/parts/source-part.ts';
+import {
+  openSourceKind,
+  type SourceSettings,
+  sourceTimeoutMs,
+} from '../../server/service/parts/source-part.ts';
 import { serviceFile } from '../../server/service/service-client.ts';
 import { readServiceState } from '../../server/service/service-file.ts';
 import { type FolderFlags, readFolderFlags } from '../folder-flags.ts';
@@ -30,14 +34,24 @@ export async function addSource(
   saveSecrets: (settingsJson: string) => Promise<void>,
 ): Promise<PartStatus> {
   const allowed = flags.mcp === undefined ? ownFlags : [...ownFlags, 'key'];
-  refuseFlag(listGiven(flags).find((flag) => !allowed.includes(flag)), 'a source');
+  refuseFlag(
+    listGiven(flags).find((flag) => !allowed.includes(flag)),
+    'a source',
+  );
   const words = splitWords(command);
-  const sign = command.replaceAll(/"[^"]*"|'[^']*'/g, '').split(/\s+/).find((word) => shellSigns.includes(word));
+  const sign = command
+    .replaceAll(/"[^"]*"|'[^']*'/g, '')
+    .split(/\s+/)
+    .find((word) => shellSigns.includes(word));
   if (sign !== undefined)
-    throw new AmpError('AMP-1502', `A source runs without a shell, so "${sign}" does not work. Put the command into a script.`);
+    throw new AmpError(
+      'AMP-1502',
+      `A source runs without a shell, so "${sign}" does not work. Put the command into a script.`,
+    );
 
   const parts = existsSync(serviceFile()) ? readServiceState().parts : {};
-  const isSame = (one: string) => parts[one]?.source !== undefined && describeEntry(parts[one]).target === words.join(' ');
+  const isSame = (one: string) =>
+    parts[one]?.source !== undefined && describeEntry(parts[one]).target === words.join(' ');
   const name = flags.name ?? Object.keys(parts).find(isSame) ?? toPartName(basename(words[0] ?? ''));
   const given = await readSettings(words, flags);
   const entry = { ...(isSame(name) && parts[name]), ...JSON.parse(JSON.stringify(given)) };
@@ -45,7 +59,11 @@ export async function addSource(
   await trySource(name, (await openPart(entry)).settings as SourceSettings);
   await saveSecrets(JSON.stringify(entry));
   if (parts[name] === undefined || isSame(name))
-    changeAudienceFile(folderOfAgent(`${name}-0`), { audience: given.with, readers: given.readers, allowsHosted: given.hosted });
+    changeAudienceFile(folderOfAgent(`${name}-0`), {
+      audience: given.with,
+      readers: given.readers,
+      allowsHosted: given.hosted,
+    });
   return addPart(name, entry);
 }
 
@@ -54,19 +72,32 @@ async function readSettings(source: readonly string[], flags: SourceFlags) {
   const { with: _, timeout, ...serverFlags } = flags;
   const server = flags.mcp === undefined ? undefined : (await readToolShare(flags.mcp, serverFlags)).settings;
   const timeoutMs = readSpanMs('--timeout', timeout);
-  return { source, server, cwd: process.cwd(), timeoutSeconds: timeoutMs && timeoutMs / 1_000, with: audience, readers, hosted };
+  return {
+    source,
+    server,
+    cwd: process.cwd(),
+    timeoutSeconds: timeoutMs && timeoutMs / 1_000,
+    with: audience,
+    readers,
+    hosted,
+  };
 }
 
 async function trySource(name: string, settings: SourceSettings): Promise<void> {
   const kind = await openSourceKind(name, settings, note);
-  const words = fillTemplate(settings.source, { since: Date.now() - trialWindowMs, until: Date.now() }, '100001');
+  const words = fillTemplate(
+    settings.source,
+    { since: Date.now() - trialWindowMs, until: Date.now() },
+    '100001',
+  );
   try {
     await kind.run(words, AbortSignal.timeout(sourceTimeoutMs(settings)));
   } catch (error) {
     const { message, cause } = error as Error;
     const reason = [message, cause].filter(Boolean).join(': ');
     // A program may refuse an identifier that it does not know.
-    if (!takesIdentifier(settings.source) || !cause) throw new AmpError('AMP-1502', `${name} was not added, because ${reason}`);
+    if (!takesIdentifier(settings.source) || !cause)
+      throw new AmpError('AMP-1502', `${name} was not added, because ${reason}`);
     note(`Warning: with a made-up identifier, ${reason}`);
   } finally {
     await kind.close();

@@ -6,6 +6,7 @@ import { describeRule } from '../../apps/documents/client/index.ts';
 import { readAudienceFile } from '../../apps/documents/host/audience-file.ts';
 import { describeWithheld } from '../../apps/documents/host/describe-withheld.ts';
 import { listFolder } from '../../apps/documents/host/list-folder.ts';
+import { type Inclusion, inclusionWords } from '../../apps/documents/records/inclusions.ts';
 import { folderOfAgent } from '../../apps/host/agent-home.ts';
 import { reasonOf } from '../../client/connection/index.ts';
 import { fetchModels } from '../../client/models/index.ts';
@@ -37,6 +38,7 @@ import { readServerPart, refuseServerFlags } from './add-server.ts';
 export interface AddFlags extends FolderFlags {
   readonly env: readonly string[];
   readonly mcp?: string;
+  readonly source?: string;
   readonly force?: boolean;
   readonly json?: boolean;
 }
@@ -49,6 +51,13 @@ const announcedMs = 2_000;
 export async function add(target: string | undefined, given: AddFlags): Promise<void> {
   const flags = { ...given, readers: await resolveMachines(given.readers) };
   await refuseUnknownNames(flags);
+  if (flags.source !== undefined) {
+    if (target !== undefined)
+      throw new AmpError('AMP-1502', 'Put the whole command after --source in quotes.');
+    const { addSource } = await import('./add-source.ts');
+    await saveVariables(flags.env);
+    return report(await addSource(flags.source, flags, saveSecretsNamedIn), flags);
+  }
   if (flags.mcp !== undefined || (target !== undefined && isModelServer(target) && !existsSync(target))) {
     const { name, entry } = await readServerPart(target, flags);
     await saveVariables(flags.env);
@@ -56,14 +65,20 @@ export async function add(target: string | undefined, given: AddFlags): Promise<
     return report(await addPart(name, entry), flags);
   }
   if (target === undefined)
-    throw new AmpError('AMP-1502', 'Name a folder, an agent file or a model server, or give --mcp.');
+    throw new AmpError(
+      'AMP-1502',
+      'Name a folder, an agent file or a model server, or give --mcp or --source.',
+    );
   refuseServerFlags(flags);
   await saveVariables(flags.env);
   const isFile = statSync(target, { throwIfNoEntry: false })?.isFile() === true;
   if (isFile && /\.ya?ml$/i.test(target)) return report(await addAgentFile(resolve(target), flags), flags);
   if (isFile && languageOf(target) !== undefined) return addSourceFile(resolve(target), flags);
   if (isFile)
-    throw new AmpError('AMP-1502', `${target} is neither a folder nor an agent file (.yaml, .ts or .py).`);
+    throw new AmpError(
+      'AMP-1502',
+      `${target} is neither a folder nor an agent file (.yaml, .ts or .py). To share a log or a database, add its folder.`,
+    );
   const { exclude: alsoExclude, ...options } = await readFolderFlags(flags, target);
   if (options.embeddings !== undefined) await saveSecretsNamedIn('"env:AMPMESH_EMBEDDER_KEY"');
   const added = await addFolder(target, { name: flags.name, force: flags.force, alsoExclude, ...options });
@@ -82,6 +97,9 @@ export async function add(target: string | undefined, given: AddFlags): Promise<
   if (flags.json === true) return;
   if (patterns.length > 0)
     note(`Excluded: ${patterns.join(', ')}. To remove a pattern, edit ${serviceFile()}.`);
+  const included = ((parts[added.name]?.include ?? []) as Inclusion[]).map((one) => inclusionWords[one]);
+  if (included.length > 0)
+    note(`Included: ${included.join(', ')}. To leave them out, add it again with --include none.`);
   await adviseOnReaders(added.name);
 }
 

@@ -49,6 +49,7 @@ export interface FoundAgent {
   readonly record: {
     readonly text: string;
     readonly tags?: readonly string[];
+    readonly guarantees?: readonly string[];
     readonly audience?: 'mesh' | readonly string[];
     readonly version?: { readonly name: string };
   };
@@ -66,6 +67,8 @@ export interface AttachedAgent {
   readonly versions?: readonly string[];
   /** For an LLM agent that need not hear a request: its capability's text, and the labels that state its bid. */
   readonly bid?: { readonly offer: string; readonly labels: readonly string[] };
+  /** It is an LLM agent with instructions or documents, even if it has stopped. */
+  readonly hasNotes?: boolean;
   /** When its attachment ends unless it is renewed, Unix ms. */
   readonly expiresAt: number;
   /** The measured round trip to its node in ms, if the answering node is connected to that. */

@@ -74,7 +74,8 @@ function toRecords(given: Records = [], countMax = rareHitsMax): SourceRecord[] 
   if (!Array.isArray(given)) fail('A source must return a list of texts or records.');
   return given.slice(0, Math.min(countMax, rareHitsMax)).map((one) => {
     const { text, ...rest } = typeof one === 'string' ? { text: one } : one;
-    const shown = text.length <= recordCharsMax ? text : `${text.slice(0, recordCharsMax - 1).toWellFormed()}…`;
+    const shown =
+      text.length <= recordCharsMax ? text : `${text.slice(0, recordCharsMax - 1).toWellFormed()}…`;
     return { count: given.length, ...rest, text: shown };
   });
 }

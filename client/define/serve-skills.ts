@@ -1,10 +1,10 @@
 /** The worker's side of skills: announcing them, bidding, offering, and taking them as calls and as tasks. */
 
-import { isSourceSkill, sourceSkill } from '../../protocol/sources/index.ts';
 import { callLimits, callMark, callsTag, idempotentTag } from '../../protocol/calls/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { jobMessage } from '../../protocol/job/messages.ts';
 import { checkJson } from '../../protocol/json.ts';
+import { isSourceSkill, sourceSkill } from '../../protocol/sources/index.ts';
 import { suggest } from '../../protocol/suggest.ts';
 import { CallRefusal, describeError, type IncomingCall, ReportedError } from '../calls/index.ts';
 import {

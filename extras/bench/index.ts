@@ -60,10 +60,13 @@ export const benches: Readonly<Record<string, Bench>> = {
   logs: {
     about: 'CPU time and memory of a lookup of twenty identifiers in a large log, against ripgrep',
     run: async (flags) =>
-      (await import('./sources/logs.ts')).runLogsBench(ifTiny(flags, { megabytes: 4, growth: 2, roundCount: 1 })),
+      (await import('./sources/logs.ts')).runLogsBench(
+        ifTiny(flags, { megabytes: 4, growth: 2, roundCount: 1 }),
+      ),
   },
   incidents: {
-    about: 'how often the changes that sources report rank the faulty service first, on public incidents (--data), against grep',
+    about:
+      'how often the changes that sources report rank the faulty service first, on public incidents (--data), against grep',
     run: async (flags) => (await import('./sources/incidents.ts')).runIncidentsBench(flags),
   },
   history: {

@@ -1,4 +1,5 @@
 /** `ampmesh demo incident`: one question finds the cause of an outage on three machines. It runs only ordinary commands. */
+
 import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, mkdtempSync, rmSync } from 'node:fs';
@@ -11,6 +12,7 @@ import { findLocalModel } from '../../apps/llm/agent-file/local-model.ts';
 import type { summariseJob } from '../../cli/ask/job-summary.ts';
 import { showMarkdown } from '../../cli/ask/show-markdown.ts';
 import { block, json, print } from '../../cli/screen.ts';
+import { commandFile } from '../../node/local/own-command.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { DemoInit } from './demo-team.ts';
 import { startLog, writeInventory, writeNotes, writeRepository } from './incident-files.ts';
@@ -36,21 +38,30 @@ export async function runIncidentDemo({ out, isJson, stopped }: DemoInit): Promi
     writeNotes(join(root, 'office/notes'));
     writeInventory(join(root, 'ops/inventory'));
     writeRepository(join(root, 'ops/network'));
-    show('Three nodes on this computer share notes, a growing log, a SQLite inventory and a git repository.\n');
+    show(
+      'Three nodes on this computer share notes, a growing log, a SQLite inventory and a git repository.\n',
+    );
     await startMesh(machines);
 
     const model = await findLocalModel();
     if (model !== undefined) await machines.type('office', ['add', model.url], ['--only', model.name]);
-    const asked = await machines.type('office', ['ask', question], ['--json', '--out', resolve(out, 'incident')]);
+    const asked = await machines.type(
+      'office',
+      ['ask', question],
+      ['--json', '--out', resolve(out, 'incident')],
+    );
     const summary: Summary = JSON.parse(asked);
     if (isJson) print(json({ nodes: 3, jobs: [{ name: 'incident', ...summary }] }));
     show(['', showMarkdown(summary.answer, process.stdout), ...summary.open].join('\n'));
     show(['', question, ...drawChain(summary.team?.facts ?? []), ''].join('\n'));
-    if (model === undefined) show('If Ollama, LM Studio or llama.cpp is running, its LLM also writes an answer.');
+    if (model === undefined)
+      show('If Ollama, LM Studio or llama.cpp is running, its LLM also writes an answer.');
     if (stopped === undefined) return;
 
     const home = `AMPMESH_HOME="${machines.homeOf('office')}"`;
-    show(`Ask your own in another terminal: ${home} npx ampmesh ask "What changed?" --since 10m\nCtrl-C ends it.`);
+    show(
+      `Ask your own in another terminal: ${home} npx ampmesh ask "What changed?" --since 10m\nCtrl-C ends it.`,
+    );
     await Promise.race([stopped, once(interrupted.signal, 'abort')]);
   } catch (error) {
     if (!interrupted.signal.aborted) throw error;
@@ -80,7 +91,12 @@ async function startMesh({ type, run }: ReturnType<typeof openMachines>): Promis
 
   for (let count = 0; count < announced.timesMax; count += 1) {
     const agents = await run('office', ['agents', '--json']);
-    if (Object.values(shares).flat().every((folder) => agents.includes(`/${folder}"`))) return;
+    if (
+      Object.values(shares)
+        .flat()
+        .every((folder) => agents.includes(`/${folder}"`))
+    )
+      return;
     await sleep(announced.everyMs);
   }
 }
@@ -95,11 +111,14 @@ function openMachines(root: string, show: (text: string) => void, signal: AbortS
     mkdirSync(cwd, { recursive: true });
     const env = { ...Object.fromEntries(inherited), AMPMESH_HOME: homeOf(machine) };
     const options = { cwd, env, ...(words[0] === 'ask' && { signal }) };
-    const { stdout } = await promisify(execFile)(process.execPath, [process.argv[1]!, ...words], options).catch(
+    const { stdout } = await promisify(execFile)(process.execPath, [commandFile, ...words], options).catch(
       (error: { stdout: string; stderr: string }) => {
         // A partial answer is shown with what it lacks.
         if (words[0] === 'ask' && error.stdout.includes('"answer"')) return error;
-        throw new AmpError('AMP-1505', `"ampmesh ${words[0]}" failed on ${machine}: ${error.stderr}${error.stdout}`);
+        throw new AmpError(
+          'AMP-1505',
+          `"ampmesh ${words[0]}" failed on ${machine}: ${error.stderr}${error.stdout}`,
+        );
       },
     );
     return stdout;
@@ -128,9 +147,15 @@ async function findFreePort(): Promise<number> {
 }
 
 /** Each fact's first line stands below the one that led to it. */
-function drawChain(facts: NonNullable<Summary['team']>['facts'], from?: number, indent = ''): readonly string[] {
+function drawChain(
+  facts: NonNullable<Summary['team']>['facts'],
+  from?: number,
+  indent = '',
+): readonly string[] {
   return facts.flatMap(({ by, text, clue }, at) => {
     const line = text.split('\n', 1)[0]!.replace(/^\S+Z /, '');
-    return clue === from ? [`${indent}└ ${by.replace(/^.*\//, '')}: ${line}`, ...drawChain(facts, at, `${indent}  `)] : [];
+    return clue === from
+      ? [`${indent}└ ${by.replace(/^.*\//, '')}: ${line}`, ...drawChain(facts, at, `${indent}  `)]
+      : [];
   });
 }

@@ -11,7 +11,10 @@ const lineEveryMs = 500;
 
 export function writeNotes(folder: string): void {
   mkdirSync(folder, { recursive: true });
-  writeFileSync(join(folder, 'tuesday.md'), 'Checkout keeps failing for large baskets, last for order ord-58213.\n');
+  writeFileSync(
+    join(folder, 'tuesday.md'),
+    'Checkout keeps failing for large baskets, last for order ord-58213.\n',
+  );
   writeFileSync(join(folder, 'monday.md'), 'The parcel of order ord-57102 went to the wrong address.\n');
 }
 
@@ -47,9 +50,16 @@ export function writeRepository(folder: string): void {
   mkdirSync(folder, { recursive: true });
   // Fixed dates and settings give the commits the same hashes everywhere.
   const date = '2026-03-10T07:00:00Z';
-  const env = { PATH: process.env.PATH, GIT_CONFIG_GLOBAL: devNull, GIT_CONFIG_NOSYSTEM: '1', GIT_AUTHOR_DATE: date, GIT_COMMITTER_DATE: date };
+  const env = {
+    PATH: process.env.PATH,
+    GIT_CONFIG_GLOBAL: devNull,
+    GIT_CONFIG_NOSYSTEM: '1',
+    GIT_AUTHOR_DATE: date,
+    GIT_COMMITTER_DATE: date,
+  };
   const author = ['-c', 'user.name=Dana', '-c', 'user.email=dana@example.com'];
-  const git = (...words: string[]) => execFileSync('git', [...author, ...words], { cwd: folder, env, stdio: 'pipe' });
+  const git = (...words: string[]) =>
+    execFileSync('git', [...author, ...words], { cwd: folder, env, stdio: 'pipe' });
 
   function commit(message: string, mtu: number): void {
     writeFileSync(join(folder, 'uplink.conf'), `mtu ${mtu}\n`);

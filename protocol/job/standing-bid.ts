@@ -9,12 +9,15 @@ const bidLabel = 'amp/bid';
 const toolLabel = 'amp/tool/';
 const [labelsMax, labelLengthMax] = [16, 64];
 
+/** Stays when an agent that bids by call has stopped, so that requesters can name it as an offline holder of notes. */
+const stoppedHolderLabel = 'amp/notes';
+
 export const isBidLabel = (label: string) =>
   label === bidLabel || label.startsWith(`${bidLabel}/`) || label.startsWith(toolLabel);
 
 /** Returns `guarantees` with the labels of `bid`. Without a bid, or with one that does not fit, the agent is asked. */
 export function withBidLabels(guarantees: readonly string[], bid: OwnBid | undefined): readonly string[] {
-  const others = guarantees.filter((label) => !isBidLabel(label));
+  const others = guarantees.filter((label) => !isBidLabel(label) && label !== stoppedHolderLabel);
   const labels = [
     [bidLabel, bid?.price, bid?.edition, bid?.model].join('/'),
     ...(bid?.tools ?? []).map((name) => `${toolLabel}${name}`),
@@ -24,6 +27,13 @@ export function withBidLabels(guarantees: readonly string[], bid: OwnBid | undef
     labels.every(({ length }) => length <= labelLengthMax) && others.length + labels.length <= labelsMax;
   return [...others, ...(isStated && fits ? labels : [bidLabel])].slice(0, labelsMax);
 }
+
+/** Returns `guarantees` for an agent that no longer bids. */
+export function withoutBidLabels(guarantees: readonly string[]): readonly string[] {
+  return guarantees.map((label) => (label === bidLabel ? stoppedHolderLabel : label)).filter((label) => !isBidLabel(label));
+}
+
+export const isHolderLabel = (label: string) => label === bidLabel || label === stoppedHolderLabel;
 
 /** Returns `undefined` if the agent must be asked for its bid. */
 export function readStandingBid(labels: readonly string[]): OwnBid | undefined {

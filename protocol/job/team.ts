@@ -56,7 +56,8 @@ export function viewTeam(
   asker: Did | undefined,
   providers: readonly Did[] | undefined,
 ): TeamView | undefined {
-  const isEvidence = (entry: Envelope) => entry.from === asker && readJobMessage(entry).team?.brief?.bids.length === 0;
+  const isEvidence = (entry: Envelope) =>
+    entry.from === asker && readJobMessage(entry).team?.brief?.bids.length === 0;
   const leads = providers ?? (ordered.some(isEvidence) ? [] : undefined);
   if (leads === undefined) return undefined;
   const awards: TeamView['awards'][number][] = [];
@@ -103,5 +104,8 @@ export function listGiven(team: TeamView): readonly Evidence[] {
   const weak = team.plan?.action === 'vote' ? team.research?.passages.slice(0, weakPassagesMax) : undefined;
   const { passages = weak ?? [], facts = [] } = team;
   const further = facts.filter(({ text, isAside }) => !isAside && !passages.some((one) => one.text === text));
-  return [...passages, ...further.map(({ holder: _, clue: __, disputes: ___, link: ____, ...source }) => source)];
+  return [
+    ...passages,
+    ...further.map(({ holder: _, clue: __, disputes: ___, link: ____, ...source }) => source),
+  ];
 }

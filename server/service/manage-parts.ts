@@ -177,6 +177,11 @@ export async function addFolder(
       ...[entry.exclude ?? []].flat().filter((one) => !alsoExclude.includes(one)),
       ...alsoExclude,
     ];
+  if ((known ?? moved ?? entry.include) === undefined) {
+    const { findInclusions } = await import('../../apps/documents/records/find-inclusions.ts');
+    const found = findInclusions(folder, entry.exclude);
+    if (found.length > 0) entry.include = found;
+  }
   if (moved === undefined) return addPart(chosen, entry);
   return {
     ...(await savePart(entry, () => moved)),

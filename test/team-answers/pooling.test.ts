@@ -2,6 +2,7 @@
 
 import { expect, test } from 'vitest';
 import type { DocumentSource } from '../../apps/documents/client/index.ts';
+import { splitNotes } from '../../apps/llm/agent/team/paragraphs.ts';
 import { askOrRecall, connectAgent, createAgentKey, openMemory, serveDocuments } from '../../client/index.ts';
 import { documentsCapability } from '../../protocol/own-marks.ts';
 import { addressOfPlace } from '../../sim/programs/virtual-network.ts';
@@ -292,4 +293,63 @@ test('a private folder gives no fact and no score, and neither does an agent tha
     );
     expect(JSON.stringify([...texts].map(([, own]) => own))).not.toContain('1400');
   });
+});
+
+test.each([
+  ['plain number', (at: number) => `${48_211 + at}`],
+  [
+    'hyphenated name',
+    (at: number) =>
+      ['north', 'south', 'east', 'west'].flatMap((a, _, all) => all.map((b) => `${a}-${b}`))[at + 1],
+  ],
+])('a %s recruits its own holder among ten look-alikes', (_, nameOf) => {
+  const depots = Array.from({ length: 11 }, (__, at) => [
+    `depot-${at}`,
+    {
+      can: 'Keeps a list',
+      instructions: `The freight container ${nameOf(at)} waits at the customs terminal.`,
+    },
+  ]);
+  const instructions = `The turbine for Cradock is in the freight container ${nameOf(0)}, bound for the customs terminal.`;
+  const roles = { sales: { can: 'Knows orders', instructions }, ...Object.fromEntries(depots) };
+  return inTeamWorld({ roles, ...instant }, async ({ ask }) => {
+    const { team } = await ask('Why is the turbine for Cradock so late this spring?');
+    expect(team.facts.slice(0, 2).map(({ by }) => by)).toEqual(['sales', 'depot-0']);
+  });
+});
+
+test('a note that its holder has withheld is reported, and is in no later request for its notes', () => {
+  const tools = [
+    { name: 'idle', description: 'Does nothing', input: {}, isWrite: false, run: () => ({ text: '' }) },
+  ];
+  const roles = {
+    sales: { can: 'Knows the price of pumps', instructions: 'The price of pumps is set by Nordpump Works.' },
+    buyer: {
+      can: 'Buys',
+      tools,
+      instructions: 'Confidential: our limit for pumps of Nordpump Works is ZQNOTESZQ.',
+    },
+  };
+  const gather = {
+    plan: {
+      action: 'gather',
+      agents: ['buyer'],
+      tasks: [{ agent: 'buyer', task: 'Your price?', after: [] }],
+    },
+  };
+  const reply = (call: Call) => (call.kind === 'plan' ? gather : repeat(call));
+  return inTeamWorld({ roles, ...instant, reply }, async ({ ask, calls }) => {
+    const { team } = await ask('What is the price of pumps?');
+    const later = calls.filter(({ by, kind }) => by === 'buyer' && kind === 'text');
+    expect(later.map(({ system, prompt }) => (system + prompt).includes('ZQNOTESZQ'))).toEqual([false]);
+    expect(team.checked!.dropped).toEqual([expect.stringContaining('buyer gave nothing')]);
+  });
+});
+
+test('a long list of notes keeps each item whole, with its heading', () => {
+  const items = Array.from(
+    { length: 300 },
+    (_, at) => `Van ${at} may use the north gate, but never after dark.`,
+  );
+  expect(splitNotes(notes(...items))).toEqual(items.map((item) => `Your own notes:\n${item}`));
 });

@@ -99,7 +99,10 @@ export interface FileSource<Passage> {
   /** Every passage of a file, in the order of the document. */
   read(file: string): readonly Passage[];
   /** Reads a log, which is not indexed. Returns `undefined` for any other file. */
-  readInPlace?(request: ReadRequest, limit: number): Promise<{ passages: readonly Passage[]; count: number }> | undefined;
+  readInPlace?(
+    request: ReadRequest,
+    limit: number,
+  ): Promise<{ passages: readonly Passage[]; count: number }> | undefined;
   /** The number of passages in a file. */
   count(file: string): number | undefined;
   /** Changes whenever the file does. Without it, answers from the file leave no findings. */

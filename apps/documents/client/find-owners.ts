@@ -1,6 +1,5 @@
 /** Ranks the owners of documents for a query, by the summaries that they announce. */
 
-import { recordsTag } from '../../../protocol/sources/index.ts';
 import type { Agent } from '../../../client/connection/index.ts';
 import { identify, readRequesterIdentity } from '../../../client/internal.ts';
 import type { Did } from '../../../protocol/brand.ts';
@@ -11,6 +10,7 @@ import {
   readAudienceTags,
   readEpoch,
 } from '../../../protocol/privacy/index.ts';
+import { recordsTag } from '../../../protocol/sources/index.ts';
 import { queryCharsMax } from './passage.ts';
 
 export interface Owner {

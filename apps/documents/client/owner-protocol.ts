@@ -3,14 +3,13 @@
  * not available, the same content travels as a `question` and its `answer`.
  */
 
-import { identifiersMax, sourceReplySchema, sourceRequestSchema } from '../../../protocol/sources/index.ts';
-import { answerSourceRequest, searchRecords } from './sources/answer-source-request.ts';
 import * as z from 'zod';
 import type { Agent, Delivered } from '../../../client/connection/index.ts';
 import { makeId, readRequesterIdentity, reasonOf, sendOrReport, waitFor } from '../../../client/internal.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { type Delegation, privateMark, type Reader, readerSchema } from '../../../protocol/privacy/index.ts';
+import { identifiersMax, sourceReplySchema, sourceRequestSchema } from '../../../protocol/sources/index.ts';
 import { answerFileRequest } from './answer-file-request.ts';
 import { fileReplyFields, fileRequestFields } from './file-schemas.ts';
 import { isOwnerOf, judgeReaders, passGate, proofSchema, recordAccess } from './gate.ts';
@@ -33,6 +32,7 @@ import {
   referredSchema,
 } from './passage.ts';
 import { filterSchema } from './search-filter.ts';
+import { answerSourceRequest, searchRecords } from './sources/answer-source-request.ts';
 
 const mark = 'amp/1/search';
 const searchSkill = 'amp:search';

@@ -1,10 +1,10 @@
 /** Document passages, and an agent's local passage index. */
 
-import type { SourceReply, SourceRequest } from '../../../protocol/sources/index.ts';
 import * as z from 'zod';
 import type { Did } from '../../../protocol/brand.ts';
 import { oneLine } from '../../../protocol/fence.ts';
 import type { AudienceRule, Identity } from '../../../protocol/privacy/index.ts';
+import type { SourceReply, SourceRequest } from '../../../protocol/sources/index.ts';
 import type { FileSource } from './file-schemas.ts';
 import type { LinkGraph } from './link-graph.ts';
 import {

@@ -242,9 +242,7 @@ function chooseFirstRound(owners: readonly Owner[], wantsRecords: boolean): read
   const isKnown = (owner: Owner) => owner.hasSummary && !(wantsRecords && owner.hasRecords);
   const similarityMin = Math.min(promising.similarity, promising.shareOfBest * (owners[0]?.similarity ?? 0));
   return [
-    ...owners
-      .filter((owner) => isKnown(owner) && owner.similarity >= similarityMin)
-      .slice(0, firstRoundMax),
+    ...owners.filter((owner) => isKnown(owner) && owner.similarity >= similarityMin).slice(0, firstRoundMax),
     ...owners.filter((owner) => !isKnown(owner)).slice(0, askedMax - firstRoundMax),
   ];
 }
@@ -282,7 +280,9 @@ export async function listGaps(agent: Agent, replies: ReadonlyMap<Did, OwnerRepl
       count: unreadCount - pendingCount,
     }))
     .filter(({ count }) => count > 0);
-  const notices = answered.flatMap(({ name, records }) => records?.notices?.map((one) => `${name}: ${one}`) ?? []);
+  const notices = answered.flatMap(
+    ({ name, records }) => records?.notices?.map((one) => `${name}: ${one}`) ?? [],
+  );
   return {
     ...(notices.length > 0 && { notices }),
     unanswered: failed.map(({ owner, reason }) => ({

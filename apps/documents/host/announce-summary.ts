@@ -10,6 +10,7 @@ import {
   noSummaryTag,
 } from '../../../protocol/own-marks.ts';
 import { epochTag, privacyGuarantee, toAudienceTags } from '../../../protocol/privacy/index.ts';
+import { recordsTag } from '../../../protocol/sources/index.ts';
 import type { PassageIndex } from './passage-index.ts';
 import { sampleSize, summarise } from './summarise.ts';
 
@@ -30,12 +31,14 @@ export interface SummaryInit {
   readonly space: string | undefined;
   /** Every search then asks this owner, and the answers of that time are not reused afterwards. */
   readonly isEmbedding?: boolean;
+  /** It also has logs, rows or commits. */
+  readonly hasRecords?: boolean | undefined;
 }
 
 /** The owner's own record first, then one for each topic. */
 export async function describeDocuments(
   index: PassageIndex,
-  { kind, audience, epoch = 0, space, isEmbedding }: SummaryInit,
+  { kind, audience, epoch = 0, space, isEmbedding, hasRecords }: SummaryInit,
 ): Promise<readonly CapabilityAnnouncement[]> {
   const sample =
     kind === 'none' || audience !== undefined || (kind === 'vectors' && space === undefined)
@@ -49,8 +52,8 @@ export async function describeDocuments(
   );
   return [
     describeOwner(
-      { audience, epoch },
-      `${index.version()}${isEmbedding ? '-partial' : ''}`,
+      { audience, epoch, hasRecords },
+      `${index.version()}${isEmbedding ? '-partial' : ''}${hasRecords ? '-records' : ''}`,
       topics.length > 0 && !isEmbedding,
     ),
     ...topics.map((topic, at) => ({
@@ -64,7 +67,7 @@ export async function describeDocuments(
 
 /** The record by which an owner is found. A private folder's record is public too, and tells nodes its epoch. */
 export function describeOwner(
-  { audience, epoch = 0 }: Pick<SummaryInit, 'audience' | 'epoch'>,
+  { audience, epoch = 0, hasRecords }: Pick<SummaryInit, 'audience' | 'epoch' | 'hasRecords'>,
   version: string,
   hasTopics: boolean,
 ): CapabilityAnnouncement {
@@ -72,7 +75,7 @@ export function describeOwner(
   return {
     ...documentsCapability,
     tags: [...documentsCapability.tags, ...(hasTopics ? [] : [noSummaryTag]), ...privacy],
-    guarantees: [privacyGuarantee],
+    guarantees: [privacyGuarantee, ...(hasRecords ? [recordsTag] : [])],
     // The answer cache drops an agent's answers when its version changes.
     version: { name: version, trafficShare: 1 },
   };

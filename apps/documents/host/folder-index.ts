@@ -2,6 +2,7 @@
 
 import { constants, existsSync, type FSWatcher, watch } from 'node:fs';
 import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { setTimeout as sleep, setImmediate as yieldTurn } from 'node:timers/promises';
 import { reasonOf } from '../../../client/internal.ts';
 import { quantizeDense } from '../../../discovery/internal.ts';
@@ -14,6 +15,7 @@ import {
   tooLargeReason,
   type UnreadFile,
 } from '../client/index.ts';
+import type { FolderRecords } from '../records/folder-records.ts';
 import { describeWithheld } from './describe-withheld.ts';
 import { extractDocument, readerStamp } from './extract/extract-document.ts';
 import { type Converters, extractionLimits } from './extract/extracted.ts';
@@ -49,6 +51,8 @@ export interface FolderIndexInit {
   readonly onProblem: (problem: string) => void;
   /** The share's entry in the machine's registry of protected files. */
   readonly agentFolder?: string;
+  /** Takes the logs and databases, which are read in place. */
+  readonly records?: FolderRecords | undefined;
   /** With this, a folder that is missing or not mounted keeps its index, and is not searched until it returns. */
   readonly presence?: { readonly markFile: string; onAbsence(problem: string | undefined): void };
 }
@@ -112,14 +116,7 @@ export class FolderIndex {
 
   /** While a large folder is read for the first time, it searches the files that are done. See `pendingCount`. */
   async search(query: string, init: SourceSearchInit = {}): Promise<readonly ScoredExcerpt[]> {
-    if (
-      !this.#hasRead &&
-      this.#absence === undefined &&
-      (!this.#isChecked || this.pendingCount > 0) &&
-      performance.now() < this.#startMs + queryMs
-    )
-      await Promise.race([this.#firstRead.promise, sleep(queryMs, undefined, { ref: false })]);
-    this.#assertChecked();
+    await this.untilSearchable();
     const embed = async (text: string) => {
       const embedded = this.#embedder
         ?.embedAll([text])
@@ -129,6 +126,18 @@ export class FolderIndex {
       return vector && quantizeDense(vector);
     };
     return searchPassages(this.#init.index, query, init, embed, this.isEmbedding ? undefined : this.#recent);
+  }
+
+  /** Gives the first read a moment. @throws Error if the folder is absent, or has not been listed yet */
+  async untilSearchable(): Promise<void> {
+    if (
+      !this.#hasRead &&
+      this.#absence === undefined &&
+      (!this.#isChecked || this.pendingCount > 0) &&
+      performance.now() < this.#startMs + queryMs
+    )
+      await Promise.race([this.#firstRead.promise, sleep(queryMs, undefined, { ref: false })]);
+    this.#assertChecked();
   }
 
   /** The index, for reading. It throws until files that were deleted or changed since the last run are removed. */
@@ -171,7 +180,11 @@ export class FolderIndex {
     await Promise.resolve();
     const listing = this.#list();
     if (this.#isAbsent(listing)) return this.#watch([]);
-    const { files, folders, unread, withheld } = listing;
+    const { folders, unread, withheld } = listing;
+    const { records } = this.#init;
+    const recordsBefore = records?.listNames().join('\n');
+    const files = records?.divide(listing.files) ?? listing.files;
+    const hasSameRecords = recordsBefore === records?.listNames().join('\n');
     // A change of the registry shows in the folder of all agents.
     const isWatched = this.#watch([
       ...folders,
@@ -229,7 +242,7 @@ export class FolderIndex {
     // Only the owner learns that a file has hidden content.
     this.unread = notices.filter((notice) => !('isHidden' in notice));
     for (const { file, reason } of notices) this.#report(`${file} ${reason}.`);
-    if (this.#hasRead && removed.length + changed.length === 0) return isWatched;
+    if (this.#hasRead && hasSameRecords && removed.length + changed.length === 0) return isWatched;
     index.vectors.prune();
     this.#hasRead = true;
     this.#firstRead.resolve();
@@ -289,8 +302,10 @@ export class FolderIndex {
     this.#watchers.clear();
     try {
       for (const folder of folders) {
-        const onEvent = (_: unknown, name: string | null) =>
-          (!name?.startsWith('.') || name === '.gitignore') && wake();
+        const onEvent = (event: string, name: string | null) => {
+          const isAppend = event === 'change' && this.#init.records?.isInPlace(join(folder, name ?? ''));
+          if (!isAppend && (!name?.startsWith('.') || name === '.gitignore')) wake();
+        };
         this.#watchers.set(folder, watch(folder, onEvent).on('error', wake));
       }
       // A file that appeared between listing a new folder and watching it sends no event.

@@ -15,7 +15,7 @@ import { Database } from './search/database.ts';
 import { findFurniture } from './search/find-furniture.ts';
 import { NameIndex } from './search/name-index.ts';
 import { PassageVectors, toEmbeddedText, vectorKeyOf } from './search/passage-vectors.ts';
-import { toIndexText, tokenizer } from './search/words.ts';
+import { toIndexText, tokenizer, toPhrase } from './search/words.ts';
 
 /** A document is a run of passages with the same file, title and date. Its passages have consecutive ids. */
 const schema = `
@@ -152,6 +152,16 @@ export class PassageIndex {
   get(ids: readonly number[]): readonly StoredPassage[] {
     const sql = `${selectRows} JOIN json_each(?) AS wanted ON wanted.value = passages.id ORDER BY wanted.key`;
     return this.db.all<Row>(sql, JSON.stringify(ids)).map(toStored);
+  }
+
+  /** Up to `limit` passages that have the words of `phrase` in a row. */
+  findPhrase(phrase: string, limit: number): readonly StoredPassage['excerpt'][] {
+    const ids = this.db.column<number>(
+      'SELECT rowid FROM words WHERE words MATCH ? LIMIT ?',
+      toPhrase(phrase),
+      limit,
+    );
+    return ids.length === 0 ? [] : this.get(ids).map(({ excerpt }) => excerpt);
   }
 
   /** Changes when the file does, or the archive that holds it. */

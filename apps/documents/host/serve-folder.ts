@@ -9,6 +9,8 @@ import { embedderFeature } from '../../../protocol/own-marks.ts';
 import type { AgentSeat } from '../../host/agent-kind.ts';
 import { rememberPlace } from '../../host/release/registry.ts';
 import { type DocumentSource, keepNotes, serveDocuments, watchAudience } from '../client/index.ts';
+import { openFolderRecords } from '../records/folder-records.ts';
+import type { Inclusion } from '../records/inclusions.ts';
 import { openAccessLog } from './access-log.ts';
 import { announceRecords, describeDocuments, type SummaryKind } from './announce-summary.ts';
 import { describeShare } from './describe-share.ts';
@@ -38,6 +40,8 @@ export interface Knowledge {
   readonly summary?: SummaryKind | undefined;
   /** Files that are not shared, as patterns of a `.gitignore` file. */
   readonly exclude?: readonly string[] | undefined;
+  /** If set, logs are read in place instead of being indexed, and these further records are shared. */
+  readonly include?: readonly Inclusion[] | undefined;
   readonly converters?: Converters | undefined;
   /** An OpenAI-compatible embeddings server, which then receives every passage and query. @default a local model */
   readonly embeddings?: { readonly url: string; readonly model: string } | undefined;
@@ -51,6 +55,8 @@ export interface ServedFolder {
 }
 
 const earlyAnnouncementMs = 1_000;
+/** The passages that are checked for a whole identifier. */
+const lookedUpMax = 100;
 
 /** @throws AmpError AMP-1502 unless `folder` is one */
 export function checkFolder(folder: string): string {
@@ -73,6 +79,9 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
   const choice = chooseEmbedder(agent.nodeFeatures ?? [], knowledge.embeddings);
   const index = openIndex(join(seat.folder, 'documents-2.db'), warn);
   if (recovery === undefined && isPrivate() && index.size === 0) makeErasing(index.db);
+  const records =
+    knowledge.include &&
+    openFolderRecords({ ...knowledge, agentFolder: seat.folder, onProblem: warn }, knowledge.include);
   const ready = Promise.withResolvers<void>();
   let version = index.version();
   let stamps = index.stamps();
@@ -94,7 +103,9 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
     // The files of an empty folder may be on their way to another one. Text from a private folder is erased at once.
     if (hasRead && folderIndex.pendingCount === 0 && (index.size > 0 || isPrivate())) notes.prune();
     const hasPassages = index.size > 0;
-    const counts = describeShare(index.size, index.files(), unread);
+    const counts = [describeShare(index.size, index.files(), unread), ...(records?.describe() ?? [])].join(
+      ', ',
+    );
     announceRecords(
       agent,
       store,
@@ -104,6 +115,7 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
         epoch: audience.epoch(),
         space,
         isEmbedding,
+        hasRecords: records?.hasRecords(),
       }),
     );
     if (!hasRead) return;
@@ -118,7 +130,7 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
 
   function forgetRemovedText(): void {
     const before = stamps;
-    stamps = index.stamps();
+    stamps = new Map([...(records?.listNames() ?? []).map((file) => [file, ''] as const), ...index.stamps()]);
     const leftOut = folderIndex.leftOut.join('\n');
     const hasPrivateText = isPrivate() || leftOut !== leftOutBefore;
     if (folderIndex.hasRead) leftOutBefore = leftOut;
@@ -155,6 +167,7 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
     converters: knowledge.converters,
     exclude: knowledge.exclude,
     index,
+    records,
     earlierIndex: join(seat.folder, 'documents-1.db'),
     openEmbedder:
       choice.kind === 'builtin'
@@ -182,7 +195,7 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
     },
   });
   const audience = watchAudience(agent, { store, rule, onChange, onProblem: warn });
-  const files = shareFiles(knowledge, folderIndex, () => version);
+  const files = shareFiles(knowledge, folderIndex, () => version, records);
   const notes = keepNotes({ owner: agent.did, store, files, onNote: note, onWarning: warn });
   const source: DocumentSource = {
     share: share === 'files' ? 'passages' : share,
@@ -190,6 +203,11 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
     epoch: audience.epoch,
     onAccess: log.record,
     search: (query, init) => folderIndex.search(query, init),
+    lookUp: (identifier) => folderIndex.index.findPhrase(identifier, lookedUpMax),
+    async records(request, scope) {
+      await folderIndex.untilSearchable();
+      return records?.hasRecords() ? records.answer(request, scope) : { records: [] };
+    },
     links: (text, limit) => folderIndex.index.names.graph(text, limit),
     files,
     notes,
@@ -209,6 +227,7 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
       stopServing();
       audience.stop();
       log.close();
+      records?.close();
       await folderIndex.stop();
       await Promise.all([recovery, announcing]);
       index.close();

@@ -1,5 +1,6 @@
 /** An indexed folder as whole files, which other agents list, read and query. */
 
+import { checkContent } from '../../host/release/release-files.ts';
 import { open, readFile, realpath } from 'node:fs/promises';
 import { join, sep } from 'node:path';
 import { maskCredentials } from '../../host/release/credentials.ts';
@@ -12,6 +13,7 @@ import {
   matchesFilter,
   originalBytesMax,
 } from '../client/index.ts';
+import type { FolderRecords } from '../records/folder-records.ts';
 import type { FolderIndex } from './folder-index.ts';
 import { queryFile } from './tables/query-file.ts';
 
@@ -22,6 +24,7 @@ export function shareFiles(
   { folder, share }: { readonly folder: string; readonly share: string },
   folderIndex: FolderIndex,
   version: () => string,
+  records?: FolderRecords,
 ): NonNullable<DocumentSource['files']> {
   let known: { readonly version: string; readonly files: ReadonlyMap<string, ListedDocument> } | undefined;
   function listAll(): ReadonlyMap<string, ListedDocument> {
@@ -37,14 +40,29 @@ export function shareFiles(
   }
   async function download(request: DownloadRequest): Promise<FileChunk> {
     if (hasCredentials(request.file)) throw new Error(onlyPassages);
-    return readChunk(folder, request);
+    const chunk = await readChunk(folder, request);
+    if (!listAll().has(request.file)) await checkLog(chunk);
+    return chunk;
   }
+
+  let checkedLog = '';
+  /** The index has not seen a log, so each version that leaves whole is scanned. */
+  async function checkLog({ file, version: stamp }: FileChunk): Promise<void> {
+    if (checkedLog === `${stamp} ${file}`) return;
+    if (/\.gz$/i.test(file)) throw new Error('a compressed log can only be searched and read');
+    if ((await checkContent(join(folder, file), {})) !== undefined) throw new Error(onlyPassages);
+    checkedLog = `${stamp} ${file}`;
+  }
+
   return {
-    list: (filter) => [...listAll().values()].filter((file) => matchesFilter(file, filter)),
+    list: (filter) =>
+      [...listAll().values(), ...(records?.listLogs() ?? [])].filter((file) => matchesFilter(file, filter)),
     count: (file) => listAll().get(file)?.passageCount,
     version: (file) => folderIndex.index.versionOf(file),
+    readInPlace: (request, limit) => records?.read(request, limit),
     read: (file) => folderIndex.index.read(file),
     async query(request) {
+      if (!listAll().has(request.file)) throw new Error('it is a log, and no table');
       const path = join(folder, request.file);
       return queryFile(hasCredentials(request.file) ? await readMasked(path) : path, request);
     },

@@ -2,11 +2,11 @@
 import { basename } from 'node:path';
 import { fileBytesMax } from '../client/attachment-reader.ts';
 import { withoutRotation } from './collectors/collect-changes.ts';
+import type { Inclusion } from './inclusions.ts';
 import { openText } from './readers/open-text.ts';
 import { sampleLines } from './readers/read-log.ts';
 import { readTableLayout } from './readers/read-table.ts';
 import { chooseTimeFormat } from './readers/timestamps.ts';
-import type { Inclusion } from './inclusions.ts';
 import type { RecordFile } from './scan.ts';
 
 export interface ClassifiedFile extends RecordFile {
@@ -60,14 +60,19 @@ function readKind({ file, path, modifiedAtMs }: Listed): RecordFile['kind'] | un
     // Rotation by truncation can leave zeros at the start of a log.
     if (head.replace(/^\0+/, '').includes('\0')) return undefined;
     if (logName.test(name)) return 'log';
-    return (chooseTimeFormat(sampleLines(head), modifiedAtMs)?.share ?? 0) >= timedShareMin ? 'log' : undefined;
+    return (chooseTimeFormat(sampleLines(head), modifiedAtMs)?.share ?? 0) >= timedShareMin
+      ? 'log'
+      : undefined;
   } catch {
     // It stays a document, and the index reports why that cannot be read.
     return undefined;
   }
 }
 
-function judge({ file, bytes }: Listed, kind: RecordFile['kind']): Pick<ClassifiedFile, 'isIndexed' | 'needs'> {
+function judge(
+  { file, bytes }: Listed,
+  kind: RecordFile['kind'],
+): Pick<ClassifiedFile, 'isIndexed' | 'needs'> {
   if (kind === 'database') return { isIndexed: false, needs: 'databases' };
   if (bytes > fileBytesMax || /\.gz$/i.test(file)) return { isIndexed: false, needs: 'logs' };
   const isSmall = bytes <= indexedBytesMax[/\.txt$/i.test(file) ? 'text' : 'other'];

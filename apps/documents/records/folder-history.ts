@@ -2,7 +2,14 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { openExit, type SendingShare } from '../../host/release/exit.ts';
-import { type History, historyName, type JudgeFile, readHead, readHistory, toEntries } from './readers/read-history.ts';
+import {
+  type History,
+  historyName,
+  type JudgeFile,
+  readHead,
+  readHistory,
+  toEntries,
+} from './readers/read-history.ts';
 import type { Entries } from './scan.ts';
 
 export interface FolderHistoryInit extends SendingShare {
@@ -35,14 +42,21 @@ export function openFolderHistory(init: FolderHistoryInit) {
   }
 
   /** `listed` are the files that the share serves now. */
-  return async (listed: ReadonlySet<string>, identifiers: readonly string[]): Promise<Entries & { notice?: string }> => {
+  return async (
+    listed: ReadonlySet<string>,
+    identifiers: readonly string[],
+  ): Promise<Entries & { notice?: string }> => {
     const input = { kind: 'entries', file: historyName } as const;
     try {
       const head = await readHead(folder);
       if (known?.head !== head) known = { head, history: readHistory(folder, head) };
       const { commits, isCut } = await known.history;
       const entries = toEntries(commits, createJudge(listed), identifiers);
-      return { ...input, entries, ...(isCut && { notice: `Only the newest ${commits.length} commits were read.` }) };
+      return {
+        ...input,
+        entries,
+        ...(isCut && { notice: `Only the newest ${commits.length} commits were read.` }),
+      };
     } catch (error) {
       known = undefined;
       init.onProblem(`cannot read its git history: ${Object(error).stderr || Object(error).message}`);

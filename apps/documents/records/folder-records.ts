@@ -18,7 +18,10 @@ const sidecar = /-(wal|shm|journal)$/;
 
 export type FolderRecords = ReturnType<typeof openFolderRecords>;
 
-export function openFolderRecords(init: Omit<FolderHistoryInit, 'wantsDeleted'>, include: readonly Inclusion[]) {
+export function openFolderRecords(
+  init: Omit<FolderHistoryInit, 'wantsDeleted'>,
+  include: readonly Inclusion[],
+) {
   const scanner = openScanner();
   const classify = createClassifier();
   const wantsDeleted = include.includes('deleted');
@@ -40,7 +43,9 @@ export function openFolderRecords(init: Omit<FolderHistoryInit, 'wantsDeleted'>,
     for (const { needs, file } of found) {
       if (needs === undefined || include.includes(needs) || reported.has(needs)) continue;
       reported.add(needs);
-      init.onProblem(`leaves out ${inclusionWords[needs]}, such as ${file}. --include ${[...include, needs].join(',')} shares them.`);
+      init.onProblem(
+        `leaves out ${inclusionWords[needs]}, such as ${file}. --include ${[...include, needs].join(',')} shares them.`,
+      );
     }
     return all.filter(({ path }) => !isInPlace(path));
   }
@@ -49,27 +54,44 @@ export function openFolderRecords(init: Omit<FolderHistoryInit, 'wantsDeleted'>,
     const { deadlineAtMs = Date.now() + scanMs, path, skipsIndexed } = scope;
     const history = path === undefined ? await readCommits?.(listed, request.identifiers ?? []) : undefined;
     // Without a window, the index finds the words of a file that it has.
-    const isForIndex = skipsIndexed || (request.kind === 'match' && request.text !== '' && (request.since ?? request.until) === undefined);
+    const isForIndex =
+      skipsIndexed ||
+      (request.kind === 'match' && request.text !== '' && (request.since ?? request.until) === undefined);
     const chosen = files
       .filter((file) => !(file.isIndexed && isForIndex) && matchesFilter(file, { path }))
-      .map((file) => ({ ...file, modifiedAtMs: lstatSync(file.path, { throwIfNoEntry: false })?.mtimeMs ?? Date.now() }))
+      .map((file) => ({
+        ...file,
+        modifiedAtMs: lstatSync(file.path, { throwIfNoEntry: false })?.mtimeMs ?? Date.now(),
+      }))
       .sort((a, b) => b.modifiedAtMs - a.modifiedAtMs);
 
     const inputs = history === undefined ? chosen : [history, ...chosen];
     const { records, notices = [] } = await scanner.scan({ request, inputs, deadlineAtMs });
-    return releaseRecords(request, { records, notices: history?.notice ? [history.notice, ...notices] : notices });
+    return releaseRecords(request, {
+      records,
+      notices: history?.notice ? [history.notice, ...notices] : notices,
+    });
   }
 
   async function readLines(log: ClassifiedFile, { line, lastLine, offset = 0 }: ReadRequest, limit: number) {
     const request = { kind: 'lines', line, lastLine, offset, limit } as const;
-    const { records, notices = [] } = await scanner.scan({ request, inputs: [log], deadlineAtMs: Date.now() + scanMs });
+    const { records, notices = [] } = await scanner.scan({
+      request,
+      inputs: [log],
+      deadlineAtMs: Date.now() + scanMs,
+    });
     if (records.length === 0) throw new Error(notices[0] ?? 'nothing matches. The log has fewer lines');
 
     const passages = records.map(async (record) => {
       const text = await maskCredentials(record.text);
       const isWhole = text.length <= passageChars.max && notices.length === 0;
       const shown = text.slice(0, passageChars.max).toWellFormed();
-      return { file: log.file, line: record.line, text: shown, ...(!isWhole && { notices: ['was read only in part'] }) };
+      return {
+        file: log.file,
+        line: record.line,
+        text: shown,
+        ...(!isWhole && { notices: ['was read only in part'] }),
+      };
     });
     return { passages: await Promise.all(passages), count: records[0]!.count! };
   }

@@ -24,7 +24,8 @@ const startChars = 400;
  */
 export async function releaseRecords(request: SourceRequest, found: SourceReply): Promise<SourceReply> {
   const matcher = request.kind === 'match' ? createWordMatcher(request.text ?? '') : undefined;
-  const groupOf = ({ identifier, file, count, score }: SourceRecord) => `${identifier} ${count} ${score} ${file}`;
+  const groupOf = ({ identifier, file, count, score }: SourceRecord) =>
+    `${identifier} ${count} ${score} ${file}`;
   const groups: SourceRecord[][] = [];
 
   for (const group of Map.groupBy(found.records, groupOf).values()) {
@@ -32,14 +33,14 @@ export async function releaseRecords(request: SourceRequest, found: SourceReply)
     for (const record of group) {
       const text = await maskCredentials(record.text);
       const isProbe = record.identifier !== undefined && !hasWhole(text, record.identifier);
-      if (isProbe || matcher?.score(text).key !== matcher?.score(record.text).key) continue;
+      if (isProbe || (matcher !== undefined && matcher.score(text).share < record.score!)) continue;
       const place = record.place && oneLine(record.place, 300);
       kept.push({ ...record, place, text: clip(text, record.identifier ?? matcher?.prefixes?.[0]) });
     }
     groups.push(kept.length === group.length ? kept : kept.map((one) => ({ ...one, count: kept.length })));
   }
 
-  const records = fit(groups);
+  const records = takeInTurns(groups);
   const lostCount = groups.filter(([first]) => first !== undefined && !records.includes(first)).length;
   const notices = [
     ...(lostCount === 0 ? [] : [`The reply had no room for ${countOf(lostCount, 'more group')} of records.`]),
@@ -51,7 +52,7 @@ export async function releaseRecords(request: SourceRequest, found: SourceReply)
 }
 
 /** The groups take turns. `count` still tells the reader how many records a group has. */
-function fit(groups: readonly (readonly SourceRecord[])[]): SourceRecord[] {
+function takeInTurns(groups: readonly (readonly SourceRecord[])[]): SourceRecord[] {
   const inTurns = groups
     .flatMap((group) => group.map((record, turn) => ({ record, turn })))
     .sort((a, b) => a.turn - b.turn);

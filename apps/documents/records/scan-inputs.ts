@@ -1,9 +1,9 @@
 /** Answers one request from logs, tables, databases and commits. The result is not masked yet. */
 import type { SourceReply, SourceRequest } from '../../../protocol/sources/index.ts';
 import { collectChanges } from './collectors/collect-changes.ts';
+import { collectLines, type LinesRequest } from './collectors/collect-lines.ts';
 import { collectLookup } from './collectors/collect-lookup.ts';
 import { collectMatch } from './collectors/collect-match.ts';
-import { collectLines, type LinesRequest } from './collectors/collect-lines.ts';
 import { openText, wrapText } from './readers/open-text.ts';
 import { readDatabase } from './readers/read-database.ts';
 import { readLog } from './readers/read-log.ts';

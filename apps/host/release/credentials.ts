@@ -92,6 +92,14 @@ export async function maskEach(texts: readonly string[]): Promise<readonly strin
   });
 }
 
+/** Blanks the generic credentials, and every long run of letters and digits. It is fast enough for each line of a search. */
+export function blankCredentials(text: string): string {
+  let blanked = text;
+  for (const { start, end } of [...findFormats(text), ...findAssignments(text)])
+    blanked = blanked.slice(0, start) + ' '.repeat(end - start) + blanked.slice(end);
+  return blanked.replaceAll(/[A-Za-z\d]{16,}/g, (run) => (/\d/.test(run) ? ' ' : run));
+}
+
 function* findFormats(text: string): Generator<FoundCredential> {
   for (const [kind, pattern] of Object.entries(formats))
     for (const match of text.matchAll(pattern)) {

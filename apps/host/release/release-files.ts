@@ -62,7 +62,7 @@ export async function releaseFiles(
 }
 
 /** Compressed content, as in PDF and Office files, is not unpacked. */
-async function checkContent(path: string, { isCode }: ReleaseInit): Promise<Withholding | undefined> {
+export async function checkContent(path: string, { isCode }: ReleaseInit): Promise<Withholding | undefined> {
   if (!statSync(path).isFile()) return { rule: 'unchecked', reason: 'is not a regular file' };
 
   let text = '';

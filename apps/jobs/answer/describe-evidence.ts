@@ -5,7 +5,8 @@ import type { Evidence, PooledFact } from '../../../protocol/job/messages.ts';
 import { isIdentifier } from '../../../protocol/sources/index.ts';
 import { quotePassage } from '../../documents/client/index.ts';
 
-export const evidenceHeading = 'Evidence from the sources, the strongest first. No LLM has drawn a conclusion from it.';
+export const evidenceHeading =
+  'Evidence from the sources, the strongest first. No LLM has drawn a conclusion from it.';
 
 const cite = ({ by, place }: Evidence) => (place === undefined ? by : `${by}: ${place}`);
 
@@ -29,7 +30,12 @@ export function describeEvidence({
     const way = facts[clue] === undefined ? '' : `. Found through ${word} in ${facts[clue].by}`;
     return quotePassage(fact.text, oneLine(`${cite(fact)}${way}`, 600));
   });
-  return [evidenceHeading, ...chain, ...(quoted.length > 0 ? ['Other passages that match the question:'] : []), ...quoted];
+  return [
+    evidenceHeading,
+    ...chain,
+    ...(quoted.length > 0 ? ['Other passages that match the question:'] : []),
+    ...quoted,
+  ];
 }
 
 /** Plain sentences. */
@@ -37,7 +43,9 @@ export function describeChecked(checked: Checked | undefined): readonly string[]
   if (checked === undefined) return [];
   const { answered, unanswered, notices, dropped, window } = checked;
   return [
-    ...(answered.length > 0 ? [`Checked${window === undefined ? '' : ` ${window}`}: ${answered.join(', ')}.`] : []),
+    ...(answered.length > 0
+      ? [`Checked${window === undefined ? '' : ` ${window}`}: ${answered.join(', ')}.`]
+      : []),
     ...unanswered,
     ...notices,
     ...(dropped.length > 0 ? [`Not followed further: ${dropped.join('; ')}.`] : []),

@@ -9,8 +9,8 @@ export {
   type JobFacts,
   listTurns,
 } from './compose-answer.ts';
+export { describeChecked, describeEvidence } from './describe-evidence.ts';
 export { firstParagraph, inlineText } from './markdown-text.ts';
 export { readableText, readableTitle } from './readable.ts';
 export { type OfferFacts, type RankedPart, rankParts } from './relevance.ts';
 export { reportTeam, type TeamReport } from './team-report.ts';
-export { describeChecked, describeEvidence } from './describe-evidence.ts';

@@ -1,10 +1,11 @@
 /** How a team with a lead reached its answer, with names instead of DIDs: for `--json`, the web UI and the answer. */
-import { describeChecked, describeEvidence, evidenceHeading } from './describe-evidence.ts';
+
 import { oneLine } from '../../../protocol/fence.ts';
 import type { JobView } from '../../../protocol/job/job-view.ts';
 import { listCurrent } from '../../../protocol/job/roles.ts';
 import { type TeamView, teamAnswer } from '../../../protocol/job/team.ts';
 import { mergeLimits, notFound } from '../../documents/client/index.ts';
+import { describeChecked, describeEvidence, evidenceHeading } from './describe-evidence.ts';
 import { readableText } from './readable.ts';
 
 export type TeamReport = NonNullable<ReturnType<typeof reportTeam>>;

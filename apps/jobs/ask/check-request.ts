@@ -1,6 +1,7 @@
 /** Catches the mistakes of callers without a type check that would otherwise cost money or give a confusing error. */
-import { readWindow } from '../../../protocol/sources/index.ts';
+
 import { AmpError } from '../../../protocol/errors.ts';
+import { readWindow } from '../../../protocol/sources/index.ts';
 import type { AskInit } from '../job/index.ts';
 
 const budgetKinds = ['tokens', 'cost', 'calls'];

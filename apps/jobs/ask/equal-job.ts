@@ -80,7 +80,15 @@ const ownJobs = new WeakMap<Agent, Map<string, OwnJob>>();
 export function joinEqualJob(agent: Agent, init: AskInit, run: RunOwn): Promise<JobResult> {
   // An equal job that runs already may lack the privacy, review or agents that this ask wants.
   const special =
-    init.only ?? init.needs ?? init.conversation ?? init.vote ?? init.each ?? init.id ?? init.folders ?? init.since ?? init.until;
+    init.only ??
+    init.needs ??
+    init.conversation ??
+    init.vote ??
+    init.each ??
+    init.id ??
+    init.folders ??
+    init.since ??
+    init.until;
   if (init.isPrivate === true || init.review === true || init.isByzantine === true || special !== undefined)
     // Without `givesWay`, a job never yields.
     return run(

@@ -7,7 +7,9 @@ import { type AskInit, followSources, graphName, openSources, searchText } from 
 import { type FirstSearch, weakScoreMin } from './prepare-research.ts';
 
 const weakPassagesMax = 3;
-const knownSchema = z.array(z.object({ id: z.string().max(500), text: z.string(), status: z.string().max(32) })).catch([]);
+const knownSchema = z
+  .array(z.object({ id: z.string().max(500), text: z.string(), status: z.string().max(32) }))
+  .catch([]);
 
 /** Returns `undefined` for a request that is about its attached files. */
 export async function followQuestion(agent: Agent, init: AskInit, searches: readonly FirstSearch[]) {
@@ -16,8 +18,11 @@ export async function followQuestion(agent: Agent, init: AskInit, searches: read
   if (first === undefined || (init.files?.length && window.since === undefined)) return undefined;
 
   // A follow-up may repeat words of a private answer, so its clues go only to that answer's sources.
-  const inherited = (init.conversation ?? []).flatMap(({ privateOwners = [] }) => privateOwners.map((one) => one.agent));
-  const among = inherited.length > 0 ? inherited.filter((did) => first.only?.includes(did) ?? true) : first.only;
+  const inherited = (init.conversation ?? []).flatMap(({ privateOwners = [] }) =>
+    privateOwners.map((one) => one.agent),
+  );
+  const among =
+    inherited.length > 0 ? inherited.filter((did) => first.only?.includes(did) ?? true) : first.only;
   const sources = await openSources(agent, { ...first.scope, among }, window, first.isGuest);
   for (const { result } of searches) sources.noteSearch(result);
 

@@ -1,7 +1,7 @@
 /** What a lead with tools gets besides the few best passages: more of them, the sources of earlier findings, later documents, and the owners' names. */
 
 import type { Agent } from '../../../client/connection/index.ts';
-import type { Evidence, TeamBrief } from '../../../protocol/job/messages.ts';
+import type { TeamBrief } from '../../../protocol/job/messages.ts';
 import {
   findFacts,
   findReferences,

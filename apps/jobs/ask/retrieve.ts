@@ -1,6 +1,5 @@
 /** The retrieval stage: searches the shared documents for the passages from which an LLM lead starts. */
 
-import { followQuestion } from './follow-question.ts';
 import type { Agent } from '../../../client/connection/index.ts';
 import { readRequesterIdentity } from '../../../client/internal.ts';
 import type { Did } from '../../../protocol/brand.ts';
@@ -17,6 +16,7 @@ import {
   selectEvidence,
 } from '../../documents/client/index.ts';
 import { type AskInit, type Retrieve, type Retrieved, searchText } from '../job/index.ts';
+import { followQuestion } from './follow-question.ts';
 import { markAsides } from './mark-asides.ts';
 import { type FirstSearch, findChanges, prepareResearch, withLikelyChanges } from './prepare-research.ts';
 
@@ -62,7 +62,10 @@ async function search(agent: Agent, init: AskInit): Promise<Retrieved> {
   );
   return {
     passages,
-    notes: [...notes.filter((note) => note !== notFound || facts.every(({ isAside }) => isAside)), ...failures],
+    notes: [
+      ...notes.filter((note) => note !== notFound || facts.every(({ isAside }) => isAside)),
+      ...failures,
+    ],
     privateOwners,
     privateScores,
     research,

@@ -107,7 +107,9 @@ export async function keepAnswer(
     if (init.isFresh === true && composeAnswer(earlier.result).text !== composeAnswer(result).text)
       forgetSimilar(topic, init);
   }
-  const flaw = isExcluded ? 'it continues a conversation, or uses --vote, --each or a time window' : describeFlaw(result);
+  const flaw = isExcluded
+    ? 'it continues a conversation, or uses --vote, --each or a time window'
+    : describeFlaw(result);
   if (flaw !== undefined) {
     if (init.isShared === true)
       init.onProblem?.(new AmpError('AMP-2402', `The answer is not shared: ${flaw}.`));

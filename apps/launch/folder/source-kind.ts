@@ -34,29 +34,51 @@ export function createSourceKind(name: string, init: SourceKindInit): AgentKind 
 function createToolRunner([wanted, ...pairs]: readonly string[], tools: readonly AgentTool[]): RunWords {
   const tool = tools.find(({ name }) => name === wanted || name === wanted!.replaceAll(/\W/g, '_'));
   if (tool === undefined)
-    throw new AmpError('AMP-1502', `The server has no tool ${wanted}. It has ${tools.map(({ name }) => name).join(', ')}.`);
+    throw new AmpError(
+      'AMP-1502',
+      `The server has no tool ${wanted}. It has ${tools.map(({ name }) => name).join(', ')}.`,
+    );
 
   const properties: Record<string, { type?: unknown }> = Object(tool.input.properties);
-  const unknown = pairs.find((pair) => !pair.includes('=') || !Object.hasOwn(properties, pair.split('=', 1)[0]!));
+  const unknown = pairs.find(
+    (pair) => !pair.includes('=') || !Object.hasOwn(properties, pair.split('=', 1)[0]!),
+  );
   if (unknown !== undefined)
-    throw new AmpError('AMP-1502', `"${unknown}" must be NAME=VALUE. ${wanted} takes ${Object.keys(properties).join(', ') || 'nothing'}.`);
+    throw new AmpError(
+      'AMP-1502',
+      `"${unknown}" must be NAME=VALUE. ${wanted} takes ${Object.keys(properties).join(', ') || 'nothing'}.`,
+    );
 
   function readPair(pair: string): [string, unknown] {
     const name = pair.slice(0, pair.indexOf('='));
     const value = pair.slice(name.length + 1);
-    const isText = !['integer', 'number', 'boolean', 'array', 'object'].includes(String(properties[name]!.type));
+    const isText = !['integer', 'number', 'boolean', 'array', 'object'].includes(
+      String(properties[name]!.type),
+    );
     return [name, isText ? value : JSON.parse(value)];
   }
 
   return async ([, ...filled], signal) => {
     const id = makeId();
-    const callContext = { id, asker: '', request: 'a lookup', signal, left: () => ({}), spend: () => undefined };
+    const callContext = {
+      id,
+      asker: '',
+      request: 'a lookup',
+      signal,
+      left: () => ({}),
+      spend: () => undefined,
+    };
     try {
-      const { text, isError } = await tool.run(Object.fromEntries(filled.map(readPair)), { callContext, key: id });
+      const { text, isError } = await tool.run(Object.fromEntries(filled.map(readPair)), {
+        callContext,
+        key: id,
+      });
       if (isError) throw new Error(text.slice(0, 500));
       return text;
     } catch (error) {
-      throw new Error(signal.aborted ? 'its tool took too long' : 'its tool failed', { cause: Object(error).message });
+      throw new Error(signal.aborted ? 'its tool took too long' : 'its tool failed', {
+        cause: Object(error).message,
+      });
     }
   };
 }

@@ -3,10 +3,10 @@
  * next starts, so that the answer resumes after a failure, pause or kill.
  */
 
-import type { Evidence } from '../../../protocol/job/messages.ts';
 import { makeId, truncationNote } from '../../../client/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { fenceRule, quotesOriginMark } from '../../../protocol/fence.ts';
+import type { Evidence } from '../../../protocol/job/messages.ts';
 import type { CallPriority } from '../../../protocol/model-slots.ts';
 import { addSpending, errorTextOf, type Spending } from '../../jobs/job/index.ts';
 import { type AnswerForm, readAnswer } from './answers.ts';
@@ -310,7 +310,9 @@ export function createAgentLoop(parts: AgentLoopComponents): AgentLoop {
       const source = isError ? undefined : tool?.describeSource?.(Object(call.input));
       const number = source && thought.cite?.({ ...source, text: shown });
       if (!isError && !thought.tools?.includes(tool!)) thought.onOwnResult?.(text);
-      results.push(`${isError === true ? 'Error: ' : ''}${shown}${number ? `\n(Cite this result as [${number}].)` : ''}`);
+      results.push(
+        `${isError === true ? 'Error: ' : ''}${shown}${number ? `\n(Cite this result as [${number}].)` : ''}`,
+      );
       journal.save(key, progress);
       await callContext.onStep?.(
         `${call.name} ${clipToTokens(JSON.stringify(call.input ?? {}), 200)}\n${results.at(-1)}`,

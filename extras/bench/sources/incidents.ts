@@ -40,24 +40,42 @@ export async function runIncidentsBench(init: IncidentsInit): Promise<BenchRepor
 
     for (const [method, ranked] of Object.entries(rankings)) {
       const names = [...new Set(ranked.map(({ name }) => name))];
-      for (const top of [1, 3, 5]) count(`${method}: among the first ${top}`, names.slice(0, top).includes(incident.faultyOwner));
+      for (const top of [1, 3, 5])
+        count(`${method}: among the first ${top}`, names.slice(0, top).includes(incident.faultyOwner));
     }
     count(`${incident.kind}: first`, rankings.changes[0]?.name === incident.faultyOwner);
-    init.progress?.(`${incident.id}: ${incident.faultyOwner} is faulty, and ${rankings.changes[0]?.name} comes first`);
+    init.progress?.(
+      `${incident.id}: ${incident.faultyOwner} is faulty, and ${rankings.changes[0]?.name} comes first`,
+    );
   }
   return { bench: 'incidents', machine: describeMachine(), figures, goals: [] };
 }
 
 function readIncidents({ data, part, size }: IncidentsInit): Iterable<Incident> {
   if (data === undefined && size === 'tiny') {
-    const log = { before: ['1970-01-01T00:00:01Z INFO ready'], inside: ['1970-01-01T00:00:03Z ERROR disk full'] };
+    const log = {
+      before: ['1970-01-01T00:00:01Z INFO ready'],
+      inside: ['1970-01-01T00:00:03Z ERROR disk full'],
+    };
     const window = { since: 2_000, until: 4_000 };
-    return [{ id: 'invented', kind: 'disk', faultyOwner: 'db', window, owners: [{ name: 'db', log }], lacksLogs: false }];
+    return [
+      {
+        id: 'invented',
+        kind: 'disk',
+        faultyOwner: 'db',
+        window,
+        owners: [{ name: 'db', log }],
+        lacksLogs: false,
+      },
+    ];
   }
   const boutique = join(data ?? '', 'benchmark/boutique');
   if (existsSync(boutique)) return readBoutique(boutique, part === 'tuning' ? part : 'held-out');
   if (data !== undefined && existsSync(join(data, 'rca_data'))) return readNezha(data);
-  throw new AmpError('AMP-1502', '--data must name a clone of LLM4Ops/Cloud-OpsBench or of IntelligentDDS/Nezha.');
+  throw new AmpError(
+    'AMP-1502',
+    '--data must name a clone of LLM4Ops/Cloud-OpsBench or of IntelligentDDS/Nezha.',
+  );
 }
 
 /** As in a mesh, an owner's folder and its command are two sources. */
@@ -67,7 +85,9 @@ export async function askForChanges({ owners, window }: Incident) {
   const answers = [];
   try {
     for (const { name, log, metrics, snapshots } of owners) {
-      const inputs: Input[] = [{ kind: 'output', file: 'service.log', text: [...log.before, ...log.inside].join('\n') }];
+      const inputs: Input[] = [
+        { kind: 'output', file: 'service.log', text: [...log.before, ...log.inside].join('\n') },
+      ];
       if (metrics !== undefined) {
         const path = join(folder, 'metrics.csv');
         writeFileSync(path, metrics);

@@ -8,7 +8,15 @@ import { medianOf } from '../../../analysis/statistics.ts';
 import { listFolder } from '../../../apps/documents/host/list-folder.ts';
 import { openFolderRecords } from '../../../apps/documents/records/folder-records.ts';
 import type { TimeWindow } from '../../../protocol/sources/index.ts';
-import { atLeast, atMost, type BenchReport, cpuSeconds, describeMachine, round, skippedGoal } from '../report.ts';
+import {
+  atLeast,
+  atMost,
+  type BenchReport,
+  cpuSeconds,
+  describeMachine,
+  round,
+  skippedGoal,
+} from '../report.ts';
 
 const identifierCount = 20;
 const lineBytes = 160;
@@ -25,20 +33,30 @@ function writeLine(line: number): string {
 }
 
 /** The identifiers lie in a window of 5 %. With `growth`, the log then grows by that factor, for the memory figures. */
-export async function runLogsBench({ megabytes = 200, growth = 10, roundCount = 7 } = {}): Promise<BenchReport> {
+export async function runLogsBench({
+  megabytes = 200,
+  growth = 10,
+  roundCount = 7,
+} = {}): Promise<BenchReport> {
   const folder = mkdtempSync(join(tmpdir(), 'ampmesh-logs-'));
   const path = join(folder, 'api.log');
   const records = openFolderRecords({ folder, onProblem: () => undefined }, ['logs']);
   try {
     const lineCount = (megabytes * 1e6) / lineBytes;
-    const writeBlock = (first: number) => Array.from({ length: blockLines }, (_, at) => writeLine(first + at)).join('');
+    const writeBlock = (first: number) =>
+      Array.from({ length: blockLines }, (_, at) => writeLine(first + at)).join('');
     for (let first = 0; first < lineCount; first += blockLines) appendFileSync(path, writeBlock(first));
     records.divide(listFolder(folder).files);
 
-    const wanted = Array.from({ length: identifierCount }, (_, at) => Math.floor(lineCount * (0.5 + at / 400)));
+    const wanted = Array.from({ length: identifierCount }, (_, at) =>
+      Math.floor(lineCount * (0.5 + at / 400)),
+    );
     const uuids = wanted.map(idOf);
     const orders = wanted.map((line) => `ord-${1e6 + line}`);
-    const window = { since: startMs + 0.5 * lineCount * lineEveryMs, until: startMs + 0.55 * lineCount * lineEveryMs };
+    const window = {
+      since: startMs + 0.5 * lineCount * lineEveryMs,
+      until: startMs + 0.55 * lineCount * lineEveryMs,
+    };
     let foundMin = identifierCount;
 
     async function lookUp(identifiers: string[], within: TimeWindow = {}) {
@@ -47,7 +65,10 @@ export async function runLogsBench({ megabytes = 200, growth = 10, roundCount = 
         peakBytes = Math.max(peakBytes, process.memoryUsage.rss());
       }, 50);
       const before = process.cpuUsage();
-      const reply = await records.answer({ kind: 'lookup', identifiers, ...within }, { deadlineAtMs: Date.now() + 600_000 });
+      const reply = await records.answer(
+        { kind: 'lookup', identifiers, ...within },
+        { deadlineAtMs: Date.now() + 600_000 },
+      );
       clearInterval(timer);
       foundMin = Math.min(foundMin, reply.records.length);
       return { ms: 1_000 * cpuSeconds(before), peakMegabytes: peakBytes / 1e6 };
@@ -63,7 +84,9 @@ export async function runLogsBench({ megabytes = 200, growth = 10, roundCount = 
         shortMs: (await lookUp(orders)).ms,
         ripgrepShortMs: timeRipgrep(path, orders),
       });
-    const times = Object.fromEntries(Object.keys(rounds[0]!).map((name) => [name, round(medianOf(rounds.map((one) => one[name]!)))]));
+    const times = Object.fromEntries(
+      Object.keys(rounds[0]!).map((name) => [name, round(medianOf(rounds.map((one) => one[name]!)))]),
+    );
 
     const memoryMegabytes = round((await lookUp(uuids)).peakMegabytes);
     const block = Buffer.from(writeBlock(2 * lineCount));
@@ -71,7 +94,9 @@ export async function runLogsBench({ megabytes = 200, growth = 10, roundCount = 
     const grownMemoryMegabytes = round((await lookUp(uuids)).peakMegabytes);
 
     const compare = (name: string, own: number, other: number, bound: number) =>
-      other > 0 ? atMost(name, round(own / other), bound) : skippedGoal(name, `<= ${bound}`, 'it needs ripgrep and bash');
+      other > 0
+        ? atMost(name, round(own / other), bound)
+        : skippedGoal(name, `<= ${bound}`, 'it needs ripgrep and bash');
     return {
       bench: 'logs',
       machine: describeMachine(),
@@ -92,7 +117,13 @@ export async function runLogsBench({ megabytes = 200, growth = 10, roundCount = 
 
 /** CPU time in ms, or 0 without ripgrep. */
 function timeRipgrep(path: string, identifiers: readonly string[]): number {
-  const words = ['-c', 'TIMEFORMAT="%U %S"; time rg -F "$@"', 'rg', ...identifiers.flatMap((one) => ['-e', one]), path];
+  const words = [
+    '-c',
+    'TIMEFORMAT="%U %S"; time rg -F "$@"',
+    'rg',
+    ...identifiers.flatMap((one) => ['-e', one]),
+    path,
+  ];
   const { status, stderr } = spawnSync('bash', words, { encoding: 'utf8' });
   return status === 0 ? stderr.split(' ').reduce((sum, seconds) => sum + 1_000 * Number(seconds), 0) : 0;
 }

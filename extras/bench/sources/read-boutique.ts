@@ -18,7 +18,12 @@ export function* readBoutique(folder: string, part: 'tuning' | 'held-out'): Gene
       const { result } = JSON.parse(readFileSync(join(folder, file), 'utf8'));
       const id = dirname(file);
       const isTuning = Number(basename(id)) % 3 === 0;
-      return { id, isTuning, object: String(result.fault_object), kind: `${dirname(id)}: ${result.root_cause}` };
+      return {
+        id,
+        isTuning,
+        object: String(result.fault_object),
+        kind: `${dirname(id)}: ${result.root_cause}`,
+      };
     });
   const read = (id: string, file: string) => {
     const path = join(folder, id, 'raw_data', file);
@@ -48,9 +53,15 @@ export function* readBoutique(folder: string, part: 'tuning' | 'held-out'): Gene
       const timeOf = (at: number) => window.since + (at - pastCount) * hourMs;
       return {
         name,
-        log: { before: lacksLogs ? [] : past.flatMap(({ logs }, at) => stamp(logs[name], timeOf(at))), inside: stamp(now.logs[name]) },
+        log: {
+          before: lacksLogs ? [] : past.flatMap(({ logs }, at) => stamp(logs[name], timeOf(at))),
+          inside: stamp(now.logs[name]),
+        },
         metrics: metrics && selectMetrics(metrics, name),
-        snapshots: [...past, now].map(({ states }, at) => ({ at: timeOf(at), text: selectState(states, name, names) })),
+        snapshots: [...past, now].map(({ states }, at) => ({
+          at: timeOf(at),
+          text: selectState(states, name, names),
+        })),
       };
     });
     const faulty = one.object.split('/')[1]!;
@@ -59,11 +70,17 @@ export function* readBoutique(folder: string, part: 'tuning' | 'held-out'): Gene
 }
 
 function listOwners(commands: readonly string[]): string[] {
-  const named = commands.flatMap((command) => /describe (?:deployments|nodes) (\S+)/.exec(command)?.[1] ?? []);
+  const named = commands.flatMap(
+    (command) => /describe (?:deployments|nodes) (\S+)/.exec(command)?.[1] ?? [],
+  );
   return [...new Set(named), 'cluster'].sort();
 }
 
-function selectState(states: Readonly<Record<string, string>>, owner: string, owners: readonly string[]): string {
+function selectState(
+  states: Readonly<Record<string, string>>,
+  owner: string,
+  owners: readonly string[],
+): string {
   const own = Object.entries(states).filter(([command]) => {
     const object = /^kubectl describe \S+ (\S+)/.exec(command)?.[1];
     return object !== undefined && (owners.find((name) => object.startsWith(name)) ?? 'cluster') === owner;
@@ -73,11 +90,15 @@ function selectState(states: Readonly<Record<string, string>>, owner: string, ow
 
 /** The data does not say when a fault began, so the first third of the rows is the past. */
 function selectMetrics(csv: string, owner: string): string | undefined {
-  const [header = [], ...rows] = csv.trim().split(/\r?\n/).map((line) => line.split(','));
+  const [header = [], ...rows] = csv
+    .trim()
+    .split(/\r?\n/)
+    .map((line) => line.split(','));
   const isOwn = (_: string, at: number) => header[at]?.startsWith(`${owner}-`);
   const columns = header.filter(isOwn).map((name) => name.slice(owner.length + 1));
   if (columns.length === 0) return undefined;
 
-  const timeOf = (at: number) => new Date(window.since + (at - Math.floor(rows.length / 3)) * 5_000).toISOString();
+  const timeOf = (at: number) =>
+    new Date(window.since + (at - Math.floor(rows.length / 3)) * 5_000).toISOString();
   return [['time', ...columns], ...rows.map((row, at) => [timeOf(at), ...row.filter(isOwn)])].join('\n');
 }

@@ -12,11 +12,18 @@ const serviceOf = (pod: string) => pod.replace(/-\w+-\w+(\.csv)?$/, '');
 
 export function* readNezha(folder: string): Generator<Incident> {
   const data = join(folder, 'rca_data', day);
-  const faults: Record<string, Record<string, string>[]> = JSON.parse(readFileSync(join(data, `${day}-fault_list.json`), 'utf8'));
+  const faults: Record<string, Record<string, string>[]> = JSON.parse(
+    readFileSync(join(data, `${day}-fault_list.json`), 'utf8'),
+  );
   const pastFolder = join(folder, 'construct_data', day, 'log');
   const past = readLogs(readdirSync(pastFolder).map((file) => join(pastFolder, file)));
   const metricFiles = readdirSync(join(data, 'metric')).filter((file) => file.endsWith('_metric.csv'));
-  const metrics = new Map(metricFiles.map((file) => [serviceOf(file), readFileSync(join(data, 'metric', file), 'utf8').split('\n')]));
+  const metrics = new Map(
+    metricFiles.map((file) => [
+      serviceOf(file),
+      readFileSync(join(data, 'metric', file), 'utf8').split('\n'),
+    ]),
+  );
 
   for (const fault of Object.values(faults).flat()) {
     const since = Date.parse(`${fault.inject_time}Z`);
@@ -26,15 +33,20 @@ export function* readNezha(folder: string): Generator<Incident> {
       return join(data, 'log', `${minute.replace(':', '_')}_log.csv`);
     });
     const logs = readLogs(paths.filter(existsSync));
-    const isKnownByThen = (row: string, at: number) => at === 0 || Date.parse(`${row.slice(0, 19)}Z`) <= until;
+    const isKnownByThen = (row: string, at: number) =>
+      at === 0 || Date.parse(`${row.slice(0, 19)}Z`) <= until;
 
     const owners = [...metrics].map(([name, rows]) => ({
       name,
       metrics: rows.filter(isKnownByThen).join('\n'),
       log: {
         // The fault-free minute is moved before every fault.
-        before: (past.get(name) ?? []).map(({ Log }) => Log!.replace(`"time":"${day}T08`, `"time":"${day}T07`)),
-        inside: (logs.get(name) ?? []).filter(({ Timestamp }) => Date.parse(Timestamp!) >= since).map(({ Log }) => Log!),
+        before: (past.get(name) ?? []).map(({ Log }) =>
+          Log!.replace(`"time":"${day}T08`, `"time":"${day}T07`),
+        ),
+        inside: (logs.get(name) ?? [])
+          .filter(({ Timestamp }) => Date.parse(Timestamp!) >= since)
+          .map(({ Log }) => Log!),
       },
     }));
     yield {

@@ -10,7 +10,7 @@ import { compareText } from '../../../protocol/bytes.ts';
 import { matchSchema } from '../../../protocol/decode.ts';
 import { accept, type Checked, refuse } from '../../../protocol/errors.ts';
 import { teamSizeMax } from '../../../protocol/job/messages.ts';
-import { isBidLabel } from '../../../protocol/job/standing-bid.ts';
+import { isBidLabel, isHolderLabel } from '../../../protocol/job/standing-bid.ts';
 import { limits } from '../../../protocol/limits.ts';
 import * as f from '../../../protocol/message-fields.ts';
 import type { EdgeMessageOf } from '../../../protocol/messages.ts';
@@ -188,6 +188,7 @@ export function listAgents(
       ...(offered.length === 0 && isRequester(name, expiresAt - at) && { isRequester: true }),
       ...(versions.length > 0 && { versions }),
       ...(bidding && { bid: { offer: bidding.text, labels: bidding.guarantees!.filter(isBidLabel) } }),
+      ...(offered.some(({ guarantees }) => guarantees?.some(isHolderLabel)) && { hasNotes: true }),
       expiresAt,
       ...(roundTripMs !== undefined && { roundTripMs: Math.round(roundTripMs) }),
       ...(node !== core.self && travelMs > 0 && { travelMs }),

@@ -1,9 +1,11 @@
 /** A shared folder as a part of the service. Its agent has the same key and index as under `ampmesh share`. */
+
 import { globSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
 import { audienceListSchema } from '../../../apps/documents/host/audience-file.ts';
 import { checkConverters } from '../../../apps/documents/host/extract/run-tool.ts';
+import { inclusions } from '../../../apps/documents/records/inclusions.ts';
 import { folderOfAgent } from '../../../apps/host/agent-home.ts';
 import { limits } from '../../../protocol/limits.ts';
 import type { PartKind } from '../part-kind.ts';
@@ -22,6 +24,7 @@ const schema = z
     readers: audienceListSchema.optional(),
     hosted: z.boolean().optional(),
     exclude: z.array(z.string().min(1)).optional(),
+    include: z.array(z.enum(inclusions)).optional(),
     keepLogDays: z.int().min(1).max(36_500).optional(),
     summary: z.enum(['words', 'vectors', 'none']).optional(),
     converters: z.record(z.string(), z.string()).optional(),

@@ -51,7 +51,11 @@ async function openServer(name: string, settings: unknown, folder: string, warn:
   const { openSecrets } = await import('../../../apps/llm/agent-file/read-agent-file.ts');
   const { openToolShareKind } = await import('../../../apps/llm/sharing/tool-share.ts');
   const secrets = openSecrets(resolveStatePath('service.yaml'));
-  return openToolShareKind(name, settings as Parameters<typeof openToolShareKind>[1], { folder, secrets, warn });
+  return openToolShareKind(name, settings as Parameters<typeof openToolShareKind>[1], {
+    folder,
+    secrets,
+    warn,
+  });
 }
 
 export const sourcePart: PartKind<SourceSettings> = {

@@ -64,12 +64,15 @@ export function checkCitations(
 
   return sentences.flatMap(({ text, cited, end, own, claim, claimed, stated, ...sentence }) => {
     const unknown = listCitations(text).filter((number) => sources[number - 1] === undefined);
-    const counts = claimed.filter((fact) => !sentence.unstated.includes(fact) && isOwnCount(fact, [...stated, ...given]));
+    const counts = claimed.filter(
+      (fact) => !sentence.unstated.includes(fact) && isOwnCount(fact, [...stated, ...given]),
+    );
     const itemsMax = Math.max(own.length, countItems(own.join('\n')), countItems(answer));
     const impossible = own.length === 0 ? [] : counts.filter((fact) => Number(fact.readings[0]) > itemsMax);
     const unstated = [...sentence.unstated.filter((fact) => !derived.has(fact)), ...impossible];
     for (const fact of own.length === 0 ? [] : counts)
-      if (!impossible.includes(fact)) onRemark?.(`No source states the count “${fact.text}”, so it was not checked.`);
+      if (!impossible.includes(fact))
+        onRemark?.(`No source states the count “${fact.text}”, so it was not checked.`);
     if (onRemark && claimed.length === 0 && own.length > 0 && hasForeignUnit(claim))
       onRemark(`Numbers in words were not checked in: “${oneLine(text.replaceAll(citation, ''), 80)}”`);
     const copied = claimed.filter(

@@ -44,7 +44,12 @@ export async function answerSourceRequest(source: DocumentSource, request: Sourc
       }));
       return (source.notes?.annotate(shown) ?? shown).map((one) => ({ ...one, link }));
     });
-  return { passages: passages.slice(0, limit), score: 0, hitCounts: found.map(({ length }) => length), records };
+  return {
+    passages: passages.slice(0, limit),
+    score: 0,
+    hitCounts: found.map(({ length }) => length),
+    records,
+  };
 }
 
 /** The records that an ordinary search finds, as passages. */
@@ -54,7 +59,8 @@ export async function searchRecords(source: DocumentSource, text: string, init: 
 
   const identifiers = findIdentifiers(text).slice(0, identifiersMax);
   const scope = { deadlineAtMs: Date.now() + searchMs, path: init.path, skipsIndexed: true };
-  const exact = identifiers.length > 0 ? await source.records({ kind: 'lookup', identifiers }, scope) : undefined;
+  const exact =
+    identifiers.length > 0 ? await source.records({ kind: 'lookup', identifiers }, scope) : undefined;
   const { records, notices = [] } = exact?.records.length
     ? exact
     : await source.records({ kind: 'match', text }, scope);

@@ -40,7 +40,9 @@ export function askSource(
   request: SourceRequest,
   access: SourceAccess,
 ): Promise<SourceAnswer | Unanswered | undefined> {
-  return 'skill' in source ? askCode(agent, source, request, access) : askFolder(agent, source, request, access);
+  return 'skill' in source
+    ? askCode(agent, source, request, access)
+    : askFolder(agent, source, request, access);
 }
 
 async function askFolder(agent: Agent, owner: Owner, request: SourceRequest, access: SourceAccess) {
@@ -64,7 +66,9 @@ async function askFolder(agent: Agent, owner: Owner, request: SourceRequest, acc
 
   const passages = listPassages([[owner.agent, reply]]).flatMap((passage) =>
     identifiers
-      .filter((link) => (reply.hitCounts === undefined ? hasWhole(passage.text, link) : passage.link === link))
+      .filter((link) =>
+        reply.hitCounts === undefined ? hasWhole(passage.text, link) : passage.link === link,
+      )
       .map((link) => ({ ...passage, link })),
   );
   const countOf = (identifier: string, at: number) =>
@@ -81,7 +85,12 @@ async function askFolder(agent: Agent, owner: Owner, request: SourceRequest, acc
   };
 }
 
-async function askCode(agent: Agent, source: CodeSource, request: SourceRequest, { signal, delegation }: SourceAccess) {
+async function askCode(
+  agent: Agent,
+  source: CodeSource,
+  request: SourceRequest,
+  { signal, delegation }: SourceAccess,
+) {
   const { name, skill, replicas } = source;
   const refusal = delegation && findForeignWords(delegation, skill, request);
   if (refusal !== undefined) return { name, reason: refusal };
@@ -94,7 +103,13 @@ async function askCode(agent: Agent, source: CodeSource, request: SourceRequest,
     const { data } = sourceReplySchema.safeParse(output);
     if (data === undefined) return { name, reason: 'its reply is invalid' };
     if (delegation !== undefined) learnWords(delegation, skill, data);
-    return { name, records: data.records, passages: [], passageCounts: new Map(), notices: data.notices ?? [] };
+    return {
+      name,
+      records: data.records,
+      passages: [],
+      passageCounts: new Map(),
+      notices: data.notices ?? [],
+    };
   } catch (error) {
     signal?.throwIfAborted();
     return { name, reason: error instanceof AmpError ? error.what : reasonOf(error) };

@@ -8,7 +8,8 @@ import type { SourceAnswer } from './ask-source.ts';
 
 /** The records that one file has for one identifier or one set of words. */
 export function groupRecords(records: readonly SourceRecord[]): SourceRecord[][] {
-  const keyOf = ({ identifier, file, count, score }: SourceRecord) => JSON.stringify([identifier, file, count, score]);
+  const keyOf = ({ identifier, file, count, score }: SourceRecord) =>
+    JSON.stringify([identifier, file, count, score]);
   return [...Map.groupBy(records, keyOf).values()];
 }
 

@@ -20,7 +20,10 @@ export interface Unanswered {
   readonly reason: string;
 }
 
-export type SourceAccess = Pick<SearchInit, 'owners' | 'among' | 'own' | 'delegation' | 'directory' | 'signal'>;
+export type SourceAccess = Pick<
+  SearchInit,
+  'owners' | 'among' | 'own' | 'delegation' | 'directory' | 'signal'
+>;
 
 const listedMax = 1_000;
 /** Whether an agent is online changes without a notice from the node. */
@@ -37,7 +40,10 @@ export async function listSources(agent: Agent, access: SourceAccess, isGuest = 
   ]);
 
   const sources: Source[] = [...owners.filter((owner) => isAmong(owner.agent)), ...(code?.sources ?? [])];
-  const unanswered: Unanswered[] = [...offline.filter((owner) => isAmong(owner.agent)), ...(code?.unanswered ?? [])];
+  const unanswered: Unanswered[] = [
+    ...offline.filter((owner) => isAmong(owner.agent)),
+    ...(code?.unanswered ?? []),
+  ];
   return { sources, unanswered };
 }
 
@@ -50,7 +56,9 @@ async function listCodeSources(agent: Agent, isAmong: (did: Did) => boolean) {
 
   const filter = { limit: listedMax, similarityMin: 0, filter: { tags: [sourceSkill.tag] } };
   const found = await agent.query('discover', sourceSkill.description, filter);
-  const hits = (found.items as readonly FoundSkill[]).flatMap((part) => part.hits).filter((hit) => isAmong(hit.agent));
+  const hits = (found.items as readonly FoundSkill[])
+    .flatMap((part) => part.hits)
+    .filter((hit) => isAmong(hit.agent));
   const sources: CodeSource[] = [];
   const unanswered: Unanswered[] = [];
 
@@ -59,7 +67,8 @@ async function listCodeSources(agent: Agent, isAmong: (did: Did) => boolean) {
     // Only the owner of a folder or a command can make a job private.
     if (own.some(({ record }) => record.tags?.includes(audienceTag)))
       unanswered.push({ name, reason: 'it has an audience, which a source in code cannot have' });
-    else sources.push({ name, skill, replicas: own.map((hit) => ({ did: hit.agent, name })), hasRecords: true });
+    else
+      sources.push({ name, skill, replicas: own.map((hit) => ({ did: hit.agent, name })), hasRecords: true });
   }
 
   for (const [name, instances] of Map.groupBy(known, (one) => one.name))

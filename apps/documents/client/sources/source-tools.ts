@@ -47,7 +47,9 @@ export const sourceTools = {
       if (identifiers.length === 0 && words === '' && !hasBound(window) && owner === undefined)
         throw new AmpError('AMP-1502', 'Give identifiers, words, an owner or a time window.');
       const request: SourceRequest =
-        identifiers.length > 0 ? { kind: 'lookup', identifiers, ...window } : { kind: 'match', text: words, ...window };
+        identifiers.length > 0
+          ? { kind: 'lookup', identifiers, ...window }
+          : { kind: 'match', text: words, ...window };
       const { answers, ...coverage } = await askAll(request, owner, context);
 
       const groups = answers
@@ -60,7 +62,11 @@ export const sourceTools = {
       const passages = answers.flatMap((answer) =>
         answer.passages.map((one) => narrowToRows(toEvidence(one), one.link!)),
       );
-      return fitResult([...records, ...passages], { ...coverage, notes: [...coverage.notes, ...answers.flatMap(describeFurther)] }, context);
+      return fitResult(
+        [...records, ...passages],
+        { ...coverage, notes: [...coverage.notes, ...answers.flatMap(describeFurther)] },
+        context,
+      );
     },
   }),
   list_changes: tool({
@@ -68,9 +74,15 @@ export const sourceTools = {
       'Ask all sources what is different in a time window from before it: log lines, metrics, state and commits. The order is by surprise, not by cause.',
     shape: { since: z.string().describe(timeForm), until: text, owner: text },
     async run({ owner, ...times }, context) {
-      const { answers, ...coverage } = await askAll({ kind: 'changes', ...readWindow(times, Date.now()) }, owner, context);
+      const { answers, ...coverage } = await askAll(
+        { kind: 'changes', ...readWindow(times, Date.now()) },
+        owner,
+        context,
+      );
       const inTurns = rankChanges(answers)
-        .flatMap((answer) => answer.records.map((record, turn) => ({ source: citeRecords(answer, [record], 1), turn })))
+        .flatMap((answer) =>
+          answer.records.map((record, turn) => ({ source: citeRecords(answer, [record], 1), turn })),
+        )
         .sort((a, b) => a.turn - b.turn)
         .map(({ source }) => source);
       return fitResult(inTurns, coverage, context);
@@ -95,7 +107,8 @@ async function askAll(request: SourceRequest, owner: string | undefined, context
     ...answers.flatMap(({ name, notices }) => notices.map((notice) => `${name}: ${notice}`)),
   ].map((limit) => oneLine(limit, 400));
 
-  const names = oneLine(answers.map(({ name }) => name).join(', '), 1_000) || 'no source, because none has records';
+  const names =
+    oneLine(answers.map(({ name }) => name).join(', '), 1_000) || 'no source, because none has records';
   return { answers, limits, notes: [`${`Asked ${names} ${describeWindow(request)}`.trim()}.`, ...limits] };
 }
 
@@ -105,14 +118,18 @@ function describeFurther({ name, passages, passageCounts }: SourceAnswer): strin
     .map(([identifier, count]) => oneLine(`${name} has ${identifier} in at least ${count} passages.`, 300));
 }
 
-const readCharsMax = ({ passagesMax }: DocumentToolContext) => Math.min(resultCharsMax, passagesMax * charsPerPassage);
+const readCharsMax = ({ passagesMax }: DocumentToolContext) =>
+  Math.min(resultCharsMax, passagesMax * charsPerPassage);
 
 function takeLast(records: readonly SourceRecord[], charsMax: number): SourceRecord[] {
   return takeWithin(records.toReversed(), charsMax).reverse();
 }
 
 /** At least one item. */
-function takeWithin<Item extends { readonly text: string }>(items: readonly Item[], charsMax: number): Item[] {
+function takeWithin<Item extends { readonly text: string }>(
+  items: readonly Item[],
+  charsMax: number,
+): Item[] {
   let chars = 0;
   return items.filter((item, at) => {
     chars += item.text.length;
@@ -127,6 +144,7 @@ function fitResult(
 ): DocumentToolResult {
   const sources = takeWithin(all, readCharsMax(context));
   const rest = all.length - sources.length;
-  const cut = rest === 0 ? [] : [`Not shown: ${countOf(rest, 'more result')}. Name an owner or a shorter window.`];
+  const cut =
+    rest === 0 ? [] : [`Not shown: ${countOf(rest, 'more result')}. Name an owner or a shorter window.`];
   return { sources, limits, notes: [...(all.length === 0 ? ['Nothing was found.'] : cut), ...notes] };
 }

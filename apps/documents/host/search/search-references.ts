@@ -2,8 +2,9 @@
  * Finds the documents that refer to another one. An amendment seldom has the words of the question, and its file date
  * proves nothing. But it names what it changes: by a number, a title, a party or a date.
  */
-import { findIdentifiers } from '../../../../protocol/sources/index.ts';
+
 import { basename, extname } from 'node:path';
+import { findIdentifiers } from '../../../../protocol/sources/index.ts';
 import { findFacts, hasRivalFigure, type ReferredDocument, type ScoredExcerpt } from '../../client/index.ts';
 import type { PassageIndex } from '../passage-index.ts';
 import { findByVector, findByWords, matchRarest, type Scope } from './find-candidates.ts';
@@ -21,7 +22,8 @@ const weights = { mention: 0.5, topic: 0.7, topicMax: 0.5, rivalFigure: 0.1, men
 /** A file seems to change the document if it names it and has its topic. The topic may be vaguer with a code or a rival figure. */
 const likelyMentionMin = 0.7;
 /** Four digits that end a heading or a sentence, or follow an abbreviation as in "No. 4471". Years and round amounts do not count. */
-const shortNumber = /(?!(?:19|20)\d\d|\d\d00)(?:(?<=\p{L}[.:] |#)\d{4}\b(?![.,/-]\d)|(?<=\p{Ll} )\d{4}(?=\.?$))/gmu;
+const shortNumber =
+  /(?!(?:19|20)\d\d|\d\d00)(?:(?<=\p{L}[.:] |#)\d{4}\b(?![.,/-]\d)|(?<=\p{Ll} )\d{4}(?=\.?$))/gmu;
 const nearChars = 40;
 const [candidatesMax, filesMax, passagesPerFileMax, keysMax] = [20, 8, 2, 24];
 

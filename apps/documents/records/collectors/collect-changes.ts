@@ -32,12 +32,16 @@ export function collectChanges({ since = -Infinity, until = Infinity }: TimeWind
       if (entry.at === undefined || entry.at > until) return;
       const period = entry.at < since ? 'before' : 'inside';
       if (entry.isChange) {
-        if (period === 'inside') commits.push({ ...toRecord(entry), change: 'Committed', score: commitScore });
+        if (period === 'inside')
+          commits.push({ ...toRecord(entry), change: 'Committed', score: commitScore });
         return;
       }
 
       const name = entry.table === undefined ? log : `${entry.file}, table ${entry.table}`;
-      const own = comparisons.get(name) ?? { templates: new TemplateComparison(), values: new ValueComparison() };
+      const own = comparisons.get(name) ?? {
+        templates: new TemplateComparison(),
+        values: new ValueComparison(),
+      };
       comparisons.set(name, own);
       own.templates.add(entry, period);
       if (entry.values !== undefined) own.values.add(entry, period);

@@ -14,7 +14,12 @@ export interface LinesRequest {
 }
 
 /** Each record's `count` is the number of passages in the range. */
-export function collectLines({ line: first = 1, lastLine = Infinity, offset, limit }: LinesRequest): Collector {
+export function collectLines({
+  line: first = 1,
+  lastLine = Infinity,
+  offset,
+  limit,
+}: LinesRequest): Collector {
   const passages: SourceRecord[] = [];
   let count = 0;
   let chars = Infinity;

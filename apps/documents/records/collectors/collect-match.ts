@@ -1,4 +1,5 @@
 /** Collects the records that have the most words of a text. */
+import { blankCredentials } from '../../../host/release/credentials.ts';
 import { isInWindow, type TimeWindow } from '../../../../protocol/sources/index.ts';
 import { weightOf } from '../../../../protocol/text/common-words.ts';
 import { stem } from '../../../../protocol/text/stem.ts';
@@ -18,7 +19,9 @@ export function createWordMatcher(query: string) {
     .filter((word) => weightOf(word) > 0)
     .slice(0, termsMax)
     .map((word) => {
-      const prefix = word.startsWith(stem(word)) ? stem(word) : word.slice(0, Math.max(3, stem(word).length - 1));
+      const prefix = word.startsWith(stem(word))
+        ? stem(word)
+        : word.slice(0, Math.max(3, stem(word).length - 1));
       // A number matches only whole, and a word also inside a name such as `readTimeout`.
       const pattern = /\d/.test(word) ? String.raw`(?<![a-z\d]|\d[.,])${word}(?![a-z\d])` : prefix;
       return { prefix, pattern: new RegExp(pattern, 'i'), weight: /\d/.test(word) ? 1 : weightOf(word) };
@@ -48,7 +51,9 @@ export function collectMatch(query: string, window: TimeWindow): Collector {
     begin: (_, isBeforeWindow) => !isBeforeWindow,
     add(entry) {
       if (entry.at !== undefined && !isInWindow(entry.at, window)) return;
-      const { share, key: words } = matcher.score(entry.text);
+      if (matcher.score(entry.text).share < scoreMin) return;
+      // Otherwise the ranking would reveal a password, a few letters at a time.
+      const { share, key: words } = matcher.score(query === '' ? '' : blankCredentials(entry.text));
       if (share < scoreMin) return;
 
       const key = `${words}\n${entry.file}\n${entry.table}`;
@@ -57,7 +62,8 @@ export function collectMatch(query: string, window: TimeWindow): Collector {
       group.count += 1;
       group.entries.push(entry);
       if (group.entries.length > shownMax) group.entries.sort(byTime).shift();
-      if (groups.size > groupsMax.kept) for (const [weak] of rank().slice(groupsMax.kept / 2)) groups.delete(weak);
+      if (groups.size > groupsMax.kept)
+        for (const [weak] of rank().slice(groupsMax.kept / 2)) groups.delete(weak);
     },
     finish: () =>
       rank()

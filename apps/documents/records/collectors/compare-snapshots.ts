@@ -24,14 +24,20 @@ function toStateLine(line: string): string {
 
 /** The lines of a snapshot, by what remains of them in a comparison. */
 export function listStateLines({ text }: Pick<Snapshot, 'text'>) {
-  const lines = text.split('\n').map((line, at) => ({ text: line.trim().replaceAll(/\s+/g, ' '), line: at + 1 }));
+  const lines = text
+    .split('\n')
+    .map((line, at) => ({ text: line.trim().replaceAll(/\s+/g, ' '), line: at + 1 }));
   const byState = new Map(lines.map((one) => [toStateLine(one.text), one]));
   byState.delete('');
   return byState;
 }
 
 /** `snapshots` are in the order of time. */
-export function compareSnapshots(file: string, snapshots: readonly Snapshot[], window: TimeWindow): SourceReply {
+export function compareSnapshots(
+  file: string,
+  snapshots: readonly Snapshot[],
+  window: TimeWindow,
+): SourceReply {
   const past = snapshots
     .filter(({ at }) => at < (window.since ?? -Infinity))
     .slice(-pastCount)
@@ -48,7 +54,9 @@ export function compareSnapshots(file: string, snapshots: readonly Snapshot[], w
 
   const isStable = (state: string) => past.every((lines) => lines.has(state));
   const labelOf = (state: string) => state.split(/[ -]/, 2).join(' ').replace(/ \d+$/, '');
-  const unstable = new Set(past.flatMap((lines) => [...lines.keys()].filter((one) => !isStable(one)).map(labelOf)));
+  const unstable = new Set(
+    past.flatMap((lines) => [...lines.keys()].filter((one) => !isStable(one)).map(labelOf)),
+  );
   const found = new Map<string, SourceReply['records'][number]>();
 
   for (const snapshot of inside.toReversed()) {

@@ -12,7 +12,8 @@ const expectedMin = 3;
 const bonus = { error: 6, vanished: 1, order: 3 } as const;
 
 /** The levels and statuses by which logs mark a failure. */
-export const failureMark = /\b(?:error|err|fatal|panic|crit|critical|emerg|severe|warn|warning)\b|exception\b| 5\d\d$/i;
+export const failureMark =
+  /\b(?:error|err|fatal|panic|crit|critical|emerg|severe|warn|warning)\b|exception\b| 5\d\d$/i;
 const requestId = /\b[\da-f]{32}\b|\b[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}\b/;
 
 interface Counts {

@@ -32,7 +32,8 @@ const hourMs = 3_600_000;
 const defaultPastMs = 24 * hourMs;
 const timedShareMin = 0.5;
 
-const isLog = (text: string) => (chooseTimeFormat(sampleLines(text), Date.now())?.share ?? 0) >= timedShareMin;
+const isLog = (text: string) =>
+  (chooseTimeFormat(sampleLines(text), Date.now())?.share ?? 0) >= timedShareMin;
 
 /** `onResult` gets the reason of each failed run, and `undefined` after each other one. */
 export function openCommandRecords(
@@ -49,14 +50,18 @@ export function openCommandRecords(
   let last: { readonly key: string; readonly atMs: number; readonly output: Promise<string> } | undefined;
 
   async function runLimited(filled: readonly string[], deadlineAtMs: number): Promise<string> {
-    const signal = AbortSignal.any([stopped.signal, AbortSignal.timeout(Math.max(1, deadlineAtMs - Date.now()))]);
+    const signal = AbortSignal.any([
+      stopped.signal,
+      AbortSignal.timeout(Math.max(1, deadlineAtMs - Date.now())),
+    ]);
     const place = await limiter.enter(Infinity, signal);
     try {
       const output = await run(filled, signal);
       onResult(undefined);
       return output;
     } catch (error) {
-      if (!stopped.signal.aborted) onResult([Object(error).message, Object(error).cause].filter(Boolean).join(': '));
+      if (!stopped.signal.aborted)
+        onResult([Object(error).message, Object(error).cause].filter(Boolean).join(': '));
       throw new Error(Object(error).message);
     } finally {
       place.leave();
@@ -84,36 +89,53 @@ export function openCommandRecords(
     const results = await Promise.allSettled(
       identifiers.map(async (identifier) => {
         const text = (await read(request, deadlineAtMs, identifier)).trim();
-        const input: Input = isLog(text) ? { kind: 'output', file, text } : { kind: 'entries', file, entries: [{ file, text }] };
+        const input: Input = isLog(text)
+          ? { kind: 'output', file, text }
+          : { kind: 'entries', file, entries: [{ file, text }] };
         return scan({ ...request, identifiers: [identifier] }, input);
       }),
     );
 
     const replies = results.map((result) =>
-      result.status === 'fulfilled' ? result.value : { records: [], notices: [`A lookup failed: ${reasonOf(result.reason)}.`] },
+      result.status === 'fulfilled'
+        ? result.value
+        : { records: [], notices: [`A lookup failed: ${reasonOf(result.reason)}.`] },
     );
     const notices = new Set(replies.flatMap((reply) => reply.notices ?? []));
-    if (skipped.length > 0) notices.add(`It skipped ${countOf(skipped.length, 'clue')}, because it takes ${runsMax.perLookup} at a time.`);
+    if (skipped.length > 0)
+      notices.add(
+        `It skipped ${countOf(skipped.length, 'clue')}, because it takes ${runsMax.perLookup} at a time.`,
+      );
     return { records: replies.flatMap(({ records }) => records), notices: [...notices] };
   }
 
   async function collect(request: SourceRequest, deadlineAtMs: number): Promise<SourceReply> {
     if (takesIdentifier(words))
-      return request.kind === 'changes' ? { records: [], notices: ['It only looks up identifiers.'] } : lookUpEach(request, deadlineAtMs);
+      return request.kind === 'changes'
+        ? { records: [], notices: ['It only looks up identifiers.'] }
+        : lookUpEach(request, deadlineAtMs);
 
     const text = await read(request, deadlineAtMs);
     const isState = isFixed && !isLog(text);
     if (isState && request.kind === 'changes') {
-      if (text.length > snapshotCharsMax) return { records: [], notices: ['Its output is too long to compare.'] };
+      if (text.length > snapshotCharsMax)
+        return { records: [], notices: ['Its output is too long to compare.'] };
       await snapshots.add(text);
       return compareSnapshots(file, snapshots.list(), request);
     }
 
-    const entries = isState ? text.split('\n').map((line, at) => ({ file, text: line.trim(), line: at + 1 })) : [];
-    const input: Input = isState ? { kind: 'entries', file, entries: entries.filter((one) => one.text !== '') } : { kind: 'output', file, text };
+    const entries = isState
+      ? text.split('\n').map((line, at) => ({ file, text: line.trim(), line: at + 1 }))
+      : [];
+    const input: Input = isState
+      ? { kind: 'entries', file, entries: entries.filter((one) => one.text !== '') }
+      : { kind: 'output', file, text };
     const { records, notices = [] } = await scan(request, input);
     const isDefaultWindow = takesTime(words) && request.since === undefined;
-    return { records, notices: isDefaultWindow ? ['Without a time window, it reads 24 hours.', ...notices] : notices };
+    return {
+      records,
+      notices: isDefaultWindow ? ['Without a time window, it reads 24 hours.', ...notices] : notices,
+    };
   }
 
   /** No event says that a command's output would change, so the command is run again. */
@@ -130,7 +152,10 @@ export function openCommandRecords(
   }, snapshotEveryMs);
 
   return {
-    async answer(request: SourceRequest, { deadlineAtMs = Infinity }: RecordScope = {}): Promise<SourceReply> {
+    async answer(
+      request: SourceRequest,
+      { deadlineAtMs = Infinity }: RecordScope = {},
+    ): Promise<SourceReply> {
       return releaseRecords(request, await collect(request, Math.min(deadlineAtMs, Date.now() + timeoutMs)));
     },
     async close(): Promise<void> {

@@ -8,13 +8,15 @@ const safeValue = /^[\p{L}\d]+(?:(?:[-_]{1,2}|[.@:]|(?<=\d)\/(?=\d))[\p{L}\d]+)*
 const timePlaceholder = /\{(since|until)(:unix)?\}/g;
 
 export const takesIdentifier = (words: readonly string[]) => words.some((word) => word.includes('{id}'));
-export const takesTime = (words: readonly string[]) => words.some((word) => word.search(timePlaceholder) >= 0);
+export const takesTime = (words: readonly string[]) =>
+  words.some((word) => word.search(timePlaceholder) >= 0);
 export const isSafeValue = (identifier: string) => safeValue.test(identifier);
 
 /** @throws AmpError AMP-1502 if `{id}` could become a subcommand, an option, or a part of a script or a query */
 export function checkTemplate(words: readonly string[]): void {
   if (words.length === 0) throw new AmpError('AMP-1502', 'A source needs a command.');
-  const isValue = (word: string, at: number) => at > 0 && (namedValue.test(word) || (word === '{id}' && words[at - 1] === '--'));
+  const isValue = (word: string, at: number) =>
+    at > 0 && (namedValue.test(word) || (word === '{id}' && words[at - 1] === '--'));
   const unsafe = words.find((word, at) => word.includes('{id}') && !isValue(word, at));
   if (unsafe === undefined) return;
 
@@ -27,7 +29,11 @@ export function checkTemplate(words: readonly string[]): void {
   );
 }
 
-export function fillTemplate(words: readonly string[], window: Record<keyof TimeWindow, number>, identifier = ''): string[] {
+export function fillTemplate(
+  words: readonly string[],
+  window: Record<keyof TimeWindow, number>,
+  identifier = '',
+): string[] {
   const showBound = (_: string, name: keyof TimeWindow, unix?: string) => {
     const seconds = Math[name === 'since' ? 'floor' : 'ceil'](window[name] / 1_000);
     return unix === undefined ? showTime(seconds * 1_000) : String(seconds);

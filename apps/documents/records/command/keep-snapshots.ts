@@ -15,12 +15,15 @@ export function keepSnapshots(store: AgentStore, words: readonly string[]) {
   const prefix = `${hash('sha256', JSON.stringify(words)).slice(0, 12)} `;
   const snapshots: Snapshot[] = [];
   for (const key of store.keys(bucket).toSorted())
-    if (key.startsWith(prefix)) snapshots.push({ at: Number(key.slice(prefix.length)), text: store.load(bucket, key)! });
+    if (key.startsWith(prefix))
+      snapshots.push({ at: Number(key.slice(prefix.length)), text: store.load(bucket, key)! });
     else store.save(bucket, key, null);
 
-  const stateOf = (snapshot: Snapshot | undefined) => snapshot && [...listStateLines(snapshot).keys()].join('\n');
+  const stateOf = (snapshot: Snapshot | undefined) =>
+    snapshot && [...listStateLines(snapshot).keys()].join('\n');
   const isFull = () =>
-    snapshots.length > snapshotsMax || snapshots.reduce((sum, { text }) => sum + text.length, 0) > storedCharsMax;
+    snapshots.length > snapshotsMax ||
+    snapshots.reduce((sum, { text }) => sum + text.length, 0) > storedCharsMax;
 
   return {
     list: (): readonly Snapshot[] => snapshots,

@@ -24,5 +24,7 @@ export function createCommandRunner(cwd: string): RunWords {
 function describeFailure(code: string | number | null | undefined): string {
   if (code === 'ABORT_ERR') return 'its command took too long';
   if (code === 'ERR_CHILD_PROCESS_STDIO_MAXBUFFER') return 'its command printed more than 16 MiB';
-  return typeof code === 'string' ? `its command could not start (${code})` : `its command ended with code ${code}`;
+  return typeof code === 'string'
+    ? `its command could not start (${code})`
+    : `its command ended with code ${code}`;
 }

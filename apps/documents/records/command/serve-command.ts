@@ -9,7 +9,11 @@ import { type CommandInit, openCommandRecords } from './command-records.ts';
 
 const version = 'command';
 
-export function serveCommand(seat: Omit<AgentSeat, 'onDrain'>, command: CommandInit, given: AudienceRule): () => Promise<void> {
+export function serveCommand(
+  seat: Omit<AgentSeat, 'onDrain'>,
+  command: CommandInit,
+  given: AudienceRule,
+): () => Promise<void> {
   const { agent, store, warn } = seat;
   const rule = openAudienceFile(seat.folder, given, warn);
   const log = openAccessLog(seat.folder);
@@ -17,7 +21,12 @@ export function serveCommand(seat: Omit<AgentSeat, 'onDrain'>, command: CommandI
     seat.onHealth?.({ notice: problem });
     if (problem !== undefined) seat.note(problem);
   });
-  const audience = watchAudience(agent, { store, rule, onChange: () => queueMicrotask(announce), onProblem: warn });
+  const audience = watchAudience(agent, {
+    store,
+    rule,
+    onChange: () => queueMicrotask(announce),
+    onProblem: warn,
+  });
 
   function announce(): void {
     const facts = { audience: rule().audience, epoch: audience.epoch(), hasRecords: true };

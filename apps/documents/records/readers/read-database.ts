@@ -48,7 +48,11 @@ function readRows(
     .map((name) => `iif(typeof(${name}) IN ('blob', 'null'), '', substr(${name}, 1, ${cellCharsMax}))`)
     .join(', ');
   const from = `FROM ${quote(table)}`;
-  const time = findTimeColumn(columns, [...select(`SELECT ${cells} ${from} LIMIT ${sampledRowsMax}`)], modifiedAtMs);
+  const time = findTimeColumn(
+    columns,
+    [...select(`SELECT ${cells} ${from} LIMIT ${sampledRowsMax}`)],
+    modifiedAtMs,
+  );
   if (time === undefined && collector.pastBytes > 0) return;
   if (hasBound(scan.window) && time?.format.assumption) scan.notify(`${file}: ${time.format.assumption}.`);
 
@@ -73,10 +77,15 @@ function readRows(
     const needles = collector.needles?.every((one) => /^[ -~]*$/.test(one)) ? collector.needles : [''];
     const matches = ['0', ...needles.map(() => 'instr(joined, lower(?))')].join(' OR ');
     const ids = `SELECT id FROM (SELECT _rowid_ AS id, ${joined} AS joined ${batch} LIMIT ${batchRows}) WHERE ${matches}`;
-    for (const row of select(`SELECT '' || _rowid_, ${cells} ${from} WHERE _rowid_ IN (${ids})`, [last, ...needles]))
+    for (const row of select(`SELECT '' || _rowid_, ${cells} ${from} WHERE _rowid_ IN (${ids})`, [
+      last,
+      ...needles,
+    ]))
       add(row);
 
-    const next: string[] = [...select(`SELECT '' || _rowid_ ${batch} LIMIT 1 OFFSET ${batchRows}`, [last])].flat();
+    const next: string[] = [
+      ...select(`SELECT '' || _rowid_ ${batch} LIMIT 1 OFFSET ${batchRows}`, [last]),
+    ].flat();
     last = next[0] === undefined ? undefined : BigInt(next[0]);
   }
 }

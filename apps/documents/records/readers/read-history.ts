@@ -24,7 +24,12 @@ export interface History {
 }
 
 /** A repository's settings must neither start programs nor change the format. */
-const settings = ['core.quotePath=false', 'core.fsmonitor=false', 'log.showSignature=false', 'log.showRoot=true'];
+const settings = [
+  'core.quotePath=false',
+  'core.fsmonitor=false',
+  'log.showSignature=false',
+  'log.showRoot=true',
+];
 const diffFlags = ['-U0', '--no-renames', '--no-ext-diff', '--no-textconv', '--no-color', '--no-prefix'];
 
 function runGit(folder: string, words: readonly string[]) {
@@ -44,7 +49,17 @@ export async function readHead(folder: string): Promise<string> {
 export async function readHistory(folder: string, head: string): Promise<History> {
   if (head === '') return { commits: [], isCut: false };
   const format = '--format=%x00%x00%H %ct %an%n%B%x00';
-  const words = ['log', `-${commitsMax + 1}`, format, '--relative', '--submodule=short', ...diffFlags, head, '--', '.'];
+  const words = [
+    'log',
+    `-${commitsMax + 1}`,
+    format,
+    '--relative',
+    '--submodule=short',
+    ...diffFlags,
+    head,
+    '--',
+    '.',
+  ];
   let isTooLong = false;
   const { stdout } = await runGit(folder, words).catch((error: { code?: string; stdout: string }) => {
     isTooLong = error.code === 'ERR_CHILD_PROCESS_STDIO_MAXBUFFER';
@@ -58,7 +73,8 @@ export async function readHistory(folder: string, head: string): Promise<History
 }
 
 function parseCommit(text: string): Commit {
-  const [head = '', hash = '', seconds, author = '', message = ''] = /^(\w+) (\d+) ([^\n]*)\n([^\0]*)\0/.exec(text) ?? [];
+  const [head = '', hash = '', seconds, author = '', message = ''] =
+    /^(\w+) (\d+) ([^\n]*)\n([^\0]*)\0/.exec(text) ?? [];
   const changes = text
     .slice(head.length)
     .split('\ndiff --git ')
@@ -80,7 +96,11 @@ function parseCommit(text: string): Commit {
 export type JudgeFile = (file: string) => 'shared' | 'omitted' | 'withheld';
 
 /** The commits as far as the share's rules allow. `identifiers` may abbreviate their hashes. */
-export function toEntries(commits: readonly Commit[], judge: JudgeFile, identifiers: readonly string[]): Entry[] {
+export function toEntries(
+  commits: readonly Commit[],
+  judge: JudgeFile,
+  identifiers: readonly string[],
+): Entry[] {
   return commits.flatMap(({ hash, at, author, message, changes }) => {
     const verdicts = changes.map(({ file }) => (file === undefined ? 'withheld' : judge(file)));
     const shared = changes.filter((_, position) => verdicts[position] === 'shared');

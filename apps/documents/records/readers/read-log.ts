@@ -38,7 +38,8 @@ export async function readLog(file: string, text: OpenText, writtenAtMs: number,
       if (line !== undefined) line += countLines(bytes.subarray(counted, start));
       counted = start;
       const place = line === undefined ? `byte ${position + start}` : undefined;
-      if (record.text !== '') collector.add({ text: record.text, at: record.at, file, line, place, isLog: true });
+      if (record.text !== '')
+        collector.add({ text: record.text, at: record.at, file, line, place, isLog: true });
     }
     if (line !== undefined) line += countLines(bytes.subarray(counted));
   }
@@ -77,7 +78,8 @@ async function* readChunks(
     const bytes = buffer.subarray(0, filled);
     const isFileEnd = isLast && end >= text.bytes;
     const linesEnd = bytes.lastIndexOf(newline) + 1;
-    const cut = isFileEnd || linesEnd === 0 ? filled : findRecordStart(bytes, linesEnd - 1, 0, format) || linesEnd;
+    const cut =
+      isFileEnd || linesEnd === 0 ? filled : findRecordStart(bytes, linesEnd - 1, 0, format) || linesEnd;
     const skipped = position === start && start > 0 ? bytes.indexOf(newline) + 1 : 0;
     yield { bytes: bytes.subarray(skipped, cut), position: position + skipped };
 

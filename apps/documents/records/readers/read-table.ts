@@ -23,7 +23,12 @@ export function readTableLayout(head: string, writtenAtMs: number) {
   return time && hasHeader ? { delimiter, columns, time } : undefined;
 }
 
-export async function readTable(file: string, text: OpenText, writtenAtMs: number, scan: Scan): Promise<void> {
+export async function readTable(
+  file: string,
+  text: OpenText,
+  writtenAtMs: number,
+  scan: Scan,
+): Promise<void> {
   const layout = readTableLayout(text.head, writtenAtMs);
   if (layout === undefined) throw new Error('it has no time column');
   const { delimiter, columns, time } = layout;
@@ -40,7 +45,8 @@ export async function readTable(file: string, text: OpenText, writtenAtMs: numbe
     }
   }
 
-  const decode = (cell: string) => (/[^ -~]/.test(cell) ? decodeLines(Buffer.from(`${cell} `, 'latin1')) : cell);
+  const decode = (cell: string) =>
+    /[^ -~]/.test(cell) ? decodeLines(Buffer.from(`${cell} `, 'latin1')) : cell;
   const parser = parse({
     ...leniency,
     delimiter,

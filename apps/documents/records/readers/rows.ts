@@ -49,5 +49,10 @@ export function describeRow(
     if (Number.isFinite(value)) values.set(name, value);
     else if (cell.length <= labelCharsMax) labels.push(pairs.at(-1)!);
   }
-  return { text: pairs.join(' '), at: time?.format.read(cells[time.position] ?? ''), values, labels: labels.join(' ') };
+  return {
+    text: pairs.join(' '),
+    at: time?.format.read(cells[time.position] ?? ''),
+    values,
+    labels: labels.join(' '),
+  };
 }

@@ -24,7 +24,8 @@ const formats = [
   String.raw`[ (](?<epoch>[12]\d{9})(?:\.(?<fraction>\d+))?[ :]`,
 ].map((source) => new RegExp(source));
 
-const jsonTime = /"(?:@?timestamp|time(?:_\w+)?|ts|@t|\$?date|asctime|__REALTIME_TIMESTAMP)": ?"?([^"]{10,40})/i;
+const jsonTime =
+  /"(?:@?timestamp|time(?:_\w+)?|ts|@t|\$?date|asctime|__REALTIME_TIMESTAMP)": ?"?([^"]{10,40})/i;
 /** A later time in a line belongs to its message. */
 const headChars = 160;
 /** A log with long stack traces has times in few of its lines. */

@@ -1,6 +1,6 @@
 /** Puts an LLM agent's bid on its capability, so that a requester need not broadcast its request to reach the agent. */
 import type { Agent } from '../../../../client/connection/index.ts';
-import { isBidLabel, withBidLabels } from '../../../../protocol/job/standing-bid.ts';
+import { withBidLabels, withoutBidLabels } from '../../../../protocol/job/standing-bid.ts';
 import type { Offer } from './member-types.ts';
 
 /** Announces the capability again if its labels differ. `ask` says that the agent bids by call, and `none` that it does not. */
@@ -11,6 +11,6 @@ export function announceBid(agent: Agent, offer: Pick<Offer, 'offer' | 'bid'> | 
   if (capability === undefined) return;
   const before = (capability.guarantees ?? []) as readonly string[];
   const bid = typeof offer === 'object' && offer.offer === capability.text ? offer.bid : undefined;
-  const guarantees = offer === 'none' ? before.filter((one) => !isBidLabel(one)) : withBidLabels(before, bid);
+  const guarantees = offer === 'none' ? withoutBidLabels(before) : withBidLabels(before, bid);
   if (String(guarantees) !== String(before)) agent.announce({ ...capability, guarantees });
 }

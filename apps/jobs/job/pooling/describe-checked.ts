@@ -2,7 +2,7 @@
 import type { Agent, AttachedAgent } from '../../../../client/connection/index.ts';
 import { oneLine } from '../../../../protocol/fence.ts';
 import type { Checked } from '../../../../protocol/job/brief.ts';
-import { readStandingBid } from '../../../../protocol/job/standing-bid.ts';
+import { documentsCapability } from '../../../../protocol/own-marks.ts';
 import type { AskInit } from '../requester/ask-types.ts';
 import type { followClues } from './follow-clues.ts';
 import { limitLines } from './sources/open-sources.ts';
@@ -10,15 +10,21 @@ import { limitLines } from './sources/open-sources.ts';
 const listAgeMsMax = 500;
 const linesMax = 8;
 
-/** Nodes remember an agent for a day. One whose name or capability is online again has been replaced. */
+/** Nodes remember an agent for a day. One whose name or copy is online is not missed. */
 export async function listOfflineHolders(agent: Agent, { only }: AskInit): Promise<string[]> {
   const { items } = await agent.directory.read('agents', (query) => query('agents'), listAgeMsMax);
-  const holders = (items as readonly AttachedAgent[]).filter(
-    ({ did, bid }) => bid && !readStandingBid(bid.labels) && (only?.includes(did) ?? true),
+  // The search reports the owners of documents.
+  const holders = (items as readonly AttachedAgent[])
+    .filter(({ hasNotes, capabilities }) => hasNotes && !capabilities.includes(documentsCapability.text))
+    .filter(({ did }) => only?.includes(did) ?? true);
+  // Copies and replicas differ only in their suffix.
+  const kindOf = ({ name, capabilities }: AttachedAgent) => `${name.split('-', 1)[0]} ${capabilities[0]}`;
+  const online = new Set(holders.flatMap((holder) => (holder.isOnline ? [holder.name, kindOf(holder)] : [])));
+  const names = holders.filter((one) => !online.has(one.name) && !online.has(kindOf(one))).map(({ name }) => name);
+  return limitLines(
+    [...new Set(names)].map((name) => `${name} was not asked for its notes: it is offline.`),
+    linesMax,
   );
-  const online = new Set(holders.flatMap(({ isOnline, name, bid }) => (isOnline ? [name, bid!.offer] : [])));
-  const names = holders.filter(({ name, bid }) => !online.has(name) && !online.has(bid!.offer)).map(({ name }) => name);
-  return limitLines([...new Set(names)].map((name) => `${name} was not asked for its notes: it is offline.`), linesMax);
 }
 
 /** `failed` are the holders that are already reported as gaps. */
@@ -32,9 +38,14 @@ export function describeHolders(
   );
   const dropped = [
     ...[...crowded].map((at) => `${quote(at)} (it matches the notes of too many agents)`),
-    ...silent.flatMap(({ holder, clue }) => (clue === undefined ? [] : `${quote(clue)} (${holder.name} gave nothing)`)),
+    ...silent.flatMap(({ holder, clue }) =>
+      clue === undefined ? [] : `${quote(clue)} (${holder.name} gave nothing)`,
+    ),
   ];
-  const names = [...facts.flatMap(({ holder, by }) => (holder ? by : [])), ...silent.map(({ holder }) => holder.name)];
+  const names = [
+    ...facts.flatMap(({ holder, by }) => (holder ? by : [])),
+    ...silent.map(({ holder }) => holder.name),
+  ];
   return { answered: [...new Set(names)], dropped: limitLines(dropped, linesMax) };
 }
 

@@ -23,7 +23,9 @@ export async function findSeeds<One extends Holder>(
     ...(brief.research?.passages ?? []).filter(({ isRecalled }) => isRecalled).slice(0, recalledMax),
   ];
   // In a private job, a private passage may have led to an open one.
-  const passages = isPrivateJob({ team: brief }) ? [] : found.filter(({ text }) => !facts.some((one) => one.text === text));
+  const passages = isPrivateJob({ team: brief })
+    ? []
+    : found.filter(({ text }) => !facts.some((one) => one.text === text));
 
   function toClue(fact: PooledFact): PooledFact {
     const names = fact.isRecord ? [] : listFurtherNames(fact.text, question);
@@ -34,7 +36,9 @@ export async function findSeeds<One extends Holder>(
   }
   const all = [...facts, ...passages].map((fact) => ({ fact, clue: toClue(fact) }));
   const clues = all.map(({ clue }) => clue).filter(({ text }) => text !== '');
-  const scores = await Promise.all(holders.map((holder) => (clues.length === 0 ? [] : match(holder, clues, []))));
+  const scores = await Promise.all(
+    holders.map((holder) => (clues.length === 0 ? [] : match(holder, clues, []))),
+  );
 
   return all
     .map(({ fact, clue }) => ({

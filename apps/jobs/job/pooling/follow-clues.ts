@@ -2,10 +2,11 @@
  * Follows a question through sources and holders. Each new fact is looked up in the sources. It is also matched at every
  * holder, and those that stand out are asked for their facts. It ends when nobody has anything new, or at a limit.
  */
-import { strongMatch } from './match-clue.ts';
+
 import type { Did } from '../../../../protocol/brand.ts';
 import { factsMax, type PooledFact } from '../../../../protocol/job/messages.ts';
 import type { Pooling } from '../../../../protocol/job/pooling.ts';
+import { strongMatch } from './match-clue.ts';
 
 export interface Holder {
   readonly agent: Did;

@@ -46,7 +46,8 @@ export function listTerms(text: string): Terms {
     }
     last = { term, weight, isName: word !== lower, end: index + word.length };
   }
-  for (const whole of listWholeTerms(read)) add(whole, /\d|-.+-/.test(whole) ? weights.code : weights.hyphenated);
+  for (const whole of listWholeTerms(read))
+    add(whole, /\d|-.+-/.test(whole) ? weights.code : weights.hyphenated);
   return terms;
 }
 
@@ -55,7 +56,11 @@ export function listTerms(text: string): Terms {
  * space keeps them out of a sentence's count of words.
  */
 function listWholeTerms(text: string): readonly string[] {
-  const wholes = [...findIdentifiers(text), ...(text.match(shortNumber) ?? []), ...(text.match(hyphenated) ?? [])];
+  const wholes = [
+    ...findIdentifiers(text),
+    ...(text.match(shortNumber) ?? []),
+    ...(text.match(hyphenated) ?? []),
+  ];
   return wholes.map((one) => `= ${one.toLowerCase()}`);
 }
 

@@ -2,8 +2,7 @@
  * The stage before a team works: the requester pools the facts that agents hold, and puts them into the brief. So every
  * lead and voter has them all, and each holder applies its permissions to the requester.
  */
-import { describeHolders, mergeChecked } from './describe-checked.ts';
-import type { Followed } from './sources/follow-sources.ts';
+
 import type { Agent, AttachedAgent } from '../../../../client/connection/index.ts';
 import { makeId, readRequesterIdentity } from '../../../../client/internal.ts';
 import type { Did } from '../../../../protocol/brand.ts';
@@ -27,10 +26,12 @@ import { createJobBudget } from '../requester/job-budget.ts';
 import type { Pooled, Run } from '../requester/run.ts';
 import { errorTextOf } from '../retry.ts';
 import { findRemainder, type Spending } from '../spending.ts';
+import { describeHolders, mergeChecked } from './describe-checked.ts';
 import { findSeeds, isRecruiting } from './find-seeds.ts';
 import { followClues, type Holder, type Recruit, type Seed, scoreMin } from './follow-clues.ts';
 import { listTerms } from './match-clue.ts';
 import { createClueSearch } from './search-clue.ts';
+import type { Followed } from './sources/follow-sources.ts';
 
 /** A note that has this share of the question's words answers it, unless it has a lead. */
 const coveredMin = 0.75;
@@ -58,12 +59,21 @@ export async function poolFacts(
   const calls = createCalls(run, offers, brief, followed);
   const { isWanted, alone } = judgeBids(init, offers, brief);
   const colleagues = offers.filter(isColleague);
-  if (!isWanted && (colleagues.length === 0 || (brief.passages ?? brief.facts ?? followed?.weakPassages[0]) === undefined)) return undefined;
+  if (
+    !isWanted &&
+    (colleagues.length === 0 || (brief.passages ?? brief.facts ?? followed?.weakPassages[0]) === undefined)
+  )
+    return undefined;
   // A guest has no calls.
   if ((await readRequesterIdentity(agent))?.identity.limits !== undefined) return undefined;
   // The question of a private job goes only to those that have bid on it.
   const holders = await listHolders(agent, init, offers, isPrivateJob({ team: brief }));
-  const seeds = await findSeeds<Holder>(brief, calls.known, { holders: colleagues, match: calls.match }, followed);
+  const seeds = await findSeeds<Holder>(
+    brief,
+    calls.known,
+    { holders: colleagues, match: calls.match },
+    followed,
+  );
   const mayLeadOn = followed?.sources.isEmpty === false && (hasRecords || alone?.[0]?.bid?.hasLead === true);
   const hasOthers = mayLeadOn || holders.some(({ agent: did }) => !alone?.some((one) => one.agent === did));
   const hasVoterWithout = init.vote !== undefined && offers.length > (alone?.length ?? 0);
@@ -154,7 +164,11 @@ async function collectFacts(
   const result = await followClues({ ...calls, holders }, seeds);
   const { facts, unfollowed } = result;
   const gaps = [...calls.failures.values(), ...describeUnfollowed(unfollowed, facts)].slice(0, 2 * gapsMax);
-  return { ofHolders: describeHolders(result, calls.failures), ...(facts.length > 0 && { facts }), ...(gaps.length > 0 && { unfollowed: gaps }) };
+  return {
+    ofHolders: describeHolders(result, calls.failures),
+    ...(facts.length > 0 && { facts }),
+    ...(gaps.length > 0 && { unfollowed: gaps }),
+  };
 }
 
 function createCalls(run: PoolingRun, offers: readonly JobOffer[], brief: TeamBrief, followed?: Followed) {
@@ -206,7 +220,9 @@ function createCalls(run: PoolingRun, offers: readonly JobOffer[], brief: TeamBr
     if (failures.has(holder.agent) || (clues.length > 0 && shown.length === 0)) return [];
     const value = { question, clues: textsOf(shown), own: splitFacts(holder, pooled).own };
     try {
-      const scores = matchReplySchema.parse((await call(holder, poolingSkills.match, value, matchLimits)) ?? []);
+      const scores = matchReplySchema.parse(
+        (await call(holder, poolingSkills.match, value, matchLimits)) ?? [],
+      );
       return clues.length === 0 ? scores : clues.map((clue) => scores[shown.indexOf(clue)] ?? 0);
     } catch (error) {
       // An agent that is offline or has no notes is no holder.
@@ -283,12 +299,15 @@ function describeUnfollowed(recruits: readonly Recruit<Holder>[], facts: readonl
 }
 
 /** The brief with the facts. The owner of a private folder has given none, so its lead still asks it. */
-export function withFacts(
-  brief: TeamBrief,
-  { settled, facts, unfollowed, checked }: Pooled,
-): TeamBrief {
+export function withFacts(brief: TeamBrief, { settled, facts, unfollowed, checked }: Pooled): TeamBrief {
   const isSettled = (did: string) =>
     settled.has(did) && !brief.delegation?.owners.some((one) => one.agent === did);
   const bids = brief.bids.map((bid) => (isSettled(bid.agent) ? { ...bid, isPooled: true } : bid));
-  return { ...brief, ...(facts && { facts }), ...(unfollowed && { unfollowed }), ...(checked && { checked }), bids };
+  return {
+    ...brief,
+    ...(facts && { facts }),
+    ...(unfollowed && { unfollowed }),
+    ...(checked && { checked }),
+    bids,
+  };
 }

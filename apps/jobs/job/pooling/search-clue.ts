@@ -21,14 +21,19 @@ export function createClueSearch(followed: Followed | undefined, { onProblem }: 
       answering.push(...found.answering);
       return found.passages.map((passage) => ({ ...passage, clue }));
     });
-    const [exact, ...alike] = await Promise.all([search.step(facts, from, factsMax - facts.length), ...byWords]);
-    const isCovered = (one: PooledFact) => exact.some(({ by, place }) => by === one.by && place === one.place);
+    const [exact, ...alike] = await Promise.all([
+      search.step(facts, from, factsMax - facts.length),
+      ...byWords,
+    ]);
+    const isCovered = (one: PooledFact) =>
+      exact.some(({ by, place }) => by === one.by && place === one.place);
     return [...exact, ...alike.flat().filter((one) => !isCovered(one))];
   }
 
   return {
     async search(facts: readonly PooledFact[], from: number): Promise<readonly PooledFact[]> {
-      const found = followed && (await searchAll(followed, facts, from).catch((problem) => void onProblem?.(problem)));
+      const found =
+        followed && (await searchAll(followed, facts, from).catch((problem) => void onProblem?.(problem)));
       return found ?? [];
     },
     /** Such a fact is never a clue for a holder. */

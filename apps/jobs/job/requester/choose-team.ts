@@ -3,7 +3,6 @@
  * the selection policy ranks them: the best bidder will lead.
  */
 
-import type { Followed } from '../pooling/sources/follow-sources.ts';
 import type { Agent } from '../../../../client/connection/index.ts';
 import { fitMin } from '../../../../client/internal.ts';
 import { AmpError } from '../../../../protocol/errors.ts';
@@ -19,6 +18,7 @@ import {
 import { chooseOffers, type JobOffer } from '../../../../protocol/job/offer.ts';
 import type { PrivateOwner } from '../../../../protocol/privacy/index.ts';
 import { notFound, partialSearchScoreMin, passagesPart } from '../../../documents/client/index.ts';
+import type { Followed } from '../pooling/sources/follow-sources.ts';
 import { type AskInit, countNeededBids } from './ask-types.ts';
 import { keepProven, listBids, rankBids, toBid } from './rank-offers.ts';
 
@@ -150,10 +150,15 @@ export async function chooseTeam(
   };
 }
 
-export const isPassageOffer = ({ provides }: JobOffer) => provides.some(({ id }) => id.startsWith(passagesPart));
+export const isPassageOffer = ({ provides }: JobOffer) =>
+  provides.some(({ id }) => id.startsWith(passagesPart));
 
 /** Whether open sources match a request for which only code agents offer. Their reply may then be beside the point. */
-export async function hasOtherSources(init: AskInit, offers: readonly JobOffer[], retrieve: Retrieve): Promise<boolean> {
+export async function hasOtherSources(
+  init: AskInit,
+  offers: readonly JobOffer[],
+  retrieve: Retrieve,
+): Promise<boolean> {
   const agents = offers.filter((offer) => !isPassageOffer(offer));
   const isOnlyCode = agents.length > 0 && agents.every(({ isPlain, isCoder }) => isPlain && !isCoder);
   if (!isOnlyCode || (init.only ?? init.needs ?? init.files?.[0]) !== undefined) return false;

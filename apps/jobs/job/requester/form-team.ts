@@ -1,6 +1,7 @@
 /** Turns a job's offers into its team and brief: chooses the members, checks who may read, and pools the facts. */
-import { listOfflineHolders, mergeChecked } from '../pooling/describe-checked.ts';
+
 import type { JobOffer } from '../../../../protocol/job/offer.ts';
+import { listOfflineHolders, mergeChecked } from '../pooling/describe-checked.ts';
 import { isPoolable, poolFacts, withFacts } from '../pooling/pool-facts.ts';
 import { withPrivateFinds } from '../pooling/search-clue.ts';
 import { chooseTeam, hasOtherSources, isOutsideFolders, type Retrieve, type Team } from './choose-team.ts';
@@ -29,7 +30,8 @@ export async function formTeam(
   }
   const mayRecruit = hasOwnLead && init.signal?.aborted !== true;
   const offers = [...bidding.offers.values()];
-  if (mayRecruit && (needsLead(offers, init) || (await hasOtherSources(init, offers, retrieve)))) return withOwnLead();
+  if (mayRecruit && (needsLead(offers, init) || (await hasOtherSources(init, offers, retrieve))))
+    return withOwnLead();
   const team =
     resumed === undefined || offers.length === 0
       ? await chooseReaders(agent, init, offers, { id, deadlineAtMs, retrieve })

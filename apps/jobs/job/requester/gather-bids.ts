@@ -2,7 +2,7 @@
  * Gets the bids for a request without a broadcast. Standing bids are in the directory, and only agents whose bid depends
  * on the request are called.
  */
-import { sourceSkill } from '../../../../protocol/sources/index.ts';
+
 import type { Agent, AttachedAgent } from '../../../../client/connection/index.ts';
 import { plainConfidence, readMissingReason } from '../../../../client/internal.ts';
 import { AmpError } from '../../../../protocol/errors.ts';
@@ -11,6 +11,7 @@ import { type JobOffer, readOffer } from '../../../../protocol/job/offer.ts';
 import { readStandingBid } from '../../../../protocol/job/standing-bid.ts';
 import type { EnvelopeOf } from '../../../../protocol/messages.ts';
 import { documentsCapability, isAutoscalerName } from '../../../../protocol/own-marks.ts';
+import { sourceSkill } from '../../../../protocol/sources/index.ts';
 import { errorTextOf } from '../retry.ts';
 import { type AskInit, countNeededBids } from './ask-types.ts';
 import type { Retrieve } from './choose-team.ts';
@@ -75,7 +76,8 @@ async function listBidders(agent: Agent, { only }: AskInit): Promise<readonly At
   // The bare passages that an owner offers are of no use once an LLM agent bids.
   const mayOffer = ({ name, capabilities, bid }: AttachedAgent) =>
     bid === undefined &&
-    (isAutoscalerName(name) || capabilities.some((text) => text !== documentsCapability.text && text !== sourceSkill.description));
+    (isAutoscalerName(name) ||
+      capabilities.some((text) => text !== documentsCapability.text && text !== sourceSkill.description));
   return explain?.knowsAll === true && items.length < 1_000 && !others.some(mayOffer) ? bidders : undefined;
 }
 

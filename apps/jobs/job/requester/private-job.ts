@@ -3,15 +3,14 @@
  * Its team then has only LLM agents that every such owner admits, and nobody joins it later.
  */
 
-import { describeEvidence } from '../../answer/index.ts';
-import { jobMessage, type PooledFact } from '../../../../protocol/job/messages.ts';
-import type { Space } from '../../../../client/space/index.ts';
 import type { Agent } from '../../../../client/connection/index.ts';
 import { readRequesterIdentity, signDelegation } from '../../../../client/internal.ts';
+import type { Space } from '../../../../client/space/index.ts';
 import { connectSpace } from '../../../../client/space/index.ts';
 import type { Did } from '../../../../protocol/brand.ts';
 import { AmpError } from '../../../../protocol/errors.ts';
 import { oneLine } from '../../../../protocol/fence.ts';
+import { jobMessage, type PooledFact } from '../../../../protocol/job/messages.ts';
 import type { JobOffer } from '../../../../protocol/job/offer.ts';
 import { teamAnswer } from '../../../../protocol/job/team.ts';
 import {
@@ -23,6 +22,7 @@ import {
 } from '../../../../protocol/privacy/index.ts';
 import { type SharedModel, toReaderKey } from '../../../../protocol/shared-models.ts';
 import { askToAdmit, candidatesMax, passagesPart } from '../../../documents/client/index.ts';
+import { describeEvidence } from '../../answer/index.ts';
 import { type AskInit, countNeededBids, type JobResult, searchText } from './ask-types.ts';
 import { chooseTeam, isPassageOffer, type Retrieve, type Retrieved, type Team } from './choose-team.ts';
 import { describeResult } from './describe-result.ts';
@@ -64,8 +64,15 @@ export async function chooseReaders(
   const { passages, notes, privateOwners = [], privateScores, followed, checked } = await job.retrieve();
   const owners = mergeOwners([...inherited, ...privateOwners]);
   const found = { passages, notes, owners, checked, facts: followed?.facts ?? [] };
-  const hasEvidence = found.facts.length > 0 || (passages.length > 0 && followed?.sources.hasRecords === true);
-  if (owners.length === 0 && open?.brief === undefined && hasEvidence && init.needs === undefined && countNeededBids(init) === 0)
+  const hasEvidence =
+    found.facts.length > 0 || (passages.length > 0 && followed?.sources.hasRecords === true);
+  if (
+    owners.length === 0 &&
+    open?.brief === undefined &&
+    hasEvidence &&
+    init.needs === undefined &&
+    countNeededBids(init) === 0
+  )
     return { ...found, reasons: [] };
   if (owners.length === 0 && open !== undefined) return delegate(agent, init, open, { ...job, owners });
   if (owners.length === 0) {
@@ -172,7 +179,11 @@ async function delegate(
 }
 
 /** Records the facts of a job without a lead, for `--json`, `why` and the job's page. */
-export async function postEvidence(space: Space, facts: readonly PooledFact[], checked: Retrieved['checked']): Promise<void> {
+export async function postEvidence(
+  space: Space,
+  facts: readonly PooledFact[],
+  checked: Retrieved['checked'],
+): Promise<void> {
   if (facts.length === 0 && checked === undefined) return;
   const brief = { bids: [], facts: [...facts], ...(checked && { checked }) };
   await space.post(jobMessage(space.view().goalId!, { team: { brief } }));
@@ -210,7 +221,12 @@ export async function answerWithPassages(
     show(space, true);
     const quoted = describeEvidence({ passages: direct, facts: pooled });
     await postEvidence(space, pooled, checked);
-    const content = [...quoted, ...notes.filter((note) => !checked?.unanswered.includes(note)).map((note) => note.replaceAll(/[\\[\]<*]/g, '\\$&'))].join('\n\n');
+    const content = [
+      ...quoted,
+      ...notes
+        .filter((note) => !checked?.unanswered.includes(note))
+        .map((note) => note.replaceAll(/[\\[\]<*]/g, '\\$&')),
+    ].join('\n\n');
     await space.post({ type: 'proposal', content, meets: [part.id] });
     const end = reasons.length === 0 ? 'complete' : 'incomplete';
     await space.dissolve(end);

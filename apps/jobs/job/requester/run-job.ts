@@ -309,7 +309,11 @@ async function superviseTeam(run: Run, team: Team, space: Space): Promise<JobRes
       for (const offer of plain) settle(offer, hirePlain(offer));
     };
     const ended = await untilEffect(run, 'end', begin, perform);
-    if (space.view().team === undefined && ended.over.end !== 'asker' && (await hasOtherSources(init, team.offers, hooks.retrieve))) {
+    if (
+      space.view().team === undefined &&
+      ended.over.end !== 'asker' &&
+      (await hasOtherSources(init, team.offers, hooks.retrieve))
+    ) {
       const { followed, checked } = await hooks.retrieve();
       await postEvidence(space, followed?.facts ?? [], checked).catch(onProblem);
     }

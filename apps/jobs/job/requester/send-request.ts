@@ -1,6 +1,5 @@
 /** Broadcasts a job's request, asks agents that join the mesh later, and explains why nobody offered. */
 
-import { describeChecked } from '../../answer/index.ts';
 import type { Agent, AttachedAgent, FoundAgent } from '../../../../client/connection/index.ts';
 import { describeMissing, Replies } from '../../../../client/internal.ts';
 import type { Space } from '../../../../client/space/index.ts';
@@ -9,6 +8,7 @@ import { AmpError, multilingualAdvice } from '../../../../protocol/errors.ts';
 import { declineMark } from '../../../../protocol/job/messages.ts';
 import { baseCommitMark, detachedMark, needing } from '../../../../protocol/own-marks.ts';
 import { findOwners, notFound } from '../../../documents/client/index.ts';
+import { describeChecked } from '../../answer/index.ts';
 import type { Audience } from '../shortlist.ts';
 import { type AskInit, askDeadlineMs, earlierRequests } from './ask-types.ts';
 import type { Retrieved } from './choose-team.ts';

@@ -141,7 +141,9 @@ export function describeOccasion(member: Member): string {
   const tables = listAttachedTables(member).map(({ name }) => name);
   return [
     `Today is ${new Date().toLocaleDateString('sv')}.`,
-    ...(hasRecords ? [`The time is ${new Date().toTimeString().replace(/:\d\d (\S+).*/, ' $1')}.`, recordRule] : []),
+    ...(hasRecords
+      ? [`The time is ${new Date().toTimeString().replace(/:\d\d (\S+).*/, ' $1')}.`, recordRule]
+      : []),
     ...(owners.length === 0 ? [] : [`The documents include those of ${oneLine(owners.join(', '), 500)}.`]),
     ...(tables.length === 0
       ? []

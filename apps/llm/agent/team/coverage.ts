@@ -17,7 +17,9 @@ export function measureCoverage(member: Member, seen: readonly Evidence[], used:
     keyOf,
   );
   // A query or `ask_each` has covered the whole file.
-  const whole = new Set(used.filter(({ passageCount, isRecord }) => passageCount === undefined && !isRecord).map(keyOf));
+  const whole = new Set(
+    used.filter(({ passageCount, isRecord }) => passageCount === undefined && !isRecord).map(keyOf),
+  );
   const files = [...new Set(used.map(keyOf))]
     .filter((key) => passages.has(key) && !whole.has(key))
     .map((key) => passages.get(key)!);

@@ -2,7 +2,7 @@
  * An LLM agent as a holder of facts. It matches clues against its instructions and its folder without an LLM call, and
  * reveals only scores. When it is asked, its LLM chooses what may be passed on.
  */
-import { noteChoice } from './withheld-notes.ts';
+
 import * as z from 'zod';
 import type { IncomingCall } from '../../../../client/internal.ts';
 import { oneLine } from '../../../../protocol/fence.ts';
@@ -43,6 +43,7 @@ import type { CallContext } from '../call-context.ts';
 import { digestJson } from '../journal.ts';
 import type { Block } from '../prompt.ts';
 import { chooseParagraphs, notesMax, splitNotes } from './paragraphs.ts';
+import { noteChoice } from './withheld-notes.ts';
 
 type Fact = FactsReply['facts'][number];
 
@@ -54,7 +55,9 @@ export function holdFacts(loop: AgentLoop, init: ModelAgentInit) {
   const { instructions = '', documents, tools = [], memory } = init;
   const texts = splitNotes(instructions);
   if (texts.length > notesMax)
-    init.onProblem?.(`pools only the first ${notesMax} of its ${texts.length} notes. Share the others as a folder.`);
+    init.onProblem?.(
+      `pools only the first ${notesMax} of its ${texts.length} notes. Share the others as a folder.`,
+    );
   const notes = texts.slice(0, notesMax).map((text) => ({ text, terms: readNote(text) }));
   if (notes.length === 0 && documents?.share !== 'answers') return undefined;
 
@@ -116,21 +119,26 @@ export function holdFacts(loop: AgentLoop, init: ModelAgentInit) {
     // One call serves one kind of source.
     const isFromFolder = (passages[0]?.score ?? -1) >= (offered[0]?.score ?? 0);
     const { blocks, form } = isFromFolder
-        ? stateClaims(
-            passages.map(({ note }) => note),
-            asked,
-          )
-        : chooseNotes(
-            offered.map(({ note }) => note.text),
-            asked,
-          );
+      ? stateClaims(
+          passages.map(({ note }) => note),
+          asked,
+        )
+      : chooseNotes(
+          offered.map(({ note }) => note.text),
+          asked,
+        );
     const facts = await loop.fill(
       form,
       { step: `facts ${digestJson([known, blocks])}`, blocks: [...known, ...blocks] },
       context,
     );
     const texts = isFromFolder ? [] : offered.map(({ note }) => note.text);
-    noteChoice(loop, asked.job, texts, facts.map(({ text }) => text));
+    noteChoice(
+      loop,
+      asked.job,
+      texts,
+      facts.map(({ text }) => text),
+    );
     return facts;
   }
 

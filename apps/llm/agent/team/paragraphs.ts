@@ -52,7 +52,9 @@ export function splitNotes(instructions: string): readonly string[] {
       notes.push(...pieces.map((piece) => `${title}\n${piece}`));
     }
   }
-  return [...notes, ...splitParagraphs(prose, Infinity)].map((note) => note.trim()).filter((note) => note !== '');
+  return [...notes, ...splitParagraphs(prose, Infinity)]
+    .map((note) => note.trim())
+    .filter((note) => note !== '');
 }
 
 /** A call whose answer is the chosen notes, word for word. The LLM has them whole in its instructions. */

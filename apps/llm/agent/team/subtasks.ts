@@ -3,7 +3,6 @@
  * and awards again. The winner posts its result to the space itself, so the result outlives the lead.
  */
 
-import { withoutWithheld } from './withheld-notes.ts';
 import * as z from 'zod';
 import { openMemory } from '../../../../client/graph/index.ts';
 import { callForProposals, serveContracts } from '../../../../client/work/index.ts';
@@ -43,6 +42,7 @@ import {
   userWords,
 } from './prompts.ts';
 import { listTeamTools } from './team-tools.ts';
+import { withoutWithheld } from './withheld-notes.ts';
 import { writeResearch } from './write-research.ts';
 
 const orderSchema = z.object({

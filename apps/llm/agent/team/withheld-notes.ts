@@ -9,10 +9,15 @@ const jobsMax = 256;
 const withheldBy = new WeakMap<AgentLoop, Map<string, ReadonlySet<string>>>();
 
 /** A note that the agent gives later in the same job is no longer withheld. */
-export function noteChoice(loop: AgentLoop, job: string, offered: readonly string[], given: readonly string[]): void {
+export function noteChoice(
+  loop: AgentLoop,
+  job: string,
+  offered: readonly string[],
+  given: readonly string[],
+): void {
   const jobs = withheldBy.get(loop) ?? new Map<string, ReadonlySet<string>>();
   withheldBy.set(loop, jobs);
-  jobs.set(job, new Set([...(jobs.get(job) ?? []), ...offered]).difference(new Set(given)));
+  jobs.set(job, new Set([...(jobs.get(job) ?? []), ...offered].filter((note) => !given.includes(note))));
   if (jobs.size > jobsMax) jobs.delete(jobs.keys().next().value!);
 }
 

@@ -185,7 +185,8 @@ async function writeDraft(
 ): Promise<Draft> {
   const { gaps, before = [], after = [] } = task;
   const sources =
-    task.sources ?? listEvidence(member, isResearch ? await chooseFirstPassages(member) : undefined, isResearch);
+    task.sources ??
+    listEvidence(member, isResearch ? await chooseFirstPassages(member) : undefined, isResearch);
   const history = isResearch ? await listHistory(member) : undefined;
   const material = isResearch
     ? await describeResearchTask(member, sources, gaps, history !== undefined)

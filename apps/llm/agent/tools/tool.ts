@@ -25,7 +25,9 @@ export interface AgentTool extends ToolDescription {
   /** Describes a call for the timeline, such as "is reading lease.pdf". @default "calls NAME" */
   describeCall?(input: Readonly<Record<string, unknown>>): string;
   /** Makes each result a source of the answer, which the requester can read. */
-  describeSource?(input: Readonly<Record<string, unknown>>): { readonly by: string; readonly place: string } | undefined;
+  describeSource?(
+    input: Readonly<Record<string, unknown>>,
+  ): { readonly by: string; readonly place: string } | undefined;
   /** Runs the tool. A thrown error is returned to the model as the result. */
   run(input: Readonly<Record<string, unknown>>, use: ToolUse): ToolResult | Promise<ToolResult>;
 }

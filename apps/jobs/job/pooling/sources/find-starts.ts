@@ -1,11 +1,11 @@
 /** Where following begins: the passages, records, claims and changes that the question itself finds. */
 import type { Evidence } from '../../../../../protocol/job/messages.ts';
-import { hasBound, rareHitsMax, type SourceRecord } from '../../../../../protocol/sources/index.ts';
+import { findIdentifiers, hasBound, hasWhole, rareHitsMax, type SourceRecord } from '../../../../../protocol/sources/index.ts';
 import { groupRecords, rankChanges, type SourceAnswer } from '../../../../documents/client/index.ts';
 import { scoreMin } from '../follow-clues.ts';
-import { listTerms, readNote, scoreNote, type Terms } from '../match-clue.ts';
+import { listTerms, readNote, scoreNote } from '../match-clue.ts';
 import { type Find, findInPassage, findInRecords } from './find.ts';
-import { listClues } from './list-clues.ts';
+import { listClues, shapeOf } from './list-clues.ts';
 import type { JobSources } from './open-sources.ts';
 
 export interface Start {
@@ -24,13 +24,27 @@ const exampleCharsMax = 500;
 const strengths = { identifier: 1, name: 0.8, words: 0.6, change: 0.4 } as const;
 
 /** A passage is left out if a better one has all its words of the question and more, as among tickets of one form. */
-export function listPassageStarts(passages: readonly Evidence[], question: Terms, isWeak: boolean): Start[] {
-  const matched = passages.map(({ text }) => new Set(question.keys()).intersection(listTerms(text)));
-  const isDominated = (own: ReadonlySet<string>) => matched.some((other) => other.size > own.size && own.isSubsetOf(other));
+export function listPassageStarts(passages: readonly Evidence[], questionText: string, isWeak: boolean): Start[] {
+  const question = listTerms(questionText);
+  const wanted = findIdentifiers(questionText);
+  const isAboutAnother = (text: string) =>
+    !wanted.some((one) => hasWhole(text, one)) &&
+    findIdentifiers(text).some((own) => wanted.some((one) => shapeOf(one) === shapeOf(own)));
+  const matched = passages.map(({ text }) => [...listTerms(text).keys()].filter((term) => question.has(term)));
+  const isDominated = (own: readonly string[]) =>
+    matched.some((other) => other.length > own.length && own.every((term) => other.includes(term)));
   return passages
-    .filter(({ text }, at) => !isDominated(matched[at]!) && (!isWeak || scoreNote(readNote(text), question) >= scoreMin))
+    .filter(
+      ({ text }, at) =>
+        !isDominated(matched[at]!) && (!isWeak || scoreNote(readNote(text), question) >= scoreMin),
+    )
+    .filter(({ text }) => !isAboutAnother(text))
     .slice(0, startsMax.passages)
-    .map((passage, rank) => ({ find: findInPassage(passage, question), strength: 0.8 ** rank, isTentative: true }));
+    .map((passage, rank) => ({
+      find: findInPassage(passage, question),
+      strength: 0.8 ** rank,
+      isTentative: true,
+    }));
 }
 
 export async function listRecordStarts(sources: JobSources, questionText: string) {
@@ -51,7 +65,10 @@ export async function listRecordStarts(sources: JobSources, questionText: string
   // Records that share only words with the question are look-alikes of those that have its identifier.
   const hasExact = exact.some(({ first, count }) => !isName(first) && count <= rareHitsMax);
   const isNarrow = (count: number) => count <= fewRecordsMax || hasBound(sources.window);
+  const codes = clues.filter((one) => !one.isName);
+  const isOnSubject = ({ text }: SourceRecord) => codes.length === 0 || codes.some((one) => hasWhole(text, one.text));
   const alike = listGroups(hasExact ? [] : matches)
+    .filter(({ records }) => records.every(isOnSubject))
     .filter(({ score, count }) => score >= wordShareMin[isNarrow(count) ? 'narrow' : 'usual'])
     .sort((a, b) => b.score - a.score || a.count - b.count)
     .filter(({ score }, _, [best]) => score >= 0.8 * best!.score);
@@ -67,14 +84,29 @@ export async function listRecordStarts(sources: JobSources, questionText: string
   const starts = [
     ...exact
       .slice(0, startsMax.lookups)
-      .flatMap(({ answer, records, first }) => toStart(answer, records, strengths[isName(first) ? 'name' : 'identifier'])),
-    ...alike.slice(0, startsMax.matches).flatMap(({ answer, records }) => toStart(answer, records, strengths.words)),
-    ...changed.slice(0, startsMax.changes).flatMap(({ answer, records }) => toStart(answer, records, strengths.change)),
+      .flatMap(({ answer, records, first }) =>
+        toStart(answer, records, strengths[isName(first) ? 'name' : 'identifier']),
+      ),
+    ...alike
+      .slice(0, startsMax.matches)
+      .flatMap(({ answer, records }) => toStart(answer, records, strengths.words)),
+    ...changed
+      .slice(0, startsMax.changes)
+      .flatMap(({ answer, records }) => toStart(answer, records, strengths.change)),
   ];
 
-  const rest = [...exact.slice(startsMax.lookups), ...alike.slice(startsMax.matches), ...changed.slice(startsMax.changes)];
-  const further = new Set(rest.filter(({ answer }) => !sources.isPrivate(answer)).map(({ answer }) => answer.name));
-  return { starts, notices: further.size === 0 ? [] : [`Weaker evidence is not shown from ${[...further].join(', ')}.`] };
+  const rest = [
+    ...exact.slice(startsMax.lookups),
+    ...alike.slice(startsMax.matches),
+    ...changed.slice(startsMax.changes),
+  ];
+  const further = new Set(
+    rest.filter(({ answer }) => !sources.isPrivate(answer)).map(({ answer }) => answer.name),
+  );
+  return {
+    starts,
+    notices: further.size === 0 ? [] : [`Weaker evidence is not shown from ${[...further].join(', ')}.`],
+  };
 }
 
 function listGroups(answers: readonly SourceAnswer[]) {
@@ -97,5 +129,10 @@ function listChanges(answers: readonly SourceAnswer[]) {
 }
 
 function shorten(text: string): string {
-  return text.length <= exampleCharsMax ? text : `${text.slice(0, exampleCharsMax).replace(/[\w-]{1,40}$/, '').toWellFormed()} …`;
+  return text.length <= exampleCharsMax
+    ? text
+    : `${text
+        .slice(0, exampleCharsMax)
+        .replace(/[\w-]{1,40}$/, '')
+        .toWellFormed()} …`;
 }

@@ -56,4 +56,5 @@ export function findInRecords(answer: SourceAnswer, records: readonly SourceReco
   };
 }
 
-export const isSameFile = (a: Evidence, b: Pick<Evidence, 'by' | 'file'>) => a.by === b.by && a.file === b.file;
+export const isSameFile = (a: Evidence, b: Pick<Evidence, 'by' | 'file'>) =>
+  a.by === b.by && a.file === b.file;

@@ -4,7 +4,6 @@ import type { Evidence, PooledFact } from '../../../../../protocol/job/messages.
 import type { PrivateOwner } from '../../../../../protocol/privacy/index.ts';
 import { describeWindow, hasBound, isIdentifier } from '../../../../../protocol/sources/index.ts';
 import { followClues, withoutHolders } from '../follow-clues.ts';
-import { listTerms } from '../match-clue.ts';
 import { listPassageStarts, listRecordStarts, type Start } from './find-starts.ts';
 import { type JobSources, limitLines } from './open-sources.ts';
 import { createSourceSearch, type SourceSearch } from './search-sources.ts';
@@ -32,13 +31,21 @@ export interface FirstPassages {
 const factsMax = 19;
 const droppedShownMax = 6;
 
-export async function followSources(sources: JobSources, question: string, first: FirstPassages): Promise<Followed> {
+export async function followSources(
+  sources: JobSources,
+  question: string,
+  first: FirstPassages,
+): Promise<Followed> {
   const search = createSourceSearch(sources, question);
   const ofRecords = await listRecordStarts(sources, question);
-  const ofPassages = listPassageStarts(first.passages, listTerms(question), first.isWeak);
-  const ofClaims = listPassageStarts(first.claims, listTerms(question), true);
-  const all = first.isWeak ? [...ofRecords.starts, ...ofPassages, ...ofClaims] : [...ofPassages, ...ofRecords.starts, ...ofClaims];
-  const starts = all.filter(({ find }, at) => all.findIndex((one) => one.find.fact.text === find.fact.text) === at).slice(0, factsMax);
+  const ofPassages = listPassageStarts(first.passages, question, first.isWeak);
+  const ofClaims = listPassageStarts(first.claims, question, true);
+  const all = first.isWeak
+    ? [...ofRecords.starts, ...ofPassages, ...ofClaims]
+    : [...ofPassages, ...ofRecords.starts, ...ofClaims];
+  const starts = all
+    .filter(({ find }, at) => all.findIndex((one) => one.find.fact.text === find.fact.text) === at)
+    .slice(0, factsMax);
   for (const { find, strength } of starts) search.addSeed(find, strength);
 
   const { facts: found } = await followClues(
@@ -62,7 +69,8 @@ export async function followSources(sources: JobSources, question: string, first
     const dropped = [...search.listDropped(shown)].map(
       ([reason, clues]) => `${limitLines(clues, droppedShownMax).join(', ')} (${reason})`,
     );
-    const untimed = isTimed && !sources.hasRecords ? ['No source has times, so the window selected nothing.'] : [];
+    const untimed =
+      isTimed && !sources.hasRecords ? ['No source has times, so the window selected nothing.'] : [];
     return {
       answered,
       unanswered,
@@ -81,7 +89,8 @@ export async function followSources(sources: JobSources, question: string, first
  * is kept as an aside, which a small LLM does not get, and which never makes a job private.
  */
 function judgeBranches(facts: readonly PooledFact[], starts: readonly Start[], sources: JobSources) {
-  const pathTo = (fact: PooledFact): PooledFact[] => (fact.clue === undefined ? [fact] : [...pathTo(facts[fact.clue]!), fact]);
+  const pathTo = (fact: PooledFact): PooledFact[] =>
+    fact.clue === undefined ? [fact] : [...pathTo(facts[fact.clue]!), fact];
   const isSure = (fact: PooledFact) =>
     fact.link === undefined
       ? starts.some(({ find, isTentative }) => find.fact.text === fact.text && !isTentative)
@@ -89,6 +98,8 @@ function judgeBranches(facts: readonly PooledFact[], starts: readonly Start[], s
 
   const paths = facts.map(pathTo);
   const main = new Set(paths.filter((path) => path.some(isSure)).flat());
-  const asides = paths.filter((path) => new Set(path.map(({ by }) => by)).size > 2 && !path.some(sources.isPrivate)).flat();
+  const asides = paths
+    .filter((path) => new Set(path.map(({ by }) => by)).size > 2 && !path.some(sources.isPrivate))
+    .flat();
   return { main, kept: facts.filter((fact) => main.has(fact) || asides.includes(fact)) };
 }

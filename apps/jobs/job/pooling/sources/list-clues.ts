@@ -14,7 +14,8 @@ export const noteCharsMax = 500;
 const cluesMax = { identifiers: 16, names: 6 } as const;
 const nameCharsMax = 64;
 
-const capitalised = /(?<![\p{L}\d_-])\p{Lu}[\p{L}\p{M}]{2,}(?: \p{Lu}[\p{L}\p{M}]+)*(?![\p{L}\d_]|-[\p{L}\d])/gu;
+const capitalised =
+  /(?<![\p{L}\d_-])\p{Lu}[\p{L}\p{M}]{2,}(?: \p{Lu}[\p{L}\p{M}]+)*(?![\p{L}\d_]|-[\p{L}\d])/gu;
 /** A cell or a field that is one word. */
 const wordValue = /(?<=^|[=,;\t]|\| )\p{L}{3,}(?=$|[,;\t]| \|| \w+=)/gmu;
 /** In a log, only a field's value or a quoted word can be a name. */
@@ -72,8 +73,11 @@ export function focusOn(text: string, link: string | undefined, question: Terms,
   return isTable || hasLookAlikes(text, lineCount) || findIdentifiers(chosen).length > 0 ? chosen : text;
 }
 
+/** Identifiers of one kind have the same shape. */
+export const shapeOf = (identifier: string) => identifier.replaceAll(/[\da-f]+/gi, '0');
+
 /** Whether a text lists several things of one kind, such as `R1`, `R2` and `R4`. */
 function hasLookAlikes(text: string, lineCount: number): boolean {
-  const shapes = findIdentifiers(text).map((one) => one.replaceAll(/[\da-f]+/gi, '0'));
+  const shapes = findIdentifiers(text).map(shapeOf);
   return lineCount > 1 && shapes.length - new Set(shapes).size >= 2;
 }

@@ -24,7 +24,10 @@ const listedMax = 32;
 /** @throws AmpError AMP-1502 if `access.owners` names an unknown owner */
 export async function openSources(agent: Agent, access: SourceAccess, window: TimeWindow, isGuest: boolean) {
   const listed = await listSources(agent, access, isGuest);
-  const { true: withRecords = [], false: folders = [] } = Object.groupBy(listed.sources, (one) => `${one.hasRecords === true}`);
+  const { true: withRecords = [], false: folders = [] } = Object.groupBy(
+    listed.sources,
+    (one) => `${one.hasRecords === true}`,
+  );
   const reachable = new Set([...withRecords, ...folders.slice(0, foldersMax)]);
   const isWholeMesh = !isGuest && (access.owners ?? access.among) === undefined;
   const askGraph = isWholeMesh ? openGraphSource(agent) : undefined;
@@ -53,9 +56,14 @@ export async function openSources(agent: Agent, access: SourceAccess, window: Ti
       .filter((source) => only === undefined || ('agent' in source && source.agent === only))
       .map((source) => askOne(source, request));
     if (isForAll && only === undefined && askGraph !== undefined)
-      asked.push(askGraph(request).catch((error) => void unanswered.set('The knowledge graph', reasonOf(error))));
+      asked.push(
+        askGraph(request).catch((error) => void unanswered.set('The knowledge graph', reasonOf(error))),
+      );
     if (isForAll && folders.length > foldersMax)
-      unanswered.set(`Each of ${folders.length - foldersMax} folders`, `a lookup reaches ${foldersMax} folders`);
+      unanswered.set(
+        `Each of ${folders.length - foldersMax} folders`,
+        `a lookup reaches ${foldersMax} folders`,
+      );
 
     const replies = (await Promise.all(asked)).filter((reply) => reply !== undefined);
     for (const { name, owner, privateOwner, notices } of replies) {
@@ -99,7 +107,9 @@ export async function openSources(agent: Agent, access: SourceAccess, window: Ti
         const isShown = !isPrivate(answer) || inJob.some((one) => one.agent === answer.owner);
         return isShown ? [...answer.notices].map((notice) => oneLine(`${name}: ${notice}`, 500)) : [];
       });
-      const failures = [...unanswered].map(([name, reason]) => `${name} was not searched: ${oneLine(reason, 200).replace(/\.$/, '')}.`);
+      const failures = [...unanswered].map(
+        ([name, reason]) => `${name} was not searched: ${oneLine(reason, 200).replace(/\.$/, '')}.`,
+      );
       return {
         answered: limitLines([...answers.keys()].sort()),
         unanswered: limitLines(failures),

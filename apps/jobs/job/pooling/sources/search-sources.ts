@@ -4,7 +4,12 @@
  */
 import type { PooledFact } from '../../../../../protocol/job/messages.ts';
 import { hasWhole, identifiersMax, rareHitsMax, toTemplate } from '../../../../../protocol/sources/index.ts';
-import { groupRecords, narrowToRows, type SourceAnswer, toBriefed } from '../../../../documents/client/index.ts';
+import {
+  groupRecords,
+  narrowToRows,
+  type SourceAnswer,
+  toBriefed,
+} from '../../../../documents/client/index.ts';
 import { listTerms, scoreNote } from '../match-clue.ts';
 import { type Find, findInPassage, findInRecords, isSameFile } from './find.ts';
 import type { Clue } from './list-clues.ts';
@@ -16,6 +21,7 @@ const stepsMax = 8;
 /** More passages than this, in all folders together, make a clue too common. */
 const passageHitsMax = { identifier: 4, name: 3 } as const;
 const nameRecordsMax = 8;
+const nameSourcesMax = 4;
 /** A result inherits its fact's strength, times these factors. */
 const factors = { step: 0.95, name: 0.6, sameFile: 0.4, knownFile: 0.6 } as const;
 const strengthMin = 0.12;
@@ -60,7 +66,11 @@ export function createSourceSearch(sources: JobSources, questionText: string) {
     const all = facts.flatMap((fact, from) => {
       if (from < first) return [];
       const { clues, strength, focus } = recall(fact);
-      return clues.map((clue) => ({ ...clue, from, strength: strength * focus * (clue.isName ? factors.name : 1) }));
+      return clues.map((clue) => ({
+        ...clue,
+        from,
+        strength: strength * focus * (clue.isName ? factors.name : 1),
+      }));
     });
 
     const leads: Lead[] = [];
@@ -78,16 +88,26 @@ export function createSourceSearch(sources: JobSources, questionText: string) {
 
   /** The clues of a private fact go only to its own owner. */
   async function lookUp(facts: readonly PooledFact[], leads: readonly Lead[]): Promise<Candidate[]> {
-    const byOwner = Map.groupBy(leads, ({ from }) => (sources.isPrivate(facts[from]!) ? facts[from]!.owner : undefined));
+    const byOwner = Map.groupBy(leads, ({ from }) =>
+      sources.isPrivate(facts[from]!) ? facts[from]!.owner : undefined,
+    );
     const found = [...byOwner].map(async ([owner, own]) => {
       const answers = await sources.ask({ kind: 'lookup', identifiers: own.map(({ text }) => text) }, owner);
-      if (owner !== undefined) for (const lead of own) drop(facts, lead, 'private, so only its own source was asked');
-      return own.flatMap((lead) => [...listPassages(facts, lead, answers), ...listRecords(facts, lead, answers)]);
+      if (owner !== undefined)
+        for (const lead of own) drop(facts, lead, 'private, so only its own source was asked');
+      return own.filter(({ text, isName }) => !isName || countSources(answers, text) <= nameSourcesMax).flatMap((lead) => [
+        ...listPassages(facts, lead, answers),
+        ...listRecords(facts, lead, answers),
+      ]);
     });
     return (await Promise.all(found)).flat();
   }
 
-  function listPassages(facts: readonly PooledFact[], lead: Lead, answers: readonly SourceAnswer[]): Candidate[] {
+  function listPassages(
+    facts: readonly PooledFact[],
+    lead: Lead,
+    answers: readonly SourceAnswer[],
+  ): Candidate[] {
     const link = lead.text;
     const countIn = (some: readonly SourceAnswer[]) =>
       some.reduce((sum, { passageCounts }) => sum + (passageCounts.get(link) ?? 0), 0);
@@ -110,7 +130,11 @@ export function createSourceSearch(sources: JobSources, questionText: string) {
     });
   }
 
-  function listRecords(facts: readonly PooledFact[], lead: Lead, answers: readonly SourceAnswer[]): Candidate[] {
+  function listRecords(
+    facts: readonly PooledFact[],
+    lead: Lead,
+    answers: readonly SourceAnswer[],
+  ): Candidate[] {
     const parent = facts[lead.from]!;
     const templates = new Set(recall(parent).parts.map(toTemplate));
     const groups = answers.flatMap((answer) =>
@@ -126,12 +150,14 @@ export function createSourceSearch(sources: JobSources, questionText: string) {
       const isCommon = count > (lead.isName ? nameRecordsMax : rareHitsMax);
       // A person who writes down an identifier means it, so its first and last records are shown.
       if (isCommon && (lead.isName || parent.isRecord)) {
-        if (!sources.isPrivate(answer) || answer.owner === parent.owner) drop(facts, lead, `too common in ${answer.name}`);
+        if (!sources.isPrivate(answer) || answer.owner === parent.owner)
+          drop(facts, lead, `too common in ${answer.name}`);
         return [];
       }
 
       // Lines of the same kind in the same log are about other requests that share a host or a user.
-      const isSibling = (text: string) => isSameFile(parent, origin) && count > 2 && templates.has(toTemplate(text));
+      const isSibling = (text: string) =>
+        isSameFile(parent, origin) && count > 2 && templates.has(toTemplate(text));
       function read(): Find | undefined {
         const fresh = records.filter(({ text }) => !shown.has(text) && !isSibling(text));
         return fresh.length === 0 ? undefined : findInRecords(answer, fresh, question);
@@ -148,7 +174,11 @@ export function createSourceSearch(sources: JobSources, questionText: string) {
         if (find === undefined) return [];
         const { lead, origin } = candidate;
         const isKnownFile = [...facts, ...taken].some((fact) => isSameFile(fact, origin));
-        const factor = isSameFile(facts[lead.from]!, origin) ? factors.sameFile : isKnownFile ? factors.knownFile : 1;
+        const factor = isSameFile(facts[lead.from]!, origin)
+          ? factors.sameFile
+          : isKnownFile
+            ? factors.knownFile
+            : 1;
         const strength = candidate.strength * factor;
         const relevance = Math.min(1, scoreNote([listTerms(find.fact.text)], question) / 4);
         return { candidate, find, strength, rank: strength * (1 + relevance) };
@@ -182,20 +212,28 @@ export function createSourceSearch(sources: JobSources, questionText: string) {
     finish(facts: readonly PooledFact[], kept = facts): void {
       for (const { lead, read } of waiting) {
         const find = read();
-        if (find !== undefined && !sources.isPrivate(find.fact)) drop(facts, lead, 'beyond the limits of one job');
+        if (find !== undefined && !sources.isPrivate(find.fact))
+          drop(facts, lead, 'beyond the limits of one job');
       }
       waiting = [];
       stepCount = 0;
-      for (const { link } of facts.filter((fact) => !kept.includes(fact))) followed.delete(link?.toLowerCase() ?? '');
+      for (const { link } of facts.filter((fact) => !kept.includes(fact)))
+        followed.delete(link?.toLowerCase() ?? '');
     },
 
     /** The clues of these facts that were not followed to the end, by reason. */
     listDropped(facts: readonly PooledFact[]): ReadonlyMap<string, readonly string[]> {
       const own = dropped.filter((one) => facts.some(({ text }) => text === one.fact));
       const byReason = Map.groupBy(own, ({ reason }) => reason);
-      return new Map([...byReason].map(([reason, all]) => [reason, [...new Set(all.map(({ clue }) => clue))]]));
+      return new Map(
+        [...byReason].map(([reason, all]) => [reason, [...new Set(all.map(({ clue }) => clue))]]),
+      );
     },
   };
+}
+
+function countSources(answers: readonly SourceAnswer[], clue: string): number {
+  return answers.filter(({ records, passageCounts }) => passageCounts.get(clue) || records.some(({ identifier }) => identifier === clue)).length;
 }
 
 /** The rarest clue leads furthest. */

@@ -12,7 +12,9 @@ export async function searchWords(sources: JobSources, { text }: PooledFact, que
   sources.noteSearch(result);
 
   const terms = listNewTerms(text, question);
-  const linked = result.passages.filter((one) => scoreNote(readNote(one.text), terms) >= strongMatch).map(toBriefed);
+  const linked = result.passages
+    .filter((one) => scoreNote(readNote(one.text), terms) >= strongMatch)
+    .map(toBriefed);
   const answering = listPrivateOwners(result, []).map((owner) => ({
     ...owner,
     score: result.answersOnly.find(({ agent }) => agent === owner.agent)!.score,
