@@ -19,6 +19,7 @@ const current = {
   'norlund.md':
     '# Supply Agreement\n\nContract no. SA-2023-118 with Norlund Packaging.\n\n## 12. Termination\n\nWe must give Norlund 120 days of notice.',
   'cleaning.md': '# Cleaning Contract\n\nNo. 2025/114.\n\n## Hours\n\nSparkle cleans the offices on Mondays.',
+  'plants.md': '# Plant Care Agreement\n\nNo. 4471.\n\n## Visits\n\nVerdant waters the plants weekly.',
   'leave.md': '# Annual Leave Policy\n\nIt applies to all. Staff get 27 days of annual leave a year.',
   'handbook.md':
     '# Handbook\n\nWelcome.\n\n## Time off\n\nSee the Annual Leave Policy. Ask for holidays 14 days ahead.\n\n## Sickness\n\nCall your manager.',
@@ -29,6 +30,7 @@ const amendments = {
   'm14.md': 'Memo 14, 2 April 2026\nThe threshold in FP-2 becomes £2,500.',
   'm19.md': 'Memo 19, 8 July 2026\nMemo 14 is withdrawn after the audit. Use £750 from today.',
   'scan7.md': 'Variation of 2025/114\n\nIn future, a crew will come each Friday instead.',
+  'scan9.md': 'Rider to 4471\n\nFrom now on, somebody comes every fortnight.',
   'm12.txt': 'Memo 12, 9 September 2026\nThe figure in Memo 7 is reduced to £135.',
   'memo-14.txt':
     'MEMO, 12 May 2026\n\nThe ceiling in section 2 of the Travel and Subsistence Policy becomes 145 euros a night.',
@@ -93,6 +95,7 @@ test.each([true, false])(
 
 test('an amendment that shares only the contract’s number reaches an LLM without tools', async () => {
   expect(await readFirstPrompt('When does Sparkle clean the offices?', false)).toContain('each Friday');
+  expect(await readFirstPrompt('How often does Verdant water the plants?', false)).toContain('fortnight');
 });
 
 test('a handbook that names a policy in passing reaches the LLM, but causes no warning', async () => {

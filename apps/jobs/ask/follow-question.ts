@@ -6,6 +6,8 @@ import { toBriefed } from '../../documents/client/index.ts';
 import { type AskInit, followSources, graphName, openSources, searchText } from '../job/index.ts';
 import { type FirstSearch, weakScoreMin } from './prepare-research.ts';
 
+/** A passage with this score covers nearly all of the question. */
+export const answeredScore = 0.75;
 const weakPassagesMax = 3;
 const knownSchema = z
   .array(z.object({ id: z.string().max(500), text: z.string(), status: z.string().max(32) }))
@@ -35,6 +37,9 @@ export async function followQuestion(agent: Agent, init: AskInit, searches: read
     .parse(init.context?.known ?? [])
     .map(({ id, text, status }) => ({ by: graphName, place: `${status} ${id}`, text }));
 
+  const { asked, owners, passages: found } = first.result;
+  const linked = used.length > 0 && asked >= owners ? found.map(({ text }) => text) : undefined;
+
   if (sources.hasRecords) init.onActivity?.('Looking in logs, databases and history');
-  return followSources(sources, searchText(init), { passages, claims, isWeak: used.length === 0 });
+  return followSources(sources, searchText(init), { passages, claims, linked, isAnswered: (found[0]?.score ?? 0) >= answeredScore, isWeak: used.length === 0 });
 }

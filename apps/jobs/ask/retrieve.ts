@@ -16,7 +16,7 @@ import {
   selectEvidence,
 } from '../../documents/client/index.ts';
 import { type AskInit, type Retrieve, type Retrieved, searchText } from '../job/index.ts';
-import { followQuestion } from './follow-question.ts';
+import { answeredScore, followQuestion } from './follow-question.ts';
 import { markAsides } from './mark-asides.ts';
 import { type FirstSearch, findChanges, prepareResearch, withLikelyChanges } from './prepare-research.ts';
 
@@ -24,7 +24,7 @@ import { type FirstSearch, findChanges, prepareResearch, withLikelyChanges } fro
  * A passage with a second fact ranks low, so the search returns many more than the team gets. It also widens unless one
  * passage covers nearly all of the question.
  */
-const candidatePassages = { limit: 50, ownerLimit: 15, scoreWanted: 0.75 } as const;
+const candidatePassages = { limit: 50, ownerLimit: 15, scoreWanted: answeredScore } as const;
 
 /** The search starts with the first call. */
 export function retrieve(agent: Agent, init: AskInit): Retrieve {

@@ -18,13 +18,14 @@ export function drawFacts(moment: JobMoment) {
   const { sources = [], unfollowed = [] } = teamWork ?? {};
 
   function drawFact(fact: PooledFact, at = -1) {
-    const { by, holder, place, text, clue } = fact;
+    const { by, holder, place, text, clue, link } = fact;
     const [cause, disputed] = [facts[clue ?? -1], facts[fact.disputes ?? -1]];
     const critics = facts.filter(({ disputes }) => disputes === at).map((one) => one.by);
     const isFirst = facts.findIndex((one) => one.by === by) === at;
+    const verb = isFirst && holder ? 'joined' : 'was asked';
     const source = sources.find((one) => isSame(one, fact));
     return [
-      cause && div('edge', `${by} ${isFirst && holder ? 'joined' : 'was asked'} because of ${quote(cause)}`),
+      cause && div('edge', link === undefined ? `${by} ${verb} because of ${quote(cause)}` : `Found through ${link}`),
       drawNode(
         critics.length > 0 ? 'warning' : 'plain',
         [

@@ -2,6 +2,7 @@
  * A job as a graph that grows downwards: the question, the facts with the clues between them, the team's work, the vote
  * and the answer. It is made of nested lists, so it wraps on a phone and a screen reader can follow it.
  */
+import { drawChecked, drawRecordTimeline } from './record-timeline.ts';
 import { type ComponentChildren, h } from 'preact';
 import type { TeamReport } from '../../../apps/jobs/answer/index.ts';
 import { teamAnswer } from '../../../protocol/job/team.ts';
@@ -23,6 +24,8 @@ export function drawGraph(moment: JobMoment, answer: ComponentChildren) {
   );
   const stages: [title: string, body: ComponentChildren][] = [
     ['Question and facts', [question, drawFacts(moment)]],
+    ['Records by time', drawRecordTimeline(moment)],
+    ['What was checked', drawChecked(moment)],
     ['Work', drawWork(moment)],
     ['Conflict', teamWork && drawConflict(teamWork)],
     ['Vote', teamWork?.vote && drawBallots(teamWork.vote)],

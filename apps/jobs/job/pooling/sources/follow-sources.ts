@@ -1,8 +1,10 @@
 /** Follows a question through all sources, without an LLM. Pooling later continues from here, with the agents' notes. */
+import { isSameFile } from './find.ts';
+import type { Clue } from './list-clues.ts';
 import type { Checked } from '../../../../../protocol/job/brief.ts';
 import type { Evidence, PooledFact } from '../../../../../protocol/job/messages.ts';
 import type { PrivateOwner } from '../../../../../protocol/privacy/index.ts';
-import { describeWindow, hasBound, isIdentifier } from '../../../../../protocol/sources/index.ts';
+import { describeWindow, hasBound, hasWhole, isIdentifier } from '../../../../../protocol/sources/index.ts';
 import { followClues, withoutHolders } from '../follow-clues.ts';
 import { listPassageStarts, listRecordStarts, type Start } from './find-starts.ts';
 import { type JobSources, limitLines } from './open-sources.ts';
@@ -23,6 +25,10 @@ export interface FirstPassages {
   readonly passages: readonly Evidence[];
   /** None of them matches well. */
   readonly isWeak: boolean;
+  /** The best has nearly all of the question, so a short number in it is the answer, and no clue. */
+  readonly isAnswered: boolean;
+  /** The texts that the search found through names, if it has asked every owner for them. */
+  readonly linked?: readonly string[] | undefined;
   /** The claims of the knowledge graph that are near the question. */
   readonly claims: readonly Evidence[];
 }
@@ -38,7 +44,9 @@ export async function followSources(
 ): Promise<Followed> {
   const search = createSourceSearch(sources, question);
   const ofRecords = await listRecordStarts(sources, question);
-  const ofPassages = listPassageStarts(first.passages, question, first.isWeak);
+  // A small log is also a document, whose passages mix many records.
+  const passages = first.passages.filter((one) => !ofRecords.starts.some(({ find }) => isSameFile(find.fact, one)));
+  const ofPassages = listPassageStarts(passages, question, first.isWeak);
   const ofClaims = listPassageStarts(first.claims, question, true);
   const all = first.isWeak
     ? [...ofRecords.starts, ...ofPassages, ...ofClaims]
@@ -46,7 +54,13 @@ export async function followSources(
   const starts = all
     .filter(({ find }, at) => all.findIndex((one) => one.find.fact.text === find.fact.text) === at)
     .slice(0, factsMax);
-  for (const { find, strength } of starts) search.addSeed(find, strength);
+  for (const { find, strength } of starts) {
+    // A plain lookup should not ask the same folders for the same names twice.
+    const isSettled = ({ text, isName }: Clue) =>
+      isName && (first.isAnswered || /^\p{Lu}/u.test(text)) && first.linked?.every((one) => one === find.fact.text || !hasWhole(one, text));
+    const clues = sources.hasRecords ? find.clues : find.clues.filter((clue) => !isSettled(clue));
+    search.addSeed({ ...find, clues }, strength);
+  }
 
   const { facts: found } = await followClues(
     { ...withoutHolders, search: (facts, from) => search.step(facts, from, factsMax - facts.length) },
