@@ -66,7 +66,7 @@ export const AmpmeshPlugin = async ({ client, directory }) => {
   const runHook = (event, id) =>
     new Promise((resolve) => {
       const child = execFile(program, [...args, event], (error, stdout) => resolve(error ? '' : stdout.trim()));
-      child.stdin.on('error', () => resolve('')).end(JSON.stringify({ session_id: id, cwd: directory }));
+      child.stdin.on('error', () => resolve('')).end(JSON.stringify({ session_id: id, cwd: directory, keeps_mode: true }));
     });
   const isSubagent = async (id) => (await client.session.get({ path: { id } })).data?.parentID !== undefined;
   return {
@@ -83,7 +83,16 @@ export const AmpmeshPlugin = async ({ client, directory }) => {
       greetings.set(id, '');
       if (interrupted.delete(id) || (await isSubagent(id))) return;
       const text = await runHook('end', id);
-      if (text !== '') await client.session.promptAsync({ path: { id }, body: { parts: [{ type: 'text', text }] } });
+      if (text === '') return;
+
+      // Without these, opencode continues with its default agent, which may edit files.
+      // "tools" is left out, because it would replace the session's permissions.
+      const { data: messages } = await client.session.messages({ path: { id } });
+      const last = messages?.findLast(({ info }) => info.role === 'user')?.info;
+      if (last?.agent === undefined || last.model === undefined) return;
+      const { variant = last.variant, ...model } = last.model;
+      const body = { agent: last.agent, model, variant, system: last.system, parts: [{ type: 'text', text }] };
+      await client.session.promptAsync({ path: { id }, body });
     },
   };
 };

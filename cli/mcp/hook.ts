@@ -33,6 +33,8 @@ const inputSchema = z.object({
   cwd: z.string().optional(),
   workspace_roots: z.array(z.string()).optional(),
   status: z.string().optional(),
+  /** From the opencode plugin: it continues a session with the same agent and model. */
+  keeps_mode: z.boolean().optional(),
 });
 /** The user waits for the hook, so it gives up on a slow mesh. */
 const timeoutMs = 3_000;
@@ -46,6 +48,16 @@ export async function runHook(event: 'start' | 'end', flags: HookFlags): Promise
   const folder = input.cwd ?? input.workspace_roots?.[0] ?? '.';
   // Cursor also calls the hook when the user has interrupted the turn.
   if (readWorkerName(folder) !== undefined || (input.status ?? 'completed') !== 'completed') return;
+
+  const isOpencode = flags.format === 'text' && input.session_id?.startsWith('ses_') === true;
+  if (isOpencode && input.keeps_mode !== true) {
+    const { updateOpencodePlugin } = await import('./update-opencode-plugin.ts');
+    const advice = updateOpencodePlugin();
+    // Any output at the end of a turn would make the running plugin continue the session in Build mode.
+    if (event === 'end') return;
+    print(`ampmesh: Reminders after a turn are off, because the running plugin is outdated. ${advice}`);
+  }
+
   const work = findWaitingWork(folder, flags.name);
   // Most folders have no board and most machines run no node, and neither is worth a message after every turn.
   const board = await listBoardReminders(flags.files ?? folder, work, flags).catch(() => []);

@@ -52,6 +52,11 @@ export function planHookChange(hooks: HookSettings, hook: HookCommand | undefine
   return planEdit(hooks.file, hook !== undefined, undefined, (text) => withHooks(hooks, text, hook));
 }
 
+/** Whether the file is exactly as `mcp install` wrote it. */
+export function isAsInstalled(path: string): boolean {
+  return readUndo(path)?.written === hash(readEditable(path).bytes);
+}
+
 function readUndo(path: string): Undo | undefined {
   const undoPath = `${path}.before-ampmesh`;
   const undo = existsSync(undoPath) ? (JSON.parse(readFileSync(undoPath, 'utf8')) as Undo) : undefined;
