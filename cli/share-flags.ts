@@ -56,7 +56,10 @@ export function addModelFlags(command: Command): Command {
         'month',
       ]),
     )
-    .option('--price <in,out>', 'price of a million input and output tokens, such as 0.15,0.60')
+    .option(
+      '--price <in,out>',
+      'price of a million input and output tokens, such as 3,15. Add cacheRead=, cacheWrite=, cacheWriteLong= or reasoning= for those tokens, as in 3,15,cacheRead=0.3',
+    )
     .option('--window <tokens>', 'context window, for a server that does not state it');
 }
 
@@ -88,7 +91,6 @@ export async function readModelShare(target: string, flags: ShareFlags) {
     target === 'ollama' && process.env.OLLAMA_HOST ? readOllamaHost(process.env.OLLAMA_HOST) : undefined;
   const given = (ollama ?? knownServers.get(target) ?? target).replace(/\/+$/, '');
   const url = URL.parse(given)?.pathname === '/' ? `${given}/v1` : given;
-  const [input, output = Number.NaN] = listOf(flags.price)?.map(Number) ?? [];
   const settings = check(modelShareSchema, {
     url,
     ...(await readCommon(flags)),
@@ -96,12 +98,22 @@ export async function readModelShare(target: string, flags: ShareFlags) {
     budget: flags.budget && parseBudget(flags.budget),
     personBudget: flags.personBudget && parseBudget(flags.personBudget, '--person-budget'),
     per: flags.per,
-    price: input === undefined ? undefined : { in: input, out: output },
+    price: readPrice(flags.price),
     window: numberOf(flags.window),
   });
   const { hostname, port } = new URL(url);
   const host = /^(localhost|[\d.]+|\[.*\])$/.test(hostname) ? `models-${port || 80}` : hostname.slice(0, 56);
   return { name: knownServers.has(target) ? target : host, settings: settings as ModelShareSettings };
+}
+
+/** Reads `3,15,cacheRead=0.3`. Numbers without a name are taken in the order of the schema, which checks the result. */
+function readPrice(text: string | undefined): object | undefined {
+  const order = ['in', 'out', 'cacheRead', 'cacheWrite', 'cacheWriteLong', 'reasoning'];
+  const entries = listOf(text)?.map((part, at) => {
+    const [name, value] = part.includes('=') ? part.split('=') : [order[at] ?? part, part];
+    return [name, value === '' ? Number.NaN : Number(value)];
+  });
+  return entries && Object.fromEntries(entries);
 }
 
 /** Ollama's variable may omit the scheme and the port, and often names all interfaces. */

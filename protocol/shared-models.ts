@@ -2,6 +2,7 @@
 import * as z from 'zod';
 import * as f from './message-fields.ts';
 import type { BudgetState } from './model-budgets.ts';
+import { modelPriceSchema } from './model-prices.ts';
 import { credentialSchema, type Reader } from './privacy/index.ts';
 
 /** Among a node's features: it serves and calls shared models. */
@@ -17,7 +18,10 @@ export const inferenceRoutes = [
   '/completions',
   '/embeddings',
   '/responses',
+  '/responses/compact',
+  '/responses/input_tokens',
   '/messages',
+  '/messages/count_tokens',
 ] as const;
 export type InferenceRoute = (typeof inferenceRoutes)[number];
 
@@ -62,6 +66,8 @@ export function suggestAutoModel(name: string): string {
   return variant === undefined ? '' : ` For the router, use the model "ampmesh:${variant}".`;
 }
 
+export const routerSilenceMsDefault = 30_000;
+
 export interface RouterSettings {
   /** The shared models that may get the prompts of `ampmesh:auto`. @default none */
   readonly routerModels?: readonly string[];
@@ -69,6 +75,8 @@ export interface RouterSettings {
   readonly routerExplore?: number;
   /** `topics`: the evidence that other nodes get includes the embedding of the request. @default 'scores' */
   readonly routerEvidence?: 'scores' | 'topics';
+  /** The least time without content after which the next model is asked too. @default 30000 */
+  readonly routerSilenceMs?: number;
 }
 
 /** `bestCost` is what the model with the best record would have cost for the same tokens. */
@@ -92,8 +100,7 @@ export const modelFactsSchema = z.object({
   images: z.boolean().optional(),
   /** The number of parameters. */
   size: z.number().positive().optional(),
-  /** Per million input and output tokens. */
-  price: z.object({ in: amount, out: amount }).optional(),
+  price: modelPriceSchema.optional(),
 });
 export type ModelFacts = z.infer<typeof modelFactsSchema>;
 
@@ -107,6 +114,8 @@ export const modelOfferSchema = z.object({
   models: z.array(modelFactsSchema),
   /** The server does not answer. `models` are its last known ones. */
   isDown: z.boolean().optional(),
+  /** The revision of the protocol for calls that its node speaks. Nodes up to release 0.6.0 state none. */
+  revision: z.int().optional(),
 });
 export type ModelOffer = z.infer<typeof modelOfferSchema>;
 

@@ -10,6 +10,7 @@ import { hostFolder } from '../node/local/home-folder.ts';
 import type { NodeInit } from '../node/node-init.ts';
 import { durationUnitsMs, parseDurationMs } from '../protocol/duration.ts';
 import { AmpError } from '../protocol/errors.ts';
+import { routerSilenceMsDefault } from '../protocol/shared-models.ts';
 import { suggest } from '../protocol/suggest.ts';
 import { linkSettings } from './link-settings.ts';
 import { convertKind, type Setting } from './setting-kinds.ts';
@@ -135,6 +136,13 @@ export const settings: Readonly<Record<SettingName, Setting>> = {
     fallback: 0,
     about:
       'share of the requests to `ampmesh:auto` that also go to the other allowed models once they get feedback',
+  },
+  routerSilenceMs: {
+    kind: 'count',
+    fallback: routerSilenceMsDefault,
+    must: beSome,
+    about:
+      '`ampmesh:auto` also asks the next model if a stream has no content after this many milliseconds. A reply that is not streamed has twice as long',
   },
   routerEvidence: {
     kind: 'choice',

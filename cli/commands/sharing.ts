@@ -114,6 +114,7 @@ async function listModels(flags: NodeChoice): Promise<void> {
       [
         model.isHosted && 'hosted',
         model.price && `price ${model.price.in}/${model.price.out}`,
+        model.price?.cacheRead !== undefined && `cached input ${model.price.cacheRead}`,
         ...(model.budgets ?? []).map(
           (one) => `${describeLeft(one)} ${one.isPersonal ? 'for you' : 'for all'}`,
         ),

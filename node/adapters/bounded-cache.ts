@@ -7,6 +7,16 @@ export class BoundedCache<Key, Value> {
     this.#max = max;
   }
 
+  /** Reads an entry without making it the most recently used. */
+  peek(key: Key): Value | undefined {
+    return this.#entries.get(key);
+  }
+
+  set(key: Key, value: Value): void {
+    this.#entries.delete(key);
+    this.get(key, () => value);
+  }
+
   get(key: Key, make: () => Value): Value {
     const isKnown = this.#entries.has(key);
     const value = isKnown ? (this.#entries.get(key) as Value) : make();

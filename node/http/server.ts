@@ -20,7 +20,7 @@ import type { BlobStore } from '../blobs/blob-store.ts';
 import { countPassed } from '../blobs/collect-buffers.ts';
 import { addressOf, type Guard, tooManyWrong } from '../gateway/guards.ts';
 import { choreSchema, type Maintenance, streamEvents } from '../maintenance/index.ts';
-import type { ModelSharing } from '../model-sharing/index.ts';
+import { apiOf, type ModelSharing, readApiKey } from '../model-sharing/index.ts';
 import { type AdminServices, serveAdminRoutes } from '../operator/index.ts';
 import {
   type Access,
@@ -303,20 +303,22 @@ function admit(guard: Guard, request: Request, response: Response, next: NextFun
   else refuse(response, verdict.status, verdict.reason);
 }
 
-/** OpenAI's clients show only an error that has OpenAI's shape. */
+/** The clients of a model API show only an error that has its shape. */
 function refuse(response: Response, status: number, message: string, code?: string): void {
-  const openAiCode = code ?? (status === 401 ? 'invalid_api_key' : null);
-  const error = response.req.path.startsWith('/v1/')
-    ? { message, type: 'invalid_request_error', param: null, code: openAiCode }
-    : message;
-  response.status(status).json({ code, error });
+  const { path } = response.req;
+  const apiCode = code ?? (status === 401 ? 'invalid_api_key' : null);
+  const body = path.startsWith('/v1/')
+    ? apiOf(path.slice('/v1'.length)).toError(status, apiCode, message)
+    : { error: message };
+  response.status(status).json({ code, ...body });
 }
 
 /**
  * Returns the permissions of the request's token. Without a valid token it sends 401 or 429 and returns `undefined`.
  */
 function identify(guard: Guard, request: Request, response: Response): Access | undefined {
-  const [scheme, token] = (request.headers.authorization ?? '').split(' ');
+  const apiKey = request.path.startsWith('/v1/') ? readApiKey(request.headers) : undefined;
+  const [scheme, token] = request.headers.authorization?.split(' ') ?? (apiKey ? ['bearer', apiKey] : []);
   const address = addressOf(request);
   const isBlocked = guard.isBlocked(address);
   const access = scheme?.toLowerCase() === 'bearer' ? guard.accessOf(token, address) : undefined;

@@ -65,6 +65,7 @@ export interface MaintenanceSettings {
 const liveSettings = [
   'routerModels',
   'routerExplore',
+  'routerSilenceMs',
   'routerEvidence',
   'gates',
   'wakeThreshold',

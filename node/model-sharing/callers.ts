@@ -21,6 +21,10 @@ export interface Caller {
   readonly isBackground: boolean;
   /** It must abort when the caller has gone, and also after the answer. */
   readonly signal: AbortSignal;
+  /** Another model can take the call if this one sends no content. */
+  readonly hasSubstitute?: boolean;
+  /** Called when a server gets the prompt, and when the call has to wait again. */
+  onRunning?(isRunning: boolean): void;
 }
 
 const cachedMax = 1_000;

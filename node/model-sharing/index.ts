@@ -1,8 +1,11 @@
 /**
  * Shared models. `router.ts` takes a call on the caller's node to a server, through `tunnel.ts`. There `provider.ts`
  * admits it, `ledger.ts` applies the budgets, and `upstream.ts` calls the LLM server. For `ampmesh:auto`, `auto/` first
- * chooses the model. `docs/sharing.md` describes the feature.
+ * chooses the model. Only `apis/` knows the fields of requests and replies. `docs/sharing.md` describes the feature.
  */
+
+export { apiOf, type ModelApi, pickHeaders, pickReplyHeaders, readApiKey } from './apis/index.ts';
+export type { ForwardedReply } from './forwarded-reply.ts';
+export { readRequest } from './inference-request.ts';
 export { createModelSharing, type ModelSharing } from './model-sharing.ts';
-export type { ForwardedReply } from './router.ts';
 export { toErrorBody } from './wire.ts';

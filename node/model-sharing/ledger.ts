@@ -10,14 +10,10 @@ import {
   describeReset,
   listLimits,
 } from '../../protocol/model-budgets.ts';
+import { costOfTokens, type TokenCounts, toHighestPrice } from '../../protocol/model-prices.ts';
 import type { Store } from '../../protocol/ports.ts';
 import type { ModelFacts, ModelServer, ModelUsage } from '../../protocol/shared-models.ts';
 import type { Demand } from './wire.ts';
-
-export interface TokenCounts {
-  readonly input: number;
-  readonly output: number;
-}
 
 /** `outputMax` is the limit for each answer, if a budget requires one. */
 export interface Allowance extends TokenCounts {
@@ -119,20 +115,23 @@ export function openLedger(
       demand: Demand,
     ): Allowance | 'wait' | { readonly usedUp: string } {
       if (budget === undefined) return { input: 0, output: 0 };
+      const highest = toHighestPrice(price);
       const stored = demand.isContinued ? (window ?? windowDefault) : 0;
       const wanted = demand.output ?? Math.min(outputDefault, Math.floor((window ?? Infinity) / 2));
       let [input, outputMax, mustWait] = [demand.inputMax + stored, wanted, false];
       for (const limit of listLimits(budget)) {
         const { kind } = limit;
         const [perInput, perOutput] =
-          kind === 'tokens' ? [1, 1] : [(price?.in ?? 0) / 1e6, (price?.out ?? 0) / 1e6];
+          kind === 'tokens' ? [1, 1] : [(price?.in ?? 0) / 1e6, highest.out / 1e6];
         const { free, held, isHeld } = measure(caller, limit);
         const priceOf = (read: number, written: number) =>
           read * perInput + written * demand.answers * perOutput;
         const least = Math.min(wanted, outputMin);
         if (priceOf(demand.input + stored, least) > free + held)
           return { usedUp: describeUsedUp(stateOf(caller, limit)) };
-        if (priceOf(demand.inputMax + stored, wanted) <= free) continue;
+        const cacheSurcharge =
+          kind === 'tokens' ? 0 : (demand.inputMax + stored) * (highest.in / 1e6 - perInput);
+        if (priceOf(demand.inputMax + stored, wanted) + cacheSurcharge <= free) continue;
         mustWait ||= isHeld;
         // The budget may not cover this call's worst case, so it waits for the running calls and its answer is capped.
         if (priceOf(input, least) > free) input = demand.input + stored;
@@ -146,15 +145,16 @@ export function openLedger(
     /** Returns a function that replaces the reservation by what was used. Without counts, no call was made. */
     reserve(caller: string, { price }: ModelFacts, allowance: TokenCounts) {
       const day = dayOf(nowMs());
-      const toRow = ({ input, output }: TokenCounts, sign: number): Row => ({
+      const toRow = (counts: TokenCounts, sign: number, at = price): Row => ({
         calls: sign,
-        inputTokens: sign * input,
-        outputTokens: sign * output,
-        cost: (sign * (input * (price?.in ?? 0) + output * (price?.out ?? 0))) / 1e6,
+        inputTokens: sign * counts.input,
+        outputTokens: sign * counts.output,
+        cost: sign * costOfTokens(at, counts),
       });
       function hold(sign: number): void {
-        add(day, caller, toRow(allowance, sign));
-        for (const holder of [caller, everybody]) addAmount(reserved, holder, toRow(allowance, sign));
+        const row = toRow(allowance, sign, toHighestPrice(price));
+        add(day, caller, row);
+        for (const holder of [caller, everybody]) addAmount(reserved, holder, row);
       }
       hold(1);
       return (used?: TokenCounts): number => {

@@ -8,7 +8,6 @@ import { budgetStateSchema } from '../../protocol/model-budgets.ts';
 import type { Keys, Store } from '../../protocol/ports.ts';
 import { isInAudience } from '../../protocol/privacy/index.ts';
 import {
-  type InferenceRoute,
   isSameModel,
   type ModelServer,
   meshModelPrefix,
@@ -24,16 +23,18 @@ import type { ModelService } from '../llm-scheduler/index.ts';
 import type { Access } from '../permissions/index.ts';
 import type { MeshPeer } from '../runtime/mesh-peer.ts';
 import { type LocalAgent, sendError } from '../runtime/presence/index.ts';
+import { firstRevisionRoutes } from './apis/index.ts';
 import { createAutoRouter } from './auto/auto-router.ts';
 import { openSavings } from './auto/savings.ts';
 import { type Caller, createCallerIdentities } from './callers.ts';
 import { type CatalogEntry, createCatalog } from './catalog.ts';
-import { parseRequest, type RequestFields } from './inference-request.ts';
+import { type ForwardedReply, toFailure } from './forwarded-reply.ts';
+import { type InferenceRequest, parseRequest } from './inference-request.ts';
 import { type Ledger, openLedger, readUsage } from './ledger.ts';
 import { createProvider } from './provider.ts';
-import { createRouter, type ForwardedReply, toFailure } from './router.ts';
+import { createRouter } from './router.ts';
 import { openTunnels } from './tunnel.ts';
-import { parseJson, readAll, statusPath, wireHeaders } from './wire.ts';
+import { parseJson, readAll, statusPath, wireHeaders, wireRevision } from './wire.ts';
 
 interface ModelSharingComponents {
   readonly peer: MeshPeer;
@@ -98,7 +99,7 @@ export async function createModelSharing(parts: ModelSharingComponents, init: Mo
     }
     servers.set(agent.did, server);
     scheduler.setSlots(server.url, server.slots);
-    const items = [{ machine: init.name, slots: scheduler.loadOf(server.url).slots }];
+    const items = [{ machine: init.name, slots: scheduler.loadOf(server.url).slots, revision: wireRevision }];
     agent.link?.send(JSON.stringify({ type: 'found', request, what: 'share_models', items, complete: true }));
   }
 
@@ -133,47 +134,58 @@ export async function createModelSharing(parts: ModelSharingComponents, init: Mo
     return among.filter(({ model }) => isSameModel(model.name, name));
   }
 
-  async function forward(path: InferenceRoute, body: Buffer, fields: RequestFields, caller: Caller) {
+  async function forward(name: string, request: InferenceRequest, caller: Caller): Promise<ForwardedReply> {
     const { access, readers, signal } = caller;
-    const name = String(fields.model);
+    const { api, body } = request;
     const isCallable = mayCall(access);
     const mayRead = (server: CatalogEntry) => readers?.includes(toReaderKey(server)) ?? true;
-    const listServers = () => findServers(name).filter((one) => isCallable(one) && mayRead(one));
+    const listReaders = () => findServers(name).filter((one) => isCallable(one) && mayRead(one));
+    const hasRoute = ({ revision }: CatalogEntry) =>
+      revision !== undefined || firstRevisionRoutes.includes(request.route);
+    const listServers = () => listReaders().filter(hasRoute);
     if (findServers(name).length === 0) {
       const down = findServers(name, listAll()).find(isCallable);
       if (down !== undefined)
-        return toFailure(`The server of ${name} on ${down.machine} does not answer.`, 503, 'AMP-2704');
+        return toFailure(api, `The server of ${name} on ${down.machine} does not answer.`, 503, 'AMP-2704');
       const names = catalog()
         .filter(isCallable)
         .map(({ model }) => model.name);
       const hint = suggestAutoModel(name) || suggest(name, names);
       const why = `No machine that is online shares the model "${name.slice(0, 200)}".${hint}`;
-      return toFailure(why, 404, 'AMP-2701');
+      return toFailure(api, why, 404, 'AMP-2701');
     }
     if (!findServers(name).some(isCallable))
-      return toFailure(`The model ${name} is not shared with you.`, 403, 'AMP-2702');
-    if (listServers().length === 0)
+      return toFailure(api, `The model ${name} is not shared with you.`, 403, 'AMP-2702');
+    const admitted = listReaders();
+    if (admitted.length === 0)
       return toFailure(
+        api,
         `No server of ${name} that is online may read text from this folder.`,
         403,
         'AMP-2702',
       );
+    if (!admitted.some(hasRoute))
+      return toFailure(
+        api,
+        `Upgrade ampmesh on ${admitted[0]!.machine} to use ${request.route}.`,
+        404,
+        'AMP-2701',
+      );
     const credential = identities.sign(access);
     const bytes = Math.max(callBytesMin, body.length);
     if (!waitingBytes.fits(credential.signer, bytes, waitingBytesMax))
-      return toFailure('Too many of your calls are waiting.', 429, 'AMP-2203');
+      return toFailure(api, 'Too many of your calls are waiting.', 429, 'AMP-2203');
     signal.throwIfAborted();
     waitingBytes.add(credential.signer, bytes);
     signal.addEventListener('abort', () => waitingBytes.add(credential.signer, -bytes));
-    const isBackground = caller.isBackground || fields.service_tier === 'flex';
-    return route({ route: path, body, fields, credential, isBackground, signal, listServers });
+    return route({ model: name, request, caller, credential, listServers });
   }
 
   const savings = openSavings(store, (error) => void (isStopped || init.onFatal(error)));
   const auto = createAutoRouter({
     ...{ self: peer.self, settings: init.routerSettings, savings, learning: () => peer.learning },
     listServers: (access) => catalog().filter(mayCall(access)),
-    forward: (path, fields, caller) => forward(path, Buffer.from(JSON.stringify(fields)), fields, caller),
+    forward,
     secret: toBase64Url(parts.keys.sign(peer.self, utf8('amp/1/router-task'))),
     onProblem: (problem) => peer.events.note({ kind: 'door-problem', reason: String(problem) }),
   });
@@ -182,7 +194,7 @@ export async function createModelSharing(parts: ModelSharingComponents, init: Mo
     auto,
     readSavings: savings.read,
     parseRequest,
-    forward: forward as (...call: Parameters<typeof forward>) => Promise<ForwardedReply>,
+    forward,
     isShared: (name: string) => name.startsWith(meshModelPrefix) || findServers(name, listAll()).length > 0,
 
     /** `wantsLoad` adds each server's running and waiting calls, and its budgets. `wantsDown` includes servers that are down. */

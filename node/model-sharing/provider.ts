@@ -4,24 +4,20 @@ import type { IncomingHttpHeaders, OutgoingHttpHeaders, ServerHttp2Stream } from
 import { isDeepStrictEqual } from 'node:util';
 import type { NodeId } from '../../protocol/brand.ts';
 import type { ErrorCode } from '../../protocol/errors.ts';
+import type { TokenCounts } from '../../protocol/model-prices.ts';
 import { credentialSchema, type Identity, isInAudience } from '../../protocol/privacy/index.ts';
 import {
   type InferenceRoute,
   inferenceRoutes,
   type ModelFacts,
   type ModelServer,
-  maxTokensRefusal,
 } from '../../protocol/shared-models.ts';
+import { BoundedCache } from '../adapters/bounded-cache.ts';
 import type { ModelService } from '../llm-scheduler/index.ts';
+import { apiOf, type ModelApi, pickReplyHeaders, type RequestFields } from './apis/index.ts';
 import type { CallerIdentities } from './callers.ts';
-import {
-  askForUsage,
-  findForbiddenField,
-  limitAnswer,
-  measureDemand,
-  parseRequest,
-} from './inference-request.ts';
-import type { Allowance, Ledger, TokenCounts } from './ledger.ts';
+import { type InferenceRequest, parseRequest, readRequest } from './inference-request.ts';
+import type { Allowance, Ledger } from './ledger.ts';
 import type { OnRequest } from './tunnel.ts';
 import { post, readAnswer } from './upstream.ts';
 import {
@@ -52,11 +48,20 @@ interface Call {
   readonly model: ModelFacts;
   readonly allowance: Allowance;
   readonly signal: AbortSignal;
-  /** The models that have refused `max_tokens`, by their server's URL and their name. */
-  readonly refusingMaxTokens: Set<string>;
+  /** The fields that the model has refused in earlier calls. */
+  readonly refusedFields: Set<string>;
   /** What it has used so far. It is absent until the LLM server is called. */
   used?: TokenCounts;
   isComplete?: boolean;
+}
+
+/** How far the call to the LLM server has come. */
+interface Outcome {
+  readonly startedAtMs: number;
+  status?: number;
+  answer?: ReturnType<typeof readAnswer>;
+  /** The server's connection failed while the caller was still there. */
+  isBroken?: boolean;
 }
 
 /** A caller that neither sends its prompt nor reads its answer for this long loses its slot. */
@@ -69,17 +74,17 @@ const mayCall = (server: ModelServer, identity: Identity) =>
 
 export function createProvider(parts: ProviderComponents): OnRequest {
   const { servers, scheduler, identities } = parts;
-  const refusingMaxTokens = new Set<string>();
+  const refusedByModel = new BoundedCache<string, Set<string>>(10_000);
 
   /** Returns the call's server and caller, or refuses it. */
-  function admit(stream: ServerHttp2Stream, head: CallHead, from: NodeId) {
+  function admit(stream: ServerHttp2Stream, api: ModelApi, head: CallHead, from: NodeId) {
     const server = servers.get(head.server);
     const model = server?.models.find(({ name }) => name === head.model);
     if (server?.isHosted !== head.isHosted || model === undefined)
-      return refuse(stream, 404, 'AMP-2701', `The model ${head.model} is no longer shared here.`);
+      return refuse(stream, api, 404, 'AMP-2701', `The model ${head.model} is no longer shared here.`);
     const identity = identities.verify(head.credential, from);
     if (identity === undefined || !mayCall(server, identity))
-      return refuse(stream, 403, 'AMP-2702', `The model ${head.model} is not shared with you.`);
+      return refuse(stream, api, 403, 'AMP-2702', `The model ${head.model} is not shared with you.`);
     // A node can make any number of keys, so those of no known person share its budget.
     return { server, model, lane: identity.person ?? identity.signer!, caller: identity.person ?? from };
   }
@@ -103,17 +108,18 @@ export function createProvider(parts: ProviderComponents): OnRequest {
     if (headers[':path'] === statusPath)
       return respond(stream, 200, JSON.stringify(readStatus(headers, from)));
     const route = inferenceRoutes.find((one) => one === headers[':path']);
+    const api = apiOf(route ?? '');
     const head = decodeHead(headers);
     if (route === undefined || head === undefined)
-      return refuse(stream, 400, 'AMP-1502', 'The call is invalid.');
-    const admitted = admit(stream, head, from);
+      return refuse(stream, api, 400, 'AMP-1502', 'The call is invalid.');
+    const admitted = admit(stream, api, head, from);
     if (admitted === undefined) return;
     const { server, model, caller, lane } = admitted;
     const ledger = parts.ledgerOf(server);
     const allow = () => ledger.allow(server, caller, model, head.demand);
     const isRefused = (verdict: ReturnType<typeof allow>): verdict is { usedUp: string } => {
       if (verdict === 'wait' || !('usedUp' in verdict)) return false;
-      refuse(stream, 429, 'AMP-2703', verdict.usedUp, { 'x-should-retry': 'false' });
+      refuse(stream, api, 429, 'AMP-2703', verdict.usedUp, { 'x-should-retry': 'false' });
       return true;
     };
     if (isRefused(allow())) return;
@@ -132,7 +138,8 @@ export function createProvider(parts: ProviderComponents): OnRequest {
       grant() {
         const verdict = allow();
         // The audience may have changed while the call waited.
-        if (isRefused(verdict) || admit(stream, head, from) === undefined) return granted.resolve(undefined);
+        if (isRefused(verdict) || admit(stream, api, head, from) === undefined)
+          return granted.resolve(undefined);
         settle = ledger.reserve(caller, model, verdict as Allowance);
         granted.resolve(verdict as Allowance);
       },
@@ -143,7 +150,8 @@ export function createProvider(parts: ProviderComponents): OnRequest {
       const allowance = await granted.promise;
       if (allowance === undefined || closed.signal.aborted) return;
       inform(stream, 100, server);
-      call = { stream, route, head, server, model, allowance, signal: closed.signal, refusingMaxTokens };
+      const refusedFields = refusedByModel.get(`${server.url} ${model.name}`, () => new Set());
+      call = { stream, route, head, server, model, allowance, signal: closed.signal, refusedFields };
       await run(call, ledger);
     } finally {
       const { used, isComplete } = call ?? {};
@@ -169,81 +177,101 @@ export function createProvider(parts: ProviderComponents): OnRequest {
 }
 
 async function run(call: Call, ledger: Ledger): Promise<void> {
-  const { stream, route, head, server, model, allowance, signal } = call;
+  const { stream, route, head, server, model, signal } = call;
+  const api = apiOf(route);
   const body = await unlessStalled(
     stream,
     readAll(stream.iterator({ destroyOnReturn: false }), requestBytesMax),
   );
   // The caller took another server's slot.
   if (!isOpen(stream) || body.length === 0) return void stream.close();
+
   const fields = parseRequest(body);
-  if (fields === undefined || !isDeepStrictEqual(measureDemand(route, body, fields), head.demand))
-    return refuse(stream, 400, 'AMP-1502', 'The request is not the one that was announced.');
-  const forbidden = findForbiddenField(fields);
-  if (forbidden !== undefined) return refuse(stream, 400, 'AMP-1502', forbidden);
-  fields.model = model.name;
-  const modelKey = `${server.url} ${model.name}`;
-  // OpenAI's own API takes the newer name for every model, which spares the first refusal.
-  const takesNewerName = model.api === 'openai' || call.refusingMaxTokens.has(modelKey);
-  limitAnswer(route, fields, takesNewerName, allowance.outputMax);
+  const request = fields && readRequest(route, body, fields, head.headers);
+  if (fields === undefined || request === undefined || !isAnnounced(request, head))
+    return refuse(stream, api, 400, 'AMP-1502', 'The request is not the one that was announced.');
+  if (request.forbidden !== undefined) return refuse(stream, api, 400, 'AMP-1502', request.forbidden);
   if (server.budget !== undefined) ledger.flush();
 
-  const { stream_options } = fields;
-  const hidesUsage = askForUsage(route, fields);
-  const startedAtMs = Date.now();
-  let answer: ReturnType<typeof readAnswer> | undefined;
-  let status = 0;
+  const outcome: Outcome = { startedAtMs: Date.now() };
   try {
-    let response = await post(server, route, JSON.stringify(fields), signal);
-    let refusal: Buffer | undefined;
-    while ([400, 422].includes(response.statusCode!)) {
-      refusal = await readAll(response, requestBytesMax);
-      if ('max_tokens' in fields && route === '/chat/completions' && maxTokensRefusal.test(String(refusal))) {
-        call.refusingMaxTokens.add(modelKey);
-        limitAnswer(route, fields, true, allowance.outputMax);
-      } else if (hidesUsage && fields.stream_options !== stream_options) {
-        // Some servers do not know `stream_options`.
-        fields.stream_options = stream_options;
-      } else break;
-      [response, refusal] = [await post(server, route, JSON.stringify(fields), signal), undefined];
-    }
-    status = response.statusCode!;
+    const { response, answer } = await callServer(call, request, fields);
+    const status = response.statusCode!;
+    outcome.status = status;
+    outcome.answer = answer;
     // The reply to a wrong key often quotes a part of it.
     if ([401, 403].includes(status) || (status >= 300 && status < 400)) {
       response.destroy();
       return refuse(
         stream,
+        api,
         502,
         'AMP-2704',
         `The server of ${model.name} answered ${status}. Its owner must check its key and URL.`,
       );
     }
-    answer = readAnswer(response, server, hidesUsage, refusal);
-    const { 'content-type': type, 'retry-after': retryAfter } = response.headers;
     await relay(
       stream,
-      { ':status': status, 'content-type': type, 'retry-after': retryAfter },
+      { ':status': status, ...pickReplyHeaders(api, response.headers) },
       answer.pieces,
       signal,
     );
-    call.isComplete = status < 300;
   } catch (error) {
+    outcome.isBroken = isOpen(stream);
     const reason = (error as NodeJS.ErrnoException).code ?? (error as Error).message;
     if (stream.headersSent) end(stream, encodeURIComponent(`its server stopped answering (${reason})`));
     else
-      refuse(stream, 502, 'AMP-2704', `The server of ${model.name} does not answer (${reason}).`, {
+      refuse(stream, api, 502, 'AMP-2704', `The server of ${model.name} does not answer (${reason}).`, {
         [wireHeaders.down]: 1,
       });
   } finally {
-    const unseen = fields.stream === true ? 0 : ((Date.now() - startedAtMs) / 1_000) * unseenTokensPerSecond;
-    const written = Math.ceil(answer?.seen.estimate || unseen) * Math.sign(head.demand.answers);
-    const output = server.budget === undefined ? written : Math.min(written, allowance.output);
-    const isCharged = status === 0 ? signal.aborted : status < 300;
-    const { usage, isPartial } = answer?.seen ?? {};
-    call.used =
-      (usage && isPartial ? { ...usage, output } : usage) ??
-      (isCharged ? { input: head.demand.input, output } : { input: 0, output: 0 });
+    const { isEnded = false, fault } = outcome.answer?.completion ?? {};
+    call.isComplete = isEnded && fault === undefined && outcome.status! < 300;
+    if (request.kind !== 'count') call.used = countUsed(call, request, outcome);
   }
+}
+
+function isAnnounced(request: InferenceRequest, { demand }: CallHead): boolean {
+  return isDeepStrictEqual(request.demand, demand) || isDeepStrictEqual(request.measureOldDemand(), demand);
+}
+
+/** Sends the request, and again as long as its API can adapt it to the server's refusal. */
+async function callServer(call: Call, request: InferenceRequest, fields: RequestFields) {
+  const { route, server, model, allowance, refusedFields, signal } = call;
+  const sent = { ...fields, model: model.name };
+  const prepared = request.api.prepare(sent, {
+    route,
+    provider: model.api,
+    outputMax: allowance.outputMax,
+    refusedFields,
+  });
+
+  for (;;) {
+    const response = await post(server, request, JSON.stringify(sent), signal);
+    const refusal = [400, 422].includes(response.statusCode!)
+      ? await readAll(response, requestBytesMax)
+      : undefined;
+    if (refusal === undefined || !prepared.adapt?.(String(refusal)))
+      return { response, answer: readAnswer(response, server, request.api, prepared, refusal) };
+  }
+}
+
+/** The usage that the server has stated, or else an estimate. A server that fails is paid only for what it has sent. */
+function countUsed(
+  { server, allowance }: Call,
+  { demand, isStream }: InferenceRequest,
+  { startedAtMs, status = 0, answer, isBroken }: Outcome,
+): TokenCounts {
+  const { usage, isUsagePartial, fault, contentCount = 0 } = answer?.completion ?? {};
+  if (usage !== undefined && !isUsagePartial) return usage;
+
+  const hasFailed = isBroken === true || fault !== undefined || status >= 300;
+  if (hasFailed && contentCount === 0) return usage ?? { input: 0, output: 0 };
+
+  const unseen = isStream ? 0 : ((Date.now() - startedAtMs) / 1_000) * unseenTokensPerSecond;
+  const written = Math.ceil(answer?.estimateOutput() || unseen) * Math.sign(demand.answers);
+  const output = server.budget === undefined ? written : Math.min(written, allowance.output);
+  return { input: hasFailed ? 0 : demand.input, ...usage, output };
 }
 
 /** The head waits for the first piece, because until then the call can still move to another server. */
@@ -290,10 +318,11 @@ function respond(
 
 function refuse(
   stream: ServerHttp2Stream,
+  api: ModelApi,
   status: number,
   code: ErrorCode,
   why: string,
   more?: OutgoingHttpHeaders,
 ) {
-  return respond(stream, status, JSON.stringify(toErrorBody(status, code, why)), more);
+  return respond(stream, status, JSON.stringify(toErrorBody(api, status, code, why)), more);
 }

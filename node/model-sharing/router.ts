@@ -3,118 +3,130 @@
  * the next ones, and takes the first slot that becomes free. So a slow server gets only what it can do.
  * @see Ousterhout et al. 2013, "Sparrow: distributed, low latency scheduling" (late binding)
  */
-import { hash } from 'node:crypto';
-import type { IncomingHttpHeaders } from 'node:http2';
 import type { Credential } from '../../protocol/privacy/index.ts';
-import type { InferenceRoute } from '../../protocol/shared-models.ts';
-import { BoundedCache } from '../adapters/bounded-cache.ts';
 import { type Attempt, type AttemptReply, startAttempt } from './attempt.ts';
+import type { Caller } from './callers.ts';
 import type { CatalogEntry } from './catalog.ts';
-import { measureDemand, type RequestFields, readOpening } from './inference-request.ts';
+import { createConversations } from './conversations.ts';
+import {
+  awaitContent,
+  type ForwardedReply,
+  readLimitMs,
+  shortLimitMs,
+  statusOf,
+  toFailure,
+  watchEnd,
+} from './forwarded-reply.ts';
+import type { InferenceRequest } from './inference-request.ts';
+import { answerBytesMax } from './read-reply.ts';
+import { createServerStates, keyOf } from './server-states.ts';
 import type { Tunnels } from './tunnel.ts';
-import { readAll, toErrorBody, wireHeaders } from './wire.ts';
+import { readAll, wireHeaders } from './wire.ts';
 
 export interface RoutedCall {
-  readonly route: InferenceRoute;
-  readonly body: Buffer;
-  readonly fields: RequestFields;
+  readonly model: string;
+  readonly request: InferenceRequest;
+  readonly caller: Caller;
   readonly credential: Credential;
-  readonly isBackground: boolean;
-  readonly signal: AbortSignal;
   /** The servers that may get the call now. It is the only source of servers, also for failover. */
   listServers(): readonly CatalogEntry[];
 }
 
-export interface ForwardedReply {
-  readonly status: number;
-  readonly headers: IncomingHttpHeaders;
-  readonly machine?: string;
-  /** It throws if the answer breaks off. */
-  readonly body: AsyncIterable<Buffer> | readonly Buffer[];
+/** A conversation's last call. */
+interface Affinity {
+  readonly model: string;
+  readonly server: string;
+  /** The server to which it returns after a rate limit. */
+  readonly home: string;
+  readonly bytes: number;
+  readonly atMs: number;
 }
-
-/** What this node has seen of a server. */
-interface ServerState {
-  ownCalls: number;
-  otherCalls: number;
-  heardAtMs: number;
-  restsUntilMs: number;
-}
-
-/** Where a conversation's last call ran, and how long it was. */
-type Affinity = { server?: string; bytes: number; atMs: number };
 
 const queuesMax = 8;
 /** A server that has not replied for this long is not waited for alone. A waiting call looks for new servers as often. */
 const recheckMs = 1_000;
 const restMs = 5_000;
-const loadFreshMs = 10_000;
 /** Ollama unloads a model, and providers drop a cached prompt, after five minutes. */
 const cacheWarmMs = 300_000;
 /** A warm cache is worth the time in which a GPU reads the prompt again, at about 1,000 tokens a second. */
 const [promptBytesPerMs, affinityWaitMsMax] = [4, 30_000];
 const errorBytesMax = 2 ** 20;
+/** How often one call waits for a rate limit. */
+const waitsMax = 3;
 
-const keyOf = ({ credential }: CatalogEntry) => credential.agent;
 /** Another server may accept what this one refused. */
 const isWorthMoving = (status: number) => status >= 500 || [403, 404, 408, 429].includes(status);
 
 export function createRouter(tunnels: Tunnels) {
-  const states = new BoundedCache<string, ServerState>(10_000);
-  const affinities = new BoundedCache<string, Affinity>(20_000);
-  const stateOf = (server: CatalogEntry) =>
-    states.get(keyOf(server), () => ({ ownCalls: 0, otherCalls: 0, heardAtMs: 0, restsUntilMs: 0 }));
-  const isResting = (server: CatalogEntry) => Date.now() < stateOf(server).restsUntilMs;
-  const affinityOf = (...key: unknown[]) =>
-    affinities.get(hash('sha256', JSON.stringify(key), 'base64'), () => ({ bytes: 0, atMs: 0 }));
+  const { stateOf, loadOf, isResting, noteLimit } = createServerStates();
+  const conversations = createConversations<Affinity>();
 
-  function loadOf(server: CatalogEntry): number {
-    const { ownCalls, otherCalls, heardAtMs } = stateOf(server);
-    return (ownCalls + (Date.now() - heardAtMs < loadFreshMs ? otherCalls : 0)) / server.slots;
-  }
-
-  /** Resolves with the first reply that is no reason to move, or else with the last failure. */
+  /** Resolves with the first reply that is no reason to move, or else with the most relevant failure. */
   return function forward(call: RoutedCall): Promise<ForwardedReply> {
-    const { route, body, fields, credential, isBackground, signal } = call;
-    const demand = measureDemand(route, body, fields);
-    const opening = route === '/embeddings' ? undefined : readOpening(fields);
-    const affinity = opening === undefined ? undefined : affinityOf(credential.signer, fields.model, opening);
-    // Only one server has a stored response.
-    const pinned = demand.isContinued ? affinityOf(fields.previous_response_id).server : undefined;
-    const isWarm =
-      affinity !== undefined && body.length > affinity.bytes && Date.now() - affinity.atMs < cacheWarmMs;
-    const warm = isWarm ? affinity.server : undefined;
+    const { model, request, caller, credential } = call;
+    const { api, route, body } = request;
+    const { signal } = caller;
+
+    const scope = [credential.signer, model];
+    const bound = conversations.findHolder(request);
+    const affinity = bound ?? conversations.find(scope, request);
+    const cached = affinity ?? conversations.findByCacheKey(scope, request);
+    const holder = bound?.server;
+    const home = holder ?? affinity?.home;
+    const isWarm = cached !== undefined && Date.now() - cached.atMs < cacheWarmMs;
+    const preferred = isWarm ? [cached.server, cached.home] : [];
+    const preferenceOf = (server: CatalogEntry) => preferred.lastIndexOf(keyOf(server));
+
     const result = Promise.withResolvers<ForwardedReply>();
     const attempts = new Map<string, Attempt>();
     const failed = new Set<string>();
+    const waited = { count: 0, ms: 0 };
     let running: Attempt | undefined;
-    let failure = toFailure(`No server of ${fields.model} is online.`);
+    let failure: ForwardedReply | undefined;
     let timer: NodeJS.Timeout | undefined;
+
+    /** Other servers are tried only after the holder has failed, because they may have the same account. */
+    function listLeft(): readonly CatalogEntry[] {
+      const left = call.listServers().filter((one) => !failed.has(keyOf(one)));
+      const holding = left.filter((one) => keyOf(one) === holder);
+      if (holding.length > 0 || (holder !== undefined && request.storedId !== undefined)) return holding;
+      return left.every(isResting) ? left : left.filter((one) => !isResting(one));
+    }
 
     function askNext(): void {
       clearTimeout(timer);
       if (running !== undefined || signal.aborted) return;
-      const left = call
-        .listServers()
-        .filter((one) => !failed.has(keyOf(one)) && (pinned ?? keyOf(one)) === keyOf(one));
-      const [server] = (left.every(isResting) ? left : left.filter((one) => !isResting(one)))
+
+      const [server] = listLeft()
         .filter((one) => !attempts.has(keyOf(one)))
-        .sort((a, b) => Number(keyOf(b) === warm) - Number(keyOf(a) === warm) || loadOf(a) - loadOf(b));
-      if (server === undefined && attempts.size === 0) return result.resolve(failure);
-      timer = setTimeout(askNext, recheckMs);
-      if (server !== undefined && attempts.size < queuesMax) void ask(server);
+        .sort((a, b) => preferenceOf(b) - preferenceOf(a) || loadOf(a) - loadOf(b));
+      if (server === undefined && attempts.size === 0) {
+        const which = holder === undefined ? '' : ' that can continue this conversation';
+        return result.resolve(failure ?? toFailure(api, `No server of ${model}${which} is online.`));
+      }
+
+      askLater(recheckMs);
+      if (server !== undefined && attempts.size < queuesMax) ask(server).catch(result.reject);
     }
 
-    async function ask(server: CatalogEntry): Promise<void> {
-      const [key, state] = [keyOf(server), stateOf(server)];
+    function askLater(ms: number): void {
+      clearTimeout(timer);
+      timer = setTimeout(askNext, ms);
+    }
+
+    function start(server: CatalogEntry): Attempt {
+      const key = keyOf(server);
+      const state = stateOf(server);
       const head = {
         server: key,
         model: server.model.name,
         isHosted: server.isHosted,
-        isBackground,
+        isBackground: caller.isBackground || request.isBackground,
         credential,
-        demand,
+        demand: server.revision === undefined ? request.measureOldDemand() : request.demand,
+        headers: request.headers,
       };
+
       state.ownCalls += 1;
       const attempt = startAttempt(
         tunnels,
@@ -125,37 +137,71 @@ export function createRouter(tunnels: Tunnels) {
             Object.assign(state, { otherCalls: Math.max(0, load - state.ownCalls), heardAtMs: Date.now() });
             if (attempts.get(key) !== attempt) return;
             if (now === 'granted') return take(server, attempt);
-            if (key !== warm) return askNext();
-            clearTimeout(timer);
-            timer = setTimeout(askNext, Math.min(affinityWaitMsMax, affinity!.bytes / promptBytesPerMs));
+            if (!preferred.includes(key)) return askNext();
+            askLater(Math.min(affinityWaitMsMax, cached!.bytes / promptBytesPerMs));
           },
         },
       );
       attempts.set(key, attempt);
-      let isDown = true;
-      try {
-        const reply = await attempt.reply;
-        isDown = reply.headers[wireHeaders.down] !== undefined;
-        if (attempt === running && !isWorthMoving(reply.status))
-          return result.resolve(await begin(server, reply));
-        const { status, headers } = reply;
-        failure = {
-          status,
-          headers,
-          machine: server.machine,
-          body: [await readAll(reply.body, errorBytesMax)],
-        };
-      } catch {
-        if (attempts.get(key) !== attempt) return;
-        isDown = true;
-        failure = toFailure(
-          `The machine ${server.machine}, which serves ${server.model.name}, cannot be reached.`,
-        );
+      return attempt;
+    }
+
+    async function ask(server: CatalogEntry): Promise<void> {
+      const key = keyOf(server);
+      const attempt = start(server);
+      const received = await attempt.reply.then(receive).catch(() => undefined);
+      if (attempts.get(key) !== attempt) return;
+
+      const { machine } = server;
+      const reply = received
+        ? { ...received, machine }
+        : toFailure(api, `The machine ${machine}, which serves ${server.model.name}, cannot be reached.`);
+      const status = statusOf(reply);
+      // After a restart, this node finds a conversation's account by trying each.
+      const isForeign = request.isBound && key !== holder && [400, 404, 422].includes(status);
+      if (attempt === running && !isWorthMoving(status) && !isForeign)
+        return result.resolve(commit(server, reply));
+
+      if (received === undefined || wireHeaders.down in reply.headers)
+        stateOf(server).restsUntilMs = Date.now() + restMs;
+      // Another account's refusal would end a conversation that only has to wait for its own.
+      if (!isForeign) failure = failed.has(holder ?? '') ? failure : reply;
+      else if (bound?.model !== model) failure ??= reply;
+
+      if (running === attempt) {
+        running = undefined;
+        caller.onRunning?.(false);
       }
-      if (isDown) state.restsUntilMs = Date.now() + restMs;
-      if (running === attempt) running = undefined;
-      failed.add(key);
       withdraw(key);
+      waitOrMove(server, readLimitMs(reply));
+    }
+
+    async function receive(reply: AttemptReply): Promise<ForwardedReply> {
+      if (reply.status >= 300 || request.demand.answers === 0)
+        return {
+          ...reply,
+          body: [await readAll(reply.body, reply.status < 300 ? answerBytesMax : errorBytesMax)],
+        };
+
+      const { hasSubstitute = false } = caller;
+      return awaitContent(api, reply, {
+        canMove: hasSubstitute || call.listServers().length > failed.size + 1,
+        // After a tool's result, a model may have nothing to add.
+        needsContent: hasSubstitute && !request.endsWithToolResult,
+      });
+    }
+
+    function waitOrMove(server: CatalogEntry, limitMs: number | undefined): void {
+      const isShort = limitMs !== undefined && waited.count < waitsMax && waited.ms + limitMs <= shortLimitMs;
+      if (isShort && keyOf(server) === home) {
+        waited.count += 1;
+        waited.ms += limitMs;
+        preferred.push(home);
+        return askLater(limitMs);
+      }
+
+      if (limitMs !== undefined && limitMs > shortLimitMs) noteLimit(server, limitMs);
+      failed.add(keyOf(server));
       askNext();
     }
 
@@ -166,6 +212,7 @@ export function createRouter(tunnels: Tunnels) {
       clearTimeout(timer);
       running = attempt;
       attempt.send(body);
+      caller.onRunning?.(true);
       for (const [key, other] of attempts) if (other !== attempt) withdraw(key);
     }
 
@@ -175,22 +222,16 @@ export function createRouter(tunnels: Tunnels) {
       attempt?.cancel();
     }
 
-    /** The call stays with this server once its first bytes have arrived. */
-    async function begin(server: CatalogEntry, { status, headers, body: pieces }: AttemptReply) {
-      const first = await pieces.next();
-      const stored =
-        route === '/responses' && /"id":\s*"([^"]+)"/.exec(String(first.value?.subarray(0, 1_000)))?.[1];
-      const remember = () => {
-        for (const one of [affinity, stored ? affinityOf(stored) : undefined])
-          Object.assign(one ?? {}, { server: keyOf(server), bytes: body.length, atMs: Date.now() });
-      };
-      remember();
-      async function* all(): AsyncGenerator<Buffer> {
-        if (!first.done) yield first.value;
-        yield* pieces;
-        remember();
-      }
-      return { status, headers, machine: server.machine, body: all() };
+    /** The call stays with this server. A conversation that has left only a queue stays too, with its new cache. */
+    function commit(server: CatalogEntry, reply: ForwardedReply): ForwardedReply {
+      if (reply.fault !== undefined) return reply;
+
+      const key = keyOf(server);
+      const isAway = home !== undefined && home !== key && !listLeft().some((one) => keyOf(one) === home);
+      return watchEnd(reply, (completion) => {
+        const place = { model, server: key, home: isAway ? home : key, bytes: body.length, atMs: Date.now() };
+        conversations.remember(scope, request, completion, place);
+      });
     }
 
     signal.addEventListener('abort', () => {
@@ -202,13 +243,4 @@ export function createRouter(tunnels: Tunnels) {
     askNext();
     return result.promise;
   };
-}
-
-export function toFailure(
-  why: string,
-  status = 503,
-  code: Parameters<typeof toErrorBody>[1] = 'AMP-2704',
-): ForwardedReply {
-  const body = [Buffer.from(JSON.stringify(toErrorBody(status, code, why)))];
-  return { status, headers: { 'content-type': 'application/json' }, body };
 }

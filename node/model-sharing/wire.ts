@@ -6,6 +6,10 @@ import type { IncomingHttpHeaders } from 'node:http2';
 import * as z from 'zod';
 import type { ErrorCode } from '../../protocol/errors.ts';
 import { credentialSchema } from '../../protocol/privacy/index.ts';
+import type { ModelApi } from './apis/index.ts';
+
+/** A server's offer states it. `apis/first-revision.ts` describes the nodes that state none. */
+export const wireRevision = 2;
 
 export const wireHeaders = {
   /** In a request for the status: the caller's credential, as JSON in base64url. */
@@ -47,6 +51,8 @@ const headSchema = z.object({
   /** Signed with the caller's token. Its `agent` is the caller's node, so that no other node can present it. */
   credential: credentialSchema,
   demand: demandSchema,
+  /** For the LLM server. The serving node passes on only those that the API allows. */
+  headers: z.record(z.string(), z.string()).optional(),
 });
 export type CallHead = z.infer<typeof headSchema>;
 
@@ -66,10 +72,9 @@ export function parseJson(text: Buffer | string): unknown {
   }
 }
 
-/** An error as the OpenAI API writes it. */
-export function toErrorBody(status: number, code: ErrorCode, message: string) {
-  const type = status < 500 ? 'invalid_request_error' : 'server_error';
-  return { error: { message: `${code} ${message}`, type, param: null, code } };
+/** An error of the mesh, as the API writes its own. */
+export function toErrorBody(api: ModelApi, status: number, code: ErrorCode, message: string): object {
+  return api.toError(status, code, `${code} ${message}`);
 }
 
 /** @throws Error beyond `bytesMax` */

@@ -34,6 +34,9 @@ const descriptions: Readonly<Record<ApiRoute, string>> = {
   'POST /v1/embeddings': 'Forward a request for embeddings to a shared model.',
   'POST /v1/feedback': 'Give a completion of `ampmesh:auto` a score, or its right answer.',
   'POST /v1/messages': "Forward a request of Anthropic's Messages API to a shared model.",
+  'POST /v1/messages/count_tokens': 'Let a shared model count the tokens of a Messages request.',
+  'POST /v1/responses/compact': 'Let a shared model compact a conversation of the Responses API.',
+  'POST /v1/responses/input_tokens': 'Let a shared model count the tokens of a Responses request.',
   'POST /v1/responses': "Forward a request of OpenAI's Responses API to a shared model.",
   'GET /shared-models':
     'List each shared model with its server. `?load` adds the running and waiting calls, and the remaining budgets.',

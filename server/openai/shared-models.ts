@@ -3,7 +3,16 @@ import { once } from 'node:events';
 import { promisify } from 'node:util';
 import express, { type Request, type Response } from 'express';
 import type { IntegrationHandler } from '../../node/http/integrations.ts';
-import { type ForwardedReply, type ModelSharing, toErrorBody } from '../../node/model-sharing/index.ts';
+import {
+  apiOf,
+  type ForwardedReply,
+  type ModelApi,
+  type ModelSharing,
+  pickHeaders,
+  pickReplyHeaders,
+  readRequest,
+  toErrorBody,
+} from '../../node/model-sharing/index.ts';
 import type { Access } from '../../node/permissions/index.ts';
 import {
   autoVariants,
@@ -14,14 +23,7 @@ import {
 } from '../../protocol/shared-models.ts';
 
 const readBytes = promisify(express.raw({ limit: '24mb', type: () => true }));
-const passedHeaders = [
-  'content-type',
-  'retry-after',
-  'x-should-retry',
-  modelHeaders.completion,
-  modelHeaders.model,
-  modelHeaders.confidence,
-];
+const routerHeaders = [modelHeaders.completion, modelHeaders.model, modelHeaders.confidence];
 /** Such names belong to the team models, whatever a server calls its own. */
 const teamModel = /^ampmesh($|[/:-])/;
 
@@ -49,17 +51,18 @@ export function withSharedModels(models: ModelSharing, team: IntegrationHandler)
       return team(request, response);
     }
     const route = inferenceRoutes.find((one) => request.route.path === `/v1${one}`)!;
+    const api = apiOf(route);
     const problem = await readBytes(request, response).catch((error: Error) => error.message);
     const body: Buffer = Buffer.isBuffer(request.body) ? request.body : Buffer.alloc(0);
     const fields = models.parseRequest(body);
     if (fields === undefined)
-      return refuse(response, `Send JSON of at most 24 MB: ${problem ?? 'the body is no JSON object'}.`);
+      return refuse(api, response, `Send JSON of at most 24 MB: ${problem ?? 'the body is no JSON object'}.`);
     if (request.route.path === '/v1/feedback') {
       const taken = models.auto.takeFeedback(fields, access);
       if (taken.ok) return void response.json(taken.value);
       const { code, message } = taken.refusal;
       const status = code === 'AMP-2404' ? 404 : 400;
-      return void response.status(status).json(toErrorBody(status, code, message));
+      return void response.status(status).json(toErrorBody(api, status, code, message));
     }
     const name = String(fields.model);
     const variant = autoVariants.find((one) => name === `ampmesh:${one}`);
@@ -68,24 +71,21 @@ export function withSharedModels(models: ModelSharing, team: IntegrationHandler)
       request.body = fields;
       return team(request, response);
     }
-    if (typeof fields.model !== 'string') return refuse(response, 'model: name a shared model.');
+    if (typeof fields.model !== 'string') return refuse(api, response, 'model: name a shared model.');
     const closed = new AbortController();
     if (response.closed) return;
     response.once('close', () => closed.abort());
     try {
       const caller = { access, signal: closed.signal, ...readOptions(request) };
+      const read = readRequest(route, body, fields, request.headers);
       const reply = await (variant === undefined
-        ? models.forward(route, body, fields, caller)
-        : models.auto.route(variant, { route, fields, caller }, body, request.get(modelHeaders.task)));
-      await relay(reply, response, closed.signal);
+        ? models.forward(name, read, caller)
+        : models.auto.route(variant, read, caller, request.get(modelHeaders.task)));
+      await relay(api, reply, response, closed.signal);
     } catch (error) {
       if (closed.signal.aborted) return;
       if (!response.headersSent) throw error;
-      breakOff(
-        response,
-        route === '/responses',
-        `The answer of ${name} broke off: ${(error as Error).message}.`,
-      );
+      breakOff(api, response, `The answer of ${name} broke off: ${(error as Error).message}.`);
     }
   };
 }
@@ -98,11 +98,13 @@ function readOptions(request: Request) {
 }
 
 async function relay(
+  api: ModelApi,
   { status, headers, machine, body }: ForwardedReply,
   response: Response,
   signal: AbortSignal,
 ) {
-  for (const name of passedHeaders) if (headers[name] !== undefined) response.setHeader(name, headers[name]);
+  const passed = { ...pickReplyHeaders(api, headers), ...pickHeaders(headers, routerHeaders) };
+  for (const [name, value] of Object.entries(passed)) response.setHeader(name, value);
   if (machine !== undefined) response.setHeader(modelHeaders.machine, encodeURIComponent(machine));
   // Another machine chose the content type, and this origin also serves the web UI.
   response
@@ -113,16 +115,14 @@ async function relay(
 }
 
 /** The official clients raise an `error` event as an exception. Any other answer is cut, so that it cannot look complete. */
-function breakOff(response: Response, isResponses: boolean, why: string): void {
+function breakOff(api: ModelApi, response: Response, why: string): void {
   if (!String(response.getHeader('content-type')).startsWith('text/event-stream'))
     return void response.destroy();
-  const { error } = toErrorBody(502, 'AMP-2704', why);
-  const event = isResponses ? { ...error, type: 'error', error } : { error };
-  response.end(`\n\n${isResponses ? 'event: error\n' : ''}data: ${JSON.stringify(event)}\n\n`);
+  response.end(`\n\n${api.toErrorEvent('AMP-2704', `AMP-2704 ${why}`)}`);
 }
 
-function refuse(response: Response, why: string): void {
-  response.status(400).json(toErrorBody(400, 'AMP-1502', why));
+function refuse(api: ModelApi, response: Response, why: string): void {
+  response.status(400).json(toErrorBody(api, 400, 'AMP-1502', why));
 }
 
 /** One object for each name. A client that reads `context_length` gets what every server of the model has. */

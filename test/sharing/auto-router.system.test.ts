@@ -176,9 +176,12 @@ test('a node whose operator has allowed nothing that is online forwards nothing'
   const { httpUrl, agentToken } = await scene.mesh.start({ routerModels: [] });
   const body = JSON.stringify({ model: 'ampmesh:auto', messages: [user('Hi')] });
   const headers = { authorization: `Bearer ${agentToken}` };
+  await scene.untilListed('wise', 2);
   const reply = await fetch(`${httpUrl}/v1/chat/completions`, { method: 'POST', headers, body });
   expect([reply.status, allCalls()]).toEqual([403, []]);
-  expect(await reply.text()).toContain("ampmesh up --set 'routerModels=*'");
+  expect(await reply.text()).toMatch(
+    new RegExp(`ampmesh up --set 'routerModels=[^']*\\*@${scene.mesh.nodes[0]!.did}`),
+  );
 });
 
 test('a reasoning model behind a gateway refuses max_tokens only once', async () => {

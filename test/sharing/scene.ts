@@ -11,13 +11,13 @@ import { openSecrets } from '../../apps/llm/agent-file/read-agent-file.ts';
 import { createModelShareKind } from '../../apps/llm/sharing/model-share.ts';
 import type { ModelShareSettings } from '../../apps/llm/sharing/share-settings.ts';
 import { connectAgent, createAgentKey, type SharedModel } from '../../client/index.ts';
-import type { RouterSettings } from '../../protocol/shared-models.ts';
+import type { NodeInit } from '../../node/node-init.ts';
 import { openIntegrations } from '../../server/integrations.ts';
 import { nodesInProcess, until } from '../harness/nodes.ts';
 
 type Json = ReturnType<typeof JSON.parse>;
 
-export function useScene(settings: RouterSettings = {}) {
+export function useScene(settings: Partial<NodeInit> = {}) {
   const mesh = nodesInProcess({ openIntegrations, ...settings });
   const endings: (() => unknown)[] = [];
   const tokens: Record<string, string> = {};

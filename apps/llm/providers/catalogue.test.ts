@@ -1,5 +1,13 @@
 import { expect, onTestFinished, test, vi } from 'vitest';
+import { completePrice } from '../../../protocol/model-prices.ts';
 import { lookUpModel } from './catalogue.ts';
+
+test('cached input has the catalogue’s prices, in proportion to a price that the owner gives', async () => {
+  const { price } = await lookUpModel('https://api.anthropic.com/v1', 'claude-sonnet-4-5');
+  expect(price).toEqual({ in: 3, out: 15, cacheRead: 0.3, cacheWrite: 3.75, cacheWriteLong: 6 });
+  const own = { in: 6, out: 30, cacheWrite: 7 };
+  expect(completePrice(own, price)).toEqual({ ...own, cacheRead: 0.6, cacheWriteLong: 12 });
+});
 
 test('a price that depends on the hour is that of the hour in which it is read', async () => {
   const { price } = await lookUpModel('https://api.deepseek.com/v1', 'deepseek-chat');

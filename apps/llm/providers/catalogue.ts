@@ -25,6 +25,10 @@ export async function lookUpModel(
     return api === undefined ? {} : { window: unknownWindowTokens };
   const window = found.model.context_window ?? (api && unknownWindowTokens);
   const perMillion = (price: number) => Number((price * 1_000).toPrecision(6));
+  function readRate(name: string): number | undefined {
+    const rate = (calculate() ?? found!).model_price[name];
+    return typeof rate === 'object' ? rate.base : rate;
+  }
   return {
     ...(window && { window: Math.min(window, windowTokensMax) }),
     price: {
@@ -33,6 +37,18 @@ export async function lookUpModel(
       },
       get out() {
         return perMillion((calculate() ?? found).output_price);
+      },
+      get cacheRead() {
+        return readRate('cache_read_mtok');
+      },
+      get cacheWrite() {
+        return readRate('cache_write_mtok');
+      },
+      get cacheWriteLong() {
+        return readRate('cache_write_1h_mtok');
+      },
+      get reasoning() {
+        return readRate('output_reasoning_mtok');
       },
     },
   };

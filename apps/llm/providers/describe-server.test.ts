@@ -69,7 +69,7 @@ test('LM Studio, vLLM and OpenRouter state their facts in their lists', async ()
   const routed = {
     context_length: 9_000,
     supported_parameters: ['tools'],
-    pricing: { prompt: '0.000002', completion: '0' },
+    pricing: { prompt: '0.000002', completion: '0', input_cache_read: '0.000001', internal_reasoning: '0' },
   };
   const url = await serve({
     '/v1/models': {
@@ -82,7 +82,7 @@ test('LM Studio, vLLM and OpenRouter state their facts in their lists', async ()
   expect((await describeServer({ url }))!.models).toEqual([
     { name: 'studio', kind: 'chat', tools: true, images: true, window: 8_000 },
     { name: 'vllm', window: 4_096 },
-    { name: 'routed', window: 9_000, tools: true, price: { in: 2, out: 0 } },
+    { name: 'routed', window: 9_000, tools: true, price: { in: 2, out: 0, cacheRead: 1 } },
   ]);
 });
 

@@ -30,6 +30,12 @@ const maybe = <Schema extends z.ZodType>(schema: Schema) => schema.optional().ca
 const size = maybe(z.int().positive());
 const words = maybe(z.array(z.string()));
 const perToken = z.coerce.number().min(0).max(1);
+const perMillion = maybe(
+  z
+    .union([z.string().min(1), z.number()])
+    .transform((price) => Number(price) * 1e6)
+    .pipe(z.number().min(0).max(1e6)),
+);
 const entrySchema = z.object({
   id: z.string().min(1).max(200),
   owned_by: maybe(z.string()),
@@ -38,7 +44,16 @@ const entrySchema = z.object({
   // OpenRouter
   context_length: size,
   supported_parameters: words,
-  pricing: maybe(z.object({ prompt: perToken, completion: perToken })),
+  pricing: maybe(
+    z.object({
+      prompt: perToken,
+      completion: perToken,
+      input_cache_read: perMillion,
+      input_cache_write: perMillion,
+      input_cache_write_1h: perMillion,
+      internal_reasoning: perMillion,
+    }),
+  ),
   architecture: maybe(z.object({ input_modalities: words, output_modalities: words })),
   // llama.cpp. Only its router has `status`.
   meta: maybe(z.object({ n_ctx: size, n_params: size })),
@@ -178,6 +193,14 @@ function readEntry({ architecture, pricing, meta, status, type, ...entry }: Entr
       (entry.capabilities?.includes('tool_use') || undefined),
     images: architecture?.input_modalities?.includes('image') ?? (type === 'vlm' || undefined),
     size: meta?.n_params,
-    price: pricing && { in: pricing.prompt * 1e6, out: pricing.completion * 1e6 },
+    price: pricing && {
+      in: pricing.prompt * 1e6,
+      out: pricing.completion * 1e6,
+      cacheRead: pricing.input_cache_read,
+      // A zero here means that these tokens have no price of their own.
+      cacheWrite: pricing.input_cache_write || undefined,
+      cacheWriteLong: pricing.input_cache_write_1h || undefined,
+      reasoning: pricing.internal_reasoning || undefined,
+    },
   };
 }

@@ -10,7 +10,9 @@ const namesMax = 8;
 export function describeModelShare({ models, audience, budget }: ModelServer): string {
   const names = listNames(models.map(({ name }) => name));
   const limits = listLimits(budget).map(describeLimit).join(', ');
-  return `${countOf(models.length, 'model')} (${names}) ${describeAudience(audience)}; ${limits === '' ? 'no budget' : `budget: ${limits}`}`;
+  const lacksCachePrice = models.some(({ price }) => price && price.in > 0 && price.cacheRead === undefined);
+  const cache = lacksCachePrice ? '; cached input costs the full price (see --price)' : '';
+  return `${countOf(models.length, 'model')} (${names}) ${describeAudience(audience)}; ${limits === '' ? 'no budget' : `budget: ${limits}`}${cache}`;
 }
 
 export function describeToolShare(tools: readonly AgentTool[], audience?: readonly string[]): string {

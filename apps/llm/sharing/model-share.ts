@@ -6,6 +6,7 @@ import { readOwnIdentity, reasonOf } from '../../../client/internal.ts';
 import { adviseOnReach } from '../../../node/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { limits } from '../../../protocol/limits.ts';
+import { completePrice } from '../../../protocol/model-prices.ts';
 import { modelsTag } from '../../../protocol/own-marks.ts';
 import { toAudienceTags } from '../../../protocol/privacy/index.ts';
 import {
@@ -87,13 +88,17 @@ export async function readModelServer(
   if (found.length > (isHosted && named === undefined ? unnamedHostedMax : modelsPerServerMax))
     throw wrong(`has ${found.length} models. Name those to share, as in --only ${found[0]!.name}.`);
   const models = await Promise.all(
-    found.map(async ({ isRemote: _, ...model }: ModelFacts & { isRemote?: boolean }) => ({
-      ...(await lookUpModel(url, model.name)),
-      ...model,
-      ...(api && { api }),
-      ...(price && { price }),
-      ...(window && { window }),
-    })),
+    found.map(async ({ isRemote: _, ...model }: ModelFacts & { isRemote?: boolean }) => {
+      const known = await lookUpModel(url, model.name);
+      const complete = completePrice(price, completePrice(model.price, known.price));
+      return {
+        ...known,
+        ...model,
+        ...(api && { api }),
+        ...(complete && { price: complete }),
+        ...(window && { window }),
+      };
+    }),
   );
   const unpriced = models.find((model) => model.price === undefined);
   if ((total?.cost ?? person?.cost) !== undefined && unpriced !== undefined)
@@ -170,8 +175,8 @@ function keepShared(
     };
     if (registered !== JSON.stringify(server)) {
       const { items } = await agent.askNode({ type: 'share_models', server });
-      const [{ slots, machine }] = items as [ModelOffer];
-      offer = { machine, slots, isHosted: server.isHosted, models: server.models };
+      const [{ slots, machine, revision }] = items as [ModelOffer];
+      offer = { machine, slots, revision, isHosted: server.isHosted, models: server.models };
       store.save(offerBucket, 'last', JSON.stringify({ url: settings.url, ...offer }));
       if (registered === '') note(`shares ${describeModelShare(server)}`);
       registered = JSON.stringify(server);

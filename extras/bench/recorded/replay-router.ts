@@ -5,6 +5,8 @@ import { createBuiltinVectors } from '../../../discovery/builtin-vectors.ts';
 import { cosine } from '../../../discovery/vector-index.ts';
 import { createAutoRouter } from '../../../node/model-sharing/auto/auto-router.ts';
 import type { CatalogEntry } from '../../../node/model-sharing/catalog.ts';
+import { readRequest } from '../../../node/model-sharing/inference-request.ts';
+import { createReplyReader } from '../../../node/model-sharing/read-reply.ts';
 import { readAll } from '../../../node/model-sharing/wire.ts';
 import { operatorAccess } from '../../../node/permissions/index.ts';
 import type { AutoVariant } from '../../../protocol/shared-models.ts';
@@ -38,11 +40,17 @@ export async function replayRouter(
     ...{ self, secret: '', learning: () => learning, savings: { add: () => undefined } },
     settings: () => ({ routerModels: ['*'], routerExplore }),
     listServers: () => servers as unknown as CatalogEntry[],
-    async forward(_, { model }) {
-      const at = models.indexOf(String(model));
+    async forward(model, { api }) {
+      const at = models.indexOf(model);
       cost += prices[at]!;
       const choices = [{ message: { role: 'assistant', content: item.replies[at] } }];
-      return { status: 200, headers: {}, body: [Buffer.from(JSON.stringify({ choices }))] };
+      const text = JSON.stringify({ choices });
+      return {
+        status: 200,
+        headers: {},
+        body: [Buffer.from(text)],
+        completion: createReplyReader(api).readWhole(text),
+      };
     },
     onProblem(problem) {
       throw problem;
@@ -56,8 +64,8 @@ export async function replayRouter(
       cost = 0;
       const { body } = await router.route(
         variant,
-        { route: '/chat/completions', fields, caller },
-        Buffer.from(JSON.stringify(fields)),
+        readRequest('/chat/completions', Buffer.from(JSON.stringify(fields)), fields),
+        caller,
       );
       const { id, model } = JSON.parse(String(await readAll(body, Infinity))).ampmesh;
       if (isFedBack(steps.length)) {

@@ -1,29 +1,41 @@
-/** Asks one model for its whole reply, as a vote and exploration need it. */
-import type { InferenceRoute } from '../../../protocol/shared-models.ts';
+/** One call of the router to one model, which is judged when its reply ends. */
+import { costOfTokens } from '../../../protocol/model-prices.ts';
+import type { Completion } from '../apis/index.ts';
 import type { Caller } from '../callers.ts';
-import type { RequestFields } from '../inference-request.ts';
-import { type ForwardedReply, toFailure } from '../router.ts';
+import { type ForwardedReply, readLimitMs, statusOf, toFailure, watchEnd } from '../forwarded-reply.ts';
+import type { InferenceRequest } from '../inference-request.ts';
+import { answerOf, isEventStream } from '../read-reply.ts';
 import { readAll } from '../wire.ts';
 import type { ModelReply } from './feedback.ts';
 import type { RoutedModel } from './list-candidates.ts';
-import { type Completion, readCompletion } from './read-completion.ts';
+import type { ModelHealth } from './model-health.ts';
 
-/** Calls the shared model that `fields` name. */
-export type Forward = (
-  route: InferenceRoute,
-  fields: RequestFields,
-  caller: Caller,
-) => Promise<ForwardedReply>;
+/** Calls the shared model with this name. */
+export type Forward = (model: string, request: InferenceRequest, caller: Caller) => Promise<ForwardedReply>;
 
 export interface RoutedRequest {
-  readonly route: InferenceRoute;
-  readonly fields: RequestFields;
+  readonly request: InferenceRequest;
   readonly caller: Caller;
+  readonly forward: Forward;
+  readonly health: ModelHealth;
+  /** The least time that a model has for its first content. */
+  readonly silenceMs: number;
+}
+
+export interface ModelCall {
+  readonly model: RoutedModel;
+  /** Resolves at the first content or failure. It rejects only if the call is ended before that. */
+  readonly reply: Promise<ForwardedReply>;
+  /** Resolves if the model stays silent for too long. The call goes on. */
+  readonly late: Promise<undefined>;
+  end(): void;
 }
 
 export interface WholeReply extends ModelReply {
   readonly reply: ForwardedReply;
-  /** It is no error, and is not cut off. One word counts as whole, because a label is often asked for with `max_tokens: 1`. */
+  /** It is no error, so it can be rated. */
+  readonly isServed: boolean;
+  /** It is also not cut off. One word counts as whole, because a label is often asked for with a limit of one token. */
   readonly isUsable: boolean;
   readonly cost: number;
 }
@@ -31,39 +43,98 @@ export interface WholeReply extends ModelReply {
 const replyBytesMax = 32 * 2 ** 20;
 const bytesPerToken = 4;
 
-/** A reply that breaks off becomes an error reply. It rejects only if the caller has gone. */
-export async function askWhole(
-  forward: Forward,
-  { route, fields, caller }: RoutedRequest,
+export function askModel(
+  { request, caller, forward, health, silenceMs }: RoutedRequest,
   model: RoutedModel,
-): Promise<WholeReply> {
-  const done = new AbortController();
-  const signal = AbortSignal.any([caller.signal, done.signal]);
-  try {
-    const reply = await forward(
-      route,
-      { ...fields, model: model.name },
-      { ...caller, signal, readers: model.readers },
+): ModelCall {
+  const { name, readers } = model;
+  const ended = new AbortController();
+  const late = Promise.withResolvers<undefined>();
+  let timer: NodeJS.Timeout | undefined;
+  let sentAtMs: number | undefined;
+  let isLate = false;
+
+  /** Time in a queue is no silence. */
+  function onRunning(isRunning: boolean): void {
+    clearTimeout(timer);
+    sentAtMs = isRunning ? Date.now() : undefined;
+    if (!isRunning) return;
+
+    timer = setTimeout(
+      () => {
+        isLate = true;
+        late.resolve(undefined);
+      },
+      Math.max(silenceMs, health.lateAfterMs(name)),
     );
-    const body = await readAll(reply.body, replyBytesMax);
-    const completion = readCompletion(body.toString());
-    const isServed = reply.status < 300;
-    return {
-      ...{ model, answer: completion.answer, reply: { ...reply, body: [body] } },
-      isUsable: isServed && (!completion.isCutOff || /^\S+$/.test(completion.answer.trim())),
-      cost: isServed ? costOf(model, completion, JSON.stringify(fields).length) : 0,
-    };
+  }
+
+  function end(): void {
+    if (sentAtMs !== undefined) {
+      if (caller.signal.aborted) health.noteCancellation(name, Date.now() - sentAtMs);
+      else if (isLate) health.noteSilence(name, Date.now() - sentAtMs);
+    }
+    onRunning(false);
+    caller.signal.removeEventListener('abort', end);
+    ended.abort(caller.signal.reason);
+  }
+
+  function judge(reply: ForwardedReply): ForwardedReply {
+    const waitedMs = Date.now() - (sentAtMs ?? Date.now());
+    onRunning(false);
+    // Many servers that answer well cannot count tokens.
+    if (request.kind === 'count') return reply;
+    // A model whose servers lack the stored conversation has not been called.
+    if (request.storedId !== undefined && reply.machine === undefined) return reply;
+
+    if (statusOf(reply) < 300)
+      return watchEnd(reply, ({ fault, isEnded }) => {
+        if (ended.signal.aborted) return;
+        if (fault !== undefined) health.noteFailure(name, fault.status, undefined, 'a reply that broke off');
+        else if (isEnded) health.noteSuccess(name, waitedMs);
+      });
+
+    const cause = reply.fault && `an error or no content in a reply with status ${reply.status}`;
+    health.noteFailure(name, statusOf(reply), readLimitMs(reply), cause);
+
+    // Clients raise an error event, but would return a whole reply as a success.
+    const error = isEventStream(reply.headers) ? undefined : reply.completion?.fault;
+    return error ? toFailure(request.api, `The model ${name} gave no answer: ${error.message}`, 502) : reply;
+  }
+
+  caller.signal.throwIfAborted();
+  caller.signal.addEventListener('abort', end);
+  const reply = forward(name, request, { ...caller, readers, signal: ended.signal, onRunning }).then(judge);
+  return { model, reply, late: late.promise, end };
+}
+
+/** Reads the whole reply, as a vote and exploration need it. One that breaks off or is cancelled becomes an error. */
+export async function readWholeReply(request: InferenceRequest, call: ModelCall): Promise<WholeReply> {
+  const { model } = call;
+  const failed = { model, answer: '', isServed: false, isUsable: false, cost: 0 };
+  try {
+    const begun = await call.reply;
+    const reply = { ...begun, body: [await readAll(begun.body, replyBytesMax)] };
+    const { completion } = reply;
+    if (completion === undefined || completion.fault !== undefined) return { ...failed, reply };
+
+    const answer = answerOf(completion);
+    const isServed = reply.fault === undefined;
+    const isUsable = isServed && (completion.stop !== 'limit' || /^\S+$/.test(answer.trim()));
+    return { model, answer, reply, isServed, isUsable, cost: costOf(model, request, completion) };
   } catch (error) {
-    caller.signal.throwIfAborted();
-    const reply = toFailure(`The answer of ${model.name} broke off: ${(error as Error).message}.`, 502);
-    return { model, answer: '', reply, isUsable: false, cost: 0 };
+    const why = `The answer of ${model.name} broke off: ${(error as Error).message}.`;
+    return { ...failed, reply: toFailure(request.api, why, 502) };
   } finally {
-    done.abort();
+    call.end();
   }
 }
 
 /** Tokens that the reply does not state are estimated. */
-export function costOf({ price }: RoutedModel, { usage, answer }: Completion, requestBytes: number): number {
-  const { input = requestBytes / bytesPerToken, output = answer.length / bytesPerToken } = usage;
-  return (input * price.in + output * price.out) / 1e6;
+export function costOf({ price }: RoutedModel, { demand }: InferenceRequest, completion: Completion): number {
+  const counts = completion.usage ?? {
+    input: demand.input,
+    output: answerOf(completion).length / bytesPerToken,
+  };
+  return costOfTokens(price, counts);
 }

@@ -1,13 +1,12 @@
 /** The models to which the router may send a request: those that the operator allows, and that can serve it. */
 import {
-  type InferenceRoute,
   isSameModel,
   type ModelFacts,
   rankChatModels,
   toReaderKey,
 } from '../../../protocol/shared-models.ts';
 import type { CatalogEntry } from '../catalog.ts';
-import { measureDemand, type RequestFields } from '../inference-request.ts';
+import type { InferenceRequest } from '../inference-request.ts';
 
 /** A model with all its suitable servers. */
 export interface RoutedModel {
@@ -30,28 +29,27 @@ export function isAllowed(entries: readonly string[], self: string, { model, nod
   });
 }
 
-/** Returns the models, the presumably strongest first. What a server does not state, it is assumed to support. */
+/**
+ * Returns the models, the presumably strongest first. What a server does not state, it is assumed to support. The
+ * `holder` of the conversation's account state judges the prompt's length itself.
+ */
 export function listCandidates(
   servers: readonly CatalogEntry[],
-  route: InferenceRoute,
-  body: Buffer,
-  fields: RequestFields,
+  { api, route, hasTools, media, demand }: InferenceRequest,
+  holder?: string,
 ): readonly RoutedModel[] {
-  const hasTools = Array.isArray(fields.tools) && fields.tools.length > 0;
-  const hasImages = /"type":\s*"(?:image_url|input_image|image)"/.test(body.toString('latin1'));
+  const hasImages = media.some(({ kind }) => kind === 'image');
   const able = rankChatModels(servers.map((server) => ({ ...server.model, isHosted: false, server }))).filter(
-    ({ tools, images, api }) =>
+    ({ tools, images, api: provider }) =>
       !(hasTools && tools === false) &&
       !(hasImages && images === false) &&
-      (api === undefined ||
-        route === '/chat/completions' ||
-        api === (route === '/messages' ? 'anthropic' : 'openai')),
+      (provider === undefined || api.isServedBy(provider, route)),
   );
   // The estimate is cautious. If no window holds it, the largest may still hold the prompt, and its server decides.
   const windowOf = ({ window = Infinity }: ModelFacts) => window;
-  const needed = Math.min(measureDemand(route, body, fields).input, Math.max(...able.map(windowOf)));
+  const needed = Math.min(demand.input, Math.max(...able.map(windowOf)));
   const dearest = able.flatMap(({ price }) => price ?? []).sort((a, b) => b.in + b.out - a.in - a.out)[0];
-  const fitting = able.filter((model) => windowOf(model) >= needed);
+  const fitting = able.filter((model) => windowOf(model) >= needed || model.name === holder);
   return [...Map.groupBy(fitting, ({ name }) => name.replace(/:latest$/, '')).values()].map((same) => {
     const { name, price, server } = same[0]!;
     return {

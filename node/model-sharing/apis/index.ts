@@ -1,0 +1,54 @@
+/**
+ * The model APIs. Each has one file with its routes, headers, content, usage and errors, so that routing and accounting
+ * work alike for all. To add one, implement `ModelApi`, and list it here and its routes in `inferenceRoutes`.
+ */
+import type { IncomingHttpHeaders } from 'node:http';
+import { chatCompletions } from './chat-completions.ts';
+import { messages } from './messages.ts';
+import type { ModelApi } from './model-api.ts';
+import { responses } from './responses.ts';
+
+export { firstRevisionRoutes, measureAsFirstRevision } from './first-revision.ts';
+export type {
+  Completion,
+  Fault,
+  ModelApi,
+  PreparedRequest,
+  RequestFacts,
+  RequestFields,
+  RouteKind,
+  Turn,
+} from './model-api.ts';
+
+const apis = [chatCompletions, responses, messages];
+const commonReplyHeaders = ['content-type', 'retry-after', 'retry-after-ms', 'x-should-retry'];
+
+/** The API of a path below `/v1`. Paths such as `/models` have the errors of chat completions. */
+export function apiOf(route: string): ModelApi {
+  return apis.find(({ routes }) => Object.hasOwn(routes, route)) ?? chatCompletions;
+}
+
+/** The key that a client has sent in its API's own header. */
+export function readApiKey(headers: IncomingHttpHeaders): string | undefined {
+  return Object.values(
+    pickHeaders(
+      headers,
+      apis.flatMap(({ keyHeader }) => keyHeader ?? []),
+    ),
+  )[0];
+}
+
+/** Whether a header chooses a version or feature of an API, and so holds no secret. */
+export function isPublicHeader(name: string): boolean {
+  return apis.some(({ requestHeaders }) => requestHeaders.includes(name.toLowerCase()));
+}
+
+export function pickReplyHeaders(api: ModelApi, headers: IncomingHttpHeaders): Record<string, string> {
+  return pickHeaders(headers, [...commonReplyHeaders, ...api.replyHeaders]);
+}
+
+export function pickHeaders(headers: IncomingHttpHeaders, names: readonly string[]): Record<string, string> {
+  const picked: Record<string, string> = {};
+  for (const name of names) if (typeof headers[name] === 'string') picked[name] = headers[name];
+  return picked;
+}

@@ -1,0 +1,28 @@
+/** Estimates the tokens of a request. The serving node repeats the estimate, and refuses a call that announced another. */
+import type { RequestFacts, RouteKind } from './apis/index.ts';
+import type { Demand } from './wire.ts';
+
+/** More than the large providers count for one image, or for one page of a PDF. */
+const mediaTokens = 4_096;
+/** A chat template adds a few tokens, and sometimes a system prompt. */
+const templateTokens = 64;
+/** This allows 1,500 tokens for a PDF's page of 70 KB. Audio has more bytes per token. */
+const fileBytesPerToken = 64;
+
+/** A token has at least one byte, and ordinary text has more than three bytes per token. */
+export function measureDemand(kind: RouteKind, body: Buffer, facts: RequestFacts): Demand {
+  if (kind === 'count') return { inputMax: 0, input: 0, answers: 0, isContinued: false };
+
+  const bytes = { image: 0, file: 0 };
+  for (const one of facts.media) if (typeof one.data === 'string') bytes[one.kind] += one.data.length;
+  const textBytes = body.length - bytes.image - bytes.file;
+  const extra = facts.media.length * mediaTokens + templateTokens;
+
+  return {
+    inputMax: textBytes + bytes.file + extra,
+    input: Math.ceil(textBytes / 3 + bytes.file / fileBytesPerToken) + extra,
+    ...(facts.outputMax !== undefined && { output: facts.outputMax }),
+    answers: kind === 'embed' ? 0 : facts.answers,
+    isContinued: facts.storedId !== undefined,
+  };
+}

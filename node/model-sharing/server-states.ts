@@ -1,0 +1,28 @@
+/** What the caller's node has seen of each server: its load, and whether it is down or rate-limited. */
+import { BoundedCache } from '../adapters/bounded-cache.ts';
+import type { CatalogEntry } from './catalog.ts';
+
+const loadFreshMs = 10_000;
+const serversMax = 10_000;
+
+export const keyOf = ({ credential }: CatalogEntry) => credential.agent;
+const newState = () => ({ ownCalls: 0, otherCalls: 0, heardAtMs: 0, restsUntilMs: 0 });
+
+export function createServerStates() {
+  const states = new BoundedCache<string, ReturnType<typeof newState>>(serversMax);
+  /** Providers limit each model separately. */
+  const limitedUntilMs = new BoundedCache<string, number>(serversMax);
+  const stateOf = (server: CatalogEntry) => states.get(keyOf(server), newState);
+  const modelKeyOf = (server: CatalogEntry) => `${keyOf(server)} ${server.model.name}`;
+
+  return {
+    stateOf,
+    noteLimit: (server: CatalogEntry, ms: number) => limitedUntilMs.set(modelKeyOf(server), Date.now() + ms),
+    isResting: (server: CatalogEntry) =>
+      Date.now() < Math.max(stateOf(server).restsUntilMs, limitedUntilMs.peek(modelKeyOf(server)) ?? 0),
+    loadOf(server: CatalogEntry): number {
+      const { ownCalls, otherCalls, heardAtMs } = stateOf(server);
+      return (ownCalls + (Date.now() - heardAtMs < loadFreshMs ? otherCalls : 0)) / server.slots;
+    },
+  };
+}
