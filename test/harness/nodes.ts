@@ -13,6 +13,7 @@ import type { NodeProcess, SpawnNodeInit } from '../../node/local/spawn-node.ts'
 import type { NodeInit } from '../../node/node-init.ts';
 import type { RunningNode } from '../../node/start-node.ts';
 import { spawnNode } from './command.ts';
+import { type ReservedPort, reservePort } from './reserve-port.ts';
 
 type Capabilities = readonly CapabilityAnnouncement[];
 
@@ -73,11 +74,10 @@ export async function untilKnown(agent: Agent, others: readonly Agent[]): Promis
   });
 }
 
-type Place = Pick<NodeInit, 'name' | 'data' | 'mesh' | 'bootstrap'>;
+type Place = Pick<NodeInit, 'name' | 'data' | 'mesh' | 'bootstrap' | 'port'>;
 
 const onLoopback: Omit<NodeInit, keyof Place> = {
   host: ['127.0.0.1'],
-  port: 0,
   listen: ['/ip4/127.0.0.1/tcp/0'],
   announce: [],
   mdns: false,
@@ -103,12 +103,18 @@ function createNodes<Node extends RunningNode | NodeProcess, Init>(kind: {
   const nodes: Node[] = [];
   const settings: Partial<Init>[] = [];
   const agents: Agent[] = [];
+  const ports: ReservedPort[] = [];
 
   async function startAt(at: number, own: Partial<Init> = {}): Promise<Node> {
     const bootstrap = nodes.filter((_, other) => other !== at).flatMap(kind.addressesOf);
     settings[at] = { ...settings[at], ...own };
+
+    // Tests restart a node on its old port, or expect nothing to listen there.
+    const reserved = await reservePort();
+    ports.push(reserved);
+
     const node = await kind.start(
-      { name: `n${at}`, data: join(folder, `n${at}`), mesh, bootstrap },
+      { name: `n${at}`, data: join(folder, `n${at}`), mesh, bootstrap, port: reserved.port },
       settings[at],
     );
     nodes[at] = node;
@@ -139,6 +145,7 @@ function createNodes<Node extends RunningNode | NodeProcess, Init>(kind: {
     async stop() {
       for (const agent of agents) agent.close();
       await Promise.all(nodes.map(kind.end));
+      for (const port of ports.splice(0)) port.release();
       rmSync(folder, { recursive: true, force: true, maxRetries: 3 });
     },
   };

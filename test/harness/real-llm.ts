@@ -2,11 +2,11 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
-import { type AddressInfo, createServer } from 'node:net';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { reportMissing } from '../tiers.ts';
 import { until } from './nodes.ts';
+import { reservePort } from './reserve-port.ts';
 
 const script = join(import.meta.dirname, '../../scripts/serve-test-model.sh');
 const cache = join(process.env.XDG_CACHE_HOME ?? join(homedir(), '.cache'), 'ampmesh-test-models');
@@ -22,10 +22,7 @@ export interface RealLlm {
 }
 
 export async function startRealLlm(): Promise<RealLlm> {
-  const probe = createServer().listen(0, '127.0.0.1');
-  await once(probe, 'listening');
-  const { port } = probe.address() as AddressInfo;
-  await once(probe.close(), 'close');
+  const { port } = await reservePort();
   const server = spawn(script, [String(port)], { stdio: 'ignore' });
   const exited = once(server, 'exit');
   const url = `http://127.0.0.1:${port}/v1`;

@@ -1,16 +1,15 @@
 /** A machine with a home folder of its own, on which `ampmesh` is typed as people type it. */
 import { type ChildProcess, type SpawnOptions, spawn } from 'node:child_process';
-import { randomInt } from 'node:crypto';
 import { once } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { commandFlags } from '../../node/local/own-command.ts';
-import { tryPort } from '../../server/joined-mesh.ts';
 import type { PartStatus, ServiceStatus } from '../../server/service/service-client.ts';
 import type { Namespace } from '../cluster/hosts/network.ts';
 import { bin } from '../harness/command.ts';
+import { reservePort } from '../harness/reserve-port.ts';
 
 export interface MachineStatus {
   readonly did?: string;
@@ -27,10 +26,8 @@ const patienceMs = 150_000;
  * ports. The port lies below the ephemeral range, so that no outgoing connection takes it while the node restarts.
  */
 export async function ownPortFlags(): Promise<readonly string[]> {
-  return tryPort(randomInt(10_000, 32_000)).then(
-    (port) => ['--detach', '--address', `127.0.0.1:${port}`, '--set', 'port=0'],
-    ownPortFlags,
-  );
+  const { port } = await reservePort();
+  return ['--detach', '--address', `127.0.0.1:${port}`, '--set', 'port=0'];
 }
 
 export class ServiceMachine {

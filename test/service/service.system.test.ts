@@ -16,6 +16,7 @@ import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { isAlive } from '../../node/local/local-nodes.ts';
 import { awaitService, notResponding } from '../../server/service/service-client.ts';
 import { until } from '../harness/nodes.ts';
+import { reservePort } from '../harness/reserve-port.ts';
 import { type ModelServer, startModelServer } from '../models/model-server.ts';
 import { ownPortFlags, ServiceMachine } from './service-machine.ts';
 
@@ -182,7 +183,7 @@ test('when the shared process keeps crashing, each part gets its own', async () 
 });
 
 test('status shows a missing model server only while it is missing, and names a refused token', async () => {
-  const later = await startModelServer();
+  const later = await startModelServer({ port: (await reservePort()).port });
   await later.stop();
   machine.write('late.yaml', `can: Writes poems\nmodel: { url: ${later.url}, name: plausible }\n`);
   await machine.run('add', 'late.yaml');

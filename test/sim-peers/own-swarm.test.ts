@@ -115,7 +115,7 @@ describe('a behaviour as a real agent', () => {
   });
 
   test('is started again after its node restarted, without the alarms from before', async () => {
-    const node = await mesh.restart(2, { port: 0 });
+    const node = await mesh.restart(2);
     const words: string[] = [];
     const begun = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
     const late = Promise.withResolvers<void>();
