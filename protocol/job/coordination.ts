@@ -64,7 +64,7 @@ export interface CoordinationPlan {
 /** Decides whether this member should take, renew or hand over the coordinator lease. */
 export function planCoordination(facts: CoordinationFacts): CoordinationPlan {
   const { view, self, members, gone, nowMs } = facts;
-  if (view.team !== undefined) return planLead(facts);
+  if (view.providers.has(teamAnswer.id)) return planLead(facts);
   const ranking = scoreContext(view, members).filter((one) => !gone.has(one.agent));
   const holder = holderOf(view, coordinate, nowMs);
   if (holder === self) return keepLease(facts, ranking);
@@ -223,7 +223,7 @@ export function listGivenUp(view: JobView): ReadonlySet<string> {
   return new Set([
     ...valid.flatMap((one) => [...one.missing, ...one.concerns]),
     ...hired.flatMap((one) => one.about).filter(isAlone),
-    ...(view.team !== undefined && listLeads(view).length === 0 ? [teamAnswer.id] : []),
+    ...(view.providers.has(teamAnswer.id) && listLeads(view).length === 0 ? [teamAnswer.id] : []),
   ]);
 }
 

@@ -180,14 +180,13 @@ describe('changes', () => {
     ]);
   });
 
-  test('of a state are its new and vanished lines, and not its ages', () => {
+  test('of a state are its edited lines, and not its ages', () => {
     const snapshots = [
       { at: at(0), text: 'cart-7d9f Running 4m12s\nPort: 8080' },
       { at: at(9), text: 'cart-11ab Running 9m\nPort: 8081' },
     ];
     expect(compareSnapshots('kubectl', snapshots, { since: at(5) }).records.map(({ text }) => text)).toEqual([
-      'Port: 8081',
-      'Port: 8080',
+      'Port: 8081\nwas: Port: 8080',
     ]);
   });
 });

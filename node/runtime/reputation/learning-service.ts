@@ -215,7 +215,7 @@ export function createLearningService(components: LearningServiceComponents): Le
           text: contentText(contribution.content),
         });
     const observed = teamRecordOfJob(view, entries, components.claims.claimCountOf(space as SpaceId));
-    if (view.team === undefined)
+    if (!view.team?.bids.length)
       return noteTeamRecord(
         by,
         space,

@@ -103,7 +103,7 @@ function listParticipants(
       ...(choice === undefined ? [] : [`Voted for “${oneLine(choice, 80)}”`]),
     ];
     const own = numbersOf(({ by, owner }) => owner === undefined && by === name);
-    const isOnlyFolder = view.team === undefined && found.some(({ owner }) => owner === did);
+    const isOnlyFolder = bids.length === 0 && found.some(({ owner }) => owner === did);
     return contributed.length === 0 || isOnlyFolder
       ? []
       : [{ name, role: isLead ? 'lead' : 'member', ...place(did), contributed, sources: own }];

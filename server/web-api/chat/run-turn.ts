@@ -85,7 +85,7 @@ export function runTurn(
     if (stop.signal.aborted) return { ...ended, state: 'stopped' };
     const answer = describeAnswer(peer, result, await findQuoted(agent, turn, result));
     if (answer.text === '') throw new Error(`The agents gave no answer. ${answer.open.join(' ')}`);
-    const reasons = result.view.team === undefined && ended.isPrivate ? answer.open : undefined;
+    const reasons = !result.view.team?.bids.length && ended.isPrivate ? answer.open : undefined;
     return { ...ended, state: 'done', draft: undefined, answer, reasons };
   }
 
@@ -101,7 +101,7 @@ export function runTurn(
 }
 
 /** Without an LLM, owners answer with quoted passages. Their places are looked up, so that the user can open them. */
-async function findQuoted(agent: Agent, { question, folders }: KeptTurn, { contributions }: JobResult) {
+async function findQuoted(agent: Agent, { question, folders }: KeptTurn, { contributions, view }: JobResult) {
   const quoted = contributions
     .filter(({ meets }) => meets[0]?.startsWith(passagesPart))
     .map(({ content }) => content);
@@ -110,10 +110,14 @@ async function findQuoted(agent: Agent, { question, folders }: KeptTurn, { contr
     owners: folders,
     limit: 50,
     all: true,
+    skipsRecords: true,
   });
-  return passages
+  const facts = view.team?.facts ?? [];
+  const others = passages
+    .filter(({ text }) => !facts.some((fact) => fact.text === text))
     .filter((one) => quoted.join().includes(quotePassage(one.text, citePassage(one))))
     .map(toEvidence);
+  return [...facts, ...others];
 }
 
 function describeFailure(error: unknown) {

@@ -10,8 +10,8 @@ export interface Snapshot {
 
 /** The earlier snapshots that show which lines are stable. */
 const pastCount = 3;
-// The numbers were chosen on the tuning cases of `bench incidents`.
-const scores = { added: 9, removed: 8, failureBonus: 5, unstableFactor: 0.3 } as const;
+// The numbers were chosen on the tuning cases of `bench incidents`. An edited setting is more often a cause than an error is.
+const scores = { changed: 16, failure: 14, added: 9, removed: 8, unstable: 3 } as const;
 
 const timestamp = /(?:\w{3}, )?\d\d? \w{3} \d{4}|\d{4}-\d\d-\d\dT?|\d\d:\d\d:\d\d\S*/g;
 const setting = /^\d{1,5}(?:[KMGT]i?B?)?$/;
@@ -21,6 +21,8 @@ function toStateLine(line: string): string {
   const tokens = line.replaceAll(timestamp, ' ').match(/[\p{L}\d][\p{L}\d_.-]*/gu) ?? [];
   return tokens.filter((token) => !/\d/.test(token) || setting.test(token)).join(' ');
 }
+
+const firstWordOf = (state: string) => state.split(' ', 1)[0]!;
 
 /** The lines of a snapshot, by what remains of them in a comparison. */
 export function listStateLines({ text }: Pick<Snapshot, 'text'>) {
@@ -62,16 +64,23 @@ export function compareSnapshots(
   for (const snapshot of inside.toReversed()) {
     const lines = listStateLines(snapshot);
     const { at } = snapshot;
-    for (const [state, line] of lines) {
+    const vanished = [...past.at(-1)!].filter(([state]) => isStable(state) && !lines.has(state));
+    const byFirstWord = Map.groupBy(vanished, ([state]) => firstWordOf(state));
+    const place = { file, at, isLog: true };
+
+    for (const [state, { text, line }] of lines) {
       if (past.some((earlier) => earlier.has(state))) continue;
-      const score = failureMark.test(state)
-        ? scores.added + scores.failureBonus
-        : scores.added * (unstable.has(labelOf(state)) ? scores.unstableFactor : 1);
-      found.set(state, { ...line, file, at, isLog: true, change: 'New line', score });
+      const isFailure = failureMark.test(state);
+      const [, old] = (isFailure ? undefined : byFirstWord.get(firstWordOf(state))?.shift()) ?? [];
+      if (old !== undefined) {
+        found.set(state, { ...place, line, text: `${text}\nwas: ${old.text}`, change: 'Changed line', score: scores.changed });
+        continue;
+      }
+      const usual = unstable.has(labelOf(state)) ? scores.unstable : scores.added;
+      found.set(state, { ...place, line, text, change: 'New line', score: isFailure ? scores.failure : usual });
     }
-    for (const [state, { text }] of past.at(-1)!)
-      if (isStable(state) && !lines.has(state))
-        found.set(state, { text, file, at, isLog: true, change: 'Vanished line', score: scores.removed });
+    for (const [state, { text }] of [...byFirstWord.values()].flat())
+      found.set(state, { ...place, text, change: 'Vanished line', score: scores.removed });
   }
   return { records: [...found.values()].sort((a, b) => b.score! - a.score!).slice(0, findingsMax), notices };
 }
