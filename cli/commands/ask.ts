@@ -1,5 +1,6 @@
 /** `ampmesh ask`: sends a request to the mesh and prints the answer. */
 
+import { judgeEnd, verdicts } from '../../protocol/job/verdict.ts';
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { text as readText } from 'node:stream/consumers';
@@ -288,7 +289,7 @@ function readMaxAge(text: string | undefined): number | undefined {
 
 export function printOutcome(outcome: AskOutcome, intent: string, isJson: boolean): void {
   const { result, answer, files } = outcome;
-  if (isJson) print(json({ ...summariseJob(result, intent, answer), files }));
+  if (isJson) print(json({ ...summariseJob(result, intent, answer), end: endOf(outcome), files }));
   else {
     note('');
     print(block(showMarkdown(answer.text, process.stdout)));
@@ -323,24 +324,13 @@ async function readIntent(
   return { intent, attach: taken === undefined ? attach : attach.toSpliced(attach.lastIndexOf(taken), 1) };
 }
 
-/** Maps a job's outcome to an exit code. Only a job that finished with all its parts is a success. */
-export function exitCodeOfJob({ result, lost }: Pick<AskOutcome, 'result' | 'lost'>): number {
-  if (result.end === 'deadline') return exitCodes.timeout;
-  if (result.end === 'needs-input') return exitCodes.needsInput;
-  if (result.end === 'asker') return exitCodes.interrupted;
-  const isWhole = lost.length === 0 && (result.unread ?? []).length === 0;
-  return result.end === 'complete' && isWhole ? exitCodes.ok : exitCodes.failure;
-}
+/** A stored result of an earlier release may be `complete` despite an unread file. */
+const endOf = ({ result, lost }: Pick<AskOutcome, 'result' | 'lost'>) => judgeEnd(result.end, { unread: result.unread, lost });
 
-const endings: Readonly<Record<AskOutcome['result']['end'], string>> = {
-  complete: 'Complete',
-  incomplete: 'Incomplete',
-  'needs-input': 'Needs your input',
-  deadline: 'Stopped at the time limit',
-  budget: 'Stopped when the budget was spent',
-  asker: 'Stopped',
-  'nobody-left': 'Stopped because no agent was left',
-};
+/** Maps a job's outcome to an exit code. Only a job that finished with all its parts is a success. */
+export function exitCodeOfJob(outcome: Pick<AskOutcome, 'result' | 'lost'>): number {
+  return exitCodes[verdicts[endOf(outcome)].exit];
+}
 
 const filesShown = 6;
 
@@ -362,7 +352,7 @@ export function describeEnd({ result, answer, files, lost, earlier }: AskOutcome
     answer.parts.length > 0 &&
     answer.parts.every(({ contribution }) => contribution.meets[0]?.startsWith(passagesPart));
   return [
-    `${endings[result.end]} after ${(result.durationMs / 1_000).toFixed(1)} s; ${authors.length === 0 ? 'nobody contributed' : `from ${authors.join(', ')}`}.`,
+    `${verdicts[endOf({ result, lost })].words} after ${(result.durationMs / 1_000).toFixed(1)} s; ${authors.length === 0 ? 'nobody contributed' : `from ${authors.join(', ')}`}.`,
     ...(isPassagesOnly && answer.open.length === 0
       ? ['No LLM took part, so these are only matching passages. "ampmesh models" lists the shared LLMs.']
       : []),

@@ -1,4 +1,5 @@
 /** Maps a caller's A2A tasks to the mesh, as an award to one agent or as a job, and maps the replies to task states. */
+import { verdicts } from '../../protocol/job/verdict.ts';
 import { Message, Part, Role } from '@a2a-js/sdk';
 import { RequestMalformedError, UnsupportedOperationError } from '@a2a-js/sdk/errors';
 import * as z from 'zod';
@@ -92,15 +93,16 @@ export function openCallerTasks(caller: IntegrationCaller, webhookHosts: readonl
       if (!jobs.has(id)) return;
       const { end, open } = facts;
       book.change(id, { next });
-      if (end === 'needs-input')
-        return book.setState(id, 'INPUT_REQUIRED', text, { authors: facts.authors, outcome: facts.outcome });
+      const state = verdicts[end].a2aState;
+      if (state === 'INPUT_REQUIRED')
+        return book.setState(id, state, text, { authors: facts.authors, outcome: facts.outcome });
       const parts = files.map((file) => partOfFile(file, origin, file.from));
       book.setResult(id, text, parts, facts);
-      if (end === 'complete') book.setState(id, 'COMPLETED');
+      if (state === 'COMPLETED') book.setState(id, state);
       else
         book.setState(
           id,
-          'FAILED',
+          state,
           [`The job ended as "${end}". The artifact holds the partial result.`, ...open].join('\n'),
         );
     } catch (error) {

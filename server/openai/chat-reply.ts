@@ -1,4 +1,5 @@
 /** Writes a job's answer as an OpenAI chat completion, in one response or as server-sent events. */
+import { verdicts } from '../../protocol/job/verdict.ts';
 import type { Response } from 'express';
 import { oneLine } from '../../protocol/fence.ts';
 import type { Evidence } from '../../protocol/job/messages.ts';
@@ -96,7 +97,7 @@ export function sendEvent(response: Response, body: object): void {
 
 /** Released programs recognise by `length` that their question was not answered in full, also if nothing was found. */
 function finishReasonOf({ end, isUnsourced }: CallerAnswer): 'stop' | 'length' {
-  return end === 'complete' || end === 'needs-input' || isUnsourced === true ? 'stop' : 'length';
+  return isUnsourced === true ? 'stop' : verdicts[end].finishReason;
 }
 
 /** Chat UIs show only the text, so it also names the files and what is missing. */

@@ -156,13 +156,11 @@ function describeFlaw({
   isCacheable,
   openConcerns,
   outdated,
-  unread = [],
   troubles = [],
 }: JobResult): string | undefined {
   if (end !== 'complete') return 'the job is not complete';
   if (openConcerns.length > 0) return 'a concern is open';
   if (outdated.length > 0) return 'a part builds on one that was replaced';
-  if (unread.length > 0) return 'a file was not read';
   if (troubles.length > 0) return 'an agent failed';
   return isCacheable === true
     ? undefined

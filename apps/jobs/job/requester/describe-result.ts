@@ -1,5 +1,6 @@
 /** Builds the result of an ended job from its space. */
 
+import { judgeEnd } from '../../../../protocol/job/verdict.ts';
 import type { Space } from '../../../../client/space/index.ts';
 import type { Bidding } from '../../../../protocol/job/bidding.ts';
 import { readJobMessage } from '../../../../protocol/job/messages.ts';
@@ -17,17 +18,18 @@ export function describeResult(
   const view = space.view();
   const contributions = listCurrent(view);
   const offers = [...facts.offers.values()];
+  const unread = listUnread(view.files, offers);
   return {
     id: facts.id,
     space: space.id,
-    end: facts.end,
+    end: judgeEnd(facts.end, { unread }),
     unmet: facts.unmet.map((one) => ({
       ...(one.why === 'missing' ? findLastDoing(space, one.id) : {}),
       ...one,
     })),
     openConcerns: facts.openConcerns,
     outdated: facts.outdated,
-    unread: listUnread(view.files, offers),
+    unread,
     troubles: facts.troubles ?? [],
     offers,
     contributions,

@@ -3,6 +3,7 @@
  * file carries out its effects. The members divide the work among themselves.
  */
 
+import { judgeEnd } from '../../../../protocol/job/verdict.ts';
 import type { Agent } from '../../../../client/connection/index.ts';
 import { findTravel, makeId, sendOrReport } from '../../../../client/internal.ts';
 import type { Space } from '../../../../client/space/index.ts';
@@ -160,7 +161,7 @@ async function runPhases(start: Start, way: Way): Promise<JobResult | undefined 
 /** Bare passages are not the answer that the shared model would have written. */
 function withTroubles(result: JobResult, troubles: readonly string[]): JobResult {
   if (troubles.length === 0) return result;
-  const end = result.end === 'complete' ? 'incomplete' : result.end;
+  const end = judgeEnd(result.end, { troubles });
   return { ...result, end, troubles: [...(result.troubles ?? []), ...troubles] };
 }
 

@@ -123,7 +123,7 @@ export function createSourceSearch(sources: JobSources, questionText: string) {
         .filter((passage) => passage.link === link)
         .map((passage) => {
           const fact = { ...narrowToRows(toBriefed(passage), link), link };
-          const isKnown = () => shown.has(fact.text) || shown.has(passage.text);
+          const isKnown = () => shown.has(fact.text) || shown.has(passage.text) || facts[lead.from]!.text.includes(fact.text);
           const read = () => (isKnown() ? undefined : findInPassage(fact, question));
           return { lead, origin: fact, strength: weigh(lead, count), read };
         });
@@ -147,6 +147,8 @@ export function createSourceSearch(sources: JobSources, questionText: string) {
     return groups.flatMap(({ answer, records }) => {
       const { file, count = records.length } = records[0]!;
       const origin = { by: answer.name, file };
+      // Rows that share a status, and commits that share a word, are not related.
+      if (lead.isName && isSameFile(parent, origin)) return [];
       const isCommon = count > (lead.isName ? nameRecordsMax : rareHitsMax);
       // A person who writes down an identifier means it, so its first and last records are shown.
       if (isCommon && (lead.isName || parent.isRecord)) {
