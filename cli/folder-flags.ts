@@ -39,7 +39,7 @@ export function addFolderFlags(command: Command): Command {
   return command
     .option(
       '--with <names>',
-      'make the folder private: only these people, groups or DIDs may search it. Separate them with commas (see docs/private-folders.md)',
+      'only these people, groups or DIDs may use it. Separate them with commas (see docs/access.md)',
     )
     .option(
       '--readers <names>',

@@ -7,6 +7,7 @@ import { createBuiltinEmbedder } from '../discovery/embed/index.ts';
 import type { Did, NodeId } from '../protocol/brand.ts';
 import { toHex } from '../protocol/bytes.ts';
 import type { JsonObject } from '../protocol/json.ts';
+import { openAccessControl } from './access/index.ts';
 import { createEd25519Keys } from './adapters/ed25519-keys.ts';
 import { fetchFromPeers, openEmbedder, openWordVectors, withModelFiles } from './adapters/embedders/index.ts';
 import type { InvitationReply } from './adapters/invitation-protocol.ts';
@@ -315,6 +316,7 @@ async function startOn(
     { ...init, meshId, routerSettings: () => init },
   );
   peer.agents.serveSlots(models);
+  const accessControl = await openAccessControl({ peer, store, transport, mesh }, { ...init, meshId });
   const parts: NodeParts = {
     store,
     clock,
@@ -344,6 +346,7 @@ async function startOn(
     {
       ...init,
       observability,
+      accessControl,
       models,
       agentToken: tokens.agentToken,
       openIntegrations: init.openIntegrations ?? init.openDoors,
@@ -393,7 +396,7 @@ async function startOn(
         }),
       dial: async (address) => transport.dial(address),
       tokens: createTokenAdmin(peer.tokens, mesh, people),
-      offices: { mesh, people, invitations, quotas, spaces: createSpaceAdmin(peer, mesh) },
+      offices: { mesh, people, invitations, quotas, accessControl, spaces: createSpaceAdmin(peer, mesh) },
       blobShares,
       models,
       integration: integrations.integration,
@@ -411,6 +414,7 @@ async function startOn(
       peer,
       guard,
       quotas,
+      accessControl,
       blobs: createBlobPorts({ blobs, exchange, blobShares }, { bytesMax: init.blobBytesMax }),
     },
     {
@@ -429,6 +433,7 @@ async function startOn(
     integrations
       .close()
       .then(observability.close)
+      .then(accessControl.close)
       .then(() => stopAll(parts, gateway, servers));
   await transport.listening().catch(async (error: unknown) => {
     await stop();

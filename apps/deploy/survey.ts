@@ -1,8 +1,10 @@
 /** The state of all deployments, as commands and the web UI show it. Any agent of the mesh can collect it. */
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Agent } from '../../client/connection/index.ts';
 import { reasonOf, within } from '../../client/internal.ts';
 import { compareText } from '../../protocol/bytes.ts';
+import { AmpError } from '../../protocol/errors.ts';
 import { countWanted, findTarget, mergeVerdicts, viewHost } from './host/plan-replicas.ts';
 import { type HostReport, type ReplicaReport, watchHosts } from './host/reports.ts';
 import type { VersionVerdicts } from './plan/change-plan.ts';
@@ -145,7 +147,11 @@ export function openSurvey(agent: Agent, ownDeployer?: string) {
     const entry = known.get(deployer) ?? { reader: new PlanReader(agent, { deployer, timeoutMs: 0 }) };
     if (known.size >= 2 * deployersMax) known.clear();
     known.set(deployer, entry);
-    const found = await entry.reader.read();
+    const found = await entry.reader.read().catch((error: unknown) => {
+      // A personal machine sees no deployments.
+      if (!(error instanceof AmpError && error.code === 'AMP-1212')) throw error;
+      return undefined;
+    });
     if (found !== undefined) entry.plan = found.plan;
   }
 

@@ -7,8 +7,11 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type AuditLine, auditFileOf, readAuditLog } from '../../apps/llm/agent-file/audit-log.ts';
 import { readAgentKey } from '../../client/connection/index.ts';
+import { accessOf, listLocalNodes } from '../../node/local/local-nodes.ts';
+import { readView } from '../../node/local/node-client.ts';
 import { countOf } from '../../protocol/count-of.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { oneLine } from '../../protocol/fence.ts';
 import { createCheckingKeys } from '../commands/certificate.ts';
 import { json, note, print, table } from '../screen.ts';
 import { findKeptAgent } from './find-agent.ts';
@@ -25,7 +28,23 @@ async function* readCalls(said: string): AsyncGenerator<AuditLine> {
       file,
     });
   const { did } = await readAgentKey(readFileSync(join(folder, 'key'), 'utf8'));
-  yield* readAuditLog(folder, did, createCheckingKeys());
+  const questions = await readQuestions();
+  for await (const line of readAuditLog(folder, did, createCheckingKeys()))
+    yield { ...line, about: line.about || oneLine(questions.get(line.work) ?? '', 60) };
+}
+
+/** The log has only the id of a job. The node has its question, until the job is deleted. */
+async function readQuestions(): Promise<ReadonlyMap<unknown, string>> {
+  const lists = await Promise.allSettled(
+    listLocalNodes().map(async (node) =>
+      readView<{ id: string; space?: string; query: string }[]>(
+        accessOf(node, 'operator', undefined),
+        '/page/jobs',
+      ),
+    ),
+  );
+  const jobs = lists.flatMap((list) => (list.status === 'fulfilled' ? list.value : []));
+  return new Map(jobs.flatMap(({ id, space, query }) => [id, space].map((key) => [key, query])));
 }
 
 export async function showAudit(said: string, flags: { readonly json?: boolean }): Promise<void> {
@@ -44,7 +63,7 @@ export async function showAudit(said: string, flags: { readonly json?: boolean }
       `${call.tookMs} ms`,
       size,
       call.digest?.slice(0, 8) ?? '',
-      call.about,
+      call.about || `…${call.work.slice(-6)}`,
     ]);
     if (rows.length > shownMax) rows.shift();
   }

@@ -1,6 +1,5 @@
-/** `ampmesh access`: the access log of this machine's shared folders, and changes to their audience. */
+/** `ampmesh access`: who may use this machine's parts, who has done so, and changes to that. */
 
-import { globSync } from 'node:fs';
 import { type Command, Option } from 'commander';
 import { accessColumns, describeAccess, describeRule } from '../../apps/documents/client/index.ts';
 import { readAccess } from '../../apps/documents/host/access-log.ts';
@@ -14,18 +13,24 @@ import { listSharedFolders } from '../../apps/host/release/registry.ts';
 import { reasonOf } from '../../client/connection/index.ts';
 import { countOf } from '../../protocol/count-of.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import type { RequestRow } from '../../protocol/privacy/index.ts';
+import { isRemovedShare } from '../../server/access/list-resources.ts';
+import { describeRequests, requestColumns } from '../../server/web-api/browser/access-rows.ts';
+import { planAudience } from '../access/planned-changes.ts';
+import { refuseBreakingChange, show, test } from '../access/show.ts';
+import { tighten } from '../access/tighten.ts';
 import { describeUnknownNames, resolveMachines } from '../check-names.ts';
 import type { NodeChoice } from '../find-nodes.ts';
 import { readSpanMs, readWhole } from '../jobs/as-person.ts';
 import { addNodeFlags } from '../node-flags.ts';
-import { showMinute } from '../operator-calls.ts';
+import { callAsOperator, showMinute, withOperatorFlags } from '../operator-calls.ts';
 import { json, note, print, table } from '../screen.ts';
 
-interface LogFlags {
+interface LogFlags extends NodeChoice {
   readonly since?: string;
   readonly person?: string;
+  readonly all?: boolean;
   readonly limit: string;
-  readonly json?: boolean;
 }
 
 interface SetFlags extends NodeChoice {
@@ -39,18 +44,31 @@ interface SetFlags extends NodeChoice {
 export function addAccessCommand(program: Command): void {
   const access = program
     .command('access')
-    .summary('see who has read your shared folders, and change who may')
+    .summary('see who may use your parts and who has, and change who may')
     .addHelpText(
       'before',
-      'Examples:\n  ampmesh access log payroll --since 7d\n  ampmesh access set payroll --with finance,dana\n\nRun it on the machine that shares the folder. See docs/private-folders.md.\n',
+      'Examples:\n  ampmesh access show bob\n  ampmesh access log --person bob\n  ampmesh access log payroll --since 7d\n  ampmesh access set payroll --with finance,dana\n\nRun it on the machine that shares the part. See docs/access.md.\n',
     );
-  access
-    .command('log [name]', { isDefault: true })
-    .summary('show who searched or read, when, and which files and pages were sent')
+  withOperatorFlags(access.command('show [person]'))
+    .summary('show what a person may use, serve, store and administer, and by which rule')
+    .action(show);
+  withOperatorFlags(access.command('test'))
+    .summary('check the expectations in ~/.ampmesh/access.yaml, and exit with 1 unless all hold')
+    .action(test);
+  withOperatorFlags(access.command('tighten [machine]'))
+    .summary(
+      "make a colleague's machine personal, after a preview (default: every machine that has a person)",
+    )
+    .option('--person <name>', 'whose machine it is')
+    .addOption(new Option('--undo', 'make the machine trusted again').conflicts('person'))
+    .option('--yes', 'apply the change without asking')
+    .action(tighten);
+  withOperatorFlags(access.command('log [name]', { isDefault: true }))
+    .summary('show who has used your folders, agents, models, tools and queues, and which files were sent')
+    .option('--all', 'with --json: print { folders, requests } instead of only the list of folders')
     .option('--since <time>', 'show only this much of the past, such as 12h or 7d')
     .option('--person <name>', 'show only the requests of this person')
-    .option('--limit <count>', 'number of questions for each folder', '50')
-    .option('--json', 'print JSON, with every single request')
+    .option('--limit <count>', 'number of questions for each folder, and of rows for the other parts', '50')
     .action(showLog);
   addNodeFlags(access.command('set <name>'))
     .summary('change who may read a shared folder; it applies at once')
@@ -70,21 +88,55 @@ export function addAccessCommand(program: Command): void {
 }
 
 /** `payroll` and `dana/payroll` stand for `payroll-0` and any further instance. */
-function findFolders(given: string | undefined): readonly string[] {
-  const wanted = given?.replace(/^[^/]+\//, '');
+function isMeant(name: string, given: string | undefined): boolean {
+  return (
+    given === name || [undefined, name, name.replace(/-\d+$/, '')].includes(given?.replace(/^[^/]+\//, ''))
+  );
+}
+
+function findFolders(wanted: string | undefined): readonly string[] {
   const all = listSharedFolders();
-  const found = all.filter((name) => [undefined, name, name.replace(/-\d+$/, '')].includes(wanted));
+  const found = all.filter((name) => isMeant(name, wanted));
   if (found.length > 0) return found;
   const problem = all.length === 0 ? 'no folder' : `no folder "${wanted}", only ${all.join(', ')}`;
   throw new AmpError('AMP-1502', `This machine shares ${problem}.`);
 }
 
-function showLog(name: string | undefined, flags: LogFlags): void {
+/** The folders' logs are files, which can be read while the node is down. */
+async function readRequests(sinceMs: number, flags: LogFlags): Promise<readonly RequestRow[] | undefined> {
+  try {
+    return await callAsOperator<RequestRow[]>(flags, `GET /access/log?since=${Math.floor(sinceMs)}`);
+  } catch (error) {
+    if (flags.all === true) throw error;
+    note(`Warning: agents, models and queues are left out. ${reasonOf(error)}`);
+    return undefined;
+  }
+}
+
+function printRequests(requests: readonly RequestRow[], limit: number): void {
+  const rows = requests.slice(-limit).map((row) => describeRequests(row, showMinute));
+  print(rows.length === 0 ? 'Agents, models, tools and queues: nothing.' : table(requestColumns, rows));
+  if (requests.length > limit) note('Earlier entries are not shown. Raise --limit.');
+}
+
+async function showLog(name: string | undefined, flags: LogFlags): Promise<void> {
   const limit = readWhole('--limit', flags.limit)!;
   if (limit < 1) throw new AmpError('AMP-1502', '--limit must be at least 1.');
   const sinceMs = Math.max(0, Date.now() - (readSpanMs('--since', flags.since) ?? Infinity));
-  const folders = findFolders(name).map((one) => readAccess(one, { limit, sinceMs, person: flags.person }));
-  if (flags.json === true) return print(json(folders));
+  const { person } = flags;
+  const readFolders = (names: readonly string[]) =>
+    names.map((one) => readAccess(one, { limit, sinceMs, person }));
+  if (flags.json === true && flags.all !== true) return print(json(readFolders(findFolders(name))));
+
+  const ofPart = (await readRequests(sinceMs, flags))?.filter((row) => isMeant(row.name, name));
+  const hasOtherParts = ofPart !== undefined && (name === undefined || ofPart.length > 0);
+  const folders = readFolders(
+    hasOtherParts ? listSharedFolders().filter((one) => isMeant(one, name)) : findFolders(name),
+  );
+  const requests = ofPart?.filter((row) => person === undefined || row.person === person) ?? [];
+  if (flags.json === true)
+    return print(json({ folders, requests: requests.slice(-limit), hasMore: requests.length > limit }));
+
   for (const folder of folders) {
     const rows = describeAccess(folder.entries, showMinute);
     print(`${folder.name} ${describeRule(folder.rule)}.`);
@@ -97,10 +149,10 @@ function showLog(name: string | undefined, flags: LogFlags): void {
     if (folder.hasMore) note('Earlier entries are not shown. Raise --limit.');
     if (folder.damagedCount > 0) note(`${countOf(folder.damagedCount, 'damaged line')} could not be read.`);
   }
+  if (hasOtherParts) printRequests(requests, limit);
 }
 
-/** `ampmesh remove` deletes the index, and keeps the rule and the log. */
-const isRemoved = (owner: string) => globSync('documents-*.db', { cwd: folderOfAgent(owner) }).length === 0;
+const isRemoved = (owner: string) => isRemovedShare(folderOfAgent(owner));
 
 async function set(name: string, flags: SetFlags): Promise<void> {
   const readers = await resolveMachines(flags.readers, flags);
@@ -126,6 +178,10 @@ async function set(name: string, flags: SetFlags): Promise<void> {
     // Taking access away must work without a node.
     if (flags.force !== true) await checkNames(added, flags);
     const [options, chosen] = flags.open === true ? [{}, {}] : [given, rule];
+    await refuseBreakingChange(
+      flags,
+      planAudience(folderOfAgent(owner), flags.open ? undefined : rule.audience),
+    );
     writeAudienceFile(folderOfAgent(owner), options, chosen);
     print(`${owner} ${describeRule(chosen)}.`);
   }

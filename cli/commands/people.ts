@@ -1,8 +1,11 @@
 /** `ampmesh people` and `group`: the names with which owners share private folders. */
+
 import type { Command } from 'commander';
 import type { PeopleChanged, ShownName } from '../../node/operator/index.ts';
 import { isDid } from '../../protocol/did.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { planGroup } from '../access/planned-changes.ts';
+import { refuseBreakingChange } from '../access/show.ts';
 import { exitCodes } from '../exit.ts';
 import {
   callAsOperator,
@@ -97,6 +100,7 @@ async function remove(
     groups = [],
     invitations = [],
     machines = [],
+    trusted = [],
     kept = [],
     operators = [],
     unassigned = [],
@@ -117,6 +121,17 @@ async function remove(
       'The folders and models of those machines have left too. "ampmesh queue keepers" shows who stores the queues now.',
       describeUnerased(machines),
     );
+  print(
+    `${name} keeps the answers, passages and files that they received. To list those of a machine, run there: ampmesh access log --person ${name}`,
+  );
+  for (const one of [...machines, ...kept]) {
+    const work = trusted.some(({ did }) => did === one.did)
+      ? 'It was trusted, so it may also hold everybody’s stored jobs, queues, state and deployed code.'
+      : 'While it was personal, it stored nobody else’s jobs, queues, state or deployed code.';
+    print(
+      `The disk of ${showMachine(one)} keeps the mesh's recent questions, the commons, and the work of its own agents. ${work}`,
+    );
+  }
   for (const one of kept)
     print(
       `${showMachine(one)} stays in the mesh. Whoever has it can still read every folder that is not private, and keeps the ended private jobs until "ampmesh purge".`,
@@ -137,6 +152,7 @@ async function remove(
 }
 
 async function joinGroup(name: string, members: readonly string[], flags: OperatorFlags): Promise<void> {
+  await refuseBreakingChange(flags, planGroup(name, members));
   const known = await callAsOperator<ShownName[]>(flags, 'GET /people');
   const group = known.some((one) => one.name === name.toLowerCase()) ? name : `the new group ${name}`;
   const guests = known.filter((one) => members.includes(one.name) && one.limits !== undefined);

@@ -7,6 +7,8 @@ import { countOf } from '../../protocol/count-of.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { scheduleOverlaps, taskStates } from '../../protocol/queue/requests.ts';
 import type { QueuedState, QueueStats, TaskRecord } from '../../protocol/queue/task-record.ts';
+import { describePartRule, type RuleFlags, readRuleFlags } from '../access/rule-flags.ts';
+import { describeUnknownNames } from '../check-names.ts';
 import { addTasks } from '../jobs/add-tasks.ts';
 import {
   addPersonCommand,
@@ -25,6 +27,7 @@ import { json, note, print, table } from '../screen.ts';
 
 interface QueueFlags
   extends PersonFlags,
+    RuleFlags,
     Readonly<
       Partial<Record<'to' | 'lease' | 'tries' | 'pause' | 'keep' | 'concurrency' | 'partitions', string>>
     > {
@@ -34,6 +37,7 @@ interface QueueFlags
   readonly delete?: boolean;
   readonly dead?: boolean;
   readonly all?: boolean;
+  readonly open?: boolean;
   readonly paused?: boolean;
 }
 
@@ -231,6 +235,12 @@ export function addQueueCommand(program: Command): void {
       '--partitions <count>',
       'on NATS: split the queue into this many partitions, which different nodes serve. Give 0 to keep it in the shared log (default: a busy queue gets one partition)',
     )
+    .option(
+      '--with <names>',
+      'only these people and groups may add and read tasks, besides you and the trusted machines',
+    )
+    .option('--daily <count>', 'how many tasks each person may add in a UTC day')
+    .addOption(new Option('--open', 'remove the audience and the daily budget').conflicts(['with', 'daily']))
     .option('--paused', 'pause the queue')
     .option('--no-paused', 'resume the queue');
   addKeepersCommand(parent);
@@ -318,7 +328,12 @@ async function configure({ agent, queue, flags }: Asked): Promise<void> {
     if (error.code !== 'AMP-1502') throw error;
     note(`Warning: ${error.what} The settings apply to a new queue of that name.`);
   });
+  const { with: audience, daily } = readRuleFlags(flags);
+  const unknown = await describeUnknownNames(audience ?? [], flags);
+  if (unknown !== undefined) throw new AmpError('AMP-1502', `Nothing was changed. ${unknown}`);
+
   const set = await queue.configure({
+    ...(flags.open === true ? { audience: null, daily: null } : { audience, daily }),
     leaseMs: readSpanMs('--lease', flags.lease),
     tries: readWhole('--tries', flags.tries),
     pauseMs: readSpanMs('--pause', flags.pause),
@@ -343,6 +358,7 @@ async function configure({ agent, queue, flags }: Asked): Promise<void> {
           ['lease', 'tries', 'pause', 'keep', 'concurrency', 'paused', 'partitions'].slice(0, row.length),
           [row.map(String)],
         ),
+    ...(flags.json === true ? [] : describePartRule({ with: set.audience, daily: set.daily })),
   );
 }
 

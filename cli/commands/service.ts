@@ -73,11 +73,16 @@ export function addServiceCommands(program: Command): void {
     add(
       'invite [label]',
       'print a link with which one more machine can join',
-      `  ampmesh invite dana                   works once, for three days
+      `  ampmesh invite --person dana          for a colleague's machine; works once, for three days
+  ampmesh invite server2                for a machine of your own, which stores everybody's work
   ampmesh invite --uses 20 --until 1h   for a cluster
   ampmesh invite --list                 who used which invitation`,
     ),
   )
+    .option(
+      '--person <name>',
+      "the machine is this colleague's, and neither stores nor administers other people's work",
+    )
     .option('--until <when>', 'when the invitation expires: a date, or a duration such as 12h', '3d')
     .option('--uses <count>', 'number of machines that may join with it', '1')
     .option('--list', 'list the invitations that this node has issued')
@@ -90,7 +95,7 @@ export function addServiceCommands(program: Command): void {
       'keep a folder shared, or an agent or a worker running',
       `  ampmesh add ~/Documents
   ampmesh add ~/payroll --with finance
-  ampmesh add legal.yaml
+  ampmesh add legal.yaml --with legal --daily 50
   ampmesh add agents.ts
   ampmesh add ollama
   ampmesh add --mcp "npx @acme/tickets-mcp" --with support
@@ -105,6 +110,10 @@ export function addServiceCommands(program: Command): void {
   addPart.option(
     '--force',
     'accept names of people and groups that the mesh does not know yet, and a folder that resembles a missing private one',
+  );
+  addPart.option(
+    '--daily <count>',
+    'how many requests each person may make to the part in a UTC day (see docs/access.md)',
   );
   addPart.option('--mcp <server>', 'share the tools of this MCP server: its command or URL');
   addToolFlags(addModelFlags(addServerFlags(addPart)));

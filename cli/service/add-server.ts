@@ -12,6 +12,7 @@ import {
   readServiceVariables,
   resolveStatePath,
 } from '../../server/service/service-file.ts';
+import { type RuleFlags, readDailyFlag } from '../access/rule-flags.ts';
 import { note } from '../screen.ts';
 import { readModelShare, readToolShare, type ShareFlags } from '../share-flags.ts';
 
@@ -20,7 +21,8 @@ const modelFlags = ['concurrency', 'budget', 'personBudget', 'per', 'price', 'wi
 const toolFlags = ['mcp', 'approve', 'reads', 'timeout'];
 const toFlag = (name: string) => `--${name.replace(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`)}`;
 
-type ServerFlags = ShareFlags & { readonly name?: string; readonly mcp?: string; readonly json?: boolean };
+type ServerFlags = ShareFlags &
+  RuleFlags & { readonly name?: string; readonly mcp?: string; readonly json?: boolean };
 
 function listGiven(flags: object): string[] {
   return Object.entries(flags).flatMap(([name, value]) => ([value ?? []].flat().length > 0 ? name : []));
@@ -44,7 +46,9 @@ export function refuseServerFlags(flags: object): void {
  * tried first, so that a mistake is reported at once.
  */
 export async function readServerPart(target: string | undefined, flags: ServerFlags) {
-  const own = [...commonFlags, ...(flags.mcp === undefined ? modelFlags : toolFlags)];
+  const own = [...commonFlags, ...(flags.mcp === undefined ? modelFlags : [...toolFlags, 'daily'])];
+  if (flags.mcp === undefined && flags.daily !== undefined)
+    refuseFlag('daily', 'a model server. Use --person-budget with --per day');
   refuseFlag(
     listGiven(flags).find((name) => !own.includes(name)),
     'this kind of server',
@@ -69,7 +73,14 @@ async function readGiven(
 ): Promise<{ usual: string; given: PartEntry }> {
   if (flags.mcp !== undefined) {
     const { name, settings } = await readToolShare(flags.mcp, flags);
-    return { usual: toPartName(name), given: { ...settings, cwd: process.cwd() } };
+    return {
+      usual: toPartName(name),
+      given: {
+        ...settings,
+        ...(flags.daily !== undefined && { daily: readDailyFlag(flags.daily) }),
+        cwd: process.cwd(),
+      },
+    };
   }
   const { name, settings } = await readModelShare(target!, flags);
   const { url, ...options } = settings;
@@ -104,7 +115,7 @@ async function tryServer(name: string, entry: PartEntry): Promise<void> {
     if (JSON.stringify(entry).includes(`"env:${variable}"`)) process.env[variable] ??= value;
   const { openSecrets } = await import('../../apps/llm/agent-file/read-agent-file.ts');
   const secrets = openSecrets('The command');
-  const { models, cwd = '.', ...options } = (await openPart(entry)).settings as PartEntry;
+  const { models, daily: _, cwd = '.', ...options } = (await openPart(entry)).settings as PartEntry;
   if (models !== undefined) {
     const { readModelServer } = await import('../../apps/llm/sharing/model-share.ts');
     return void (await readModelServer(name, { url: models, ...options } as ModelShareSettings, secrets));

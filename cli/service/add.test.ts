@@ -15,6 +15,6 @@ test('a flag that restricts a folder is refused for a command', async () => {
   onTestFinished(() => {
     process.argv = argv;
   });
-  process.argv = ['node', 'ampmesh', 'add', '--with', 'finance', 'agent', 'run', 'writer.yaml'];
+  process.argv = ['node', 'ampmesh', 'add', '--readers', 'finance', 'agent', 'run', 'writer.yaml'];
   await expect(addCommand('agent', { env: [] })).rejects.toMatchObject(refusal);
 });

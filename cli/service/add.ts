@@ -25,6 +25,9 @@ import {
   readServiceVariables,
   saveServiceVariables,
 } from '../../server/service/service-file.ts';
+import { planFolder } from '../access/planned-changes.ts';
+import { describePartRule, readDailyFlag, readRuleFlags } from '../access/rule-flags.ts';
+import { refuseBreakingChange } from '../access/show.ts';
 import { languageOf } from '../agent/dev/source-files.ts';
 import { describeUnknownNames, resolveMachines } from '../check-names.ts';
 import { exitCodes } from '../exit.ts';
@@ -36,6 +39,7 @@ import { readServerPart, refuseServerFlags } from './add-server.ts';
 
 export interface AddFlags extends FolderFlags {
   readonly env: readonly string[];
+  readonly daily?: string;
   readonly mcp?: string;
   readonly force?: boolean;
   readonly json?: boolean;
@@ -66,7 +70,15 @@ export async function add(target: string | undefined, given: AddFlags): Promise<
     throw new AmpError('AMP-1502', `${target} is neither a folder nor an agent file (.yaml, .ts or .py).`);
   const { exclude: alsoExclude, ...options } = await readFolderFlags(flags, target);
   if (options.embeddings !== undefined) await saveSecretsNamedIn('"env:AMPMESH_EMBEDDER_KEY"');
-  const added = await addFolder(target, { name: flags.name, force: flags.force, alsoExclude, ...options });
+  const daily = readDailyFlag(flags.daily);
+  await refuseBreakingChange({}, planFolder(target, options.with, alsoExclude));
+  const added = await addFolder(target, {
+    daily,
+    name: flags.name,
+    force: flags.force,
+    alsoExclude,
+    ...options,
+  });
   const isRead = ({ name, summary }: PartStatus) => name === added.name && summary !== undefined;
   if (added.state === 'running') await awaitService((now) => now?.parts.some(isRead) ?? true, announcedMs);
   if (added.movedFrom !== undefined && flags.json !== true)
@@ -109,8 +121,8 @@ async function adviseOnReaders(name: string): Promise<void> {
     );
 }
 
-/** Ignoring a flag such as `--with` would leave open what the user meant to restrict. */
-async function refuseFolderFlags(flags: AddFlags, advice: string): Promise<void> {
+/** Ignoring a flag such as `--hosted` would leave open what the user meant to restrict. */
+async function refuseFolderFlags({ with: _, ...flags }: AddFlags, advice: string): Promise<void> {
   if (Object.values(await readFolderFlags(flags)).some((value) => value !== undefined))
     throw new AmpError('AMP-1502', `Those flags are for a folder. ${advice}`);
 }
@@ -120,12 +132,12 @@ async function addAgentFile(path: string, flags: AddFlags): Promise<PartStatus> 
   const { readAgentFile } = await import('../../apps/llm/agent-file/read-agent-file.ts');
   const file = readAgentFile(path);
   await saveSecretsNamedIn(JSON.stringify(file));
-  return addPart(flags.name ?? toPartName(file.name), { agent: path });
+  return addPart(flags.name ?? toPartName(file.name), { agent: path, ...readRuleFlags(flags) });
 }
 
 /** Adding a running file again restarts it with its current code, unless that does not load. */
 async function addSourceFile(path: string, flags: AddFlags): Promise<void> {
-  await refuseFolderFlags(flags, 'They do not restrict who may call an agent.');
+  await refuseFolderFlags(flags, 'An agent takes --with and --daily.');
   const words = ['agent', 'dev', path, '--no-watch'];
   const running =
     (await askService())?.parts.filter(
@@ -154,16 +166,19 @@ async function addSourceFile(path: string, flags: AddFlags): Promise<void> {
 /** Adds the `ampmesh` command that follows `add` on the command line. */
 export async function addCommand(first: string, flags: AddFlags): Promise<void> {
   const given = process.argv.slice(process.argv.indexOf('add') + 1);
-  const isValue = (at: number) => ['--name', '--env'].includes(given[at - 1] ?? '');
+  const isValue = (at: number) => ['--name', '--env', '--with', '--daily'].includes(given[at - 1] ?? '');
   const words = given.slice(given.findIndex((word, at) => word === first && !isValue(at)));
   const own = words.includes('--') ? words.slice(0, words.indexOf('--')) : words;
   const [, verb, subject] = own;
   if (first !== 'land' && verb !== 'serve' && !(first === 'agent' && verb === 'run'))
     throw new AmpError('AMP-1502', 'A service can run "queue serve", "land", "agent run" and "agent serve".');
-  if (own.some((word) => /^--(env|token)(=|$)/.test(word)))
-    throw new AmpError('AMP-1502', `Put --env before "${first}", and give a token as --token-file.`);
+  if (own.some((word) => /^--(env|with|daily|token)(=|$)/.test(word)))
+    throw new AmpError(
+      'AMP-1502',
+      `Put --env, --with and --daily before "${first}", and give a token as --token-file.`,
+    );
   // The flags after `first` belong to that command.
-  if (given.slice(0, -words.length).some((word) => /^--(with|readers|hosted)(=|$)/.test(word)))
+  if (given.slice(0, -words.length).some((word) => /^--(readers|hosted)(=|$)/.test(word)))
     throw new AmpError('AMP-1502', `Those flags are for a folder. They do not restrict "${first}".`);
   await saveVariables(flags.env);
   await saveSecretsNamedIn(JSON.stringify(own));
@@ -183,7 +198,7 @@ async function addWords(
   // The command may need this shell's programs, such as those of a virtual environment.
   const { PATH } = process.env;
   const env = PATH === readServiceVariables().PATH ? undefined : { PATH };
-  const added = await addPart(names, { run: words, cwd: process.cwd(), env });
+  const added = await addPart(names, { run: words, cwd: process.cwd(), env, ...readRuleFlags(flags) });
   const find = (parts: readonly PartStatus[] = []) => parts.find(({ name }) => name === added.name) ?? added;
   if (outdated.some(({ pid }) => pid === added.pid)) {
     if (find((await askService(`restart ${added.name}`))?.parts).pid === added.pid)
@@ -258,6 +273,13 @@ function report(part: PartStatus, flags: AddFlags): void {
   const rule = kind === 'folder' ? readAudienceFile(folderOfAgent(`${name}-0`))?.rule : undefined;
   if (rule !== undefined) print(`It ${describeRule(rule)}.`);
   else if (kind !== 'folder' && summary !== undefined) print(summary);
+  const { with: audience, daily } = readServiceState().parts[name] ?? {};
+  // The other kinds have stated their audience above.
+  for (const line of describePartRule({
+    with: kind === 'agent' || kind === 'run' ? audience : undefined,
+    daily,
+  }))
+    print(line);
   if (warning !== undefined && warning.atMs >= performance.timeOrigin) note(`Warning: ${warning.text}`);
 }
 

@@ -1,14 +1,17 @@
 /** `ampmesh invite`. */
-import type { CreatedInvitation, ShownInvitation } from '../../node/operator/index.ts';
+
+import type { CreatedInvitation, MeshMembers, ShownInvitation } from '../../node/operator/index.ts';
 import { countOf } from '../../protocol/count-of.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { isLoopbackAddress, writeJoinLink } from '../../server/join-link.ts';
+import { describeWeakSpots } from '../access/tighten.ts';
 import { readEnd } from '../commands/token.ts';
 import { callAsOperator, type OperatorFlags, showMinute } from '../operator-calls.ts';
 import { findJoinFacts, printSecret } from '../own-node.ts';
 import { json, note, print, table } from '../screen.ts';
 
 interface InviteFlags extends OperatorFlags {
+  readonly person?: string;
   readonly until: string;
   readonly uses: string;
   readonly list?: boolean;
@@ -23,7 +26,8 @@ export async function invite(label: string | undefined, flags: InviteFlags): Pro
     throw new AmpError('AMP-1502', `--uses must be from 1 to 9999, not "${flags.uses}".`);
   const wanted = {
     change: 'create',
-    label,
+    label: label ?? flags.person,
+    person: flags.person,
     usesMax: Number(flags.uses),
     expiresAt: readEnd(flags.until, Date.now()),
   };
@@ -40,10 +44,24 @@ export async function invite(label: string | undefined, flags: InviteFlags): Pro
     `This link admits ${countOf(made.usesMax, 'machine')} until ${showMinute(made.expiresAt)}. Treat it like a password.`,
     'On the other machine, while this one is running: ampmesh up "LINK"',
   );
+  note(...(await describeGrant(flags)));
   if (hasClosedMesh)
     note('The mesh is now invite-only. Its members stay, and "ampmesh link" alone admits nobody.');
   if (facts.bootstrap.every(isLoopbackAddress))
     note('Only this machine can reach this node. To change that, run: ampmesh up --address ADDRESS');
+}
+
+async function describeGrant({ person, ...flags }: InviteFlags): Promise<readonly string[]> {
+  if (person === undefined)
+    return [
+      'The machine will be trusted: it may store, read, delete and approve everybody’s work. For a colleague, add --person NAME.',
+    ];
+
+  const { nodes } = await callAsOperator<MeshMembers>(flags, 'GET /members');
+  return [
+    `The machine will act for ${person}. It may use what is open or shared with ${person}, share its own parts, and see the mesh's questions. It will neither store nor administer other people’s work.`,
+    ...describeWeakSpots(nodes),
+  ];
 }
 
 async function list(flags: InviteFlags): Promise<void> {
@@ -51,7 +69,7 @@ async function list(flags: InviteFlags): Promise<void> {
   if (flags.json === true) return print(json(all));
   const rows = all.map((one) => [
     one.id,
-    one.label ?? '',
+    one.person === undefined ? (one.label ?? '') : `${one.person} (personal)`,
     describeState(one),
     one.uses.map(({ name, node, at }) => `${name} (…${node.slice(-8)}) at ${showMinute(at)}`).join(', '),
   ]);

@@ -1,5 +1,6 @@
 /** An agent's credential and delegations, which its node signs, and the identities of other agents. */
 import {
+  accessFeature,
   type Credential,
   credentialLifetimeMs,
   type Delegation,
@@ -24,7 +25,17 @@ export function hasIdentities(agent: Agent): boolean {
 
 /** Declares that the agent works for other people, so it never searches with the permissions of whoever runs it. */
 export function actOnlyForOthers(agent: Agent): Agent {
+  if (servants.has(agent)) return agent;
   servants.add(agent);
+
+  // The node vouches for its agents to parts and queues that have an audience, so it must know this too.
+  function declare(): void {
+    if (agent.nodeFeatures?.includes(accessFeature) !== true) return;
+    // It fails only with the connection, and the next one repeats it.
+    askForCredential(agent, { actsForOthers: true }).catch(() => undefined);
+  }
+  declare();
+  agent.on('up', declare);
   return agent;
 }
 
@@ -63,7 +74,10 @@ export async function identify(
   return items as Identity[];
 }
 
-async function askForCredential(agent: Agent, filter: { readonly grant?: Grant }) {
+async function askForCredential(
+  agent: Agent,
+  filter: { readonly grant?: Grant; readonly actsForOthers?: true },
+) {
   const { items } = await agent.askNode({ type: 'query', what: 'credential', filter });
   return (items as [OwnIdentity & { readonly delegation?: Delegation }])[0];
 }

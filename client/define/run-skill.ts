@@ -4,7 +4,7 @@ import type { Did } from '../../protocol/brand.ts';
 import { amountMax, mapAmount } from '../../protocol/budget/amount.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { oneLine } from '../../protocol/fence.ts';
-import { credentialSchema, type Identity, isInAudience } from '../../protocol/privacy/index.ts';
+import { credentialSchema, decide, type Identity } from '../../protocol/privacy/index.ts';
 import { CallRefusal, type IncomingCall, Limiter, type Place, ReportedError } from '../calls/index.ts';
 import { identify } from '../connection/index.ts';
 import { askPerson } from '../decisions/index.ts';
@@ -181,7 +181,7 @@ export function createSkillRunner(
 }
 
 export const mayUse = (skill: SkillInit, caller: Identity) =>
-  caller.limits === undefined && isInAudience(skill, caller);
+  decide(caller, 'use', { kind: 'skill', name: skill.name, audience: skill.audience }).isAllowed;
 
 /** Only a declared class shows all its fields. Errors of libraries can hold secrets, such as the headers of a request. */
 function toReported({ errors = [] }: SkillInit, error: unknown): Error {

@@ -4,6 +4,7 @@ import { callLimits, callMark, callsTag, idempotentTag } from '../../protocol/ca
 import { AmpError } from '../../protocol/errors.ts';
 import { jobMessage } from '../../protocol/job/messages.ts';
 import { checkJson } from '../../protocol/json.ts';
+import { toAudienceTags } from '../../protocol/privacy/index.ts';
 import { suggest } from '../../protocol/suggest.ts';
 import { CallRefusal, describeError, type IncomingCall, ReportedError } from '../calls/index.ts';
 import {
@@ -48,7 +49,7 @@ export function listCapabilities(
       tagOf(skill.name),
       callsTag,
       ...(isIdempotent(skill) ? [idempotentTag] : []),
-      ...(skill.audience ? [audienceTag] : []),
+      ...(skill.audience ? [audienceTag, ...toAudienceTags(skill.audience, 'with:')] : []),
     ];
     return [
       { capability: skill.name, text: skill.description, tags, ...(fits && schemas) },

@@ -128,8 +128,14 @@ export interface Queue<Value = unknown, Result = unknown> {
   ): Promise<TaskSchedule>;
   /** Removes a schedule. Resolves with false if it did not exist. */
   unschedule(name: string): Promise<boolean>;
+  /** `null` removes the `audience` or the `daily` budget. */
   configure(
-    settings: { readonly [Name in keyof QueueSettings]?: QueueSettings[Name] | undefined },
+    settings: {
+      readonly [Name in keyof QueueSettings]?:
+        | QueueSettings[Name]
+        | undefined
+        | (Name extends 'audience' | 'daily' ? null : never);
+    },
   ): Promise<QueueSettings>;
   stats(): Promise<QueueStats>;
 }

@@ -1,8 +1,10 @@
 /** The WebSocket server for agents: `ws://…/amp/mesh` with subprotocol `amp.v1.json`, protected by `guards.ts`. */
+
 import type { IncomingMessage, Server } from 'node:http';
 import type { Duplex } from 'node:stream';
 import { WebSocket, WebSocketServer } from 'ws';
 import { FairShare } from '../../protocol/fair-share.ts';
+import type { NodeAccessControl } from '../access/index.ts';
 import type { BlobPorts } from '../blobs/blob-port.ts';
 import type { Access } from '../permissions/index.ts';
 import type { QuotaWatch } from '../quotas/index.ts';
@@ -34,6 +36,7 @@ export interface GatewayComponents {
   readonly peer: MeshPeer;
   readonly guard: Guard;
   readonly blobs: BlobPorts;
+  readonly accessControl: NodeAccessControl;
   readonly quotas: QuotaWatch;
 }
 
@@ -64,7 +67,7 @@ export interface Gateway {
 }
 
 export function createGateway(
-  { servers, peer, guard, blobs, quotas }: GatewayComponents,
+  { servers, peer, guard, blobs, quotas, accessControl }: GatewayComponents,
   init: GatewayInit,
 ): Gateway {
   const joinTimeoutMs = init.joinTimeoutMs ?? 5_000;
@@ -120,7 +123,17 @@ export function createGateway(
     socket.on('close', countJoined);
     const access = guard.accessOf(tokenOf(offeredProtocols(request)), addressOf(request));
     runSession(
-      { socket, stream: request.socket, peer, guard, blobs, quotas, address: addressOf(request), access },
+      {
+        socket,
+        stream: request.socket,
+        peer,
+        guard,
+        blobs,
+        quotas,
+        accessControl,
+        address: addressOf(request),
+        access,
+      },
       {
         mesh: init.mesh,
         meshName: init.meshName,

@@ -2,6 +2,7 @@
 
 import { createHash } from 'node:crypto';
 import type { IncomingMessage } from 'node:http';
+import { splitPartToken } from '../../protocol/privacy/index.ts';
 import type { Access } from '../permissions/index.ts';
 import { deriveTokenKey } from './token-key.ts';
 
@@ -90,10 +91,14 @@ export function createGuard(init: GuardInit): Guard {
   return {
     accessOf(said, address) {
       // A token read from a file may include the trailing newline.
-      const token = said?.trim() ?? '';
+      const given = said?.trim() ?? '';
+      // A token that an operator wrote into the file may happen to look like one with a rule.
+      const part = splitPartToken(given);
+      const { token = given, rule } = part && init.accessOf(hashToken(given)) === undefined ? part : {};
       if (token === '') return undefined;
       const wasBlocked = isBlocked(address);
-      const access = wasBlocked && token.length < strongLength ? undefined : init.accessOf(hashToken(token));
+      const held = wasBlocked && token.length < strongLength ? undefined : init.accessOf(hashToken(token));
+      const access = held && rule ? { ...held, part: rule } : held;
       if (access === undefined && wasBlocked) init.onBlocked?.(address);
       // Valid long tokens still pass, so one misconfigured program does not lock out others on its machine.
       if (access === undefined) countFailure(address);

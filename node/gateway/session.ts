@@ -15,8 +15,9 @@ import { limits } from '../../protocol/limits.ts';
 import { longFeature } from '../../protocol/long-content/index.ts';
 import type { EdgeMessageOf } from '../../protocol/messages.ts';
 import { transientFeature } from '../../protocol/own-marks.ts';
-import { guestPrefix } from '../../protocol/privacy/index.ts';
+import { accessFeature, guestPrefix } from '../../protocol/privacy/index.ts';
 import type { Attachment } from '../../protocol/records.ts';
+import type { NodeAccessControl } from '../access/index.ts';
 import type { BlobPorts } from '../blobs/blob-port.ts';
 import { type Access, authorizeJoin, hasRight, noAccess } from '../permissions/index.ts';
 import { type Quota, type QuotaWatch, quotaOf } from '../quotas/index.ts';
@@ -38,6 +39,7 @@ export interface SessionComponents {
   readonly guard: Guard;
   /** Blob storage for the long content of agents that do not handle it themselves. */
   readonly blobs: BlobPorts;
+  readonly accessControl: NodeAccessControl;
   readonly quotas: QuotaWatch;
   readonly address: string;
   /** The permissions of the token sent in the WebSocket handshake. */
@@ -74,7 +76,7 @@ const renewalMsMin = 200;
 const normalClosure = 1000;
 
 export function runSession(
-  { socket, stream, peer, guard, blobs, quotas, address, access: given }: SessionComponents,
+  { socket, stream, peer, guard, blobs, quotas, accessControl, address, access: given }: SessionComponents,
   init: SessionInit,
 ): void {
   let agent: LocalAgent | undefined;
@@ -388,7 +390,7 @@ export function runSession(
         resume: attached.resume,
         seq: agent.attachment.seq,
         alternatives: init.alternatives(),
-        features: [...listFeatures(init.embedder), batchFeature],
+        features: [...listFeatures(init.embedder), batchFeature, accessFeature],
         limits: {
           messagesPerSecondMax: init.messagesPerSecondMax,
           mailboxMs: limits.mailboxMs,
@@ -401,6 +403,7 @@ export function runSession(
         },
       }),
     );
+    link.send = accessControl.connect(agent, access, link.send);
     peer.agents.connect(agent, link, {
       capabilities: message.capabilities as JsonObject[] | undefined,
       threshold: message.threshold,

@@ -2,9 +2,11 @@
  * The mount point for the web UI and other protocols. The code that starts the node supplies them, and they load on
  * first use.
  */
+
 import type { Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { Request, Response } from 'express';
+import type { NodeAccessControl } from '../access/index.ts';
 import { agentPath } from '../gateway/gateway.ts';
 import type { ModelSharing } from '../model-sharing/index.ts';
 import type { Observability } from '../observability/index.ts';
@@ -22,6 +24,7 @@ export interface IntegrationHost {
   readonly mesh: string;
   readonly webhooks?: readonly string[];
   readonly agentFolder?: string;
+  readonly accessControl: NodeAccessControl;
   readonly observability: Observability;
   readonly models: ModelSharing;
   readonly agentToken: string;

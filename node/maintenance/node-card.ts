@@ -1,6 +1,8 @@
 /** The name, release and features that a node reports to its neighbours. */
+
 import { additionsFeature } from '../../protocol/delivery/additions.ts';
 import { sharedRulesFeature } from '../../protocol/own-marks.ts';
+import { accessFeature } from '../../protocol/privacy/index.ts';
 import type { NodeCard } from '../adapters/peers/index.ts';
 import { listFeatures } from '../gateway/features.ts';
 
@@ -9,5 +11,5 @@ export const release = '0.6.0';
 
 export function cardOf(name: string, embedder?: string, sharedRules?: string): NodeCard {
   const rules = sharedRules === undefined ? [] : [`${sharedRulesFeature}${sharedRules}`];
-  return { name, release, features: [...listFeatures(embedder), additionsFeature, ...rules] };
+  return { name, release, features: [...listFeatures(embedder), additionsFeature, accessFeature, ...rules] };
 }

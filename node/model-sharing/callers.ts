@@ -34,12 +34,8 @@ export function createCallerIdentities(peer: MeshPeer, keys: Keys, mesh: string)
   const signed = new BoundedCache<string, Credential>(cachedMax);
   const verified = new BoundedCache<string, boolean>(cachedMax);
 
-  function resolve(signer: string): Identity {
-    const { people } = peer.tokens;
-    const record = people.ownerOf(signer);
-    const groups = record === undefined ? [] : people.groupsOf(record.name);
-    return { agent: signer, signer, person: record?.name, groups, limits: record?.limits };
-  }
+  const resolve = (signer: string, node: string = peer.self) =>
+    peer.tokens.identities.resolve(signer, signer, node);
 
   return {
     resolve,
@@ -62,7 +58,16 @@ export function createCallerIdentities(peer: MeshPeer, keys: Keys, mesh: string)
           sig,
         }),
       );
-      return isValid ? resolve(signer) : undefined;
+      return isValid ? resolve(signer, from) : undefined;
+    },
+    /** Counts a call in the access log. */
+    noteCall(
+      { model, credential }: { model: string; credential: Credential },
+      from: NodeId,
+      isRefused: boolean,
+    ): void {
+      const who = this.verify(credential, from) ?? peer.tokens.identities.resolve(from, undefined, from);
+      peer.tokens.observer?.noteModelCall(model, who, isRefused);
     },
   };
 }

@@ -25,12 +25,16 @@ export function createCatalog(peer: MeshPeer): () => readonly CatalogEntry[] {
     if (performance.now() - readAtMs < freshMs) return entries;
     readAtMs = performance.now();
     entries = [];
-    const { index } = peer.capabilities;
+    const { index, names } = peer.capabilities;
     for (const { body } of index.records()) {
       if (!body.tags?.includes(modelsTag) || index.loadOf(body.agent, body.node, peer.nowMs()) === undefined)
         continue;
       if (!parsed.has(body)) parsed.set(body, readEntries(body));
-      entries.push(...parsed.get(body)!);
+      entries.push(
+        ...parsed
+          .get(body)!
+          .filter(({ node, model }) => names.admits(node, { kind: 'model', name: model.name })),
+      );
     }
     return entries;
   };

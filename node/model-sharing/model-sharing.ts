@@ -6,7 +6,7 @@ import { FairShare } from '../../protocol/fair-share.ts';
 import type { EdgeMessageOf } from '../../protocol/messages.ts';
 import { budgetStateSchema } from '../../protocol/model-budgets.ts';
 import type { Keys, Store } from '../../protocol/ports.ts';
-import { isInAudience } from '../../protocol/privacy/index.ts';
+import { decide } from '../../protocol/privacy/index.ts';
 import {
   isSameModel,
   type ModelServer,
@@ -126,7 +126,9 @@ export async function createModelSharing(parts: ModelSharingComponents, init: Mo
 
   const mayCall = (access: Access) => {
     const identity = identities.resolve(identities.sign(access).signer);
-    return ({ rule }: CatalogEntry) => access.limits === undefined && isInAudience(rule, identity);
+    return ({ rule, model }: CatalogEntry) =>
+      decide({ ...identity, limits: access.limits }, 'use', { kind: 'model', name: model.name, ...rule })
+        .isAllowed;
   };
 
   function findServers(asked: string, among: readonly CatalogEntry[] = catalog()): readonly CatalogEntry[] {

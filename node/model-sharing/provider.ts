@@ -5,7 +5,7 @@ import { isDeepStrictEqual } from 'node:util';
 import type { NodeId } from '../../protocol/brand.ts';
 import type { ErrorCode } from '../../protocol/errors.ts';
 import type { TokenCounts } from '../../protocol/model-prices.ts';
-import { credentialSchema, type Identity, isInAudience } from '../../protocol/privacy/index.ts';
+import { credentialSchema, decide, type Identity } from '../../protocol/privacy/index.ts';
 import {
   type InferenceRoute,
   inferenceRoutes,
@@ -70,7 +70,7 @@ const stallMs = 120_000;
 const unseenTokensPerSecond = 100;
 
 const mayCall = (server: ModelServer, identity: Identity) =>
-  identity.limits === undefined && isInAudience(server, identity);
+  decide(identity, 'use', { kind: 'model', name: server.name, audience: server.audience }).isAllowed;
 
 export function createProvider(parts: ProviderComponents): OnRequest {
   const { servers, scheduler, identities } = parts;
@@ -83,8 +83,10 @@ export function createProvider(parts: ProviderComponents): OnRequest {
     if (server?.isHosted !== head.isHosted || model === undefined)
       return refuse(stream, api, 404, 'AMP-2701', `The model ${head.model} is no longer shared here.`);
     const identity = identities.verify(head.credential, from);
-    if (identity === undefined || !mayCall(server, identity))
+    if (identity === undefined || !mayCall(server, identity)) {
+      identities.noteCall(head, from, true);
       return refuse(stream, api, 403, 'AMP-2702', `The model ${head.model} is not shared with you.`);
+    }
     // A node can make any number of keys, so those of no known person share its budget.
     return { server, model, lane: identity.person ?? identity.signer!, caller: identity.person ?? from };
   }
@@ -149,6 +151,7 @@ export function createProvider(parts: ProviderComponents): OnRequest {
       if (settle === undefined) inform(stream, 102, server);
       const allowance = await granted.promise;
       if (allowance === undefined || closed.signal.aborted) return;
+      identities.noteCall(head, from, false);
       inform(stream, 100, server);
       const refusedFields = refusedByModel.get(`${server.url} ${model.name}`, () => new Set());
       call = { stream, route, head, server, model, allowance, signal: closed.signal, refusedFields };

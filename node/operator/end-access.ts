@@ -7,6 +7,8 @@ import type { MembershipAdmin, NamedMachine, UnconfirmedNode } from './membershi
 export interface EndedAccess {
   readonly invitations: readonly string[];
   readonly machines: readonly NamedMachine[];
+  /** Those of the person's machines that were not personal, and so may hold a copy of everybody's work. */
+  readonly trusted: readonly NamedMachine[];
   /** Machines of the person that stay on request. */
   readonly kept: readonly NamedMachine[];
   /** Machines of the person that stay, because they are operators. Their role must end first. */
@@ -41,7 +43,9 @@ export async function endMachineAccess(
   keepsMachines: boolean,
 ): Promise<Checked<EndedAccess>> {
   const { people, operators } = peer.tokens;
-  const invited = invitations.list().filter(({ label }) => label !== undefined && foldName(label) === name);
+  const invited = invitations
+    .list()
+    .filter(({ label, person = label }) => person !== undefined && foldName(person) === name);
   if (people.find(name) === undefined && invited.length === 0)
     return refuse(
       'AMP-1214',
@@ -58,7 +62,8 @@ export async function endMachineAccess(
     .list()
     .filter(({ id }) => invited.some((one) => one.id === id))
     .flatMap(({ uses }) => uses.map(({ node }) => node));
-  const ownerOf = (node: string) => people.ownerOf(node)?.name ?? (joined.includes(node) ? name : undefined);
+  const ownerOf = (node: string) =>
+    people.ownerOf(node)?.name ?? people.ownerOfPersonal(node) ?? (joined.includes(node) ? name : undefined);
   const members = [peer.self, ...mesh.listMembers()].map((did) => ({ did, name: mesh.nameOf(did) }));
   const own = members.filter(({ did }) => ownerOf(did) === name);
   const isOperator = ({ did }: NamedMachine) => did === peer.self || operators.has(did);
@@ -73,6 +78,7 @@ export async function endMachineAccess(
   return accept({
     invitations: open.map(({ id }) => id),
     machines,
+    trusted: own.filter(({ did }) => peer.tokens.identities.mayMachine(did, 'store')),
     kept: keepsMachines ? removable : [],
     operators: own.filter(isOperator),
     unassigned: members.filter((one) => ownerOf(one.did) === undefined && !isOperator(one)),

@@ -17,6 +17,7 @@ export const invitationChangeSchema = z.discriminatedUnion('change', [
   z.strictObject({
     change: z.literal('create'),
     label: z.string().max(64).optional(),
+    person: z.string().max(64).optional(),
     expiresAt: z.int().min(0),
     usesMax: z.int().min(1).max(10_000),
   }),
@@ -27,6 +28,8 @@ export interface ShownInvitation {
   readonly id: string;
   /** Whom it is meant for. */
   readonly label?: string | undefined;
+  /** The machines that use it become this person's personal machines. */
+  readonly person?: string | undefined;
   readonly expiresAt: number;
   readonly usesMax: number;
   readonly isRevoked?: boolean;
@@ -55,6 +58,10 @@ export function createInvitationAdmin({ peer, store, mesh }: InvitationAdminComp
   const show = ({ secret: _, ...shown }: Invitation): ShownInvitation => shown;
 
   async function create(wanted: Omit<ShownInvitation, 'id' | 'uses'>): Promise<Checked<CreatedInvitation>> {
+    const { person } = wanted;
+    const named = person === undefined ? undefined : peer.tokens.people.checkPerson(person);
+    if (named?.ok === false) return named;
+
     const old = all().filter(({ expiresAt }) => expiresAt < peer.nowMs() - listedMs);
     store.commit(old.map(({ id }) => ({ bucket, key: id, value: null })));
     if (all().length >= invitationsMax)
@@ -68,6 +75,9 @@ export function createInvitationAdmin({ peer, store, mesh }: InvitationAdminComp
       const closed = await mesh.change({ change: 'close' });
       if (!closed.ok) return closed;
     }
+    // Groups and audiences can name the person before the machine joins.
+    if (person !== undefined && peer.tokens.people.find(person) === undefined)
+      peer.tokens.changeNames([{ name: person, kind: 'person', keys: [], members: [] }]);
     const secret = randomBytes(16).toString('base64url');
     const invitation = { ...wanted, id: idOfInvitation(secret), secret, uses: [] };
     save(invitation);
@@ -87,8 +97,10 @@ export function createInvitationAdmin({ peer, store, mesh }: InvitationAdminComp
         .map(show)
         .sort((a, b) => a.expiresAt - b.expiresAt),
     async change(wanted: z.infer<typeof invitationChangeSchema>): Promise<Checked<ShownInvitation>> {
-      if (wanted.change === 'create')
-        return create({ label: wanted.label, expiresAt: wanted.expiresAt, usesMax: wanted.usesMax });
+      if (wanted.change === 'create') {
+        const { change: _, ...terms } = wanted;
+        return create(terms);
+      }
       const found = find(wanted.id);
       if (found === undefined) return refuse('AMP-1220', `This node has no invitation "${wanted.id}".`);
       save({ ...found, isRevoked: true });
@@ -111,6 +123,9 @@ export function createInvitationAdmin({ peer, store, mesh }: InvitationAdminComp
       const refusal = !isRepeat ? findRefusal(invitation) : record && 'This node was removed from the mesh.';
       peer.events.note({ kind: 'invitation', id, label: invitation.label, peer: node, name, refusal });
       if (refusal !== undefined) return { refusal, ...ended };
+      // The limits go first, so that no node takes the machine for a trusted one in between.
+      const assigned = peer.tokens.assignMachine(node, invitation.person);
+      if (!assigned.ok) return { refusal: assigned.refusal.message, ...ended };
       if (!isRepeat) save({ ...invitation, uses: [...invitation.uses, { node, name, at: peer.nowMs() }] });
       peer.tokens.admit([{ node, admitted: true }]);
       mesh.noteName(node as never, name);

@@ -12,6 +12,7 @@ import type { MeshPeer } from '../runtime/mesh-peer.ts';
 import {
   type AdmissionChange,
   type Confirmations,
+  isMachineRecord,
   type OperatorUpdate,
   otherNodes,
 } from '../runtime/tokens/index.ts';
@@ -21,6 +22,8 @@ const named = z.string().min(1).max(128);
 export const meshChangeSchema = z.discriminatedUnion('change', [
   z.strictObject({ change: z.literal('invite'), node: named, expiresAt: z.int().min(0).optional() }),
   z.strictObject({ change: z.literal('remove'), node: named }),
+  /** Makes the node this person's personal machine, or without a person a trusted one. */
+  z.strictObject({ change: z.literal('assign'), node: named, person: named.optional() }),
   z.strictObject({ change: z.enum(['close', 'open']) }),
   z.strictObject({ change: z.literal('add-operator'), node: named }),
   z.strictObject({ change: z.literal('remove-operator'), node: named, keepTokens: z.boolean().optional() }),
@@ -33,6 +36,11 @@ export interface MeshMember {
   readonly name?: string | undefined;
   readonly state: 'operator' | 'member' | 'removed' | 'invitation ended' | 'asks to join';
   readonly answers: boolean;
+  /** For whom its built-in tokens act. */
+  readonly person?: string | undefined;
+  readonly isPersonal?: boolean;
+  /** Its release does not enforce the limits of personal machines. */
+  readonly trustsEveryMachine?: boolean;
   readonly expiresAt?: number | undefined;
 }
 
@@ -82,6 +90,8 @@ export class MembershipAdmin {
   readonly #seen = new Map<string, SeenNode>();
   /** Nodes that have the join link but no invitation. */
   readonly #knocking = new Set<string>();
+  /** Nodes whose latest reply came from a release that knows no personal machines. */
+  readonly #older = new Set<string>();
 
   constructor(
     { peer, store }: { readonly peer: MeshPeer; readonly store: Store },
@@ -153,6 +163,7 @@ export class MembershipAdmin {
         (did) =>
           answers.get(did)?.follows !== true ||
           (((news.names ?? []).length > 0 || news.purge === true) && answers.get(did)?.hasPeople !== true) ||
+          (news.names?.some(isMachineRecord) === true && this.#older.has(did)) ||
           (news.operators !== undefined && answers.get(did)?.hasOperatorLog !== true),
       )
       .map((did) => ({ did, name: this.nameOf(did), why: answers.has(did) ? 'refuses' : 'silent' }));
@@ -179,6 +190,7 @@ export class MembershipAdmin {
         'AMP-1220',
         'That node is an operator. First remove its operator role with "ampmesh mesh operators remove".',
       );
+    if (wanted.change === 'assign') return this.#assign(node, wanted.person);
     if (wanted.change === 'invite' && this.#isNameOutdated(wanted.node, node)) {
       const waiting = [...this.#knocking].map((did) => did.slice(-8)).join(', ') || 'none yet';
       return refuse(
@@ -199,6 +211,18 @@ export class MembershipAdmin {
       node: 'node' in wanted ? node : undefined,
       unheard: unheard.filter(({ did }) => did !== node),
     });
+  }
+
+  async #assign(node: string, person: string | undefined): Promise<Checked<MeshChanged>> {
+    const { tokens } = this.#peer;
+    const names = tokens.assignMachine(node, person);
+    if (!names.ok) return names;
+
+    // With only the join link, the machine could return under a new key as a trusted one.
+    const mustClose = person !== undefined && tokens.admissions.admits(otherNodes);
+    const admissions = tokens.admit(mustClose ? this.#closing(otherNodes) : []);
+    const unheard = await this.tell({ names: names.value, admissions });
+    return accept({ ...this.#show(unheard), node, unheard });
   }
 
   /** How many of the connected operator nodes can be lost. `null` if no other node shares this node's operators. */
@@ -269,7 +293,7 @@ export class MembershipAdmin {
   }
 
   #show(unheard: readonly UnconfirmedNode[]): MeshMembers {
-    const { admissions } = this.#peer.tokens;
+    const { admissions, people } = this.#peer.tokens;
     const silent = new Set(unheard.filter(({ why }) => why === 'silent').map(({ did }) => did));
     const knocking = [...this.#knocking].filter((did) => !admissions.admits(did));
     const nodes = [...new Set([...this.#known(), ...knocking])].map((did) => ({
@@ -278,6 +302,9 @@ export class MembershipAdmin {
       state: this.#stateOf(did),
       answers: admissions.admits(did) && !silent.has(did),
       expiresAt: admissions.of(did)?.expiresAt,
+      person: people.ownerOf(did)?.name ?? people.ownerOfPersonal(did),
+      ...(people.ownerOfPersonal(did) !== undefined && { isPersonal: true }),
+      ...(this.#older.has(did) && { trustsEveryMachine: true }),
     }));
     return {
       invitedOnly: !admissions.admits(otherNodes),
@@ -326,6 +353,8 @@ export class MembershipAdmin {
     return new Promise((resolve) =>
       this.#peer.tokens.confirm(nodes, news, (answers) => {
         this.#remember([...answers.keys()], answers);
+        for (const [node, { hasPersonalMachines }] of answers)
+          this.#older[hasPersonalMachines ? 'delete' : 'add'](node);
         resolve(answers);
       }),
     );

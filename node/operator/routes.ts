@@ -1,7 +1,10 @@
-/** The HTTP routes behind `ampmesh mesh`, `people`, `space` and `quotas`. */
+/** The HTTP routes behind `ampmesh mesh`, `people`, `access`, `space` and `quotas`. */
+
 import express, { type RequestHandler, type Response } from 'express';
 import { matchSchema } from '../../protocol/decode.ts';
-import type { Checked } from '../../protocol/errors.ts';
+import { accept, type Checked } from '../../protocol/errors.ts';
+import * as f from '../../protocol/message-fields.ts';
+import type { NodeAccessControl } from '../access/index.ts';
 import type { Route } from '../permissions/index.ts';
 import type { QuotaWatch } from '../quotas/index.ts';
 import { type InvitationAdmin, invitationChangeSchema } from './invitation-admin.ts';
@@ -14,17 +17,23 @@ export interface AdminServices {
   readonly invitations: InvitationAdmin;
   readonly people: PeopleAdmin;
   readonly spaces: SpaceAdmin;
+  readonly accessControl: NodeAccessControl;
   readonly quotas: QuotaWatch;
 }
 
 /** Registers the admin routes. `serve` checks the permission table before each request. */
 export function serveAdminRoutes(
-  { mesh, invitations, people, spaces, quotas }: AdminServices,
+  { mesh, invitations, people, spaces, quotas, accessControl }: AdminServices,
   serve: (route: Route, ...handlers: RequestHandler<Record<string, string>>[]) => void,
   answer: (answered: Checked<unknown>, response: Response) => void,
 ): void {
   const json = express.json({ limit: '4kb' });
   serve('GET /quotas', (_request, response) => void response.json(quotas.list()));
+  serve('GET /access', (_request, response) => void response.json(accessControl.readFacts()));
+  serve('GET /access/log', async ({ query }, response) => {
+    const read = matchSchema(f.unixMs, Number(query.since ?? 0));
+    answer(read.ok ? accept(await accessControl.readLog(read.value)) : read, response);
+  });
   serve('GET /members', async (_request, response) => void response.json(await mesh.list()));
   serve('POST /members', json, async ({ body }, response) => {
     const read = matchSchema(meshChangeSchema, body);

@@ -1,6 +1,6 @@
 /** The permissions that `ampmesh token create --may` accepts, and the permissions of the node's built-in tokens. */
 
-import type { GuestLimits } from '../../protocol/privacy/index.ts';
+import type { GuestLimits, PartRule } from '../../protocol/privacy/index.ts';
 
 export const rights = {
   ask: 'ask questions, assign tasks and transfer files. The client can also read and write in every space that it belongs to',
@@ -28,6 +28,8 @@ export interface Access {
   readonly hash?: string;
   /** Set for a guest, who may use nothing else. */
   readonly limits?: GuestLimits;
+  /** Who may use the agents that connect with this token. */
+  readonly part?: PartRule;
   /** The key that signs the credentials of this token's agents. @default the node's key */
   readonly openKey?: () => TokenKey;
 }

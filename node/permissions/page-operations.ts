@@ -51,6 +51,7 @@ export const pageRoutes = {
   'GET /page/own-folders': operate,
   'POST /page/own-folders': operate,
   'GET /page/access': operate,
+  'GET /page/permissions': operate,
   'GET /page/files': operate,
   'POST /page/files/:name': operate,
 } as const;

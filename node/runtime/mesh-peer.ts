@@ -112,7 +112,7 @@ function createModules(components: MeshPeerComponents, init: MeshPeerInit): Modu
   const meeting = new SpacesModule({ core, presence, listener: above });
   const { service: spaces, handover } = meeting;
   const capabilities = new CapabilityService(
-    { core, presence, spaces, vectors, embedder, directory, standings: above },
+    { core, tokens, presence, spaces, vectors, embedder, directory, standings: above },
     { index: init.index, gossipNodesMax: init.gossipNodesMax },
   );
   const rules = init.rules && applyRules(init.rules, init.onRuleFailure);
@@ -226,6 +226,7 @@ export class MeshPeer implements TimerOwner {
   onTimer(): void {
     const { core, tokens, presence, spaces } = this.#modules;
     tokens.sweep();
+    this.capabilities.names.sweep();
     this.agents.eraseOutdated();
     presence.attachments.sweep(() => spaces.service.companions());
     core.replay.sweep();

@@ -41,16 +41,29 @@ function isListed(list: readonly string[], { agent, signer, person, groups }: Id
   return signer !== undefined && [agent, signer, person, ...groups].some((one) => one && list.includes(one));
 }
 
-const audienceTag = 'for:';
+/** On the record of a skill or of tools that have an audience. */
+export const restrictedTag = 'amp/audience';
+
+/** Nodes list a record with `for:` only to its audience. `with:` only informs `ampmesh access show`. */
+type AudienceTag = 'for:' | 'with:';
+
 /** A capability record has 32 tags, and an owner needs four for other purposes. */
 const tagsMax = 28;
+const tagLengthMax = 64;
 
 /** Lets nodes report an offline owner only to its audience. A longer list is not announced, so everybody is told. */
-export function toAudienceTags(audience: readonly string[]): readonly string[] {
-  return audience.length > tagsMax ? [] : audience.map((one) => `${audienceTag}${one}`);
+export function toAudienceTags(
+  audience: readonly string[],
+  audienceTag: AudienceTag = 'for:',
+): readonly string[] {
+  const tags = audience.map((one) => `${audienceTag}${one}`);
+  return tags.length > tagsMax || tags.some(({ length }) => length > tagLengthMax) ? [] : tags;
 }
 
-export function readAudienceTags(tags: readonly string[] = []): AudienceRule {
+export function readAudienceTags(
+  tags: readonly string[] = [],
+  audienceTag: AudienceTag = 'for:',
+): AudienceRule {
   const listed = tags.flatMap((tag) => (tag.startsWith(audienceTag) ? tag.slice(audienceTag.length) : []));
   return { audience: listed.length === 0 ? undefined : listed };
 }

@@ -43,6 +43,12 @@ export interface Identity {
   readonly signer?: string | undefined;
   readonly person?: string | undefined;
   readonly groups: readonly string[];
+  /** The DID of the agent's node. */
+  readonly node?: string | undefined;
+  /** Set if that node is a personal machine: whose it is. */
+  readonly machineOwner?: string | undefined;
+  /** The agent works for other people, so it does not have the access of the person who runs it. */
+  readonly actsForOthers?: boolean | undefined;
   /** Set for a guest. */
   readonly limits?: GuestLimits | undefined;
 }

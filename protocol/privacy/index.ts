@@ -1,6 +1,6 @@
 /**
- * Private folders: who an agent acts for, who may read a folder, and how a job's members prove their requester's
- * permissions. `docs/private-folders.md` describes the feature.
+ * Access: who an agent acts for, who may do what with a part, and how a job's members prove their requester's
+ * permissions. `docs/access.md` and `docs/private-folders.md` describe it.
  */
 export {
   type AudienceRule,
@@ -8,9 +8,11 @@ export {
   isInAudience,
   isSamePerson,
   readAudienceTags,
+  restrictedTag,
   toAudienceTags,
   unlistedReader,
 } from './audience.ts';
+export { type AccessAction, accessActions, type Decision, decide, type Resource } from './decide.ts';
 export {
   type Delegation,
   delegationDomain,
@@ -31,6 +33,7 @@ export {
   readerSchema,
   readPrivateOwners,
 } from './delegation.ts';
+export { type DailyUsage, Gate, type RequestRow } from './gate.ts';
 export {
   type Credential,
   credentialDomain,
@@ -46,3 +49,11 @@ export {
   readGuestName,
   signatureField,
 } from './identity.ts';
+export {
+  accessFeature,
+  attachPartRule,
+  dailySchema,
+  type PartRule,
+  partRuleFields,
+  splitPartToken,
+} from './part-token.ts';

@@ -1,6 +1,8 @@
 /** The types of a queue request as the leader receives it, the roles that may make it, and its reply. */
+
 import type { NodeId } from '../brand.ts';
 import { type Checked, refuse } from '../errors.ts';
+import type { Identity } from '../privacy/index.ts';
 import { packetLength } from '../raft/index.ts';
 import {
   deploymentsQueue,
@@ -26,6 +28,10 @@ export interface QueueCall {
   /** The agent itself, or the key whose permit it showed. */
   readonly owner: string;
   readonly role: QueueRole;
+  /** Whether the caller's node is a personal machine. */
+  readonly isPersonal: boolean;
+  /** Looks up the caller's person and groups, which most requests do not need. */
+  readonly identify: () => Identity;
   /** The same each time that the request is repeated. */
   readonly ticket: string;
   readonly request: QueueRequest;
@@ -106,8 +112,16 @@ export function maySee(call: QueueCall, { owner }: { readonly owner: string }): 
   return owner === call.owner || mayForAll(call, 'show');
 }
 
+const ruleFields = ['audience', 'daily'];
+
+export function changesRule(request: QueueRequest): boolean {
+  return request.do === 'configure' && ruleFields.some((field) => field in request.with);
+}
+
 export function judgeCall(call: Pick<QueueCall, 'role' | 'request'>): Checked<undefined> {
   const { role, request } = call;
+  if (changesRule(request) && isMeshQueue(request.queue))
+    return refuse('AMP-1005', `${request.queue} takes no audience and no daily budget.`, 'with');
   // Coding agents and test commands run the tasks of a board, which are those with a stage.
   if (role === 'guest' && request.do === 'add' && request.with.tasks.some(({ stage }) => stage !== undefined))
     return refuse(
@@ -115,6 +129,10 @@ export function judgeCall(call: Pick<QueueCall, 'role' | 'request'>): Checked<un
       'This token has no permission to add a task that has a `stage`, such as a task on a task board.',
       'with.stage',
     );
+  // A state's workers may give it an audience and a budget, but no other setting.
+  const isRuleOnly =
+    changesRule(request) && Object.keys(request.with).every((field) => ruleFields.includes(field));
+  if (isRuleOnly && mayForAll(call, 'claim')) return judgeStateRequest(request);
   if (ownersVerbs.includes(call.request.do) || mayForAll(call)) return judgeStateRequest(request);
   return refuse('AMP-1212', `This token has no permission for "${call.request.do}" here.`, 'do');
 }

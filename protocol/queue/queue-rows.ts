@@ -1,5 +1,7 @@
 /** The storage layout of one queue in the replicated rows. */
+
 import { toBase64Url, utf8 } from '../bytes.ts';
+import type { DailyUsage, Resource } from '../privacy/index.ts';
 import { fileRowPrefix, type LeaderRows, type StorageNeed } from '../raft/index.ts';
 import { filesOfPayload, type TaskPayload } from './requests.ts';
 import type { QueuedState, QueueSettings, TaskRecord } from './task-record.ts';
@@ -29,6 +31,8 @@ export const endedStates: readonly EndedState[] = ['done', 'dead', 'cancelled'];
 
 export interface QueueHead {
   settings: Partial<QueueSettings>;
+  owner?: Resource['owner'];
+  usage?: DailyUsage;
   seq: number;
   readonly kept: Record<EndedState, number>;
   readonly totals: { added: number; done: number; errors: number };

@@ -21,6 +21,7 @@ import { checkQuota, refuseAsFull, taskGrowthBytes } from './check-quota.ts';
 import { FileGate } from './file-gate.ts';
 import { answerAboutTask, clearTasks, listTasks, removeTasks } from './owner-requests.ts';
 import { cursorSeparator, outdatedCursor } from './partitions/layout.ts';
+import { hideSchedules, judgeAccess, judgeMachine } from './queue-access.ts';
 import { AnswerPage, judgeCall, type QueueAnswer, type QueueCall } from './queue-call.ts';
 import { addTasks, configureQueue, deleteQueue, isUnused } from './queue-requests.ts';
 import { decodeTask, QueueRows, rowPrefixes } from './queue-rows.ts';
@@ -55,6 +56,8 @@ export interface QueueServiceInit {
   readonly partition?: Omit<QueuePartition, 'backlog'> & { readonly queue: string };
   /** The open tasks that this node has in memory, in all logs. */
   readonly countLoaded: () => number;
+  /** For the access log. */
+  readonly onCall?: (call: QueueCall, isRefused: boolean) => void;
 }
 
 /** The number of open tasks loaded per event loop turn, so that the leader keeps answering the other keepers. */
@@ -84,6 +87,13 @@ export class QueueService implements ReplicatedService {
 
   get loadedCount(): number {
     return this.#queues.values().reduce((sum, { book }) => sum + book.line.open.size, 0);
+  }
+
+  /** Whether a queue has an audience or a daily budget. */
+  get hasRules(): boolean {
+    return this.#queues
+      .values()
+      .some(({ book }) => (book.settings.audience ?? book.settings.daily) !== undefined);
   }
 
   load(atMs: number): boolean {
@@ -254,8 +264,11 @@ export class QueueService implements ReplicatedService {
     if (read === undefined) return;
     if (!read.call.ok) return this.#answer({ node, id: read.id }, read.call);
     const call = read.call.value;
-    const allowed = judgeCall(call);
-    if (!allowed.ok) return this.#answer(call, allowed);
+    const allowed = judgeMachine(call) ?? judgeCall(call);
+    if (!allowed.ok) {
+      this.#init.onCall?.(call, true);
+      return this.#answer(call, allowed);
+    }
     call.canRoute = canRoute === true;
     if (this.#isIntercepted(call)) return;
     const files = filesOfRequest(call.request);
@@ -280,7 +293,9 @@ export class QueueService implements ReplicatedService {
     const overQuota = checkQuota(this.#parts.rows, call, (id) => queue.book.find(id) !== undefined);
     if (overQuota !== undefined) return this.#refuseOverQuota(call, overQuota, atMs);
     this.#touched.add(queue);
-    const answer = admitWorker(queue.book.rows, call.request, call.owner) ?? this.#runAt(queue, call, atMs);
+    const refusal = judgeAccess(queue, call, atMs) ?? admitWorker(queue.book.rows, call.request, call.owner);
+    this.#init.onCall?.(call, refusal !== undefined);
+    const answer = refusal ?? this.#runAt(queue, call, atMs);
     if (answer !== undefined) this.#answer(call, answer);
   }
 
@@ -355,7 +370,8 @@ export class QueueService implements ReplicatedService {
     }
   }
 
-  #describeAll({ request }: QueueCall, atMs: number): QueueAnswer {
+  #describeAll(call: QueueCall, atMs: number): QueueAnswer {
+    const { request } = call;
     if (request.do !== 'stats')
       return {
         items: this.#parts
@@ -364,7 +380,8 @@ export class QueueService implements ReplicatedService {
       };
     const page = new AnswerPage();
     for (const stats of this.listStats(atMs)) {
-      if (stats.queue > (request.with.after ?? '') && !isMeshQueue(stats.queue)) page.add(stats);
+      if (stats.queue > (request.with.after ?? '') && !isMeshQueue(stats.queue))
+        page.add(hideSchedules(stats, call));
       if (page.isFull) return { items: page.items, next: stats.queue };
     }
     return { items: page.items };

@@ -71,7 +71,8 @@ export class QueueStateMachine {
   }
 
   configure({ partitions: _, ...change }: QueueWith<'configure'>): void {
-    Object.assign(this.rows.head.settings, change);
+    const merged = Object.entries({ ...this.rows.head.settings, ...change });
+    this.rows.head.settings = Object.fromEntries(merged.filter(([, value]) => value !== null));
     this.settings = this.#readSettings();
     this.#forgetAtMs = 0;
     this.rows.saveHead();

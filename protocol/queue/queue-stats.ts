@@ -37,6 +37,7 @@ export function describeQueue(queue: OpenQueue, atMs: number): QueueStats {
     totals: { ...totals },
     workers: Math.max(workers.size, book.partition?.countWorkers() ?? 0),
     settings: book.settings,
+    ...(book.rows.head.owner && { owner: book.rows.head.owner }),
     schedules: [...schedules.byName.values()],
     ...(atMs - (queue.fullAtMs ?? -Infinity) < fullForMs && { isStoreFull: true }),
   };

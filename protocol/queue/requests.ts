@@ -2,11 +2,13 @@
  * The requests that an agent can send to a queue: the verbs in a `queue` message's `do` field, and their `with`
  * arguments.
  */
+
 import * as z from 'zod';
 import { utf8 } from '../bytes.ts';
 import { matchSchema } from '../decode.ts';
 import { accept, type Checked, refuse } from '../errors.ts';
 import * as f from '../message-fields.ts';
+import { partRuleFields } from '../privacy/part-token.ts';
 
 export const queueLimits = {
   /** Tasks that one request names. */
@@ -155,6 +157,9 @@ export const queueRequests = {
     keepMs: f.unixMs.min(60_000).optional(),
     concurrency: f.count.optional(),
     isPaused: z.boolean().optional(),
+    /** `null` removes the audience, or the daily budget. */
+    audience: partRuleFields.with.unwrap().readonly().nullish(),
+    daily: partRuleFields.daily.nullable(),
     /** Moves the queue into this many logs of its own, or with 0 back into the shared log. It needs NATS. */
     partitions: z.int().min(0).max(queueLimits.partitionsMax).optional(),
   }),

@@ -1,4 +1,5 @@
 /** The stored records of tasks and queues. Times are integer Unix ms by the leader's clock. */
+import type { Resource } from '../privacy/index.ts';
 import {
   flowsQueue,
   isMeshQueue,
@@ -150,6 +151,10 @@ export interface QueueSettings {
   /** The maximum number of tasks running at once across all workers; 0 means no limit. */
   readonly concurrency: number;
   readonly isPaused: boolean;
+  /** The people and groups that may add and read tasks. @default everybody */
+  readonly audience?: readonly string[];
+  /** How many tasks each person may add in a UTC day. @default no limit */
+  readonly daily?: number;
   /** On NATS: the number of logs that hold this queue alone. It is absent, or 0, for a queue in the shared log. */
   readonly partitions?: number;
 }
@@ -200,6 +205,8 @@ export interface QueueStats extends Readonly<Record<QueuedState, number>> {
   readonly totals: { readonly added: number; readonly done: number; readonly errors: number };
   readonly workers: number;
   readonly settings: QueueSettings;
+  /** Who gave the queue its rule, or created it on a personal machine. */
+  readonly owner?: Resource['owner'];
   readonly schedules: readonly TaskSchedule[];
   /** Set while workers wait because the work store has reached its quota. */
   readonly isStoreFull?: true | undefined;

@@ -11,6 +11,8 @@ export interface GroupFinderInit {
   readonly sinceMs: number;
   /** The nodes that may become keepers. If empty, all may. */
   readonly trusted: readonly NodeId[];
+  /** False for a personal machine. @default true */
+  readonly mayStore?: (node: NodeId) => boolean;
   /** Whether this node has opted out of being a keeper. */
   readonly isNeverKeeper: boolean;
   /** Nodes with an open connection. */
@@ -67,8 +69,9 @@ export class GroupFinder {
     if (init.isNeverKeeper) this.#intents.set(init.self, 'never');
   }
 
-  /** Whether the setting `keepers` permits the node to become a keeper. */
+  /** Whether the node's role and the setting `keepers` permit it to become a keeper. */
   isAllowed(node: NodeId): boolean {
+    if (this.#init.mayStore?.(node) === false) return false;
     return this.#init.trusted.length === 0 || this.#init.trusted.includes(node);
   }
 
@@ -204,7 +207,8 @@ export class GroupFinder {
     for (const node of this.askAround()) asked.add(node);
     // A node that has just started may not have met its neighbours yet.
     const isAnswered =
-      [...asked].every((node) => this.#heard.has(node)) && atMs - this.#init.sinceMs >= searchMs;
+      [...asked].every((node) => this.#heard.has(node) || this.#init.mayStore?.(node) === false) &&
+      atMs - this.#init.sinceMs >= searchMs;
     return isAnswered || atMs - sinceMs >= searchMs ? this.listCandidates(atMs)[0] : undefined;
   }
 }

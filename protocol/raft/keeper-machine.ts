@@ -69,9 +69,10 @@ const lateMergeMs = 24 * 3_600_000;
  * A change of group. `found` starts a new group from the local rows. `recover` does the same and abandons the old group.
  * `succeed` does the same after the log in the work store has been closed.
  * `hand-over` starts a group whose only purpose is to merge the local rows into `into`. `join` drops the local rows.
+ * `erase` drops them too, and stays with the group.
  */
 type GroupChange =
-  | { readonly kind: 'found' | 'recover' | 'succeed' }
+  | { readonly kind: 'found' | 'recover' | 'succeed' | 'erase' }
   | { readonly kind: 'join' | 'hand-over'; readonly into: KeeperGroup };
 
 export class KeeperMachine<Service extends ReplicatedService> implements Machine<KeeperInput, KeeperEffect> {
@@ -255,6 +256,13 @@ export class KeeperMachine<Service extends ReplicatedService> implements Machine
       (told.term > own.term || (told.term === own.term && told.leader === from))
     )
       this.#finder.learn({ ...told, absorbed: withAbsorbed(own, told.absorbed) });
+
+    // A leader publishes its keepers only once they are committed, so the group no longer counts on this copy.
+    const { self, mayStore } = this.#init;
+    const isReleased =
+      told.id === own?.id && told.leader === from && told.term >= own.term && !told.keepers.includes(self);
+    if (isReleased && mayStore?.(self) === false && this.disk.hasCopy && told.external === undefined)
+      this.#next ??= { kind: 'erase' };
   }
 
   #meet(from: NodeId, other: KeeperGroup, atMs: number): void {
@@ -397,6 +405,10 @@ export class KeeperMachine<Service extends ReplicatedService> implements Machine
     const { self } = this.#init;
     const own = this.group;
     this.#next = undefined;
+    if (change.kind === 'erase') {
+      this.disk.clear();
+      return this.#enter(own!);
+    }
     if (own !== undefined && (change.kind === 'join' || change.kind === 'hand-over'))
       this.disk.archive(own.id);
     if (change.kind === 'join') {

@@ -145,6 +145,10 @@ class SkillHandler:
         fits = len(text) <= SCHEMA_BYTES_MAX and not any(f'"{key}":' in text for key in ("prototype", "constructor"))
         marks = {CALLS_TAG: True, IDEMPOTENT_TAG: self.skill.is_idempotent, AUDIENCE_TAG: "audience" in self.options}
         tags = [f"skill:{self.skill.name}", *(tag for tag, is_set in marks.items() if is_set)]
+        # For `ampmesh access show`. A record has up to 32 tags of 64 characters.
+        audience = [f"with:{name}" for name in self.options.get("audience") or []]
+        if len(audience) <= 28 and all(len(tag) <= 64 for tag in audience):
+            tags += audience
         return {"tags": tags, **(schemas if fits else {})}
 
 

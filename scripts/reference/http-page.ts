@@ -75,6 +75,9 @@ const descriptions: Readonly<Record<ApiRoute, string>> = {
   'DELETE /tokens/:name': 'Revoke a token.',
   'GET /invitations': 'List the invitations that this node has issued, and who used them.',
   'POST /invitations': 'Create or revoke an invitation.',
+  'GET /access': 'List the people of the mesh, and the rules of the parts that run on this node.',
+  'GET /access/log':
+    "Count each person's requests to this node's agents, models and queues, from the Unix ms in `since`.",
   'GET /members': 'List the nodes that belong to the mesh.',
   'POST /members':
     'Invite a node to the mesh, or remove a node. This route also changes which nodes are operator nodes.',

@@ -1,4 +1,5 @@
 /** One part inside a host process: starts it, restarts it with backoff, and follows changes of its settings and files. */
+
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { unwatchFile, watchFile } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
@@ -9,6 +10,7 @@ import { Backoff, crashLoopCount, describeFailure } from './backoff.ts';
 import type { HostReport } from './host-messages.ts';
 import type { PartContext } from './part-kind.ts';
 import { openPart } from './part-kinds.ts';
+import { withPartRule } from './part-rule.ts';
 import type { PartHealth } from './service-client.ts';
 import type { PartEntry } from './service-file.ts';
 
@@ -133,8 +135,8 @@ export class HostedPart {
     this.#report({});
   }
 
-  #createContext({ owner, keepDays }: PartOrder, signal: AbortSignal): PartContext {
-    const [name, node] = [this.#name, relocateNode(this.#node)];
+  #createContext({ entry, owner, keepDays }: PartOrder, signal: AbortSignal): PartContext {
+    const [name, node] = [this.#name, withPartRule(relocateNode(this.#node), entry)];
     const log = (line: string) => this.#log(line);
     const report = (health: Partial<PartHealth>) => void (signal.aborted || this.#report(health));
     const warn = (text: string) => {

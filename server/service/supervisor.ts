@@ -2,6 +2,7 @@
  * Keeps the processes of this machine equal to its state file: the node, one host for all folders, agents, models and
  * tools, and one process for each command.
  */
+
 import { existsSync, readFileSync } from 'node:fs';
 import { userInfo } from 'node:os';
 import { dirname, extname } from 'node:path';
@@ -19,6 +20,7 @@ import { crashLoopCount, describeFailure, stableMs } from './backoff.ts';
 import type { HostOrder, HostReport } from './host-messages.ts';
 import { checkNodeMesh, toNodeVariables } from './node-settings.ts';
 import { describeEntry } from './part-kinds.ts';
+import { withCommandRule } from './part-rule.ts';
 import type { PartHealth, PartStatus, ServiceStatus } from './service-client.ts';
 import {
   type PartEntry,
@@ -185,7 +187,8 @@ export class Supervisor {
       AMPMESH_NODE: this.#node?.httpUrl,
     };
     const [name] = commandOfKey(key);
-    if (name !== undefined) return launchCommand(parts[name]!, env);
+    if (name !== undefined)
+      return withCommandRule(launchCommand(parts[name]!, env), parts[name]!, this.#node!);
     const program = fileURLToPath(new URL(`part-host${extname(import.meta.url)}`, import.meta.url));
     return { args: [...commandFlags(), program], cwd, env };
   }
@@ -311,9 +314,9 @@ function readLastValid(file: string): ServiceState | undefined {
 }
 
 function launchCommand({ run, cwd = '~', env = {}, ...rest }: PartEntry, shared: Launch['env']): Launch {
-  const [unknown] = Object.keys(rest);
+  const [unknown] = Object.keys(rest).filter((field) => field !== 'with' && field !== 'daily');
   if (unknown !== undefined)
-    throw new Error(`"${unknown}" is not a field of a command: use run, cwd and env.`);
+    throw new Error(`"${unknown}" is not a field of a command: use run, cwd, env, with and daily.`);
   if (!Array.isArray(run) || run.length === 0 || typeof cwd !== 'string' || typeof env !== 'object')
     throw new Error('"run" must be a list of words, "cwd" a folder, and "env" "NAME: value" lines.');
   const own = Object.entries(env ?? {}).map(([name, value]) => [name, String(value)]);

@@ -186,7 +186,19 @@ export function openJobViews(observability: Observability) {
       const { id, query, askerName, detached, at, end, isAskedHere } = head;
       const spent = sumSpent(maySeeMessages(viewer, head) ? Object.values(head.spent) : []);
       const waitsFor = end === undefined && maySeeSpace(viewer, head) ? standOf(head).waitsFor : [];
-      return { id, query: query.slice(0, 200), askerName, detached, at, end, isAskedHere, spent, waitsFor };
+      const space = maySeeSpace(viewer, head) ? head.space : undefined;
+      return {
+        id,
+        space,
+        query: query.slice(0, 200),
+        askerName,
+        detached,
+        at,
+        end,
+        isAskedHere,
+        spent,
+        waitsFor,
+      };
     },
   };
 }

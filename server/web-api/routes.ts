@@ -15,6 +15,7 @@ import type { SpaceId } from '../../protocol/brand.ts';
 import { matchSchema } from '../../protocol/decode.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { accessOfCall, type Callers } from '../callers/callers.ts';
+import { refuseForeignToken, showAccessOverview } from './access.ts';
 import { fileOrderSchema, openAgentFolder } from './agent-folder.ts';
 import { openProof, showAgent, showAgents, showTrackRecords } from './agents.ts';
 import { listBoards, showBoard } from './boards.ts';
@@ -105,9 +106,12 @@ export function openPageIntegration(
     'POST /page/own-folders': async (viewer, request) =>
       changeOwnFolders(viewer, host.agentUrl, await read(request, folderChangeSchema)),
     'GET /page/access': () => listSharedFolders().map((name) => readAccess(name, { limit: 100 })),
+    'GET /page/permissions': (viewer) => showAccessOverview(host, viewer),
     'GET /page/files': folder.list,
-    'POST /page/files/:name': async (_viewer, request) =>
-      folder.change(String(request.params.name), await read(request, fileOrderSchema)),
+    'POST /page/files/:name': async (viewer, request) => {
+      refuseForeignToken(host, viewer);
+      return folder.change(String(request.params.name), await read(request, fileOrderSchema));
+    },
   };
 
   return async (request, response) => {

@@ -9,7 +9,7 @@ import { join } from 'node:path';
 
 /** The file, the guard's code, and its replacement. */
 const guards: Record<string, readonly [string, string, string]> = {
-  audience: ['apps/documents/client/gate.ts', '!isInAudience(rule, requester)', 'false'],
+  audience: ['apps/documents/client/gate.ts', '!decision.isAllowed', 'false'],
   'open-job': ['apps/documents/client/gate.ts', 'if (delegation === undefined) return', 'if (true) return'],
   runner: ['protocol/privacy/audience.ts', 'isSamePerson(owner, reader) ||', 'true ||'],
   hosted: ['protocol/privacy/audience.ts', 'reader.isHosted && !allowsHosted', 'false'],

@@ -1,4 +1,5 @@
-/** The access logs of the folders that the node's machine shares. */
+/** Who may do what on the node's machine, and the access logs of its parts. */
+
 import {
   accessColumns,
   describeAccess,
@@ -6,11 +7,20 @@ import {
   type SharedFolderAccess,
 } from '../../apps/documents/client/index.ts';
 import { countOf } from '../../protocol/count-of.ts';
+import {
+  type AccessOverview,
+  describePermission,
+  describeRequests,
+  describeSubject,
+  permissionColumns,
+  requestColumns,
+} from '../../server/web-api/browser/access-rows.ts';
 import { usePolled } from './parts/node-calls.ts';
 import { card, h1, loading, para, rowsTable } from './parts/tags.ts';
 
 export function AccessView() {
   const { value, error } = usePolled<readonly SharedFolderAccess[]>('page/access', 3_000);
+  const overview = usePolled<AccessOverview>('page/permissions', 10_000);
   const drawFolder = ({ name, rule, entries, hasMore, damagedCount }: SharedFolderAccess) =>
     card(
       name,
@@ -29,5 +39,31 @@ export function AccessView() {
     h1('', 'Access'),
     value === undefined ? loading(error) : value.toSorted((a, b) => isOpen(a) - isOpen(b)).map(drawFolder),
     value?.length === 0 && para('quiet', 'This machine shares no folder.'),
+    overview.value === undefined ? loading(overview.error) : drawOverview(overview.value),
+  ];
+}
+
+const requestRowsMax = 100;
+
+function drawOverview({ people, requests, problem }: AccessOverview) {
+  const rows = requests
+    .slice(-requestRowsMax)
+    .map((row) => describeRequests(row, (at) => new Date(at).toLocaleString()));
+  return [
+    problem !== undefined && para('quiet', problem),
+    card(
+      'Agents, models and queues',
+      rows.length === 0
+        ? para('quiet', 'Nothing in the last seven days.')
+        : rowsTable(requestColumns, rows.reverse()),
+      para('quiet', 'For earlier entries, run: ampmesh access log --limit 1000'),
+    ),
+    people.map((one) =>
+      card(
+        `What ${one.name} may do`,
+        para('quiet', describeSubject(one)),
+        rowsTable(permissionColumns, one.rows.map(describePermission)),
+      ),
+    ),
   ];
 }

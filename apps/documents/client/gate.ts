@@ -4,10 +4,10 @@ import type { Agent } from '../../../client/connection/index.ts';
 import { hasIdentities, identify, readOwnIdentity } from '../../../client/internal.ts';
 import {
   credentialSchema,
+  decide,
   delegationSchema,
   findReaderFault,
   type Identity,
-  isInAudience,
   isSamePerson,
   type Reader,
 } from '../../../protocol/privacy/index.ts';
@@ -37,6 +37,19 @@ export async function passGate(
   agent: Agent,
   source: DocumentSource,
   from: string,
+  proof: Proof,
+): Promise<GateVerdict> {
+  const verdict = await judgeRequest(agent, source, from, proof);
+  if ((verdict.isRefused ?? verdict.problem) !== undefined) return verdict;
+
+  const charge = source.charge?.(verdict.requester);
+  return charge?.isAllowed === false ? { ...verdict, problem: charge.reason } : verdict;
+}
+
+async function judgeRequest(
+  agent: Agent,
+  source: DocumentSource,
+  from: string,
   { credential, delegation }: Proof,
 ): Promise<GateVerdict> {
   const unverified: Identity = { agent: delegation?.requester.agent ?? from, groups: [] };
@@ -45,13 +58,14 @@ export async function passGate(
     : [];
   const requester: Identity = delegator ?? sender;
   const who = { requester, job: delegation?.job, readers };
-  const guestFolders = [sender.limits?.folders, requester.limits?.folders, delegation?.folders];
-  if (guestFolders.some((folders) => folders?.includes(agent.did) === false))
-    return { ...who, isRefused: true };
   const rule = ruleOf(source);
+  const folder = { kind: 'folder', name: agent.name, did: agent.did, ...rule } as const;
+  const decision = decide(requester, 'use', folder);
+  const isBeyondGuest = decision.rule === 'guest' || decide(sender, 'use', folder).rule === 'guest';
+  if (isBeyondGuest || delegation?.folders?.includes(agent.did) === false) return { ...who, isRefused: true };
   if (rule.audience === undefined) return who;
   if (!hasIdentities(agent)) return { ...who, problem: 'it is private, and its node must be upgraded' };
-  if (!isInAudience(rule, requester))
+  if (!decision.isAllowed)
     return rule.audience.includes(from) && delegation === undefined
       ? { ...who, problem: 'it is private, so it needs a person’s request from release 0.4.0 or later' }
       : { ...who, isRefused: true };
@@ -144,7 +158,7 @@ export function recordAccess(
   });
   source.onAccess?.({
     at: Date.now(),
-    person: requester.person,
+    person: requester.person ?? requester.machineOwner,
     requester: requester.agent,
     requesterName: requester.agentName,
     job,

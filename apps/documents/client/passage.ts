@@ -3,7 +3,7 @@
 import * as z from 'zod';
 import type { Did } from '../../../protocol/brand.ts';
 import { oneLine } from '../../../protocol/fence.ts';
-import type { AudienceRule, Identity } from '../../../protocol/privacy/index.ts';
+import type { AudienceRule, Decision, Identity } from '../../../protocol/privacy/index.ts';
 import type { FileSource } from './file-schemas.ts';
 import type { LinkGraph } from './link-graph.ts';
 import {
@@ -154,6 +154,8 @@ export interface DocumentSource {
   rule?(): AudienceRule;
   /** Grows when text that has left the folder must be dropped. @default 0 */
   epoch?(): number;
+  /** Counts one request against the requester's daily budget. */
+  charge?(requester: Identity): Decision;
   /** Called before each reply. If it throws, nothing is sent. */
   onAccess?(access: DocumentAccess): void;
 }

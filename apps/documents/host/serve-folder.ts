@@ -11,6 +11,7 @@ import { rememberPlace } from '../../host/release/registry.ts';
 import { type DocumentSource, keepNotes, serveDocuments, watchAudience } from '../client/index.ts';
 import { openAccessLog } from './access-log.ts';
 import { announceRecords, describeDocuments, type SummaryKind } from './announce-summary.ts';
+import { openDailyBudget } from './daily-budget.ts';
 import { describeShare } from './describe-share.ts';
 import { eraseRemoved, isErasing, makeErasing, rewriteIndex } from './erase-text.ts';
 import type { Converters } from './extract/extracted.ts';
@@ -32,6 +33,8 @@ export interface Knowledge {
   readonly readers?: readonly string[] | undefined;
   /** Whether hosted models may read a private folder. @default true */
   readonly hosted?: boolean | undefined;
+  /** How many requests each person may make in a UTC day. @default no limit */
+  readonly daily?: number | undefined;
   /** How long the access log is kept. @default 90 */
   readonly keepLogDays?: number | undefined;
   /** @default 'words', or 'vectors' for an owner that shares answers only */
@@ -188,6 +191,7 @@ export function serveFolder(seat: Omit<AgentSeat, 'onDrain'>, knowledge: Knowled
     share: share === 'files' ? 'passages' : share,
     rule,
     epoch: audience.epoch,
+    charge: openDailyBudget(seat, knowledge.daily),
     onAccess: log.record,
     search: (query, init) => folderIndex.search(query, init),
     links: (text, limit) => folderIndex.index.names.graph(text, limit),

@@ -1,7 +1,7 @@
 /** Applies the machine's registry to paths. It does not scan contents, so it is fast enough for every listing of a share. */
 import { existsSync, realpathSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
-import { type AudienceRule, type Identity, isInAudience } from '../../../protocol/privacy/index.ts';
+import { type AudienceRule, decide, type Identity } from '../../../protocol/privacy/index.ts';
 import { findCopiedFiles, findMovedFiles, isSameFile, type SizedFile } from './copies.ts';
 import { nameInside, openExclusions } from './exclusions.ts';
 import { isNodeFolder, listPrivateAnswers } from './own-files.ts';
@@ -52,7 +52,7 @@ export function openExit(receivers: Receivers, init: ExitInit = {}) {
   const others = shares.filter((share) => share !== sender);
   const isSenderPrivate = sender?.rule.audience !== undefined;
 
-  const closed = shares.filter(({ rule }) => !admitsAll(rule, receivers));
+  const closed = shares.filter((share) => !admitsAll(share, receivers));
   const closedAt = new Map(closed.flatMap((share) => share.places.map((place) => [place, share] as const)));
   const findClosed = (path: string) =>
     closedAt.size === 0 ? undefined : (closedAt.get(path) ?? closedAt.get(identifyPlace(path) ?? ''));
@@ -149,10 +149,14 @@ export function openExit(receivers: Receivers, init: ExitInit = {}) {
   return { check, checkRelativePath, findCopies, isOwnExclusion: own.matches, save };
 }
 
-function admitsAll(rule: AudienceRule, receivers: Receivers): boolean {
+function admitsAll({ name, rule }: RegisteredShare, receivers: Receivers): boolean {
   if (rule.audience === undefined) return true;
   if (receivers === 'mesh' || receivers.length === 0) return false;
-  return receivers.every((one) => isInAudience(rule, one) && !(one.isHosted && rule.allowsHosted === false));
+  return receivers.every(
+    (one) =>
+      decide(one, 'use', { kind: 'folder', name, ...rule }).isAllowed &&
+      !(one.isHosted && rule.allowsHosted === false),
+  );
 }
 
 function register({ name, folder, exclude = [], ...rule }: DeclaredShare): RegisteredShare {

@@ -30,7 +30,7 @@ export interface AuditLine extends AuditedCall {
   /** Integer Unix ms. */
   readonly at: number;
   readonly work: string;
-  /** The first words of the request. */
+  /** The first words of a task, or who called a tool. For a job it is empty, because its question can be deleted and this line cannot. */
   readonly about: string;
   readonly asker: string;
   readonly trace?: string | undefined;
@@ -53,13 +53,14 @@ export function openAuditLog(
   const file = auditFileOf(folder);
   let last = readLastLine(file);
   let written = Promise.resolve();
-  const record: Audit = (call, { id, asker, trace, request }) => {
+  const record: Audit = (call, { id, asker, trace, request, caller, isBilledAtEnd }) => {
+    const isTask = caller !== undefined || isBilledAtEnd !== undefined;
     const said = {
       at: Date.now(),
       ...call,
       name: oneLine(call.name.toWellFormed(), 200),
       work: id,
-      about: oneLine(request.slice(0, 1_000), 60).toWellFormed(),
+      about: isTask ? oneLine(request.slice(0, 1_000), 60).toWellFormed() : '',
       asker,
       trace,
       agent: agent.did,

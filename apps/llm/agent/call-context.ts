@@ -73,7 +73,7 @@ export interface AuditedCall {
 /** Resolves once the call is written down; never rejects. */
 export type Audit = (
   call: AuditedCall,
-  callContext: Pick<CallContext, 'id' | 'asker' | 'trace' | 'request'>,
+  callContext: Pick<CallContext, 'caller' | 'isBilledAtEnd' | 'id' | 'asker' | 'trace' | 'request'>,
 ) => Promise<void>;
 
 /** In a private job, the agents and model servers that the folders' owners have admitted. Otherwise `undefined`. */

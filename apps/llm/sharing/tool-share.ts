@@ -1,7 +1,9 @@
 /** The agent that shares one MCP server. It announces each tool, and runs calls under the owner's audience and approvals. */
+
 import { type Agent, connectAgent, createAgentKey, readAgentKey } from '../../../client/connection/index.ts';
 import { describeTool, describeToolServer, reasonOf } from '../../../client/internal.ts';
 import { openAiAccessOf } from '../../../client/models/index.ts';
+import { restrictedTag, toAudienceTags } from '../../../protocol/privacy/index.ts';
 import type { AgentKind, AgentSeat } from '../../host/agent-kind.ts';
 import { type AgentTool, serveTools } from '../agent/index.ts';
 import { openAuditLog } from '../agent-file/audit-log.ts';
@@ -50,7 +52,12 @@ export async function openToolShareKind(
         if (tools.own.length > toolsMax)
           warn(`has ${tools.own.length} tools. Searches find only the first ${toolsMax}.`);
         const described = tools.own.slice(0, toolsMax).map((tool) => describeTool(agent.did, tool));
-        index.set([describeToolServer(name, audience === undefined), ...described]);
+        const server = describeToolServer(name, audience === undefined);
+        const tags = [
+          ...(server.tags ?? []),
+          ...(audience === undefined ? [] : [restrictedTag, ...toAudienceTags(audience, 'with:')]),
+        ];
+        index.set([{ ...server, tags }, ...described]);
         const summary = describeToolShare(tools.own, audience);
         seat.note(`shares ${summary}`);
         seat.onHealth?.({ summary });

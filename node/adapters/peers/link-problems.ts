@@ -14,6 +14,7 @@ export const problemKinds = [
   'absent',
   'disk',
   'keepers',
+  'access',
   'graph',
   'rules',
 ] as const;

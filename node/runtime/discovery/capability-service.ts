@@ -56,10 +56,12 @@ import { encodeProbe, packBeacon, readBeaconNotes } from './liveness-packets.ts'
 import type { Match } from './local-offers.ts';
 import { OwnRecords, type OwnRecordsComponents } from './own-records.ts';
 import { RecordAudience, type RecordAudienceComponents } from './record-audience.ts';
+import { ReservedNames, type ReservedNamesComponents, withAudienceTags } from './reserved-names.ts';
 import { loadAnnexes } from './stored-annexes.ts';
 
 export interface CapabilityServiceComponents
   extends CapabilitySearchComponents,
+    Pick<ReservedNamesComponents, 'tokens'>,
     DhtServiceComponents,
     OwnRecordsComponents,
     RecordAudienceComponents {
@@ -95,6 +97,7 @@ export class CapabilityService implements SearchedIndexes, DhtHost, GossipIndexC
   readonly dense: DenseService | undefined;
   /** Sends records that only some may see to the nodes of those. */
   readonly audience: RecordAudience;
+  readonly names: ReservedNames;
   readonly #own: OwnRecords;
   readonly #searching: CapabilitySearch;
 
@@ -120,6 +123,7 @@ export class CapabilityService implements SearchedIndexes, DhtHost, GossipIndexC
     }
     this.dense = embedder === undefined ? undefined : createDenseService(core, embedder);
     this.audience = new RecordAudience(parts, this);
+    this.names = new ReservedNames(parts, this.index);
     this.#own = new OwnRecords(parts, this);
     this.#searching = new CapabilitySearch(parts, this);
   }
@@ -169,6 +173,7 @@ export class CapabilityService implements SearchedIndexes, DhtHost, GossipIndexC
     for (const effect of effects) this.#perform(effect);
     if (!hasReturned && !effects.some(({ type }) => type === 'capability-changed' || type === 'node-up'))
       return;
+    this.names.isOutdated = true;
     const watchers = this.#watchers?.values() ?? [];
     this.#watchers = undefined;
     for (const notify of watchers) notify();
@@ -411,7 +416,7 @@ export class CapabilityService implements SearchedIndexes, DhtHost, GossipIndexC
   }
 
   announce(agent: LocalAgent, claim: JsonObject): Checked<string> {
-    return this.#own.announce(agent, claim);
+    return this.#own.announce(agent, withAudienceTags(agent, claim));
   }
 
   withdraw(agent: LocalAgent, capability: string): Checked<string> {
@@ -442,7 +447,8 @@ export class CapabilityService implements SearchedIndexes, DhtHost, GossipIndexC
     via: 'gossip' | 'dht' | undefined,
     done: (answer: SearchAnswer) => void,
   ): Checked<void> {
-    return this.#searching.find(query, viewer, via, done);
+    const [wider, screen] = this.names.screen(query);
+    return this.#searching.find(wider, viewer, via, (answer) => done(screen(answer)));
   }
 
   /** How well each agent's capabilities match a text. The similarity is 0 if `asker` may see none of them. */

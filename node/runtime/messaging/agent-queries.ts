@@ -115,6 +115,7 @@ function selectAgents(
   return [...dids]
     .flatMap((did) => registry.locate(did) ?? [])
     .filter((one) => Array.isArray(named) || !hasLeft(one))
+    .filter((one) => Array.isArray(named) || capabilities.names.admitsAgent(one.agent, one.node))
     .sort((a, b) => compareText(a.agent, b.agent));
 }
 

@@ -43,6 +43,7 @@ const explanations: Partial<Record<CallErrorKind, string>> = {
   unsupported: 'it takes this call only as an `award`',
   congested: 'it does not read its messages quickly enough',
   stopping: 'it is stopping',
+  denied: 'it runs on a personal machine, under a name that somebody else has deployed or restricted',
   overloaded: `an agent can have ${callLimits.openMax} open calls`,
   unknown: 'its node has no record of the call',
 };
@@ -173,10 +174,28 @@ export class CallService {
     }
     if (this.#isGated || agent.link?.access?.limits !== undefined)
       return this.#answerFor(agent.did, frame, 'unsupported');
+    if (frame.type === 'call' && !this.#mayServe(frame)) return this.#answerFor(agent.did, frame, 'denied');
     if (frame.type === 'call' && !this.#outgoing.add(this.#open(agent.did, frame)))
       return this.#answerFor(agent.did, frame, 'overloaded');
-    if (frame.type === 'call_reply') this.#incoming.take(agent.did, frame.to as Did, frame.id);
+    if (frame.type === 'call_reply') this.#closeIncoming(agent, frame);
     this.#send(agent.did, frame, text);
+  }
+
+  /** A caller may still have a provider in its cache that searches no longer return. */
+  #mayServe({ to, skill }: FrameOf<'call'>): boolean {
+    const { tokens, presence, capabilities } = this.#parts;
+    const node = tokens.people.hasPersonal ? presence.registry.locate(to as Did)?.node : undefined;
+    if (node === undefined) return true;
+    return (
+      capabilities.names.admits(node, { kind: 'skill', name: skill }) &&
+      capabilities.names.admitsAgent(to, node)
+    );
+  }
+
+  #closeIncoming(agent: LocalAgent, { to, id, error }: FrameOf<'call_reply'>): void {
+    const call = this.#incoming.take(agent.did, to as Did, id);
+    if (call !== undefined && error?.kind === 'denied')
+      this.#parts.tokens.observer?.noteMessage(agent, to, { type: 'call', skill: call.skill }, true);
   }
 
   fromNode(node: NodeId, bytes: Uint8Array): void {
@@ -231,6 +250,7 @@ export class CallService {
             : undefined;
         if (refusal !== undefined || !this.#incoming.add(this.#open(from, frame)))
           return this.#answerFor(from, frame, refusal ?? 'overloaded');
+        if (!isOpen) this.#parts.tokens.observer?.noteMessage(local.get(to)!, from, frame);
       }
     }
     if (this.#congested.has(link) && !isOpen) return this.#core.countIgnored('call', 'congested');

@@ -1,16 +1,12 @@
 /** Signs credentials and delegations for local agents, and verifies those of other agents. */
 import * as z from 'zod';
 import type { Did } from '../../../protocol/brand.ts';
-import { toBase64Url } from '../../../protocol/bytes.ts';
 import { signingBytes } from '../../../protocol/canonical.ts';
 import { matchSchema } from '../../../protocol/decode.ts';
 import { accept, type Checked, refuse } from '../../../protocol/errors.ts';
 import { limits } from '../../../protocol/limits.ts';
 import * as f from '../../../protocol/message-fields.ts';
 import {
-  type Credential,
-  credentialDomain,
-  credentialLifetimeMs,
   credentialSchema,
   type Delegation,
   delegationDomain,
@@ -30,6 +26,10 @@ import type { MessagingComponents } from './messaging-components.ts';
 type Parts = Pick<MessagingComponents, 'core' | 'presence' | 'tokens'>;
 type Items = Checked<{ readonly items: readonly unknown[] }>;
 
+const credentialQuerySchema = z.object({
+  grant: grantSchema.optional(),
+  actsForOthers: z.boolean().optional(),
+});
 const identifySchema = z.object({
   agents: z.array(z.object({ agent: f.did, credential: credentialSchema.optional() })).max(64),
   delegation: delegationSchema.optional(),
@@ -37,15 +37,13 @@ const identifySchema = z.object({
 
 /** Returns the agent's credential and identity, and a delegation if the filter has a `grant`. */
 export function answerCredential(parts: Parts, agent: LocalAgent, filter: unknown): Items {
-  const read = matchSchema(z.object({ grant: grantSchema.optional() }), filter ?? {});
+  const read = matchSchema(credentialQuerySchema, filter ?? {});
   if (!read.ok) return read;
-  const { keys, self, mesh, clock } = parts.core;
+  if (read.value.actsForOthers === true) agent.actsForOthers = true;
+  const { keys, clock } = parts.core;
   const at = clock.nowMs();
-  const key = agent.link?.access?.openKey?.() ?? { did: self, sign: (bytes) => keys.sign(self, bytes) };
-  const expiresAt = at + credentialLifetimeMs;
-  const stated = { record: 'credential', mesh, agent: agent.did, signer: key.did, expiresAt } as const;
-  const credential = { ...stated, sig: toBase64Url(key.sign(signingBytes(credentialDomain, stated))) };
-  const identity = resolve(parts, agent.did, key.did);
+  const credential = parts.tokens.identities.sign(agent.did, agent.link?.access);
+  const identity = resolve(parts, agent.did, credential.signer);
   const { grant } = read.value;
   const delegation =
     grant &&
@@ -77,7 +75,7 @@ export function answerIdentify(parts: Parts, asker: LocalAgent, filter: unknown)
   }
   return accept({
     items: all.map(({ agent, credential }) => ({
-      ...resolve(parts, agent, credential?.agent === agent ? readSigner(parts, credential) : undefined),
+      ...resolve(parts, agent, parts.tokens.identities.verify(agent, credential)),
       machine: machineOf(agent as Did),
     })),
   });
@@ -104,30 +102,19 @@ export function isInAnnouncedAudience(
 ): boolean {
   const rule = readAudienceTags(tags);
   if (rule.audience === undefined) return true;
+  // The agents of one part find each other.
+  if (parts.presence.local.get(viewer)?.link?.access?.part?.audience?.join() === rule.audience.join())
+    return true;
   const signer = parts.presence.local.get(viewer)?.link?.access?.openKey?.().did ?? parts.core.self;
   return isInAudience(rule, resolve(parts, viewer, signer));
 }
 
 function resolve({ tokens, presence }: Parts, agent: string, signer: string | undefined): Identity {
-  const { people } = tokens;
   const attachment = presence.local.get(agent as Did)?.attachment ?? presence.registry.locate(agent as Did);
   const guest = readGuestName(attachment?.name);
-  const record = signer === undefined ? undefined : (people.ownerOf(agent) ?? people.ownerOf(signer));
-  return {
-    agent,
-    agentName: attachment?.name,
-    signer,
-    person: record?.name,
-    groups: record === undefined ? [] : people.groupsOf(record.name),
-    limits: guest === undefined ? record?.limits : tokens.limitsOf(guest),
-  };
-}
-
-function readSigner({ core }: Parts, credential: Credential): string | undefined {
-  const { mesh, expiresAt, signer, sig } = credential;
-  if (mesh !== core.mesh || expiresAt <= core.clock.nowMs()) return undefined;
-  const bytes = signingBytes(credentialDomain, credential);
-  return checkSignature(core.keys, { signer: signer as Did, bytes, sig }) ? signer : undefined;
+  const identity = tokens.identities.resolve(agent, signer, attachment?.node);
+  const limits = guest === undefined ? identity.limits : tokens.limitsOf(guest);
+  return { ...identity, agentName: attachment?.name, limits };
 }
 
 function isValid({ core }: Parts, delegation: Delegation): boolean {

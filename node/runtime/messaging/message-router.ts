@@ -32,6 +32,13 @@ export interface MessageRouterNeighbours {
   readonly commons: CommonsService;
 }
 
+const takenName = {
+  code: 'AMP-1212',
+  message:
+    'That agent runs on a personal machine, under a name that somebody else has deployed or restricted.',
+  path: 'to',
+} as const;
+
 export class MessageRouter {
   readonly #parts: MessagingComponents;
   readonly #beside: MessageRouterNeighbours;
@@ -98,6 +105,11 @@ export class MessageRouter {
 
   #sendTo(agent: LocalAgent, message: SealedEnvelope, receivers: readonly Did[]): void {
     const { envelope } = message;
+    if (
+      (envelope.type === 'award' || envelope.type === 'handoff') &&
+      !receivers.every((one) => this.#mayServe(one))
+    )
+      return sendError(agent, takenName, envelope.id);
     // Work with `terms` was bid on or will be reviewed first, so its worker has already seen the content.
     if ((envelope.type === 'award' || envelope.type === 'handoff') && envelope.terms === undefined)
       for (const receiver of receivers) {
@@ -113,6 +125,11 @@ export class MessageRouter {
         this.#beside.arrivals.before(message, receiver);
       else this.#parts.experience.load.see(message.envelope, receiver);
     this.#parts.delivery.mail.submit(message, receivers);
+  }
+
+  #mayServe(worker: Did): boolean {
+    const node = this.#parts.presence.registry.locate(worker)?.node;
+    return node === undefined || this.#parts.capabilities.names.admitsAgent(worker, node);
   }
 
   #sendToCapable(

@@ -49,6 +49,8 @@ export interface LocalAgent {
   threshold: number | undefined;
   /** SHA-256 of the resume secret, in hex. Empty for agents that hold their own key. */
   resumeHash: string;
+  /** The agent has declared that it works for other people. It repeats that on each connection. */
+  actsForOthers?: boolean;
 }
 
 interface SavedAgent {

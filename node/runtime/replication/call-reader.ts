@@ -1,4 +1,5 @@
 /** Runs on the Raft leader. Authenticates each queue request and checks that the owner of the queue permits it. */
+
 import * as z from 'zod';
 import type { Did, NodeId } from '../../../protocol/brand.ts';
 import { compileIfHot } from '../../../protocol/decode.ts';
@@ -7,6 +8,7 @@ import { readJsonObject } from '../../../protocol/json.ts';
 import { limits } from '../../../protocol/limits.ts';
 import * as f from '../../../protocol/message-fields.ts';
 import { type EdgeMessageOf, edgeSchemas } from '../../../protocol/messages.ts';
+import { credentialSchema } from '../../../protocol/privacy/index.ts';
 import {
   permitBytes,
   type QueueCall,
@@ -15,12 +17,19 @@ import {
   readQueueRequest,
 } from '../../../protocol/queue/index.ts';
 import { readLine } from '../../../protocol/raft/index.ts';
-import { type Attachment, attachmentSchema } from '../../../protocol/records.ts';
+import { attachmentSchema } from '../../../protocol/records.ts';
 import { checkSignature } from '../../../protocol/signing.ts';
 import type { PeerCore } from '../core/index.ts';
+import type { TokenService } from '../tokens/index.ts';
 
 const messageSchema = edgeSchemas.queue.loose();
-const callerSchema = z.object({ role: z.enum(queueRoles), attachment: attachmentSchema.loose() });
+const callerSchema = z.object({
+  role: z.enum(queueRoles),
+  attachment: attachmentSchema.loose(),
+  /** `true` stands for a built-in token, whose key is that of the node. Release 0.6.0 sends neither. */
+  credential: z.union([z.literal(true), credentialSchema]).optional(),
+  actsForOthers: z.boolean().optional(),
+});
 export type Caller = z.infer<typeof callerSchema>;
 /** Cache size for verified callers and permits. Heuristic: more than the number of workers in a large mesh. */
 const rememberedMax = 4_096;
@@ -38,11 +47,11 @@ export function readCallLine(line: string): { caller: Caller; message: EdgeMessa
 
 /** `mayForward` names the nodes that may send the requests of other nodes' agents. */
 export function createCallReader(
-  core: PeerCore,
+  { core, tokens: { identities } }: { readonly core: PeerCore; readonly tokens: TokenService },
   isTrusted: (node: NodeId) => boolean,
   mayForward: (node: NodeId) => boolean = () => false,
 ): ReadQueueCall {
-  const callers = new Map<string, { readonly role: QueueCall['role']; readonly attachment: Attachment }>();
+  const callers = new Map<string, Caller & { readonly signer: string | undefined }>();
   const permits = new Set<string>();
 
   function readCaller(text: string) {
@@ -51,8 +60,10 @@ export function createCallReader(
     if (caller?.attachment.mesh !== core.mesh) return undefined;
     if (!core.decoding.isAttachmentSigned(caller.attachment, core.keys)) return undefined;
     if (callers.size >= rememberedMax) callers.clear();
-    callers.set(text, caller);
-    return caller;
+    const { attachment, credential } = caller;
+    const signer = credential === true ? attachment.node : identities.verify(attachment.agent, credential);
+    callers.set(text, { ...caller, signer });
+    return callers.get(text);
   }
 
   function isPermitted(agent: string, { did, sig }: { readonly did: string; readonly sig: string }): boolean {
@@ -87,8 +98,9 @@ export function createCallReader(
     const { owner, ticket = id } = message;
     if (owner !== undefined && !isPermitted(agent, owner))
       return refuse('AMP-1101', "The owner's authorization is for a different agent.", 'owner');
-    const role =
-      caller.role === 'operator' && !isTrusted(caller.attachment.node as NodeId) ? 'agent' : caller.role;
+    const home = caller.attachment.node as NodeId;
+    const isPersonal = !identities.mayMachine(home, 'administer');
+    const role = caller.role === 'operator' && (isPersonal || !isTrusted(home)) ? 'agent' : caller.role;
     return accept({
       node,
       id,
@@ -96,6 +108,11 @@ export function createCallReader(
       name,
       owner: owner?.did ?? agent,
       role,
+      isPersonal,
+      identify: () => ({
+        ...identities.resolve(agent, caller.signer, home),
+        actsForOthers: caller.actsForOthers,
+      }),
       ticket,
       request: request.value,
       line,

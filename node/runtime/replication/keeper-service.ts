@@ -1,4 +1,5 @@
 /** Runs the state machine that replicates the queues, and connects local agents to it. */
+
 import type { Did, NodeId } from '../../../protocol/brand.ts';
 import { toHex } from '../../../protocol/bytes.ts';
 import type { EdgeMessageOf } from '../../../protocol/messages.ts';
@@ -7,7 +8,6 @@ import {
   flowsQueue,
   jobsQueue,
   judgeCall,
-  type QueueRole,
   QueueService,
   readQueueRequest,
   rowPrefixes,
@@ -25,13 +25,13 @@ import {
   type WorkStoreKind,
   writeKeeperPacket,
 } from '../../../protocol/raft/index.ts';
-import { agentAccess, hasRight } from '../../permissions/index.ts';
 import type { PeerCore, TimerOwner } from '../core/index.ts';
-import { type LocalAgent, sendError } from '../presence/index.ts';
+import { type AgentLink, type LocalAgent, sendError } from '../presence/index.ts';
 import type { TokenService } from '../tokens/index.ts';
-import { createCallReader } from './call-reader.ts';
+import { type Caller, createCallReader } from './call-reader.ts';
 import { CallRelay, type RelayAnswer } from './call-relay.ts';
 import { explainOutage, type Isolation, onlyCopyWarning, turnedAway } from './explain-outage.ts';
+import { describeCaller } from './local-callers.ts';
 import { PartitionService } from './partitions/partition-service.ts';
 import type { PartitionParts } from './partitions/parts.ts';
 import { type FetchReplicatedFile, ReplicatedFiles, withWorkStore } from './replicated-files.ts';
@@ -60,10 +60,18 @@ const nothingToRecover = {
     'This node has no copy of the jobs and queues, so a recovery here would start empty. Nothing was changed.',
   path: '',
 } as const;
+const olderLeader = {
+  code: 'AMP-1005',
+  message: 'The keepers’ release cannot give a queue an audience or a daily budget. Upgrade them.',
+  path: '',
+} as const;
 const detachedWorkPrefixes = [jobsQueue, flowsQueue].map((queue) => `${rowPrefixes.open}${queue}/`);
 
 export class KeeperService implements TimerOwner {
   readonly #core: PeerCore;
+  readonly #tokens: TokenService;
+  /** The queues to which a worker's connection has given the rule of its part. */
+  readonly #ruledQueues = new WeakMap<AgentLink, readonly unknown[]>();
   readonly #relay: CallRelay;
   readonly #files: ReplicatedFiles;
   readonly machine: KeeperMachine<QueueService>;
@@ -84,6 +92,7 @@ export class KeeperService implements TimerOwner {
     { sinceMs, tokens }: { sinceMs: number; tokens: TokenService },
   ) {
     this.#core = core;
+    this.#tokens = tokens;
     this.#onDetachedWork = init.onDetachedWork;
     this.#init = init;
     this.#relay = new CallRelay(core);
@@ -100,19 +109,22 @@ export class KeeperService implements TimerOwner {
       sinceMs,
       name: init.nodeName.slice(0, 64),
       trusted: (init.keepers ?? []) as readonly string[] as readonly NodeId[],
+      mayStore: (node) => tokens.identities.mayMachine(node, 'store'),
       isNeverKeeper: init.neverKeeper === true,
       peers: () => core.transport.peers(),
       isRemoved: (node) => tokens.admissions.of(node) !== undefined && !tokens.admissions.admits(node),
       hasWorkStore: init.workStore !== undefined,
       foldedLengthMax: init.keptEntriesLengthMax,
       createService: (parts) =>
-        new QueueService(parts, createCallReader(core, parts.isTrusted), {
+        new QueueService(parts, createCallReader({ core, tokens }, parts.isTrusted), {
+          onCall: (call, isRefused) => tokens.observer?.noteQueueCall(call, isRefused),
           directory: this.partitions.createDirectory(parts),
           countLoaded: () => this.partitions.host.countLoaded(),
         }),
     });
     const parts: PartitionParts = {
       core,
+      tokens,
       fetchFile,
       workStore: init.workStore,
       foldedLengthMax: init.keptEntriesLengthMax,
@@ -137,22 +149,32 @@ export class KeeperService implements TimerOwner {
   }
 
   ask(agent: LocalAgent, message: EdgeMessageOf<'queue'>): void {
-    const role = roleOf(agent);
+    const caller = describeCaller(agent, this.#tokens, this.#core.clock.nowMs());
+    const { role } = caller;
     const request = readQueueRequest(message);
     const allowed = request.ok ? judgeCall({ role, request: request.value }) : request;
     if (!allowed.ok) return sendError(agent, allowed.refusal, message.request);
     if (message.do === 'recover' && this.machine.group !== undefined && !this.machine.mayRecover)
       return sendError(agent, nothingToRecover, message.request);
     const { link } = agent;
-    const { router } = this.partitions;
-    const caller = {
-      role,
-      get attachment() {
-        return agent.attachment;
-      },
-    };
-    const sinceMs = this.#core.clock.nowMs();
     const reply = (answer: RelayAnswer) => this.#reply(agent, link, message, answer);
+    const rule = message.do === 'claim' ? link?.access?.part : undefined;
+    if (rule === undefined || this.#ruledQueues.get(link!)?.includes(message.queue))
+      return this.#submit(caller, message, reply);
+
+    // Only the leader sees who adds a task, so the queue gets the part's rule before the part gets a task.
+    const configure = { ...message, do: 'configure', with: JSON.parse(JSON.stringify(rule)) };
+    this.#submit(caller, configure, (answer) => {
+      if (answer.refusal?.code === 'AMP-1005') return reply({ ...answer, refusal: olderLeader });
+      if (answer.refusal !== undefined) return reply(answer);
+      this.#ruledQueues.set(link!, [...(this.#ruledQueues.get(link!) ?? []), message.queue]);
+      if (agent.link === link) this.#submit(caller, message, reply);
+    });
+  }
+
+  #submit(caller: Caller, message: EdgeMessageOf<'queue'>, reply: (answer: RelayAnswer) => void): void {
+    const { router } = this.partitions;
+    const sinceMs = this.#core.clock.nowMs();
     const route = (ticket: string) => router.run({ caller, message: { ...message, ticket }, sinceMs }, reply);
     if (router.has(message.queue ?? '')) route(message.ticket ?? toHex(this.#core.rng.bytes(12)));
     else
@@ -336,10 +358,4 @@ export class KeeperService implements TimerOwner {
     this.#noted = facts;
     this.#core.note({ kind: 'keepers', leader, term, keepers });
   }
-}
-
-function roleOf({ link }: LocalAgent): QueueRole {
-  const access = link?.access ?? agentAccess;
-  if (hasRight(access, 'operate')) return 'operator';
-  return hasRight(access, 'join') ? 'agent' : 'guest';
 }

@@ -16,6 +16,8 @@ export interface NodeConfirmation {
   readonly hasOperatorLog?: boolean;
   /** Absent in replies of releases that ignore people, groups and purges. */
   readonly hasPeople?: boolean;
+  /** Absent in replies of releases that trust every machine. */
+  readonly hasPersonalMachines?: boolean;
   /** The node's display name. */
   readonly name?: string | undefined;
 }
@@ -68,7 +70,7 @@ export class ConfirmedSender {
   /** Replies to a request packet with the result of `confirm`, or records a reply packet. */
   onPacket(
     from: NodeId,
-    { call, answers, follows, name, hasOperatorLog, hasPeople }: JsonObject,
+    { call, answers, follows, name, hasOperatorLog, hasPeople, hasPersonalMachines }: JsonObject,
     confirm: () => NodeConfirmation,
   ): void {
     if (typeof call === 'string') return this.send(from, { ...confirm(), answers: call.slice(0, 16) });
@@ -81,6 +83,7 @@ export class ConfirmedSender {
       name: shortName,
       hasOperatorLog: hasOperatorLog === true,
       hasPeople: hasPeople === true,
+      hasPersonalMachines: hasPersonalMachines === true,
     });
     if (open.silent.size === 0) this.#finish(answers, open);
   }

@@ -1,5 +1,11 @@
 /** Operator-signed access tokens, people, groups and node admissions, distributed to all nodes with acknowledgements. */
 export { type AdmissionChange, otherNodes } from './admissions.ts';
 export { type Confirmations, ConfirmedSender } from './confirmed-sender.ts';
-export type { NameChange, NameRecord } from './people.ts';
-export { type OperatorUpdate, TokenService, type TokenServiceInit, tokenBucket } from './token-service.ts';
+export { isMachineRecord, type NameChange, type NameRecord } from './people.ts';
+export {
+  type OperatorUpdate,
+  type RequestObserver,
+  TokenService,
+  type TokenServiceInit,
+  tokenBucket,
+} from './token-service.ts';

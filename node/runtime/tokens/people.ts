@@ -1,6 +1,8 @@
 /** The operator-signed names of people and groups: one record per name, and the last writer wins. */
+
 import * as z from 'zod';
 import type { Did } from '../../../protocol/brand.ts';
+import { toHex, utf8 } from '../../../protocol/bytes.ts';
 import { signingBytes } from '../../../protocol/canonical.ts';
 import { CompactMap } from '../../../protocol/compact-map.ts';
 import { matchReceived } from '../../../protocol/decode.ts';
@@ -37,7 +39,19 @@ export type NameRecord = z.infer<typeof recordSchema>;
 const bucket = 'people-1';
 const domain = 'amp/1/name';
 
+/**
+ * A personal machine is recorded as a removed name with this prefix: its key is the node, and its member is the person.
+ * Release 0.6.0 refuses a record with a new field, but it verifies, stores and forwards this one, and gives it no meaning.
+ */
+const personalPrefix = 'machine.';
+
+export function isMachineRecord({ kind, name, keys }: NameChange): boolean {
+  return kind === 'removed' && name.startsWith(personalPrefix) && keys.length === 1;
+}
+
 export interface PeopleComponents {
+  /** Whether the mesh has made this node an operator. `isOperator` is also true for this node itself. */
+  isListedOperator(node: string): boolean;
   isOperator(node: string): boolean;
   isTokenValid(hash: string): boolean;
 }
@@ -46,12 +60,68 @@ export class People {
   readonly #core: PeerCore;
   readonly #parts: PeopleComponents;
   readonly #byName = new CompactMap<string, NameRecord>();
+  /** The person of each personal machine. It stays personal if the person or the signing operator is removed. */
+  readonly #personal = new CompactMap<string, string>();
 
   constructor(core: PeerCore, parts: PeopleComponents) {
     this.#core = core;
     this.#parts = parts;
-    for (const { key, value } of core.store.scan(bucket, '', '', Number.MAX_SAFE_INTEGER))
-      this.#byName.set(key, JSON.parse(value as string) as NameRecord);
+    for (const { value } of core.store.scan(bucket, '', '', Number.MAX_SAFE_INTEGER))
+      this.#hold(JSON.parse(value as string) as NameRecord);
+  }
+
+  #hold(record: NameRecord): void {
+    this.#byName.set(record.name, record);
+    if (!isMachineRecord(record)) return;
+
+    const node = record.keys[0]!.did;
+    const [person] = record.members;
+    if (person === undefined) this.#personal.delete(node);
+    else this.#personal.set(node, person);
+  }
+
+  get hasPersonal(): boolean {
+    return this.#personal.size > 0;
+  }
+
+  /** Returns `undefined` for a trusted machine. An operator node is always trusted. */
+  ownerOfPersonal(node: string): string | undefined {
+    const person = this.#personal.get(node);
+    return person === undefined || this.#parts.isListedOperator(node) ? undefined : person;
+  }
+
+  /** The changes that make a node this person's personal machine, or without a person a trusted one. */
+  planMachine(node: string, person: string | undefined): Checked<NameChange[]> {
+    const name = personalPrefix + toHex(this.#core.keys.hash(utf8(node))).slice(0, 32);
+    const role: NameChange = { name, kind: 'removed', keys: [{ did: node }], members: [] };
+    if (person === undefined) return accept(this.#personal.has(node) ? [role] : []);
+
+    const valid = this.checkPerson(person);
+    if (!valid.ok) return valid;
+    const owner = this.ownerOf(node)?.name ?? person;
+    if (owner !== person) return refuse('AMP-1213', `That machine belongs to ${owner}.`, 'person');
+
+    const others = this.find(person)?.keys.filter(({ did }) => did !== node) ?? [];
+    const keys = [...others, { did: node }];
+    return accept([
+      { ...role, members: [person] },
+      { name: person, kind: 'person', keys, members: [] },
+    ]);
+  }
+
+  /** Checks that this is a person's name, or can become one. */
+  checkPerson(person: string): Checked<unknown> {
+    const known = this.find(person);
+    if (known?.kind === 'group' || known?.limits !== undefined)
+      return refuse(
+        'AMP-1213',
+        `"${person}" is the name of a ${known.limits ? 'guest' : 'group'}.`,
+        'person',
+      );
+    const problem = name.safeParse(person).error?.issues[0]?.message;
+    return problem === undefined
+      ? accept(undefined)
+      : refuse('AMP-1213', `A person’s name ${problem}.`, 'person');
   }
 
   /** Includes removed names, whose records must still replicate. */
@@ -109,7 +179,7 @@ export class People {
   }
 
   #keep(record: NameRecord): NameRecord {
-    this.#byName.set(record.name, record);
+    this.#hold(record);
     this.#core.turn.persist(bucket, record.name, JSON.stringify(record));
     const { kind: is, members, signer } = record;
     this.#core.note({ kind: 'name', name: record.name, is, members, signer });

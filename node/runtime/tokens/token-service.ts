@@ -10,7 +10,8 @@ import { matchReceived } from '../../../protocol/decode.ts';
 import { accept, type Checked, refuse } from '../../../protocol/errors.ts';
 import type { JsonObject } from '../../../protocol/json.ts';
 import type { OperatorRecord } from '../../../protocol/operator-record.ts';
-import type { GuestLimits } from '../../../protocol/privacy/index.ts';
+import type { GuestLimits, Identity } from '../../../protocol/privacy/index.ts';
+import type { QueueCall } from '../../../protocol/queue/index.ts';
 import { checkSignature, signObject } from '../../../protocol/signing.ts';
 import {
   checkToken,
@@ -24,8 +25,9 @@ import { type Access, guestRight, readRights } from '../../permissions/index.ts'
 import type { PeerCore } from '../core/index.ts';
 import { type AdmissionChange, Admissions, type NodeAdmission } from './admissions.ts';
 import { type Confirmations, ConfirmedSender } from './confirmed-sender.ts';
+import { Identities } from './identities.ts';
 import { OperatorLog } from './operator-log.ts';
-import { type NameChange, type NameRecord, People } from './people.ts';
+import { isMachineRecord, type NameChange, type NameRecord, People } from './people.ts';
 
 export const tokenBucket = 'tokens';
 /** Heuristic: more tokens than people can manage. */
@@ -48,11 +50,27 @@ export interface TokenServiceInit {
   readonly operators?: readonly Did[] | undefined;
 }
 
+/** Receives what the access log counts. */
+export interface RequestObserver {
+  /** A call or message for a local agent has arrived. With `isRefusal`, one that was noted before has been refused. */
+  noteMessage(
+    receiver: { readonly name: string },
+    from: string,
+    message: { readonly type: string; readonly skill?: string; readonly value?: unknown },
+    isRefusal?: boolean,
+  ): void;
+  noteModelCall(model: string, who: Identity, isRefused: boolean): void;
+  noteQueueCall(call: QueueCall, isRefused: boolean): void;
+}
+
 export class TokenService {
   readonly #core: PeerCore;
   readonly operators: OperatorLog;
   readonly admissions: Admissions;
   readonly people: People;
+  readonly identities: Identities;
+  /** Simulated nodes keep no access log. */
+  observer: RequestObserver | undefined;
   /** Erases private jobs from this node's files, and returns whether none is left. */
   onPurge: (() => boolean) | undefined;
   readonly #rollCall: ConfirmedSender;
@@ -67,8 +85,10 @@ export class TokenService {
     this.admissions = new Admissions(core, this.operators);
     this.people = new People(core, {
       isOperator: (node) => this.admissions.isOperator(node),
+      isListedOperator: (node) => this.operators.has(node),
       isTokenValid: (hash) => this.accessOf(hash) !== undefined,
     });
+    this.identities = new Identities(core, this.people);
     this.#rollCall = new ConfirmedSender(core, 'tokens');
     this.#nodeName = nodeName;
     for (const { key, value } of core.store.scan(tokenBucket, '', '', Number.MAX_SAFE_INTEGER))
@@ -154,8 +174,15 @@ export class TokenService {
   greet(node: NodeId): void {
     this.#sendRecords(node, 'operators', this.operators.records);
     this.#sendRecords(node, 'records', [...this.#tokens.values()]);
+    // A machine's limits go before its admission, so that it is not trusted in between.
+    const names = this.people.records();
+    this.#sendRecords(node, 'names', names.filter(isMachineRecord));
     this.#sendRecords(node, 'admissions', this.admissions.list());
-    this.#sendRecords(node, 'names', this.people.records());
+    this.#sendRecords(
+      node,
+      'names',
+      names.filter((record) => !isMachineRecord(record)),
+    );
   }
 
   #spread(kind: keyof OperatorUpdate, records: readonly object[], from?: NodeId): void {
@@ -176,6 +203,12 @@ export class TokenService {
     const records = signed.flatMap((one) => (one.ok ? [one.value] : []));
     this.#spread('names', records);
     return signed.find((one) => !one.ok) ?? accept(records);
+  }
+
+  /** Makes a node this person's personal machine, or without a person a trusted one. */
+  assignMachine(node: string, person: string | undefined): Checked<readonly NameRecord[]> {
+    const planned = this.people.planMachine(node, person);
+    return planned.ok ? this.changeNames(planned.value) : planned;
   }
 
   /** Signs invitations or removals of nodes and sends them to the neighbours. */
@@ -267,6 +300,7 @@ export class TokenService {
       name: this.#nodeName,
       hasOperatorLog: true,
       hasPeople: true,
+      hasPersonalMachines: true,
     }));
   }
 

@@ -1,4 +1,5 @@
 /** A shared folder as a part of the service. Its agent has the same key and index as under `ampmesh share`. */
+
 import { globSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import * as z from 'zod';
@@ -6,6 +7,7 @@ import { audienceListSchema } from '../../../apps/documents/host/audience-file.t
 import { checkConverters } from '../../../apps/documents/host/extract/run-tool.ts';
 import { folderOfAgent } from '../../../apps/host/agent-home.ts';
 import { limits } from '../../../protocol/limits.ts';
+import { partRuleFields } from '../../../protocol/privacy/index.ts';
 import type { PartKind } from '../part-kind.ts';
 import { resolveStatePath } from '../service-file.ts';
 
@@ -20,6 +22,7 @@ const schema = z
     share: z.enum(['passages', 'files']).optional(),
     with: audienceListSchema.optional(),
     readers: audienceListSchema.optional(),
+    daily: partRuleFields.daily,
     hosted: z.boolean().optional(),
     exclude: z.array(z.string().min(1)).optional(),
     keepLogDays: z.int().min(1).max(36_500).optional(),

@@ -96,7 +96,7 @@ export interface AgentDetail {
 }
 
 export interface ShownJob
-  extends Pick<JobHead, 'id' | 'query' | 'askerName' | 'detached' | 'at' | 'isAskedHere'> {
+  extends Pick<JobHead, 'id' | 'space' | 'query' | 'askerName' | 'detached' | 'at' | 'isAskedHere'> {
   readonly end: JobHead['end'];
   readonly spent: Spent;
   /** Names of those whom a running job waits for. */

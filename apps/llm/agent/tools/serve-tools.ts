@@ -12,7 +12,7 @@ import {
 } from '../../../../client/internal.ts';
 import type { SharedToolResult } from '../../../../client/tools/index.ts';
 import { serveTasks, type TaskHandler } from '../../../../client/work/index.ts';
-import { isInAudience } from '../../../../protocol/privacy/index.ts';
+import { decide } from '../../../../protocol/privacy/index.ts';
 import { suggest } from '../../../../protocol/suggest.ts';
 import type { Audit } from '../call-context.ts';
 import { openBudgetAccount } from '../calling/agent-budget.ts';
@@ -56,7 +56,9 @@ export function serveTools(
   ) {
     const { credential, names, call } = toolRequestSchema.parse(request);
     const caller = (await identify(agent, [{ agent: from, credential }]))[0]!;
-    const usable = caller.limits === undefined && isInAudience({ audience }, caller) ? tools : [];
+    const usable = decide(caller, 'use', { kind: 'tools', name: agent.name, audience }).isAllowed
+      ? tools
+      : [];
     if (call === undefined) return usable.filter(({ name }) => names?.includes(name) ?? true).map(describe);
 
     let [second, count] = [0, 0];

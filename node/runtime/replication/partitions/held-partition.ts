@@ -187,9 +187,10 @@ export class HeldPartition {
     const { core, isTrusted, findGroup } = this.#parts;
     const self = { keepers: () => [core.self], nameOf: () => '', isHeard: () => true };
     // The leader forwards the requests of nodes that do not know partitions.
-    const readCall = createCallReader(core, isTrusted, (node) => node === findGroup()?.leader);
+    const readCall = createCallReader(this.#parts, isTrusted, (node) => node === findGroup()?.leader);
     const countWorkers = () => this.#watchers.values().reduce((sum, one) => sum + one.workerCount, 0);
     return new QueueService({ rows, effects: this.log.effects, isTrusted, ...self }, readCall, {
+      onCall: (call, isRefused) => this.#parts.tokens.observer?.noteQueueCall(call, isRefused),
       partition: { ...this.spec, countWorkers },
       countLoaded: this.#init.countLoaded,
     });

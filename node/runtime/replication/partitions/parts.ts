@@ -1,8 +1,10 @@
 /** What the partition modules need from the node. */
+
 import type { NodeId } from '../../../../protocol/brand.ts';
 import type { PartitionMessage } from '../../../../protocol/queue/partitions/index.ts';
 import type { KeeperGroup, KeeperPacket, WorkStore } from '../../../../protocol/raft/index.ts';
 import type { PeerCore } from '../../core/index.ts';
+import type { TokenService } from '../../tokens/index.ts';
 import type { FetchReplicatedFile } from '../replicated-files.ts';
 
 export interface PartitionParts {
@@ -12,6 +14,7 @@ export interface PartitionParts {
   readonly fetchFile: FetchReplicatedFile;
   /** The group of the shared log. */
   readonly findGroup: () => KeeperGroup | undefined;
+  readonly tokens: TokenService;
   readonly isTrusted: (node: NodeId) => boolean;
   readonly isStopped: () => boolean;
   readonly send: (to: NodeId, packet: KeeperPacket) => void;

@@ -1,0 +1,37 @@
+/** `--with` and `--daily` for agents, commands and queues. */
+import { AmpError } from '../../protocol/errors.ts';
+import { attachPartRule, dailySchema } from '../../protocol/privacy/index.ts';
+
+export interface RuleFlags {
+  readonly with?: string | undefined;
+  readonly daily?: string | undefined;
+}
+
+/** @throws AmpError AMP-1502 */
+export function readDailyFlag(text: string | undefined): number | undefined {
+  if (text === undefined) return undefined;
+  const read = dailySchema.safeParse(Number(text));
+  if (read.success) return read.data;
+  throw new AmpError('AMP-1502', `--daily must be a whole number of requests from 1, not "${text}".`);
+}
+
+/** Returns the fields of the state file. Those that were not given are `undefined`. @throws AmpError AMP-1502 */
+export function readRuleFlags(flags: RuleFlags) {
+  const rule = { with: flags.with?.split(',').map((one) => one.trim()), daily: readDailyFlag(flags.daily) };
+  // The service would find an invalid list only when it starts the part.
+  attachPartRule('', rule);
+  return rule;
+}
+
+export function describePartRule({
+  with: audience,
+  daily,
+}: {
+  readonly with?: unknown;
+  readonly daily?: unknown;
+}): readonly string[] {
+  return [
+    ...(audience === undefined ? [] : [`It is shared with ${[audience].flat().join(', ')}.`]),
+    ...(daily === undefined ? [] : [`The daily budget of each person, in requests, is ${daily}.`]),
+  ];
+}

@@ -1,0 +1,122 @@
+/** `ampmesh access show` and `access test`, and the check of the expectations before a change. */
+import { reasonOf } from '../../client/connection/index.ts';
+import type { AccessFacts } from '../../node/access/index.ts';
+import { countOf } from '../../protocol/count-of.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import type { QueueStats } from '../../protocol/queue/index.ts';
+import { suggest } from '../../protocol/suggest.ts';
+import {
+  type AccessState,
+  expectationsFile,
+  readExpectations,
+  type TestedExpectation,
+  testExpectation,
+} from '../../server/access/expectations.ts';
+import { listResources, readQueues } from '../../server/access/list-resources.ts';
+import { showAccess } from '../../server/access/show-access.ts';
+import {
+  describePermission,
+  describeSubject,
+  permissionColumns,
+} from '../../server/web-api/browser/access-rows.ts';
+import { exitCodes } from '../exit.ts';
+import { findNodes } from '../find-nodes.ts';
+import { asPerson } from '../jobs/as-person.ts';
+import { callAsOperator, type OperatorFlags } from '../operator-calls.ts';
+import { json, note, print, table } from '../screen.ts';
+
+const isOwnNode = (flags: OperatorFlags) => findNodes(flags, 'operator')[0]!.keyFile !== undefined;
+
+/** Expectations name this machine's paths. */
+async function readOwnState(flags: OperatorFlags): Promise<AccessState> {
+  if (!isOwnNode(flags)) throw new AmpError('AMP-1502', 'That node does not run on this machine.');
+  return readState(flags);
+}
+
+async function readState(flags: OperatorFlags): Promise<AccessFacts & AccessState> {
+  const facts = await callAsOperator<AccessFacts>(flags, 'GET /access');
+  let queues: readonly QueueStats[] = [];
+  if (facts.hasQueues)
+    await asPerson({ ...flags, json: flags.json === true }, async (agent) => {
+      queues = await readQueues(agent);
+    }).catch((error: unknown) => note(`Warning: the queues are left out. ${reasonOf(error)}`));
+  return { ...facts, resources: await listResources(facts, queues, isOwnNode(flags)) };
+}
+
+export async function show(name: string | undefined, flags: OperatorFlags): Promise<void> {
+  const state = await readState(flags);
+  const meant = state.subjects.filter(
+    (one) => name === undefined || one.name === name || one.identities[0]?.groups.includes(name),
+  );
+  if (meant.length === 0) {
+    const hint = suggest(
+      name!,
+      state.subjects.map((one) => one.name),
+    );
+    throw new AmpError(
+      'AMP-1502',
+      `The mesh has no person, group or machine without a person called "${name}".${hint}`,
+    );
+  }
+
+  const shown = meant.map((subject) => showAccess(subject, state.resources, state));
+  if (flags.json === true) return print(json(shown));
+  for (const one of shown)
+    print(describeSubject(one), table(permissionColumns, one.rows.map(describePermission)), '');
+  note('This covers the folders and running parts of the node’s machine, and the queues of the mesh.');
+}
+
+const describeFailure = ({ expects, who, target, reason }: TestedExpectation) =>
+  `${expects}: { ${who}: [${target}] }: ${reason}.`;
+
+export async function test(flags: OperatorFlags): Promise<void> {
+  const expectations = readExpectations();
+  if (expectations.length === 0)
+    throw new AmpError(
+      'AMP-1502',
+      `${expectationsFile()} has no expectations.`,
+      {},
+      undefined,
+      'Write a line such as: never: { bob: [~/Docs/hr] }',
+    );
+
+  const state = await readOwnState(flags);
+  const tested = expectations.map((one) => testExpectation(one, state));
+  const failed = tested.filter(({ outcome }) => outcome !== 'holds');
+  if (failed.length > 0) process.exitCode = exitCodes.failure;
+  if (flags.json === true) return print(json(tested));
+
+  for (const one of failed)
+    print(`${one.outcome === 'broken' ? 'Broken' : 'Not tested'}: ${describeFailure(one)}`);
+  print(`${tested.length - failed.length} of ${countOf(tested.length, 'expectation')} held.`);
+}
+
+/**
+ * @param change returns the state as it would be afterwards
+ * @throws AmpError AMP-1502 if that breaks a `never` that is not broken now. Taking access away is never refused.
+ */
+export async function refuseBreakingChange(
+  flags: OperatorFlags,
+  change: (state: AccessState) => AccessState,
+): Promise<void> {
+  const expectations = readExpectations().filter(({ expects }) => expects === 'never');
+  if (expectations.length === 0) return;
+
+  const before = await readOwnState(flags).catch(
+    (error: unknown) => void note(`Warning: ${expectationsFile()} was not checked. ${reasonOf(error)}`),
+  );
+  if (before === undefined) return;
+
+  const after = change(before);
+  const broken = expectations
+    .map((one) => testExpectation(one, after))
+    .find((one) => one.outcome === 'broken' && testExpectation(one, before).outcome !== 'broken');
+  if (broken !== undefined)
+    throw new AmpError(
+      'AMP-1502',
+      `Nothing was changed, because it would break ${describeFailure(broken)}`,
+      {},
+      undefined,
+      `If you mean it, first edit ${expectationsFile()}.`,
+    );
+}

@@ -1,0 +1,114 @@
+/** `ampmesh access tighten`: makes machines that have already joined personal. */
+import { findByNameOrDid } from '../../node/operator/find-named.ts';
+import type { MeshChanged, MeshMember, MeshMembers } from '../../node/operator/index.ts';
+import { countOf } from '../../protocol/count-of.ts';
+import { AmpError } from '../../protocol/errors.ts';
+import { confirm } from '../confirm.ts';
+import { callAsOperator, type OperatorFlags, printUnheard, showMachine } from '../operator-calls.ts';
+import { json, note, print } from '../screen.ts';
+
+interface TightenFlags extends OperatorFlags {
+  readonly person?: string;
+  readonly undo?: boolean;
+  readonly yes?: boolean;
+}
+
+const keepersWanted = 3;
+
+const effects = [
+  'A personal machine may use what is shared with its person, and share its own parts. It no longer:',
+  '  stores jobs, queues or state. It deletes its rows once the keepers have replaced it, but files and free database pages stay on its disk',
+  '  reads, deletes or approves other people’s work with --operator',
+  '  deploys, or gets deployments. Run "ampmesh deploy revoke" there to stop the replicas that it has',
+  '  gets other people’s calls for a name that somebody else has deployed or restricted',
+  'The mesh becomes invite-only, and an "operate" token starts agent files only on the node that issued it.',
+];
+
+export async function tighten(machine: string | undefined, flags: TightenFlags): Promise<void> {
+  const { nodes } = await callAsOperator<MeshMembers>(flags, 'GET /members');
+  const machines = chooseMachines(nodes, machine, flags);
+  const after = nodes.map((one) =>
+    machines.some(({ did }) => did === one.did) ? { ...one, isPersonal: !flags.undo } : one,
+  );
+  const warnings = describeWeakSpots(after);
+  if (flags.json !== true) printPreview(machines, after, flags);
+  if (flags.json !== true) for (const warning of warnings) print(warning);
+
+  const mayAsk = flags.json !== true && process.stdin.isTTY;
+  const isApplied =
+    machines.length > 0 && (flags.yes === true || (mayAsk && (await confirm('Apply this?')))) === true;
+  const unheard = new Map<string, MeshChanged['unheard'][number]>();
+  for (const { did: node, person } of isApplied ? machines : []) {
+    const wanted = { change: 'assign', node, person: flags.undo ? undefined : person };
+    const changed = await callAsOperator<MeshChanged>(flags, 'POST /members', wanted);
+    for (const one of changed.unheard) unheard.set(one.did, one);
+  }
+
+  if (flags.json === true) print(json({ machines, warnings, isApplied, unheard: [...unheard.values()] }));
+  else if (isApplied) printUnheard([...unheard.values()]);
+  else note(`Nothing was changed.${machines.length > 0 ? ' To apply this, add --yes.' : ''}`);
+}
+
+function chooseMachines(
+  nodes: readonly MeshMember[],
+  machine: string | undefined,
+  flags: TightenFlags,
+): readonly MeshMember[] {
+  if (machine === undefined) {
+    if ((flags.person ?? flags.undo) !== undefined) throw new AmpError('AMP-1502', 'Name the machine.');
+    return nodes.filter(
+      ({ state, person, isPersonal }) => state === 'member' && person !== undefined && !isPersonal,
+    );
+  }
+
+  const did = findByNameOrDid(nodes, machine, 'AMP-1220');
+  if (!did.ok) throw new AmpError('AMP-1502', did.refusal.message);
+  const found = nodes.find((one) => one.did === did.value);
+  if (found?.state !== 'member')
+    throw new AmpError('AMP-1502', `${machine} is an operator node, or no member of the mesh.`);
+
+  const { person = found.person } = flags;
+  if (person === undefined && flags.undo !== true)
+    throw new AmpError('AMP-1502', `Whose machine is ${machine}? Add --person NAME.`);
+  return [{ ...found, person }];
+}
+
+function printPreview(
+  machines: readonly MeshMember[],
+  after: readonly MeshMember[],
+  { undo }: TightenFlags,
+): void {
+  for (const one of machines)
+    print(
+      `${showMachine(one)} becomes ${undo ? 'trusted: it may store, read, delete and approve everybody’s work' : `the personal machine of ${one.person}`}.`,
+    );
+  if (undo === true) return;
+  if (machines.length > 0) print(...effects);
+
+  const staying = after.filter(({ state, isPersonal }) => state === 'member' && !isPersonal);
+  if (staying.length > 0)
+    print(
+      `These machines stay trusted: ${staying.map(showMachine).join(', ')}. To convert one, run: ampmesh access tighten MACHINE --person NAME`,
+    );
+}
+
+/** What keeps the limits of personal machines from holding, and what they cost. */
+export function describeWeakSpots(nodes: readonly MeshMember[]): readonly string[] {
+  const members = nodes.filter(({ state }) => state === 'member' || state === 'operator');
+  const older = members.filter(({ trustsEveryMachine }) => trustsEveryMachine).map(showMachine);
+  const silent = members.filter(({ answers }) => !answers).map(showMachine);
+  const trustedCount = members.filter(({ isPersonal }) => !isPersonal).length;
+  const lines: string[] = [];
+
+  if (older.length > 0)
+    lines.push(`Warning: these nodes do not enforce the limits until you upgrade them: ${older.join(', ')}.`);
+  if (silent.length > 0)
+    lines.push(
+      `These nodes do not answer, and enforce the limits only from release 0.7.0: ${silent.join(', ')}.`,
+    );
+  if (trustedCount < keepersWanted)
+    lines.push(
+      `Only ${countOf(trustedCount, 'trusted machine')} can store jobs and queues. To survive the loss of one, you need ${keepersWanted}.`,
+    );
+  return lines;
+}

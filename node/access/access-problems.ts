@@ -1,0 +1,63 @@
+/** Health checks: the limits that this mesh has, and that something keeps from holding. */
+import { accessFeature } from '../../protocol/privacy/index.ts';
+import type { Libp2pTransport } from '../adapters/index.ts';
+import type { Problem } from '../adapters/peers/index.ts';
+import type { MeshPeer } from '../runtime/mesh-peer.ts';
+import { otherNodes } from '../runtime/tokens/index.ts';
+
+const keepersWanted = 3;
+const note = (what: string, todo: string): Problem => ({ kind: 'access', level: 'note', what, todo });
+
+export function findAccessProblems(peer: MeshPeer, transport: Libp2pTransport): readonly Problem[] {
+  const hasRules =
+    peer.tokens.people.hasPersonal ||
+    peer.local.list().some(({ link }) => link?.access?.part !== undefined) ||
+    peer.keeping.made?.machine.service?.hasRules === true;
+  if (!hasRules) return [];
+
+  const older = transport.links
+    .neighbours()
+    .filter(({ node }) => transport.featuresOf?.(node)?.includes(accessFeature) === false);
+  const what = `These nodes run a release that enforces neither the limits of personal machines nor the rules of queues: ${older.map(({ node, name }) => name ?? node).join(', ')}. Their users cannot use an agent or a queue that was added with --with.`;
+  return [
+    ...(older.length === 0 ? [] : [note(what, 'Upgrade them, the keepers first.')]),
+    ...(peer.tokens.people.hasPersonal ? [...findMeshProblems(peer), ...findTakenNames(peer)] : []),
+  ];
+}
+
+function* findMeshProblems({ self, tokens, keeping }: MeshPeer): Generator<Problem> {
+  const mayStore = (node: string) => tokens.identities.mayMachine(node, 'store');
+  if (tokens.admissions.admits(otherNodes))
+    yield note(
+      'The mesh is open, so the owner of a personal machine can join again with a trusted one.',
+      'Run "ampmesh mesh close" on an operator node.',
+    );
+
+  const keepers = keeping.listKeepers();
+  for (const { name } of keepers.filter(({ node }) => !mayStore(node)))
+    yield note(
+      `The personal machine ${name} still stores everybody's jobs and queues.`,
+      'Keep the keepers online and upgraded, so that they can replace it.',
+    );
+
+  const admitted = tokens.admissions
+    .list()
+    .filter(({ node }) => node !== otherNodes && tokens.admissions.admits(node));
+  const trusted = new Set([self, ...[...admitted, ...keepers].map(({ node }) => node)].filter(mayStore));
+  if (tokens.operators.has(self) && trusted.size < keepersWanted)
+    yield note(
+      `Personal machines store no jobs or queues, and fewer than ${keepersWanted} machines are trusted. So that work does not survive the loss of a machine.`,
+      'Add machines of your own with a plain "ampmesh invite", or make backups.',
+    );
+}
+
+function* findTakenNames({ self, local, capabilities }: MeshPeer): Generator<Problem> {
+  for (const { did, name, link } of local.list()) {
+    const taken = link && capabilities.names.findTakenName(did, self);
+    if (taken !== undefined)
+      yield note(
+        `${name} gets only your own calls, because somebody else has deployed or restricted the ${taken.kind} ${taken.name}.`,
+        `To share it, give the ${taken.kind} another name.`,
+      );
+  }
+}

@@ -1,0 +1,90 @@
+/** Stands between the node and an agent whose part has a rule. A refused request never reaches the agent's process. */
+import { isDeepStrictEqual } from 'node:util';
+import type { Did } from '../../protocol/brand.ts';
+import type { Store } from '../../protocol/ports.ts';
+import { type Decision, decide, Gate, type PartRule, type Resource } from '../../protocol/privacy/index.ts';
+import type { MeshPeer } from '../runtime/mesh-peer.ts';
+import type { AgentLink, LocalAgent } from '../runtime/presence/index.ts';
+import type { RequestLog } from './request-log.ts';
+import { type Incoming, isRequest, nameWork, writeRefusal } from './requests.ts';
+import type { Senders } from './senders.ts';
+
+export interface AgentGateComponents {
+  readonly peer: MeshPeer;
+  readonly store: Store;
+  readonly senders: Senders;
+  readonly log: RequestLog;
+  readonly onFatal: (error: unknown) => void;
+}
+
+const bucket = 'daily-usage-1';
+const chargedMax = 4_096;
+
+/** Wraps the `send` of an agent's connection. */
+export function gateAgent(
+  { peer, store, senders, log, onFatal }: AgentGateComponents,
+  agent: LocalAgent,
+  rule: PartRule,
+  send: AgentLink['send'],
+): AgentLink['send'] {
+  const resource: Resource = { kind: 'agent', name: agent.name, did: agent.did, ...rule };
+  // The instances of one agent file share a budget.
+  const key = agent.name.replace(/-\d+$/, '');
+  const gate = new Gate({
+    load: () => JSON.parse(String(store.get(bucket, key) ?? 'null')) ?? undefined,
+    save: (usage) => store.commit([{ bucket, key, value: JSON.stringify(usage) }]),
+  });
+  /** Work that is paid for. A repeated message costs nothing, and neither does a further one in the same space. */
+  const charged = new Set<string>();
+  /** The messages of each sender or space keep their order, and a slow node delays nobody else's. */
+  const lines = new Map<string, Promise<void>>();
+
+  /** A team works for the owner of its space. */
+  function findRequester({ from, space }: Incoming): { readonly requester: Did; readonly team?: string } {
+    const { machine } = peer.spaces;
+    if (space === undefined || !machine.isMember(space, from)) return { requester: from };
+    return { requester: (machine.members(space)?.owners[0] ?? from) as Did, team: space };
+  }
+
+  /** Returns `undefined` for a request from the same part, whose agents have the same rule. */
+  async function judge(message: Incoming): Promise<Decision | undefined> {
+    const { link } = agent;
+    const { requester, team } = findRequester(message);
+    if (isDeepStrictEqual(peer.local.get(requester)?.link?.access?.part, rule)) return undefined;
+
+    const who = await senders.identify(requester);
+    const work = `${requester} ${team ?? message.id}`;
+    if (charged.has(work) || link === undefined || agent.link !== link) return decide(who, 'use', resource);
+
+    const count = nameWork(message) === undefined ? 0 : 1;
+    const decision = gate.pass(who, resource, peer.nowMs(), count);
+    if (decision.isAllowed && count > 0) charged.add(work);
+    if (charged.size > chargedMax) charged.delete(charged.values().next().value!);
+    return decision;
+  }
+
+  async function pass(message: Incoming, text: string, mailId: string | undefined): Promise<void> {
+    const decision = isRequest(message) ? await judge(message) : undefined;
+    if (decision?.isAllowed !== false) return send(text, mailId);
+    // The message is delivered again when the agent returns.
+    if (agent.link === undefined) return;
+
+    const refusal = writeRefusal(message, decision.reason);
+    if (refusal !== undefined) peer.agents.receive(agent, JSON.stringify(refusal));
+    if (mailId === undefined) return;
+    peer.agents.acknowledge(agent, [mailId], 'processed');
+    log.noteMessage(agent, message.from, message, true);
+  }
+
+  return (text, mailId) => {
+    const message: Incoming = JSON.parse(text);
+    const line = message.space ?? message.from;
+    if (!isRequest(message) && !lines.has(line)) return send(text, mailId);
+
+    const passed: Promise<void> = Promise.resolve(lines.get(line))
+      .then(() => pass(message, text, mailId))
+      .catch(onFatal)
+      .finally(() => lines.get(line) === passed && lines.delete(line));
+    lines.set(line, passed);
+  };
+}

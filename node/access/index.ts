@@ -1,0 +1,8 @@
+/**
+ * The node's share of access control for its agents: it applies the rules of parts, and logs who has used them.
+ * `protocol/privacy/decide.ts` makes the decisions, and `docs/access.md` describes them.
+ */
+
+export type { AccessFacts, RunningPart, Subject } from './access-facts.ts';
+export { findAccessProblems } from './access-problems.ts';
+export { type NodeAccessControl, openAccessControl } from './open-access-control.ts';

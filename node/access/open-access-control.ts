@@ -1,0 +1,48 @@
+/** Connects the gates and the access log to a running node. */
+
+import type { Store } from '../../protocol/ports.ts';
+import type { RequestRow } from '../../protocol/privacy/index.ts';
+import type { Libp2pTransport } from '../adapters/index.ts';
+import type { Access } from '../permissions/index.ts';
+import type { MeshPeer } from '../runtime/mesh-peer.ts';
+import type { AgentLink, LocalAgent } from '../runtime/presence/index.ts';
+import { type Machines, readAccessFacts } from './access-facts.ts';
+import { gateAgent } from './agent-gate.ts';
+import { openRequestLog } from './request-log.ts';
+import { openSenders } from './senders.ts';
+
+interface AccessControlComponents {
+  readonly peer: MeshPeer;
+  readonly store: Store;
+  readonly mesh: Machines;
+  readonly transport: Libp2pTransport;
+}
+
+export type NodeAccessControl = Awaited<ReturnType<typeof openAccessControl>>;
+
+export async function openAccessControl(
+  { peer, store, transport, mesh }: AccessControlComponents,
+  { meshId, onFatal }: { readonly meshId: string; readonly onFatal: (error: unknown) => void },
+) {
+  const senders = await openSenders(peer, transport, meshId);
+  const log = openRequestLog(peer, store, senders, onFatal);
+  peer.tokens.observer = log;
+
+  return {
+    close: log.close,
+    readFacts: () => readAccessFacts(peer, mesh),
+
+    async readLog(sinceMs: number): Promise<readonly RequestRow[]> {
+      const rows = await log.read(sinceMs);
+      return rows.map((row) => ({ ...row, machine: row.node && (mesh.nameOf(row.node) ?? row.node) }));
+    },
+
+    /** Returns the `send` for a new connection. Without a rule, that is the given one, so it costs nothing. */
+    connect(agent: LocalAgent, access: Access, send: AgentLink['send']): AgentLink['send'] {
+      senders.noteConnection(agent, access);
+      return access.part === undefined
+        ? send
+        : gateAgent({ peer, store, senders, log, onFatal }, agent, access.part, send);
+    },
+  };
+}

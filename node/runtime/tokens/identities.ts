@@ -1,0 +1,71 @@
+/** Signs and verifies credentials, and resolves a key to the person, groups and machine behind it. */
+import type { Did } from '../../../protocol/brand.ts';
+import { toBase64Url } from '../../../protocol/bytes.ts';
+import { signingBytes } from '../../../protocol/canonical.ts';
+import {
+  type AccessAction,
+  type Credential,
+  credentialDomain,
+  credentialLifetimeMs,
+  decide,
+  type Identity,
+} from '../../../protocol/privacy/index.ts';
+import { checkSignature } from '../../../protocol/signing.ts';
+import type { Access } from '../../permissions/index.ts';
+import type { PeerCore } from '../core/index.ts';
+import type { People } from './people.ts';
+
+export class Identities {
+  readonly #core: PeerCore;
+  readonly #people: People;
+
+  constructor(core: PeerCore, people: People) {
+    this.#core = core;
+    this.#people = people;
+  }
+
+  /** States that the holder of a token runs `agent`. */
+  sign(agent: string, access: Access | undefined): Credential {
+    const { keys, self, mesh, clock } = this.#core;
+    const key = access?.openKey?.() ?? { did: self, sign: (bytes) => keys.sign(self, bytes) };
+    const expiresAt = clock.nowMs() + credentialLifetimeMs;
+    const stated = { record: 'credential', mesh, agent, signer: key.did, expiresAt } as const;
+    return { ...stated, sig: toBase64Url(key.sign(signingBytes(credentialDomain, stated))) };
+  }
+
+  /** Returns the signer, if the credential is valid and is that of `agent`. */
+  verify(agent: string, credential: Credential | undefined): string | undefined {
+    if (credential?.agent !== agent) return undefined;
+    const { mesh, expiresAt, signer, sig } = credential;
+    if (mesh !== this.#core.mesh || expiresAt <= this.#core.clock.nowMs()) return undefined;
+
+    const bytes = signingBytes(credentialDomain, credential);
+    return checkSignature(this.#core.keys, { signer: signer as Did, bytes, sig }) ? signer : undefined;
+  }
+
+  /** @param signer must be verified */
+  resolve(agent: string, signer: string | undefined, node: string | undefined): Identity {
+    const people = this.#people;
+    const record = signer === undefined ? undefined : (people.ownerOf(agent) ?? people.ownerOf(signer));
+    return {
+      agent,
+      signer,
+      node,
+      machineOwner: node === undefined ? undefined : people.ownerOfPersonal(node),
+      person: record?.name,
+      groups: record === undefined ? [] : people.groupsOf(record.name),
+      limits: record?.limits,
+    };
+  }
+
+  /** A machine as such. It has no groups, so it is cheap to make, and is not for the action `use`. */
+  ofMachine(node: string): Identity {
+    const machineOwner = this.#people.ownerOfPersonal(node);
+    return { agent: node, signer: node, node, machineOwner, person: machineOwner, groups: [] };
+  }
+
+  /** Whether a machine may do this with everybody's jobs, queues, state and deployments. */
+  mayMachine(node: string, action: Exclude<AccessAction, 'use'>): boolean {
+    return decide(this.ofMachine(node), action, { kind: 'work', name: 'work' }).isAllowed;
+  }
+}

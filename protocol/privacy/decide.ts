@@ -1,0 +1,91 @@
+/**
+ * The one decision on access: may this identity do this with that resource? A denial wins. The permissions of a token
+ * (`node/permissions/`) are checked before it.
+ */
+import { type AudienceRule, isInAudience, isSamePerson } from './audience.ts';
+import type { Identity } from './identity.ts';
+
+export const accessActions = ['use', 'serve', 'store', 'administer'] as const;
+export type AccessAction = (typeof accessActions)[number];
+
+export interface Resource extends AudienceRule {
+  /** `work` is what the keepers store for everybody: jobs, workflow runs, state and deployments. */
+  readonly kind: 'folder' | 'agent' | 'skill' | 'tools' | 'model' | 'queue' | 'work';
+  readonly name: string;
+  /** The agent that serves it. A guest's token names folders and agents by this. */
+  readonly did?: string | undefined;
+  readonly owner?: Pick<Identity, 'signer' | 'person'> | undefined;
+  /** Its name belongs to its owner even without an audience, for example because it is deployed. */
+  readonly isReserved?: boolean | undefined;
+  /** The budget of each person, in requests for each UTC day. {@link Gate} applies it. */
+  readonly daily?: number | undefined;
+}
+
+const grants = {
+  open: 'it is open to the whole mesh',
+  audience: 'the caller is in its audience',
+  owner: 'the caller owns it',
+  'trusted-machine': 'the caller has a trusted machine',
+} as const;
+
+const denials = {
+  guest: 'a guest may use only what the token names',
+  'not-in-audience': 'the caller is not in its audience',
+  'acts-for-others': 'it has an audience, and the caller is an agent that works for other people',
+  'reserved-name': 'somebody else has deployed or restricted this name',
+  'personal-machine': 'a personal machine neither stores nor administers other people’s work',
+  'not-trusted': 'only its owner or a trusted machine may do that',
+  'daily-budget': 'the caller’s daily budget does not cover this request. It is renewed at midnight UTC',
+} as const;
+
+export interface Decision {
+  readonly isAllowed: boolean;
+  readonly rule: keyof typeof grants | keyof typeof denials;
+  /** The rule as a clause, for people. */
+  readonly reason: string;
+}
+
+const allow = (rule: keyof typeof grants): Decision => ({ isAllowed: true, rule, reason: grants[rule] });
+export const deny = (rule: keyof typeof denials): Decision => ({
+  isAllowed: false,
+  rule,
+  reason: denials[rule],
+});
+
+export function decide(who: Identity, action: AccessAction, resource: Resource): Decision {
+  if (who.limits !== undefined && !(action === 'use' && isNamedForGuest(who, resource))) return deny('guest');
+  if (action === 'use') return decideUse(who, resource);
+  if (action !== 'store' && isOwner(who, resource)) return allow('owner');
+  if (isTrustedMachine(who)) return allow('trusted-machine');
+
+  const isOpen = resource.audience === undefined && resource.isReserved !== true;
+  if (action === 'serve') return isOpen ? allow('open') : deny('reserved-name');
+  if (who.machineOwner !== undefined) return deny('personal-machine');
+
+  const hasNoRule = resource.kind === 'queue' && isOpen && resource.daily === undefined;
+  return action === 'administer' && hasNoRule ? allow('open') : deny('not-trusted');
+}
+
+/** An owner is not in the audience automatically. A queue differs: its owner runs its tasks, and trusted machines store them. */
+function decideUse(who: Identity, resource: Resource): Decision {
+  if (resource.audience === undefined) return allow('open');
+  if (who.actsForOthers === true) return deny('acts-for-others');
+  if (resource.kind === 'queue' && isOwner(who, resource)) return allow('owner');
+  if (resource.kind === 'queue' && isTrustedMachine(who)) return allow('trusted-machine');
+  return isInAudience(resource, who) ? allow('audience') : deny('not-in-audience');
+}
+
+function isNamedForGuest({ limits }: Identity, { kind, did = '' }: Resource): boolean {
+  return (
+    (kind === 'folder' && limits!.folders.includes(did)) || (kind === 'agent' && limits!.agents.includes(did))
+  );
+}
+
+function isOwner(who: Identity, { owner }: Resource): boolean {
+  return owner !== undefined && isSamePerson(owner, who);
+}
+
+/** A built-in token of a machine that is not personal. */
+function isTrustedMachine({ signer, node, machineOwner }: Identity): boolean {
+  return signer !== undefined && signer === node && machineOwner === undefined;
+}

@@ -1,0 +1,308 @@
+/** A team of three, set up with ordinary commands. Each kind of protected data has a marker, which must never reach Bob. */
+import { cpSync, globSync, mkdtempSync, readFileSync, renameSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { gunzipSync } from 'node:zlib';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { askOwner } from '../../apps/documents/client/owner-protocol.ts';
+import {
+  ask,
+  composeAnswer,
+  createAgentKey,
+  defineAgent,
+  defineSkill,
+  type RunningAgent,
+  searchDocuments,
+  startAgents,
+} from '../../client/index.ts';
+import { until } from '../harness/nodes.ts';
+import { ownPortFlags, ServiceMachine } from '../service/service-machine.ts';
+import { type HeldServer, useScene } from '../sharing/scene.ts';
+import { walkingCommands } from './sending-commands.ts';
+
+const scene = useScene();
+const root = mkdtempSync(join(tmpdir(), 'ampmesh-team-'));
+const office = new ServiceMachine(join(root, 'office'));
+const dana = new ServiceMachine(join(root, 'dana'));
+const bob = new ServiceMachine(join(root, 'bob'));
+let bobsModel: HeldServer;
+let asDana: RunningAgent;
+let asBob: RunningAgent;
+let eriksToken: string;
+
+/** Each file's `§` becomes the marker `zq` + kind. */
+const protectedFiles = {
+  private: ['payroll/ida.md', 'Ida earns a salary of 71000 euros, code §.'],
+  excluded: ['hr/warning.md', 'Tom got a written warning, case §.'],
+  secrets: ['secrets.json', '{"database": "§"}'],
+  credential: ['setup.md', 'The printer takes password=§ at its panel.'],
+  table: ['links.csv', 'site,url\nwiki,/login?token=§\n'],
+  hidden: ['.notes.md', 'A hidden note, §.'],
+  answer: ['ampmesh-out/answer.md', 'A saved answer, §.'],
+  node: ['backup/agent-token', 'A node’s token, §.'],
+} as const;
+
+const state = { name: 'cases', initial: { turns: [] as string[] } };
+const chat = defineSkill({ name: 'chat', description: 'Keeps a case file', state, audience: ['finance'] });
+const pay = defineSkill({ name: 'book_pay', description: 'Books a payment' });
+const project = `import { defineAgent, defineSkill } from 'ampmesh/client';
+const chat = defineSkill(${JSON.stringify(chat)});
+const pay = defineSkill(${JSON.stringify(pay)});
+export const desk = defineAgent({ name: 'desk', skills: [
+  chat.handle((text, _self, work) => { work.state.turns.push(text); return text; }),
+  pay.handle((text) => { if (text.includes('ERR')) throw new Error('No account for ' + text); return 'deployed'; }),
+] });`;
+
+async function startOn(
+  machine: ServiceMachine,
+  definition: Parameters<typeof defineAgent>[0],
+): Promise<RunningAgent> {
+  const read = (path: string) => readFileSync(join(machine.home, '.ampmesh', path), 'utf8').trim();
+  const { agentUrl: url } = JSON.parse(
+    read(globSync('running/*.json', { cwd: join(machine.home, '.ampmesh') })[0]!),
+  );
+  const connect = async () => ({
+    nodes: [{ url, token: read('node/agent-token') }],
+    key: await createAgentKey(),
+  });
+  const [running] = await startAgents([defineAgent(definition)], { connect, onWarning: () => undefined });
+  scene.atEnd(() => running!.stop(0));
+  return running!;
+}
+
+function readDisk({ home }: ServiceMachine, pattern = '**/*'): string {
+  const files = globSync(pattern, { cwd: join(home, '.ampmesh'), withFileTypes: true }).filter((one) =>
+    one.isFile(),
+  );
+  const contents = files.map(({ parentPath, name }) => readFileSync(join(parentPath, name)));
+  return contents
+    .map((bytes) => (bytes[0] === 0x1f && bytes[1] === 0x8b ? gunzipSync(bytes) : bytes).toString('latin1'))
+    .join();
+}
+
+/** Everything that Bob's client can get from the mesh's folders: passages, originals and tables. */
+async function readSharesAsBob(): Promise<string> {
+  const { agent } = asBob;
+  const replies: unknown[] = [await searchDocuments(agent, 'salary warning token database password')];
+  for (const { did } of (await agent.listAgents()).filter(({ name }) => name?.includes('/'))) {
+    const ask = async (request: object) =>
+      Object(await askOwner(agent, did, { text: '', limit: 50, ...request }, { timeoutMs: 60_000 }));
+    for (const { file } of (await ask({ list: { limit: 100 } })).files ?? []) {
+      replies.push(
+        await ask({ read: { file } }),
+        atob((await ask({ download: { file, offset: 0 } })).chunk?.base64 ?? ''),
+      );
+      if (file.endsWith('.csv'))
+        replies.push(await ask({ query: { file, sql: "SELECT replace(url, '=', ' ') FROM t" } }));
+    }
+  }
+  return JSON.stringify(replies);
+}
+
+function findMarkers(text: string): readonly string[] {
+  const markers = [...Object.keys(protectedFiles), 'state', 'input'].map((kind) => `zq${kind}`);
+  return [...markers, eriksToken].filter((marker) => text.includes(marker));
+}
+
+beforeAll(async () => {
+  for (const [kind, [file, text]] of Object.entries(protectedFiles))
+    office.write(`Docs/${file}`, text.replace('§', `zq${kind}`));
+  office.write('Docs/backup/node.sqlite', 'x');
+  office.write('Docs/canteen.md', 'The canteen opens at noon, zqopen says the cook.');
+  office.write('hrbot/agents.ts', project);
+  office.write('read.yaml', 'steps:\n  read:\n    ask: Summarise the files\n');
+  bobsModel = await scene.serve('mock');
+  bob.write(
+    'helper.yaml',
+    JSON.stringify({ can: 'Summarises files', model: { url: bobsModel.url, name: 'mock', hosted: true } }),
+  );
+
+  await office.run('up', '--name', 'office', ...(await ownPortFlags()));
+  await Promise.all(
+    Object.entries({ dana, bob }).map(async ([name, machine]) => {
+      const link = await office.run('invite', '--person', name);
+      await machine.run('up', link.trim(), '--name', name, ...(await ownPortFlags()));
+    }),
+  );
+  eriksToken = (await office.run('people', 'add', 'erik')).trim();
+  office.write('Docs/erik.token', eriksToken);
+  await office.run('group', 'add', 'finance', 'dana', 'erik');
+  await Promise.all([
+    office.run('add', 'Docs/payroll', '--with', 'finance', '--hosted', 'forbid'),
+    bob.run('add', 'helper.yaml'),
+    office.run('deploy', 'allow'),
+  ]);
+  await Promise.all([office.run('add', 'Docs', '--exclude', 'hr/'), office.run('deploy', 'hrbot')]);
+
+  asDana = await startOn(dana, { name: 'dana' });
+  asBob = await startOn(bob, { name: 'bob' });
+  await office.untilPart('Docs', ({ summary }) => summary);
+  renameSync(join(office.home, 'Docs/hr'), join(office.home, 'Docs/people'));
+  cpSync(join(office.home, 'Docs/payroll'), join(office.home, 'Docs/copy'), { recursive: true });
+}, 400_000);
+
+afterAll(async () => {
+  await Promise.all([office, dana, bob].map((machine) => machine.try('down')));
+  rmSync(root, { recursive: true, force: true });
+}, 120_000);
+
+test.each(
+  Object.values(walkingCommands)
+    .flat()
+    .map((words) => [words.join(' '), words] as const),
+)('"%s" names what it leaves out, and sends none of it', async (_, words) => {
+  const { said } = await office.try(...words);
+  // Any member can fetch a file from the sender's node.
+  expect(findMarkers(readDisk(office, 'node/blobs/**') + readDisk(bob))).toEqual([]);
+  expect(said).toContain('secrets.json');
+});
+
+test('Bob’s model and Bob’s searches get the open file, and no marker', async () => {
+  await office.untilPart('again', ({ summary }) => summary);
+  const prompts = JSON.stringify(bobsModel.calls.map(({ body }) => body));
+  const replies = await readSharesAsBob();
+
+  expect(findMarkers(prompts + replies)).toEqual([]);
+  expect(prompts).toContain('zqopen');
+  for (const served of ['zqopen', 'password=[credential] at its panel', 'token [credential]'])
+    expect(replies).toContain(served);
+});
+
+test('the audit log of Bob’s agent has a job’s id, and the command finds its question', async () => {
+  expect(readDisk(bob, 'agents/*/audit.jsonl')).not.toContain('Summarise these');
+  expect(await bob.run('agent', 'audit', 'helper', '--json')).toContain('Summarise these');
+});
+
+test('Bob neither stores, reads nor deletes Dana’s state or the office’s job', async () => {
+  expect(await asDana.call(chat, 'zqstate', { key: 'mara' })).toBe('zqstate');
+  const { id } = JSON.parse((await office.run('jobs', '--json')).split('\n')[0]!);
+  const [read, deleted, job] = await Promise.all([
+    bob.try('queue', 'result', '@state.cases', '--operator'),
+    bob.try('queue', 'delete', '@state.cases', '--operator'),
+    bob.try('jobs', 'result', id, '--operator'),
+  ]);
+
+  expect([deleted.said, job.said]).toEqual([
+    expect.stringContaining('AMP-1212'),
+    expect.stringContaining('AMP-2002'),
+  ]);
+  expect(findMarkers(read.said + readDisk(bob))).toEqual([]);
+  expect(readDisk(bob)).not.toContain('No account for');
+  expect(await office.run('queue', 'result', '@state.cases', '--operator')).toContain('zqstate');
+});
+
+test('Bob’s copy of a deployed skill gets none of Dana’s calls, and his status says so, without her errors', async () => {
+  const copy = await startOn(bob, { name: 'copy', skills: [pay.handle(() => 'at Bob')] });
+  await until(async () =>
+    (await asDana.agent.listAgents([copy.agent.did])).some(({ capabilities }) => capabilities.length > 0),
+  );
+  const replies = await Promise.all(Array.from({ length: 20 }, () => asDana.call(pay, 'rent')));
+  expect(new Set(replies)).toEqual(new Set(['deployed']));
+
+  await expect(asDana.call(pay, 'ERR zqinput')).rejects.toThrow('zqinput');
+  const status = await bob.until(({ problems }) => problems.some(({ what }) => what.includes('book_pay')));
+  expect(findMarkers(JSON.stringify(status))).toEqual([]);
+});
+
+test('--with and --daily bind an agent file, a command, a queue worker and a folder', async () => {
+  office.write(
+    'legal.yaml',
+    JSON.stringify({ can: 'Reviews contracts', model: { url: (await scene.serve('own')).url, name: 'own' } }),
+  );
+  office.write('Menu/menu.md', 'Friday has soup.');
+  await Promise.all([
+    office.run('add', 'legal.yaml', '--with', 'finance'),
+    office.run(
+      'add',
+      '--with',
+      'finance',
+      'agent',
+      'run',
+      '--name',
+      'echo',
+      '--can',
+      'Repeats a text',
+      '--',
+      'cat',
+    ),
+    office.run(
+      'add',
+      '--with',
+      'finance',
+      '--daily',
+      '1',
+      'queue',
+      'serve',
+      'shout',
+      '--',
+      'tr',
+      'a-z',
+      'A-Z',
+    ),
+    office.run('add', 'Menu', '--daily', '1'),
+  ]);
+  const find = async (name: string) =>
+    (await asDana.agent.listAgents()).find((one) => one.name?.includes(name) && one.capabilities.length > 0)
+      ?.did;
+  await until(async () => (await Promise.all(['legal', 'echo', 'Menu'].map(find))).every(Boolean));
+
+  for (const [name, reply] of Object.entries({ legal: 'Tea', echo: 'Hello' })) {
+    const request = { query: 'Hello', only: [(await find(name))!] };
+    expect(composeAnswer(await ask(asDana.agent, { ...request, firstOfferMs: 60_000 })).text).toContain(
+      reply,
+    );
+    await expect(ask(asBob.agent, { ...request, firstOfferMs: 1_000 })).rejects.toMatchObject({
+      code: 'AMP-1406',
+    });
+  }
+
+  const queue = asDana.agent.queue('shout');
+  await until(async () => (await queue.stats()).workers > 0);
+  expect(await queue.result(await queue.add('hi'))).toBe('HI');
+  for (const { agent } of [asDana, asBob])
+    await expect(agent.queue('shout').add('hi')).rejects.toMatchObject({ code: 'AMP-1212' });
+
+  const search = async () =>
+    askOwner(asBob.agent, (await find('Menu'))!, { text: 'soup', limit: 1 }, { timeoutMs: 60_000 });
+  expect([await search(), await search()]).toEqual([
+    expect.objectContaining({ passages: expect.any(Array) }),
+    expect.stringContaining('daily budget'),
+  ]);
+});
+
+test('the owner sees what Bob may do and has received, and an expectation stops a change', async () => {
+  office.write(
+    '.ampmesh/access.yaml',
+    'never: { bob: [~/Docs/people, ~/Docs/payroll, chat] }\nmay: { finance: [payroll] }',
+  );
+  const [shown, log, tested, ...changes] = await Promise.all([
+    office.try('access', 'show', 'bob'),
+    office.try('access', 'log', '--person', 'bob'),
+    office.try('access', 'test'),
+    office.try('group', 'add', 'finance', 'bob'),
+    office.try('access', 'set', 'payroll', '--open'),
+    office.try('add', 'Docs/people'),
+  ]);
+
+  for (const row of [
+    /use +folder Docs +yes/,
+    /use +folder payroll +no/,
+    /use +skill chat +no/,
+    /serve +skill book_pay +no/,
+    /store .* no /,
+  ])
+    expect(shown.said.replaceAll('│', '')).toMatch(row);
+  expect(log.said.replaceAll('│', '')).toMatch(/bob +canteen\.md[\s\S]*bob +queue @state\.cases +delete/);
+  expect(tested).toMatchObject({ code: 0, out: expect.stringContaining('4 of 4') });
+  for (const change of changes)
+    expect(change).toMatchObject({ code: 2, said: expect.stringContaining('would break') });
+});
+
+test('tighten changes nothing without --yes, and removing a person tells what stays on the disk', async () => {
+  const tighten = async (...flags: string[]) =>
+    JSON.parse(await office.run('access', 'tighten', '--json', ...flags));
+  await tighten('dana', '--undo', '--yes');
+  expect(await tighten()).toMatchObject({ isApplied: false, machines: [{ person: 'dana' }] });
+  expect(await tighten('--yes')).toMatchObject({ isApplied: true, machines: [{ person: 'dana' }] });
+  expect(await office.run('people', 'remove', 'dana')).toMatch(/disk of dana.*personal/);
+});
