@@ -96,6 +96,8 @@ export function addServiceCommands(program: Command): void {
       `  ampmesh add ~/Documents
   ampmesh add ~/payroll --with finance
   ampmesh add legal.yaml --with legal --daily 50
+  ampmesh add /var/log/nginx
+  ampmesh add --source "kubectl get pods -o wide"
   ampmesh add agents.ts
   ampmesh add ollama
   ampmesh add --mcp "npx @acme/tickets-mcp" --with support
@@ -116,6 +118,10 @@ export function addServiceCommands(program: Command): void {
     'how many requests each person may make to the part in a UTC day (see docs/access.md)',
   );
   addPart.option('--mcp <server>', 'share the tools of this MCP server: its command or URL');
+  addPart.option(
+    '--source <command>',
+    'let questions search the output of this read-only command, or with --mcp of this tool. It may use {since}, {until} and NAME={id} (see docs/sources.md)',
+  );
   addToolFlags(addModelFlags(addServerFlags(addPart)));
   for (const [name, what] of Object.entries({ queue: 'queue serve', land: 'land', agent: 'agent run' }))
     addPart

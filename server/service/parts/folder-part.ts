@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import * as z from 'zod';
 import { audienceListSchema } from '../../../apps/documents/host/audience-file.ts';
 import { checkConverters } from '../../../apps/documents/host/extract/run-tool.ts';
+import { inclusions } from '../../../apps/documents/records/inclusions.ts';
 import { folderOfAgent } from '../../../apps/host/agent-home.ts';
 import { limits } from '../../../protocol/limits.ts';
 import { partRuleFields } from '../../../protocol/privacy/index.ts';
@@ -25,6 +26,7 @@ const schema = z
     daily: partRuleFields.daily,
     hosted: z.boolean().optional(),
     exclude: z.array(z.string().min(1)).optional(),
+    include: z.array(z.enum(inclusions)).optional(),
     keepLogDays: z.int().min(1).max(36_500).optional(),
     summary: z.enum(['words', 'vectors', 'none']).optional(),
     converters: z.record(z.string(), z.string()).optional(),

@@ -8,6 +8,7 @@ import { AmpError, multilingualAdvice } from '../../../../protocol/errors.ts';
 import { declineMark } from '../../../../protocol/job/messages.ts';
 import { baseCommitMark, detachedMark, needing } from '../../../../protocol/own-marks.ts';
 import { findOwners, notFound } from '../../../documents/client/index.ts';
+import { describeChecked } from '../../answer/index.ts';
 import type { Audience } from '../shortlist.ts';
 import { type AskInit, askDeadlineMs, earlierRequests } from './ask-types.ts';
 import type { Retrieved } from './choose-team.ts';
@@ -82,7 +83,7 @@ export function broadcastRest(init: AskInit) {
 export async function nobodyOffered(
   { agent, init: { query, files = [], needs }, machine: { bidding }, missing }: Run,
   otherTroubles: readonly string[],
-  { passages: [match], notes: searchNotes }: Retrieved,
+  { passages: [match], notes: searchNotes, checked }: Retrieved,
 ): Promise<AmpError> {
   const { startable } = bidding;
   const troubles = [...bidding.listTroubles(Date.now()), ...otherTroubles.map((one) => `No LLM: ${one}`)];
@@ -101,7 +102,7 @@ export async function nobodyOffered(
           `${match.by} has matching passages, which \`ampmesh search\` shows. If it has only just started, ask again.`,
         ]
       : []),
-    ...searchNotes.filter((note) => note !== notFound),
+    ...new Set([...searchNotes.filter((note) => note !== notFound), ...describeChecked(checked)]),
     ...(hasOwners ? [`${notFound} \`ampmesh search\` shows the nearest passages.`] : []),
   ];
   const unread =

@@ -2,6 +2,7 @@
  * An LLM agent as a holder of facts. It matches clues against its instructions and its folder without an LLM call, and
  * reveals only scores. When it is asked, its LLM chooses what may be passed on.
  */
+
 import * as z from 'zod';
 import type { IncomingCall } from '../../../../client/internal.ts';
 import { oneLine } from '../../../../protocol/fence.ts';
@@ -41,7 +42,8 @@ import type { ModelAgentInit } from '../assemble-agent-loop.ts';
 import type { CallContext } from '../call-context.ts';
 import { digestJson } from '../journal.ts';
 import type { Block } from '../prompt.ts';
-import { chooseParagraphs, splitNotes } from './paragraphs.ts';
+import { chooseParagraphs, notesMax, splitNotes } from './paragraphs.ts';
+import { noteChoice } from './withheld-notes.ts';
 
 type Fact = FactsReply['facts'][number];
 
@@ -51,7 +53,12 @@ const passagesMax = { perClue: 3, shown: 6 } as const;
 /** Returns `undefined` for an agent that has nothing which a requester's search cannot find. */
 export function holdFacts(loop: AgentLoop, init: ModelAgentInit) {
   const { instructions = '', documents, tools = [], memory } = init;
-  const notes = splitNotes(instructions).map((text) => ({ text, terms: readNote(text) }));
+  const texts = splitNotes(instructions);
+  if (texts.length > notesMax)
+    init.onProblem?.(
+      `pools only the first ${notesMax} of its ${texts.length} notes. Share the others as a folder.`,
+    );
+  const notes = texts.slice(0, notesMax).map((text) => ({ text, terms: readNote(text) }));
   if (notes.length === 0 && documents?.share !== 'answers') return undefined;
 
   /** A folder may become private at any time. */
@@ -110,21 +117,29 @@ export function holdFacts(loop: AgentLoop, init: ModelAgentInit) {
             },
           ];
     // One call serves one kind of source.
-    const { blocks, form } =
-      (passages[0]?.score ?? -1) >= (offered[0]?.score ?? 0)
-        ? stateClaims(
-            passages.map(({ note }) => note),
-            asked,
-          )
-        : chooseNotes(
-            offered.map(({ note }) => note.text),
-            asked,
-          );
-    return loop.fill(
+    const isFromFolder = (passages[0]?.score ?? -1) >= (offered[0]?.score ?? 0);
+    const { blocks, form } = isFromFolder
+      ? stateClaims(
+          passages.map(({ note }) => note),
+          asked,
+        )
+      : chooseNotes(
+          offered.map(({ note }) => note.text),
+          asked,
+        );
+    const facts = await loop.fill(
       form,
       { step: `facts ${digestJson([known, blocks])}`, blocks: [...known, ...blocks] },
       context,
     );
+    const texts = isFromFolder ? [] : offered.map(({ note }) => note.text);
+    noteChoice(
+      loop,
+      asked.job,
+      texts,
+      facts.map(({ text }) => text),
+    );
+    return facts;
   }
 
   async function giveFacts({ value, from, signal, trace }: IncomingCall): Promise<FactsReply> {
