@@ -1,7 +1,7 @@
 /** Everything that has a rule on this machine or in the mesh's queues, read from where those rules are enforced. */
 
 import { existsSync, globSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import { listPaths, type RegisteredShare, readRegistry } from '../../apps/host/release/registry.ts';
 import { type Agent, readAgentKey } from '../../client/connection/index.ts';
 import { QueueLink } from '../../client/queue/index.ts';
@@ -22,7 +22,9 @@ export interface ListedResource extends RunningPart {
 
 /** `ampmesh remove` deletes the index, and keeps the rule and the log. */
 export function isRemovedShare(agentFolder: string): boolean {
-  return globSync('documents-*.db', { cwd: agentFolder }).length === 0;
+  // A source has no index.
+  const part = hasService() ? readServiceState().parts[basename(agentFolder).replace(/-0$/, '')] : undefined;
+  return part?.source === undefined && globSync('documents-*.db', { cwd: agentFolder }).length === 0;
 }
 
 export function readQueues(agent: Agent): Promise<QueueStats[]> {
