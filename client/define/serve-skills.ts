@@ -4,6 +4,7 @@ import { callLimits, callMark, callsTag, idempotentTag } from '../../protocol/ca
 import { AmpError } from '../../protocol/errors.ts';
 import { jobMessage } from '../../protocol/job/messages.ts';
 import { checkJson } from '../../protocol/json.ts';
+import { toAudienceTags } from '../../protocol/privacy/index.ts';
 import { isSourceSkill, sourceSkill } from '../../protocol/sources/index.ts';
 import { suggest } from '../../protocol/suggest.ts';
 import { CallRefusal, describeError, type IncomingCall, ReportedError } from '../calls/index.ts';
@@ -50,7 +51,7 @@ export function listCapabilities(
       callsTag,
       ...(isSourceSkill(skill.name) ? [sourceSkill.tag] : []),
       ...(isIdempotent(skill) ? [idempotentTag] : []),
-      ...(skill.audience ? [audienceTag] : []),
+      ...(skill.audience ? [audienceTag, ...toAudienceTags(skill.audience, 'with:')] : []),
     ];
     return [
       { capability: skill.name, text: skill.description, tags, ...(fits && schemas) },

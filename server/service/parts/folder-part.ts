@@ -8,6 +8,7 @@ import { checkConverters } from '../../../apps/documents/host/extract/run-tool.t
 import { inclusions } from '../../../apps/documents/records/inclusions.ts';
 import { folderOfAgent } from '../../../apps/host/agent-home.ts';
 import { limits } from '../../../protocol/limits.ts';
+import { partRuleFields } from '../../../protocol/privacy/index.ts';
 import type { PartKind } from '../part-kind.ts';
 import { resolveStatePath } from '../service-file.ts';
 
@@ -22,6 +23,7 @@ const schema = z
     share: z.enum(['passages', 'files']).optional(),
     with: audienceListSchema.optional(),
     readers: audienceListSchema.optional(),
+    daily: partRuleFields.daily,
     hosted: z.boolean().optional(),
     exclude: z.array(z.string().min(1)).optional(),
     include: z.array(z.enum(inclusions)).optional(),
