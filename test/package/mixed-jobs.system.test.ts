@@ -1,9 +1,10 @@
 /** Nodes and agents of release 0.3.0 and of this tree complete jobs together, in every role. */
 import { execFile, spawn } from 'node:child_process';
 import { writeFileSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { bin } from '../harness/command.ts';
 import { nodesAsProcesses, until } from '../harness/nodes.ts';
 import { type ModelServer, startModelServer } from '../models/model-server.ts';
 import { unpackRelease } from './unpack-release.ts';
@@ -11,7 +12,7 @@ import { unpackRelease } from './unpack-release.ts';
 type Release = 'old' | 'new';
 
 const mesh = nodesAsProcesses();
-const commands = { old: join(mesh.folder, 'old/cli/ampmesh.js'), new: resolve('cli/ampmesh.js') };
+const commands = { old: join(mesh.folder, 'old/cli/ampmesh.js'), new: bin };
 const endings: (() => unknown)[] = [];
 let llm: ModelServer;
 

@@ -15,6 +15,7 @@ import {
   serveContracts,
 } from '../../client/index.ts';
 import { openSqliteStore } from '../../node/adapters/index.ts';
+import { bin } from '../harness/command.ts';
 import { nodesAsProcesses } from '../harness/nodes.ts';
 
 // The first release refuses variables that it does not know.
@@ -38,7 +39,7 @@ test.each([
   await promisify(execFile)(process.execPath, [program, release, mesh.folder, old.agentUrl, old.agentToken]);
   await old.stop();
 
-  const node = await mesh.restart(0, { command: resolve('cli/ampmesh.js') });
+  const node = await mesh.restart(0, { command: bin });
   async function connect(name: string) {
     const key = await readAgentKey(readFileSync(join(mesh.folder, `${name}.key`), 'utf8'));
     const agent = await connectAgent({ nodes: [{ url: node.agentUrl, token: node.agentToken }], name, key });

@@ -1,12 +1,13 @@
 /** A node of release 0.3.0 cannot be used to get around a private folder's rule. Everything runs as a user's command. */
-import { type ChildProcess, execFile, execFileSync, spawn } from 'node:child_process';
-import { globSync, mkdirSync, readFileSync, statSync, symlinkSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { type ChildProcess, execFile, spawn } from 'node:child_process';
+import { globSync, readFileSync, statSync } from 'node:fs';
+import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { writeFiles } from '../documents/owners.ts';
 import { bin } from '../harness/command.ts';
 import { nodesAsProcesses, until } from '../harness/nodes.ts';
 import { type ModelServer, startModelServer } from '../models/model-server.ts';
+import { unpackRelease } from '../package/unpack-release.ts';
 
 type Release = 'old' | 'new';
 /** A command of one release, on the node of one release. */
@@ -50,9 +51,7 @@ const start = (place: Place, ...args: string[]) => {
 };
 
 beforeAll(async () => {
-  mkdirSync(join(mesh.folder, 'old'));
-  execFileSync('sh', ['-ec', 'git archive 95d2d7fd | tar x -C "$0"', join(mesh.folder, 'old')]);
-  symlinkSync(resolve('node_modules'), join(mesh.folder, 'old/node_modules'));
+  unpackRelease('0.3.0', join(mesh.folder, 'old'));
   llm = await startModelServer({ scripts: { repeat: (prompt) => ({ text: JSON.stringify(prompt) }) } });
   const operator = await mesh.start();
   await mesh.start({ command: commands.old, flags: ['--operators', operator.did] });

@@ -1,11 +1,12 @@
 /** A running mesh of release 0.3.0 moves to the service one machine at a time, as docs/set-up-a-team.md describes. */
-import { type ChildProcess, execFileSync } from 'node:child_process';
+import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdirSync, readdirSync, symlinkSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { readdirSync } from 'node:fs';
+import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
 import { setAddress, TestNetwork, whyNoHosts } from '../cluster/hosts/network.ts';
 import { bin } from '../harness/command.ts';
+import { unpackRelease } from '../package/unpack-release.ts';
 import { ServiceMachine } from './service-machine.ts';
 
 const names = ['alpha', 'beta', 'gamma'];
@@ -22,9 +23,7 @@ test.skipIf(whyNoHosts() !== undefined)(
       await network.stop();
     });
     const release = join(network.folder, 'old');
-    mkdirSync(release);
-    execFileSync('sh', ['-ec', 'git archive 95d2d7fd | tar x -C "$0"', release]);
-    symlinkSync(resolve('node_modules'), join(release, 'node_modules'));
+    unpackRelease('0.3.0', release);
     const lan = await network.addPublicLan();
     for (const [at, name] of names.entries()) {
       const host = await network.addHost(lan, name);

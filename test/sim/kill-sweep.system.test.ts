@@ -3,10 +3,9 @@ import { spawn, spawnSync } from 'node:child_process';
 import { mkdtempSync, readdirSync, readFileSync, rmSync, watch } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { afterAll, expect, test } from 'vitest';
+import { bin as command } from '../harness/command.ts';
 
-const command = fileURLToPath(new URL('../../cli/ampmesh.js', import.meta.url));
 const sweep = ['sim', 'sweep', 'agreement-byzantine', '--seeds', '1..6', '-j', '1'];
 const grid = ['--set', 'members=10', '--set', 'byzantineShare=0,0.2,0.3,0.4'];
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-kill-'));

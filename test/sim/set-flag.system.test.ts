@@ -2,11 +2,10 @@ import { execFile } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { afterAll, expect, test } from 'vitest';
+import { bin as command } from '../harness/command.ts';
 
-const command = fileURLToPath(new URL('../../cli/ampmesh.js', import.meta.url));
 const folder = mkdtempSync(join(tmpdir(), 'ampmesh-set-'));
 afterAll(() => rmSync(folder, { recursive: true }));
 
