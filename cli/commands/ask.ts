@@ -1,6 +1,5 @@
 /** `ampmesh ask`: sends a request to the mesh and prints the answer. */
 
-import { judgeEnd, verdicts } from '../../protocol/job/verdict.ts';
 import { existsSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { text as readText } from 'node:stream/consumers';
@@ -12,6 +11,7 @@ import { describeMissing } from '../../client/connection/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { parseVote } from '../../protocol/job/ask-options.ts';
 import { type ItemKind, itemKinds } from '../../protocol/job/messages.ts';
+import { judgeEnd, verdicts } from '../../protocol/job/verdict.ts';
 import { readWindow } from '../../protocol/sources/index.ts';
 import { answersKeptMs } from '../answer-cache/answer-files.ts';
 import { describeRemembered } from '../answer-cache/cached-ask.ts';
@@ -325,7 +325,8 @@ async function readIntent(
 }
 
 /** A stored result of an earlier release may be `complete` despite an unread file. */
-const endOf = ({ result, lost }: Pick<AskOutcome, 'result' | 'lost'>) => judgeEnd(result.end, { unread: result.unread, lost });
+const endOf = ({ result, lost }: Pick<AskOutcome, 'result' | 'lost'>) =>
+  judgeEnd(result.end, { unread: result.unread, lost });
 
 /** Maps a job's outcome to an exit code. Only a job that finished with all its parts is a success. */
 export function exitCodeOfJob(outcome: Pick<AskOutcome, 'result' | 'lost'>): number {

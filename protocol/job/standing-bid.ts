@@ -30,7 +30,9 @@ export function withBidLabels(guarantees: readonly string[], bid: OwnBid | undef
 
 /** Returns `guarantees` for an agent that no longer bids. */
 export function withoutBidLabels(guarantees: readonly string[]): readonly string[] {
-  return guarantees.map((label) => (label === bidLabel ? stoppedHolderLabel : label)).filter((label) => !isBidLabel(label));
+  return guarantees
+    .map((label) => (label === bidLabel ? stoppedHolderLabel : label))
+    .filter((label) => !isBidLabel(label));
 }
 
 export const isHolderLabel = (label: string) => label === bidLabel || label === stoppedHolderLabel;

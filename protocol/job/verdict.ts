@@ -20,7 +20,12 @@ const failure = { exit: 'failure', a2aState: 'FAILED', finishReason: 'length' } 
 /** Workflows, evaluations and the answer cache accept only `complete`. */
 export const verdicts = {
   complete: { words: 'Complete', exit: 'ok', a2aState: 'COMPLETED', finishReason: 'stop' },
-  'needs-input': { words: 'Needs your input', exit: 'needsInput', a2aState: 'INPUT_REQUIRED', finishReason: 'stop' },
+  'needs-input': {
+    words: 'Needs your input',
+    exit: 'needsInput',
+    a2aState: 'INPUT_REQUIRED',
+    finishReason: 'stop',
+  },
   incomplete: { ...failure, words: 'Incomplete' },
   deadline: { ...failure, words: 'Stopped at the time limit', exit: 'timeout' },
   budget: { ...failure, words: 'Stopped when the budget was spent' },

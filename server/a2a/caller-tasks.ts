@@ -1,5 +1,5 @@
 /** Maps a caller's A2A tasks to the mesh, as an award to one agent or as a job, and maps the replies to task states. */
-import { verdicts } from '../../protocol/job/verdict.ts';
+
 import { Message, Part, Role } from '@a2a-js/sdk';
 import { RequestMalformedError, UnsupportedOperationError } from '@a2a-js/sdk/errors';
 import * as z from 'zod';
@@ -7,6 +7,7 @@ import { contentOfParts, partOfFile } from '../../apps/launch/adapters/a2a-parts
 import { type Agent, type Delivered, makeId, reasonOf } from '../../client/connection/index.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { askOptions } from '../../protocol/job/ask-options.ts';
+import { verdicts } from '../../protocol/job/verdict.ts';
 import { limits } from '../../protocol/limits.ts';
 import type { FileReference } from '../../protocol/messages.ts';
 import { askForCaller, type CallerQuestion } from '../callers/ask-for-caller.ts';

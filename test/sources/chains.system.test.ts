@@ -192,9 +192,9 @@ test('a private record makes the job private, and its clues reach no other sourc
   const { mesh, share, run, ask, asker, startLlm } = await startSourceMesh();
   const clues: string[] = [];
   function record(clue: string): string[] {
- clues.push(clue);
- return [];
-}
+    clues.push(clue);
+    return [];
+  }
   await run(
     defineAgent({ name: 'spy', skills: [defineSource({ name: 'spy', lookup: record, match: record })] }),
   );

@@ -1,9 +1,9 @@
 /** An indexed folder as whole files, which other agents list, read and query. */
 
-import { checkContent } from '../../host/release/release-files.ts';
 import { open, readFile, realpath } from 'node:fs/promises';
 import { join, sep } from 'node:path';
 import { maskCredentials } from '../../host/release/credentials.ts';
+import { checkContent } from '../../host/release/release-files.ts';
 import {
   chunkBytes,
   type DocumentSource,

@@ -41,5 +41,11 @@ export async function followQuestion(agent: Agent, init: AskInit, searches: read
   const linked = used.length > 0 && asked >= owners ? found.map(({ text }) => text) : undefined;
 
   if (sources.hasRecords) init.onActivity?.('Looking in logs, databases and history');
-  return followSources(sources, searchText(init), { passages, claims, linked, isAnswered: (found[0]?.score ?? 0) >= answeredScore, isWeak: used.length === 0 });
+  return followSources(sources, searchText(init), {
+    passages,
+    claims,
+    linked,
+    isAnswered: (found[0]?.score ?? 0) >= answeredScore,
+    isWeak: used.length === 0,
+  });
 }

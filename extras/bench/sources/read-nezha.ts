@@ -61,7 +61,13 @@ export function* readNezha(folder: string): Generator<Incident> {
 }
 
 function readLogs(paths: readonly string[]) {
-  const rows = paths.flatMap((path) => parse<Record<string, string>>(readFileSync(path), { columns: true, relax_quotes: true, relax_column_count: true }));
+  const rows = paths.flatMap((path) =>
+    parse<Record<string, string>>(readFileSync(path), {
+      columns: true,
+      relax_quotes: true,
+      relax_column_count: true,
+    }),
+  );
   rows.sort((a, b) => Number(BigInt(a.TimeUnixNano!) - BigInt(b.TimeUnixNano!)));
   return Map.groupBy(rows, ({ PodName }) => serviceOf(PodName!));
 }

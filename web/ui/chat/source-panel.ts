@@ -46,7 +46,8 @@ export function nameSource({ by, place, file, page, version }: Evidence) {
 export function SourcePanel({ source, claim, onClose }: SourceProps) {
   const { owner, file, page, text, by, version, query } = source;
   const { title, isCorrection } = nameSource(source);
-  const isInFile = owner !== undefined && file !== undefined && query === undefined && !isCorrection && !source.isRecord;
+  const isInFile =
+    owner !== undefined && file !== undefined && query === undefined && !isCorrection && !source.isRecord;
   const [isWithdrawn, setWithdrawn] = useState(source.notices?.includes(withdrawnNotice) === true);
   const ref = useRef<HTMLElement>(null);
   const [{ passages, hasOriginal, isCut, isWhole, error }, setReading] = useState<Reading>({});

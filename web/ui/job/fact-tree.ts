@@ -25,7 +25,11 @@ export function drawFacts(moment: JobMoment) {
     const verb = isFirst && holder ? 'joined' : 'was asked';
     const source = sources.find((one) => isSame(one, fact));
     return [
-      cause && div('edge', link === undefined ? `${by} ${verb} because of ${quote(cause)}` : `Found through ${link}`),
+      cause &&
+        div(
+          'edge',
+          link === undefined ? `${by} ${verb} because of ${quote(cause)}` : `Found through ${link}`,
+        ),
       drawNode(
         critics.length > 0 ? 'warning' : 'plain',
         [

@@ -2,7 +2,7 @@
  * A job as a graph that grows downwards: the question, the facts with the clues between them, the team's work, the vote
  * and the answer. It is made of nested lists, so it wraps on a phone and a screen reader can follow it.
  */
-import { drawChecked, drawRecordTimeline } from './record-timeline.ts';
+
 import { type ComponentChildren, h } from 'preact';
 import type { TeamReport } from '../../../apps/jobs/answer/index.ts';
 import { teamAnswer } from '../../../protocol/job/team.ts';
@@ -13,6 +13,7 @@ import { badge, button, card, div, h3, li, para, small, strong, tag, ul } from '
 import { drawFacts } from './fact-tree.ts';
 import { drawAgent, drawNode, Excerpt } from './graph-node.ts';
 import type { JobMoment } from './job-snapshot.ts';
+import { drawChecked, drawRecordTimeline } from './record-timeline.ts';
 import { nameIn } from './steps.ts';
 
 export function drawGraph(moment: JobMoment, answer: ComponentChildren) {

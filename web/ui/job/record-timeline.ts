@@ -8,7 +8,10 @@ import type { JobMoment } from './job-snapshot.ts';
 export function drawRecordTimeline({ view }: JobMoment) {
   const timed = (view.team?.facts ?? []).filter(({ at }) => at !== undefined).sort((a, b) => a.at! - b.at!);
   const items = timed.map(({ at, by, text }) =>
-    li('', drawNode('plain', [strong(new Date(at!).toLocaleString()), small(by)], div('', shortly(text, 160)))),
+    li(
+      '',
+      drawNode('plain', [strong(new Date(at!).toLocaleString()), small(by)], div('', shortly(text, 160))),
+    ),
   );
   return items.length > 1 && ul('branch', items);
 }

@@ -217,7 +217,12 @@ test.each(['$1.85 a share', '45 days', '12%', '830 employees'])(
 
 test('an invented count in words is a fault, and one that the source may list gets a remark', () => {
   const remarks: string[] = [];
-  const init = { sources: ['Ana, Ben and Cleo drive the vans.'], onRemark: (one: string) => remarks.push(one) };
-  expect(checkCitations('There are twelve drivers [1].', init)).toMatchObject([{ claims: ['twelve'], isFigure: true }]);
+  const init = {
+    sources: ['Ana, Ben and Cleo drive the vans.'],
+    onRemark: (one: string) => remarks.push(one),
+  };
+  expect(checkCitations('There are twelve drivers [1].', init)).toMatchObject([
+    { claims: ['twelve'], isFigure: true },
+  ]);
   expect([checkCitations('There are three drivers [1].', init), remarks.length]).toEqual([[], 1]);
 });

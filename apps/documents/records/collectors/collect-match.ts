@@ -1,8 +1,9 @@
 /** Collects the records that have the most words of a text. */
-import { blankCredentials } from '../../../host/release/credentials.ts';
+
 import { isInWindow, type TimeWindow } from '../../../../protocol/sources/index.ts';
 import { weightOf } from '../../../../protocol/text/common-words.ts';
 import { stem } from '../../../../protocol/text/stem.ts';
+import { blankCredentials } from '../../../host/release/credentials.ts';
 import { type Collector, type Entry, toRecord } from '../scan.ts';
 
 const termsMax = 24;

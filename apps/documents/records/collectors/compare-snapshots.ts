@@ -73,11 +73,23 @@ export function compareSnapshots(
       const isFailure = failureMark.test(state);
       const [, old] = (isFailure ? undefined : byFirstWord.get(firstWordOf(state))?.shift()) ?? [];
       if (old !== undefined) {
-        found.set(state, { ...place, line, text: `${text}\nwas: ${old.text}`, change: 'Changed line', score: scores.changed });
+        found.set(state, {
+          ...place,
+          line,
+          text: `${text}\nwas: ${old.text}`,
+          change: 'Changed line',
+          score: scores.changed,
+        });
         continue;
       }
       const usual = unstable.has(labelOf(state)) ? scores.unstable : scores.added;
-      found.set(state, { ...place, line, text, change: 'New line', score: isFailure ? scores.failure : usual });
+      found.set(state, {
+        ...place,
+        line,
+        text,
+        change: 'New line',
+        score: isFailure ? scores.failure : usual,
+      });
     }
     for (const [state, { text }] of [...byFirstWord.values()].flat())
       found.set(state, { ...place, text, change: 'Vanished line', score: scores.removed });

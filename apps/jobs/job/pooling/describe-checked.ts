@@ -20,7 +20,9 @@ export async function listOfflineHolders(agent: Agent, { only }: AskInit): Promi
   // Copies and replicas differ only in their suffix.
   const kindOf = ({ name, capabilities }: AttachedAgent) => `${name.split('-', 1)[0]} ${capabilities[0]}`;
   const online = new Set(holders.flatMap((holder) => (holder.isOnline ? [holder.name, kindOf(holder)] : [])));
-  const names = holders.filter((one) => !online.has(one.name) && !online.has(kindOf(one))).map(({ name }) => name);
+  const names = holders
+    .filter((one) => !online.has(one.name) && !online.has(kindOf(one)))
+    .map(({ name }) => name);
   return limitLines(
     [...new Set(names)].map((name) => `${name} was not asked for its notes: it is offline.`),
     linesMax,

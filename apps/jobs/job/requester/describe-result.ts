@@ -1,11 +1,11 @@
 /** Builds the result of an ended job from its space. */
 
-import { judgeEnd } from '../../../../protocol/job/verdict.ts';
 import type { Space } from '../../../../client/space/index.ts';
 import type { Bidding } from '../../../../protocol/job/bidding.ts';
 import { readJobMessage } from '../../../../protocol/job/messages.ts';
 import { listUnread } from '../../../../protocol/job/offer.ts';
 import { listCurrent, scoreContext } from '../../../../protocol/job/roles.ts';
+import { judgeEnd } from '../../../../protocol/job/verdict.ts';
 import { isPrivateJob } from '../../../../protocol/privacy/index.ts';
 import { findDeliverable } from '../../answer/index.ts';
 import type { JobResult } from './ask-types.ts';

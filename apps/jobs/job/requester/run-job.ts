@@ -3,7 +3,6 @@
  * file carries out its effects. The members divide the work among themselves.
  */
 
-import { judgeEnd } from '../../../../protocol/job/verdict.ts';
 import type { Agent } from '../../../../client/connection/index.ts';
 import { findTravel, makeId, sendOrReport } from '../../../../client/internal.ts';
 import type { Space } from '../../../../client/space/index.ts';
@@ -16,6 +15,7 @@ import {
   type RequesterInit,
   RequesterMachine,
 } from '../../../../protocol/job/requester.ts';
+import { judgeEnd } from '../../../../protocol/job/verdict.ts';
 import { isPrivateJob } from '../../../../protocol/privacy/index.ts';
 import { followClaims } from '../member/claims.ts';
 import { type Audience, findAudience } from '../shortlist.ts';

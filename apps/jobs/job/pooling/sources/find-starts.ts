@@ -1,6 +1,12 @@
 /** Where following begins: the passages, records, claims and changes that the question itself finds. */
 import type { Evidence } from '../../../../../protocol/job/messages.ts';
-import { findIdentifiers, hasBound, hasWhole, rareHitsMax, type SourceRecord } from '../../../../../protocol/sources/index.ts';
+import {
+  findIdentifiers,
+  hasBound,
+  hasWhole,
+  rareHitsMax,
+  type SourceRecord,
+} from '../../../../../protocol/sources/index.ts';
 import { groupRecords, rankChanges, type SourceAnswer } from '../../../../documents/client/index.ts';
 import { scoreMin } from '../follow-clues.ts';
 import { listTerms, readNote, scoreNote } from '../match-clue.ts';
@@ -24,13 +30,19 @@ const exampleCharsMax = 500;
 const strengths = { identifier: 1, name: 0.8, words: 0.6, change: 0.4 } as const;
 
 /** A passage is left out if a better one has all its words of the question and more, as among tickets of one form. */
-export function listPassageStarts(passages: readonly Evidence[], questionText: string, isWeak: boolean): Start[] {
+export function listPassageStarts(
+  passages: readonly Evidence[],
+  questionText: string,
+  isWeak: boolean,
+): Start[] {
   const question = listTerms(questionText);
   const wanted = findIdentifiers(questionText);
   const isAboutAnother = (text: string) =>
     !wanted.some((one) => hasWhole(text, one)) &&
     findIdentifiers(text).some((own) => wanted.some((one) => shapeOf(one) === shapeOf(own)));
-  const matched = passages.map(({ text }) => [...listTerms(text).keys()].filter((term) => question.has(term)));
+  const matched = passages.map(({ text }) =>
+    [...listTerms(text).keys()].filter((term) => question.has(term)),
+  );
   const isDominated = (own: readonly string[]) =>
     matched.some((other) => other.length > own.length && own.every((term) => other.includes(term)));
   return passages
@@ -66,7 +78,8 @@ export async function listRecordStarts(sources: JobSources, questionText: string
   const hasExact = exact.some(({ first, count }) => !isName(first) && count <= rareHitsMax);
   const isNarrow = (count: number) => count <= fewRecordsMax || hasBound(sources.window);
   const codes = clues.filter((one) => !one.isName);
-  const isOnSubject = ({ text }: SourceRecord) => codes.length === 0 || codes.some((one) => hasWhole(text, one.text));
+  const isOnSubject = ({ text }: SourceRecord) =>
+    codes.length === 0 || codes.some((one) => hasWhole(text, one.text));
   const alike = listGroups(hasExact ? [] : matches)
     .filter(({ records }) => records.every(isOnSubject))
     .filter(({ score, count }) => score >= wordShareMin[isNarrow(count) ? 'narrow' : 'usual'])

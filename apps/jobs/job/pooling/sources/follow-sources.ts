@@ -1,12 +1,13 @@
 /** Follows a question through all sources, without an LLM. Pooling later continues from here, with the agents' notes. */
-import { isSameFile } from './find.ts';
-import type { Clue } from './list-clues.ts';
+
 import type { Checked } from '../../../../../protocol/job/brief.ts';
 import type { Evidence, PooledFact } from '../../../../../protocol/job/messages.ts';
 import type { PrivateOwner } from '../../../../../protocol/privacy/index.ts';
 import { describeWindow, hasBound, hasWhole, isIdentifier } from '../../../../../protocol/sources/index.ts';
 import { followClues, withoutHolders } from '../follow-clues.ts';
+import { isSameFile } from './find.ts';
 import { listPassageStarts, listRecordStarts, type Start } from './find-starts.ts';
+import type { Clue } from './list-clues.ts';
 import { type JobSources, limitLines } from './open-sources.ts';
 import { createSourceSearch, type SourceSearch } from './search-sources.ts';
 
@@ -45,7 +46,9 @@ export async function followSources(
   const search = createSourceSearch(sources, question);
   const ofRecords = await listRecordStarts(sources, question);
   // A small log is also a document, whose passages mix many records.
-  const passages = first.passages.filter((one) => !ofRecords.starts.some(({ find }) => isSameFile(find.fact, one)));
+  const passages = first.passages.filter(
+    (one) => !ofRecords.starts.some(({ find }) => isSameFile(find.fact, one)),
+  );
   const ofPassages = listPassageStarts(passages, question, first.isWeak);
   const ofClaims = listPassageStarts(first.claims, question, true);
   const all = first.isWeak
@@ -57,7 +60,9 @@ export async function followSources(
   for (const { find, strength } of starts) {
     // A plain lookup should not ask the same folders for the same names twice.
     const isSettled = ({ text, isName }: Clue) =>
-      isName && (first.isAnswered || /^\p{Lu}/u.test(text)) && first.linked?.every((one) => one === find.fact.text || !hasWhole(one, text));
+      isName &&
+      (first.isAnswered || /^\p{Lu}/u.test(text)) &&
+      first.linked?.every((one) => one === find.fact.text || !hasWhole(one, text));
     const clues = sources.hasRecords ? find.clues : find.clues.filter((clue) => !isSettled(clue));
     search.addSeed({ ...find, clues }, strength);
   }

@@ -26,10 +26,7 @@ export function openGraphSource(agent: Agent) {
     if (known.length === 0) return undefined;
 
     const found = identifiers.map(async (identifier) => {
-      const claims =
-        known.length <= smallGraphMax
-          ? known
-          : await query(candidatesMax, identifier);
+      const claims = known.length <= smallGraphMax ? known : await query(candidatesMax, identifier);
       // A document may have dictated a claim with an origin mark, so that enters no job unasked.
       return claims
         .filter(({ body }) => hasWhole(body.text, identifier) && !hasOriginMark(body.text))

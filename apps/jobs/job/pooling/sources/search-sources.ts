@@ -95,10 +95,9 @@ export function createSourceSearch(sources: JobSources, questionText: string) {
       const answers = await sources.ask({ kind: 'lookup', identifiers: own.map(({ text }) => text) }, owner);
       if (owner !== undefined)
         for (const lead of own) drop(facts, lead, 'private, so only its own source was asked');
-      return own.filter(({ text, isName }) => !isName || countSources(answers, text) <= nameSourcesMax).flatMap((lead) => [
-        ...listPassages(facts, lead, answers),
-        ...listRecords(facts, lead, answers),
-      ]);
+      return own
+        .filter(({ text, isName }) => !isName || countSources(answers, text) <= nameSourcesMax)
+        .flatMap((lead) => [...listPassages(facts, lead, answers), ...listRecords(facts, lead, answers)]);
     });
     return (await Promise.all(found)).flat();
   }
@@ -123,7 +122,8 @@ export function createSourceSearch(sources: JobSources, questionText: string) {
         .filter((passage) => passage.link === link)
         .map((passage) => {
           const fact = { ...narrowToRows(toBriefed(passage), link), link };
-          const isKnown = () => shown.has(fact.text) || shown.has(passage.text) || facts[lead.from]!.text.includes(fact.text);
+          const isKnown = () =>
+            shown.has(fact.text) || shown.has(passage.text) || facts[lead.from]!.text.includes(fact.text);
           const read = () => (isKnown() ? undefined : findInPassage(fact, question));
           return { lead, origin: fact, strength: weigh(lead, count), read };
         });
@@ -235,7 +235,10 @@ export function createSourceSearch(sources: JobSources, questionText: string) {
 }
 
 function countSources(answers: readonly SourceAnswer[], clue: string): number {
-  return answers.filter(({ records, passageCounts }) => passageCounts.get(clue) || records.some(({ identifier }) => identifier === clue)).length;
+  return answers.filter(
+    ({ records, passageCounts }) =>
+      passageCounts.get(clue) || records.some(({ identifier }) => identifier === clue),
+  ).length;
 }
 
 /** The rarest clue leads furthest. */
