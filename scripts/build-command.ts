@@ -22,18 +22,18 @@ import { describeBundle } from './describe-bundle.ts';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 
-/** A running service of 0.5.0 starts these programs from their old paths, also after an upgrade in place. */
+/** A running service of 0.5.0 or 0.6.0 starts these programs from their old paths, also after an upgrade in place. */
 const movedPrograms = {
   'agents/tools/sandbox-worker': 'apps/llm/tools/sandbox-worker.ts',
   'agents/documents/extract/extract-worker': 'apps/documents/host/extract/extract-worker.ts',
   'agents/documents/tables/query-worker': 'apps/documents/host/tables/query-worker.ts',
   'agents/autoscaler/managed-agent': 'apps/launch/autoscaler/managed-agent.ts',
+  'cli/agent/dev/typescript-host': 'apps/launch/host/agent-host.ts',
 };
 
 /** Entry points that run as separate processes or workers. */
 const programs = [
   'cli/main.ts',
-  'cli/agent/dev/typescript-host.ts',
   'extras/demo/byzantine-node.ts',
   ...Object.values(movedPrograms),
   'server/service/part-host.ts',

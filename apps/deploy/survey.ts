@@ -1,11 +1,15 @@
 /** The state of all deployments, as commands and the web UI show it. Any agent of the mesh can collect it. */
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Agent } from '../../client/connection/index.ts';
 import { reasonOf, within } from '../../client/internal.ts';
 import { compareText } from '../../protocol/bytes.ts';
-import { countWanted, findTarget, mergeVerdicts, viewHost } from './host/plan-replicas.ts';
+import { brokenFailuresMin, describeFailingSkills } from '../../protocol/work/work-report.ts';
+import { countWanted, findTarget, type HostView, mergeVerdicts, viewHost } from './host/plan-replicas.ts';
+import { addDetails } from './host/report-details.ts';
 import { type HostReport, type ReplicaReport, watchHosts } from './host/reports.ts';
 import type { VersionVerdicts } from './plan/change-plan.ts';
+import type { Proof } from './plan/pass.ts';
 import { type Deployment, listAdmitted, listDeployments, type Plan } from './plan/plan.ts';
 import { PlanReader } from './plan/plan-log.ts';
 
@@ -24,7 +28,7 @@ export interface ShownDeployment {
   readonly wanted: number;
   /** `ready` means that exactly the wanted replicas run, all with that version. */
   readonly state: 'ready' | 'updating' | 'degraded';
-  /** Set if that version has failed all its calls. It is then `degraded`. */
+  /** Set if that version fails all recent calls of a skill, or no host has what it needs. It is then `degraded`. */
   readonly problem?: string | undefined;
   readonly rejected: VersionVerdicts['rejected'];
   readonly replicas: readonly ShownReplica[];
@@ -49,8 +53,6 @@ const rollCallMs = { min: 900, max: 6_000, poll: 50 };
 /** Longer than an election of the keepers. */
 const readMs = 8_000;
 const deployersMax = 100;
-/** Fewer failures without a success may be the fault of one caller. */
-const brokenFailuresMin = 3;
 
 /** The reports of the hosts that may run a deployment. */
 export function listHosts(
@@ -97,7 +99,9 @@ export function describeDeployment(
     hosts.length === 0 ||
     settled.length < replicas.length ||
     (replicas.length === 0 && hosts.every(({ room }) => room === 0));
-  const problem = isProven ? describeFailures(replicas.filter((one) => one.version === version)) : undefined;
+  const failures = isProven ? describeFailures(replicas.filter((one) => one.version === version)) : undefined;
+  const problem =
+    failures ?? (deployment.replicas !== 0 && replicas.length === 0 ? describeLacks(hosts) : undefined);
   const state = problem !== undefined ? 'degraded' : isReady ? 'ready' : isStuck ? 'degraded' : 'updating';
   return {
     name,
@@ -115,14 +119,28 @@ export function describeDeployment(
 
 function describeFailures(replicas: readonly ShownReplica[]): string | undefined {
   const failed = replicas.reduce((sum, one) => sum + one.failed, 0);
-  if (failed < brokenFailuresMin || replicas.some(({ done }) => done > 0)) return undefined;
+  if (failed < brokenFailuresMin || replicas.some(({ done }) => done > 0))
+    return describeFailingSkills(replicas.flatMap(({ skills = [] }) => skills));
   return `All its ${failed} calls have failed. ${replicas.find((one) => one.problem)?.problem ?? ''}`.trim();
+}
+
+function describeLacks(hosts: readonly HostView[]): string | undefined {
+  if (hosts.some(({ lacks }) => lacks?.length === 0)) return undefined;
+
+  const reasons = hosts.flatMap(({ machine, lacks }) =>
+    lacks ? `${machine} lacks ${lacks.join(' and ')}.` : [],
+  );
+  return reasons.length === 0 ? undefined : `No host has what it needs. ${reasons.join(' ')}`;
 }
 
 export type Surveyor = ReturnType<typeof openSurvey>;
 
-/** @param ownDeployer its deployments are listed even if none of its hosts answers */
-export function openSurvey(agent: Agent, ownDeployer?: string) {
+/**
+ * @param ownDeployer its deployments are listed even if none of its hosts answers
+ * @param proofs of the deployer's key or of passes, for which hosts show the text of errors
+ */
+export function openSurvey(agent: Agent, ownDeployer?: string, proofs: readonly Proof[] = []) {
+  const detailed = new WeakMap<HostReport, Promise<HostReport>>();
   const watch = watchHosts(agent);
   const known = new Map<string, { readonly reader: PlanReader; plan?: Plan }>();
 
@@ -139,6 +157,13 @@ export function openSurvey(agent: Agent, ownDeployer?: string) {
       await sleep(rollCallMs.poll);
     }
     return watch.list();
+  }
+
+  /** The latest reports, with the text of the errors that this agent may see. */
+  function listDetailed(): Promise<HostReport[]> {
+    const reports = watch.list();
+    for (const one of reports) if (!detailed.has(one)) detailed.set(one, addDetails(agent, one, proofs));
+    return Promise.all(reports.map((one) => detailed.get(one)!));
   }
 
   async function readPlan(deployer: string): Promise<void> {
@@ -171,7 +196,7 @@ export function openSurvey(agent: Agent, ownDeployer?: string) {
       return plan;
     });
     const plans = (await Promise.all(read)).filter((plan) => plan !== undefined);
-    const reports = watch.list();
+    const reports = await listDetailed();
     const hosts = plans.flatMap((plan) =>
       listHosts(plan, {}, reports).map(({ machine, deployer, proof }) => {
         const { name, labels } = plan.passes.find(({ did }) => did === proof.did)!;
@@ -188,5 +213,5 @@ export function openSurvey(agent: Agent, ownDeployer?: string) {
     };
   }
 
-  return { watch, callRoll, describe };
+  return { watch, callRoll, listDetailed, describe };
 }

@@ -38,7 +38,10 @@ export interface AgentSeat {
   note(line: string): void;
   /** Logs a warning for the agent's author, even with `--json`. */
   warn(line: string): void;
-  /** Registers a graceful shutdown: `drain` starts no more work, and resolves when the running work is reported. */
+  /**
+   * Registers a graceful shutdown: `drain` starts no more work, and resolves when the running work is reported. The
+   * remaining calls are drained after it, unless it resolves with `abandoned`.
+   */
   onDrain(drain: () => Promise<unknown>): void;
   /** Registers a function that deletes records from before a time. It is called hourly, if the agent has a retention period. */
   onExpiry?(expire: (beforeMs: number) => void | Promise<void>): void;

@@ -1,8 +1,10 @@
 /** Runs agents of one kind on real nodes until they are stopped. */
-import { connectAgent, fromStore } from '../../client/connection/index.ts';
+
+import { type Agent, connectAgent, fromStore } from '../../client/connection/index.ts';
 import { actOnlyForOthers, reasonOf } from '../../client/internal.ts';
 import { followAddress, type NodeAccess } from '../../node/internal.ts';
 import { durationUnitsMs } from '../../protocol/duration.ts';
+import type { SkillReport } from '../../protocol/work/work-report.ts';
 import { type AgentHome, isRunningElsewhere, keepKey, openAgentHome } from './agent-home.ts';
 import type { AgentKind, AgentSeat } from './agent-kind.ts';
 import { closeWhenDown } from './close-when-down.ts';
@@ -36,6 +38,8 @@ export interface RunKindInit {
   /** The retention period of the agents' records. @default 0: none */
   readonly keepDays?: number | undefined;
   readonly onHealth?: AgentSeat['onHealth'];
+  /** Receives the work of all agents at regular intervals, once there is any. */
+  readonly onWork?: (skills: readonly SkillReport[]) => void;
 }
 
 export interface RanAgent {
@@ -47,6 +51,8 @@ export interface RanAgent {
 const reachMs = 3_000;
 /** How long an agent keeps trying to reconnect: enough for a host to be updated and restarted. */
 const reconnectMs = 3_600_000;
+/** Work ages, and failures leave the health window, without an event. */
+const workReportMs = 2_000;
 
 /**
  * Run until `signal`, or until an agent finds no node any more; the answer names those that ran.
@@ -65,6 +71,8 @@ export async function runKind(init: RunKindInit): Promise<readonly RanAgent[]> {
   const drain = () => void Promise.all(drains.map((one) => one())).then(stop, ended.reject);
   const stopping = AbortSignal.any([init.signal, init.drain ?? init.signal]);
   const homes = openHomes(init);
+  const connected: Agent[] = [];
+  if (init.onWork !== undefined) endings.push(reportWork(connected, init.onWork));
   try {
     const nodes = (await kind.place?.(init.nodes)) ?? init.nodes;
     for (let at = 0; at < init.count && !stopping.aborted; at += 1) {
@@ -83,6 +91,7 @@ export async function runKind(init: RunKindInit): Promise<readonly RanAgent[]> {
         reachMs: init.reachMs ?? reachMs,
       });
       actOnlyForOthers(agent);
+      connected.push(agent);
       endings.push(() => agent.close());
       agents.push({ name: init.meshName ?? name, did: agent.did });
       agent.on('lost', ended.reject);
@@ -108,6 +117,8 @@ export async function runKind(init: RunKindInit): Promise<readonly RanAgent[]> {
         warn('stops without finishing its work, because it has no node.');
         abandoned.resolve();
       });
+      const ownDrains: typeof drains = [];
+      drains.push(() => Promise.race([drainAgent(agent, ownDrains), abandoned.promise]));
       endings.push(
         kind.serve({
           agent,
@@ -118,7 +129,7 @@ export async function runKind(init: RunKindInit): Promise<readonly RanAgent[]> {
           progress,
           onHealth: init.onHealth,
           onExpiry: (expire) => void endings.push(expireHourly(home, init.keepDays, expire, warn)),
-          onDrain: (one) => void drains.push(() => Promise.race([one(), abandoned.promise])),
+          onDrain: (one) => void ownDrains.push(one),
         }),
       );
     }
@@ -132,6 +143,21 @@ export async function runKind(init: RunKindInit): Promise<readonly RanAgent[]> {
     init.drain?.removeEventListener('abort', drain);
     for (const end of endings.reverse()) await end();
   }
+}
+
+/** Returns a function that stops it. */
+function reportWork(agents: readonly Agent[], onWork: NonNullable<RunKindInit['onWork']>): () => void {
+  const timer = setInterval(() => {
+    const skills = agents.flatMap(({ work }) => work.report());
+    if (skills.length > 0) onWork(skills);
+  }, workReportMs).unref();
+  return () => clearInterval(timer);
+}
+
+/** Calls are refused last, because a running job needs those of its requester. */
+async function drainAgent(agent: Agent, drains: readonly (() => Promise<unknown>)[]): Promise<void> {
+  const outcomes = await Promise.all(drains.map((one) => one()));
+  if (!outcomes.includes('abandoned')) await agent.calls.drain();
 }
 
 /** Returns a function that stops it. */

@@ -5,6 +5,7 @@ import { dirname, join } from 'node:path';
 import { json as readJson } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { readPassLink } from '../../apps/deploy/plan/pass.ts';
+import { describeFailure } from '../../apps/host/backoff.ts';
 import type { Problem } from '../../node/adapters/peers/index.ts';
 import { machineName } from '../../node/local/home-folder.ts';
 import { accessOf, listLocalNodes } from '../../node/local/local-nodes.ts';
@@ -13,7 +14,6 @@ import { writePrivateFile } from '../../node/local/private-file.ts';
 import { ownsSharedFolder } from '../../node/local/shared-home.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { findServiceManager } from '../../server/service/autostart.ts';
-import { describeFailure } from '../../server/service/backoff.ts';
 import { askService, awaitService, listServiceFaults } from '../../server/service/service-client.ts';
 import { json, note, print } from '../screen.ts';
 import {

@@ -78,6 +78,6 @@ export function addDeployCommand(program: Command): void {
     .action(async (name) => (await hosts()).revokeDeployer(name));
   deploy
     .command('replica', { hidden: true })
-    .summary('run by the service for each replica')
+    .summary('run by a service of 0.6.0 for each replica')
     .action(async () => (await import('../deploy/run-replica.ts')).runReplica());
 }

@@ -1,10 +1,13 @@
 /** The connection and the key with which a `deploy` command acts. */
 
+import { existsSync, globSync, readFileSync } from 'node:fs';
+import { createProof, openPass, type Pass, type Proof, readPassLink } from '../../apps/deploy/plan/pass.ts';
 import type { Plan } from '../../apps/deploy/plan/plan.ts';
 import { namePattern } from '../../apps/deploy/plan/plan.ts';
 import { changePlan } from '../../apps/deploy/plan/plan-log.ts';
 import { openSurvey, type Surveyor } from '../../apps/deploy/survey.ts';
 import { type Agent, type AgentKey, connectAgent, createAgentKey } from '../../client/connection/index.ts';
+import { homeFolder } from '../../node/local/home-folder.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { findNodes, type NodeChoice } from '../find-nodes.ts';
 import { watchQueueRequests } from '../jobs/queue-notices.ts';
@@ -14,6 +17,8 @@ export interface Deployer {
   readonly agent: Agent;
   /** The user's own key. */
   readonly key: AgentKey;
+  /** Of that key and of this machine's passes. Hosts show logs and errors for them. */
+  readonly proofs: readonly Proof[];
   readonly survey: Surveyor;
   /** Changes the plan, and notifies the hosts. */
   change(edit: (plan: Plan) => void | Promise<void>): Promise<Plan>;
@@ -26,6 +31,7 @@ export async function asDeployer<Result>(
 ): Promise<Result> {
   const nodes = findNodes(flags, 'agent').map(({ agentUrl: url, token }) => ({ url, token }));
   const key = await openPersonKey();
+  const signers = [key, ...readOwnPasses()];
   const agent = await connectAgent({
     nodes,
     name: 'deployer',
@@ -34,17 +40,32 @@ export async function asDeployer<Result>(
     reachMs: 10_000,
   });
   watchQueueRequests(agent, { json: flags.json === true });
-  const survey = openSurvey(agent, key.did);
+  const proofs = await Promise.all(signers.map((signer) => createProof(signer, agent.mesh, agent.did)));
+  const survey = openSurvey(agent, key.did, proofs);
   async function change(edit: (plan: Plan) => void | Promise<void>): Promise<Plan> {
     const plan = await changePlan(agent, key, edit, timeoutMs);
     await survey.watch.publish({ changed: { deployer: key.did, serial: plan.serial } });
     return plan;
   }
   try {
-    return await act({ agent, key, survey, change });
+    return await act({ agent, key, proofs, survey, change });
   } finally {
     agent.close();
   }
+}
+
+function readOwnPasses(): Pass[] {
+  const files = existsSync(homeFolder('deployers'))
+    ? globSync('*/pass', { cwd: homeFolder('deployers') })
+    : [];
+  return files.flatMap((file) => {
+    try {
+      return openPass(readPassLink(readFileSync(homeFolder('deployers', file), 'utf8')).seed);
+    } catch {
+      // The service reports a damaged pass, and `deploy allow` must be able to replace it.
+      return [];
+    }
+  });
 }
 
 /** @throws AmpError AMP-1502 */

@@ -53,7 +53,7 @@ export async function deploy(paths: readonly string[], flags: DeployFlags): Prom
 
 /** Checks and packs the project, and returns the function that publishes it. @throws AmpError AMP-1501, AMP-1502 */
 export function prepareDeployment(paths: readonly string[], flags: DeployFlags) {
-  const { folder, entries, variables } = findEntries(paths);
+  const { folder, entries, variables, needs } = findEntries(paths);
   const name = checkName('the name of a deployment', flags.name ?? toName(basename(folder)));
   const placement = readPlacement(flags);
   const trialMs = Math.round(readSpanMs('--trial', flags.trial) ?? trialMsDefault);
@@ -106,7 +106,7 @@ export function prepareDeployment(paths: readonly string[], flags: DeployFlags) 
       if (isSame && rejection === undefined) return;
       if (isSame)
         note(`Warning: The same code was rejected as version ${rejection!.version}. ${rejection!.reason}`);
-      const release = { bundle, entries: [...entries], trialMs, isProven: false };
+      const release = { bundle, entries: [...entries], trialMs, isProven: false, ...(needs && { needs }) };
       addRelease(deployment, { ...release, secrets: await sealOwnSecrets(key, secrets) }, verdicts);
     });
     return { plan, name };

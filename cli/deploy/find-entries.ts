@@ -1,7 +1,9 @@
 /** Finds the project that a command line names, and the files in it that define agents. */
+
 import { globSync, readFileSync, statSync } from 'node:fs';
 import { isAbsolute, join, relative, resolve, sep } from 'node:path';
-import { readScalingFile } from '../../apps/launch/autoscaler/scaling-file.ts';
+import type { Release } from '../../apps/deploy/plan/plan.ts';
+import { readScalingFile, type ScalingFile } from '../../apps/launch/autoscaler/scaling-file.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { listAgentFiles } from '../agent/dev/source-files.ts';
 
@@ -11,6 +13,7 @@ export interface Entries {
   readonly entries: readonly string[];
   /** The variables that its YAML files name as `env:NAME`. */
   readonly variables: readonly string[];
+  readonly needs: Release['needs'];
 }
 
 const isYaml = (path: string) => /\.ya?ml$/i.test(path);
@@ -46,7 +49,20 @@ export function findEntries(paths: readonly string[]): Entries {
       'Name the files, as in "ampmesh deploy src/agents.ts", or write some with "ampmesh agent new".';
     throw new AmpError('AMP-1502', `No file at the top of ${folder} defines an agent.`, {}, undefined, todo);
   }
-  const texts = yamlFiles.map((path) => readScalingFile(path, readFileSync(path, 'utf8')).text).join('\n');
+  const agents = yamlFiles.map((path) => readScalingFile(path, readFileSync(path, 'utf8')));
+  const texts = agents.map(({ text }) => text).join('\n');
   const variables = [...texts.replaceAll(/(^|\s)#.*/g, '').matchAll(/\benv:(\w+)/g)].map(([, name]) => name!);
-  return { folder, entries, variables };
+  return { folder, entries, variables, needs: combineNeeds(agents) };
+}
+
+/** A replica's agents run on one machine. They may share a model, so the largest need for GPU memory counts. */
+function combineNeeds(agents: readonly ScalingFile[]): Release['needs'] {
+  const all = agents.flatMap(({ needs }) => needs ?? []);
+  if (all.length === 0) return undefined;
+
+  return {
+    gpuMemory: Math.max(...all.map(({ gpuMemory = 0 }) => gpuMemory)),
+    model: [...new Set(all.flatMap(({ model = [] }) => model))],
+    tools: [...new Set(all.flatMap(({ tools = [] }) => tools))],
+  };
 }

@@ -81,7 +81,7 @@ export async function awaitRollout(
   const deployment = findDeployment(plan, name);
   let [lines, changedAtMs] = [new Set<string>(), performance.now()];
   for (; ; await sleep(lookMs)) {
-    const reports = survey.watch.list();
+    const reports = await survey.listDetailed();
     const shown = describeDeployment(plan, deployment, reports);
     const now = new Set(
       shown.replicas.map((one) => `${one.machine}: version ${one.version} is ${describeReplica(one)}`),

@@ -1,12 +1,11 @@
 /** `ampmesh deploy status`, which `ampmesh status` includes, and the logs of a deployment's replicas. */
-import { existsSync, globSync, readFileSync } from 'node:fs';
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fetchLogs } from '../../apps/deploy/host/replica-logs.ts';
-import { createProof, openPass, readPassLink } from '../../apps/deploy/plan/pass.ts';
 import { listDeployments } from '../../apps/deploy/plan/plan.ts';
 import { listHosts, type ShownReplica, type Survey } from '../../apps/deploy/survey.ts';
 import { reasonOf } from '../../client/connection/index.ts';
-import { homeFolder } from '../../node/local/home-folder.ts';
+import { nameSkill, sumWork } from '../../protocol/work/work-report.ts';
 import { exitCodes } from '../exit.ts';
 import type { NodeChoice } from '../find-nodes.ts';
 import { json, note, print, table } from '../screen.ts';
@@ -59,30 +58,50 @@ export function printDeployments({ deployments, problems }: Survey): void {
       ),
     );
     if (rows.length > 0) print(table(['machine', 'version', 'health', 'calls', 'failed', 'crashes'], rows));
-    if (problem !== undefined) print(`${problem} "ampmesh deploy rollback ${name}" goes back.`);
+    printWork(replicas);
+    if (problem !== undefined)
+      print(replicas.length === 0 ? problem : `${problem} "ampmesh deploy rollback ${name}" goes back.`);
     for (const one of rejected) print(`Version ${one.version} was rejected. ${one.reason}`);
   }
   for (const problem of problems) print(`note   ${problem}`);
 }
 
+/** Each skill and each agent's LLM calls, summed over the replicas since their latest start. */
+function printWork(replicas: readonly ShownReplica[]): void {
+  const skills = Map.groupBy(
+    replicas.flatMap((one) => one.skills ?? []),
+    nameSkill,
+  );
+  const work = [...skills].map(([name, all]) => {
+    const { open, done, failed } = sumWork(all);
+    const oldest = open === 0 ? '' : `${Math.round(Math.max(...all.map((one) => one.oldestMs)) / 1_000)} s`;
+    return [name, done + failed, failed, open, oldest].map(String);
+  });
+  if (work.length > 0) print(table(['skill', 'calls', 'failed', 'open', 'oldest'], work));
+
+  const agents = Map.groupBy(
+    replicas.flatMap((one) => one.llm ?? []),
+    ({ agent }) => agent,
+  );
+  const usage = [...agents].map(([name, all]) => {
+    const sum = (what: 'calls' | 'tokens' | 'cost') => all.reduce((total, one) => total + one[what], 0);
+    return [name, sum('calls'), sum('tokens'), sum('cost') === 0 ? '' : sum('cost').toFixed(4)].map(String);
+  });
+  if (usage.length > 0) print(table(['agent', 'LLM calls', 'tokens', 'cost'], usage));
+
+  for (const { machine, state, problem } of replicas)
+    if (state === 'running' && problem !== undefined) print(`Latest problem on ${machine}: ${problem}`);
+}
+
 /** Prints the lines of all hosts in the order of their times. Returns false if no deployment has this name. */
 export function showReplicaLogs(name: string, count: number, isFollowing: boolean): Promise<boolean> {
-  return asDeployer({ json: true }, async ({ agent, key, survey }) => {
+  return asDeployer({ json: true }, async ({ agent, proofs, survey }) => {
     await survey.callRoll();
     const { plans } = await survey.describe();
     const found = plans.flatMap((plan) =>
       listDeployments(plan).flatMap((one) => (one.name === name ? { plan, one } : [])),
     );
     if (found.length === 0) return false;
-    const passFiles = existsSync(homeFolder('deployers'))
-      ? globSync('*/pass', { cwd: homeFolder('deployers') })
-      : [];
-    const passes = passFiles.map((file) =>
-      openPass(readPassLink(readFileSync(homeFolder('deployers', file), 'utf8')).seed),
-    );
-    const proofs = await Promise.all(
-      [key, ...passes].map((signer) => createProof(signer, agent.mesh, agent.did)),
-    );
     const [cursors, failures] = [new Map<string, number>(), new Set<string>()];
     for (let wanted = count; ; wanted = Number.MAX_SAFE_INTEGER) {
       const hosts = found.flatMap(({ plan, one }) => listHosts(plan, one, survey.watch.list()));

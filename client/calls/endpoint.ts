@@ -1,5 +1,7 @@
 /** Joins the caller's and the worker's end on one connection. */
+
 import type { CallFrame } from '../../protocol/calls/index.ts';
+import type { WorkTracker } from '../work-tracker.ts';
 import { type CallRoute, createFailover, type Replica } from './failover.ts';
 import { type CallHandler, openIncomingCalls } from './incoming-calls.ts';
 import type { CallLink } from './link.ts';
@@ -21,9 +23,14 @@ export interface CallEndpoint {
 }
 
 /** @param refuseCalls asks the node to send no more calls, and resolves when it has agreed */
-export function openCallEndpoint(link: CallLink, instance: string, refuseCalls: () => Promise<unknown>) {
+export function openCallEndpoint(
+  link: CallLink,
+  instance: string,
+  refuseCalls: () => Promise<unknown>,
+  work: WorkTracker,
+) {
   const closed = new AbortController();
-  const incoming = openIncomingCalls(link, instance);
+  const incoming = openIncomingCalls(link, instance, work);
   const outgoing = openOutgoingCalls(link);
   let isDraining = false;
   // Without a connection no call arrives, and after a reconnect the node is asked again.
@@ -35,7 +42,7 @@ export function openCallEndpoint(link: CallLink, instance: string, refuseCalls: 
     async drain() {
       isDraining = true;
       await tellNode();
-      await incoming.finishRunning();
+      await work.drain('call');
     },
     chooser: undefined,
     blobs: link.blobs,

@@ -1,6 +1,8 @@
 /** The worker's end: runs each call at most once, streams its items, and answers probes. */
+
 import type { Did } from '../../protocol/brand.ts';
 import type { CallError, CallFrame, FrameOf } from '../../protocol/calls/index.ts';
+import type { WorkTracker } from '../work-tracker.ts';
 import { CallMemory, hasSession } from './call-memory.ts';
 import { CallRefusal, describeError, type Outcome, ReportedError } from './errors.ts';
 import type { CallLink } from './link.ts';
@@ -35,10 +37,10 @@ interface Entry {
 /** The longest delay of the platform's timers. */
 export const delayMsMax = 2 ** 31 - 1;
 
-export function openIncomingCalls(link: CallLink, instance: string) {
+export function openIncomingCalls(link: CallLink, instance: string, work: WorkTracker) {
   const handlers = new Map<string, CallHandler>();
   const memory = new CallMemory<Entry>();
-  const running = new Map<Entry, Promise<void>>();
+  const running = new Set<Entry>();
   const newEntry = (): Entry => ({ items: [], sentCount: 0, takenCount: 0 });
   const abort = (entry: Entry | 'forgotten' | undefined, kind: 'cancelled' | 'deadline', message: string) =>
     typeof entry === 'object' && entry.controller?.abort(new CallRefusal(kind, message));
@@ -58,7 +60,9 @@ export function openIncomingCalls(link: CallLink, instance: string) {
     // The caller has given up any of these that still run, and its cancellation was lost.
     for (const old of memory.settle(from, frame.id, frame.settled ?? 0))
       abort(old, 'cancelled', 'the call was cancelled');
-    running.set(entry, run(frame, from, entry));
+    running.add(entry);
+    const open = work.begin('call', frame.skill);
+    void run(frame, from, entry).finally(open.drop);
   }
 
   async function run(frame: FrameOf<'call'>, from: string, entry: Entry): Promise<void> {
@@ -185,11 +189,8 @@ export function openIncomingCalls(link: CallLink, instance: string) {
       handlers.set(skill, handler);
       return () => void (handlers.get(skill) === handler && handlers.delete(skill));
     },
-    async finishRunning(): Promise<void> {
-      while (running.size > 0) await Promise.all(running.values());
-    },
     abortRunning(): void {
-      for (const entry of running.keys()) abort(entry, 'cancelled', 'it was stopped during the call');
+      for (const entry of running) abort(entry, 'cancelled', 'it was stopped during the call');
     },
   };
 }

@@ -7,6 +7,7 @@ import type { Draft, Envelope, EnvelopeOf, EnvelopeType } from '../../protocol/m
 import type { Members } from '../../protocol/records.ts';
 import type { CallEndpoint } from '../calls/index.ts';
 import type { Queue, QueueInit } from '../queue/index.ts';
+import type { WorkTracker } from '../work-tracker.ts';
 import type { AgentKey } from './agent-key.ts';
 import type { AgentStore } from './agent-store.ts';
 import type { BlobClient } from './blobs.ts';
@@ -112,6 +113,8 @@ export interface Agent extends Queries {
   readonly blobs: BlobClient;
   /** @internal */
   readonly calls: CallEndpoint;
+  /** @internal */
+  readonly work: WorkTracker;
   /** The capabilities that the agent announces. */
   readonly capabilities: readonly CapabilityAnnouncement[];
   /** @internal */

@@ -1,4 +1,5 @@
 /** Connects an agent to the mesh. It sends and receives messages, and retains sent ones until they are delivered. */
+
 import {
   type CallFrame,
   callMark,
@@ -21,6 +22,7 @@ import type { Members } from '../../protocol/records.ts';
 import { openCallEndpoint } from '../calls/index.ts';
 import { makeId } from '../make-id.ts';
 import { openQueue } from '../queue/index.ts';
+import { WorkTracker } from '../work-tracker.ts';
 import { createAcknowledger } from './acknowledger.ts';
 import type { Agent, AgentEvents, AgentInit, Delivered, Receipt, Saying } from './agent-types.ts';
 import { createAnnouncements } from './announcements.ts';
@@ -105,6 +107,7 @@ export async function openAgent(init: AgentInit): Promise<Agent> {
 
   const hasCalls = () => current?.features?.includes(callsFeature) === true;
   const directory = createDirectoryCache(askNode, hasCalls);
+  const work = new WorkTracker(init.name);
   const endpoint = openCallEndpoint(
     {
       send: (frame) => hasCalls() && connection.send(frame, true),
@@ -114,6 +117,7 @@ export async function openAgent(init: AgentInit): Promise<Agent> {
     },
     instance,
     () => askNode({ type: 'call_drain' }),
+    work,
   );
 
   /** Reject every pending send and query. */
@@ -364,6 +368,7 @@ export async function openAgent(init: AgentInit): Promise<Agent> {
     },
     blobs,
     calls: endpoint.calls,
+    work,
     directory,
     threshold: init.threshold,
     get capabilities() {

@@ -156,9 +156,11 @@ async function callSharedLlm(agent: Agent, { prompt, system, model, signal }: Ll
       'AMP-2704',
       `The LLM ${name} answered ${response.status}: ${(await response.text()).slice(0, 300)}`,
     );
-  const { choices } = (await response.json()) as {
+  const { choices, usage } = (await response.json()) as {
     choices: [{ message: { content: string | null }; finish_reason: string }];
+    usage?: { total_tokens?: number };
   };
+  agent.work.countLlmCall({ tokens: Number(usage?.total_tokens) || 0 });
   if (choices[0].finish_reason === 'length')
     throw new AmpError(
       'AMP-2704',

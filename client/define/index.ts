@@ -8,7 +8,6 @@ export { callByMail } from './call-by-mail.ts';
 export { defineAgent } from './define-agent.ts';
 export { defineSkill, defineTopic } from './define-skill.ts';
 export { aFunction, checkOptions, fail } from './options.ts';
-export { setRunInterceptor } from './run-skill.ts';
 export { hasState, type RunningAgent, type StartAgentsInit, startAgents } from './start-agents.ts';
 export type {
   AgentDefinition,

@@ -11,7 +11,7 @@ import { askPerson } from '../decisions/index.ts';
 import { maskSecrets } from '../mask-secrets.ts';
 import type { Work } from '../work/index.ts';
 import { type CallContext, runInContext } from './call-context.ts';
-import { llmRuleOf } from './define-skill.ts';
+import { isIdempotent, llmRuleOf } from './define-skill.ts';
 import { showOutput } from './framework-tool.ts';
 import { adapt, parse, toJsonSchema } from './schema.ts';
 import type { Self, SkillHandler, SkillInit, SkillWork } from './types.ts';
@@ -31,30 +31,19 @@ export interface SkillRunnerInit {
   /** Returns the `self` for a handler. */
   readonly selfIn: (context: CallContext) => Self;
   readonly hint: (line: string) => void;
+  readonly isOnTrial?: (() => boolean) | undefined;
 }
 
 const defaults = { concurrency: 16, queue: 4_096 };
 /** For a caller that takes a stream as one list. */
 const collectedMax = 100_000;
 
-type RunInterceptor = (
-  skill: SkillInit,
-  request: SkillRequest,
-  run: () => Promise<unknown>,
-) => Promise<unknown>;
-let intercept: RunInterceptor = (_skill, _request, run) => run();
-
-/** Lets the program that hosts agents wrap every run of a skill in this process, as a gRPC server interceptor does. */
-export function setRunInterceptor(given: RunInterceptor): void {
-  intercept = given;
-}
-
 export type SkillRunner = ReturnType<typeof createSkillRunner>;
 
 export function createSkillRunner(
   { skill, handler }: SkillHandler,
   self: Self,
-  { selfIn, hint }: SkillRunnerInit,
+  { selfIn, hint, isOnTrial }: SkillRunnerInit,
 ) {
   const { agent } = self;
   const { concurrency = defaults.concurrency } = skill;
@@ -172,12 +161,33 @@ export function createSkillRunner(
     }
   }
 
-  return {
-    skill,
-    limiter,
-    concurrency,
-    run: (request: SkillRequest) => intercept(skill, request, () => run(request)),
-  };
+  async function runTracked(request: SkillRequest): Promise<unknown> {
+    request.signal.throwIfAborted();
+    const open = agent.work.begin('skill', skill.name, request);
+
+    try {
+      return await run(request);
+    } catch (error) {
+      if (error instanceof CallRefusal) open.drop();
+      if (!isFailure(error, skill)) throw error;
+      open.fail(error);
+
+      // The caller repeats such a call on another replica.
+      const mayRepeat = request.isCall && isOnTrial?.() && isIdempotent(skill);
+      throw mayRepeat ? new CallRefusal('unknown', `its version on trial failed: ${error}`) : error;
+    } finally {
+      open.done();
+    }
+  }
+
+  return { skill, limiter, concurrency, run: runTracked };
+}
+
+/** Whether an error is the agent's fault. A refusal, a person's denial and a declared error are not. */
+function isFailure(error: unknown, { errors = [] }: SkillInit): boolean {
+  if (error instanceof ReportedError)
+    return error.name !== 'Denied' && !errors.some(({ name }) => name === error.name);
+  return !(error instanceof CallRefusal);
 }
 
 export const mayUse = (skill: SkillInit, caller: Identity) =>

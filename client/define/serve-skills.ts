@@ -253,8 +253,8 @@ export function serveSkills(
           throw new Error(reason);
         }),
     },
-    // Each skill has its own limits.
-    { concurrencyMax: callLimits.openMax / 2 },
+    // Each skill has its own limits and counts.
+    { concurrencyMax: callLimits.openMax / 2, isCounted: false },
   );
 
   return {

@@ -34,6 +34,8 @@ export interface StartAgentsInit extends Pick<SelfInit, 'llm' | 'measure' | 'tra
   ) => Promise<Pick<Parameters<typeof connectAgent>[0] & object, 'nodes' | 'key'>>;
   /** Awaited after all have joined, before the first `onStart`. */
   readonly beforeStart?: (agents: readonly RunningAgent[]) => Promise<unknown>;
+  /** @internal While it holds, a failed call of an idempotent skill goes to another replica. */
+  readonly isOnTrial?: () => boolean;
   /** Receives the lines of `self.log`. @default printed */
   readonly onLog?: (name: string, line: string) => void;
   /** Receives one line for each message and action. */
@@ -70,6 +72,7 @@ export async function startAgents(
     'track',
     'connect',
     'beforeStart',
+    'isOnTrial',
     'onLog',
     'onActivity',
     'onWarning',
@@ -143,6 +146,7 @@ async function join(
   const self = createSelf(definition, agent, selfInit);
   const handlers = serveHandlers(definition, self, {
     ...{ note, hint, stateKey, onError: report },
+    isOnTrial: init.isOnTrial,
     selfIn: (context) => (hasAmbientContext ? self : createSelf(definition, agent, selfInit, context)),
   });
   names.set(agent.did, name);

@@ -62,6 +62,7 @@ export class Attempt<Value, State> {
     this.#parts = parts;
     this.#claimed = claimed;
     this.#fenced = { id: claimed.id, fencing: claimed.fencing };
+    this.#track();
     this.#work().then(this.#outcome.resolve, this.#outcome.reject);
     this.reported = this.#reportEnd().catch(parts.onProblem);
   }
@@ -76,6 +77,20 @@ export class Attempt<Value, State> {
 
   giveBack(): void {
     this.#interrupt(new GivenBack('its worker stops'));
+  }
+
+  /** A call with a key is counted under its skill instead. */
+  #track(): void {
+    if (this.#claimed.keyState !== undefined) return;
+
+    const { agent, name } = this.#parts.link;
+    const open = agent.work?.begin('queue', `queue ${name}`);
+    this.#outcome.promise.then(open?.done, (error: unknown) => {
+      const isWithdrawn =
+        error instanceof GivenBack || (error instanceof AmpError && error.code === 'AMP-2008');
+      if (isWithdrawn) open?.drop();
+      else open?.fail(error);
+    });
   }
 
   /** Ends the attempt without waiting for work that ignores its abort signal. */

@@ -1,4 +1,5 @@
 /** Sends an agent's requests to one queue. Each is retried with the same idempotency ticket until a node answers. */
+
 import { readUtf8, toBase64Url, utf8 } from '../../protocol/bytes.ts';
 import { AmpError, type ErrorCode } from '../../protocol/errors.ts';
 import { checkJson } from '../../protocol/json.ts';
@@ -10,11 +11,14 @@ import {
   type TaskPayload,
 } from '../../protocol/queue/requests.ts';
 import type { KeeperCounts } from '../../protocol/raft/redundancy.ts';
+import type { WorkTracker } from '../work-tracker.ts';
 
 /** The part of an agent that queues use. */
 export interface QueueAgent {
   readonly did: string;
   readonly mesh: string;
+  /** @internal */
+  readonly work?: WorkTracker;
   readonly blobs: {
     put(name: string, mediaType: string, bytes: Uint8Array): Promise<FileReference>;
     get(file: FileReference): Promise<Uint8Array>;

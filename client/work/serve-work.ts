@@ -80,6 +80,8 @@ export interface ServeWorkInit {
   readonly store?: AgentStore;
   /** Maximum concurrent work. At the limit, the agent does not bid. @default 16 */
   readonly concurrencyMax?: number;
+  /** @internal False if the handler reports to the work tracker itself. */
+  readonly isCounted?: boolean;
 }
 
 export interface WorkService {
@@ -97,7 +99,7 @@ export interface WorkService {
 const middling = 0.5;
 
 export function serveWork(agent: Agent, handler: WorkHandler, init: ServeWorkInit = {}): WorkService {
-  const { concurrencyMax = 16 } = init;
+  const { concurrencyMax = 16, isCounted = true } = init;
   const consider = handler.consider ?? ((call: WorkCall) => offerOwn(agent.capabilities, call));
   const waiting: (() => void)[] = [];
   let runningCount = 0;
@@ -117,6 +119,7 @@ export function serveWork(agent: Agent, handler: WorkHandler, init: ServeWorkIni
   const considerCfp = (cfp: Cfp, from: Did) => offer(toCall(cfp), from);
 
   async function begin(given: Given, path: readonly Did[] = []): Promise<TeamContent> {
+    const open = isCounted ? agent.work.begin('task', 'tasks', given) : undefined;
     if (runningCount < concurrencyMax) runningCount += 1;
     else await new Promise<void>((resolve) => waiting.push(resolve));
     const ended = Promise.withResolvers<void>();
@@ -127,7 +130,11 @@ export function serveWork(agent: Agent, handler: WorkHandler, init: ServeWorkIni
       active.add(ended.promise);
       const work = { ...unsaid, ...given };
       return await handler.work({ ...work, handOn: (to, more) => handing.handOn(work, path, to, more) });
+    } catch (error) {
+      open?.fail(error);
+      throw error;
     } finally {
+      open?.done();
       active.delete(ended.promise);
       ended.resolve();
       const next = waiting.shift();
@@ -174,6 +181,7 @@ export function serveWork(agent: Agent, handler: WorkHandler, init: ServeWorkIni
       }),
     init,
   );
+  const stopCounting = agent.work.addBacklog(() => tasks.waitingCount);
 
   function toWork({ task: id, asker: from, ...task }: ContractTask): Promise<TeamContent> {
     return begin({ ...task, id, from });
@@ -192,6 +200,7 @@ export function serveWork(agent: Agent, handler: WorkHandler, init: ServeWorkIni
       await agent.flush();
     },
     stop() {
+      stopCounting();
       stopContracts();
       for (const service of [tasks, teams, handing]) service.stop();
     },

@@ -1,4 +1,4 @@
-"""Runs one version of the Python agents for `ampmesh agent dev`. See cli/agent/dev/host-protocol.ts."""
+"""The agent host for Python: runs one version of the agents for a launcher. See apps/launch/host/host-protocol.ts."""
 
 import asyncio
 import hashlib
@@ -16,14 +16,18 @@ from typing import Any
 
 from .agent import Agent, start_agents
 from .node import home
-from .trial import CallCounter
-from .wire import log
+from .wire import Message, log
 
 PACKAGE = str(Path(__file__).parent)
 STOP_MS = 30_000
+REPORT_SECONDS = 0.2
 
 
 def emit(**event: Any) -> None:
+    write(event)
+
+
+def write(event: object) -> None:
     # The command may be gone.
     with suppress(BrokenPipeError):
         sys.stdout.write(f"\x1eampmesh {json.dumps(event)}\n")
@@ -80,19 +84,77 @@ def load(paths: list[str]) -> list[Agent]:
     return list(agents)
 
 
-async def serve(agents: list[Agent], counter: CallCounter | None) -> None:
+def read_command() -> Any:
+    """The end of stdin stops the agents."""
+    line = sys.stdin.readline()
+    return json.loads(line) if line else {"stopMs": STOP_MS, "isLast": True}
+
+
+def await_command(field: str) -> Message | None:
+    """Waits for the command with this field, unless the launcher stops the host first."""
+    while "stopMs" not in (command := read_command()):
+        if field in command:
+            return dict(command)
+    return None
+
+
+def set_trial(agents: list[Agent], is_on_trial: bool) -> None:
+    for handler in (one.typed for agent in agents for one in agent._skills if one.typed):
+        handler.is_on_trial = is_on_trial
+
+
+class WorkReporter:
+    def __init__(self, agents: list[Agent]) -> None:
+        self._agents = agents
+        self._is_due = False
+
+    def report_soon(self) -> None:
+        if not self._is_due:
+            self._is_due = True
+            asyncio.get_running_loop().call_later(REPORT_SECONDS, self.report)
+
+    def report(self) -> None:
+        self._is_due = False
+        trackers = {one.name: one._joined.workload for one in self._agents if one._joined}
+        skills = [skill for name, one in trackers.items() for skill in one.report(name)]
+        counts = {what: sum(one[what] for one in skills) for what in ("open", "done", "failed")}
+        if problems := [one.problem for one in trackers.values() if one.problem]:
+            counts["problem"] = max(problems)[1]
+
+        if trackers:
+            emit(kind="calls", counts={**counts, "skills": skills, "llm": []})
+
+
+async def serve(agents: list[Agent]) -> None:
     loop, commands = asyncio.get_running_loop(), asyncio.Queue[int]()
+    reporter = WorkReporter(agents)
 
-    def read_stop() -> None:
-        while "endTrial" in (command := json.loads(sys.stdin.readline() or "{}")) and counter:
-            counter.is_on_trial = False
-        loop.call_soon_threadsafe(commands.put_nowait, command.get("stopMs", STOP_MS))
+    def obey(command: Any) -> None:
+        """Runs in the agents' event loop, so that a blocked loop answers no ping."""
+        if command == "ping":
+            write("pong")
+            reporter.report()
+        elif "endTrial" in command:
+            set_trial(agents, False)
+        elif "stopMs" in command:
+            commands.put_nowait(command["stopMs"])
 
-    threading.Thread(target=read_stop, daemon=True).start()
+    def read_commands() -> None:
+        command: Any = {}
+        # The loop closes when the agents have stopped.
+        with suppress(RuntimeError):
+            while "isLast" not in command:
+                command = read_command()
+                loop.call_soon_threadsafe(obey, command)
+
+    threading.Thread(target=read_commands, daemon=True).start()
     signal.signal(signal.SIGTERM, lambda *_: loop.call_soon_threadsafe(commands.put_nowait, STOP_MS))
     async with AsyncExitStack() as stack:
         await start_agents(stack, agents)
-        emit(kind="started")
+        for agent in agents:
+            agent._connection.workload.on_change = reporter.report_soon
+        emit(kind="started", names=[one.name for one in agents])
+
         stop = asyncio.ensure_future(commands.get())
         readers = [one._connection.reading for one in agents]
         for ended in (await asyncio.wait([stop, *readers], return_when=asyncio.FIRST_COMPLETED))[0]:
@@ -122,20 +184,22 @@ def main() -> int:
     # Imported while the process waits for an edit, which makes the reload quicker.
     with suppress(ImportError):
         importlib.import_module("pydantic.main")
-    agents = load(json.loads(sys.stdin.readline() or "{}").get("load", []))
-    if "start" not in (command := json.loads(sys.stdin.readline() or "{}")):
+
+    if (command := await_command("load")) is None:
         return 0
-    counter = None
+    agents = load(command["load"])
+
+    if (command := await_command("start")) is None:
+        return 0
     if "replica" in command:
-        counter = CallCounter(command["replica"]["isOnTrial"], lambda counts: emit(kind="calls", counts=counts))
         log.setLevel(logging.WARNING)
         separate_identities(agents)
-        for handler in (one.typed for agent in agents for one in agent._skills if one.typed):
-            counter.watch(handler)
+        set_trial(agents, command["replica"]["isOnTrial"])
+
     try:
-        asyncio.run(serve(agents, counter))
+        asyncio.run(serve(agents))
     except Exception as error:
-        emit(kind="error", name="agents", text=describe(error))
+        emit(kind="error", name="agents", text=describe(error), isFatal=True)
         return 1
     return 0
 

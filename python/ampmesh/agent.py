@@ -522,9 +522,11 @@ class Agent(Handlers):
             return await take_tool_task(connection, self._typed, task, json.loads(task.content[TOOL_REQUEST]))
         skill = self._bidder.offered.get(task.id) or await self._bidder.route(task.skill, task.content, task.text)
         task._is_typed = skill.typed is not None
-        return await (
-            take_task(connection, skill.typed, task) if skill.typed else call(skill.function, task, task.cancelled)
-        )
+        if skill.typed:
+            return await take_task(connection, skill.typed, task)
+
+        with connection.workload.track("tasks", task.deadline_at):
+            return await call(skill.function, task, task.cancelled)
 
 
 async def start_agents(

@@ -80,7 +80,8 @@ async def take_seat(
         signs = connection.spawn(give_signs(about))
         try:
             async with connection.workload.hold():
-                made = await job._pack(await call(work, job, job.cancelled))
+                with connection.workload.track("jobs"):
+                    made = await job._pack(await call(work, job, job.cancelled))
                 own = await connection.send(meets=[part], references=sorted(set(job._used)), **said, **made, **where)
         except Exception as error:
             log.exception("failed at its part", extra={"is_reported": True})

@@ -96,7 +96,8 @@ class Queue:
         files = [File(f["name"], f["mediaType"], node, f"/blobs/{f['sha256']}") for f in claimed.get("files", [])]
         task = QueuedTask(claimed["id"], await self._unpack(claimed), claimed["fencing"], files)
         seconds = claimed["leftMs"] / 1000 if "leftMs" in claimed else None
-        return await self._pack(await asyncio.wait_for(call(function, task, task.cancelled), seconds))
+        with self._connection.workload.track(f"queue {self.name}"):
+            return await self._pack(await asyncio.wait_for(call(function, task, task.cancelled), seconds))
 
     async def _claim(self, count: int = 1) -> list[Message]:
         ticket = new_id()

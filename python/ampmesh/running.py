@@ -10,11 +10,14 @@ from collections.abc import AsyncIterator, Callable
 from contextlib import asynccontextmanager, suppress
 from typing import Any
 
+from .tracking import WorkTracker
 
-class Workload:
+
+class Workload(WorkTracker):
     """The work that a graceful shutdown waits for."""
 
     def __init__(self) -> None:
+        super().__init__()
         self.draining = asyncio.Event()
         self._count = 0
         self._idle = asyncio.Event()

@@ -16,6 +16,7 @@ from .limiter import Context, Limiter, Refusal, waiting
 from .models import dump, json_schema
 from .running import call
 from .tasks import Caller, Task
+from .tracking import Outcome, code_of
 from .typed import Skill, misuse, read_input
 from .values import encode, show
 from .wire import AUDIENCE_TAG, CALLS_TAG, IDEMPOTENT_TAG, TOOLS_TAG, AmpError, Message, log, mask_secrets, now_ms
@@ -51,6 +52,8 @@ class SkillHandler:
         self.llm: str = self.options.get("llm", "allow" if self.options.get("read_only") else "approve")
         self.limiter = Limiter(1)
         """Set each time that the agent joins."""
+        self.is_on_trial = False
+        """Its version is on trial, so a failed call of an idempotent skill goes to another replica."""
         parameters = inspect.signature(function).parameters.values()
         self._takes_task = sum(one.default is one.empty for one in parameters) > 1
 
@@ -60,6 +63,26 @@ class SkillHandler:
         return "limits" not in identity and ("audience" not in self.options or is_listed)
 
     async def run(self, request: SkillRequest) -> Any:
+        try:
+            with request.connection.workload.track(self.skill.name, request.task.deadline_at, self._judge):
+                return await self._run(request)
+        except Exception as error:
+            outcome, code = self._judge(error)
+            may_repeat = self.is_on_trial and self.skill.is_idempotent and request.head.get("type") == "call"
+            if outcome == "failed" and may_repeat:
+                raise Refusal("unknown", f"its version on trial failed: {code}: {error}") from None
+            raise
+
+    def _judge(self, error: Exception) -> tuple[Outcome, str]:
+        """A refusal, a person's denial and a declared error are not the agent's fault."""
+        code = error.name if isinstance(error, Reported) else code_of(error)
+        if isinstance(error, Refusal):
+            return None, code
+
+        answers = ["Denied", *(one.__name__ for one in self.options.get("errors", []))]
+        return "done" if code in answers else "failed", code
+
+    async def _run(self, request: SkillRequest) -> Any:
         task, is_llm = request.task, request.head.get("chooser") == "llm"
         if self.skill.state is not None and task.key is None:
             raise Refusal("invalid", f"it has the state {self.skill.state.name}, so the call needs a `key`")

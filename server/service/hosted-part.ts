@@ -2,10 +2,10 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { unwatchFile, watchFile } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
+import { Backoff, crashLoopCount, describeFailure } from '../../apps/host/backoff.ts';
 import { runKind } from '../../apps/host/run-kind.ts';
 import { stopMs } from '../../node/local/follow-supervisor.ts';
 import { type NodeAccess, relocateNode } from '../../node/local/local-nodes.ts';
-import { Backoff, crashLoopCount, describeFailure } from './backoff.ts';
 import type { HostReport } from './host-messages.ts';
 import type { PartContext } from './part-kind.ts';
 import { openPart } from './part-kinds.ts';
@@ -151,6 +151,7 @@ export class HostedPart {
         onConnection: (_, line) => log(line),
         onServing: (agents) => report({ state: 'running', agents }),
         onHealth: report,
+        onWork: (skills) => report({ skills }),
         keepDays,
         // Other parts may keep this process busy while they load.
         reachMs: drainMs,
@@ -161,7 +162,7 @@ export class HostedPart {
           }),
       });
     };
-    return { name, owner, node, signal, log, warn, report, runAgents };
+    return { name, owner, node, keepDays, signal, log, warn, report, runAgents };
   }
 
   #watch(files: readonly string[]): void {

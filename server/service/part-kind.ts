@@ -24,6 +24,8 @@ export interface PartContext {
   readonly owner: string;
   /** This machine's node, with the token for agents. Pass it to `followAddress`, because its port may change. */
   readonly node: NodeAccess;
+  /** The retention period of the agents' records, or 0. */
+  readonly keepDays: number;
   readonly signal: AbortSignal;
   /** Writes a line to `ampmesh logs`. */
   log(line: string): void;

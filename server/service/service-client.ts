@@ -1,10 +1,13 @@
 /** Talks to this machine's service over its control socket. `ampmesh status` loads this file, so it imports little. */
+
 import { existsSync } from 'node:fs';
 import { connect } from 'node:net';
 import { json } from 'node:stream/consumers';
+import { notResponding } from '../../apps/host/backoff.ts';
 import { describeFullDisk } from '../../node/local/disk-space.ts';
 import { homeFolder } from '../../node/local/home-folder.ts';
 import { prepareSocket } from '../../node/local/private-socket.ts';
+import type { SkillReport } from '../../protocol/work/work-report.ts';
 
 /** What a part reports about itself. */
 export interface PartHealth {
@@ -20,6 +23,8 @@ export interface PartHealth {
   readonly warning?: { readonly text: string; readonly atMs: number } | undefined;
   /** The part's agents, under their names in the mesh. */
   readonly agents?: readonly { readonly name: string; readonly did: string }[] | undefined;
+  /** The work of its agents since their latest start. */
+  readonly skills?: readonly SkillReport[] | undefined;
   /** What a deployer runs on this machine. */
   readonly replicas?:
     | readonly {
@@ -60,7 +65,7 @@ export interface ServiceStatus {
 /** `reload` also retries failing parts at once. `stop` answers when everything has stopped. `restart` names a command. */
 export type ServiceRequest = 'status' | 'reload' | 'stop' | `restart ${string}`;
 
-export const notResponding = 'Its process does not respond.';
+export { notResponding };
 /** Whether waiting for a part's start is pointless. On a slow machine, a process does not respond while it loads. */
 export const hasFailed = (part: PartHealth | undefined) =>
   part?.problem !== undefined && part.problem !== notResponding;

@@ -1,12 +1,22 @@
 /**
  * Keeps the processes of this machine equal to its state file: the node, one host for all folders, agents, models and
- * tools, and one process for each command.
+ * tools, and one process for each command or source file.
  */
+
 import { existsSync, readFileSync } from 'node:fs';
 import { userInfo } from 'node:os';
-import { dirname, extname } from 'node:path';
+import { dirname, extname, isAbsolute } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { isDeepStrictEqual } from 'node:util';
+import { crashLoopCount, describeFailure, stableMs } from '../../apps/host/backoff.ts';
+import {
+  type Launch,
+  SupervisedProcess,
+  type SupervisedProcessInit,
+} from '../../apps/host/supervised-process.ts';
+import { describeHost } from '../../apps/launch/host/host-process.ts';
+import { languageOf } from '../../apps/launch/host/host-protocol.ts';
+import { SupervisedHost } from '../../apps/launch/host/supervised-host.ts';
 import { homeFolder, machineName } from '../../node/local/home-folder.ts';
 import { listLocalNodes } from '../../node/local/local-nodes.ts';
 import { commandArguments, commandFlags, ownProgram } from '../../node/local/own-command.ts';
@@ -14,8 +24,8 @@ import { writePrivateFile } from '../../node/local/private-file.ts';
 import { markStarted } from '../../node/local/starting-nodes.ts';
 import { readProjectVersion } from '../../node/package-info.ts';
 import type { LocalNode } from '../../protocol/local-node.ts';
+import { describeFailingSkills } from '../../protocol/work/work-report.ts';
 import { resolveSettings } from '../settings.ts';
-import { crashLoopCount, describeFailure, stableMs } from './backoff.ts';
 import type { HostOrder, HostReport } from './host-messages.ts';
 import { checkNodeMesh, toNodeVariables } from './node-settings.ts';
 import { describeEntry } from './part-kinds.ts';
@@ -28,8 +38,7 @@ import {
   resolveStatePath,
   type ServiceState,
 } from './service-file.ts';
-import { describeNodeLine } from './service-log.ts';
-import { type Launch, SupervisedProcess, type SupervisedProcessInit } from './supervised-process.ts';
+import { describeFatalLine, describeNodeLine } from './service-log.ts';
 
 const sharedHost = 'parts';
 /** The variables that a node reads. Others may change without restarting it. */
@@ -45,6 +54,8 @@ export class Supervisor {
   readonly #release = readProjectVersion();
   /** By key: `node`, `parts`, `host NAME` or `run NAME`. */
   readonly #processes = new Map<string, SupervisedProcess>();
+  /** The processes that run a source file, by key. */
+  readonly #agentHosts = new Map<string, { readonly file: string; readonly host: SupervisedHost }>();
   readonly #stopping = new Map<string, Promise<void>>();
   /** The latest health of each hosted part, with the key of its host. */
   readonly #reports = new Map<string, { readonly key: string; readonly health: PartHealth }>();
@@ -104,7 +115,7 @@ export class Supervisor {
         httpUrl: isReady ? this.#node?.httpUrl : undefined,
       },
       parts: [
-        ...Object.entries(parts).map(([name, entry]) => this.#describePart(name, entry)),
+        ...Object.entries(parts).map(([name, entry]) => withFailingSkills(this.#describePart(name, entry))),
         ...[...new Set(leaving)]
           .filter((name) => !Object.hasOwn(parts, name))
           .map((name) => ({ name, kind: 'removed', target: '', state: 'stopped' }) as const),
@@ -126,7 +137,11 @@ export class Supervisor {
     const running = this.#processes.get(key);
     const own = running?.health ?? { state: 'starting' };
     const head = { name, ...describeEntry(entry), pid: running?.pid };
-    if (key.startsWith('run ') || own.state !== 'running') return { ...head, ...own };
+    const host = this.#agentHosts.get(key)?.host;
+    if (own.state === 'running' && host?.isStarted === false) return { ...head, ...own, state: 'starting' };
+
+    const skills = host?.counts.skills;
+    if (key.startsWith('run ') || own.state !== 'running') return { ...head, ...own, skills };
     const report = this.#reports.get(name);
     const health: PartHealth = report?.key === key ? report.health : { state: 'starting' };
     const restartCount = (own.restartCount ?? 0) + (health.restartCount ?? 0);
@@ -143,13 +158,22 @@ export class Supervisor {
     const parts = Object.entries(this.#node === undefined ? {} : this.#state.parts);
     const wanted = new Set(['node', ...parts.map(([name, entry]) => this.#keyOf(name, entry))]);
     for (const [key, { launched }] of this.#processes)
-      if (!wanted.has(key) || (launched !== undefined && this.#isOutdated(key, launched)))
+      if (
+        !wanted.has(key) ||
+        this.#sourceFileOf(key) !== this.#agentHosts.get(key)?.file ||
+        (launched !== undefined && this.#isOutdated(key, launched))
+      )
         this.#stopProcess(key);
     for (const key of wanted) {
       if (!this.#processes.has(key)) this.#startProcess(key);
       if (isRetry) this.#processes.get(key)?.retryNow();
       this.#order(key, isRetry);
     }
+  }
+
+  #sourceFileOf(key: string): string | undefined {
+    const [name] = commandOfKey(key);
+    return name === undefined ? undefined : readSourceFile(this.#state?.parts[name]?.run);
   }
 
   /** A new variable is usually the secret of a new part, and restarts no other part. */
@@ -204,6 +228,7 @@ export class Supervisor {
         return launch;
       },
       onLine: (line) => this.#log(name, key === 'node' ? describeNodeLine(line) : line),
+      readFatal: describeFatalLine,
       onStart: () => key === 'node' && this.#awaitNode(started),
       onMessage: (message) => this.#hear(key, message as HostReport),
       onCrash: (reason) => {
@@ -213,11 +238,34 @@ export class Supervisor {
         if (key === sharedHost && started.backoff.crashesInRow >= crashLoopCount) this.#isolate();
       },
     };
-    const started: SupervisedProcess = new SupervisedProcess(
-      init,
-      this.#stopping.get(key) ?? Promise.resolve(),
-    );
+    const after = this.#stopping.get(key) ?? Promise.resolve();
+    const file = this.#sourceFileOf(key);
+    const started: SupervisedProcess =
+      file === undefined ? new SupervisedProcess(init, after) : this.#hostAgents(key, file, init, after);
     this.#processes.set(key, started);
+  }
+
+  #hostAgents(
+    key: string,
+    file: string,
+    init: SupervisedProcessInit,
+    after: Promise<void>,
+  ): SupervisedProcess {
+    const log = (line: string) => init.onLine(line, 'stdout');
+    const host = new SupervisedHost(
+      {
+        launch: init.launch,
+        load: () => ({ load: [file] }),
+        start: () => ({}),
+        log,
+        onStarted: (names) => log(`Running ${names.join(', ')}.`),
+        onCrash: init.onCrash,
+      },
+      after,
+    );
+
+    this.#agentHosts.set(key, { file, host });
+    return host.process;
   }
 
   #stopProcess(key: string): void {
@@ -229,6 +277,7 @@ export class Supervisor {
       this.#forgetReports(key);
     });
     this.#processes.delete(key);
+    this.#agentHosts.delete(key);
     this.#stopping.set(key, stopped);
   }
 
@@ -317,9 +366,20 @@ function launchCommand({ run, cwd = '~', env = {}, ...rest }: PartEntry, shared:
   if (!Array.isArray(run) || run.length === 0 || typeof cwd !== 'string' || typeof env !== 'object')
     throw new Error('"run" must be a list of words, "cwd" a folder, and "env" "NAME: value" lines.');
   const own = Object.entries(env ?? {}).map(([name, value]) => [name, String(value)]);
-  return {
-    args: commandArguments(...run.map(String)),
-    cwd: resolveStatePath(cwd),
-    env: { ...shared, ...Object.fromEntries(own) },
-  };
+  const place = { cwd: resolveStatePath(cwd), env: { ...shared, ...Object.fromEntries(own) } };
+
+  const file = readSourceFile(run);
+  if (file !== undefined) return describeHost(languageOf(file), place);
+  return { args: commandArguments(...run.map(String)), ...place };
+}
+
+/** `ampmesh add FILE` stores a command that every release can run. This one runs the file's host directly. */
+function readSourceFile(run: unknown): string | undefined {
+  const file: unknown = Object(run)[2];
+  if (typeof file !== 'string' || !isAbsolute(file) || languageOf(file) === undefined) return undefined;
+  return isDeepStrictEqual(run, ['agent', 'dev', file, '--no-watch']) ? file : undefined;
+}
+
+function withFailingSkills(part: PartStatus): PartStatus {
+  return { ...part, problem: part.problem ?? describeFailingSkills(part.skills ?? []) };
 }

@@ -2,8 +2,8 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { startHost } from '../../cli/agent/dev/host-process.ts';
-import type { CallCounts } from '../../cli/agent/dev/host-protocol.ts';
+import { startHost } from '../../apps/launch/host/host-process.ts';
+import type { CallCounts } from '../../apps/launch/host/host-protocol.ts';
 import { requestTask } from '../../client/index.ts';
 import { nodesInProcess } from '../harness/nodes.ts';
 import { createVenv } from '../python/venv.ts';

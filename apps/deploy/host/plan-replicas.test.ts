@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { Deployment, Release } from '../plan/plan.ts';
-import { mergeVerdicts, planReplicas, shouldPrepare } from './plan-replicas.ts';
+import { mergeVerdicts, planReplicas, type RolloutFacts, shouldPrepare } from './plan-replicas.ts';
 import type { ReplicaReport } from './reports.ts';
 
 type Behaviour = 'works' | 'crashes' | 'fails its calls' | 'hangs';
@@ -17,6 +17,7 @@ class World {
   readonly deployment: Deployment;
   verdicts = mergeVerdicts({ releases: [] } as never, []);
   behaviourOf: (version: number, host: string) => Behaviour = () => 'works';
+  factsOf: (host: string) => RolloutFacts = () => this.facts;
   /** The extremes since the last `settle` began. */
   seen = { runningMin: 0, changingMax: 0, versions: new Set<number>() };
   #nextId = 0;
@@ -51,7 +52,9 @@ class World {
 
   /** All hosts decide on the same reports, before any of them acts. */
   step(): void {
-    const plans = [...this.hosts].map(([host, own]) => [own, planReplicas(host, this.facts)] as const);
+    const plans = [...this.hosts].map(
+      ([host, own]) => [own, planReplicas(host, this.factsOf(host))] as const,
+    );
     for (const [host, own] of this.hosts) {
       own.splice(0, own.length, ...own.filter(({ state }) => state !== 'stopping'));
       for (const one of own) this.#advance(one, this.behaviourOf(one.version, host));
@@ -130,6 +133,49 @@ describe('placement', () => {
     const { facts, hosts } = new World(6, 1).settle();
     expect([...hosts.keys()].filter((host) => shouldPrepare(host, facts))).toEqual(['h0', 'h1', 'h2']);
   });
+});
+
+describe('needs', () => {
+  /** h0 lacks the resource. The hosts in `old` run 0.6.0, so they neither report nor read what is lacking. */
+  function place(hostCount: number, replicas: Deployment['replicas'], old: readonly string[] = []): World {
+    const world = new World(hostCount, replicas);
+    const needs = { gpuMemory: 1, model: [], tools: [] };
+    const lacksOf = (host: string) => (old.includes(host) ? undefined : host === 'h0' ? ['a GPU'] : []);
+    world.factsOf = (self) => {
+      const { facts } = world;
+      if (old.includes(self)) return facts;
+
+      const hosts = facts.hosts.map((one) => ({ ...one, lacks: lacksOf(one.host) }));
+      return { ...facts, hosts, deployment: { ...facts.deployment, releases: [{ ...release(1), needs }] } };
+    };
+    return world.settle().settle();
+  }
+
+  test('only hosts with the resource get replicas', () => {
+    expect(place(2, 2).layout).toEqual(['', '11']);
+    expect(place(2, 'all').layout).toEqual(['', '1']);
+    expect(place(1, 1).layout).toEqual(['']);
+  });
+
+  test.each([1, 2, 3, 5])('beside a host of 0.6.0, the placement of %i replicas converges', (count) => {
+    const { layout, seen } = place(3, count, ['h1']);
+    expect([layout[0], layout.join('').length, seen.changingMax]).toEqual(['', count, 0]);
+  });
+});
+
+test('one skill that always fails rejects a version, however well the others work', () => {
+  const world = new World(1, 1).settle().upgrade().settle(2);
+  const [old, canary] = world.hosts.get('h0')!;
+  const price = { agent: 'shop', name: 'price', open: 0, oldestMs: 0, recent: { done: 0, failed: 0 } };
+  const judge = (failed: number) => {
+    Object.assign(canary!, { runningMs: 3_000, done: 500, failed, skills: [{ ...price, done: 0, failed }] });
+    return planReplicas('h0', world.facts)[0]?.do;
+  };
+
+  old!.skills = [{ ...price, done: 9, failed: 0 }];
+  expect([0, 1, 3].map(judge)).toEqual(['pass', undefined, 'reject']);
+  old!.skills = [{ ...price, done: 0, failed: 9 }];
+  expect(judge(3)).toBe('pass');
 });
 
 describe('a rollout', () => {

@@ -2,7 +2,14 @@
  * Placement and rollout, as pure functions. All hosts have the same plan and the same reports, so they agree without a
  * leader. While their views differ, they may start a replica too many, which is stopped again.
  */
+
 import { compareText } from '../../../protocol/bytes.ts';
+import {
+  brokenFailuresMin,
+  nameSkill,
+  sumWork,
+  type WorkCounts,
+} from '../../../protocol/work/work-report.ts';
 import { compareRoom, judgeVersion } from '../../launch/autoscaler/plan-scaling.ts';
 import type { VersionVerdicts } from '../plan/change-plan.ts';
 import type { Deployment, Release } from '../plan/plan.ts';
@@ -16,6 +23,7 @@ export interface HostView {
   /** Its replicas of all deployments. */
   readonly running: number;
   readonly replicas: readonly ReplicaReport[];
+  readonly lacks?: DeploymentReport['lacks'];
 }
 
 export interface RolloutFacts {
@@ -37,16 +45,13 @@ export type ReplicaAction =
 const standbyCount = 2;
 /** Replicas that start at once on one host. Between them, it notices when it is full. */
 const startingMax = 2;
+/** A trial lasts up to this many times as long while a skill has only failed, but too rarely for a verdict. */
+const trialStretchMax = 3;
 
 export function viewHost({ host, machine, room, deployments }: HostReport, name: string): HostView {
   const running = deployments.reduce((sum, { replicas }) => sum + replicas.length, 0);
-  return {
-    host,
-    machine,
-    room,
-    running,
-    replicas: deployments.find((one) => one.name === name)?.replicas ?? [],
-  };
+  const { replicas = [], lacks } = deployments.find((one) => one.name === name) ?? {};
+  return { host, machine, room, running, replicas, lacks };
 }
 
 /** Combines the verdicts about the releases of a deployment. A pass is final, so no host can force the others back to an old bundle. */
@@ -59,7 +64,9 @@ export function mergeVerdicts(
     .map(({ version }) => version);
   const rejections = all
     .flatMap(({ rejected }) => rejected)
-    .filter(({ version }) => !passed.includes(version));
+    .filter(({ version }) => !passed.includes(version))
+    // Only the host that rejected a version has the text of its error.
+    .sort((a, b) => b.reason.length - a.reason.length);
   return {
     passed,
     rejected: releases.flatMap(({ version }) => rejections.find((one) => one.version === version) ?? []),
@@ -75,9 +82,12 @@ export function findTarget({ deployment: { releases }, verdicts }: Omit<RolloutF
 }
 
 export function countWanted({ deployment, hosts }: Omit<RolloutFacts, 'verdicts'>): number {
-  return deployment.replicas === 'all' ? hosts.length : deployment.replicas;
+  return deployment.replicas === 'all'
+    ? hosts.filter((one) => !isLacking(one) || one.replicas.length > 0).length
+    : deployment.replicas;
 }
 
+const isLacking = ({ lacks = [] }: HostView) => lacks.length > 0;
 const isRegular = ({ isSurge, state }: ReplicaReport) => !isSurge && state !== 'stopping';
 const isRunning = ({ state }: ReplicaReport) => state === 'running';
 
@@ -87,7 +97,11 @@ const isRunning = ({ state }: ReplicaReport) => state === 'running';
  */
 export function placeReplicas(facts: RolloutFacts): ReadonlyMap<string, number> {
   const { deployment, hosts, verdicts } = facts;
-  if (deployment.replicas === 'all') return new Map(hosts.map(({ host }) => [host, 1]));
+  if (deployment.replicas === 'all')
+    return new Map(hosts.map((one) => [one.host, isLacking(one) && one.replicas.length === 0 ? 0 : 1]));
+  // A host of 0.6.0 may leave a replica to a host that lacks a resource, so nobody waits for it.
+  const { needs } = findTarget(facts);
+  const isSuitable = ({ lacks }: HostView) => needs === undefined || lacks?.length === 0;
   // If a proven version fails, the cause is the host. It keeps trying, and another host gets a replica too.
   const failsHere = (one: ReplicaReport) => one.state === 'failing' && verdicts.passed.includes(one.version);
   const places = hosts.map((view) => {
@@ -98,7 +112,7 @@ export function placeReplicas(facts: RolloutFacts): ReadonlyMap<string, number> 
   });
   const ranked = () =>
     places.toSorted((a, b) => a.count - b.count || compareRoom(a, b) || compareText(a.host, b.host));
-  const emptiest = () => ranked().find(({ room, failingCount }) => room > 0 && failingCount === 0);
+  const emptiest = () => ranked().find((one) => one.room > 0 && one.failingCount === 0 && isSuitable(one));
   const sum = (what: 'count' | 'ready') => places.reduce((all, one) => all + one[what], 0);
   const wanted = deployment.replicas;
   const isSettled = sum('ready') === sum('count');
@@ -116,7 +130,9 @@ export function placeReplicas(facts: RolloutFacts): ReadonlyMap<string, number> 
 /** Whether this host should install the target before it has a replica of it. */
 export function shouldPrepare(self: string, facts: RolloutFacts): boolean {
   if (!facts.verdicts.passed.includes(findTarget(facts).version) || countWanted(facts) === 0) return false;
+  if (facts.hosts.some((one) => one.host === self && isLacking(one))) return false;
   const standbys = facts.hosts
+    .filter((one) => !isLacking(one))
     .filter(({ replicas, room }) => replicas.length === 0 && room > 0)
     .sort((a, b) => compareRoom(a, b) || compareText(a.host, b.host));
   return standbys.findIndex(({ host }) => host === self) < standbyCount;
@@ -192,10 +208,7 @@ function judgeTarget(own: readonly ReplicaReport[], facts: RolloutFacts): Replic
   const others = facts.hosts.flatMap(({ replicas }) =>
     replicas.filter((one) => one.version !== version && isRegular(one)),
   );
-  const old = {
-    done: others.reduce((sum, { done }) => sum + done, 0),
-    failed: others.reduce((sum, { failed }) => sum + failed, 0),
-  };
+  const old = sumWork(others);
   // A version that never worked is not worth keeping.
   const isOldUseless = old.done === 0 && old.failed > 0;
   for (const replica of mine) {
@@ -203,12 +216,44 @@ function judgeTarget(own: readonly ReplicaReport[], facts: RolloutFacts): Replic
     if (state === 'failing' || crashCount > 0) return { do: 'reject', version, reason: problem };
     const isOver = state === 'running' && runningMs >= trialMs;
     const isWorse = judgeVersion(old, replica, Infinity) === 'worse' || (isOver && done === 0 && failed > 0);
-    if (isWorse && !isOldUseless) {
-      const reason = `It failed ${failed} of ${done + failed} calls, and the old version ${old.failed} of ${old.done + old.failed}.`;
-      return { do: 'reject', version, reason: `${reason} ${replica.problem ?? ''}`.trim() };
-    }
+    if (isWorse && !isOldUseless)
+      return { do: 'reject', version, reason: compareFailures('It', replica, old) };
+
+    const skills = compareSkills(replica, others);
+    const worse = skills.find(
+      ({ fresh, before }) =>
+        judgeVersion(before, fresh, Infinity) === 'worse' ||
+        (isOver && fresh.done === 0 && fresh.failed >= brokenFailuresMin),
+    );
+    if (worse !== undefined)
+      return {
+        do: 'reject',
+        version,
+        reason: compareFailures(nameSkill(worse.fresh), worse.fresh, worse.before),
+      };
+
+    const isInDoubt = skills.some(({ fresh }) => fresh.done === 0 && fresh.failed > 0);
+    if (isInDoubt && runningMs < trialStretchMax * trialMs) continue;
+
     // Handlers that hang have neither succeeded nor failed yet.
     if (isOver && (done + failed > 0 || open === 0 || trialMs === 0)) return { do: 'pass', version };
   }
   return undefined;
+}
+
+/** Pairs each skill with its counts in the old version, unless it never worked there. A host of 0.6.0 reports only totals. */
+function compareSkills({ skills = [] }: ReplicaReport, old: readonly ReplicaReport[]) {
+  return skills
+    .map((fresh) => {
+      const same = old.flatMap<WorkCounts>(
+        (one) => one.skills?.filter((skill) => nameSkill(skill) === nameSkill(fresh)) ?? one,
+      );
+      return { fresh, before: sumWork(same) };
+    })
+    .filter(({ before }) => before.done > 0 || before.failed === 0);
+}
+
+function compareFailures(subject: string, fresh: WorkCounts, old: WorkCounts): string {
+  const share = ({ done, failed }: WorkCounts) => `${failed} of ${done + failed}`;
+  return `${subject} failed ${share(fresh)} calls, and the old version ${share(old)}.`;
 }

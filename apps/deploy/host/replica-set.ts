@@ -22,6 +22,7 @@ export interface ReplicaSetInit extends Pick<ReplicaInit, 'launch'> {
   readonly bundles: BundleFolders;
   /** Holds the home folders of the replicas. */
   readonly folder: string;
+  listLacking(needs: Release['needs']): string[];
   log(line: string, version?: number): void;
   onProblem(problem: unknown): void;
 }
@@ -32,6 +33,9 @@ export class ReplicaSet {
   readonly #init: ReplicaSetInit;
   readonly #replicas = new Set<Replica>();
   #preparedVersion = 0;
+  #lacks: string[] = [];
+  /** This host's latest rejection, with the text of its error. */
+  #rejection: Verdicts['rejected'][number] | undefined;
   verdicts: Verdicts;
 
   constructor(init: ReplicaSetInit, verdicts: Verdicts = { passed: [], rejected: [] }) {
@@ -43,12 +47,20 @@ export class ReplicaSet {
     return [...this.#replicas].map(({ release }) => release.bundle.sha256);
   }
 
-  report(name: string): DeploymentReport {
-    return { name, replicas: [...this.#replicas].map((one) => one.report()), ...this.verdicts };
+  report(name: string, isDetailed = false): DeploymentReport {
+    const own = isDetailed ? this.#rejection : undefined;
+    return {
+      name,
+      replicas: [...this.#replicas].map((one) => one.report(isDetailed)),
+      lacks: this.#lacks,
+      passed: this.verdicts.passed,
+      rejected: this.verdicts.rejected.map((one) => (one.version === own?.version ? own : one)),
+    };
   }
 
   learn(deployment: Deployment, heard: readonly VersionVerdicts[]): void {
     this.verdicts = mergeVerdicts(deployment, [this.verdicts, ...heard]);
+    this.#lacks = this.#init.listLacking(findTarget({ deployment, verdicts: this.verdicts }).needs);
     for (const one of this.#replicas) if (this.verdicts.passed.includes(one.release.version)) one.endTrial();
   }
 
@@ -71,7 +83,7 @@ export class ReplicaSet {
   }
 
   #perform(action: ReplicaAction, deployment: Deployment): void {
-    const { log, machine } = this.#init;
+    const { log } = this.#init;
     const find = (id: number) => [...this.#replicas].find((one) => one.id === id)!;
     switch (action.do) {
       case 'start':
@@ -84,16 +96,27 @@ export class ReplicaSet {
       case 'pass':
         log('This version is accepted.', action.version);
         return this.learn(deployment, [{ passed: [action.version], rejected: [] }]);
-      case 'reject': {
-        const reason = `On ${machine}: ${action.reason}`.slice(0, reasonLengthMax).toWellFormed();
-        log(`This version is rejected. ${action.reason}`, action.version);
-        return this.learn(deployment, [{ passed: [], rejected: [{ version: action.version, reason }] }]);
-      }
+      case 'reject':
+        return this.#reject(deployment, action.version, action.reason);
     }
   }
 
+  #reject(deployment: Deployment, version: number, reason: string): void {
+    const { log, machine } = this.#init;
+    const describe = (text: string) => `On ${machine}: ${text}`.slice(0, reasonLengthMax).toWellFormed();
+    const replica = [...this.#replicas].find(
+      (one) => one.release.version === version && one.report().problem,
+    );
+    const detail = replica?.report(true).problem ?? '';
+    const detailed = reason.includes(detail) ? reason : `${reason} ${detail}`;
+
+    log(`This version is rejected. ${detailed}`, version);
+    this.#rejection = { version, reason: describe(detailed) };
+    this.learn(deployment, [{ passed: [], rejected: [{ version, reason: describe(reason) }] }]);
+  }
+
   #start(release: Release, { isSurge, isOnTrial }: Pick<ReplicaInit, 'isSurge' | 'isOnTrial'>): void {
-    const { pass, bundles, folder, launch } = this.#init;
+    const { pass, bundles, launch } = this.#init;
     const { version, bundle, secrets } = release;
     const log = (line: string) => this.#init.log(line, version);
     let id = 0;
@@ -103,11 +126,24 @@ export class ReplicaSet {
     this.#replicas.add(
       new Replica({
         ...{ id, release, isSurge, isOnTrial, launch, log },
-        home: join(folder, `v${version}-${id}`),
+        home: this.#chooseHome(version),
         secrets: pass.did in secrets ? pass.open(secrets[pass.did]!) : {},
         install: (onLine) => bundles.open(bundle, onLine),
       }),
     );
+  }
+
+  /** A home that a stopped replica of this version has left comes first, so that its agents keep their keys. */
+  #chooseHome(version: number): string {
+    const { folder } = this.#init;
+    const left = (existsSync(folder) ? readdirSync(folder) : []).filter((name) =>
+      name.startsWith(`v${version}-`),
+    );
+    const fresh = Array.from({ length: this.#replicas.size + 1 }, (_, number) => `v${version}-${number}`);
+    const inUse = [...this.#replicas].map(({ home }) => home);
+    return [...left.sort(), ...fresh]
+      .map((name) => join(folder, name))
+      .find((home) => !inUse.includes(home))!;
   }
 
   /** Those of replicas that were stopped with the service, and whose version was replaced meanwhile. */

@@ -18,12 +18,12 @@ export interface ReplicaLaunch {
   readonly log: (line: string) => void;
 }
 
-export type ReplicaHealth = Pick<
-  ReplicaReport,
-  'state' | 'crashCount' | 'open' | 'done' | 'failed' | 'problem'
->;
+export interface ReplicaHealth extends Omit<ReplicaReport, 'id' | 'version' | 'isSurge' | 'runningMs'> {
+  /** The problem with the text of its error. */
+  readonly detail?: string | undefined;
+}
 
-/** The process of a replica, which its supervisor restarts. */
+/** The processes of a replica, which their supervisor restarts. */
 export interface ReplicaProcess {
   readonly health: ReplicaHealth;
   endTrial(): void;
@@ -60,11 +60,14 @@ export class Replica {
     void this.#start();
   }
 
-  report(): ReplicaReport {
-    const { problem, state, ...counts } = this.#process?.health ?? {
-      ...{ crashCount: 0, open: 0, done: 0, failed: 0, problem: this.#installProblem },
-      state: this.#installProblem === undefined ? ('installing' as const) : ('failing' as const),
-    };
+  get home(): string {
+    return this.#init.home;
+  }
+
+  /** @param isDetailed with the text of its error, which is only for the deployer and the hosts */
+  report(isDetailed = false): ReplicaReport {
+    const { problem: summary, detail, state, ...counts } = this.#process?.health ?? this.#readInstallHealth();
+    const problem = isDetailed ? (detail ?? summary) : summary;
     this.#readyAtMs = state === 'running' ? (this.#readyAtMs ?? performance.now()) : undefined;
     return {
       ...{ id: this.id, version: this.release.version, isSurge: this.isSurge, ...counts },
@@ -91,6 +94,17 @@ export class Replica {
   async stop(): Promise<void> {
     this.#stopping.abort();
     await this.#process?.stop();
+  }
+
+  #readInstallHealth(): ReplicaHealth {
+    const counts = { crashCount: 0, open: 0, done: 0, failed: 0 };
+    if (this.#installProblem === undefined) return { ...counts, state: 'installing' };
+    return {
+      ...counts,
+      state: 'failing',
+      problem: 'Its installation has failed.',
+      detail: this.#installProblem,
+    };
   }
 
   async #start(): Promise<void> {

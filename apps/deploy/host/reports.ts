@@ -1,6 +1,8 @@
 /** What each host publishes about itself, and the watch that collects it. Hosts, commands and the web UI share both. */
+
 import * as z from 'zod';
 import { type Agent, openTopic } from '../../../client/connection/index.ts';
+import { llmUsageSchema, skillReportSchema } from '../../../protocol/work/work-report.ts';
 import { goneMs } from '../../launch/autoscaler/plan-scaling.ts';
 import { isProofFor, proofSchema } from '../plan/pass.ts';
 import { nameSchema, planLimits } from '../plan/plan.ts';
@@ -23,12 +25,18 @@ const replicaSchema = z.object({
   open: count,
   done: count,
   failed: count,
+  /** Without the text of an error, which may quote a request. See `report-details.ts`. */
   problem: reason.optional(),
+  /** A host of 0.6.0 reports neither. */
+  skills: z.array(skillReportSchema).optional(),
+  llm: z.array(llmUsageSchema).optional(),
 });
 
-const deploymentReportSchema = z.object({
+export const deploymentReportSchema = z.object({
   name: nameSchema,
   replicas: z.array(replicaSchema).max(2 * planLimits.replicasMax),
+  /** What the wanted version needs and this machine lacks. A host of 0.6.0 does not check that. */
+  lacks: z.array(reason).optional(),
   /** Each host repeats the verdicts that it has received, so they outlive the host that reached them. */
   passed: z.array(count).max(planLimits.releasesMax),
   rejected: z.array(z.object({ version: count, reason })).max(planLimits.releasesMax),
@@ -64,6 +72,19 @@ export type HostMessage = z.infer<typeof messageSchema>;
 export type HostReport = z.infer<typeof reportSchema> & { readonly host: string };
 
 const hostsMax = 10_000;
+/** A report is one message, so its rows about skills and LLMs are limited. */
+const rowsMax = 150;
+
+/** Keeps each replica's share of the rows: the skills that fail most, and the agents that cost most. Totals stay whole. */
+export function limitRows(deployments: readonly DeploymentReport[]): DeploymentReport[] {
+  const share = Math.floor(rowsMax / deployments.flatMap(({ replicas }) => replicas).length);
+  const limit = ({ skills = [], llm = [], ...rest }: ReplicaReport) => ({
+    ...rest,
+    skills: skills.toSorted((a, b) => b.recent.failed - a.recent.failed).slice(0, share),
+    llm: llm.toSorted((a, b) => b.cost - a.cost).slice(0, share),
+  });
+  return deployments.map((one) => ({ ...one, replicas: one.replicas.map(limit) }));
+}
 
 export type HostWatch = ReturnType<typeof watchHosts>;
 

@@ -1,4 +1,5 @@
 /** One machine as a host of one deployer: follows its plan, publishes a report, and runs its share of the replicas. */
+
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -8,7 +9,7 @@ import { followAddress, type NodeAccess, relocateNode, writePrivateFile } from '
 import { AmpError } from '../../../protocol/errors.ts';
 import { deployHostPrefix } from '../../../protocol/own-marks.ts';
 import { readSmallFile } from '../../host/fetch-file.ts';
-import { findCapacity, measureMachine } from '../../launch/autoscaler/host-capacity.ts';
+import { findCapacity, listLacking, measureMachine } from '../../launch/autoscaler/host-capacity.ts';
 import { goneMs } from '../../launch/autoscaler/plan-scaling.ts';
 import { createProof, openPass, type PassLink } from '../plan/pass.ts';
 import { checkPlan, createEmptyPlan, listAdmitted, listDeployments } from '../plan/plan.ts';
@@ -18,7 +19,8 @@ import { viewHost } from './plan-replicas.ts';
 import type { ReplicaInit } from './replica.ts';
 import { serveLogs } from './replica-logs.ts';
 import { ReplicaSet } from './replica-set.ts';
-import { type HostReport, watchHosts } from './reports.ts';
+import { serveDetails } from './report-details.ts';
+import { type HostReport, limitRows, watchHosts } from './reports.ts';
 
 export interface HostInit extends Pick<ReplicaInit, 'launch'> {
   readonly link: PassLink;
@@ -84,10 +86,12 @@ export async function runHost({
   const bundles = new BundleFolders(join(folder, 'bundles'), ({ sha256, bytes }) =>
     readSmallFile(agent, { sha256, from: deployer }, bytes),
   );
-  const record = serveLogs(agent, (name) => [
+  const listReaders = (name: string) => [
     deployer,
     ...plan.deployments.filter((one) => one.name === name).flatMap((one) => listAdmitted(plan, one)),
-  ]);
+  ];
+  const record = serveLogs(agent, listReaders);
+  serveDetails(agent, () => report(true).deployments, listReaders);
   const reader = new PlanReader(agent, {
     deployer,
     serialMin: Math.max(link.serial, plan.serial),
@@ -126,8 +130,8 @@ export async function runHost({
       .filter((one) => one.deployer === deployer && passes.includes(one.proof.did) && isFollowing(one));
   }
 
-  function report(): HostReport {
-    const deployments = [...sets].map(([name, set]) => set.report(name));
+  function report(isDetailed = false): HostReport {
+    const deployments = [...sets].map(([name, set]) => set.report(name, isDetailed));
     const reserved = deployments.flatMap(({ replicas }) => replicas.map(() => replicaNeeds));
     return {
       ...{
@@ -151,7 +155,17 @@ export async function runHost({
     const init = { machine: node.name, pass, bundles, launch, onProblem, log: logLine };
     const verdicts = Object.hasOwn(saved.verdicts ?? {}, name) ? saved.verdicts![name] : undefined;
     if (!sets.has(name))
-      sets.set(name, new ReplicaSet({ ...init, folder: join(folder, 'replicas', name) }, verdicts));
+      sets.set(
+        name,
+        new ReplicaSet(
+          {
+            ...init,
+            folder: join(folder, 'replicas', name),
+            listLacking: (needs) => listLacking(machine, needs),
+          },
+          verdicts,
+        ),
+      );
     return sets.get(name)!;
   }
 
@@ -211,11 +225,12 @@ export async function runHost({
   }
 
   function publish(): void {
-    const own = report();
+    const whole = report();
+    const own = { ...whole, deployments: limitRows(whole.deployments) };
     const text = JSON.stringify(own, (key, value) => (unsteadyFields.has(key) ? undefined : value));
     const isDismissed = plan.serial > 0 && !plan.passes.some(({ did }) => did === pass.did);
     const shown = isDismissed ? 'The deployer has dismissed this host, so it runs nothing.' : notice;
-    if (`${text}${shown}` !== last.shown) onChange(own, shown);
+    if (`${text}${shown}` !== last.shown) onChange(report(true), shown);
     last.shown = `${text}${shown}`;
     // Without a deployment, nobody needs a heartbeat.
     const pauseMs = isReportWanted ? everyMs.rollCall : sets.size > 0 ? everyMs.report : Infinity;
@@ -246,7 +261,7 @@ export async function runHost({
     ]);
   } finally {
     isRunning = false;
-    watch.publish({ report: { ...report(), isLeaving: true } }).catch(onProblem);
+    watch.publish({ report: { ...report(), deployments: [], isLeaving: true } }).catch(onProblem);
     await Promise.all([bundles.close(), ...[...sets.values()].map((set) => set.stop())]);
     await agent.flush();
     agent.close();
@@ -254,4 +269,13 @@ export async function runHost({
 }
 
 /** They change all the time, and travel with the next heartbeat. */
-const unsteadyFields = new Set(['runningMs', 'open', 'done', 'failed', 'hostCount', 'problem']);
+const unsteadyFields = new Set([
+  'runningMs',
+  'open',
+  'done',
+  'failed',
+  'hostCount',
+  'problem',
+  'skills',
+  'llm',
+]);

@@ -34,6 +34,10 @@ const releaseSchema = z.object({
   entries: z.array(z.string().refine(isSafePath)).min(1).max(100),
   /** The same secrets, encrypted for the deployer and for each pass that may run this release. By DID. */
   secrets: z.record(didSchema, z.string()),
+  /** What its YAML agents need together. GPU memory is in MiB. */
+  needs: z
+    .object({ gpuMemory: z.number().min(0), model: z.array(z.string()), tools: z.array(z.string()) })
+    .optional(),
   trialMs: z.int().min(0),
   /** It has passed a trial, so it needs no other. */
   isProven: z.boolean(),

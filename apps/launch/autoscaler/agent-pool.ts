@@ -1,8 +1,8 @@
 /** The pool of local agent processes for one agent file. It handles restarts and the canary trial of a new version. */
-import { type ChildProcess, fork } from 'node:child_process';
-import { dirname, extname } from 'node:path';
+import { dirname } from 'node:path';
 import type { NodeAccess } from '../../../node/internal.ts';
-import type { AutoscalerCommand, SuppliedNews } from './managed-agent-messages.ts';
+import { describeHost } from '../host/host-process.ts';
+import { SupervisedHost } from '../host/supervised-host.ts';
 import { judgeVersion, type VersionTally } from './plan-scaling.ts';
 import type { ScalingFile } from './scaling-file.ts';
 
@@ -23,8 +23,7 @@ interface Version extends VersionTally {
 
 interface Instance {
   readonly version: Version;
-  readonly child: ChildProcess;
-  readonly ended: Promise<void>;
+  readonly host: SupervisedHost;
   /** The agent's name, set once it has joined. */
   name?: string;
   open: number;
@@ -32,7 +31,8 @@ interface Instance {
   isDraining: boolean;
 }
 
-const program = new URL(`./managed-agent${extname(import.meta.url)}`, import.meta.url);
+/** The running work of an agent that stops may take as long as it needs. Timers allow about 24 days. */
+const drainMs = 7 * 86_400_000;
 const restartMs = { first: 1_000, max: 60_000 } as const;
 
 export class KindPool {
@@ -133,7 +133,7 @@ export class KindPool {
   }
 
   offer(to: string, parent: string): void {
-    send(this.#serving[0]!, { do: 'offer', to, parent });
+    this.#serving.find(({ name }) => name !== undefined)?.host.send({ offer: { to, parent } });
   }
 
   /** Each agent finishes its running work first. If this process is killed meanwhile, they end at once. */
@@ -141,8 +141,7 @@ export class KindPool {
     await Promise.all(
       [...this.#instances].map((one) => {
         one.isDraining = true;
-        one.child.kill('SIGTERM');
-        return one.ended;
+        return one.host.process.stop(drainMs).then(() => this.#instances.delete(one));
       }),
     );
   }
@@ -197,15 +196,14 @@ export class KindPool {
 
   #tellShares(): void {
     for (const one of [...this.#listOf(this.#inUse), ...this.#listOf(this.#onTrial)])
-      send(one, { do: 'share', share: this.#shareOf(one.version) });
+      if (one.host.isStarted) one.host.send({ share: this.#shareOf(one.version) });
   }
 
   #drain(one: Instance, why: string): void {
     if (one.isDraining) return;
     one.isDraining = true;
     this.#init.note(`stops ${one.name ?? 'the one that is starting'}: ${why}`);
-    if (one.name === undefined && one.open === 0) one.child.kill('SIGTERM');
-    else send(one, { do: 'drain' });
+    void one.host.retire(drainMs).then(() => this.#instances.delete(one));
     this.#tellShares();
   }
 
@@ -213,53 +211,55 @@ export class KindPool {
     const { file } = version;
     const { nodes, note } = this.#init;
     note(`starts an agent of version ${file.version}`);
-    const child = forkManagedAgent(file);
-    const ended = Promise.withResolvers<void>();
-    const one: Instance = { version, child, ended: ended.promise, open: 0, activeAtMs, isDraining: false };
+
     const startedAtMs = Date.now();
-    this.#instances.add(one);
-    child.on('message', (news: SuppliedNews) => this.#hear(one, news));
-    child.on('error', (error) => note(error.message));
-    child.on('close', (code, signal) => {
-      this.#instances.delete(one);
-      ended.resolve();
-      if (one.isDraining) return;
-      if (Date.now() - startedAtMs > restartMs.max) version.crashCount = 0;
-      const pauseMs = Math.min(restartMs.max, restartMs.first * 2 ** version.crashCount++);
-      version.failed += 1;
-      version.startAtMs = Date.now() + pauseMs;
-      if (this.#serving.length === 0) this.#crashedAtMs = one.open > 0 ? Date.now() : one.activeAtMs;
-      note(
-        `${one.name ?? 'one'} ended with ${code ?? signal}; the next start here is in ${pauseMs / 1_000} s at the earliest`,
-      );
-      this.#tellShares();
+    let share = 1;
+    const host: SupervisedHost = new SupervisedHost({
+      launch: () => describeHost(undefined, { cwd: dirname(file.path), env: process.env }),
+      load: () => ({ load: [file.path], texts: { [file.path]: file.text } }),
+      start: () => {
+        share = this.#shareOf(version);
+        return { nodes, share };
+      },
+      // Another machine may be better placed for the next start.
+      runsOnce: true,
+      log: (line) => note(line.replace(`${file.name}: `, '')),
+      onStarted: ([name]) => {
+        one.name = name!;
+        one.activeAtMs = Date.now();
+        note(`started ${name}, version ${file.version}, as process ${host.process.pid}`);
+        if (this.#onTrial !== undefined || share < 1) this.#tellShares();
+      },
+      onCounts({ open, done, failed }, before, isActive) {
+        if (isActive) one.activeAtMs = Date.now();
+        one.open = open;
+        version.done += done - before.done;
+        version.failed += failed - before.failed;
+      },
+      onCrash: (reason) => this.#backOff(one, reason, Date.now() - startedAtMs),
     });
-    send(one, { do: 'start', file, nodes, share: this.#shareOf(version) });
+
+    const one: Instance = { version, host, open: 0, activeAtMs, isDraining: false };
+    this.#instances.add(one);
   }
 
-  #hear(one: Instance, { name, open, outcome, warning }: SuppliedNews): void {
-    if (warning !== undefined) {
-      return this.#init.note(warning.replace(`${this.file.name}: `, ''));
-    }
-    one.activeAtMs = Date.now();
-    one.open = open ?? one.open;
-    if (outcome !== undefined) one.version[outcome] += 1;
-    if (name === undefined) return;
-    one.name = name;
-    this.#init.note(`started ${name}, version ${one.version.file.version}, as process ${one.child.pid}`);
-    if (this.#onTrial !== undefined) this.#tellShares();
-  }
-}
+  #backOff(one: Instance, reason: string, ranMs: number): void {
+    const { version } = one;
+    this.#instances.delete(one);
+    if (ranMs > restartMs.max) version.crashCount = 0;
 
-/** Starts the process of one agent, which waits for the command `start`. */
-export function forkManagedAgent({ path }: ScalingFile): ChildProcess {
-  return fork(program, { cwd: dirname(path), execArgv: [], stdio: ['ignore', 'ignore', 'inherit', 'ipc'] });
+    const pauseMs = Math.min(restartMs.max, restartMs.first * 2 ** version.crashCount++);
+    version.failed += 1;
+    version.startAtMs = Date.now() + pauseMs;
+    if (this.#serving.length === 0) this.#crashedAtMs = one.open > 0 ? Date.now() : one.activeAtMs;
+
+    this.#init.note(
+      `${one.name ?? 'one'} ended; the next start here is in ${pauseMs / 1_000} s at the earliest. ${reason}`,
+    );
+    this.#tellShares();
+  }
 }
 
 function versionOf(file: ScalingFile): Version {
   return { file, done: 0, failed: 0, crashCount: 0, startAtMs: 0 };
-}
-
-function send({ child }: Instance, order: AutoscalerCommand): void {
-  if (child.connected) child.send(order);
 }

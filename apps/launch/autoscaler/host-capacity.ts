@@ -60,6 +60,16 @@ async function measureGpu(): Promise<Measured | undefined> {
   return cards.length === 0 ? undefined : { total: sum(1), free: sum(2) };
 }
 
+/** What the machine lacks even if nothing else runs on it. */
+export function listLacking(machine: HostCapacity, needs: ScalingFile['needs']): string[] {
+  const { gpuMemory = 0, model = [], tools = [] } = needs ?? {};
+  return [
+    ...model.filter((one) => !machine.models.includes(one)).map((one) => `the model ${one}`),
+    ...tools.filter((one) => !machine.tools.includes(one)).map((one) => `the tool ${one}`),
+    ...(gpuMemory > machine.gpu.total ? [`${gpuMemory} MiB of GPU memory`] : []),
+  ];
+}
+
 /**
  * Computes the free capacity, given one file per running agent. High CPU load ranks a host last but never excludes it.
  */
@@ -69,14 +79,7 @@ export function findCapacity(
   file: Demand,
 ): { capacity: number; lacks: readonly string[] } {
   const reserved = ({ serve, needs }: Demand) => ({ ...serve, gpu: needs?.gpuMemory ?? 0 });
-  const lacks = [
-    ...(file.needs?.model ?? [])
-      .filter((one) => !machine.models.includes(one))
-      .map((one) => `the model ${one}`),
-    ...(file.needs?.tools ?? [])
-      .filter((one) => !machine.tools.includes(one))
-      .map((one) => `the tool ${one}`),
-  ];
+  const lacks = listLacking(machine, { ...file.needs, gpuMemory: 0 });
   let capacity = 1;
   for (const [kind, unit] of [
     ['cpu', 'cores'],

@@ -122,13 +122,17 @@ export async function openModelKind(
       if (isPaused()) onProblem(`is paused. To resume it, run: ampmesh agent resume ${agent.name}`);
       const [borrow, meshTools] = [tools.borrowFor(agent), createMeshTools(agent, file.mesh ?? [])];
       const stopAnnouncing = tools.onChange(() => announceTools(agent, tools.own));
+      const audit: typeof log.record = (entry, ...rest) => {
+        if (entry.kind === 'model') agent.work.countLlmCall(entry);
+        return log.record(entry, ...rest);
+      };
       const common = {
         models: models.map((open) => open(agent)),
         priority,
         store,
         isPaused,
         onProblem,
-        audit: log.record,
+        audit,
       };
       const { instructions, budget } = file;
       const builder = workspace && createBuilder(agent, { can, instructions, budget, ...common }, workspace);
@@ -166,7 +170,7 @@ export async function openModelKind(
         findTools: async (signal) => [...meshTools, ...scratch, ...(await borrow(signal))],
         sandbox: file.code === true ? runInSandbox : undefined,
       });
-      onDrain(async () => isPaused() || stop.drain());
+      onDrain(async () => (isPaused() ? 'abandoned' : stop.drain()));
       const stopWatching = seat.onHealth && watchTrouble(checks, seat.onHealth);
       return async () => {
         stopWatching?.();

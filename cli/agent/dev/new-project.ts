@@ -1,11 +1,11 @@
 /** `ampmesh agent new NAME --typescript` and `--python`: writes a project with two agents and a passing test. */
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, join, resolve } from 'node:path';
+import type { Language } from '../../../apps/launch/host/host-protocol.ts';
 import { readPackageInfo } from '../../../node/package-info.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { command, print } from '../../screen.ts';
 import { buildWheel, listPythonPins, readClientTarball } from './client-packages.ts';
-import type { Language } from './host-process.ts';
 
 const pythonLibraries = ['pydantic', 'cryptography', 'pytest'];
 

@@ -1,6 +1,8 @@
 /** `ampmesh agent dev`: runs the agents of files, and replaces them after an edit if the new version loads. */
 import { once } from 'node:events';
 import { resolve } from 'node:path';
+import { type HostOutput, type HostProcess, startHost } from '../../../apps/launch/host/host-process.ts';
+import type { Language } from '../../../apps/launch/host/host-protocol.ts';
 import { reasonOf } from '../../../client/connection/index.ts';
 import { listLocalNodes } from '../../../node/local/local-nodes.ts';
 import { AmpError } from '../../../protocol/errors.ts';
@@ -8,7 +10,6 @@ import { exitCodes } from '../../exit.ts';
 import { findNodes, type NodeChoice } from '../../find-nodes.ts';
 import { block, note, print } from '../../screen.ts';
 import { startOwnNode } from '../start-local-node.ts';
-import { type HostOutput, type HostProcess, type Language, startHost } from './host-process.ts';
 import { languageOf, listAgentFiles, watchFolders } from './source-files.ts';
 
 export interface DevInit extends NodeChoice {

@@ -1,14 +1,12 @@
 /** Finds the files that define agents, and watches them. */
 import { existsSync, type FSWatcher, readdirSync, readFileSync, statSync, watch } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
+import { languageOf } from '../../../apps/launch/host/host-protocol.ts';
 import { AmpError } from '../../../protocol/errors.ts';
-import type { Language } from './host-process.ts';
 
 const testFile = /\.(test|spec|d)\.\w+$|^(test_.*|.*_test|conftest)\.py$/;
 
-export function languageOf(file: string): Language | undefined {
-  return file.endsWith('.py') ? 'python' : /\.m?[jt]s$/.test(file) ? 'typescript' : undefined;
-}
+export { languageOf };
 
 /** Whether a file's text creates agents. Other files of a folder are not run, because they may be scripts. */
 export function definesAgents(file: string): boolean {

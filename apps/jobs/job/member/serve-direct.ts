@@ -38,15 +38,8 @@ interface DirectJob {
   cancel(): void;
 }
 
-const spaceBound = new WeakSet<Agent>();
-
-/** Makes the agent work only in spaces, for a program that follows its work by its messages. */
-export function requireSpaces(agent: Agent): void {
-  spaceBound.add(agent);
-}
-
 export function takesDirectJobs(agent: Agent): boolean {
-  return !spaceBound.has(agent) && agent.nodeFeatures?.includes(directJobsFeature) === true;
+  return agent.nodeFeatures?.includes(directJobsFeature) === true;
 }
 
 export function serveDirect({ agent, mayJoin, load, onCalled, enter }: DirectComponents) {

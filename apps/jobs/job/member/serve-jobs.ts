@@ -20,6 +20,7 @@ import { openMembership } from './membership.ts';
 import { keepOpenJobs } from './open-jobs.ts';
 import { reportOnce } from './report-once.ts';
 import { serveDirect, takesDirectJobs } from './serve-direct.ts';
+import { trackJob } from './track-job.ts';
 import { watchAsker } from './watch-asker.ts';
 
 /** Identical requests from one requester within this time count as one. */
@@ -200,6 +201,7 @@ export function serveJobs(agent: Agent, role: JobRole, init: MemberInit = {}): S
     job: AbortController,
     how: { provides?: Parameters<JobRole['join']>[1]; digest?: ContextDigest | undefined; link?: DirectLink },
   ): void {
+    trackJob(agent, space, job.signal);
     job.signal.addEventListener('abort', () => {
       space.forget();
       init.onJobEnd?.(space.id);

@@ -1,19 +1,24 @@
 /** The restart policy of processes, and of the parts inside them. */
 import { AmpError } from '../../protocol/errors.ts';
-import type { PartHealth } from './service-client.ts';
+
+export interface CrashHistory {
+  readonly restartCount: number;
+  readonly lastCrash: { readonly reason: string; readonly atMs: number } | undefined;
+}
 
 /** A run of this length shows that the cause of earlier crashes is gone. */
 export const stableMs = 60_000;
 const delayMs = { first: 500, max: 30_000 };
 /** With this many crashes in a row, a part counts as failing even while it runs. */
 export const crashLoopCount = 3;
+export const notResponding = 'Its process does not respond.';
 
 export class Backoff {
   #startedAtMs = performance.now();
   #isRunning = false;
   #inRow = 0;
   #total = 0;
-  #last: PartHealth['lastCrash'];
+  #last: CrashHistory['lastCrash'];
 
   started(): void {
     [this.#startedAtMs, this.#isRunning] = [performance.now(), true];
@@ -37,7 +42,7 @@ export class Backoff {
     return this.#isRunning && performance.now() - this.#startedAtMs > stableMs ? 0 : this.#inRow;
   }
 
-  get history(): Pick<PartHealth, 'restartCount' | 'lastCrash'> {
+  get history(): CrashHistory {
     return { restartCount: this.#total, lastCrash: this.#last };
   }
 }

@@ -1,14 +1,13 @@
-/** One child process of the service. It is started again with backoff when it ends, and killed when it hangs. */
+/** One supervised child process. It is started again with backoff when it ends, and killed when it hangs. */
 import { type ChildProcess, type Serializable, spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';
-import { stopMs, supervisorVariable } from '../../node/local/follow-supervisor.ts';
-import { findNodeProgram } from '../../node/local/own-command.ts';
-import { Backoff, crashLoopCount, describeFailure } from './backoff.ts';
-import { notResponding, type PartHealth } from './service-client.ts';
-import { describeFatalLine } from './service-log.ts';
+import { findNodeProgram, stopMs, supervisorVariable } from '../../node/internal.ts';
+import { Backoff, type CrashHistory, crashLoopCount, describeFailure, notResponding } from './backoff.ts';
+import { ipcChannel, type OutputStream, type ProcessChannel } from './process-channel.ts';
 
 export interface Launch {
-  /** The arguments of Node.js. */
+  /** @default Node.js */
+  readonly program?: string;
   readonly args: readonly string[];
   readonly cwd: string;
   readonly env: Readonly<Record<string, string | undefined>>;
@@ -17,41 +16,60 @@ export interface Launch {
 export interface SupervisedProcessInit {
   /** Called before each start. If it throws, the start counts as a crash. */
   launch(): Launch;
-  onLine(line: string): void;
+  /** @default the IPC channel of Node.js */
+  readonly channel?: ProcessChannel;
+  /** Its launcher decides what runs after a crash. It also stays in that launcher's process group. */
+  readonly runsOnce?: boolean | undefined;
+  /** Whether it must answer pings now. @default always */
+  isWatched?(): boolean;
+  readonly pingMs?: number | undefined;
+  /** Returns the reason for a crash, if this line of output has one. */
+  readFatal?(line: string): string | undefined;
+  onLine(line: string, stream: OutputStream): void;
   onStart?(): void;
   onMessage?(message: unknown): void;
   onCrash(reason: string): void;
 }
 
+export interface ProcessHealth extends CrashHistory {
+  readonly state: 'starting' | 'running' | 'failing';
+  readonly problem?: string | undefined;
+}
+
 const pingEveryMs = 10_000;
 /** Pings are counted instead of time, which also passes while a laptop sleeps. */
 const unansweredPings = { reported: 3, killed: 30 };
-const lineCharsMax = 4_000;
 /** After its exit, a process's own children may hold its output open. */
 const outputMs = 200;
+/** After its work, a process runs its shutdown handlers and closes its files. */
+const closeMs = stopMs / 2 + 2_000;
 
 export class SupervisedProcess {
   readonly #init: SupervisedProcessInit;
+  readonly #channel: ProcessChannel;
   readonly backoff = new Backoff();
   #child: ChildProcess | undefined;
   #ended = Promise.resolve();
   #retry: NodeJS.Timeout | undefined;
   #unansweredCount = 0;
+  #killReason: string | undefined;
   #isStopped = false;
   /** How the current process was started. */
   launched: Launch | undefined;
 
   /** @param after is awaited before the first start, so that a process never overlaps with the one that it replaces. */
-  constructor(init: SupervisedProcessInit, after: Promise<unknown>) {
+  constructor(init: SupervisedProcessInit, after?: Promise<unknown>) {
     this.#init = init;
-    this.#ended = after.then(() => this.#start());
+    this.#channel = init.channel ?? ipcChannel;
+    if (after === undefined) this.#start();
+    else this.#ended = after.then(() => this.#start());
   }
 
   get pid(): number | undefined {
     return this.#child?.pid;
   }
 
-  get health(): PartHealth {
+  get health(): ProcessHealth {
     const { history, crashesInRow } = this.backoff;
     const reason = history.lastCrash?.reason;
     if (this.#unansweredCount > unansweredPings.reported)
@@ -65,20 +83,26 @@ export class SupervisedProcess {
   }
 
   send(message: Serializable): void {
-    // A failure means that the process has ended, which is handled there.
-    if (this.#child?.connected) this.#child.send(message, () => undefined);
+    if (this.#child !== undefined) this.#channel.send(this.#child, message);
   }
 
   retryNow(): void {
     if (this.#retry !== undefined) this.#start();
   }
 
-  async stop(): Promise<void> {
+  /** Unless it is being stopped, this counts as a crash. */
+  kill(reason: string): void {
+    this.#killReason ??= reason;
+    this.#child?.kill('SIGKILL');
+  }
+
+  /** Gives the running work `drainMs`, and kills the process if it has not ended shortly after that. */
+  async stop(drainMs = stopMs / 2, graceMs = closeMs): Promise<void> {
     this.#isStopped = true;
     clearTimeout(this.#retry);
-    const child = this.#child;
-    if (child?.connected) child.disconnect();
-    const kill = setTimeout(() => child?.kill('SIGKILL'), stopMs + 2_000);
+    if (this.#child !== undefined) this.#channel.stop(this.#child, drainMs);
+
+    const kill = setTimeout(() => this.kill('It did not stop in time.'), drainMs + graceMs);
     await this.#ended;
     clearTimeout(kill);
   }
@@ -86,6 +110,7 @@ export class SupervisedProcess {
   #start(): void {
     clearTimeout(this.#retry);
     this.#retry = undefined;
+    this.#killReason = undefined;
     if (this.#isStopped) return;
     this.backoff.started();
     this.#ended = this.#run()
@@ -93,7 +118,9 @@ export class SupervisedProcess {
       .then((reason) => {
         [this.#child, this.launched, this.#unansweredCount] = [undefined, undefined, 0];
         if (this.#isStopped) return;
-        this.#retry = setTimeout(() => this.#start(), this.backoff.crashed(reason));
+
+        const delayMs = this.backoff.crashed(reason);
+        if (!this.#init.runsOnce) this.#retry = setTimeout(() => this.#start(), delayMs);
         this.#init.onCrash(reason);
       });
   }
@@ -101,56 +128,49 @@ export class SupervisedProcess {
   /** Resolves with the reason for the end of the process. */
   async #run(): Promise<string> {
     this.launched = this.#init.launch();
-    const { args, cwd, env } = this.launched;
+    const { program = findNodeProgram(), args, cwd, env } = this.launched;
     if (!existsSync(cwd)) return `The folder ${cwd} is missing. Is its drive mounted?`;
-    const child = spawn(findNodeProgram(), args, {
+    const child = spawn(program, args, {
       cwd,
-      env: { ...env, [supervisorVariable]: String(process.pid) },
-      stdio: ['ignore', 'pipe', 'pipe', 'ipc'],
+      env: this.#channel === ipcChannel ? { ...env, [supervisorVariable]: String(process.pid) } : env,
+      stdio: this.#channel.stdio,
       // Ctrl-C must reach only the service, which stops its processes in order.
-      detached: process.platform !== 'win32',
+      detached: process.platform !== 'win32' && !this.#init.runsOnce,
       windowsHide: true,
     });
     this.#child = child;
+
     let lastError = '';
-    for (const output of [child.stdout!, child.stderr!])
-      readLines(output, (line) => {
+    this.#channel.listen(child, {
+      onLine: (line, stream) => {
         lastError =
           /^ampmesh: (?:AMP-\d+ )?(.*)|^(\w*Error\b.*|FATAL ERROR.*)/.exec(line)?.findLast(Boolean) ??
-          describeFatalLine(line) ??
+          this.#init.readFatal?.(line) ??
           lastError;
-        this.#init.onLine(line);
-      });
-    child.on('message', (message) => {
-      if (message === 'pong') this.#unansweredCount = 0;
-      else this.#init.onMessage?.(message);
+        this.#init.onLine(line, stream);
+      },
+      onMessage: (message) => {
+        if (message === 'pong') this.#unansweredCount = 0;
+        else this.#init.onMessage?.(message);
+      },
     });
+
     const pings = setInterval(() => {
-      if (++this.#unansweredCount <= unansweredPings.killed) return this.send('ping');
-      lastError = 'It did not respond for five minutes.';
-      child.kill('SIGKILL');
-    }, pingEveryMs);
-    const { promise, resolve, reject } = Promise.withResolvers<string>();
-    child.on('error', reject);
+      if (this.#init.isWatched?.() === false) return;
+      if (++this.#unansweredCount <= unansweredPings.killed) this.send('ping');
+      else this.kill('It did not respond for five minutes.');
+    }, this.#init.pingMs ?? pingEveryMs);
+
+    const { promise, resolve } = Promise.withResolvers<string>();
+    child.on('error', (error) => resolve(`${program} cannot be started: ${error.message}`));
     child.once('exit', (code, signal) => {
       const how =
         signal === null ? `Its process ended with code ${code}.` : `Its process was ended by ${signal}.`;
-      const finish = () => resolve(`${how} ${lastError}`.trim());
+      const finish = () => resolve(this.#killReason ?? `${how} ${lastError}`.trim());
       child.once('close', finish);
       setTimeout(finish, outputMs);
     });
     this.#init.onStart?.();
     return promise.finally(() => clearInterval(pings));
   }
-}
-
-/** Unlike `readline`, it does not buffer a line without limit. */
-function readLines(output: NodeJS.ReadableStream, onLine: (line: string) => void): void {
-  let rest = '';
-  output.setEncoding('utf8').on('data', (chunk: string) => {
-    const lines = `${rest}${chunk}`.split(/\r?\n/);
-    rest = lines.pop()!.slice(0, lineCharsMax + 1);
-    for (const line of lines.filter(Boolean))
-      onLine(line.length > lineCharsMax ? `${line.slice(0, lineCharsMax)}…` : line);
-  });
 }

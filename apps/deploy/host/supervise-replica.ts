@@ -1,0 +1,103 @@
+/** The processes of one replica: an agent host for each language, and one for the YAML files of each folder. */
+import { dirname, resolve } from 'node:path';
+import { type NodeAccess, relocateNode } from '../../../node/internal.ts';
+import { nameSkill, sumWork } from '../../../protocol/work/work-report.ts';
+import { notResponding } from '../../host/backoff.ts';
+import { describeHost } from '../../launch/host/host-process.ts';
+import { languageOf } from '../../launch/host/host-protocol.ts';
+import { SupervisedHost } from '../../launch/host/supervised-host.ts';
+import type { ReplicaHealth, ReplicaLaunch, ReplicaProcess } from './replica.ts';
+
+export interface SuperviseReplicaInit extends Omit<ReplicaLaunch, 'home' | 'secrets'> {
+  /** Called for each start of a process. */
+  readVariables(): NodeJS.ProcessEnv;
+  readonly nodes: readonly NodeAccess[];
+  readonly keepDays?: number;
+  onChange?(): void;
+}
+
+/** How long the agents may take to load and join, and their calls to end. */
+const limitsMs = { start: 180_000, drain: 600_000 } as const;
+
+export function superviseReplica(init: SuperviseReplicaInit): ReplicaProcess {
+  const { folder, entries, nodes, keepDays = 0, log, onChange } = init;
+  let { isOnTrial } = init;
+
+  function supervise(files: readonly string[]): SupervisedHost {
+    const language = languageOf(files[0]!);
+    const cwd = language === undefined ? dirname(files[0]!) : folder;
+
+    return new SupervisedHost({
+      launch: () => describeHost(language, { cwd, env: init.readVariables() }),
+      load: () => ({ load: files }),
+      start: () => ({ replica: { isOnTrial }, nodes: nodes.map(relocateNode), keepDays }),
+      startMs: limitsMs.start,
+      log,
+      onStarted(names) {
+        log(`Running ${names.toSorted().join(', ')}.`);
+        onChange?.();
+      },
+      onCounts({ problem }, before) {
+        if (problem !== before.problem) log(`A call failed. ${problem}`);
+        onChange?.();
+      },
+      onCrash(reason) {
+        log(reason);
+        onChange?.();
+      },
+    });
+  }
+
+  const paths = entries.map((entry) => resolve(folder, entry));
+  const hosts = [...Map.groupBy(paths, (path) => languageOf(path) ?? dirname(path)).values()].map(supervise);
+
+  return {
+    get health() {
+      return readHealth(hosts);
+    },
+    endTrial() {
+      isOnTrial = false;
+      for (const host of hosts) host.send({ endTrial: true });
+    },
+    drain: async () => void (await Promise.all(hosts.map((host) => host.retire(limitsMs.drain)))),
+    stop: async () => void (await Promise.all(hosts.map((host) => host.process.stop()))),
+  };
+}
+
+function readHealth(hosts: readonly SupervisedHost[]): ReplicaHealth {
+  const isFailing = hosts.some(({ isStarted, process }) =>
+    isStarted ? process.health.state === 'failing' : process.backoff.crashesInRow > 1,
+  );
+  const isRunning = hosts.every(({ isStarted }) => isStarted);
+  const counts = hosts.map((host) => host.counts);
+
+  return {
+    state: isFailing ? 'failing' : isRunning ? 'running' : 'starting',
+    crashCount: hosts.reduce((sum, { process }) => sum + process.backoff.history.restartCount, 0),
+    ...sumWork(counts),
+    skills: counts.flatMap(({ skills }) => skills),
+    llm: counts.flatMap(({ llm }) => llm),
+    ...findProblem(hosts),
+  };
+}
+
+/** The most pressing problem, without and with the text of its error. */
+function findProblem(hosts: readonly SupervisedHost[]): Pick<ReplicaHealth, 'problem' | 'detail'> {
+  const processes = hosts.map(({ process }) => process.health);
+  const current = processes.find(({ problem }) => problem !== undefined)?.problem;
+  if (current === notResponding) return { problem: current };
+  if (current !== undefined) return { problem: 'It has crashed.', detail: current };
+
+  const notice = hosts.find((host) => host.notice !== undefined)?.notice;
+  if (notice !== undefined)
+    return { problem: 'An agent has a problem with its LLM or its folder.', detail: notice };
+
+  for (const { counts } of hosts) {
+    const failed = counts.skills.find(({ code }) => code !== undefined);
+    if (failed !== undefined)
+      return { problem: `${nameSkill(failed)}: ${failed.code}`, detail: counts.problem };
+  }
+
+  const earlier = processes.find(({ lastCrash }) => lastCrash !== undefined)?.lastCrash;
+  return earlier === undefined ? {} : { problem: 'It has crashed.', detail: earlier.reason };
+}

@@ -1,0 +1,102 @@
+/** The agents of TypeScript and JavaScript files inside a host. */
+import { registerHooks } from 'node:module';
+import { fileURLToPath, pathToFileURL } from 'node:url';
+import { type AgentDefinition, type RunningAgent, startAgents } from '../../../client/define/index.ts';
+import { listExportedAgents } from '../../../protocol/study.ts';
+import type { Emit, HostedAgents } from './host-protocol.ts';
+
+const isBuilt = import.meta.url.endsWith('.js');
+const ownClient = new URL(isBuilt ? '../../../lib/client.js' : '../../../client/index.ts', import.meta.url)
+  .href;
+const ownRoot = new URL('../../../', import.meta.url).href;
+const files = new Set<string>();
+
+/** The error, with the frames of its stack that are in the user's files. */
+function describe(error: unknown): string {
+  const lines = String((error instanceof Error && error.stack) || error).split('\n');
+  const isShown = (line: string) =>
+    !/^\s+at /.test(line) || [...files].some((file) => line.includes(pathToFileURL(file).href));
+  return lines
+    .filter(isShown)
+    .join('\n')
+    .replaceAll(`${pathToFileURL(process.cwd())}/`, '');
+}
+
+/** Lets a file run without a project: it gets this release's client, and its zod unless the project has one. */
+function useOwnLibraries(): void {
+  registerHooks({
+    resolve(specifier, context, next) {
+      if (specifier === 'ampmesh/client') return { url: ownClient, shortCircuit: true };
+      try {
+        return next(specifier, context);
+      } catch (error) {
+        if (specifier !== 'zod') throw error;
+        return next(specifier, { ...context, parentURL: ownRoot });
+      }
+    },
+    load(url, context, next) {
+      if (!url.startsWith('file:') || url.includes('/node_modules/')) return next(url, context);
+      files.add(fileURLToPath(url));
+      // `npm init` declares CommonJS, under which `import` would be a syntax error.
+      return next(url, url.endsWith('.ts') ? { ...context, format: 'module-typescript' } : context);
+    },
+  });
+}
+
+export async function hostTypeScriptAgents(emit: Emit): Promise<HostedAgents> {
+  let definitions: readonly AgentDefinition[] = [];
+  let running: readonly RunningAgent[] = [];
+  let isOnTrial = false;
+
+  await import(ownClient);
+  useOwnLibraries();
+
+  return {
+    describe,
+
+    async load({ load: paths }) {
+      try {
+        const modules = [];
+        for (const path of paths) modules.push(await import(pathToFileURL(path).href));
+        definitions = listExportedAgents(modules.flatMap(Object.values).flat());
+      } catch (error) {
+        return { files: [...files], names: [], problem: describe(error) };
+      }
+
+      const problem =
+        definitions.length === 0 && 'No agent is exported. Write `export const agent = defineAgent({ … })`.';
+      return { files: [...files], names: definitions.map(({ name }) => name), ...(problem && { problem }) };
+    },
+
+    start({ replica }, onJoined) {
+      isOnTrial = replica?.isOnTrial === true;
+      return startAgents(definitions, {
+        isOnTrial: () => isOnTrial,
+        onLog: (name, text) => emit({ kind: 'log', name, text }),
+        ...(replica === undefined && { onActivity: (name, text) => emit({ kind: 'activity', name, text }) }),
+        onWarning: (text) => emit({ kind: 'warning', text }),
+        async onError(name, error) {
+          const isFatal = running.length > 0 && running.every(({ signal }) => signal.aborted);
+          await emit({ kind: 'error', name, text: describe(error), isFatal });
+          if (isFatal) process.exit(1);
+        },
+        beforeStart(agents) {
+          running = agents;
+          return onJoined(agents.map(({ agent }) => agent));
+        },
+      });
+    },
+
+    stop: (drainMs) => Promise.all(running.map((agent) => agent.stop(drainMs))),
+
+    endTrial() {
+      isOnTrial = false;
+    },
+
+    onRejection(error) {
+      // Whatever a stopped agent still awaited rejects, which is no failure.
+      if (running.some(({ signal }) => signal.aborted && signal.reason === error)) return;
+      void emit({ kind: 'error', name: 'A call without `await`', text: describe(error) });
+    },
+  };
+}

@@ -1,0 +1,160 @@
+/**
+ * The work of one agent. Calls, skills, tasks, jobs and queue attempts report to it, and trials, scaling, health and
+ * draining read it. `python/ampmesh/tracking.py` counts in the same way.
+ */
+import { healthWindow, type LlmUsage, type SkillReport } from '../protocol/work/work-report.ts';
+
+/** A `call` can be drained, but is not counted: it is a probe, or it carries work of another kind. */
+export type WorkKind = 'call' | 'skill' | 'task' | 'job' | 'queue';
+
+/** Only the first ending counts. */
+export interface OpenWork {
+  done(): void;
+  fail(error: unknown): void;
+  /** Ends work that was refused or cancelled. */
+  drop(): void;
+}
+
+export interface WorkBounds {
+  readonly signal: AbortSignal;
+  readonly deadlineAt?: number | undefined;
+}
+
+interface Entry {
+  readonly kind: WorkKind;
+  readonly name: string;
+  readonly startedAtMs: number;
+}
+
+interface Tally {
+  done: number;
+  failed: number;
+  code?: string;
+  readonly recent: { readonly atMs: number; readonly isDone: boolean }[];
+}
+
+/** A caller cancels at about the deadline, by its own clock. */
+const deadlineSlackMs = 200;
+/** A program may serve any number of queues. Further names share one tally. */
+const namesMax = 64;
+
+export class WorkTracker {
+  readonly #agent: string;
+  readonly #open = new Set<Entry>();
+  readonly #tallies = new Map<string, Tally>();
+  readonly #listeners = new Set<() => void>();
+  readonly #backlogs = new Set<() => number>();
+  readonly llm: LlmUsage;
+  /** The latest failure. It may quote a request, so only the agent's owner and host may see it. */
+  problem: { readonly text: string; readonly atMs: number } | undefined;
+
+  constructor(agent: string) {
+    this.#agent = agent;
+    this.llm = { agent, calls: 0, tokens: 0, cost: 0 };
+  }
+
+  /** With `bounds`, the work also ends with its signal, which a handler may ignore. At the deadline, that is a failure. */
+  begin(kind: WorkKind, given: string, bounds?: WorkBounds): OpenWork {
+    const name = this.#tallies.has(given) || this.#tallies.size < namesMax ? given : 'other';
+    const entry = { kind, name, startedAtMs: Date.now() };
+    const tally = kind === 'call' ? undefined : this.#openTally(name);
+
+    const end = (outcome?: 'done' | 'failed', error?: unknown) => {
+      if (!this.#open.delete(entry)) return;
+      bounds?.signal.removeEventListener('abort', onAbort);
+      if (tally !== undefined && outcome !== undefined) this.#count(name, tally, outcome, error);
+      this.#notify();
+    };
+
+    const onAbort = () => {
+      const isLate = Date.now() + deadlineSlackMs >= (bounds?.deadlineAt ?? Infinity);
+      if (isLate) end('failed', Object.assign(new Error('it missed its deadline'), { code: 'AMP-1505' }));
+      else end();
+    };
+
+    this.#open.add(entry);
+    bounds?.signal.addEventListener('abort', onAbort);
+    this.#notify();
+    return { done: () => end('done'), fail: (error) => end('failed', error), drop: () => end() };
+  }
+
+  /** Counts tasks that are accepted but wait for their turn as open. Returns a function that stops it. */
+  addBacklog(count: () => number): () => void {
+    this.#backlogs.add(count);
+    return () => void this.#backlogs.delete(count);
+  }
+
+  countLlmCall({ tokens = 0, cost = 0 }: { tokens?: number | undefined; cost?: number | undefined }): void {
+    this.llm.calls += 1;
+    this.llm.tokens += tokens;
+    this.llm.cost += cost;
+    this.#notify();
+  }
+
+  /** Returns a function that removes the listener. */
+  onChange(listener: () => void): () => void {
+    this.#listeners.add(listener);
+    return () => void this.#listeners.delete(listener);
+  }
+
+  /** Resolves when no work of this kind is open. The caller sees to it that no more arrives. */
+  async drain(kind: WorkKind): Promise<void> {
+    const isBusy = () =>
+      this.#open.values().some((one) => one.kind === kind) || (kind === 'task' && this.#countBacklog() > 0);
+
+    while (isBusy()) {
+      const changed = Promise.withResolvers<void>();
+      await changed.promise.finally(this.onChange(changed.resolve));
+    }
+  }
+
+  report(): SkillReport[] {
+    const nowMs = Date.now();
+    const counted = [...this.#open].filter(({ kind }) => kind !== 'call');
+
+    return [...this.#tallies].map(([name, { recent, ...tally }]) => {
+      const open = counted.filter((one) => one.name === name);
+      const latest = recent.filter(({ atMs }) => nowMs - atMs < healthWindow.ms);
+      const done = latest.filter(({ isDone }) => isDone).length;
+      return {
+        agent: this.#agent,
+        name: name.slice(0, 80),
+        ...tally,
+        open: open.length + (name === 'tasks' ? this.#countBacklog() : 0),
+        oldestMs: Math.max(0, Math.round(nowMs - (open[0]?.startedAtMs ?? nowMs))),
+        recent: { done, failed: latest.length - done },
+      };
+    });
+  }
+
+  #openTally(name: string): Tally {
+    if (!this.#tallies.has(name)) this.#tallies.set(name, { done: 0, failed: 0, recent: [] });
+    return this.#tallies.get(name)!;
+  }
+
+  #count(name: string, tally: Tally, outcome: 'done' | 'failed', error: unknown): void {
+    const atMs = Date.now();
+    tally[outcome] += 1;
+    tally.recent.push({ atMs, isDone: outcome === 'done' });
+    if (tally.recent.length > healthWindow.outcomesMax) tally.recent.shift();
+    if (outcome === 'done') return;
+
+    tally.code = codeOf(error);
+    const text = error instanceof Error || typeof error === 'string' ? error : tally.code;
+    this.problem = { text: `${name}: ${text}`, atMs };
+  }
+
+  #countBacklog(): number {
+    return [...this.#backlogs].reduce((sum, count) => sum + count(), 0);
+  }
+
+  #notify(): void {
+    for (const listener of this.#listeners) listener();
+  }
+}
+
+function codeOf(error: unknown): string {
+  const { code, name } = Object(error);
+  if (typeof code === 'string' && /^AMP-\d+$/.test(code)) return code;
+  return typeof name === 'string' && /^\w{1,64}$/.test(name) ? name : 'Error';
+}
