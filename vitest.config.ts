@@ -75,7 +75,8 @@ export default defineConfig({
   test: {
     ...shared,
     include: fresh,
-    globalSetup: hasTier ? ['test/harness/build-once.ts'] : [],
+    // The quick tier starts too few commands to gain from a build.
+    globalSetup: tier !== 'quick' ? ['test/harness/build-once.ts'] : [],
     ...(process.env.CI && { reporters: ['default', new DurationReporter()] }),
     ...(sharing.length > 0 && {
       projects: [
