@@ -36,7 +36,7 @@ export {
   openApprovals,
   type QueuedQuestion,
 } from './decisions/index.ts';
-export { aFunction, audienceTag, checkOptions } from './define/index.ts';
+export { aFunction, checkOptions } from './define/index.ts';
 export { createChecker, untilAnswered } from './graph/index.ts';
 export { maskSecrets } from './mask-secrets.ts';
 export { fetchModels, type OpenAiAccess, startOwnLead } from './models/index.ts';

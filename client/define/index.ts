@@ -6,7 +6,7 @@
  */
 export { callByMail } from './call-by-mail.ts';
 export { defineAgent } from './define-agent.ts';
-export { audienceTag, defineSkill, defineTopic } from './define-skill.ts';
+export { defineSkill, defineTopic } from './define-skill.ts';
 export { defineSource, type SourceInit } from './define-source.ts';
 export { aFunction, checkOptions, fail } from './options.ts';
 export { hasState, type RunningAgent, type StartAgentsInit, startAgents } from './start-agents.ts';

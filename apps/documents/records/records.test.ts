@@ -195,12 +195,12 @@ test('a database is read while it is written, and a clue is never SQL', async ()
   const folder = makeFolder({});
   const db = new DatabaseSync(join(folder, 'shop.db'));
   onTestFinished(() => db.close());
-  db.exec(`PRAGMA journal_mode = WAL; CREATE TABLE "a""b" (id, "order", password); CREATE TABLE k (id PRIMARY KEY) WITHOUT ROWID;
+  db.exec(`PRAGMA journal_mode = WAL; CREATE TABLE "a""b" (id, "order", password_hash); CREATE TABLE k (id PRIMARY KEY) WITHOUT ROWID;
     WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 11000) INSERT INTO "a""b" SELECT 'ord-' || i, 'paid', 'open sesame' FROM n;
     INSERT INTO k VALUES ('ord-1000'); BEGIN; DELETE FROM k`);
   expect((await lookUp(folder, 'ORD-1000')).map(({ text }) => text).sort()).toEqual([
     'id=ord-1000',
-    'id=ord-1000 order=paid password="[credential]"',
+    'id=ord-1000 order=paid password_hash="[credential]"',
   ]);
   expect(await ask(folder, { kind: 'lookup', identifiers: ["') OR 1 --", 'sesame'] })).toEqual({
     records: [],

@@ -201,7 +201,9 @@ export function withAudienceTags({ link }: LocalAgent, claim: JsonObject): JsonO
   if (audience === undefined || !Array.isArray(tags) || readAudienceTags(tags.map(String)).audience)
     return claim;
 
-  const all = [...tags, ...toAudienceTags(audience)];
+  const named = toAudienceTags(audience);
+  // A long audience is not announced, but the record still says that it has one.
+  const all = [...new Set([...tags, ...(named.length > 0 ? named : [restrictedTag])])];
   // The rule holds without the tags too.
   return all.length > tagsMax ? claim : { ...claim, tags: all };
 }

@@ -1,6 +1,6 @@
 /** Finds the sources that a request may ask: the owners of folders and commands, and the sources in agents' code. */
 import type { Agent, AttachedAgent, FoundSkill } from '../../../../client/connection/index.ts';
-import { audienceTag } from '../../../../client/internal.ts';
+import { readAudienceTags, restrictedTag } from '../../../../protocol/privacy/index.ts';
 import type { Did } from '../../../../protocol/brand.ts';
 import { sourceSkill } from '../../../../protocol/sources/index.ts';
 import type { Owner } from '../find-owners.ts';
@@ -47,6 +47,11 @@ export async function listSources(agent: Agent, access: SourceAccess, isGuest = 
   return { sources, unanswered };
 }
 
+/** From the skill's own `audience`, or from `ampmesh add --with`. */
+function hasAudience(tags: readonly string[] = []): boolean {
+  return tags.includes(restrictedTag) || readAudienceTags(tags).audience !== undefined;
+}
+
 async function listCodeSources(agent: Agent, isAmong: (did: Did) => boolean) {
   const { items, explain } = await agent.directory.read('agents', (query) => query('agents'), listAgeMsMax);
   const known = (items as readonly AttachedAgent[]).filter(
@@ -65,7 +70,7 @@ async function listCodeSources(agent: Agent, isAmong: (did: Did) => boolean) {
   for (const [skill, own] of Map.groupBy(hits, ({ capability }) => capability)) {
     const name = skill.slice(sourceSkill.prefix.length);
     // Only the owner of a folder or a command can make a job private.
-    if (own.some(({ record }) => record.tags?.includes(audienceTag)))
+    if (own.some(({ record }) => hasAudience(record.tags)))
       unanswered.push({ name, reason: 'it has an audience, which a source in code cannot have' });
     else
       sources.push({ name, skill, replicas: own.map((hit) => ({ did: hit.agent, name })), hasRecords: true });

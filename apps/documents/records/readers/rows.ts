@@ -1,4 +1,5 @@
 /** Turns the rows of a table or a database into entries. */
+import { credentialMask } from '../../../host/release/credentials.ts';
 import type { Entry } from '../scan.ts';
 import { chooseTimeFormat, type TimeFormat } from './timestamps.ts';
 
@@ -11,6 +12,8 @@ const timedShareMin = 0.8;
 /** A longer cell is a text that mentions a time. */
 const timeCharsMax = 64;
 const labelCharsMax = 64;
+/** In a table, the name of a column is enough. The scanner would let a hash or a weak password pass. */
+const secretColumn = /passw(?:or)?d(?:_?(?:hash|digest|salt))?$|(?:secret|token|(?:api|private|session)_?key)(?:_?(?:hash|digest))?$/i;
 
 /** The first column whose cells have a date and a time of day. */
 export function findTimeColumn(
@@ -43,6 +46,11 @@ export function describeRow(
   for (const [position, cell] of cells.entries()) {
     if (cell === '') continue;
     const name = columns[position] ?? `column${position + 1}`;
+    if (secretColumn.test(name)) {
+      pairs.push(`${name}="${credentialMask}"`);
+      continue;
+    }
+
     pairs.push(`${name}=${/^[\w.:/@+-]+$/.test(cell) ? cell : JSON.stringify(cell)}`);
     const value = Number(cell.replace(',', '.'));
     if (position === time?.position) continue;

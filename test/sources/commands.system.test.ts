@@ -1,0 +1,53 @@
+/** Sources as a user adds them: with `ampmesh add`, on a running service. All data is invented. */
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { installWheel } from '../python/venv.ts';
+import { ownPortFlags, ServiceMachine } from '../service/service-machine.ts';
+
+const folder = mkdtempSync(join(tmpdir(), 'ampmesh-sources-'));
+const office = new ServiceMachine(join(folder, 'office'));
+const question = 'What happened to ord-58213?';
+
+function writeGuideFile(name: string): string {
+  const guide = readFileSync(join(import.meta.dirname, '../../docs/sources.md'), 'utf8');
+  const block = guide.split(/```\w*\n/).find((text) => text.split('\n', 1)[0]!.endsWith(` ${name}`));
+  return office.write(name, block!);
+}
+
+beforeAll(async () => {
+  const venv = await installWheel(folder);
+  await venv.install('pydantic');
+  office.env.VIRTUAL_ENV = dirname(dirname(venv.python));
+  await office.run('up', '--name', 'office', ...(await ownPortFlags()));
+}, 300_000);
+
+afterAll(async () => {
+  await office.try('down');
+  rmSync(folder, { recursive: true, force: true, maxRetries: 3 });
+});
+
+test('a chain leads through a command, an MCP tool and the guide’s two sources in code', async () => {
+  office.write('orders.txt', 'ord-58213 waits for fan-204\nord-58214 waits for fan-999\n');
+  const server = `${process.execPath} ${join(import.meta.dirname, 'stock-server.ts')}`;
+  await office.run('add', '--source', 'grep -F -- {id} orders.txt', '--name', 'orders');
+  await office.run('add', '--mcp', server, '--source', 'find_part query={id} limit=5');
+  await office.run('add', writeGuideFile('my-billing.ts'));
+  await office.run('add', writeGuideFile('my_owners.py'));
+
+  const evidence = await office.untilOutput(/Dana Whitlock/, 'ask', question);
+  expect(evidence).toMatch(/waits for fan-204.*built into host-17.*cost centre cc-4410.*Dana Whitlock/s);
+  expect(evidence).not.toContain('fan-999');
+}, 300_000);
+
+test('a source in code with an audience gives no record to an open job, even of that audience', async () => {
+  const token = await office.run('people', 'add', 'ida');
+  await office.run('add', 'my-billing.ts', '--with', 'ida');
+  const ida = new ServiceMachine(office.home);
+  ida.env.AMPMESH_TOKEN = token.trim();
+
+  const evidence = await ida.untilOutput(/billing was not searched: it has an audience/, 'ask', question);
+  expect(evidence).toContain('built into host-17');
+  expect(evidence).not.toContain('cc-4410');
+}, 300_000);
