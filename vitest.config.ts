@@ -75,8 +75,7 @@ export default defineConfig({
   test: {
     ...shared,
     include: fresh,
-    // The quick tier starts too few commands to gain from a build.
-    globalSetup: tier !== 'quick' ? ['test/harness/build-once.ts'] : [],
+    globalSetup: hasTier ? ['test/harness/build-once.ts'] : [],
     ...(process.env.CI && { reporters: ['default', new DurationReporter()] }),
     ...(sharing.length > 0 && {
       projects: [

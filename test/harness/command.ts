@@ -1,4 +1,4 @@
-/** The `ampmesh` that tests start: in the system and long tiers built as it is published, which starts in half the time; else the source. */
+/** The `ampmesh` that tests start: under `npm test` built as it is published, which starts in half the time; else the source. */
 import { fileURLToPath } from 'node:url';
 import { type NodeProcess, type SpawnNodeInit, spawnNode as spawn } from '../../node/local/spawn-node.ts';
 
