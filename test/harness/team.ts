@@ -58,7 +58,7 @@ export async function startTeam(init: Pick<ModelServerInit, 'scripts'> = {}): Pr
   try {
     await office.run('up', '--name', 'office', ...(await ownPortFlags()));
     await enter(gpu, 'gpu', await office.run('invite', 'gpu'));
-    await enter(laptop, 'laptop', await office.run('invite', 'dana'));
+    await enter(laptop, 'laptop', await office.run('invite', '--person', 'dana'));
     const owner = createPerson('olga', office, await office.run('people', 'add', 'olga'));
     const colleague = createPerson('dana', laptop, await office.run('people', 'add', 'dana'));
 
