@@ -162,7 +162,7 @@ async function addSourceFile(path: string, flags: AddFlags): Promise<void> {
       ({ target, pid }) => target === words.join(' ') && pid !== undefined,
     ) ?? [];
   if (running.some(({ state }) => state === 'running')) {
-    const { startHost } = await import('../agent/dev/host-process.ts');
+    const { startHost } = await import('../../apps/launch/host/host-process.ts');
     const host = startHost(
       languageOf(path)!,
       { onEvent: () => undefined, onText: () => undefined },

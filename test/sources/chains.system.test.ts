@@ -153,6 +153,7 @@ test('an agent’s note links two sources, and its offline holder is named in th
   await until(async () => (await asker.listAgents([holder.did]))[0]?.isOnline === false);
   asker.directory.clear();
   const { text } = await ask('Why did ord-58213 fail?');
+  expect(prompts.at(-1)!.prompt).toContain('shop: app.log');
   for (const shown of [text, prompts.at(-1)!.prompt]) expect(shown).toContain('racks was not asked');
 });
 

@@ -1,5 +1,5 @@
 /** Sources as a user adds them: with `ampmesh add`, on a running service. All data is invented. */
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -19,7 +19,7 @@ function writeGuideFile(name: string): string {
 beforeAll(async () => {
   const venv = await installWheel(folder);
   await venv.install('pydantic');
-  office.env.VIRTUAL_ENV = dirname(dirname(venv.python));
+  symlinkSync(dirname(dirname(venv.python)), join(office.home, '.venv'));
   await office.run('up', '--name', 'office', ...(await ownPortFlags()));
 }, 300_000);
 

@@ -82,7 +82,8 @@ function withoutCitations(answer: string): string {
 /** Numbered from 1: the answer cites these numbers. Details such as the owner and the date distract a small LLM. */
 export function describeEvidence(evidence: readonly Evidence[], isDetailed = false): readonly Block[] {
   return evidence.map((source, at) => ({
-    label: `[${at + 1}] ${isDetailed ? labelOf(source) : oneLine(source.place ?? source.by, 200)}`,
+    // Every service has an `app.log`, so a record needs its owner's name.
+    label: `[${at + 1}] ${isDetailed || source.isRecord ? labelOf(source) : oneLine(source.place ?? source.by, 200)}`,
     text: isDetailed || source.isLikelyChange ? describeOpening(source, at, evidence) : source.text,
   }));
 }

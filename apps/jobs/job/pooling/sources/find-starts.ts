@@ -25,7 +25,8 @@ const startsMax = { passages: 3, lookups: 4, matches: 3, changes: 9 } as const;
 /** The share of the question's words that a record needs. Fewer are enough for a rare record, or within a window. */
 const wordShareMin = { usual: 0.6, narrow: 0.4 } as const;
 const fewRecordsMax = 3;
-const findingsEach = { leading: 4, further: 2, leadingOwners: 3 } as const;
+/** By an owner's rank. The cause often follows several of its effects. */
+const findingsEach = { leading: [10, 6, 4], further: 2 } as const;
 const exampleCharsMax = 500;
 const strengths = { identifier: 1, name: 0.8, words: 0.6, change: 0.4 } as const;
 
@@ -135,7 +136,7 @@ function listGroups(answers: readonly SourceAnswer[]) {
 function listChanges(answers: readonly SourceAnswer[]) {
   return rankChanges(answers).flatMap((answer, rank) => {
     const best = answer.records
-      .slice(0, rank < findingsEach.leadingOwners ? findingsEach.leading : findingsEach.further)
+      .slice(0, findingsEach.leading[rank] ?? findingsEach.further)
       .map((record) => ({ ...record, change: record.change ?? 'Changed', text: shorten(record.text) }));
     return [...Map.groupBy(best, ({ file }) => file).values()].map((records) => ({ answer, records }));
   });

@@ -1,1 +1,0 @@
-export { startHost } from '../../../apps/launch/host/host-process.ts';
