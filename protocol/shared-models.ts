@@ -175,7 +175,7 @@ export function toReaderKey({ credential, isHosted }: Reader): string {
 export function isSameModel(a: string, b: string): boolean {
   // Ollama adds the tag, and Gemini the prefix.
   const bare = (name: string) => name.replaceAll(/^models\/|:latest$/g, '');
-  return bare(a) === bare(b);
+  return a === b || bare(a) === bare(b);
 }
 
 /** The last resort, for servers that state nothing but names. */

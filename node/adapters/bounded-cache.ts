@@ -12,9 +12,13 @@ export class BoundedCache<Key, Value> {
     return this.#entries.get(key);
   }
 
+  /** A full cache drops its oldest hundredth, because V8 passes all deleted entries to find a Map's first. */
   set(key: Key, value: Value): void {
     this.#entries.delete(key);
-    this.get(key, () => value);
+    if (this.#entries.size >= this.#max)
+      for (const oldest of this.#entries.keys().take(Math.ceil(this.#max / 100)))
+        this.#entries.delete(oldest);
+    this.#entries.set(key, value);
   }
 
   get(key: Key, make: () => Value): Value {

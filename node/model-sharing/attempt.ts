@@ -3,7 +3,7 @@ import type { ClientHttp2Stream, IncomingHttpHeaders } from 'node:http2';
 import type { NodeId } from '../../protocol/brand.ts';
 import type { InferenceRoute } from '../../protocol/shared-models.ts';
 import type { Tunnels } from './tunnel.ts';
-import { type CallHead, encodeHead, wireHeaders } from './wire.ts';
+import { type CallHead, callEnded, encodeHead, wireHeaders } from './wire.ts';
 
 export interface AttemptReply {
   readonly headers: IncomingHttpHeaders;
@@ -71,7 +71,7 @@ export function startAttempt(
       opened.once('trailers', (trailers) => {
         end = String(trailers[wireHeaders.end]);
       });
-      opened.on('error', close).once('close', () => close(new Error('closed')));
+      opened.on('error', close).once('close', () => close(callEnded));
     })
     .catch(close);
 
@@ -83,7 +83,7 @@ export function startAttempt(
       stream?.close(cancelCode);
       // A stream with unread data would otherwise stay open.
       stream?.resume();
-      close(new Error('cancelled'));
+      close(callEnded);
     },
   };
 }

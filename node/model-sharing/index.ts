@@ -8,4 +8,4 @@ export { apiOf, type ModelApi, pickHeaders, pickReplyHeaders, readApiKey } from 
 export type { ForwardedReply } from './forwarded-reply.ts';
 export { readRequest } from './inference-request.ts';
 export { createModelSharing, type ModelSharing } from './model-sharing.ts';
-export { toErrorBody } from './wire.ts';
+export { callEnded, toErrorBody } from './wire.ts';

@@ -22,6 +22,7 @@ import type { OnRequest } from './tunnel.ts';
 import { post, readAnswer } from './upstream.ts';
 import {
   type CallHead,
+  callEnded,
   decodeHead,
   parseJson,
   readAll,
@@ -128,7 +129,7 @@ export function createProvider(parts: ProviderComponents): OnRequest {
     const granted = Promise.withResolvers<Allowance | undefined>();
     let settle: ReturnType<Ledger['reserve']> | undefined;
     stream.once('close', () => {
-      closed.abort();
+      closed.abort(callEnded);
       granted.resolve(undefined);
     });
     const slot = scheduler.acquire(server.url, {

@@ -45,8 +45,13 @@ export function createReplyReader(api: ModelApi) {
     if (rest.length > answerBytesMax) throw new Error('an event is too large');
     if (!piece.includes('\n')) return [];
 
-    const events = rest.split(/(?<=\n\r?\n)/);
-    rest = /\n\r?\n$/.test(rest.slice(-3)) ? '' : events.pop()!;
+    const events: string[] = [];
+    let start = 0;
+    for (const { index, 0: blankLine } of rest.matchAll(/\n\r?\n/g)) {
+      events.push(rest.slice(start, index + blankLine.length));
+      start = index + blankLine.length;
+    }
+    rest = rest.slice(start);
     return events;
   }
 

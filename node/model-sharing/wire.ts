@@ -22,6 +22,8 @@ export const wireHeaders = {
   /** A trailer: `complete`, or the percent-encoded reason why the answer is not. */
   end: 'amp-end',
 } as const;
+/** Every call ends with an abort. One shared reason spares a stack trace each time. */
+export const callEnded = new DOMException('the call has ended', 'AbortError');
 export const statusPath = '/status';
 export const requestBytesMax = 24 * 2 ** 20;
 

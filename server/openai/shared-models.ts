@@ -5,6 +5,7 @@ import express, { type Request, type Response } from 'express';
 import type { IntegrationHandler } from '../../node/http/integrations.ts';
 import {
   apiOf,
+  callEnded,
   type ForwardedReply,
   type ModelApi,
   type ModelSharing,
@@ -74,7 +75,7 @@ export function withSharedModels(models: ModelSharing, team: IntegrationHandler)
     if (typeof fields.model !== 'string') return refuse(api, response, 'model: name a shared model.');
     const closed = new AbortController();
     if (response.closed) return;
-    response.once('close', () => closed.abort());
+    response.once('close', () => closed.abort(callEnded));
     try {
       const caller = { access, signal: closed.signal, ...readOptions(request) };
       const read = readRequest(route, body, fields, request.headers);

@@ -8,10 +8,10 @@ import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { json } from 'node:stream/consumers';
 
-const packages = ['@qwen-code/qwen-code@0.24.4', 'opencode-ai@1.19.5'];
+const usualPackages = ['@qwen-code/qwen-code@0.24.4', 'opencode-ai@1.19.5'];
 
-/** Installs both once (560 MB), outside the repository. Returns the folders for PATH. */
-export function installAgents(): string {
+/** Installs them once (about 560 MB), outside the repository. Returns the folders for PATH. */
+export function installAgents(packages = usualPackages): string {
   const folder = join(
     tmpdir(),
     `ampmesh-coding-agents-${packages.map((one) => one.split('@').at(-1)).join('-')}`,

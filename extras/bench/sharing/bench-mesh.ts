@@ -19,7 +19,8 @@ const readyMsMax = 240_000;
 
 export type BenchMesh = Awaited<ReturnType<typeof startBenchMesh>>;
 
-export async function startBenchMesh(flags: readonly string[] = []) {
+/** `command` is the `ampmesh.js` of another release. */
+export async function startBenchMesh(flags: readonly string[] = [], command?: string) {
   const folder = mkdtempSync(join(tmpdir(), 'ampmesh-bench-sharing-'));
   const endings: (() => unknown)[] = [() => rmSync(folder, { recursive: true, force: true, maxRetries: 3 })];
   async function stop(): Promise<void> {
@@ -36,6 +37,7 @@ export async function startBenchMesh(flags: readonly string[] = []) {
       data,
       mesh: 'bench',
       bootstrap,
+      ...(command !== undefined && { command }),
       flags: [...flags, '--config', configOf(name)],
     }).catch(async (error: unknown) => {
       await stop();

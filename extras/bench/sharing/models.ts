@@ -64,13 +64,16 @@ export async function runModelsBench({ size, progress }: SharingBenchInit): Prom
   }
 }
 
-const targetOf = ({ near }: BenchMesh, key = near.agentToken): Target => ({ url: `${near.httpUrl}/v1`, key });
+export const targetOf = ({ near }: BenchMesh, key = near.agentToken): Target => ({
+  url: `${near.httpUrl}/v1`,
+  key,
+});
 const listAt = (mesh: BenchMesh, model: string) =>
   fetchModels({ baseURL: targetOf(mesh).url, apiKey: targetOf(mesh).key }, { wantsLoad: true }).then((all) =>
     all.filter(({ name }) => name === model),
   );
 
-async function shareServers(
+export async function shareServers(
   mesh: BenchMesh,
   model: string,
   paces: readonly number[],
@@ -154,7 +157,7 @@ async function measureOverhead(
 }
 
 /** Lets the router choose among three models, and gives it ratings to weigh. */
-async function teachRouter(mesh: BenchMesh, count: number): Promise<void> {
+export async function teachRouter(mesh: BenchMesh, count: number): Promise<void> {
   for (const model of ['paced-b', 'paced-c']) await shareServers(mesh, model, [tokenMs], 100);
   const { node } = (await listAt(mesh, 'paced'))[0]!;
   const post = (path: string, body: object) =>

@@ -46,19 +46,25 @@ export async function openStream(
   { url, key }: Target,
   model: string,
   tokens: number,
+  history: readonly object[] = [],
 ): Promise<IncomingMessage> {
   const headers = { authorization: `Bearer ${key}`, 'content-type': 'application/json' };
-  const messages = [{ role: 'user', content: `Question ${++callCount}` }];
+  const messages = [{ role: 'user', content: `Question ${++callCount}` }, ...history];
   const sent = request(`${url}/chat/completions`, { method: 'POST', headers, agent });
   sent.end(JSON.stringify({ model, messages, stream: true, max_tokens: tokens }));
   return (await once(sent, 'response'))[0];
 }
 
 /** Returns the time to the first token. @throws Error unless every token arrives */
-export async function timeStream(target: Target, model: string, tokens: number): Promise<number> {
+export async function timeStream(
+  target: Target,
+  model: string,
+  tokens: number,
+  history?: readonly object[],
+): Promise<number> {
   const startedAtMs = performance.now();
   let [text, firstMs] = ['', 0];
-  for await (const chunk of (await openStream(target, model, tokens)).setEncoding('utf8')) {
+  for await (const chunk of (await openStream(target, model, tokens, history)).setEncoding('utf8')) {
     text += chunk;
     if (firstMs === 0 && text.includes('word ')) firstMs = performance.now() - startedAtMs;
   }

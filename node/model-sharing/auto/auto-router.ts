@@ -252,8 +252,8 @@ function adviseOnModels(allowed: readonly string[], self: string, servers: reado
     return `No model is shared with you. To allow all that the node’s own machine shares, run ${command} there.`;
 
   const machines = shown.map(([, own]) => {
-    const names = own.slice(0, advisedMax).map(({ model }) => model.name);
-    return `${own[0]!.machine} (${names.join(', ')}${own.length > advisedMax ? ' and more' : ''})`;
+    const names = [...new Set(own.map(({ model }) => model.name))];
+    return `${own[0]!.machine} (${names.slice(0, advisedMax).join(', ')}${names.length > advisedMax ? ' and more' : ''})`;
   });
   return `Run ${command} on the node’s machine to allow all models of ${machines.join(', ')}.`;
 }

@@ -68,7 +68,7 @@ async function callMesh(client: Client, fields: object, unstatedTokens = 0) {
   const before = (await readLedger()) - provider.bill;
   const result = await observe(client.send(mesh, [user('Drink?')], fields));
   const readGap = async () => Math.abs((await readLedger()) - provider.bill - before);
-  await expect.poll(readGap, { timeout: 10_000 }).toBeLessThan(1e-8 + (unstatedTokens * price.out) / 1e6);
+  await expect.poll(readGap).toBeLessThan(1e-8 + (unstatedTokens * price.out) / 1e6);
   return result;
 }
 
@@ -250,6 +250,14 @@ describe.each(clients.slice(1))('encrypted reasoning in $name', (client) => {
       expect(takers).toEqual([`${url} ${model}`, `${url} ${model}`]);
     }
   });
+});
+
+test('a caller who leaves before the usage arrives still pays for the prompt', async () => {
+  script({ text, fault: 'silence', after: 'first content' });
+  const before = await readLedger();
+  const stream = await clients[0]!.send(mesh, [user('tea'.repeat(10_000))], { model: 'wren', stream: true });
+  stream.controller.abort();
+  await expect.poll(async () => (await readLedger()) - before).toBeCloseTo((10_000 * price.in) / 1e6, 2);
 });
 
 test('a vote goes on without a silent model', async () => {

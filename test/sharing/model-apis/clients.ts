@@ -23,7 +23,7 @@ export const openAiOf = ({ url, key }: Target) => new OpenAI({ baseURL: url, api
 export const anthropicOf = ({ url, key, needsBearer }: Target) =>
   new Anthropic({
     baseURL: url.replace(/\/v1$/, ''),
-    apiKey: key,
+    apiKey: needsBearer ? null : key,
     authToken: needsBearer ? key : null,
     maxRetries: 0,
   });
