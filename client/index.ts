@@ -209,6 +209,7 @@ export type {
   TaskRecord,
   TaskShown,
 } from '../protocol/queue/task-record.ts';
+export type { SourceRecord, TimeWindow } from '../protocol/sources/index.ts';
 export type { Moderated, Quarantined } from '../protocol/space/moderation.ts';
 export type {
   ChatMessage,
@@ -270,6 +271,7 @@ export {
   type Ballot,
   defineAgent,
   defineSkill,
+  defineSource,
   defineTopic,
   type GraphClaim,
   type KeyedWork,
@@ -277,6 +279,7 @@ export {
   type Self,
   type Skill,
   type SkillWork,
+  type SourceInit,
   type StateInit,
   startAgents,
   type Topic,

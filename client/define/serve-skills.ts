@@ -4,6 +4,8 @@ import { callLimits, callMark, callsTag, idempotentTag } from '../../protocol/ca
 import { AmpError } from '../../protocol/errors.ts';
 import { jobMessage } from '../../protocol/job/messages.ts';
 import { checkJson } from '../../protocol/json.ts';
+import { toAudienceTags } from '../../protocol/privacy/index.ts';
+import { isSourceSkill, sourceSkill } from '../../protocol/sources/index.ts';
 import { suggest } from '../../protocol/suggest.ts';
 import { CallRefusal, describeError, type IncomingCall, ReportedError } from '../calls/index.ts';
 import {
@@ -47,8 +49,9 @@ export function listCapabilities(
     const tags = [
       tagOf(skill.name),
       callsTag,
+      ...(isSourceSkill(skill.name) ? [sourceSkill.tag] : []),
       ...(isIdempotent(skill) ? [idempotentTag] : []),
-      ...(skill.audience ? [audienceTag] : []),
+      ...(skill.audience ? [audienceTag, ...toAudienceTags(skill.audience, 'with:')] : []),
     ];
     return [
       { capability: skill.name, text: skill.description, tags, ...(fits && schemas) },
@@ -77,7 +80,7 @@ export function serveSkills(
   const has = `It has ${names.join(', ') || 'no skills'}`;
   const describeMissing = (name: string) =>
     `${self.name} has no skill ${name}.${suggest(name, names)} ${has}`;
-  const stateless = skills.filter(({ skill }) => skill.state === undefined);
+  const stateless = skills.filter(({ skill }) => skill.state === undefined && !isSourceSkill(skill.name));
   const serveTool = serveSkillTools(agent, stateless);
   const stopStates = serveStates(skills, self, init);
   /** The latest messages that assigned work, by sender and task. `Work` lacks their names and marks. */
@@ -253,8 +256,8 @@ export function serveSkills(
           throw new Error(reason);
         }),
     },
-    // Each skill has its own limits.
-    { concurrencyMax: callLimits.openMax / 2 },
+    // Each skill has its own limits and counts.
+    { concurrencyMax: callLimits.openMax / 2, isCounted: false },
   );
 
   return {

@@ -1,14 +1,16 @@
 /** One part inside a host process: starts it, restarts it with backoff, and follows changes of its settings and files. */
+
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { unwatchFile, watchFile } from 'node:fs';
 import { isDeepStrictEqual } from 'node:util';
+import { Backoff, crashLoopCount, describeFailure } from '../../apps/host/backoff.ts';
 import { runKind } from '../../apps/host/run-kind.ts';
 import { stopMs } from '../../node/local/follow-supervisor.ts';
 import { type NodeAccess, relocateNode } from '../../node/local/local-nodes.ts';
-import { Backoff, crashLoopCount, describeFailure } from './backoff.ts';
 import type { HostReport } from './host-messages.ts';
 import type { PartContext } from './part-kind.ts';
 import { openPart } from './part-kinds.ts';
+import { withPartRule } from './part-rule.ts';
 import type { PartHealth } from './service-client.ts';
 import type { PartEntry } from './service-file.ts';
 
@@ -133,8 +135,8 @@ export class HostedPart {
     this.#report({});
   }
 
-  #createContext({ owner, keepDays }: PartOrder, signal: AbortSignal): PartContext {
-    const [name, node] = [this.#name, relocateNode(this.#node)];
+  #createContext({ entry, owner, keepDays }: PartOrder, signal: AbortSignal): PartContext {
+    const [name, node] = [this.#name, withPartRule(relocateNode(this.#node), entry)];
     const log = (line: string) => this.#log(line);
     const report = (health: Partial<PartHealth>) => void (signal.aborted || this.#report(health));
     const warn = (text: string) => {
@@ -151,6 +153,7 @@ export class HostedPart {
         onConnection: (_, line) => log(line),
         onServing: (agents) => report({ state: 'running', agents }),
         onHealth: report,
+        onWork: (skills) => report({ skills }),
         keepDays,
         // Other parts may keep this process busy while they load.
         reachMs: drainMs,
@@ -161,7 +164,7 @@ export class HostedPart {
           }),
       });
     };
-    return { name, owner, node, signal, log, warn, report, runAgents };
+    return { name, owner, node, keepDays, signal, log, warn, report, runAgents };
   }
 
   #watch(files: readonly string[]): void {

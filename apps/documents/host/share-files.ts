@@ -1,6 +1,9 @@
 /** An indexed folder as whole files, which other agents list, read and query. */
-import { open, realpath } from 'node:fs/promises';
+
+import { open, readFile, realpath } from 'node:fs/promises';
 import { join, sep } from 'node:path';
+import { maskCredentials } from '../../host/release/credentials.ts';
+import { checkContent } from '../../host/release/release-files.ts';
 import {
   chunkBytes,
   type DocumentSource,
@@ -10,14 +13,18 @@ import {
   matchesFilter,
   originalBytesMax,
 } from '../client/index.ts';
+import type { FolderRecords } from '../records/folder-records.ts';
 import type { FolderIndex } from './folder-index.ts';
 import { queryFile } from './tables/query-file.ts';
+
+const onlyPassages = 'it contains credentials, so only its masked passages are shared';
 
 /** `version` changes with the index. Only indexed files can be reached, so the folder's ignore rules apply. */
 export function shareFiles(
   { folder, share }: { readonly folder: string; readonly share: string },
   folderIndex: FolderIndex,
   version: () => string,
+  records?: FolderRecords,
 ): NonNullable<DocumentSource['files']> {
   let known: { readonly version: string; readonly files: ReadonlyMap<string, ListedDocument> } | undefined;
   function listAll(): ReadonlyMap<string, ListedDocument> {
@@ -27,14 +34,49 @@ export function shareFiles(
       known = { version: now, files: new Map(index.list().map((one) => [one.file, one])) };
     return known.files;
   }
+  function hasCredentials(file: string): boolean {
+    const notices = folderIndex.index.unread();
+    return notices.some((notice) => 'hasCredentials' in notice && `${notice.file}/`.startsWith(`${file}/`));
+  }
+  async function download(request: DownloadRequest): Promise<FileChunk> {
+    if (hasCredentials(request.file)) throw new Error(onlyPassages);
+    const chunk = await readChunk(folder, request);
+    if (!listAll().has(request.file)) await checkLog(chunk);
+    return chunk;
+  }
+
+  let checkedLog = '';
+  /** The index has not seen a log, so each version that leaves whole is scanned. */
+  async function checkLog({ file, version: stamp }: FileChunk): Promise<void> {
+    if (checkedLog === `${stamp} ${file}`) return;
+    if (/\.gz$/i.test(file)) throw new Error('a compressed log can only be searched and read');
+    if ((await checkContent(join(folder, file), {})) !== undefined) throw new Error(onlyPassages);
+    checkedLog = `${stamp} ${file}`;
+  }
+
   return {
-    list: (filter) => [...listAll().values()].filter((file) => matchesFilter(file, filter)),
+    list: (filter) =>
+      [...listAll().values(), ...(records?.listLogs() ?? [])].filter((file) => matchesFilter(file, filter)),
     count: (file) => listAll().get(file)?.passageCount,
     version: (file) => folderIndex.index.versionOf(file),
+    readInPlace: (request, limit) => records?.read(request, limit),
     read: (file) => folderIndex.index.read(file),
-    query: (request) => queryFile(join(folder, request.file), request),
-    download: share === 'files' ? (request) => readChunk(folder, request) : undefined,
+    async query(request) {
+      if (!listAll().has(request.file)) throw new Error('it is a log, and no table');
+      const path = join(folder, request.file);
+      return queryFile(hasCredentials(request.file) ? await readMasked(path) : path, request);
+    },
+    download: share === 'files' ? download : undefined,
   };
+}
+
+/** SQL can reshape a value, so the table is masked, and not the result. */
+async function readMasked(path: string): Promise<Uint8Array> {
+  if (!/\.[ct]sv$/i.test(path)) throw new Error(onlyPassages);
+  const text = await readFile(path, 'latin1');
+  const masked = await maskCredentials(text);
+  if (masked === text) throw new Error(onlyPassages);
+  return Buffer.from(masked, 'latin1');
 }
 
 async function readChunk(folder: string, { file, offset }: DownloadRequest): Promise<FileChunk> {

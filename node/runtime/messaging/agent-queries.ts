@@ -10,7 +10,7 @@ import { compareText } from '../../../protocol/bytes.ts';
 import { matchSchema } from '../../../protocol/decode.ts';
 import { accept, type Checked, refuse } from '../../../protocol/errors.ts';
 import { teamSizeMax } from '../../../protocol/job/messages.ts';
-import { isBidLabel } from '../../../protocol/job/standing-bid.ts';
+import { isBidLabel, isHolderLabel } from '../../../protocol/job/standing-bid.ts';
 import { limits } from '../../../protocol/limits.ts';
 import * as f from '../../../protocol/message-fields.ts';
 import type { EdgeMessageOf } from '../../../protocol/messages.ts';
@@ -115,6 +115,7 @@ function selectAgents(
   return [...dids]
     .flatMap((did) => registry.locate(did) ?? [])
     .filter((one) => Array.isArray(named) || !hasLeft(one))
+    .filter((one) => Array.isArray(named) || capabilities.names.admitsAgent(one.agent, one.node))
     .sort((a, b) => compareText(a.agent, b.agent));
 }
 
@@ -188,6 +189,7 @@ export function listAgents(
       ...(offered.length === 0 && isRequester(name, expiresAt - at) && { isRequester: true }),
       ...(versions.length > 0 && { versions }),
       ...(bidding && { bid: { offer: bidding.text, labels: bidding.guarantees!.filter(isBidLabel) } }),
+      ...(offered.some(({ guarantees }) => guarantees?.some(isHolderLabel)) && { hasNotes: true }),
       expiresAt,
       ...(roundTripMs !== undefined && { roundTripMs: Math.round(roundTripMs) }),
       ...(node !== core.self && travelMs > 0 && { travelMs }),
