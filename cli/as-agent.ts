@@ -1,5 +1,12 @@
 /** Runs a command's action through a short-lived agent connection. */
-import { type Agent, type AgentKey, connectAgent, createAgentKey } from '../client/connection/index.ts';
+import {
+  type Agent,
+  type AgentKey,
+  connectAgent,
+  createAgentKey,
+  isAddressed,
+  onePerAgent,
+} from '../client/connection/index.ts';
 import { listModels } from '../client/models/index.ts';
 import { isAgentNamed } from '../protocol/agent-name.ts';
 import type { Did } from '../protocol/brand.ts';
@@ -26,11 +33,11 @@ export async function asAgent<Result>(
   return act(agent).finally(() => agent.close());
 }
 
-/** The agents that are online under each name or DID. @throws AmpError AMP-1502 for a name that none has. */
+/** The agents that are online under each name or DID, with one instance of each. @throws AmpError AMP-1502 for a name that none has. */
 export async function findNamed(agent: Agent, names: readonly string[]): Promise<Did[][]> {
   const online = (await agent.listAgents()).filter((one) => one.isOnline);
   return names.map((name) => {
-    const found = online.filter((one) => one.name === name || one.did === name).map((one) => one.did);
+    const found = onePerAgent(online.filter((one) => isAddressed(one, name))).map((one) => one.did);
     if (found.length > 0) return found;
     // "books" for "books-0".
     const ofKind = online.find((one) => isAgentNamed(one.name, name));
@@ -53,7 +60,7 @@ export async function findMembers(
   if (names === undefined) return {};
   const able = (await agent.listAgents()).filter((one) => one.isOnline && one.capabilities.length > 0);
   const unknown = names.filter(
-    (name) => !able.some((one) => one.did === name || one.name === name || isAgentNamed(one.name, name)),
+    (name) => !able.some((one) => isAddressed(one, name) || isAgentNamed(one.name, name)),
   );
   const shared = unknown.length === 0 ? [] : await listModels(agent, { wantsDown: true });
   const models = unknown.filter((name) => shared.some((one) => one.name === name));

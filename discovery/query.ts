@@ -76,6 +76,10 @@ export interface Hit {
   readonly isFit: boolean;
   readonly record: CapabilityRecord;
   readonly recordId: string;
+  /** For an instance: its lasting identity. */
+  readonly identity?: Did;
+  /** All instances that this hit stands for. */
+  readonly instances?: readonly Pick<Hit, 'agent' | 'node' | 'score'>[];
 }
 
 export interface SkillAnswer {

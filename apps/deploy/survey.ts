@@ -7,7 +7,7 @@ import { compareText } from '../../protocol/bytes.ts';
 import { brokenFailuresMin, describeFailingSkills } from '../../protocol/work/work-report.ts';
 import { countWanted, findTarget, type HostView, mergeVerdicts, viewHost } from './host/plan-replicas.ts';
 import { addDetails } from './host/report-details.ts';
-import { type HostReport, type ReplicaReport, watchHosts } from './host/reports.ts';
+import { canRun, type HostReport, type ReplicaReport, watchHosts } from './host/reports.ts';
 import type { VersionVerdicts } from './plan/change-plan.ts';
 import type { Proof } from './plan/pass.ts';
 import { type Deployment, listAdmitted, listDeployments, type Plan } from './plan/plan.ts';
@@ -22,6 +22,7 @@ export interface ShownDeployment {
   readonly name: string;
   readonly deployer: string;
   readonly label?: string | undefined;
+  readonly environment?: string | undefined;
   /** The version that should run, and the hash of its bundle. */
   readonly version: number;
   readonly bundle: string;
@@ -30,6 +31,8 @@ export interface ShownDeployment {
   readonly state: 'ready' | 'updating' | 'degraded';
   /** Set if that version fails all recent calls of a skill, or no host has what it needs. It is then `degraded`. */
   readonly problem?: string | undefined;
+  /** Limits that are no failure. */
+  readonly notices: readonly string[];
   readonly rejected: VersionVerdicts['rejected'];
   readonly replicas: readonly ShownReplica[];
 }
@@ -57,11 +60,13 @@ const deployersMax = 100;
 /** The reports of the hosts that may run a deployment. */
 export function listHosts(
   plan: Plan,
-  deployment: Pick<Deployment, 'label'>,
+  deployment: Pick<Deployment, 'label' | 'environment'>,
   reports: readonly HostReport[],
 ): HostReport[] {
   const admitted = listAdmitted(plan, deployment);
-  return reports.filter(({ deployer, proof }) => deployer === plan.deployer && admitted.includes(proof.did));
+  return reports
+    .filter((one) => canRun(one, deployment))
+    .filter(({ deployer, proof }) => deployer === plan.deployer && admitted.includes(proof.did));
 }
 
 export function readVerdicts(plan: Plan, deployment: Deployment, reports: readonly HostReport[]) {
@@ -107,11 +112,13 @@ export function describeDeployment(
     name,
     deployer: plan.deployer,
     label,
+    environment: deployment.environment,
     version,
     bundle: bundle.sha256,
     wanted,
     state,
     problem,
+    notices: listNotices(deployment, replicas),
     rejected: verdicts.rejected,
     replicas,
   };
@@ -122,6 +129,18 @@ function describeFailures(replicas: readonly ShownReplica[]): string | undefined
   if (failed < brokenFailuresMin || replicas.some(({ done }) => done > 0))
     return describeFailingSkills(replicas.flatMap(({ skills = [] }) => skills));
   return `All its ${failed} calls have failed. ${replicas.find((one) => one.problem)?.problem ?? ''}`.trim();
+}
+
+function listNotices({ grant }: Deployment, replicas: readonly ShownReplica[]): string[] {
+  const notices: string[] = [];
+  if (grant === undefined)
+    notices.push('Its replicas count as separate agents, until you deploy it with a release after 0.6.0.');
+
+  for (const machine of new Set(
+    replicas.filter((one) => one.state === 'running' && !one.skills).map((one) => one.machine),
+  ))
+    notices.push(`The service of ${machine} runs 0.6.0, so its replicas count as separate agents.`);
+  return notices;
 }
 
 function describeLacks(hosts: readonly HostView[]): string | undefined {

@@ -1,9 +1,15 @@
 /** Runs agents of one kind on real nodes until they are stopped. */
 
-import { type Agent, connectAgent, fromStore } from '../../client/connection/index.ts';
+import {
+  type Agent,
+  type CapabilityAnnouncement,
+  connectAgent,
+  fromStore,
+} from '../../client/connection/index.ts';
 import { actOnlyForOthers, reasonOf } from '../../client/internal.ts';
 import { followAddress, type NodeAccess } from '../../node/internal.ts';
 import { durationUnitsMs } from '../../protocol/duration.ts';
+import { qualify } from '../../protocol/environment.ts';
 import type { SkillReport } from '../../protocol/work/work-report.ts';
 import { type AgentHome, isRunningElsewhere, keepKey, openAgentHome } from './agent-home.ts';
 import type { AgentKind, AgentSeat } from './agent-kind.ts';
@@ -17,6 +23,8 @@ export interface RunKindInit {
   readonly name?: string | undefined;
   /** The name in the mesh, if it differs from that of the agent's folder. */
   readonly meshName?: string | undefined;
+  /** @default the default environment */
+  readonly environment?: string;
   /** Number of the first agent. @default the lowest numbers that do not run on this machine */
   readonly first?: number | undefined;
   readonly count: number;
@@ -31,6 +39,8 @@ export interface RunKindInit {
   readonly warn: (name: string, line: string) => void;
   /** Receives the loss and the return of the node. @default warn */
   readonly onConnection?: (name: string, line: string) => void;
+  /** Returns the capability that proves an agent to be an instance, if it is one. */
+  readonly certify?: (did: string) => Promise<readonly CapabilityAnnouncement[]>;
   /** Called once, when all agents have joined. */
   readonly onServing?: (agents: readonly RanAgent[]) => void;
   /** The timeout of the first connection. @default 3,000 */
@@ -79,21 +89,23 @@ export async function runKind(init: RunKindInit): Promise<readonly RanAgent[]> {
       const home = homes.next().value;
       const { name, folder } = home;
       endings.push(() => home.store.close());
+      const meshName = qualify('agent', init.meshName ?? name, init.environment ?? '');
+      const key = await keepKey(home);
       const agent = await connectAgent({
         nodes: nodes.map((_, turn) =>
           followAddress(nodes[((kind.place === undefined ? at : 0) + turn) % nodes.length]!),
         ),
         reconnectMs,
-        name: init.meshName ?? name,
-        key: await keepKey(home),
-        capabilities: kind.capabilities,
+        name: meshName,
+        key,
+        capabilities: [...((await init.certify?.(key.did)) ?? []), ...kind.capabilities],
         ...(kind.threshold === undefined ? {} : { threshold: kind.threshold }),
         reachMs: init.reachMs ?? reachMs,
       });
       actOnlyForOthers(agent);
       connected.push(agent);
       endings.push(() => agent.close());
-      agents.push({ name: init.meshName ?? name, did: agent.did });
+      agents.push({ name: meshName, did: agent.did });
       agent.on('lost', ended.reject);
       const note = (line: string) => init.note?.(name, line);
       const warn = (line: string) => init.warn(name, line);

@@ -131,6 +131,10 @@ function addDevCommand(agent: Command): void {
     .option('--node <name|url>', 'name or URL of the node to connect to (env: AMPMESH_NODE)')
     .option('--token-file <file>', 'read the access token from this file (env: AMPMESH_TOKEN_FILE)')
     .option('--quiet', 'print only what the agents log, and their errors')
+    .option(
+      '--environment <name>',
+      'run in this environment; "default" shares the calls and state of production (env: AMPMESH_ENVIRONMENT; default: one of your own beside a deployment of the same agents)',
+    )
     .option('--no-watch', 'do not reload, and exit if the agents cannot run')
     .option(
       '--for <time>',

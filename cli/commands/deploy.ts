@@ -31,6 +31,10 @@ export function addDeployCommand(program: Command): void {
   )
     .option('--name <name>', "name of the deployment (default: the folder's name)")
     .option(
+      '--environment <name>',
+      "run apart from production, with its own agent names, skills and state. The deployment's default name ends with it",
+    )
+    .option(
       '--replicas <count>',
       'number of replicas, or "all" for one on each host (default: as before, at first 1)',
     )

@@ -16,6 +16,7 @@ import {
 } from '../../crdt/index.ts';
 import { createEd25519Keys } from '../../node/adapters/ed25519-keys.ts';
 import { openSqliteStore, type SqliteStore } from '../../node/adapters/sqlite-store.ts';
+import { readInstances } from '../../node/runtime/core/index.ts';
 import { type DecisionOutcome, decisionBucket } from '../../node/runtime/decisions/index.ts';
 import {
   byTime,
@@ -188,7 +189,7 @@ function replayLog({ store, keys, mesh }: Log, space: string): SpaceReport {
   const hash = keys.hash;
   const { damaged, ...log } = readStoredLog(store, { mesh, space, hash });
   const digest = (text: string) => toHex(hash(utf8(text)));
-  const owners = readOwners(readVouchers(store), (node) => node);
+  const owners = readOwners(readVouchers(store), (node) => node, readInstances(store));
   const members = membersOf(store, space);
   const certified = readDecided(store, space).flatMap((one) => readCertified(one, members, hash) ?? []);
   const place = { mesh, space, hash, members, owners, certified, digest };

@@ -1,4 +1,5 @@
 /** `ampmesh deploy`, `deploy rollback` and `deploy remove`. */
+
 import { hash } from 'node:crypto';
 import { basename, join } from 'node:path';
 import { isDeepStrictEqual, parseEnv } from 'node:util';
@@ -16,8 +17,9 @@ import type { Secrets } from '../../apps/deploy/plan/pass.ts';
 import { type Deployment, listAdmitted, planLimits } from '../../apps/deploy/plan/plan.ts';
 import { readVerdicts } from '../../apps/deploy/survey.ts';
 import { readSavedText } from '../../apps/host/settings-file.ts';
-import { reasonOf } from '../../client/connection/index.ts';
+import { reasonOf, stateKeyFileOf } from '../../client/connection/index.ts';
 import { countOf } from '../../protocol/count-of.ts';
+import { parseEnvironment } from '../../protocol/environment.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { oneLine } from '../../protocol/fence.ts';
 import type { NodeChoice } from '../find-nodes.ts';
@@ -30,6 +32,7 @@ import { type FollowFlags, followRollout } from './follow-rollout.ts';
 
 export interface DeployFlags extends FollowFlags {
   readonly name?: string;
+  readonly environment?: string;
   readonly replicas?: string;
   readonly label?: string;
   readonly env: readonly string[];
@@ -54,7 +57,9 @@ export async function deploy(paths: readonly string[], flags: DeployFlags): Prom
 /** Checks and packs the project, and returns the function that publishes it. @throws AmpError AMP-1501, AMP-1502 */
 export function prepareDeployment(paths: readonly string[], flags: DeployFlags) {
   const { folder, entries, variables, needs } = findEntries(paths);
-  const name = checkName('the name of a deployment', flags.name ?? toName(basename(folder)));
+  const environment = parseEnvironment(flags.environment);
+  const usualName = [toName(basename(folder)), environment].filter(Boolean).join('-');
+  const name = checkName('the name of a deployment', flags.name ?? usualName);
   const placement = readPlacement(flags);
   const trialMs = Math.round(readSpanMs('--trial', flags.trial) ?? trialMsDefault);
   const given = readSecrets(flags, variables);
@@ -79,12 +84,11 @@ export function prepareDeployment(paths: readonly string[], flags: DeployFlags) 
         );
     }
     await survey.callRoll();
-    // All replicas need one key for their state. With the user's own, they continue the state of `agent dev`.
-    const stateKey =
-      process.env.AMPMESH_STATE_KEY || (await (await openPersonKey(join('agents', 'state.key'))).export());
     let upload: Promise<unknown> | undefined;
     const plan = await change(async (draft) => {
       const deployment = Object.assign(openDeployment(draft, name), placement);
+      if (flags.environment !== undefined) setEnvironment(deployment, environment);
+      const stateKey = await readStateKeyText(deployment.environment);
       if (listAdmitted(draft, deployment).length === 0) throw describeMissingHosts(deployment);
       const [latest] = deployment.releases;
       const before = await readOwnSecrets(key, latest);
@@ -140,6 +144,24 @@ export async function removeDeployment(name: string, flags: NodeChoice): Promise
       ? json({ removed: name })
       : `Removed ${name}. Its replicas stop when their calls have ended.`,
   );
+}
+
+/** @throws AmpError AMP-1502, because an upgrade cannot move callers and state */
+function setEnvironment(deployment: Deployment, environment: string): void {
+  const { name, releases, environment: current = '' } = deployment;
+  if (environment === current) return;
+  if (releases.length > 0)
+    throw new AmpError(
+      'AMP-1502',
+      `${name} runs in the environment ${current || 'default'}. Use another --name, or remove it first.`,
+    );
+  deployment.environment = environment;
+}
+
+/** All replicas need one key for their state. With the user's own, they continue the state of `agent dev`. */
+async function readStateKeyText(environment = ''): Promise<string> {
+  const given = environment === '' ? process.env.AMPMESH_STATE_KEY : undefined;
+  return given || (await openPersonKey(join('agents', stateKeyFileOf(environment)))).export();
 }
 
 /** A read-only project can still be deployed, so a failure is only a warning. */

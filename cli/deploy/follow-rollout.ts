@@ -1,4 +1,5 @@
 /** Waits until a deployment has its replicas, or its new version is rejected, and prints the progress. */
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import { findDeployment } from '../../apps/deploy/plan/change-plan.ts';
 import type { Plan } from '../../apps/deploy/plan/plan.ts';
@@ -9,6 +10,7 @@ import {
   type Surveyor,
 } from '../../apps/deploy/survey.ts';
 import { countOf } from '../../protocol/count-of.ts';
+import { describeEnvironment } from '../agent/dev/choose-environment.ts';
 import { exitCodes } from '../exit.ts';
 import type { NodeChoice } from '../find-nodes.ts';
 import { json, note, print } from '../screen.ts';
@@ -50,7 +52,14 @@ export async function followRollout(
       if (releases.length > 1 && releases[0]!.version === version) releases[0]!.isProven = true;
     });
   if (flags.json === true) return print(json({ ok, ...shown }));
+  for (const notice of shown.notices) note(`Warning: ${notice}`);
   const running = shown.replicas.filter((one) => one.state === 'running' && one.version === shown.version);
+  const unmarked = [...new Set(running.flatMap((one) => one.unmarked ?? []))];
+  if (unmarked.length > 0)
+    note(
+      `Warning: A similar request can run these skills without naming them: ${unmarked.join(', ')}. Mark each as read-only, or set its option llm to "named".`,
+    );
+  if (shown.environment !== undefined) note(describeEnvironment(shown.environment, 'NAME'));
   const machines = [...new Set(running.map(({ machine }) => machine))];
   const where = `${countOf(running.length, 'replica')}${machines.length === 0 ? '' : ` on ${machines.join(', ')}`}`;
   const logs = `"ampmesh logs ${name}" has the output of its replicas.`;
@@ -67,7 +76,7 @@ export async function followRollout(
     return print(`Version ${version} of ${name} does not work. ${shown.problem}`, logs);
   if (shown.replicas.length === 0)
     return print(
-      `Version ${version} of ${name} is stored, but no admitted host with free memory answers. It starts when one does.`,
+      `Version ${version} of ${name} is stored, but no admitted host with free memory${shown.environment ? ' and a release after 0.6.0' : ''} answers. It starts when one does.`,
     );
   print(`Version ${version} of ${name} has ${where}, of ${shown.wanted}. The hosts keep trying. ${logs}`);
 }

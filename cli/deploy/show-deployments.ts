@@ -45,12 +45,24 @@ export async function showDeployments(flags: NodeChoice): Promise<void> {
 }
 
 export function printDeployments({ deployments, problems }: Survey): void {
-  for (const { name, state, version, bundle, wanted, label, replicas, rejected, problem } of deployments) {
+  for (const {
+    name,
+    state,
+    version,
+    bundle,
+    wanted,
+    label,
+    replicas,
+    rejected,
+    problem,
+    notices,
+    environment,
+  } of deployments) {
     const runningCount = replicas.filter((one) => one.state === 'running').length;
     const where = label === undefined ? '' : ` on hosts with the label ${label}`;
     print(
       '',
-      `${name}: ${state}, version ${version} (${bundle.slice(0, 8)}), ${runningCount} of ${wanted} replicas${where}`,
+      `${name}${environment ? ` (environment ${environment})` : ''}: ${state}, version ${version} (${bundle.slice(0, 8)}), ${runningCount} of ${wanted} replicas${where}`,
     );
     const rows = replicas.map((one) =>
       [one.machine, one.version, describeReplica(one), one.done + one.failed, one.failed, one.crashCount].map(
@@ -61,6 +73,7 @@ export function printDeployments({ deployments, problems }: Survey): void {
     printWork(replicas);
     if (problem !== undefined)
       print(replicas.length === 0 ? problem : `${problem} "ampmesh deploy rollback ${name}" goes back.`);
+    for (const notice of notices) print(`note   ${notice}`);
     for (const one of rejected) print(`Version ${one.version} was rejected. ${one.reason}`);
   }
   for (const problem of problems) print(`note   ${problem}`);

@@ -10,6 +10,8 @@ import { encodeValue, packValue, unpackValue } from './values.ts';
 export interface Replica {
   readonly did: Did;
   readonly name?: string | undefined;
+  /** Set for an instance of a deployed or autoscaled agent. */
+  readonly identity?: Did | undefined;
   /** It is attached to the caller's node. */
   readonly isHere?: boolean | undefined;
   /** It is known to take no calls, or must not get this one as a call. */
@@ -137,6 +139,7 @@ export function createFailover(link: CallLink, outgoing: OutgoingCalls, closed: 
         timeoutMs,
         isIdempotent,
         hasAlternative,
+        isInstance: replica.identity !== undefined,
       });
       const mayRepeat =
         error !== undefined &&

@@ -26,7 +26,7 @@ export interface CallRequest extends Pick<FrameOf<'call'>, 'skill' | 'checked' |
   readonly onItem?: ((item: unknown) => unknown) | undefined;
   /** The W3C `traceparent` of the span that causes the call. @default a new OpenTelemetry trace */
   readonly traceparent?: string | undefined;
-  /** Gives up on a worker that is out of reach for this long. @default 5 s if its node reports it gone, else no limit */
+  /** Gives up on a worker that is out of reach for this long. @default 5 s if its node reports it gone, 20 s for an instance, else no limit */
   readonly awayMsMax?: number | undefined;
   /** Gives up on a worker that answers no probe for this long. @default no limit, since a handler may block its process */
   readonly silenceMsMax?: number | undefined;
@@ -37,6 +37,8 @@ export interface AttemptInit {
   readonly payload: CallPayload;
   readonly timeoutMs: number;
   readonly isIdempotent: boolean;
+  /** The worker is an instance, which another host replaces if its own is lost. */
+  readonly isInstance?: boolean;
   /** Whether another replica could take the call. */
   readonly hasAlternative: () => boolean;
 }
@@ -82,6 +84,8 @@ export const probeMs = 1_000;
 const silentTicks = 4;
 /** An agent that is still running reconnects to its node within this time. */
 const offlineMs = 5_000;
+/** By then, the other hosts have replaced the instances of a silent host. */
+const lostHostMs = 20_000;
 /** A call that cannot be repeated goes only to a replica that was heard within this time, if there is a choice. */
 const freshMs = 3_000;
 const workersMax = 4_096;
@@ -249,7 +253,9 @@ export function openOutgoingCalls(link: CallLink) {
           ? 'it is not connected'
           : 'its node cannot be reached';
     for (const one of attemptsOf(worker)) {
-      const { awayMsMax = state === 'offline' ? offlineMs : Infinity, silenceMsMax = Infinity } = one.request;
+      const unreachableMs = one.isInstance ? lostHostMs : Infinity;
+      const { awayMsMax = state === 'offline' ? offlineMs : unreachableMs, silenceMsMax = Infinity } =
+        one.request;
       const isOver =
         (state !== 'silent' && awayTicks * tickMs >= awayMsMax) || quietTicks * tickMs >= silenceMsMax;
       const canMove =

@@ -26,6 +26,8 @@ interface DeliveryFacts {
     readonly redelivered?: boolean;
     readonly history?: boolean;
     readonly similarity?: number;
+    /** If the sender is an instance of a deployed or autoscaled agent: its lasting identity. */
+    readonly identity?: Did;
     /** If long content was fetched from a blob and inlined, this holds the original fields that the author signed. */
     readonly signed?: Readonly<Record<string, unknown>>;
   };

@@ -1,5 +1,7 @@
 /** Discovery that returns agents instead of capability records. */
+
 import type { Did } from '../../protocol/brand.ts';
+import { isSameEnvironment } from '../../protocol/environment.ts';
 import type { Agent } from './agent-types.ts';
 import type { FoundSkill } from './queries.ts';
 
@@ -37,18 +39,25 @@ export async function findAgents(
     (one) => one.hits,
   );
   if (hits.length === 0) return [];
-  const known = await agent.listAgents([...new Set(hits.map((hit) => hit.agent))]);
-  const online = hits.filter((hit) => known.find(({ did }) => did === hit.agent)?.isOnline !== false);
+  const self = hits.some((hit) => hit.identity !== undefined) ? [agent.did] : [];
+  const known = await agent.listAgents([...new Set(hits.map((hit) => hit.agent)), ...self]);
+  const own = known.find(({ did }) => did === agent.did)?.identity ?? agent.did;
+  const online = hits
+    .filter((hit) => known.find(({ did }) => did === hit.agent)?.isOnline !== false)
+    // A node of 0.6.0 knows no environments.
+    .filter((hit) => isSameEnvironment(agent, known.find(({ did }) => did === hit.agent) ?? agent))
+    .filter((hit) => tags !== undefined || hit.identity !== own);
+  const keyOf = (hit: (typeof hits)[number]) => hit.identity ?? hit.agent;
   const min = stated ?? bestShare * Math.max(...online.map(({ factors }) => factors.similarity));
   return online
     .filter(({ factors }) => factors.similarity >= min)
-    .filter((hit, at, all) => all.findIndex((other) => other.agent === hit.agent) === at)
+    .filter((hit, at, all) => all.findIndex((other) => keyOf(other) === keyOf(hit)) === at)
     .slice(0, limit)
     .map(({ agent: did, capability, record, score }) => ({
       did,
       name: known.find((one) => one.did === did)?.name ?? did,
       description: record.text,
-      skill: record.tags?.includes(`skill:${capability}`) ? capability : undefined,
+      skill: record.tags?.some((tag) => tag.split('~')[0] === `skill:${capability}`) ? capability : undefined,
       score,
     }));
 }

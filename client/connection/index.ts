@@ -41,10 +41,11 @@ export {
   readRequesterIdentity,
   signDelegation,
 } from './identity.ts';
+export { identityOf, isAddressed, listServing, onePerAgent } from './instances.ts';
 export { hashing, type OwnEffect, reasonOf, runMachine, type TeamContent } from './machine-shell.ts';
 export { type OwnTopic, openTopic } from './own-topics.ts';
 export type { AttachedAgent, DiscoverInit, FoundAgent, FoundSkill } from './queries.ts';
 export { type RunBehaviourInit, type RunningBehaviour, runBehaviour } from './run-behaviour.ts';
 export { sendOrReport } from './send-or-report.ts';
-export { readStateKey, readStoredKey } from './stored-key.ts';
+export { readAutoscalerKey, readStateKey, readStoredKey, stateKeyFileOf } from './stored-key.ts';
 export { sleep, waitFor, within } from './wait.ts';

@@ -12,6 +12,8 @@ export interface DiscoverInit {
   /** Agents to leave out. */
   readonly without?: readonly Did[];
   readonly needs?: ResourceNeeds | undefined;
+  /** Returns a hit for each instance of a deployed or autoscaled agent, instead of one for all. */
+  readonly eachInstance?: boolean;
   /** The index that the node searches. @default the node's setting */
   readonly via?: 'gossip' | 'dht';
 }
@@ -27,6 +29,9 @@ export interface FoundSkill {
 export interface FoundAgent {
   readonly agent: Did;
   readonly node: NodeId;
+  /** For an instance of a deployed or autoscaled agent: its lasting identity, and the instances that this hit stands for. */
+  readonly identity?: Did;
+  readonly instances?: readonly Pick<FoundAgent, 'agent' | 'node' | 'score'>[];
   /** The agent's own name for what it can do. */
   readonly capability: string;
   /** The product of the factors. */
@@ -57,6 +62,11 @@ export interface FoundAgent {
 export interface AttachedAgent {
   readonly did: Did;
   readonly name: string;
+  /** For an instance of a deployed or autoscaled agent: that agent's lasting DID and name. */
+  readonly identity?: Did | undefined;
+  readonly identityName?: string | undefined;
+  /** For such an instance: the names of its skills. */
+  readonly skills?: readonly string[];
   readonly node: NodeId;
   /** Whether the agent is attached to the node that answered the query. */
   readonly isHere: boolean;
@@ -90,14 +100,23 @@ type Ask = (what: string, text?: string, filter?: Record<string, unknown>) => Pr
 export function createQueries(ask: Ask): Queries {
   const list = async <Item>(...asked: Parameters<Ask>) => (await ask(...asked)).items as readonly Item[];
   return {
-    discover(skills, { without, needs, ...init } = {}) {
+    async discover(skills, { without, needs, eachInstance, ...init } = {}) {
       const filter = { ...init, ...((without ?? needs) && { filter: { ...needs, without } }) };
-      return typeof skills === 'string'
-        ? list('discover', skills, filter)
-        : list('discover', undefined, { ...filter, skills });
+      const found = await (typeof skills === 'string'
+        ? list<FoundSkill>('discover', skills, filter)
+        : list<FoundSkill>('discover', undefined, { ...filter, skills }));
+      return eachInstance
+        ? found.map((part) => ({ ...part, hits: part.hits.flatMap(listInstances) }))
+        : found;
     },
     listAgents: (named) => list('agents', undefined, named === undefined ? undefined : { agents: named }),
     listPeers: () => list('peers'),
     readThread: (thread) => list('thread', thread),
   };
+}
+
+/** The instance that the node has chosen comes first. */
+function listInstances(hit: FoundAgent): FoundAgent[] {
+  const others = hit.instances?.filter(({ agent }) => agent !== hit.agent) ?? [];
+  return [hit, ...others.map((one) => ({ ...hit, ...one }))];
 }

@@ -8,17 +8,27 @@ export async function readStoredKey(name: string): Promise<AgentKey> {
   return (await readKeyFile(`typescript-${name}.key`)) ?? createAgentKey();
 }
 
+export const stateKeyFileOf = (environment: string) =>
+  environment === '' ? 'state.key' : `state-${environment}.key`;
+
 /** The key that owns the states of this machine's agents, in both languages. @throws AmpError AMP-1502, AMP-1103 */
-export async function readStateKey(): Promise<AgentKey> {
+export async function readStateKey(environment = ''): Promise<AgentKey> {
   const given = globalThis.process?.env?.AMPMESH_STATE_KEY;
-  const key = await (given ? readAgentKey(given) : readKeyFile('state.key')).catch((cause: unknown) => {
-    throw given
-      ? new AmpError('AMP-1502', 'AMPMESH_STATE_KEY is not the text of a `state.key`.', {}, cause)
-      : cause;
-  });
+  const key = await (given ? readAgentKey(given) : readKeyFile(stateKeyFileOf(environment))).catch(
+    (cause: unknown) => {
+      throw given
+        ? new AmpError('AMP-1502', 'AMPMESH_STATE_KEY is not the text of a `state.key`.', {}, cause)
+        : cause;
+    },
+  );
   if (key === undefined)
     throw new AmpError('AMP-1502', 'Outside Node.js, a skill with state needs `stateKey`.');
   return key;
+}
+
+/** The key that owns the identities of this machine's autoscaled agents. */
+export async function readAutoscalerKey(): Promise<AgentKey> {
+  return (await readKeyFile('autoscaler.key'))!;
 }
 
 async function readKeyFile(name: string): Promise<AgentKey | undefined> {

@@ -2,8 +2,10 @@
  * The caller's side of a call with a key: a task in the queue of the skill's state. The queue runs a key's tasks one at
  * a time, and commits the state with the result.
  */
+
 import { utf8Length } from '../../protocol/bytes.ts';
 import type { CallPayload, KeyedHead, KeyedReply } from '../../protocol/calls/index.ts';
+import { environmentOf, qualify } from '../../protocol/environment.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { limits } from '../../protocol/limits.ts';
 import { queueLimits, stateQueuePrefix } from '../../protocol/queue/requests.ts';
@@ -55,7 +57,10 @@ export async function callByKey(
   const own = queues.get(agent) ?? new Map<string, Queue<string, string>>();
   // One handle batches the requests of all calls. It repeats an `add` for a minute, and keepers know its id for longer.
   const queue =
-    own.get(state) ?? agent.queue<string, string>(`${stateQueuePrefix}${state}`, { onWarning: hint });
+    own.get(state) ??
+    agent.queue<string, string>(`${stateQueuePrefix}${qualify('state', state, environmentOf(agent.name))}`, {
+      onWarning: hint,
+    });
   queues.set(agent, own.set(state, queue));
   const [id, left] = [makeId(), new AbortController()];
   const added = queue.add(text, { id, key, deadlineMs: Math.ceil(timeoutMs) });

@@ -150,6 +150,15 @@ async function callByMeaning(caller: Caller, request: CallRequest, init: CallIni
   const found = 'to' in init ? undefined : (await directory.byMeaning(request.skill))[0];
   if (found?.skill !== undefined) {
     const skill = { name: found.skill, description: found.description };
+    const isGuess = request.skill !== skill.name;
+    if (isGuess && (await directory.known(skill)).some(({ mustBeNamed }) => mustBeNamed))
+      throw new AmpError(
+        'AMP-1406',
+        `The nearest skill, ${skill.name}, must be named.`,
+        { outcome: 'not-started' },
+        undefined,
+        'Call it with its definition from defineSkill.',
+      );
     return callReplicas(caller, skill, { ...request, skill: skill.name }, init, () => undefined);
   }
   const worker = found ?? (await directory.resolve(init.to!));

@@ -1,5 +1,7 @@
 /** Assembles the object through which an agent's handlers act. */
+
 import * as z from 'zod';
+import { environmentOf, qualifyTopic } from '../../protocol/environment.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { type Agent, describeMissing, openTopic, sleep, type TeamContent } from '../connection/index.ts';
 import { listModels, openAiAccessOf } from '../models/index.ts';
@@ -109,7 +111,9 @@ export function createSelf(
     async publish(topic, message) {
       if (!('schema' in Object(topic))) fail('`publish` takes a topic from defineTopic.');
       await parse(`A message of the topic ${topic.name}`, topic.schema as Schema | undefined, message);
-      await openTopic(agent, topic.name).publish(message as TeamContent);
+      await openTopic(agent, qualifyTopic(topic.name, environmentOf(agent.name))).publish(
+        message as TeamContent,
+      );
     },
     async llm(prompt, options = {}) {
       checkText('llm', prompt);

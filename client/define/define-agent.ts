@@ -33,6 +33,7 @@ const shape = {
   onClaim: aFunction.optional(),
   onFact: aFunction.optional(),
   onTrace: z.record(z.string().min(1), aFunction, "expected { 'prefix/': handler }").optional(),
+  runOnce: z.array(z.enum(['topics', 'onFact', 'onTrace'])).optional(),
   onMessage: aFunction.optional(),
 } satisfies Record<keyof AgentDefinition, z.ZodType>;
 

@@ -1,5 +1,7 @@
 /** Skills and topics: the typed contracts that agents share. */
+
 import * as z from 'zod';
+import { qualify } from '../../protocol/environment.ts';
 import { isOwnTopic } from '../../protocol/own-marks.ts';
 import { aFunction, checkOptions, fail } from './options.ts';
 import { checkSchema, type Schema } from './schema.ts';
@@ -13,7 +15,7 @@ const handlerShape = {
   concurrency: z.int().min(1).max(10_000).optional(),
   queue: z.int().min(0).optional(),
   audience: z.array(z.string().min(1)).min(1).optional(),
-  llm: z.enum(['approve', 'allow', 'hide']).optional(),
+  llm: z.enum(['approve', 'allow', 'hide', 'named']).optional(),
 };
 
 /**
@@ -54,7 +56,9 @@ export function defineSkill<
 }
 
 export const isIdempotent = ({ idempotent, readOnly }: SkillInit) => idempotent ?? readOnly ?? false;
-export const llmRuleOf = ({ llm, readOnly }: SkillInit) => llm ?? (readOnly ? 'allow' : 'approve');
+export const llmRuleOf = ({ llm, readOnly }: SkillInit) =>
+  llm === 'named' ? 'approve' : (llm ?? (readOnly ? 'allow' : 'approve'));
+export const mustBeNamed = ({ llm }: SkillInit) => llm === 'named';
 
 /** Declares a topic for publish/subscribe. Without a schema, its messages are text. @throws AmpError AMP-1502 */
 export function defineTopic<S extends Schema | undefined = undefined>(name: string, schema?: S): Topic<S> {
@@ -68,7 +72,7 @@ export function defineTopic<S extends Schema | undefined = undefined>(name: stri
 }
 
 /** The tag of a skill's capability. A call's label ends with it in brackets to ask for exactly this skill. */
-export const tagOf = (name: string) => `skill:${name}`;
+export const tagOf = (name: string, environment = '') => `skill:${qualify('skill', name, environment)}`;
 
 /** The name of the skill that a label asks for, if it is more than a description. */
 export function readLabel(label: string): string | undefined {
@@ -77,3 +81,6 @@ export function readLabel(label: string): string | undefined {
 
 /** The tag of a skill that has an audience, so that callers show their credential. */
 export const audienceTag = 'amp/audience';
+
+/** The tag of a skill that must be named, so that callers do not choose it by meaning. */
+export const namedTag = 'amp/named';

@@ -1,8 +1,8 @@
 /** Finds other agents by meaning, by skill and by name. An agent that has just started may take a moment to appear. */
 
-import type { Did } from '../../protocol/brand.ts';
 import { callsTag, idempotentTag } from '../../protocol/calls/index.ts';
 import { isDid } from '../../protocol/did.ts';
+import { environmentOf } from '../../protocol/environment.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { suggest } from '../../protocol/suggest.ts';
 import type { Replica } from '../calls/index.ts';
@@ -11,24 +11,28 @@ import {
   type AttachedAgent,
   type FoundSkill,
   findAgents,
+  identityOf,
+  isAddressed,
+  onePerAgent,
   type Peer,
   type Query,
   sleep,
 } from '../connection/index.ts';
 import type { MailWorker } from './call-by-mail.ts';
-import { audienceTag, tagOf } from './define-skill.ts';
+import { audienceTag, namedTag, tagOf } from './define-skill.ts';
 import type { JsonSchema } from './json-schema.ts';
 import { fail } from './options.ts';
 import { readSurely } from './reconnect.ts';
 import type { AgentRef, SkillInit } from './types.ts';
 
 /** An agent that has a skill, and what its capability record says about its version. */
-export interface SkillReplica extends Replica, MailWorker {
+export interface SkillReplica extends Replica, MailWorker, Pick<AttachedAgent, 'identity' | 'identityName'> {
   readonly name: string;
   readonly input?: JsonSchema | undefined;
   readonly output?: JsonSchema | undefined;
   /** The skill has an audience. It is `undefined` if no record is known. */
   readonly isRestricted?: boolean;
+  readonly mustBeNamed?: boolean;
 }
 
 export type Directory = ReturnType<typeof openDirectory>;
@@ -40,6 +44,18 @@ const pollMs = 200;
 const replicasMax = 100;
 
 export function openDirectory(agent: Agent, signal: AbortSignal) {
+  const environment = environmentOf(agent.name);
+  const where = environment === '' ? '' : ` in the environment ${environment}`;
+  /** A record's vector includes its tags, so this text finds a skill whose description is unlike the caller's. */
+  const describeTags = (name: string) => `${tagOf(name, environment)} ${callsTag}`;
+
+  /** A name means the agent of the caller's environment, unless it has its own, such as `mailer~default`. */
+  function readAddress(ref: AgentRef): unknown {
+    if (typeof ref !== 'string') return Object(ref).did;
+    if (ref.includes('~')) return ref.replace(/~default$/, '');
+    return isDid(ref) || environment === '' ? ref : `${ref}~${environment}`;
+  }
+
   async function poll<Value>(
     read: () => Promise<Value>,
     isEnough: (value: Value) => boolean,
@@ -72,22 +88,26 @@ export function openDirectory(agent: Agent, signal: AbortSignal) {
     const filter = {
       limit: replicasMax,
       similarityMin: 0,
-      filter: { tags: [tagOf(name)], without: [agent.did] },
+      filter: { tags: [tagOf(name, environment)], without: [agent.did] },
     };
     const load = async (query: Query) => {
-      const hits = ((await query('discover', description, filter)).items as FoundSkill[]).flatMap(
-        (one) => one.hits,
-      );
+      const search = async (text: string) =>
+        ((await query('discover', text, filter)).items as FoundSkill[]).flatMap((one) => one.hits);
+      const similar = await search(description);
+      const hits = similar.length > 0 ? similar : await search(describeTags(name));
       const agents = hits.map((hit) => hit.agent);
       const known =
         hits.length === 0 ? [] : ((await query('agents', undefined, { agents })).items as AttachedAgent[]);
       return hits.map(({ agent: did, node, record }): SkillReplica => {
         const { tags = [], input, output } = record as typeof record & Pick<SkillReplica, 'input' | 'output'>;
         const readsText = tags.includes(callsTag);
+        const { name = did, identity, identityName } = known.find((one) => one.did === did) ?? {};
         return {
           ...{
             did,
-            name: known.find((one) => one.did === did)?.name ?? did,
+            name,
+            identity,
+            identityName,
             isHere: node === agent.node,
             input,
             output,
@@ -97,6 +117,7 @@ export function openDirectory(agent: Agent, signal: AbortSignal) {
             needsMail: !readsText,
             isIdempotent: tags.includes(idempotentTag),
             isRestricted: tags.includes(audienceTag),
+            mustBeNamed: tags.includes(namedTag),
           },
         };
       });
@@ -123,15 +144,15 @@ export function openDirectory(agent: Agent, signal: AbortSignal) {
               ({ length }) => length > 0,
             );
       if (found.length > 0) return found;
-      throw await notFound(`No agent has the skill ${skill.name}.`, skill.description);
+      throw await notFound(`No agent has the skill ${skill.name}${where}.`, skill.description);
     },
 
     /** An agent that is offline, or lacks the skill, is not among the replicas. Its node or the agent itself then says why. */
-    async namedReplica(skill: SkillInit, ref: AgentRef, isRetry: boolean): Promise<readonly [SkillReplica]> {
-      const wanted: unknown = typeof ref === 'string' ? ref : Object(ref).did;
+    async namedReplica(skill: SkillInit, ref: AgentRef, isRetry: boolean): Promise<readonly SkillReplica[]> {
+      const wanted = readAddress(ref);
       const all = await listReplicas(skill, isRetry);
-      const [only, ...more] = all.filter(({ did, name }) => did === wanted || name === wanted);
-      if (only !== undefined && more.length === 0) return [only];
+      const named = all.filter((one) => isAddressed(one, wanted));
+      if (new Set(named.map(identityOf)).size === 1) return named;
       const { did, name } = await directory.resolve(ref);
       return [all.find((one) => one.did === did) ?? { did, name, readsText: false }];
     },
@@ -148,21 +169,25 @@ export function openDirectory(agent: Agent, signal: AbortSignal) {
     },
 
     async bySkill({ name, description }: SkillInit): Promise<readonly [Peer, ...Peer[]]> {
-      const search = () => findAgents(agent, description, { tags: [tagOf(name)] });
+      const init = { tags: [tagOf(name, environment)] };
+      const search = async () => {
+        const similar = await findAgents(agent, description, init);
+        return similar.length > 0 ? similar : findAgents(agent, describeTags(name), init);
+      };
       const found = await poll(search, ({ length }) => length > 0);
       if (found.length > 0) return found as [Peer];
-      throw await notFound(`No agent has the skill ${name}.`, description);
+      throw await notFound(`No agent has the skill ${name}${where}.`, description);
     },
 
-    async resolve(ref: AgentRef): Promise<{ readonly did: Did; readonly name: string }> {
-      const wanted: unknown = typeof ref === 'string' ? ref : Object(ref).did;
+    async resolve(ref: AgentRef): Promise<Pick<AttachedAgent, 'did' | 'name' | 'identity'>> {
+      const wanted = readAddress(ref);
       if (typeof wanted !== 'string') fail('Name an agent by its name, its DID or one result of `find`.');
       if (isDid(wanted)) {
-        const [known] = await readSurely(agent, signal, () => agent.listAgents([wanted]));
-        return { did: wanted, name: known?.name ?? wanted };
+        const [known] = onePerAgent(await readSurely(agent, signal, () => agent.listAgents([wanted])));
+        return { did: known?.did ?? wanted, name: known?.name ?? wanted, identity: known?.identity };
       }
-      const all = await poll(listAll, (some) => some.some(({ name }) => name === wanted));
-      const named = all.filter(({ name }) => name === wanted);
+      const all = await poll(listAll, (some) => some.some((one) => isAddressed(one, wanted)));
+      const named = onePerAgent(all.filter((one) => isAddressed(one, wanted)));
       const online = named.filter(({ isOnline }) => isOnline);
       if (online.length > 1)
         fail(`${online.length} agents are named "${wanted}". Use a DID or a result of \`find\`.`);

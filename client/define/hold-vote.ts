@@ -1,8 +1,10 @@
 /** A vote among named agents, in a space of its own. */
+
 import * as z from 'zod';
 import { faultMax } from '../../protocol/consensus/quorum.ts';
 import type { RosterRecord } from '../../protocol/consensus/roster.ts';
 import { AmpError } from '../../protocol/errors.ts';
+import { identityOf } from '../connection/index.ts';
 import { decide, findCount } from '../decisions/index.ts';
 import { connectSpace } from '../space/index.ts';
 import type { Caller } from './call-skills.ts';
@@ -31,9 +33,8 @@ export async function holdVote(
 ): Promise<VoteResult> {
   checkOptions('decide', init, shape);
   const { question, options, rule = 'majority', timeoutMs: deadlineMs = 30_000 } = init;
-  const names = new Map(
-    (await Promise.all(init.voters.map(directory.resolve))).map(({ did, name }) => [did, name]),
-  );
+  const agents = Map.groupBy(await Promise.all(init.voters.map(directory.resolve)), identityOf);
+  const names = new Map([...agents.values()].map(([first]) => [first!.did, first!.name]));
   if (new Set(names.values()).size < names.size)
     for (const [did, name] of names) names.set(did, `${name} ${did}`);
   const voters = [...names.keys()];

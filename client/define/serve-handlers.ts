@@ -2,12 +2,14 @@
 
 import * as z from 'zod';
 import type { Did } from '../../protocol/brand.ts';
+import { environmentOf, qualifyTopic } from '../../protocol/environment.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { declineMark, jobMessage } from '../../protocol/job/messages.ts';
 import { type Delivered, type DeliveredOf, openTopic } from '../connection/index.ts';
 import { answerBallots, answerInvitation, isVoteInvitation, type Question } from '../decisions/index.ts';
 import { noBallotHandler } from './hold-vote.ts';
 import { checkOptions, fail } from './options.ts';
+import { isOwnTurn } from './run-once.ts';
 import { parse } from './schema.ts';
 import { type ServeSkillsInit, serveSkills } from './serve-skills.ts';
 import { watchClaims, watchTraces } from './shared-state.ts';
@@ -16,6 +18,7 @@ import type { AgentDefinition, Ballot, GraphClaim, Self } from './types.ts';
 export function serveHandlers(definition: AgentDefinition, self: Self, init: ServeSkillsInit) {
   const { note, onError } = init;
   const { onBallot, onBroadcast, onClaim, onFact, onMessage, onTrace = {}, topics = [] } = definition;
+  const { runOnce = [] } = definition;
   const { agent } = self;
   const skills = serveSkills(definition, self, init);
   const running = new Set<Promise<unknown>>();
@@ -27,6 +30,11 @@ export function serveHandlers(definition: AgentDefinition, self: Self, init: Ser
       .finally(() => running.delete(run));
     running.add(run);
     return run;
+  }
+
+  /** Like `guard`, for an event that every replica sees. */
+  function react(kind: (typeof runOnce)[number], event: string, handler: () => unknown): void {
+    void guard(runOnce.includes(kind) ? async () => (await isOwnTurn(self, event)) && handler() : handler);
   }
 
   async function vote({ question, options, rule, from }: Question) {
@@ -88,8 +96,8 @@ export function serveHandlers(definition: AgentDefinition, self: Self, init: Ser
       (problem) => note(`could not vote: ${problem.message}`),
     ),
     ...topics.map(({ topic: { name, schema }, handler }) =>
-      openTopic(agent, name).subscribe(({ content, from }) =>
-        guard(async () =>
+      openTopic(agent, qualifyTopic(name, environmentOf(agent.name))).subscribe(({ id, content, from }) =>
+        react('topics', id, async () =>
           handler(
             (await parse(`A message of the topic ${name}`, schema, content)) as never,
             self,
@@ -101,15 +109,25 @@ export function serveHandlers(definition: AgentDefinition, self: Self, init: Ser
   ];
   if ((onClaim ?? onFact) !== undefined)
     endings.push(
-      watchClaims(
-        self,
-        (kind, claim) => void guard(() => (kind === 'claim' ? judge(claim) : onFact?.(claim, self))),
+      watchClaims(self, (kind, claim) =>
+        kind === 'claim'
+          ? void guard(() => judge(claim))
+          : react('onFact', claim.id, () => onFact?.(claim, self)),
       ),
     );
 
   async function followTraces(prefix: string): Promise<void> {
     try {
-      await watchTraces(self, prefix, (trace) => void guard(() => onTrace[prefix]!(trace, self)));
+      // Another replica has handled the traces that exist already.
+      const old = runOnce.includes('onTrace') ? await self.traces.sense(prefix) : [];
+      const handled = new Map(old.map(({ kind, location, amount }) => [`${kind} ${location}`, amount]));
+
+      await watchTraces(self, prefix, (trace) => {
+        const key = `${trace.kind} ${trace.location}`;
+        const isHandled = trace.amount <= (handled.get(key) ?? 0);
+        handled.delete(key);
+        if (!isHandled) react('onTrace', key, () => onTrace[prefix]!(trace, self));
+      });
     } catch (error) {
       if (error instanceof AmpError && error.code === 'AMP-1505') return followTraces(prefix);
       onError(error);

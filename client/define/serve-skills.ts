@@ -1,6 +1,7 @@
 /** The worker's side of skills: announcing them, bidding, offering, and taking them as calls and as tasks. */
 
 import { callLimits, callMark, callsTag, idempotentTag } from '../../protocol/calls/index.ts';
+import { qualify } from '../../protocol/environment.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { jobMessage } from '../../protocol/job/messages.ts';
 import { checkJson } from '../../protocol/json.ts';
@@ -18,7 +19,15 @@ import {
 import { describeTool, describeToolServer, toolRequestMark, toolsSkill } from '../tools/index.ts';
 import { fitMin, offerPlainly, plainConfidence, serveWork, type Work, type WorkCall } from '../work/index.ts';
 import { fromContent, toContent } from './call-by-mail.ts';
-import { audienceTag, isIdempotent, llmRuleOf, readLabel, tagOf } from './define-skill.ts';
+import {
+  audienceTag,
+  isIdempotent,
+  llmRuleOf,
+  mustBeNamed,
+  namedTag,
+  readLabel,
+  tagOf,
+} from './define-skill.ts';
 import { fail } from './options.ts';
 import {
   createSkillRunner,
@@ -38,6 +47,7 @@ const schemaBytesMax = 2_000;
 export function listCapabilities(
   { name, description, skills = [] }: AgentDefinition,
   did: string,
+  environment = '',
 ): CapabilityAnnouncement[] {
   const records = skills.flatMap(({ skill }): CapabilityAnnouncement[] => {
     const schemas = { input: toJsonSchema(skill.input), output: toJsonSchema(skill.output) };
@@ -45,10 +55,11 @@ export function listCapabilities(
     // A message must not have keys such as `prototype`.
     const fits = new TextEncoder().encode(text).length <= schemaBytesMax && checkJson(JSON.parse(text)).ok;
     const tags = [
-      tagOf(skill.name),
+      tagOf(skill.name, environment),
       callsTag,
       ...(isIdempotent(skill) ? [idempotentTag] : []),
       ...(skill.audience ? [audienceTag] : []),
+      ...(mustBeNamed(skill) ? [namedTag] : []),
     ];
     return [
       { capability: skill.name, text: skill.description, tags, ...(fits && schemas) },
@@ -58,7 +69,11 @@ export function listCapabilities(
         : [{ ...describeTool(did, skill), capability: `amp:tool:${skill.name}` }]),
     ];
   });
-  if (skills.length > 0) records.push({ ...describeToolServer(name, true), capability: 'amp:tools' });
+  if (skills.length > 0)
+    records.push({
+      ...describeToolServer(qualify('agent', name, environment), true),
+      capability: 'amp:tools',
+    });
   return description === undefined ? records : [{ capability: 'amp:agent', text: description }, ...records];
 }
 
@@ -78,6 +93,7 @@ export function serveSkills(
   const describeMissing = (name: string) =>
     `${self.name} has no skill ${name}.${suggest(name, names)} ${has}`;
   const stateless = skills.filter(({ skill }) => skill.state === undefined);
+  const isOpen = ({ skill }: SkillRunner) => !mustBeNamed(skill);
   const serveTool = serveSkillTools(agent, stateless);
   const stopStates = serveStates(skills, self, init);
   /** The latest messages that assigned work, by sender and task. `Work` lacks their names and marks. */
@@ -92,7 +108,7 @@ export function serveSkills(
   /** The own skill that a label names, or that is nearest to it in meaning. */
   async function match(
     label: string,
-    among = stateless,
+    among = stateless.filter(isOpen),
     similarityMin = fitMin,
   ): Promise<SkillRunner | undefined> {
     const name = readLabel(label);
@@ -111,6 +127,13 @@ export function serveSkills(
     const labelled = label === undefined ? undefined : await match(label);
     if (labelled !== undefined) return labelled;
     if (name) throw new Error(describeMissing(name));
+    const chosen = await chooseByContent(content);
+    const open = isOpen(chosen) ? chosen : typeof content === 'string' && (await match(content));
+    if (open) return open;
+    throw new Error(`its skill ${chosen.skill.name} must be named`);
+  }
+
+  async function chooseByContent(content: unknown): Promise<SkillRunner> {
     if (skills.length === 1) return skills[0]!;
     const fitting: SkillRunner[] = [];
     for (const one of skills.filter(
@@ -273,11 +296,16 @@ export function serveSkills(
     /** Offers for a question of `ask`, if the nearest skill takes text. */
     async answerAsk(asked: DeliveredOf<'broadcast'>): Promise<void> {
       const hasText = stateless.some(({ skill }) => skill.input === undefined);
-      const nearest = hasText ? await match(asked.query, stateless, 0) : stateless[0];
-      if (hasText && nearest?.skill.input === undefined) return void (await offerPlainly(agent, asked));
+      const first = hasText ? await match(asked.query, stateless, 0) : stateless[0];
+      // If the nearest skill must be named, another one takes the question only if it fits too.
+      const fitting = first === undefined || isOpen(first) ? first : ((await match(asked.query)) ?? first);
+      const nearest = fitting ?? (stateless.some(isOpen) ? undefined : stateless[0]);
+      const isNamedOnly = nearest !== undefined && !isOpen(nearest);
+      if (hasText && !isNamedOnly && nearest?.skill.input === undefined)
+        return void (await offerPlainly(agent, asked));
       if (nearest === undefined || asked.to !== agent.did || asked.ext?.chosen !== 'by-name') return;
       const { id, thread = id, from: to } = asked;
-      const trouble = `its skill takes typed input, so use "ampmesh tools call ${self.name}/${nearest.skill.name}".`;
+      const trouble = `its skill ${isNamedOnly ? 'must be named' : 'takes typed input'}, so use "ampmesh tools call ${self.name}/${nearest.skill.name}".`;
       await sendOrReport(agent, {
         ...jobMessage(id, { judging: { forMs: 0, trouble } }),
         to,

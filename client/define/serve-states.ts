@@ -1,6 +1,8 @@
 /** The worker's side of calls with a key. The state arrives with each call, so an idle key costs the agent nothing. */
+
 import type { Did, MessageId } from '../../protocol/brand.ts';
 import type { KeyedHead } from '../../protocol/calls/index.ts';
+import { environmentOf, qualify } from '../../protocol/environment.ts';
 import { stateQueuePrefix } from '../../protocol/queue/requests.ts';
 import { CallRefusal, describeError, type Place, ReportedError } from '../calls/index.ts';
 import type { AgentKey, TeamContent } from '../connection/index.ts';
@@ -83,7 +85,11 @@ export function serveStates(skills: readonly SkillRunner[], { agent }: Self, ini
 
   const stateful = skills.filter(({ skill }) => skill.state !== undefined);
   const workers = [...Map.groupBy(stateful, ({ skill }) => skill.state!.name)].map(([name, own]) => {
-    const link = new QueueLink(agent, `${stateQueuePrefix}${name}`, { owner, onWarning: hint });
+    const link = new QueueLink(
+      agent,
+      `${stateQueuePrefix}${qualify('state', name, environmentOf(agent.name))}`,
+      { owner, onWarning: hint },
+    );
     const worker: ReturnType<typeof serveQueue> = serveQueue<string, string>(
       link,
       (task) => take(own, task, worker.freeDuring),

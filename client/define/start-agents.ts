@@ -1,6 +1,7 @@
 /** Connects defined agents, serves their handlers, and stops them gracefully. */
 
 import * as z from 'zod';
+import { parseEnvironment, qualify } from '../../protocol/environment.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import type { Envelope } from '../../protocol/messages.ts';
 import { skillMark, toolsTag, topicMark } from '../../protocol/own-marks.ts';
@@ -9,6 +10,7 @@ import { agentMark } from '../../protocol/study.ts';
 import {
   type Agent,
   type AgentKey,
+  type CapabilityAnnouncement,
   connectAgent,
   type NodeAddress,
   readStateKey,
@@ -28,6 +30,8 @@ export interface StartAgentsInit extends Pick<SelfInit, 'llm' | 'measure' | 'tra
   readonly nodes?: readonly NodeAddress[] | undefined;
   /** Owns the states of the skills. All replicas need the same. @default `AMPMESH_STATE_KEY`, or a key of this machine */
   readonly stateKey?: AgentKey | undefined;
+  /** The agents serve and call only within it. @default `AMPMESH_ENVIRONMENT`, or the default environment */
+  readonly environment?: string | undefined;
   /** Overrides the nodes and the key of each agent. @default keys are files in `$AMPMESH_HOME/agents` */
   readonly connect?: (
     name: string,
@@ -36,6 +40,8 @@ export interface StartAgentsInit extends Pick<SelfInit, 'llm' | 'measure' | 'tra
   readonly beforeStart?: (agents: readonly RunningAgent[]) => Promise<unknown>;
   /** @internal While it holds, a failed call of an idempotent skill goes to another replica. */
   readonly isOnTrial?: () => boolean;
+  /** @internal Returns the capability that proves an agent to be an instance, if it is one. */
+  readonly certify?: (name: string, did: string) => Promise<readonly CapabilityAnnouncement[]>;
   /** Receives the lines of `self.log`. @default printed */
   readonly onLog?: (name: string, line: string) => void;
   /** Receives one line for each message and action. */
@@ -73,6 +79,7 @@ export async function startAgents(
     'connect',
     'beforeStart',
     'isOnTrial',
+    'certify',
     'onLog',
     'onActivity',
     'onWarning',
@@ -80,6 +87,7 @@ export async function startAgents(
   ];
   checkOptions('startAgents', init, {
     nodes: z.array(z.unknown()).optional(),
+    environment: z.string().optional(),
     stateKey: z.looseObject({ did: z.string(), sign: aFunction }).optional(),
     ...Object.fromEntries(callbacks.map((name) => [name, callback])),
   });
@@ -118,13 +126,21 @@ async function join(
   const { name } = definition;
   const { onWarning = (text) => console.warn(printableLine(text)), track = (call) => call } = init;
   const { onLog = print, onActivity, onError = (_, error) => print(name, `failed: ${error}`) } = init;
+  const environment = parseEnvironment(init.environment ?? globalThis.process?.env?.AMPMESH_ENVIRONMENT);
+  const meshName = qualify('agent', name, environment);
+  for (const { skill } of definition.skills ?? []) qualify('state', skill.state?.name ?? '', environment);
+
   const own = await init.connect?.(name);
-  const key = own?.key ?? (await readStoredKey(name));
-  const stateKey = init.stateKey ?? (hasState(definition) ? await readStateKey() : undefined);
+  const key = own?.key ?? (await readStoredKey(meshName));
+  const stateKey = init.stateKey ?? (hasState(definition) ? await readStateKey(environment) : undefined);
   const nodes = own?.nodes ?? init.nodes;
-  const capabilities = listCapabilities(definition, key.did);
+  // The proof comes first, so that no node takes an instance for an agent of its own.
+  const capabilities = [
+    ...((await init.certify?.(name, key.did)) ?? []),
+    ...listCapabilities(definition, key.did, environment),
+  ];
   const agent = await connectAgent({
-    name,
+    name: meshName,
     key,
     capabilities,
     ...(nodes && { nodes }),

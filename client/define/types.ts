@@ -26,9 +26,10 @@ export interface HandlerInit {
   readonly audience?: readonly string[];
   /**
    * What happens if an LLM chooses the call: a person at the worker's node must approve it, it runs, or the skill is hidden.
+   * `named` is `approve`, and also keeps every request that does not name the skill from running it, such as a question.
    * @default `allow` for a read-only skill, else `approve`
    */
-  readonly llm?: 'approve' | 'allow' | 'hide';
+  readonly llm?: 'approve' | 'allow' | 'hide' | 'named';
 }
 
 /** The durable state of each key. Skills with the same `name` share it, also across languages. */
@@ -185,6 +186,8 @@ export interface AgentDefinition {
   readonly onFact?: (claim: GraphClaim, self: Self) => unknown;
   /** By prefix of the location: gets each trace that exists at the start, appears or grows. It is checked once a second. */
   readonly onTrace?: Readonly<Record<string, (trace: SensedMark, self: Self) => unknown>>;
+  /** With several replicas, these handlers run on one of them for each event, instead of on all. */
+  readonly runOnce?: readonly ('topics' | 'onFact' | 'onTrace')[];
   /** Gets every protocol message. With this handler, the agent joins the spaces that it is invited to. */
   readonly onMessage?: (message: Delivered, self: Self) => unknown;
 }

@@ -21,8 +21,12 @@ export async function callTool(
   input: Readonly<Record<string, unknown>>,
   init: CallToolInit = {},
 ): Promise<SharedToolResult> {
-  const servers = await findToolServers(agent);
-  const server = servers.find(({ name }) => id.startsWith(`${name}/`));
+  const servers = await findToolServers(agent, true);
+  // One instance has the id `NAME~END/TOOL`, with the end of its DID.
+  const instances = servers.flatMap(({ name, instances: dids = [] }) =>
+    dids.map((did) => ({ did, name: `${name.replace(/~\w{8}$/, '')}~${did.slice(-8)}` })),
+  );
+  const server = [...servers, ...instances].find(({ name }) => id.startsWith(`${name}/`));
   if (server === undefined) {
     const hint = suggest(
       id.split('/')[0]!,

@@ -1,6 +1,8 @@
 /** Lists and searches the shared tools that an agent may call. */
+
 import type * as z from 'zod';
 import type { Did } from '../../protocol/brand.ts';
+import { environmentOf } from '../../protocol/environment.ts';
 import { oneLine } from '../../protocol/fence.ts';
 import { toolsTag } from '../../protocol/own-marks.ts';
 import { sharedModelsFeature } from '../../protocol/shared-models.ts';
@@ -24,6 +26,8 @@ export interface ToolServer {
   /** Servers of one name have the end of their DIDs after it, so that neither gets the other's calls. */
   readonly name: string;
   readonly isOpen: boolean;
+  /** For a deployed agent: the DIDs of all its instances. */
+  readonly instances?: readonly Did[];
 }
 
 const replyMs = 10_000;
@@ -36,20 +40,26 @@ const roundsMax = 4;
 async function discover(agent: Agent, text: string, limit: number, filter: object) {
   const { items } = await agent.query('discover', text, { limit, similarityMin: 0, filter });
   const hits = (items as FoundSkill[]).flatMap((skill) => skill.hits);
-  return hits.map(({ agent: did, record, factors }) => ({
+  return hits.map(({ agent: did, identity, record, factors }) => ({
+    identity,
     did,
     input: Reflect.get(record, 'input'),
     ...factors,
   }));
 }
 
-/** The tool servers that are online, whoever may use them. */
-export async function findToolServers(agent: Agent): Promise<readonly ToolServer[]> {
+/** The tool servers that are online, whoever may use them: by default those of the agent's own and of the default environment. */
+export async function findToolServers(agent: Agent, isForAll = false): Promise<readonly ToolServer[]> {
   if (agent.nodeFeatures?.includes(sharedModelsFeature) !== true) return [];
   const hits = await discover(agent, serverRecord.text, serversMax, { tags: serverRecord.tags });
-  const servers = hits.flatMap(({ did, input }) => {
+  const agents = Map.groupBy(hits, ({ did, identity }) => identity ?? did);
+  const servers = [...agents.values()].flatMap((same) => {
+    const { did, identity, input } = same[0]!;
     const record = serverRecordSchema.safeParse(input).data;
-    return record === undefined ? [] : { did, ...record };
+    const isVisible = isForAll || ['', environmentOf(agent.name)].includes(environmentOf(record?.name));
+    return record === undefined || !isVisible
+      ? []
+      : { did, ...record, ...(identity && { instances: same.map((one) => one.did) }) };
   });
   return servers.map((server) =>
     servers.some(({ did, name }) => name === server.name && did !== server.did)
@@ -96,8 +106,8 @@ export async function searchTools(
       // A server's load and ratings say nothing about which of the tools fits.
       .sort((a, b) => b.similarity - a.similarity);
     const lists = servers.map(async (server) => {
-      const own = hits.filter((hit) => hit.server === server.did);
-      const names = own.slice(0, limit).map(({ tool }) => tool);
+      const own = hits.filter((hit) => (server.instances ?? [server.did]).includes(hit.server as Did));
+      const names = [...new Set(own.map(({ tool }) => tool))].slice(0, limit);
       const tools = names.length === 0 ? [] : await describe(agent, server, names, init);
       if (tools.length === 0) for (const { did } of own) without.add(did);
       return tools.map((tool) => ({

@@ -28,7 +28,7 @@ const checkMs = 2_000;
 /** @throws AmpError AMP-1407 if the server was lost during the request */
 export async function requestServer(
   agent: Agent,
-  server: { readonly did: Did; readonly name: string },
+  server: { readonly did: Did; readonly name: string; readonly instances?: readonly Did[] },
   asked: ToolRequest,
   timeoutMs: number,
   init: ToolRequestInit,
@@ -49,17 +49,17 @@ export async function requestServer(
       'Check before you call again.',
     );
 
-  async function byMail(): Promise<unknown> {
+  async function byMail({ did }: { readonly did: Did }): Promise<unknown> {
     const lost = new AbortController();
     let missedCount = 0;
     const timer = setInterval(async () => {
-      const [known] = await agent.listAgents([server.did]).catch(() => []);
+      const [known] = await agent.listAgents([did]).catch(() => []);
       missedCount = known?.isOnline === true ? 0 : missedCount + 1;
       if (missedCount >= 2) lost.abort(lostError());
     }, checkMs);
     const signal = AbortSignal.any([lost.signal, ...(init.signal === undefined ? [] : [init.signal])]);
     const content = { [toolRequestMark]: JSON.stringify(request) };
-    const task = requestTask(agent, server.did, content, {
+    const task = requestTask(agent, did, content, {
       deadlineMs: timeoutMs,
       signal,
       onPartial: onItem,
@@ -79,7 +79,7 @@ export async function requestServer(
         onItem,
         awayMsMax: 2 * checkMs,
       },
-      { replicas: () => [server], byMail },
+      { replicas: () => server.instances?.map((did) => ({ did, name: server.name })) ?? [server], byMail },
     )
     .catch((error: unknown) => {
       throw error instanceof AmpError && error.code === 'AMP-1430' ? lostError() : error;

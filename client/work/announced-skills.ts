@@ -20,7 +20,7 @@ export async function findAnnouncedSkills(
   named: readonly Did[] | undefined,
 ): Promise<AnnouncedSkills> {
   const announced: Record<string, string[]> = {};
-  const init = { limit: hitsMax, similarityMin: fitMin, without: [agent.did] };
+  const init = { limit: hitsMax, similarityMin: fitMin, without: [agent.did], eachInstance: true };
   for (const { skill, hits } of skills.length === 0 ? [] : await agent.discover(skills, init)) {
     const called = hits.filter((hit) => named?.includes(hit.agent) ?? true);
     const best = Math.max(...called.map(({ factors }) => factors.similarity));

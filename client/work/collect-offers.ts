@@ -1,5 +1,7 @@
 /** Broadcasts a request and collects the offers. */
+
 import type { Did } from '../../protocol/brand.ts';
+import { isSameEnvironment } from '../../protocol/environment.ts';
 import { declineMark, readJobMessage } from '../../protocol/job/messages.ts';
 import { type Agent, type AttachedAgent, type MissingAgent, makeId, Replies } from '../connection/index.ts';
 
@@ -28,8 +30,8 @@ export async function collectOffers(
 ): Promise<ReceivedOffers> {
   const id = makeId();
   const { items, explain } = await agent.query('agents');
-  const expected = (items as AttachedAgent[]).flatMap(({ did, isOnline }) =>
-    isOnline && did !== agent.did ? did : [],
+  const expected = (items as AttachedAgent[]).flatMap(({ did, name, isOnline }) =>
+    isOnline && did !== agent.did && isSameEnvironment(agent, { name }) ? did : [],
   );
   const knowsAll = explain?.knowsAll === true && expected.length > 0 && items.length <= expectedMax;
   const replies = new Replies(agent, expected);
@@ -39,7 +41,7 @@ export async function collectOffers(
     if (readJobMessage(message).judging?.forMs === 0) replies.add(message.from as Did);
     if (message.type !== 'capability_match') return;
     const { from, name = from, offer = '', confidence } = message;
-    offers.set(from, {
+    offers.set(message.delivery?.identity ?? from, {
       did: from as Did,
       name,
       offer: typeof offer === 'string' ? offer : JSON.stringify(offer),

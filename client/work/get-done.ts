@@ -154,7 +154,13 @@ async function findOrCall(
   }
   const { capability, needs, count: limit = 8, min: similarityMin = 0.3 } = targets;
   const find = async () => {
-    const skills = await agent.discover(capability, { limit, needs, similarityMin, without: [agent.did] });
+    const skills = await agent.discover(capability, {
+      limit,
+      needs,
+      similarityMin,
+      without: [agent.did],
+      eachInstance: true,
+    });
     const hits = skills.flatMap(({ hits }) => hits);
     return hits.filter(
       ({ record }) => !(targets.isQuestion && record.version?.name.includes(atMostOnceVersion)),

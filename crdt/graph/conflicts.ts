@@ -164,6 +164,25 @@ export class ConflictIndex {
     return [...this.groupNamed(conflict)];
   }
 
+  /**
+   * Whether another instance of the claim's agent has later claimed a different value. That instance cannot sign a retraction
+   * for the author.
+   */
+  isReplaced(node: EntityNode): boolean {
+    const { policyFacts, nodes } = this.view;
+    const identity = policyFacts.instanceOf?.(node.author)?.identity;
+    if (identity === undefined) return false;
+
+    return this.groupOf(node).some((id) => {
+      const other = nodes.get(id)!;
+      if (other.author === node.author || other.mark.at <= node.mark.at) return false;
+
+      const instance = policyFacts.instanceOf?.(other.author);
+      const isSameAgent = instance?.identity === identity && other.mark.at < (instance.endedAtMs ?? Infinity);
+      return isSameAgent && valueTextOf(other) !== valueTextOf(node);
+    });
+  }
+
   /** A cheap check of whether the entity may be part of any conflict, open or resolved. */
   has(id: string): boolean {
     if ((this.pairsOf.get(id)?.size ?? 0) > 0) return true;
@@ -187,7 +206,7 @@ export class ConflictIndex {
       if (conflict.resolution?.by === 'vote') return !this.isSameSide(conflict, id, conflict.resolution.keep);
       return conflict.sides.some((other) => {
         const node = this.view.nodes.get(other);
-        if (other === id || node === undefined || !isLive(node)) return false;
+        if (other === id || node === undefined || !isLive(node) || this.isReplaced(node)) return false;
         return !this.isSameSide(conflict, id, other) && this.view.judge(other, node).outcome === 'fact';
       });
     });
@@ -231,7 +250,7 @@ export class ConflictIndex {
   ): ClaimConflict {
     const live = sides.filter((side) => {
       const node = this.view.nodes.get(side);
-      return node !== undefined && isLive(node);
+      return node !== undefined && isLive(node) && !this.isReplaced(node);
     });
     const liveSides =
       kind === 'exclusive-values'

@@ -4,13 +4,15 @@
  */
 import type { Did } from '../../protocol/brand.ts';
 import { accept, type Checked, refuse } from '../../protocol/errors.ts';
-import type { PolicyFacts } from './policy.ts';
+import type { InstanceFacts, PolicyFacts } from './policy.ts';
 
 /** An agent's owner. A later input replaces an earlier one, since the runtime determines which record is newer. */
 export interface AgentOwner {
   readonly agent: Did;
   /** A DID, or any other identifier that the mesh uses for owners. */
   readonly owner: string;
+  /** For an instance: its lasting identity, and when it stopped being one. */
+  readonly instance?: InstanceFacts | undefined;
 }
 
 /** A claim that a verified certificate confirms with exactly this content. Certification is permanent. */
@@ -57,11 +59,16 @@ function isText(value: unknown, lengthMax: number): boolean {
 
 export class ExternalFacts implements PolicyFacts {
   private readonly owners = new Map<Did, string>();
+  private readonly instances = new Map<Did, InstanceFacts>();
   /** By entity, then content. */
   private readonly certificates = new Map<string, Map<string, string>>();
 
   ownerOf(author: Did): string {
     return this.owners.get(author) ?? author;
+  }
+
+  instanceOf(author: Did): InstanceFacts | undefined {
+    return this.instances.get(author);
   }
 
   hasCertificate(entity: string, content: string | undefined): boolean {
@@ -89,8 +96,12 @@ export class ExternalFacts implements PolicyFacts {
   }
 
   /** Records an agent's owner. Returns whether it changed. */
-  learnOwner({ agent, owner }: AgentOwner): boolean {
-    if (this.ownerOf(agent) === owner) return false;
+  learnOwner({ agent, owner, instance }: AgentOwner): boolean {
+    const known = this.instances.get(agent);
+    const isSameInstance = known?.identity === instance?.identity && known?.endedAtMs === instance?.endedAtMs;
+    if (this.ownerOf(agent) === owner && isSameInstance) return false;
+
+    if (instance !== undefined) this.instances.set(agent, instance);
     this.owners.set(agent, owner);
     return true;
   }

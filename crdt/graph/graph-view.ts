@@ -316,7 +316,7 @@ export class GraphView {
   }
 
   private statusOf(id: string, node: EntityNode): EntityStatus {
-    if (node.retraction !== undefined) return 'retracted';
+    if (node.retraction !== undefined || this.conflicts.isReplaced(node)) return 'retracted';
     const { type } = node.body;
     if (type === 'thread') return node.body.state ?? 'active';
     const around = this.around.get(id);

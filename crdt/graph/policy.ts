@@ -55,10 +55,17 @@ export interface CountedAttestation {
   readonly evidence: readonly string[];
 }
 
+export interface InstanceFacts {
+  readonly identity: Did;
+  readonly endedAtMs?: number | undefined;
+}
+
 /** The external facts that policy evaluation needs, as pure functions of verified records. */
 export interface PolicyFacts {
   /** Returns the agent's owner, or the agent itself if none is known. */
   ownerOf(author: Did): string;
+  /** The instances of one identity count as one author, under every policy. */
+  instanceOf?(author: Did): InstanceFacts | undefined;
   /** Whether the entity has a certificate for this content, or for any content if `content` is `undefined`. */
   hasCertificate(entity: string, content: string | undefined): boolean;
 }
@@ -99,8 +106,11 @@ export function judgeClaim(
   return { outcome, support, dispute, isCertified };
 }
 
+const identityOf = (facts: PolicyFacts, author: Did) => facts.instanceOf?.(author)?.identity ?? author;
+
 function counts(policy: Policy, facts: PolicyFacts, claimant: Did, one: CountedAttestation): boolean {
-  if (one.author === claimant || one.confidence < (policy.confidenceMin ?? 0)) return false;
+  if (identityOf(facts, one.author) === identityOf(facts, claimant)) return false;
+  if (one.confidence < (policy.confidenceMin ?? 0)) return false;
   return policy.independence?.owner !== true || facts.ownerOf(one.author) !== facts.ownerOf(claimant);
 }
 
@@ -124,6 +134,8 @@ export function weigh(
     else groupOf[find(i)] = find(other);
   };
   attestations.forEach((one, i) => {
+    const instance = facts.instanceOf?.(one.author);
+    if (instance !== undefined) link(`i:${instance.identity}`, i);
     if (owner) link(`o:${facts.ownerOf(one.author)}`, i);
     if (model && one.model !== undefined) link(`m:${one.model}`, i);
     if (evidence) for (const piece of one.evidence) link(`e:${piece}`, i);

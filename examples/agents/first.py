@@ -10,7 +10,7 @@ class Count(BaseModel):
     words: int
 
 
-count = Skill("count", "Counts the words of a text", input=Text, output=Count)
+count = Skill("count", "Counts the words of a text", input=Text, output=Count, read_only=True)
 counter, reader = Agent("counter"), Agent("reader")
 
 

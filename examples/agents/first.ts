@@ -2,9 +2,9 @@ import { defineAgent, defineSkill } from 'ampmesh/client';
 import { z } from 'zod';
 
 const [input, output] = [z.object({ text: z.string() }), z.object({ words: z.number() })];
-export const count = defineSkill({ name: 'count', description: 'Counts the words of a text', input, output });
+const description = 'Counts the words of a text';
+export const count = defineSkill({ name: 'count', description, input, output, readOnly: true });
 const countWords = count.handle(({ text }) => ({ words: text.split(' ').length }));
-
 export const counter = defineAgent({ name: 'counter', skills: [countWords] });
 export const reader = defineAgent({
   name: 'reader',

@@ -6,11 +6,16 @@ export const supervisorVariable = 'AMPMESH_SUPERVISOR';
 /** How long a process may finish its work after the service has told it to stop, or has died. */
 export const stopMs = 20_000;
 
+let hasSupervisor = false;
+
+/** Whether the service has started this process. */
+export const isSupervised = () => hasSupervisor;
+
 /** Answers the service's pings, and stops as on SIGTERM when the channel closes. Does nothing in other processes. */
 export function followSupervisor(): void {
-  const isSupervised = process.env[supervisorVariable] !== undefined && process.send !== undefined;
+  hasSupervisor = process.env[supervisorVariable] !== undefined && process.send !== undefined;
   delete process.env[supervisorVariable];
-  if (!isSupervised) return;
+  if (!hasSupervisor) return;
   function stop(): void {
     if (!process.emit('SIGTERM', 'SIGTERM')) process.exit();
     // The second signal makes a worker return its running tasks.

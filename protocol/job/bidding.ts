@@ -2,7 +2,9 @@
  * The offers for one request, and when to stop waiting for more. An LLM may need a minute to evaluate a request, so the
  * offer window stays open, up to a limit, while an agent reports that it is evaluating.
  */
+
 import type { Did } from '../brand.ts';
+import { hashShare } from '../hash-share.ts';
 import type { FileReference } from '../messages.ts';
 import type { JobMessage } from './messages.ts';
 import { type JobOffer, listUnread } from './offer.ts';
@@ -72,14 +74,30 @@ export class Bidding {
     this.#openedAtMs = atMs;
   }
 
-  /** Returns false for an offer that is too unsure. */
-  addOffer(offer: JobOffer, atMs: number): boolean {
+  /**
+   * Returns false for an offer that is too unsure, or whose agent has already offered through another instance.
+   * @param mayReplace whether a less busy instance may still take that one's place
+   */
+  addOffer(offer: JobOffer, atMs: number, mayReplace = false): boolean {
     this.#judging.delete(offer.agent);
     this.#replied.add(offer.agent);
     if (offer.confidence < (this.#init.confidenceMin ?? 0.2)) return false;
+
+    const sibling =
+      offer.identity && this.offers.values().find(({ identity }) => identity === offer.identity);
+    if (sibling !== undefined) {
+      if (!mayReplace || this.#weighLoad(sibling) <= this.#weighLoad(offer)) return false;
+      this.offers.delete(sibling.agent);
+    }
+
     this.offers.set(offer.agent, offer);
     this.#firstOfferAtMs ??= atMs;
-    return true;
+    return sibling === undefined;
+  }
+
+  /** Equal loads are ordered differently for each job, so that the nearest instance does not get all work. */
+  #weighLoad({ agent, bid }: JobOffer): number {
+    return (bid?.load ?? 0) + hashShare(`${this.#init.deadlineAtMs} ${agent}`);
   }
 
   /** Returns whether the agent has just begun to evaluate, and whether it asks for the request to be sent again. */

@@ -9,6 +9,8 @@ export interface JobOffer {
   readonly agent: Did;
   readonly name: string;
   readonly confidence: number;
+  /** For an instance: its lasting identity, which has one offer. */
+  readonly identity?: Did;
   readonly similarity: number | undefined;
   readonly offer: string;
   readonly provides: readonly Requirement[];
@@ -39,9 +41,10 @@ export interface JobOffer {
   readonly isCoder?: boolean;
 }
 
-export function readOffer(message: EnvelopeOf<'capability_match'>): JobOffer {
+export function readOffer(message: EnvelopeOf<'capability_match'>, identity?: Did): JobOffer {
   const { bid, direct, pure, reads, spent, suffices, taskOnly } = readFields(offerMarksSchema, message.ext);
   return {
+    ...(identity && { identity }),
     ...(bid && { bid }),
     ...(direct && { isDirect: true }),
     ...(message.ext?.[coderMark] === true && { isCoder: true }),

@@ -152,7 +152,11 @@ export class RequesterMachine implements Machine<RequesterInput, RequesterEffect
   }
 
   #takeOffer(offer: JobOffer, atMs: number): readonly RequesterEffect[] {
-    if (this.bidding.offers.has(offer.agent) || !this.bidding.addOffer(offer, atMs)) return [];
+    if (
+      this.bidding.offers.has(offer.agent) ||
+      !this.bidding.addOffer(offer, atMs, this.#phase === 'bidding')
+    )
+      return [];
     return [{ type: 'note-offer', offer }, ...(this.#phase === 'working' ? [this.#admit(offer)] : [])];
   }
 

@@ -11,10 +11,13 @@ import sys
 import threading
 import traceback
 from contextlib import AsyncExitStack, suppress
+from functools import partial
 from pathlib import Path
 from typing import Any
 
 from .agent import Agent, start_agents
+from .connection import Connection
+from .instances import PROOF_CAPABILITY
 from .node import home
 from .wire import Message, log
 
@@ -80,7 +83,13 @@ def load(paths: list[str]) -> list[Agent]:
     except (Exception, SystemExit) as error:
         problem["problem"] = describe(error)
     files = [getattr(module, "__file__", None) or "" for module in list(sys.modules.values())]
-    emit(kind="loaded", files=list(filter(is_own, files)), names=[one.name for one in agents], **problem)
+    skills = [
+        {"name": one.id, "isUnmarked": not any(map(one.typed.options.get, ("read_only", "llm", "state")))}
+        for agent in agents
+        for one in agent._skills
+        if one.typed
+    ]
+    emit(kind="loaded", files=list(filter(is_own, files)), names=[one.name for one in agents], skills=skills, **problem)
     return list(agents)
 
 
@@ -125,7 +134,37 @@ class WorkReporter:
             emit(kind="calls", counts={**counts, "skills": skills, "llm": []})
 
 
-async def serve(agents: list[Agent]) -> None:
+class Proofs:
+    """Asks the launcher for the proofs that the agents are instances, and announces them."""
+
+    def __init__(self) -> None:
+        self._asked: dict[str, tuple[Connection, asyncio.Event]] = {}
+
+    async def certify(self, name: str, connection: Connection) -> None:
+        announced = asyncio.Event()
+        self._asked[connection.did] = (connection, announced)
+        emit(kind="certify", name=name, did=connection.did)
+        await announced.wait()
+
+    def take(self, did: str, proofs: list[Message]) -> None:
+        connection, announced = self._asked[did]
+
+        async def announce() -> None:
+            for proof in proofs:
+                await connection.announce(proof)
+            announced.set()
+
+        connection.spawn(announce())
+
+
+def retire(agents: list[Agent]) -> None:
+    """Searches and names then lead to the other instances."""
+    for connection in (one._joined for one in agents if one._joined):
+        for name in {one["capability"] for one in connection.capabilities} - {PROOF_CAPABILITY}:
+            connection.spawn(connection.withdraw(name))
+
+
+async def serve(agents: list[Agent], proofs: Proofs) -> None:
     loop, commands = asyncio.get_running_loop(), asyncio.Queue[int]()
     reporter = WorkReporter(agents)
 
@@ -134,6 +173,10 @@ async def serve(agents: list[Agent]) -> None:
         if command == "ping":
             write("pong")
             reporter.report()
+        elif "certified" in command:
+            proofs.take(command["certified"], command["proofs"])
+        elif "retire" in command:
+            retire(agents)
         elif "endTrial" in command:
             set_trial(agents, False)
         elif "stopMs" in command:
@@ -191,13 +234,19 @@ def main() -> int:
 
     if (command := await_command("start")) is None:
         return 0
+    if "environment" in command:
+        os.environ["AMPMESH_ENVIRONMENT"] = command["environment"]
+
+    proofs = Proofs()
+    for agent in agents if command.get("hasIdentities") else []:
+        agent._certify = partial(proofs.certify, agent.name)
     if "replica" in command:
         log.setLevel(logging.WARNING)
         separate_identities(agents)
         set_trial(agents, command["replica"]["isOnTrial"])
 
     try:
-        asyncio.run(serve(agents))
+        asyncio.run(serve(agents, proofs))
     except Exception as error:
         emit(kind="error", name="agents", text=describe(error), isFatal=True)
         return 1

@@ -18,6 +18,7 @@ from .calls import Coalition, Offer, collect_offers, form_coalition
 from .connection import Connection
 from .directory import AgentRef, Peer, find_by_meaning, resolve, until_indexed
 from .dispatch import take_call, take_task, take_tool_task
+from .environment import qualify, qualify_topic, read_address
 from .graph import Graph, Traces
 from .handlers import Handlers
 from .incoming import IncomingCalls
@@ -64,6 +65,8 @@ class Agent(Handlers):
 
     `find` finds the agent by `description`, in addition to its skills. With `failover`, the agent holds its own key
     and moves between nodes: those that `node` lists with commas, or else all on this machine.
+
+    With several replicas, the handlers in `run_once` run on one of them for each event, instead of on all.
     """
 
     def __init__(
@@ -76,8 +79,11 @@ class Agent(Handlers):
         at_once: int | None = None,
         description: str | None = None,
         failover: bool = False,
+        run_once: Sequence[Literal["on_topic", "on_fact", "on_trace"]] = (),
     ) -> None:
-        super().__init__()
+        super().__init__(run_once)
+        self._certify: Callable[[Connection], Awaitable[None]] | None = None
+        """Set by the host of a replica. It announces the proof that the agent is an instance."""
         self.name, self._description, self._failover = name, description, failover
         self._find: Callable[[], list[Node]] = partial(find_all_nodes if failover else find_nodes, node, token)
         self._script: Callable[[str], str] | None = None
@@ -210,8 +216,11 @@ class Agent(Handlers):
         capabilities = [one.describe() for one in self._skills]
         if self._description:
             capabilities.append({"capability": "amp:agent", "text": self._description})
-        join = {"type": "join", "name": self.name, "capabilities": capabilities, "threshold": 0}
-        connection = Connection(self._find, join, self._hear, read_agent_key(self.name) if self._failover else None)
+        # A proof comes first, so that no node takes an instance for an agent of its own.
+        first = [] if self._certify else capabilities
+        mesh_name = qualify("agent", self.name)
+        join = {"type": "join", "name": mesh_name, "capabilities": first, "threshold": 0}
+        connection = Connection(self._find, join, self._hear, read_agent_key(mesh_name) if self._failover else None)
         shared = Limiter(self._at_once or AT_ONCE_DEFAULT)
         self._typed = [one.typed for one in self._skills if one.typed]
         for one in self._typed:
@@ -225,15 +234,19 @@ class Agent(Handlers):
         connection.on_frame = lambda frame: (outgoing if frame["type"] in answers else incoming).receive(frame)
         connection.on_refused = outgoing.fail
         connection.on_reconnect.append(outgoing.reconnected)
-        self._bidder = Bidder(connection, self.name, self._skills, self._threshold, self._handlers.get("on_bid"))
+        self._bidder = Bidder(connection, mesh_name, self._skills, self._threshold, self._handlers.get("on_bid"))
         self._seen.clear()
         state_workers = list_state_workers(connection, self._typed)
         await connection.open()
         self._joined = connection
+        if self._certify:
+            await self._certify(connection)
+            for capability in capabilities:
+                await connection.announce(capability)
         self._queue_tasks = [connection.spawn(self.queue(name)._serve(work)) for name, work in self._queue_workers]
         self._state_tasks = [connection.spawn(one.serve()) for one in state_workers]
         await self._subscribe(connection)
-        for record in describe_tools(self.name, self.did, self._typed):
+        for record in describe_tools(mesh_name, self.did, self._typed):
             await connection.announce(record)
 
     @property
@@ -305,7 +318,7 @@ class Agent(Handlers):
         if not isinstance(topic, Topic):
             raise misuse("`publish` takes a Topic.")
         content = dump(f"A message of the topic {topic.name}", topic.schema, message)
-        await self.send("proposal", content=content, ext={"amp/topic": topic.name})
+        await self.send("proposal", content=content, ext={"amp/topic": qualify_topic(topic.name)})
 
     async def llm(self, prompt: str, *, system: str | None = None, model: str | None = None) -> str:
         """Call an LLM that the mesh shares."""
@@ -334,7 +347,8 @@ class Agent(Handlers):
             voters = [did for did in found if did != self.did][:count]
         if not voters:
             raise AmpError("AMP-1857", f'No agent was found for "{who}".')
-        names = {one.did: one.name for one in [await resolve(self._connection, voter) for voter in voters]}
+        peers = [await resolve(self._connection, voter) for voter in voters]
+        names = dict({one.identity or one.did: (one.did, one.name) for one in peers}.values())
         if self.did in names and "on_ballot" not in self._handlers:
             raise misuse(f"{self.name} is among the voters, but it has no `on_ballot` handler.")
         async with freeing_place():
@@ -383,7 +397,7 @@ class Agent(Handlers):
         self._asking.append(as_text(content))
         try:
             return await asyncio.wait_for(
-                ask(node, content, to, files, {"fresh": fresh, **settings}, listeners), timeout
+                ask(node, content, to and read_address(to), files, {"fresh": fresh, **settings}, listeners), timeout
             )
         except asyncio.TimeoutError:
             raise AmpError("AMP-1505", f"No answer came within {timeout} s.") from None

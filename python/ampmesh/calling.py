@@ -18,7 +18,7 @@ from .models import drop_nulls, drop_unknown, dump, find_mismatch, json_schema, 
 from .outgoing import OutgoingCalls, Request
 from .typed import Skill, misuse
 from .values import show
-from .wire import AUDIENCE_TAG, CALLS_TAG, AmpError, Message, activity, log, now_ms, remember
+from .wire import AUDIENCE_TAG, CALLS_TAG, NAMED_TAG, AmpError, Message, activity, log, now_ms, remember
 
 # A call that an LLM chose may wait for a person.
 APPROVAL_SECONDS = 3600
@@ -86,8 +86,15 @@ class SkillCaller:
         )
         if worker.skill is None:
             return await self._by_mail(Replica(worker.did, worker.name, {}), request.skill, request)
+
+        skill = Skill(worker.skill, worker.description)
+        replicas = await list_known_replicas(connection, skill, False)
+        if request.skill != skill.name and any(one.has_tag(NAMED_TAG) for one in replicas):
+            what = f"The nearest skill, {skill.name}, must be named. Call it with its Skill."
+            raise AmpError("AMP-1406", what, {"outcome": "not-started"})
+
         request.skill = worker.skill
-        return (await self._call_replicas(Skill(worker.skill, worker.description), request, options))[1]
+        return (await self._call_replicas(skill, request, options))[1]
 
     async def _typed(self, skill: Skill[Any, Any], request: Request, options: CallOptions) -> Any:
         async def on_item(item: Any) -> None:

@@ -41,7 +41,8 @@ async def collect_offers(connection: Connection, text: str, seconds: float) -> l
         await asyncio.sleep(seconds)
     while not inbox.empty():
         one = inbox.get_nowait()
-        offers[one["from"]] = Offer(as_text(one.get("offer", "")), one["confidence"], one["from"], one.get("name", ""))
+        agent = one.get("delivery", {}).get("identity", one["from"])
+        offers[agent] = Offer(as_text(one.get("offer", "")), one["confidence"], one["from"], one.get("name", ""))
     return sorted(offers.values(), key=lambda offer: -offer.confidence)
 
 

@@ -125,8 +125,13 @@ class Connection:
         return key
 
     async def announce(self, capability: Message) -> None:
+        self.capabilities[:] = [one for one in self.capabilities if one["capability"] != capability["capability"]]
         self.capabilities.append(capability)
         await self._write(json.dumps({"type": "announce", "capability": capability}))
+
+    async def withdraw(self, name: str) -> None:
+        self.capabilities[:] = [one for one in self.capabilities if one["capability"] != name]
+        await self._write(json.dumps({"type": "withdraw", "capability": name}))
 
     async def subscribe(self, filter: Message, listener: Callable[[Message], object]) -> Callable[[], None]:
         """The subscription survives a reconnect. Returns a function that ends it."""

@@ -3,10 +3,12 @@
 import asyncio
 import time
 from collections.abc import Awaitable, Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import Any, Protocol, TypeVar
 
 from .connection import Connection
+from .environment import is_own_environment, read_address, skill_tag
+from .instances import identity_of, is_addressed, one_per_agent
 from .typed import Skill, misuse, suggest
 from .wire import CALLS_TAG, IDEMPOTENT_TAG, TOOLS_TAG, AmpError, Message
 
@@ -37,6 +39,8 @@ class Peer:
     description: str = ""
     skill: str | None = None
     score: float = 0
+    identity: str | None = field(default=None, repr=False)
+    """The lasting DID of a deployed or autoscaled agent."""
 
 
 @dataclass(frozen=True, eq=False)
@@ -48,6 +52,8 @@ class Replica:
     record: Message
     is_here: bool = False
     needs_mail: bool = False
+    listed: Message = field(default_factory=dict)
+    """Its entry in the node's list of agents."""
 
     def has_tag(self, tag: str) -> bool:
         return tag in self.record.get("tags", [])
@@ -62,8 +68,9 @@ async def find_replicas(
 ) -> list[Replica]:
     known = await list_known_replicas(connection, skill, is_retry)
     if to is not None:
-        wanted = to if isinstance(to, str) else getattr(to, "did", None)
-        if len(named := [one for one in known if wanted in (one.did, one.name)]) == 1:
+        wanted = read_address(to) if isinstance(to, str) else getattr(to, "did", None)
+        named = [one for one in known if is_addressed(one.listed, wanted)]
+        if len({identity_of(one.listed) for one in named}) == 1:
             return named
         # An agent that is offline, or lacks the skill, is not among the replicas. Its node or the agent says why.
         peer = await resolve(connection, to)
@@ -79,18 +86,24 @@ async def list_known_replicas(connection: Connection, skill: Skill[Any, Any], is
         asked = {
             "limit": 100,
             "similarityMin": 0,
-            "filter": {"tags": [f"skill:{skill.name}"], "without": [connection.did]},
+            "filter": {"tags": [skill_tag(skill.name)], "without": [connection.did]},
         }
-        found = await connection.request(
-            type="query", what="discover", text=skill.description, filter=asked, watch=can_watch
-        )
-        hits = [hit for item in found["items"] for hit in item["hits"]]
-        names = {
-            one["did"]: one["name"] for one in hits and await list_agents(connection, [hit["agent"] for hit in hits])
-        }
+        for text in _describe_skill(skill):
+            found = await connection.request(type="query", what="discover", text=text, filter=asked, watch=can_watch)
+            if hits := [hit for item in found["items"] for hit in item["hits"]]:
+                break
+        listed = {hit["agent"]: {"did": hit["agent"], "name": hit["agent"]} for hit in hits}
+        listed.update((one["did"], one) for one in hits and await list_agents(connection, list(listed)))
         is_watched = can_watch and found.get("explain", {}).get("via") == "gossip"
         return WATCHED_SECONDS if is_watched else UNWATCHED_SECONDS, [
-            Replica(did, names.get(did, did), record, node == connection.node_did, CALLS_TAG not in record["tags"])
+            Replica(
+                did,
+                listed[did]["name"],
+                record,
+                node == connection.node_did,
+                CALLS_TAG not in record["tags"],
+                listed[did],
+            )
             for did, node, record in ((hit["agent"], hit["node"], hit["record"]) for hit in hits)
         ]
 
@@ -107,6 +120,11 @@ async def list_known_replicas(connection: Connection, skill: Skill[Any, Any], is
     return replicas
 
 
+def _describe_skill(skill: Skill[Any, Any]) -> tuple[str, str]:
+    """A record's vector includes its tags, so the second text finds a skill with an unlike description."""
+    return skill.description, f"{skill_tag(skill.name)} {CALLS_TAG}"
+
+
 async def list_agents(connection: Connection, dids: list[str] | None = None) -> list[Message]:
     found = await connection.request(type="query", what="agents", limit=1000, filter=dids and {"agents": dids})
     return list(found["items"])
@@ -121,27 +139,36 @@ async def find_by_meaning(connection: Connection, text: str, count: int = 1) -> 
 
 
 async def find_by_skill(connection: Connection, skill: Skill[Any, Any]) -> list[Peer]:
-    found = await _poll(lambda: _search(connection, skill.description, {"tags": [f"skill:{skill.name}"]}), bool)
+    async def search() -> list[Peer]:
+        description, tags = _describe_skill(skill)
+        wanted = {"tags": [skill_tag(skill.name)]}
+        return await _search(connection, description, wanted) or await _search(connection, tags, wanted)
+
+    found = await _poll(search, bool)
     if not found:
         raise await _not_found(connection, f"No agent has the skill {skill.name}.", skill.description)
     return found
 
 
 async def resolve(connection: Connection, ref: AgentRef) -> Peer:
-    wanted = ref if isinstance(ref, str) else getattr(ref, "did", None)
+    wanted = read_address(ref) if isinstance(ref, str) else getattr(ref, "did", None)
     if not isinstance(wanted, str):
         raise misuse("Name an agent by its name, its DID or one result of `find`.")
     if wanted.startswith("did:key:"):
-        return Peer(wanted, next((one["name"] for one in await list_agents(connection, [wanted])), wanted))
-    known = await _poll(lambda: list_agents(connection), lambda some: any(one["name"] == wanted for one in some))
-    named = [one for one in known if one["name"] == wanted]
+        return next(map(_to_peer, one_per_agent(await list_agents(connection, [wanted]))), Peer(wanted, wanted))
+    known = await _poll(lambda: list_agents(connection), lambda some: any(is_addressed(one, wanted) for one in some))
+    named = one_per_agent([one for one in known if is_addressed(one, wanted)])
     online = [one for one in named if one["isOnline"]]
     if len(online) > 1:
         raise misuse(f'{len(online)} agents are named "{wanted}". Use a DID or a result of `find`.')
     if not named:
         hint = suggest(wanted, [one["name"] for one in known])
         raise AmpError("AMP-1406", f'No agent is named "{wanted}".{hint} To search by meaning, use `find`.')
-    return Peer((online or named)[0]["did"], wanted)
+    return _to_peer((online or named)[0])
+
+
+def _to_peer(listed: Message) -> Peer:
+    return Peer(listed["did"], listed["name"], identity=listed.get("identity"))
 
 
 def count_listed(connection: Connection) -> int:
@@ -171,14 +198,22 @@ async def _search(connection: Connection, text: str, wanted: Message | None = No
     hits = [hit for item in found["items"] for hit in item["hits"]]
     if not hits:
         return []
-    known = {one["did"]: one for one in await list_agents(connection, list({hit["agent"] for hit in hits}))}
+    known = {
+        one["did"]: one for one in await list_agents(connection, [connection.did, *{hit["agent"] for hit in hits}])
+    }
+    own = known.get(connection.did, {}).get("identity", connection.did)
+    hits = [hit for hit in hits if wanted or hit.get("identity") != own]
     hits = [hit for hit in hits if known.get(hit["agent"], {}).get("isOnline", True)]
+    # A node of 0.6.0 knows no environments.
+    hits = [hit for hit in hits if is_own_environment(known.get(hit["agent"], {}).get("name", connection.name))]
     least = BEST_SHARE * max((hit["factors"]["similarity"] for hit in hits), default=0) if wanted is None else 0
     peers: dict[str, Peer] = {}
     for hit in (one for one in hits if one["factors"]["similarity"] >= least):
         did, record = hit["agent"], hit["record"]
-        skill = hit["capability"] if f"skill:{hit['capability']}" in record.get("tags", []) else None
-        peers.setdefault(did, Peer(did, known.get(did, {}).get("name", did), record["text"], skill, hit["score"]))
+        tags = [tag.split("~")[0] for tag in record.get("tags", [])]
+        skill = hit["capability"] if f"skill:{hit['capability']}" in tags else None
+        peer = Peer(did, known.get(did, {}).get("name", did), record["text"], skill, hit["score"], hit.get("identity"))
+        peers.setdefault(peer.identity or did, peer)
     return list(peers.values())
 
 

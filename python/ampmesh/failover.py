@@ -118,6 +118,7 @@ async def call_replicas(
             return any(one is not own and outgoing.view(one.did).state == "alive" for one in others)
 
         attempt = Attempt(request, payload, ends_at, request.is_idempotent and replica.is_idempotent, has_alternative)
+        view.is_instance = "identity" in replica.listed
         reply = await outgoing.attempt(view, attempt)
         error = reply.get("error")
         kind = error and error["kind"]

@@ -234,9 +234,12 @@ async def watch_claims(connection: Connection, listener: Callable[[str, Claim], 
     await Memory(connection, "commons").subscribe(on_change, types=TYPES)
 
 
-async def watch_traces(connection: Connection, prefix: str, listener: Callable[[Trace], object]) -> None:
+async def watch_traces(
+    connection: Connection, prefix: str, listener: Callable[[Trace], object], skips_old: bool
+) -> None:
     """Reports each trace under `prefix` that has appeared or grown, until it is cancelled."""
-    before: dict[tuple[str, str], float] = {}
+    old = await Traces(connection).sense(prefix) if skips_old else []
+    before = {(one.kind, one.location): one.amount for one in old}
     while True:
         now = await Traces(connection).sense(prefix)
         for trace in now:

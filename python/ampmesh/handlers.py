@@ -2,12 +2,14 @@
 
 import asyncio
 import inspect
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Sequence
 from typing import Any, TypeVar
 
 from .calls import Offer
 from .connection import Connection
+from .environment import qualify_topic
 from .graph import Claim, Graph, Trace, check_location, watch_claims, watch_traces
+from .instances import is_own_turn
 from .running import call
 from .skills import Broadcast, CallForBids
 from .typed import In, Topic, misuse, parse, suggest
@@ -33,7 +35,10 @@ progress proposal question receipt refuse result review revise sync
 class Handlers:
     """Each handler may be a regular or an `async` function. Only an `async` one can use the agent's methods."""
 
-    def __init__(self) -> None:
+    def __init__(self, run_once: Sequence[str] = ()) -> None:
+        if not set(run_once) <= {"on_topic", "on_fact", "on_trace"}:
+            raise misuse('`run_once` takes a list of "on_topic", "on_fact" and "on_trace".')
+        self._run_once = run_once
         self._joined: Connection | None = None
         self._starting: asyncio.Task[None] | None = None
         self._handlers: dict[str, Callable[..., Any]] = {}
@@ -132,32 +137,43 @@ class Handlers:
 
         def on_claim(kind: str, claim: Claim) -> None:
             if function := self._handlers.get(f"on_{kind}"):
-                connection.spawn(_handle(connection, judge if kind == "claim" else function, lambda: claim))
+                self._react(connection, f"on_{kind}", claim.id, judge if kind == "claim" else function, lambda: claim)
 
         def deliver(topic: Topic[Any], function: Callable[[Any], Any]) -> Callable[[Message], object]:
             def read(event: Message) -> Any:
                 return parse(f"A message of the topic {topic.name}", topic.schema, event["message"]["content"])
 
-            return lambda event: connection.spawn(_handle(connection, function, lambda: read(event)))
+            return lambda event: self._react(
+                connection, "on_topic", event["message"]["id"], function, lambda: read(event)
+            )
 
         if {"on_claim", "on_fact"} & self._handlers.keys():
             await watch_claims(connection, on_claim)
         for topic, function in self._topics:
-            await connection.subscribe({"topic": topic.name, "types": ["proposal"]}, deliver(topic, function))
+            await connection.subscribe(
+                {"topic": qualify_topic(topic.name), "types": ["proposal"]}, deliver(topic, function)
+            )
 
     def _start(self, connection: Connection) -> None:
         def deliver(function: Callable[[Trace], Any]) -> Callable[[Trace], object]:
-            return lambda trace: connection.spawn(_handle(connection, function, lambda: trace))
+            return lambda trace: self._react(connection, "on_trace", trace.location, function, lambda: trace)
 
         for prefix, function in self._trace_listeners:
-            connection.spawn(watch_traces(connection, prefix, deliver(function)))
+            connection.spawn(watch_traces(connection, prefix, deliver(function), "on_trace" in self._run_once))
         self._starting = connection.spawn(self._run_hook("on_start"))
 
     async def _run_hook(self, name: str) -> None:
         if function := self._handlers.get(name):
             await (function() if inspect.iscoroutinefunction(function) else call(lambda _: function(), None))
 
+    def _react(
+        self, connection: Connection, kind: str, event: str, function: Callable[[Any], Any], read: Callable[[], Any]
+    ) -> None:
+        """Runs a handler for an event that every replica sees."""
 
-async def _handle(connection: Connection, function: Callable[[Any], Any], read: Callable[[], Any]) -> None:
-    async with connection.workload.hold():
-        await call(function, read())
+        async def handle() -> None:
+            async with connection.workload.hold():
+                if kind not in self._run_once or await is_own_turn(connection, event):
+                    await call(function, read())
+
+        connection.spawn(handle())

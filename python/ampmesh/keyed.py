@@ -7,6 +7,7 @@ from functools import partial
 from typing import Any
 
 from .connection import Connection
+from .environment import qualify
 from .failover import failure_of
 from .incoming import Reported, describe_error
 from .keys import read_state_key
@@ -54,7 +55,7 @@ async def call_by_key(
     connection: Connection, state: State, key: str, held: tuple[str, ...], request: Request
 ) -> Message:
     """Returns the worker's `name` and the output as `value`."""
-    skill, id, queue = request.skill, new_id(), Queue(connection, QUEUE_PREFIX + state.name)
+    skill, id, queue = request.skill, new_id(), Queue(connection, QUEUE_PREFIX + qualify("state", state.name))
     head = {**request.head, "skill": skill, "name": connection.name, "held": held, "traceparent": request.traceparent}
     text = to_text(f"The input of {skill}", request.value, **head)
     is_stored = False
@@ -118,6 +119,7 @@ class StateWorker:
     def __init__(self, connection: Connection, name: str, handlers: list[SkillHandler]) -> None:
         self._connection, self._name = connection, name
         self._handlers = {one.skill.name: one for one in handlers}
+        self._queue_name = QUEUE_PREFIX + qualify("state", name)
         self._key = read_state_key()
         self._free = max(one.limiter.concurrency for one in handlers)
         self._freed = asyncio.Event()
@@ -125,7 +127,7 @@ class StateWorker:
     async def serve(self) -> None:
         """Returns when the agent drains and its calls have ended. Raises `AmpError` if another key owns the state."""
         connection = self._connection
-        queue = Queue(connection, QUEUE_PREFIX + self._name, self._key.permit(connection.mesh, connection.did))
+        queue = Queue(connection, self._queue_name, self._key.permit(connection.mesh, connection.did))
         running: set[asyncio.Task[None]] = set()
         while not connection.workload.draining.is_set():
             if self._free <= 0:

@@ -7,6 +7,7 @@ import re
 from collections.abc import Callable
 from urllib.parse import quote
 
+from .environment import read_environment
 from .node import home
 from .wire import AmpError, Message
 
@@ -53,7 +54,8 @@ def read_state_key() -> "Key":
         secret = os.urandom(32)
         return f"{_encode(Key(secret).public)}.{_encode(PKCS8_PREFIX + secret)}".encode()
 
-    text = os.environ.get("AMPMESH_STATE_KEY") or _read_or_create("state.key", create).decode()
+    file = f"state-{environment}.key" if (environment := read_environment()) else "state.key"
+    text = os.environ.get("AMPMESH_STATE_KEY") or _read_or_create(file, create).decode()
     found = re.fullmatch(r"[\w-]{43}\.([\w-]{64})", text.strip(), re.ASCII)
     if found is None:
         raise AmpError("AMP-1502", "AMPMESH_STATE_KEY is not the text of a `state.key`.")

@@ -22,6 +22,8 @@ TICK_SECONDS, PROBE_SECONDS = 0.5, 1
 SILENT_TICKS = 4
 # An agent that is still running reconnects to its node within this time.
 OFFLINE_TICKS = 10
+# By then, the other hosts have replaced the instances of a silent host.
+LOST_HOST_TICKS = 40
 # A call that cannot be repeated goes only to a replica that was heard within this time, if there is a choice.
 FRESH_SECONDS = 3
 WINDOW, PROBE_MAX, WORKERS_MAX, BACKLOG_MAX = 16, 1000, 4096, 16_384
@@ -81,6 +83,7 @@ class Worker:
     quiet_ticks: int | None = None
     """Ticks leave out time in which this process did not run."""
     away_ticks: int = 0
+    is_instance: bool = False
     round_trip: float | None = None
     others_load: int = 0
     mail_count: int = 0
@@ -220,7 +223,7 @@ class OutgoingCalls:
                 limit = SILENT_TICKS + 2 * (worker.round_trip or 0) / TICK_SECONDS
                 if worker.state == "alive" and (worker.quiet_ticks or 0) > limit:
                     worker.state = "silent"
-                worker.away_ticks += worker.state == "offline"
+                worker.away_ticks += worker.state == "offline" or (worker.state == "unreachable" and worker.is_instance)
                 if worker.state != "alive":
                     self._review(worker)
                 self._probe_quiet(worker, PROBE_SECONDS)
@@ -231,7 +234,7 @@ class OutgoingCalls:
         why = _TROUBLES[worker.state]
         for one in [*worker.unsent, *worker.sent.values()]:
             can_move = (not one.id or (one.is_idempotent and one.received == 0)) and one.has_alternative()
-            if can_move or worker.away_ticks >= OFFLINE_TICKS:
+            if can_move or worker.away_ticks >= (OFFLINE_TICKS if worker.state == "offline" else LOST_HOST_TICKS):
                 unknown = failure("unknown", f"{why}, so the outcome is unknown")
                 self._give_up(worker, one, unknown if one.id else failure("offline", why))
 

@@ -11,6 +11,7 @@ from typing import Any
 
 from .approvals import ask_person
 from .connection import Connection
+from .environment import skill_tag
 from .incoming import Emit, Reported, describe_error
 from .limiter import Context, Limiter, Refusal, waiting
 from .models import dump, json_schema
@@ -19,7 +20,18 @@ from .tasks import Caller, Task
 from .tracking import Outcome, code_of
 from .typed import Skill, misuse, read_input
 from .values import encode, show
-from .wire import AUDIENCE_TAG, CALLS_TAG, IDEMPOTENT_TAG, TOOLS_TAG, AmpError, Message, log, mask_secrets, now_ms
+from .wire import (
+    AUDIENCE_TAG,
+    CALLS_TAG,
+    IDEMPOTENT_TAG,
+    NAMED_TAG,
+    TOOLS_TAG,
+    AmpError,
+    Message,
+    log,
+    mask_secrets,
+    now_ms,
+)
 
 TOOL_REQUEST, TOOLS_SKILL = "amp/1/shared-tools", "amp:tools"
 # A capability record has 4 KiB. Larger schemas are left out of it, and are still checked.
@@ -49,7 +61,9 @@ class SkillHandler:
         if (inspect.isgeneratorfunction(function) or inspect.isasyncgenfunction(function)) and not skill.is_stream:
             raise misuse(f"The handler of {skill.name} yields, so the skill needs `stream=True`.")
         self.skill, self.function, self.options = skill, function, {**skill.options, **options}
-        self.llm: str = self.options.get("llm", "allow" if self.options.get("read_only") else "approve")
+        rule = self.options.get("llm", "allow" if self.options.get("read_only") else "approve")
+        self.must_be_named: bool = rule == "named"
+        self.llm: str = "approve" if self.must_be_named else rule
         self.limiter = Limiter(1)
         """Set each time that the agent joins."""
         self.is_on_trial = False
@@ -167,7 +181,8 @@ class SkillHandler:
         # A message must not have these keys.
         fits = len(text) <= SCHEMA_BYTES_MAX and not any(f'"{key}":' in text for key in ("prototype", "constructor"))
         marks = {CALLS_TAG: True, IDEMPOTENT_TAG: self.skill.is_idempotent, AUDIENCE_TAG: "audience" in self.options}
-        tags = [f"skill:{self.skill.name}", *(tag for tag, is_set in marks.items() if is_set)]
+        marks[NAMED_TAG] = self.must_be_named
+        tags = [skill_tag(self.skill.name), *(tag for tag, is_set in marks.items() if is_set)]
         return {"tags": tags, **(schemas if fits else {})}
 
 

@@ -44,6 +44,10 @@ class Capability:
     def takes_text(self) -> bool:
         return self.typed is None or self.typed.skill.input is str
 
+    @property
+    def must_be_named(self) -> bool:
+        return self.typed is not None and self.typed.must_be_named
+
     def accepts(self, content: Content) -> bool:
         if self.typed is None or self.takes_text:
             return self.typed is None or isinstance(content, str)
@@ -103,11 +107,16 @@ class Bidder:
     async def choose(self, text: str, among: list[Capability]) -> Capability:
         if not among:
             raise LookupError(f"{self._name} takes no tasks")
-        return (await self._find_own(text, among) if len(among) > 1 else None) or among[0]
+        nearest = (await self._find_own(text, among) if len(among) > 1 else None) or among[0]
+        if not nearest.must_be_named:
+            return nearest
+
+        # Another skill takes the request only if it fits too.
+        return await self._find_allowed(text, among) or nearest
 
     async def route(self, label: str | None, content: Content, text: str) -> Capability:
         """A requester of an earlier release names no skill, so the content decides."""
-        if label and (own := await self._find_own(label, self.workers, self._threshold)):
+        if label and (own := await self._find_allowed(label, self.workers)):
             return own
         names = [one.id for one in self.workers if one.typed]
         has = f"It has {', '.join(names) or 'no typed skills'}"
@@ -116,15 +125,19 @@ class Bidder:
         fitting = self.workers if len(self.workers) < 2 else [one for one in self.workers if one.accepts(content)]
         if names and (not fitting or sum(not one.takes_text for one in fitting) > 1):
             raise LookupError(f"the task fits {len(fitting)} skills of {self._name}, and names none. {has}")
-        return await self.choose(text, [one for one in fitting if not one.takes_text] or fitting)
+        chosen = await self.choose(text, [one for one in fitting if not one.takes_text] or fitting)
+        if chosen.must_be_named:
+            raise LookupError(f"its skill {chosen.id} must be named")
+        return chosen
 
     async def offer(self, asked: Message) -> None:
         if not self._skills or (self._threshold > 0 and not await self._is_meant(asked)):
             return
         skill, thread = await self.choose(asked["query"], self._skills), str(asked.get("thread", asked["id"]))
-        if asked.get("job") and not skill.takes_text:
+        if skill.must_be_named or (asked.get("job") and not skill.takes_text):
             if asked.get("to") == self._connection.did and asked.get("ext", {}).get("chosen") == "by-name":
-                trouble = f'its skill takes typed input, so use "ampmesh tools call {self._name}/{skill.id}".'
+                why = "must be named" if skill.must_be_named else "takes typed input"
+                trouble = f'its skill {why}, so use "ampmesh tools call {self._name}/{skill.id}".'
                 head = {"to": asked["from"], "parent": asked["id"], "thread": thread, "task": asked["id"], "fencing": 0}
                 content = {"judging": {"forMs": 0, "trouble": trouble}}
                 await self._connection.send(type="progress", content=content, **head)
@@ -142,7 +155,7 @@ class Bidder:
     async def bid(self, cfp: Message) -> None:
         """A call for a coalition allows a bid for some of its skills. Any other call needs all of them."""
         called, head = cfp.get("skills", []), {"to": cfp["from"], "task": cfp["task"]}
-        found = {text: own for text in called if (own := await self._find_own(text, self.workers, self._threshold))}
+        found = {text: own for text in called if (own := await self._find_allowed(text, self.workers))}
         confidences = {text: await self._confidence(own, cfp["from"]) for text, own in found.items()}
         found = {text: own for text, own in found.items() if confidences[text] is not None}
         is_whole = all(text in found for text in called)
@@ -166,6 +179,11 @@ class Bidder:
         except Exception:
             log.exception("does not bid", extra={"agent": self._name})
             return None
+
+    async def _find_allowed(self, text: str, among: list[Capability]) -> Capability | None:
+        """The skill that the text names, or else one that fits it and need not be named."""
+        allowed = [one for one in among if not one.must_be_named or one.id == (read_label(text) or text)]
+        return await self._find_own(text, allowed, self._threshold)
 
     async def _find_own(self, text: str, among: list[Capability], similarity: float = 0) -> Capability | None:
         """The skill that the node's search ranks closest to the text, or that the text names."""

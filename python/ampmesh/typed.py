@@ -58,8 +58,11 @@ class HandlerOptions(TypedDict, total=False):
     """Calls that may wait. Further ones are refused, and so are those that would miss their deadline."""
     audience: Sequence[str]
     """The people, groups and DIDs that may call."""
-    llm: Literal["approve", "allow", "hide"]
-    """What happens if an LLM chooses the call. The default is "allow" for a read-only skill, else "approve"."""
+    llm: Literal["approve", "allow", "hide", "named"]
+    """What happens if an LLM chooses the call. The default is "allow" for a read-only skill, else "approve".
+
+    "named" is "approve", and also keeps every request that does not name the skill from running it, such as a question.
+    """
 
 
 class SkillOptions(HandlerOptions, total=False):
@@ -83,7 +86,7 @@ def check_options(where: str, given: Any, known: Any) -> None:
             "concurrency": lambda one: type(one) is int and one >= 1,
             "queue": lambda one: type(one) is int and one >= 0,
             "audience": lambda one: isinstance(one, list | tuple) and one and all(isinstance(x, str) for x in one),
-            "llm": lambda one: one in ("approve", "allow", "hide"),
+            "llm": lambda one: one in ("approve", "allow", "hide", "named"),
             "state": lambda one: isinstance(one, State),
             "errors": lambda one: isinstance(one, list | tuple) and all(isinstance(x, type) for x in one),
         }.get(key, lambda one: isinstance(one, bool))

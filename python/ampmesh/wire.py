@@ -24,6 +24,8 @@ CALLS_TAG, IDEMPOTENT_TAG, AUDIENCE_TAG = "amp/calls", "amp/idempotent", "amp/au
 CALL_MARK = "amp/call"
 
 log = logging.getLogger("ampmesh")
+# The tag of a skill that must be named, so that callers do not choose it by meaning.
+NAMED_TAG = "amp/named"
 
 
 class AmpError(Exception):

@@ -1,5 +1,5 @@
 /** Resolves an agent's name, as people and models use it, to its DID. */
-import type { Agent, AttachedAgent } from '../../client/connection/index.ts';
+import { type Agent, type AttachedAgent, onePerAgent } from '../../client/connection/index.ts';
 import { isDid } from '../../protocol/did.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { oneLine } from '../../protocol/fence.ts';
@@ -18,7 +18,9 @@ export async function listAllAgents(agent: Agent): Promise<readonly AttachedAgen
 export async function findAgentByName(agent: Agent, named: string): Promise<AttachedAgent> {
   const wanted = named.trim().toLowerCase();
   const all = await (isDid(named) ? agent.listAgents([named]) : listAllAgents(agent));
-  const found = all.filter(({ did, name }) => did === named || name?.toLowerCase() === wanted);
+  const isWanted = ({ name, identityName }: AttachedAgent) =>
+    [name, identityName].some((one) => one?.toLowerCase() === wanted);
+  const found = listRivals(isDid(named) ? all : all.filter(isWanted));
   if (found.length === 1) return found[0]!;
   const shown = JSON.stringify(oneLine(named, 100));
   if (found.length === 0)
@@ -27,6 +29,13 @@ export async function findAgentByName(agent: Agent, named: string): Promise<Atta
     });
   const some = found.slice(0, 10).map(({ did, isOnline }) => `${did} (${isOnline ? 'online' : 'away'})`);
   throw new AmpError('AMP-2201', `${found.length} agents are called ${shown}: ${some.join(', ')}.`);
+}
+
+/** The agents that compete for a name. An absent one, such as a copy from development, does not hide a running deployment. */
+export function listRivals(named: readonly AttachedAgent[]): readonly AttachedAgent[] {
+  const agents = onePerAgent(named);
+  const online = agents.filter(({ isOnline }) => isOnline);
+  return online.some(({ identity }) => identity !== undefined) ? online : agents;
 }
 
 /**

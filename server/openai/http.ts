@@ -4,12 +4,13 @@ import { hash } from 'node:crypto';
 import { promisify } from 'node:util';
 import express, { type Request, type Response } from 'express';
 import * as z from 'zod';
+import type { AttachedAgent } from '../../client/connection/index.ts';
 import { type Agent, makeId, reasonOf } from '../../client/connection/index.ts';
 import type { IntegrationHandler } from '../../node/http/integrations.ts';
 import { AmpError } from '../../protocol/errors.ts';
 import { parseVote } from '../../protocol/job/ask-options.ts';
 import { suggestAutoModel } from '../../protocol/shared-models.ts';
-import { findAgentByName, listAllAgents } from '../callers/agent-by-name.ts';
+import { findAgentByName, listAllAgents, listRivals } from '../callers/agent-by-name.ts';
 import { askForCaller, type CallerQuestion } from '../callers/ask-for-caller.ts';
 import type { Callers } from '../callers/callers.ts';
 import { type IntegrationCaller, openDelegate } from '../callers/delegate.ts';
@@ -69,12 +70,16 @@ function openCaller(caller: IntegrationCaller) {
 
 /** Agents that share a name are listed by their DIDs. */
 async function listModels(agent: Agent): Promise<string[]> {
-  const byName = Map.groupBy(await listAllAgents(agent), ({ name = '' }) => name.toLowerCase());
-  const ids = [...byName].flatMap(([key, named]) =>
-    named
+  const nameOf = ({ name = '', identityName = name }: AttachedAgent) => identityName;
+  const byName = Map.groupBy(await listAllAgents(agent), (one) => nameOf(one).toLowerCase());
+  const ids = [...byName].flatMap(([key, all]) => {
+    const named = listRivals(all);
+    return named
       .filter(({ isOnline, capabilities }) => isOnline && capabilities.length > 0)
-      .map(({ did, name }) => (named.length > 1 || key === meshModel || key === '' ? did : name)),
-  );
+      .map((one) =>
+        named.length > 1 || key === meshModel || key === '' ? (one.identity ?? one.did) : nameOf(one),
+      );
+  });
   return [meshModel, ...listedVotes.map((vote) => `${votePrefix}${vote}`), ...ids.sort()];
 }
 

@@ -101,7 +101,11 @@ export function showAgent(
       .map(({ text, resources, capability }) => ({
         text,
         models: resources?.models ?? [],
-        record: peer.outcomes.book.reputationOf(did as Did, capability, peer.nowMs()),
+        record: peer.outcomes.book.reputationOf(
+          peer.outcomes.identityOf(did as Did),
+          capability,
+          peer.nowMs(),
+        ),
       })),
     rankFactor: peer.learning.rankFactorOf(did as Did),
     modelUse: authorize(viewer.access, 'GET /metrics').ok ? modelUse.get(did) : undefined,

@@ -10,7 +10,7 @@ import {
   sealOwnSecrets,
 } from '../../apps/deploy/plan/change-plan.ts';
 import { createProof, derivePass, type Pass } from '../../apps/deploy/plan/pass.ts';
-import { createEmptyPlan, signPlan } from '../../apps/deploy/plan/plan.ts';
+import { checkPlan, createEmptyPlan, listAdmitted, signPlan } from '../../apps/deploy/plan/plan.ts';
 import { changePlan, PlanReader } from '../../apps/deploy/plan/plan-log.ts';
 import { listHosts } from '../../apps/deploy/survey.ts';
 import { type Agent, createAgentKey } from '../../client/index.ts';
@@ -158,4 +158,15 @@ test('a rollback skips rejected versions, and gets a new number', () => {
   expect(rollBack(deployment, verdicts).version).toBe(1);
   expect(deployment.releases).toMatchObject([{ version: 4, entries: ['one'], isProven: true }]);
   expect(() => rollBack(deployment, verdicts)).toThrow('no earlier version');
+});
+
+test('a host that knows no environments finds no pass admitted to a deployment that has one', async () => {
+  const key = await createAgentKey();
+  const plan = createEmptyPlan(agent.mesh, key.did);
+  await admitPass(plan, key, 'lab');
+  Object.assign(openDeployment(plan, 'chat'), { environment: 'staging', label: 'lab' });
+
+  const signed = await signPlan(plan, key);
+  expect(listAdmitted(signed, signed.deployments[0]!)).toEqual([]);
+  expect(checkPlan(signed, { mesh: agent.mesh, deployer: key.did, serialMin: 0 })).toEqual(plan);
 });

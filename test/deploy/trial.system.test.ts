@@ -1,9 +1,11 @@
 /** How the process of a replica counts its calls, and which failures a caller sees during a trial. */
+
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
-import { startHost } from '../../apps/launch/host/host-process.ts';
+import { describeHost, startHost } from '../../apps/launch/host/host-process.ts';
 import type { CallCounts } from '../../apps/launch/host/host-protocol.ts';
+import { SupervisedHost } from '../../apps/launch/host/supervised-host.ts';
 import { requestTask } from '../../client/index.ts';
 import { nodesInProcess } from '../harness/nodes.ts';
 import { createVenv } from '../python/venv.ts';
@@ -110,3 +112,34 @@ test.each(['typescript', 'python'] as const)(
     }
   },
 );
+
+test('a Python host answers pings from its event loop, so one whose loop is blocked is killed', async () => {
+  const file = join(mesh.folder, 'stuck.py');
+  const source = [
+    'import asyncio, time',
+    'from ampmesh import Agent',
+    'agent = Agent("stuck")',
+    '@agent.on_start',
+    'async def block():',
+    '    await asyncio.sleep(4)',
+    '    print("blocks")',
+    '    time.sleep(600)',
+  ];
+  writeFileSync(file, source.join('\n'));
+  // 30 pings take less time than the agent awaits.
+  vi.stubEnv('AMPMESH_TEST_PING_MS', '100');
+
+  const lines: string[] = [];
+  const crashed = Promise.withResolvers<string>();
+  const host = new SupervisedHost({
+    launch: () => describeHost('python', { cwd: mesh.folder, env: process.env }),
+    load: () => ({ load: [file] }),
+    start: () => ({}),
+    log: (line) => lines.push(line),
+    onStarted: () => undefined,
+    onCrash: crashed.resolve,
+  });
+
+  expect(await crashed.promise.finally(() => host.process.stop())).toContain('did not respond');
+  expect(lines).toContain('blocks');
+});

@@ -90,14 +90,18 @@ export function testContract(name: keyof typeof launchers, only?: Launcher['kind
   });
 
   if (kinds.includes('llm')) {
-    test(`${name}: LLM agents pool their facts, take direct jobs, count them, and finish them before they stop`, async () => {
+    test(`${name}: LLM agents delete old records, pool their facts, take direct jobs, count them, and finish them before they stop`, async () => {
       const files = readdirSync('examples/incident').filter((file) => file.endsWith('.yaml'));
       for (const file of files)
         writeLlmAgent(
           `incident/${file}`,
           readFileSync(`examples/incident/${file}`, 'utf8').replace('model: auto', ''),
         );
+      const home = launcher.findHome?.(machine, 'incident');
+      const oldLog =
+        home && machine.write(`${home}/agents/canteen-0/audit.jsonl`, '{"at":1,"about":"ZQ-OLD"}\n');
       const launched = await start('incident', ...files.map((file) => file.replace('.yaml', '')));
+      if (oldLog) await expect.poll(() => readFileSync(oldLog, 'utf8')).not.toContain('ZQ-OLD');
 
       // Only an agent that takes direct jobs announces a bid.
       await expect.poll(async () => (await caller.listAgents()).filter(({ bid }) => bid)).toHaveLength(5);
@@ -127,7 +131,8 @@ export function testContract(name: keyof typeof launchers, only?: Launcher['kind
       const agent = kind === 'code' ? 'worker' : 'script';
       machine.write(`${kind}/${agent}.${kind === 'code' ? 'ts' : 'yaml'}`, kind === 'code' ? code : command);
       const launched = await start(kind, agent);
-      const { did } = (await findOnline(agent))!;
+      const { did, identityName } = (await findOnline(agent))!;
+      expect(identityName).toBe(name === 'deploy' || name === 'serve' ? agent : undefined);
       const give = async (skill: string, text: string, onDelivered: () => void = () => undefined) =>
         Number((await requestTask(caller, did, text, { skill, onDelivered })).content);
 

@@ -1,6 +1,6 @@
 /** The five launchers behind one interface, on a machine whose service runs. */
 import { once } from 'node:events';
-import { readdirSync } from 'node:fs';
+import { globSync, readdirSync } from 'node:fs';
 import { join, parse } from 'node:path';
 import type { SkillReport } from '../../protocol/work/work-report.ts';
 import { survey } from '../deploy/scene.ts';
@@ -17,6 +17,8 @@ export interface Launcher {
   readonly restarts: boolean;
   /** Runs all files of a folder in the machine's home. */
   start(machine: ServiceMachine, folder: string): Promise<Launched>;
+  /** For a launcher that deletes old records: the home folder that a folder's agents will have. */
+  findHome?(machine: ServiceMachine, folder: string): string;
   /** For a launcher that has a status. */
   readWork?(machine: ServiceMachine): Promise<readonly SkillReport[]>;
 }
@@ -73,6 +75,7 @@ export const launchers = {
         },
       };
     },
+    findHome: () => '.ampmesh',
     readWork: async (machine) => (await machine.status()).service!.parts.flatMap(({ skills = [] }) => skills),
   },
   deploy: {
@@ -82,6 +85,8 @@ export const launchers = {
       const { said } = await machine.try('deploy', folder, '--env', 'API_KEY');
       return { output: () => said, stop: () => machine.try('deploy', 'remove', folder) };
     },
+    findHome: ({ home }, folder) =>
+      join(globSync('.ampmesh/deployers/*', { cwd: home })[0]!, 'replicas', folder, 'v1-0'),
     async readWork(machine) {
       const { deployments } = await survey(machine);
       return deployments.flatMap(({ replicas }) => replicas.flatMap(({ skills = [] }) => skills));

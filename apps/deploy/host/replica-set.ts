@@ -1,6 +1,8 @@
 /** This host's replicas of one deployment. It carries out what `plan-replicas.ts` decides. */
+
 import { existsSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { type Grant, signInstance } from '../../../protocol/instance-proof.ts';
 import type { VersionVerdicts } from '../plan/change-plan.ts';
 import type { Pass } from '../plan/pass.ts';
 import type { Deployment, Release } from '../plan/plan.ts';
@@ -33,6 +35,7 @@ export class ReplicaSet {
   readonly #init: ReplicaSetInit;
   readonly #replicas = new Set<Replica>();
   #preparedVersion = 0;
+  #grant: Grant | undefined;
   #lacks: string[] = [];
   /** This host's latest rejection, with the text of its error. */
   #rejection: Verdicts['rejected'][number] | undefined;
@@ -62,6 +65,10 @@ export class ReplicaSet {
     this.verdicts = mergeVerdicts(deployment, [this.verdicts, ...heard]);
     this.#lacks = this.#init.listLacking(findTarget({ deployment, verdicts: this.verdicts }).needs);
     for (const one of this.#replicas) if (this.verdicts.passed.includes(one.release.version)) one.endTrial();
+
+    if (deployment.grant === undefined || deployment.grant.serial === this.#grant?.serial) return;
+    this.#grant = deployment.grant;
+    for (const one of this.#replicas) one.renewProofs();
   }
 
   act(self: string, known: Omit<RolloutFacts, 'verdicts'>): void {
@@ -87,7 +94,10 @@ export class ReplicaSet {
     const find = (id: number) => [...this.#replicas].find((one) => one.id === id)!;
     switch (action.do) {
       case 'start':
-        return this.#start(deployment.releases.find(({ version }) => version === action.version)!, action);
+        return this.#start(deployment.releases.find(({ version }) => version === action.version)!, {
+          ...action,
+          environment: deployment.environment,
+        });
       case 'stop':
         return this.#retire(find(action.id), action.why);
       case 'keep':
@@ -115,7 +125,10 @@ export class ReplicaSet {
     this.learn(deployment, [{ passed: [], rejected: [{ version, reason: describe(reason) }] }]);
   }
 
-  #start(release: Release, { isSurge, isOnTrial }: Pick<ReplicaInit, 'isSurge' | 'isOnTrial'>): void {
+  #start(
+    release: Release,
+    { isSurge, isOnTrial, environment }: Pick<ReplicaInit, 'environment' | 'isSurge' | 'isOnTrial'>,
+  ): void {
     const { pass, bundles, launch } = this.#init;
     const { version, bundle, secrets } = release;
     const log = (line: string) => this.#init.log(line, version);
@@ -125,9 +138,10 @@ export class ReplicaSet {
     this.#deleteOldHomes(version);
     this.#replicas.add(
       new Replica({
-        ...{ id, release, isSurge, isOnTrial, launch, log },
+        ...{ id, release, isSurge, isOnTrial, environment, launch, log },
         home: this.#chooseHome(version),
         secrets: pass.did in secrets ? pass.open(secrets[pass.did]!) : {},
+        issueProof: async (name, did) => this.#grant && signInstance(pass, this.#grant, name, did),
         install: (onLine) => bundles.open(bundle, onLine),
       }),
     );

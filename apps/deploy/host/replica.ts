@@ -1,8 +1,10 @@
 /** One replica on this host, from the installation of its bundle to the end of its last call. */
+
 import { rm } from 'node:fs/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { maskSecrets } from '../../../client/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
+import type { IssueProof } from '../../launch/host/supervised-host.ts';
 import type { Secrets } from '../plan/pass.ts';
 import type { Release } from '../plan/plan.ts';
 import { type ReplicaReport, reasonLengthMax } from './reports.ts';
@@ -15,6 +17,8 @@ export interface ReplicaLaunch {
   readonly home: string;
   readonly secrets: Secrets;
   readonly isOnTrial: boolean;
+  readonly issueProof?: IssueProof | undefined;
+  readonly environment?: string | undefined;
   readonly log: (line: string) => void;
 }
 
@@ -27,6 +31,7 @@ export interface ReplicaHealth extends Omit<ReplicaReport, 'id' | 'version' | 'i
 export interface ReplicaProcess {
   readonly health: ReplicaHealth;
   endTrial(): void;
+  renewProofs(): void;
   /** Resolves when the replica has ended its calls. It gets no new ones. */
   drain(): Promise<void>;
   stop(): Promise<void>;
@@ -77,6 +82,10 @@ export class Replica {
     };
   }
 
+  renewProofs(): void {
+    this.#process?.renewProofs();
+  }
+
   endTrial(): void {
     if (this.#isOnTrial) this.#process?.endTrial();
     this.#isOnTrial = false;
@@ -108,7 +117,7 @@ export class Replica {
   }
 
   async #start(): Promise<void> {
-    const { install, launch, home, secrets } = this.#init;
+    const { install, launch, home, secrets, issueProof, environment } = this.#init;
     const { signal } = this.#stopping;
     const log = (line: string) => this.#init.log(maskSecrets(line, secrets));
     while (!signal.aborted) {
@@ -116,7 +125,16 @@ export class Replica {
         const folder = await install(log);
         const { entries } = this.release;
         if (!signal.aborted)
-          this.#process = launch({ folder, entries, home, secrets, log, isOnTrial: this.#isOnTrial });
+          this.#process = launch({
+            folder,
+            entries,
+            home,
+            secrets,
+            issueProof,
+            environment,
+            log,
+            isOnTrial: this.#isOnTrial,
+          });
         return;
       } catch (error) {
         if (signal.aborted) return;

@@ -5,7 +5,7 @@ import { type Agent, openTopic } from '../../../client/connection/index.ts';
 import { llmUsageSchema, skillReportSchema } from '../../../protocol/work/work-report.ts';
 import { goneMs } from '../../launch/autoscaler/plan-scaling.ts';
 import { isProofFor, proofSchema } from '../plan/pass.ts';
-import { nameSchema, planLimits } from '../plan/plan.ts';
+import { type Deployment, nameSchema, planLimits } from '../plan/plan.ts';
 
 export const reasonLengthMax = 400;
 const count = z.int().min(0);
@@ -30,6 +30,8 @@ const replicaSchema = z.object({
   /** A host of 0.6.0 reports neither. */
   skills: z.array(skillReportSchema).optional(),
   llm: z.array(llmUsageSchema).optional(),
+  /** The skills that are neither read-only nor have a rule for LLMs. */
+  unmarked: z.array(z.string().max(64)).optional(),
 });
 
 export const deploymentReportSchema = z.object({
@@ -54,6 +56,8 @@ const reportSchema = z.object({
   /** The hosts of this deployer that it knows, with itself. */
   hostCount: count,
   deployments: z.array(deploymentReportSchema).max(2 * planLimits.deploymentsMax),
+  /** A host of 0.6.0 runs only the default environment. */
+  hasEnvironments: z.boolean().optional(),
   isLeaving: z.boolean().optional(),
 });
 
@@ -71,6 +75,9 @@ export type HostMessage = z.infer<typeof messageSchema>;
 /** `host` is the DID of the agent that has sent it. */
 export type HostReport = z.infer<typeof reportSchema> & { readonly host: string };
 
+export const canRun = ({ hasEnvironments }: HostReport, { environment }: Pick<Deployment, 'environment'>) =>
+  environment === undefined || hasEnvironments === true;
+
 const hostsMax = 10_000;
 /** A report is one message, so its rows about skills and LLMs are limited. */
 const rowsMax = 150;
@@ -78,8 +85,9 @@ const rowsMax = 150;
 /** Keeps each replica's share of the rows: the skills that fail most, and the agents that cost most. Totals stay whole. */
 export function limitRows(deployments: readonly DeploymentReport[]): DeploymentReport[] {
   const share = Math.floor(rowsMax / deployments.flatMap(({ replicas }) => replicas).length);
-  const limit = ({ skills = [], llm = [], ...rest }: ReplicaReport) => ({
+  const limit = ({ skills = [], llm = [], unmarked = [], ...rest }: ReplicaReport) => ({
     ...rest,
+    unmarked: unmarked.slice(0, share),
     skills: skills.toSorted((a, b) => b.recent.failed - a.recent.failed).slice(0, share),
     llm: llm.toSorted((a, b) => b.cost - a.cost).slice(0, share),
   });

@@ -20,7 +20,7 @@ import type { ReplicaInit } from './replica.ts';
 import { serveLogs } from './replica-logs.ts';
 import { ReplicaSet } from './replica-set.ts';
 import { serveDetails } from './report-details.ts';
-import { type HostReport, limitRows, watchHosts } from './reports.ts';
+import { canRun, type HostReport, limitRows, watchHosts } from './reports.ts';
 
 export interface HostInit extends Pick<ReplicaInit, 'launch'> {
   readonly link: PassLink;
@@ -143,6 +143,7 @@ export async function runHost({
         deployments,
       },
       room: findCapacity(machine, reserved, replicaNeeds).capacity,
+      hasEnvironments: true,
       hostCount: 1 + listPeers(plan.passes.map(({ did }) => did)).length,
     };
   }
@@ -196,7 +197,8 @@ export async function runHost({
       if (set.bundlesInUse.length === 0) sets.delete(name);
     }
     const known = own.map((deployment) => {
-      const [set, peers] = [openSet(deployment.name), listPeers(listAdmitted(plan, deployment))];
+      const set = openSet(deployment.name);
+      const peers = listPeers(listAdmitted(plan, deployment)).filter((one) => canRun(one, deployment));
       set.learn(
         deployment,
         peers.flatMap(({ deployments }) => deployments.filter(({ name }) => name === deployment.name)),

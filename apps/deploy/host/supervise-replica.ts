@@ -20,7 +20,7 @@ export interface SuperviseReplicaInit extends Omit<ReplicaLaunch, 'home' | 'secr
 const limitsMs = { start: 180_000, drain: 600_000 } as const;
 
 export function superviseReplica(init: SuperviseReplicaInit): ReplicaProcess {
-  const { folder, entries, nodes, keepDays = 0, log, onChange } = init;
+  const { folder, entries, nodes, keepDays = 0, environment = '', log, onChange } = init;
   let { isOnTrial } = init;
 
   function supervise(files: readonly string[]): SupervisedHost {
@@ -30,7 +30,8 @@ export function superviseReplica(init: SuperviseReplicaInit): ReplicaProcess {
     return new SupervisedHost({
       launch: () => describeHost(language, { cwd, env: init.readVariables() }),
       load: () => ({ load: files }),
-      start: () => ({ replica: { isOnTrial }, nodes: nodes.map(relocateNode), keepDays }),
+      start: () => ({ replica: { isOnTrial }, nodes: nodes.map(relocateNode), keepDays, environment }),
+      issueProof: init.issueProof,
       startMs: limitsMs.start,
       log,
       onStarted(names) {
@@ -59,6 +60,9 @@ export function superviseReplica(init: SuperviseReplicaInit): ReplicaProcess {
       isOnTrial = false;
       for (const host of hosts) host.send({ endTrial: true });
     },
+    renewProofs() {
+      for (const host of hosts) host.renewProofs();
+    },
     drain: async () => void (await Promise.all(hosts.map((host) => host.retire(limitsMs.drain)))),
     stop: async () => void (await Promise.all(hosts.map((host) => host.process.stop()))),
   };
@@ -77,6 +81,9 @@ function readHealth(hosts: readonly SupervisedHost[]): ReplicaHealth {
     ...sumWork(counts),
     skills: counts.flatMap(({ skills }) => skills),
     llm: counts.flatMap(({ llm }) => llm),
+    unmarked: hosts.flatMap(({ skills }) =>
+      skills.filter(({ isUnmarked }) => isUnmarked).map(({ name }) => name),
+    ),
     ...findProblem(hosts),
   };
 }

@@ -1,7 +1,9 @@
 /** The edits that a deployer makes to its plan. */
+
 import { randomUUID } from 'node:crypto';
 import type { AgentKey } from '../../../client/connection/index.ts';
 import { AmpError } from '../../../protocol/errors.ts';
+import { digestIssuer, signGrant } from '../../../protocol/instance-proof.ts';
 import { suggest } from '../../../protocol/suggest.ts';
 import { derivePass, type Pass, type Secrets } from './pass.ts';
 import {
@@ -45,7 +47,13 @@ export function openDeployment(plan: Plan, name: string): Deployment {
   if (known?.releases.length) return known;
   if (listDeployments(plan).length >= planLimits.deploymentsMax)
     throw new AmpError('AMP-1502', `A deployer has at most ${planLimits.deploymentsMax} deployments.`);
-  const created = { name, replicas: 1, lastVersion: known?.lastVersion ?? 0, releases: [] };
+  const created = {
+    name,
+    replicas: 1,
+    lastVersion: known?.lastVersion ?? 0,
+    releases: [],
+    ...(known?.grant && { grant: known.grant }),
+  };
   plan.deployments = [...plan.deployments.filter((one) => one !== known), created];
   return created;
 }
@@ -128,5 +136,23 @@ export async function sealSecrets(plan: Plan, key: AgentKey): Promise<void> {
         sealed[did] = release.secrets[did] ?? (await derivePass(key, nonce)).seal(secrets);
       release.secrets = sealed;
     }
+  }
+}
+
+/** Signs a new grant for each deployment whose admitted passes have changed. A removed deployment admits none. */
+export async function renewGrants(plan: Plan, key: AgentKey): Promise<void> {
+  for (const deployment of plan.deployments) {
+    const { name, grant, releases, environment = '' } = deployment;
+    const issuers = releases.length === 0 ? [] : listAdmitted(plan, deployment).map(digestIssuer);
+    if (String(grant?.issuers ?? []) === String(issuers)) continue;
+
+    const serial = Math.max(plan.serial + 1, Date.now());
+    deployment.grant = await signGrant(key, {
+      mesh: plan.mesh,
+      environment,
+      deployment: name,
+      serial,
+      issuers,
+    });
   }
 }

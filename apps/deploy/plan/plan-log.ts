@@ -1,11 +1,13 @@
 /** Stores plans in the replicated log, as tasks that no worker takes. The keepers also store each task's bundles. */
+
 import { randomUUID } from 'node:crypto';
 import type { Agent, AgentKey } from '../../../client/connection/index.ts';
 import { QueueLink } from '../../../client/internal.ts';
 import { AmpError } from '../../../protocol/errors.ts';
+import { describeProof } from '../../../protocol/instance-proof.ts';
 import { deploymentsQueue } from '../../../protocol/queue/requests.ts';
 import type { TaskRecord, TaskShown } from '../../../protocol/queue/task-record.ts';
-import { sealSecrets } from './change-plan.ts';
+import { renewGrants, sealSecrets } from './change-plan.ts';
 import { deriveSecret } from './pass.ts';
 import { checkPlan, createEmptyPlan, type Plan, planLimits, signPlan } from './plan.ts';
 
@@ -88,6 +90,7 @@ export async function changePlan(
     const plan = structuredClone(before);
     await change(plan);
     await sealSecrets(plan, key);
+    await renewGrants(plan, key);
     if (JSON.stringify(plan) === JSON.stringify(before)) return plan;
     // With the time, hosts accept the next plan even if the log was restored from a backup.
     plan.serial = Math.max(before.serial + 1, Date.now());
@@ -102,10 +105,20 @@ export async function changePlan(
     });
     lostAt = before.serial;
     if ((await link.call<TaskShown>('show', { id })).items[0]!.label !== label) continue;
+    announceDismissals(agent, before, plan);
     for (const old of reader.ids) await link.call('cancel', { id: old });
     return plan;
   }
   throw new AmpError('AMP-1505', 'Other commands keep changing your deployments, so nothing was changed.');
+}
+
+/** Replicas spread a new grant too, but none may be left. */
+function announceDismissals(agent: Agent, before: Plan, after: Plan): void {
+  for (const { name, grant } of after.deployments) {
+    const { issuers = [] } = before.deployments.find((one) => one.name === name)?.grant ?? {};
+    if (grant !== undefined && issuers.some((one) => !grant.issuers.includes(one)))
+      agent.announce(describeProof({ grant }));
+  }
 }
 
 function explain(error: unknown): never {

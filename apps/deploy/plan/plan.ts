@@ -1,9 +1,12 @@
 /** A deployer's plan: everything that it wants to run, and where. One signed document, replaced as a whole. */
+
 import * as z from 'zod';
 import type { AgentKey } from '../../../client/connection/index.ts';
 import { toBase64Url } from '../../../protocol/bytes.ts';
 import { signingBytes } from '../../../protocol/canonical.ts';
 import { didPattern } from '../../../protocol/did.ts';
+import { environmentPattern } from '../../../protocol/environment.ts';
+import { grantSchema } from '../../../protocol/instance-proof.ts';
 import { bundleLimits, isSafePath } from '../bundle/archive.ts';
 import { isSignedBy } from './pass.ts';
 
@@ -49,6 +52,12 @@ const deploymentSchema = z.object({
   replicas: z.union([z.int().min(0).max(planLimits.replicasMax), z.literal('all')]),
   /** Only hosts whose pass has this name or label take part. */
   label: nameSchema.optional(),
+  /** Absent for the default environment. */
+  environment: z.string().regex(environmentPattern).optional(),
+  /** Only in the signed plan. @see hideEnvironment */
+  ownLabel: nameSchema.optional(),
+  /** Lets the admitted passes certify replicas as instances. A plan of 0.6.0 has none. */
+  grant: grantSchema.optional(),
   lastVersion: z.int().min(0),
   /** The newest first. A removed deployment has none. */
   releases: z.array(releaseSchema).max(planLimits.releasesMax),
@@ -91,7 +100,7 @@ export function createEmptyPlan(mesh: string, deployer: string): Plan {
 }
 
 export async function signPlan(plan: Plan, key: AgentKey): Promise<Plan & { readonly sig: string }> {
-  const checked = planSchema.parse(plan);
+  const checked = planSchema.parse({ ...plan, deployments: plan.deployments.map(hideEnvironment) });
   return { ...checked, sig: toBase64Url(await key.sign(signingBytes(domain, checked))) };
 }
 
@@ -105,7 +114,22 @@ export function checkPlan(signed: unknown, { mesh, deployer, serialMin }: PlanTe
   )
     return 'the deployer has not signed it';
   if (plan.mesh !== mesh) return 'it is for another mesh';
-  return plan.serial < serialMin ? 'it is a replay of an earlier plan' : plan;
+  if (plan.serial < serialMin) return 'it is a replay of an earlier plan';
+  return { ...plan, deployments: plan.deployments.map(restoreLabel) };
+}
+
+/** A host of 0.6.0 would run it in the default environment, so it reads a label that no pass has. */
+function hideEnvironment(deployment: Deployment): Deployment {
+  const { environment, label } = deployment;
+  if (environment === undefined) return deployment;
+  return { ...deployment, label: 'needs-a-release-with-environments', ...(label && { ownLabel: label }) };
+}
+
+function restoreLabel(signed: Deployment): Deployment {
+  if (signed.environment === undefined) return signed;
+
+  const { label: _, ownLabel, ...rest } = signed;
+  return { ...rest, ...(ownLabel && { label: ownLabel }) };
 }
 
 export function listDeployments(plan: Plan): Deployment[] {

@@ -6,6 +6,7 @@
 import type { Agent, AttachedAgent } from '../../../client/connection/index.ts';
 import { fitMin } from '../../../client/internal.ts';
 import type { Did } from '../../../protocol/brand.ts';
+import { isSameEnvironment } from '../../../protocol/environment.ts';
 import { teamSizeMax } from '../../../protocol/job/messages.ts';
 import type { Offer } from './member/member-types.ts';
 import { strongMatch } from './pooling/match-clue.ts';
@@ -36,7 +37,8 @@ export async function findAudience(agent: Agent, init: AskInit): Promise<Audienc
     const { items, explain } = await agent.query('agents');
     if (items.length < largeMeshMin) {
       const able = (items as readonly AttachedAgent[]).filter(
-        ({ did, isOnline, capabilities }) => did !== agent.did && isOnline && capabilities.length > 0,
+        ({ did, name, isOnline, capabilities }) =>
+          isSameEnvironment(agent, { name }) && did !== agent.did && isOnline && capabilities.length > 0,
       );
       return explain?.knowsAll === true && able.length <= expectedMax
         ? { expected: able.map(({ did }) => did), bidders: able.flatMap(({ did, bid }) => (bid ? did : [])) }

@@ -2,7 +2,7 @@
 import { dirname } from 'node:path';
 import type { NodeAccess } from '../../../node/internal.ts';
 import { describeHost } from '../host/host-process.ts';
-import { SupervisedHost } from '../host/supervised-host.ts';
+import { type IssueProof, SupervisedHost } from '../host/supervised-host.ts';
 import { judgeVersion, type VersionTally } from './plan-scaling.ts';
 import type { ScalingFile } from './scaling-file.ts';
 
@@ -11,6 +11,8 @@ export interface KindPoolInit {
   readonly note: (line: string) => void;
   /** Called when the active version or the rolled-back version changes. */
   readonly onVersion: () => void;
+  /** Makes the agents instances of one identity. */
+  readonly issueProof?: IssueProof;
   readonly hasCapacity: (file: ScalingFile) => boolean;
 }
 
@@ -223,6 +225,7 @@ export class KindPool {
       },
       // Another machine may be better placed for the next start.
       runsOnce: true,
+      issueProof: this.#init.issueProof,
       log: (line) => note(line.replace(`${file.name}: `, '')),
       onStarted: ([name]) => {
         one.name = name!;

@@ -6,8 +6,9 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import * as z from 'zod';
 import { connectAgent, createAgentKey, openTopic } from '../../../client/connection/index.ts';
-import { reasonOf } from '../../../client/internal.ts';
+import { readAutoscalerKey, reasonOf } from '../../../client/internal.ts';
 import { followAddress, type NodeAccess, relocateNode } from '../../../node/internal.ts';
+import { digestIssuer, signGrant, signInstance } from '../../../protocol/instance-proof.ts';
 import { autoscalerPrefix } from '../../../protocol/own-marks.ts';
 import type { KindPool } from './agent-pool.ts';
 import { findCapacity, measureMachine } from './host-capacity.ts';
@@ -28,12 +29,16 @@ const everyMs = { look: 200, read: 1_000, measure: 5_000, tell: 5_000 } as const
 /** How long each higher-ranked host gets to start an agent before the next host tries. */
 const turnMs = 3_000;
 const suppliersMax = 1_000;
-const statusReportSchema = z.object({ stocks: z.array(poolStatusSchema).max(1_000) });
+const statusReportSchema = z.object({
+  stocks: z.array(poolStatusSchema).max(1_000),
+  owner: z.string().optional(),
+});
 
 export async function runAutoscaler({ folder, nodes, signal, note }: AutoscalerInit): Promise<void> {
   const served: ServedFolder = new ServedFolder(folder, {
     nodes,
     note,
+    issueProof: (name, did) => signInstance(owner, grant, name, did),
     hasCapacity: (file) => capacityFor(file).capacity > 0,
   });
   const capacityFor = (file: ScalingFile) =>
@@ -43,12 +48,20 @@ export async function runAutoscaler({ folder, nodes, signal, note }: AutoscalerI
       file,
     );
   let machine = await measureMachine(nodes[0]!);
+  const owner = await readAutoscalerKey();
   const agent = await connectAgent({
     nodes: nodes.map(followAddress),
     name: `${autoscalerPrefix}${nodes[0]!.name}`.slice(0, 64),
     key: await createAgentKey(),
     reachMs: 5_000,
     reconnectMs: Number.POSITIVE_INFINITY,
+  });
+  const grant = await signGrant(owner, {
+    mesh: agent.mesh,
+    environment: '',
+    deployment: 'agent serve',
+    serial: 0,
+    issuers: [digestIssuer(owner.did)],
   });
   const lost = Promise.withResolvers<void>();
   agent.on('lost', lost.reject);
@@ -69,11 +82,16 @@ export async function runAutoscaler({ folder, nodes, signal, note }: AutoscalerI
   let lastProblem = '';
 
   topic.subscribe(({ from: supplier, content }) => {
-    const stocks = statusReportSchema
-      .safeParse(content)
-      .data?.stocks.map((stock) => ({ ...stock, supplier }));
+    const report = statusReportSchema.safeParse(content).data;
+    const stocks = report?.stocks.map((stock) => ({ ...stock, supplier }));
     if (stocks === undefined || (!others.has(supplier) && others.size >= suppliersMax)) return;
     if (!others.has(supplier)) told.atMs = 0;
+
+    const shared = stocks.find(({ name }) => served.pools.some(({ file }) => file.name === name));
+    if (shared !== undefined && report?.owner !== owner.did && !others.has(supplier))
+      note(
+        `${shared.name} counts as a different agent on another machine. To make them one, give all machines this release and the same file agents/autoscaler.key.`,
+      );
     others.set(supplier, { atMs: Date.now(), stocks });
   });
   const listElsewhere = ({ file }: KindPool) =>
@@ -134,7 +152,7 @@ export async function runAutoscaler({ folder, nodes, signal, note }: AutoscalerI
     const text = JSON.stringify(stocks);
     if (text === told.text && nowMs - told.atMs < everyMs.tell) return;
     told = { text, atMs: nowMs };
-    topic.publish({ stocks }).catch(onProblem);
+    topic.publish({ stocks, owner: owner.did }).catch(onProblem);
   }
 
   async function readQueues(): Promise<void> {

@@ -18,7 +18,7 @@ import {
 export interface HostProcess {
   load(files: readonly string[]): Promise<Loaded>;
   /** Resolves with false if the process ended instead. */
-  start(replica?: ReplicaStart): Promise<boolean>;
+  start(replica?: ReplicaStart, environment?: string): Promise<boolean>;
   endTrial(): void;
   /** Kills the process if it has not ended shortly after `drainMs`. */
   stop(drainMs: number): Promise<void>;
@@ -120,7 +120,7 @@ export function startHost(
 
   return {
     load: (files) => send({ load: files }, loaded.promise),
-    start: (replica) => send({ start: true, replica }, started.promise),
+    start: (replica, environment) => send({ start: true, replica, environment }, started.promise),
     endTrial: () => void send({ endTrial: true }, ended.promise),
     stop: (drainMs) => supervised.stop(drainMs, closeMs).then(() => end('It was stopped.')),
     kill: () => supervised.kill('It was stopped.'),

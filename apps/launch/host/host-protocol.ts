@@ -2,7 +2,7 @@
  * What a launcher and an agent host send each other, as lines of JSON. `agent-host.ts` and `python/ampmesh/__main__.py`
  * implement it. After an upgrade in place, a launcher of the previous release starts these programs, so only add to it.
  */
-import type { Agent } from '../../../client/connection/index.ts';
+import type { Agent, CapabilityAnnouncement } from '../../../client/connection/index.ts';
 import type { NodeAccess } from '../../../node/internal.ts';
 import type { LlmUsage, SkillReport, WorkCounts } from '../../../protocol/work/work-report.ts';
 
@@ -28,6 +28,10 @@ export interface ReplicaStart {
 export interface HostStart {
   /** A replica does not report each message. */
   readonly replica?: ReplicaStart | undefined;
+  /** Each agent sends `certify` before it announces anything, and waits for `certified`. */
+  readonly hasIdentities?: boolean;
+  /** @default for code `AMPMESH_ENVIRONMENT`, and otherwise the default environment */
+  readonly environment?: string | undefined;
   /** For YAML agents. Code finds its node through its environment. */
   readonly nodes?: readonly NodeAccess[];
   /** The share of searches that find the YAML agents. @default 1 */
@@ -41,6 +45,12 @@ export interface CallCounts extends WorkCounts {
   readonly llm: readonly LlmUsage[];
   /** The latest failure. It may quote a request. */
   readonly problem?: string | undefined;
+}
+
+export interface LoadedSkill {
+  readonly name: string;
+  /** A request may run it without naming it, and its author has not said that this is safe. */
+  readonly isUnmarked: boolean;
 }
 
 export interface LateOffer {
@@ -57,7 +67,9 @@ export type HostCommand =
   | { readonly endTrial: true }
   | { readonly share: number }
   | { readonly offer: LateOffer }
-  /** The agents will not return, so the stop that follows also finishes the tasks that wait. */
+  /** The capability with the proof of the agent with this DID, or none. It comes again when the grant changes. */
+  | { readonly certified: string; readonly proofs: readonly CapabilityAnnouncement[] }
+  /** The agents will not return. They withdraw their capabilities, and the stop that follows also finishes the tasks that wait. */
   | { readonly retire: true }
   | { readonly stopMs: number };
 
@@ -68,8 +80,10 @@ export type HostEvent =
       readonly kind: 'loaded';
       readonly files: readonly string[];
       readonly names: readonly string[];
+      readonly skills?: readonly LoadedSkill[];
       readonly problem?: string;
     }
+  | { readonly kind: 'certify'; readonly name: string; readonly did: string }
   /** With the agents' names in the mesh. */
   | { readonly kind: 'started'; readonly names: readonly string[] }
   /** `isActive` if an agent has worked or made an offer since the last of these events. */
@@ -85,13 +99,19 @@ export type HostEvent =
 export type Loaded = Extract<HostEvent, { kind: 'loaded' }>;
 export type Emit = (event: HostEvent | 'pong') => Promise<void>;
 
+export type Certify = (name: string, did: string) => Promise<readonly CapabilityAnnouncement[]>;
+
 export const eventMark = '\u001eampmesh ';
 
 /** What the host needs from the agents of one kind of file. */
 export interface HostedAgents {
   load(command: HostLoad): Promise<Omit<Loaded, 'kind'>>;
   /** Calls `onJoined` when all agents can be found. It rejects if they cannot run. */
-  start(command: HostStart, onJoined: (agents: readonly Agent[]) => Promise<void>): Promise<unknown>;
+  start(
+    command: HostStart,
+    onJoined: (agents: readonly Agent[]) => Promise<void>,
+    certify: Certify,
+  ): Promise<unknown>;
   /** Without `drainMs`, the launcher is gone. */
   stop(drainMs: number | undefined, isRetiring: boolean): Promise<unknown>;
   describe(error: unknown): string;

@@ -1,5 +1,7 @@
 /** Makes this process an agent host: it obeys a launcher's commands, and reports the agents' work. */
-import type { Agent } from '../../../client/connection/index.ts';
+
+import type { Agent, CapabilityAnnouncement } from '../../../client/connection/index.ts';
+import { isProofCapability } from '../../../protocol/instance-proof.ts';
 import { sumWork } from '../../../protocol/work/work-report.ts';
 import type { CallCounts, Emit, HostCommand, HostedAgents } from './host-protocol.ts';
 
@@ -18,6 +20,8 @@ export async function openHost(kind: 'typescript' | 'yaml', emit: Emit) {
   let agents: readonly Agent[] = [];
   let isReportDue = false;
   let isRetiring = false;
+  const proofs = new Map<string, readonly CapabilityAnnouncement[]>();
+  const awaitedProofs = new Map<string, () => void>();
 
   async function fail(error: unknown): Promise<void> {
     await emit({ kind: 'error', name: 'agents', text: hosted.describe(error), isFatal: true });
@@ -37,8 +41,35 @@ export async function openHost(kind: 'typescript' | 'yaml', emit: Emit) {
     }, reportMs);
   }
 
+  async function certify(name: string, did: string): Promise<readonly CapabilityAnnouncement[]> {
+    const answered = new Promise<void>((resolve) => awaitedProofs.set(did, resolve));
+    await Promise.all([emit({ kind: 'certify', name, did }), answered]);
+    return proofs.get(did)!;
+  }
+
+  function takeProofs(did: string, given: readonly CapabilityAnnouncement[]): void {
+    proofs.set(did, given);
+    awaitedProofs.get(did)?.();
+    announceProofs();
+  }
+
+  function announceProofs(): void {
+    for (const agent of agents)
+      for (const proof of proofs.get(agent.did) ?? [])
+        if (!agent.capabilities.includes(proof)) agent.announce(proof);
+  }
+
+  /** Searches and names then lead to the other instances. */
+  function retire(): void {
+    isRetiring = true;
+    for (const agent of agents)
+      for (const { capability = 'main' } of agent.capabilities)
+        if (!isProofCapability(capability)) agent.withdraw(capability);
+  }
+
   function onJoined(joined: readonly Agent[]): Promise<void> {
     agents = joined;
+    announceProofs();
     for (const agent of agents) {
       agent.work.onChange(reportSoon);
       agent.on('sent', reportSoon);
@@ -59,14 +90,14 @@ export async function openHost(kind: 'typescript' | 'yaml', emit: Emit) {
     if (command === 'ping')
       return Promise.all([emit('pong'), emit({ kind: 'calls', counts: countWork(agents) })]);
     if ('load' in command) return emit({ kind: 'loaded', ...(await hosted.load(command)) });
-    if ('start' in command) return hosted.start(command, onJoined);
+    if ('start' in command)
+      return hosted.start(command, onJoined, command.hasIdentities ? certify : async () => []);
+    if ('certified' in command) return takeProofs(command.certified, command.proofs);
     if ('endTrial' in command) return hosted.endTrial?.();
     if ('share' in command) return hosted.setShare?.(command.share);
     if ('offer' in command) return hosted.offer?.(command.offer);
     if ('stopMs' in command) return stop(command.stopMs);
-
-    isRetiring ||= 'retire' in command;
-    return undefined;
+    return 'retire' in command && retire();
   }
 
   process.on('SIGTERM', () => stop(kind === 'yaml' ? Infinity : terminateMs));

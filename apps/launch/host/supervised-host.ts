@@ -1,9 +1,21 @@
 /** An agent host that runs unattended, for `add`, `agent serve` and `deploy`. Each start loads the files and runs their agents. */
+
 import { oneLine } from '../../../protocol/fence.ts';
+import { describeProof, type InstanceProof } from '../../../protocol/instance-proof.ts';
 import { cutLine, logLineCharsMax } from '../../host/process-channel.ts';
 import { type Launch, SupervisedProcess } from '../../host/supervised-process.ts';
 import { hostChannel } from './host-process.ts';
-import type { CallCounts, HostCommand, HostEvent, HostLoad, HostStart } from './host-protocol.ts';
+import type {
+  CallCounts,
+  HostCommand,
+  HostEvent,
+  HostLoad,
+  HostStart,
+  LoadedSkill,
+} from './host-protocol.ts';
+
+/** Returns the proof that the agent with this DID is an instance of the identity with this name, if there is a grant. */
+export type IssueProof = (name: string, did: string) => Promise<InstanceProof | undefined>;
 
 export interface SupervisedHostInit {
   /** These three are called for each start. */
@@ -13,6 +25,7 @@ export interface SupervisedHostInit {
   /** How long the agents may take to load and join. @default no limit */
   readonly startMs?: number;
   readonly runsOnce?: boolean;
+  readonly issueProof?: IssueProof | undefined;
   log(line: string): void;
   onStarted(names: readonly string[]): void;
   onCounts?(counts: CallCounts, before: CallCounts, isActive: boolean): void;
@@ -25,9 +38,12 @@ const reasonCharsMax = 1_000;
 export class SupervisedHost {
   readonly #init: SupervisedHostInit;
   readonly #notices = new Map<string, string>();
+  /** The names of the agents' identities, by their own DIDs. */
+  readonly #instances = new Map<string, string>();
   #startTimer: NodeJS.Timeout | undefined;
   readonly process: SupervisedProcess;
   isStarted = false;
+  skills: readonly LoadedSkill[] = [];
   /** Since the latest start. */
   counts = noWork;
 
@@ -58,6 +74,11 @@ export class SupervisedHost {
     this.process.send(command);
   }
 
+  /** Call it when the grant has changed. */
+  renewProofs(): void {
+    for (const [did, name] of this.#instances) this.#certify(name, did);
+  }
+
   /** Stops agents that will not return, once they have finished all work that they accepted. */
   retire(drainMs: number): Promise<void> {
     if (!this.isStarted) return this.process.stop();
@@ -78,8 +99,16 @@ export class SupervisedHost {
   #receive(event: HostEvent): void {
     switch (event.kind) {
       case 'loaded':
-        if (event.problem === undefined) return this.send({ start: true, ...this.#init.start() });
+        this.skills = event.skills ?? [];
+        if (event.problem === undefined)
+          return this.send({
+            start: true,
+            hasIdentities: this.#init.issueProof !== undefined,
+            ...this.#init.start(),
+          });
         return this.#fail(event.problem);
+      case 'certify':
+        return this.#certify(event.name, event.did);
       case 'started':
         clearTimeout(this.#startTimer);
         this.isStarted = true;
@@ -101,6 +130,14 @@ export class SupervisedHost {
     }
   }
 
+  #certify(name: string, did: string): void {
+    this.#instances.set(did, name);
+    this.#init.issueProof?.(name, did).then(
+      (proof) => this.send({ certified: did, proofs: proof === undefined ? [] : [describeProof(proof)] }),
+      (error: unknown) => this.#fail(String(error)),
+    );
+  }
+
   #count(counts: CallCounts, isActive: boolean): void {
     const before = this.counts;
     this.counts = counts;
@@ -117,6 +154,7 @@ export class SupervisedHost {
     this.isStarted = false;
     this.counts = noWork;
     this.#notices.clear();
+    this.#instances.clear();
     this.#init.onCrash(reason);
   }
 

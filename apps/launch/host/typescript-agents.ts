@@ -65,12 +65,25 @@ export async function hostTypeScriptAgents(emit: Emit): Promise<HostedAgents> {
 
       const problem =
         definitions.length === 0 && 'No agent is exported. Write `export const agent = defineAgent({ … })`.';
-      return { files: [...files], names: definitions.map(({ name }) => name), ...(problem && { problem }) };
+      const skills = definitions
+        .flatMap((one) => one.skills ?? [])
+        .map(({ skill: { name, readOnly, llm, state } }) => ({
+          name,
+          isUnmarked: !(readOnly || llm || state),
+        }));
+      return {
+        files: [...files],
+        names: definitions.map(({ name }) => name),
+        skills,
+        ...(problem && { problem }),
+      };
     },
 
-    start({ replica }, onJoined) {
+    start({ replica, environment }, onJoined, certify) {
       isOnTrial = replica?.isOnTrial === true;
       return startAgents(definitions, {
+        certify,
+        environment,
         isOnTrial: () => isOnTrial,
         onLog: (name, text) => emit({ kind: 'log', name, text }),
         ...(replica === undefined && { onActivity: (name, text) => emit({ kind: 'activity', name, text }) }),

@@ -1,14 +1,17 @@
 /** The agents of YAML files inside a host: LLM agents, commands and queue workers. They share the process. */
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Agent, CapabilityAnnouncement } from '../../../client/connection/index.ts';
 import { fitMin, reasonOf } from '../../../client/internal.ts';
+import { qualify } from '../../../protocol/environment.ts';
 import { AmpError } from '../../../protocol/errors.ts';
+import { isProofCapability } from '../../../protocol/instance-proof.ts';
 import type { AgentKind } from '../../host/agent-kind.ts';
 import { runKind } from '../../host/run-kind.ts';
 import { readSaved } from '../../llm/agent-file/read-agent-file.ts';
 import { listLacking, measureMachine } from '../autoscaler/host-capacity.ts';
 import { readScalingFile, type ScalingFile } from '../autoscaler/scaling-file.ts';
-import type { Emit, HostedAgents, HostStart } from './host-protocol.ts';
+import type { Certify, Emit, HostedAgents, HostStart } from './host-protocol.ts';
 
 /** Grace period for tasks from requesters that found the agent just before it withdrew. */
 const lateTasksMs = 2_000;
@@ -28,14 +31,19 @@ export function hostYamlAgents(emit: Emit): HostedAgents {
   let files: readonly ScalingFile[] = [];
   let runs: readonly Promise<unknown>[] = [];
 
-  async function run(file: ScalingFile, start: HostStart, onServing: () => void): Promise<void> {
-    const { nodes = [], share = 1, keepDays } = start;
+  async function run(
+    file: ScalingFile,
+    start: HostStart,
+    certify: Certify,
+    onServing: () => void,
+  ): Promise<void> {
+    const { nodes = [], share = 1, keepDays, environment = '' } = start;
     const lacks = file.needs === undefined ? [] : listLacking(await measureMachine(nodes[0]!), file.needs);
     if (lacks.length > 0)
       throw new AmpError('AMP-2104', `This machine lacks ${lacks.join(' and ')}, which ${file.name} needs.`);
 
     // The launcher has chosen the node.
-    const { place: _, ...kind } = await openKind(file, warn);
+    const { place: _, ...kind } = await openKind(file, environment, warn);
     const describe = (trafficShare: number) => describeVersion(kind, file, trafficShare);
     const serve: AgentKind['serve'] = (seat) => {
       joined.push({ agent: seat.agent, describe });
@@ -51,7 +59,9 @@ export function hostYamlAgents(emit: Emit): HostedAgents {
       drain: drain.signal,
       reachMs,
       keepDays,
+      environment,
       onServing,
+      certify: (did) => certify(file.name, did),
       warn: (_name, warning) => warning.includes('next free number') || warn(warning),
       onHealth(change) {
         Object.assign(health, change);
@@ -60,10 +70,7 @@ export function hostYamlAgents(emit: Emit): HostedAgents {
     });
   }
 
-  async function withdraw(): Promise<void> {
-    for (const { agent } of joined)
-      for (const { capability = 'main' } of agent.capabilities) agent.withdraw(capability);
-
+  async function finishTasks(): Promise<void> {
     await sleep(lateTasksMs);
     await Promise.all(joined.map(({ agent }) => agent.work.drain('task')));
   }
@@ -82,9 +89,9 @@ export function hostYamlAgents(emit: Emit): HostedAgents {
       }
     },
 
-    async start(command, onJoined) {
+    async start(command, onJoined, certify) {
       const serving = files.map(() => Promise.withResolvers<void>());
-      runs = files.map((file, at) => run(file, command, serving[at]!.resolve));
+      runs = files.map((file, at) => run(file, command, certify, serving[at]!.resolve));
 
       async function announce(): Promise<void> {
         await Promise.all(serving.map(({ promise }) => promise));
@@ -101,7 +108,7 @@ export function hostYamlAgents(emit: Emit): HostedAgents {
     async stop(drainMs = 0, isRetiring = false) {
       if (drainMs !== Infinity) setTimeout(() => force.abort(), drainMs);
       const ended = Promise.allSettled(runs);
-      if (isRetiring) await Promise.race([withdraw(), ended]);
+      if (isRetiring) await Promise.race([finishTasks(), ended]);
 
       drain.abort();
       await ended;
@@ -137,13 +144,17 @@ function describeVersion({ capabilities }: AgentKind, { needs, version }: Scalin
  * reaches the agent before. It polls, because the node does not acknowledge an announcement.
  */
 async function untilAnnounced(agent: Agent): Promise<void> {
-  for (; agent.capabilities.length > 0; await sleep(100)) {
+  for (; agent.capabilities.some(({ capability }) => !isProofCapability(capability)); await sleep(100)) {
     const [own] = await agent.listAgents([agent.did]);
     if (own !== undefined && own.capabilities.length > 0) return;
   }
 }
 
-async function openKind(file: ScalingFile, warn: (text: string) => void): Promise<AgentKind> {
+async function openKind(
+  file: ScalingFile,
+  environment: string,
+  warn: (text: string) => void,
+): Promise<AgentKind> {
   const { name, can, run, queue, path, text } = file;
   if (run === undefined) return (await import('../yaml/llm-agent-kind.ts')).openModelKind(path, warn, text);
 
@@ -156,7 +167,9 @@ async function openKind(file: ScalingFile, warn: (text: string) => void): Promis
     name,
     capabilities: [],
     serve({ agent, onDrain }) {
-      const worker = agent.queue(queue).serve<string>((task) => runInFolder(agent, task, run));
+      const worker = agent
+        .queue(qualify('queue', queue, environment))
+        .serve<string>((task) => runInFolder(agent, task, run));
       onDrain(() => worker.stop());
       return () => worker.stop({ giveBack: true });
     },

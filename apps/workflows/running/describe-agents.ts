@@ -29,7 +29,10 @@ async function searchByRules({ agent, rules }: Searcher): Promise<readonly Found
   const hits: FoundAgent[] = [];
   for (const phrase of phrases) {
     if (isDid(phrase)) continue;
-    const [found] = await agent.discover([oneLine(phrase, 500).toWellFormed()], { limit: 100 });
+    const [found] = await agent.discover([oneLine(phrase, 500).toWellFormed()], {
+      limit: 100,
+      eachInstance: true,
+    });
     hits.push(...(found?.hits ?? []));
   }
   return hits;

@@ -1,7 +1,7 @@
 /** Chooses the agent for a task by semantic search, then by reputation, so that a drifting agent is passed over. */
 
 import type { Agent, AttachedAgent, FoundAgent } from '../../../client/connection/index.ts';
-import { sleep } from '../../../client/internal.ts';
+import { onePerAgent, sleep } from '../../../client/internal.ts';
 import { isAgentNamed } from '../../../protocol/agent-name.ts';
 import { wordSimilarity } from '../../../protocol/attention/index.ts';
 import type { Did } from '../../../protocol/brand.ts';
@@ -62,18 +62,17 @@ export async function findFitting(
       filter: isDid(who) ? { agents: [who] } : {},
     });
     // Skip offline agents: their capabilities are unknown, so the rules cannot be checked.
-    return (items as AttachedAgent[])
-      .filter(
-        ({ did, name, isOnline }) =>
-          isOnline && (did === who || isAgentNamed(name, who)) && !without.includes(did),
-      )
-      .map(({ did, capabilities }) => ({
-        did,
-        similarity: 1,
-        weight: 1,
-        can: capabilities.join('; '),
-        isLoose: false,
-      }));
+    const named = (items as AttachedAgent[]).filter(
+      ({ did, identity, name, isOnline }) =>
+        isOnline && (did === who || identity === who || isAgentNamed(name, who)) && !without.includes(did),
+    );
+    return onePerAgent(named).map(({ did, capabilities }) => ({
+      did,
+      similarity: 1,
+      weight: 1,
+      can: capabilities.join('; '),
+      isLoose: false,
+    }));
   }
   const [found] = await agent.discover([oneLine(who, 500).toWellFormed()], {
     limit: 40,

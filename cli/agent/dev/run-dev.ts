@@ -1,19 +1,24 @@
 /** `ampmesh agent dev`: runs the agents of files, and replaces them after an edit if the new version loads. */
+
 import { once } from 'node:events';
 import { resolve } from 'node:path';
 import { type HostOutput, type HostProcess, startHost } from '../../../apps/launch/host/host-process.ts';
-import type { Language } from '../../../apps/launch/host/host-protocol.ts';
+import type { Language, Loaded } from '../../../apps/launch/host/host-protocol.ts';
 import { reasonOf } from '../../../client/connection/index.ts';
-import { listLocalNodes } from '../../../node/local/local-nodes.ts';
+import { isSupervised } from '../../../node/local/follow-supervisor.ts';
+import { listLocalNodes, type NodeAccess } from '../../../node/local/local-nodes.ts';
+import { parseEnvironment } from '../../../protocol/environment.ts';
 import { AmpError } from '../../../protocol/errors.ts';
 import { exitCodes } from '../../exit.ts';
 import { findNodes, type NodeChoice } from '../../find-nodes.ts';
 import { block, note, print } from '../../screen.ts';
 import { startOwnNode } from '../start-local-node.ts';
+import { describeEnvironment, findDeployedTwin, ownEnvironment } from './choose-environment.ts';
 import { languageOf, listAgentFiles, watchFolders } from './source-files.ts';
 
 export interface DevInit extends NodeChoice {
   readonly watch: boolean;
+  readonly environment?: string;
   readonly quiet?: boolean;
   /** Ends the run once the running handlers have finished. */
   readonly signal: AbortSignal;
@@ -28,6 +33,8 @@ const debounceMs = 50;
 const drainMs = { reload: 500, end: 30_000 } as const;
 /** Lets claims become facts on a single node. */
 const ownNodeFlags = ['--independence', 'model'];
+/** A deployment may start later. The node's HTTP API has no event for that. */
+const twinCheckMs = 2_000;
 const languages = ['typescript', 'python'] as const;
 
 export async function runDev(paths: readonly string[], init: DevInit): Promise<void> {
@@ -36,6 +43,29 @@ export async function runDev(paths: readonly string[], init: DevInit): Promise<v
       'AMP-1502',
       `${paths.join(', ')} has no agents. "ampmesh agent new NAME --typescript" writes some.`,
     );
+  // A service of 0.6.0 runs an added file through this command.
+  const isAdded = isSupervised();
+  const asked = init.environment ?? process.env.AMPMESH_ENVIRONMENT ?? (isAdded ? '' : undefined);
+  let environment = asked === undefined ? undefined : parseEnvironment(asked);
+  let access: NodeAccess | undefined;
+
+  /** Moves all agents to an environment of their own, if a deployment has these. */
+  async function chooseEnvironment(loaded: Loaded, isRunning: boolean): Promise<string> {
+    // Without an answer the agents cannot join either, and they report that. The check is repeated.
+    const twin =
+      environment === undefined &&
+      (await findDeployedTwin(access!, loaded, isRunning).catch(() => undefined));
+    if (!twin || environment !== undefined) return environment ?? '';
+
+    environment = ownEnvironment();
+    note(
+      `${twin} is deployed, so your agents run in the environment ${environment}, with their own calls and state.`,
+      describeEnvironment(environment, loaded.names[0]!),
+      'To share those of the deployment, add --environment default.',
+    );
+    return environment;
+  }
+
   if (!init.quiet) note(`Loading ${paths.join(', ')}…`);
   const { node, token, tokenFile, signal } = init;
   const given = { AMPMESH_NODE: node, AMPMESH_TOKEN: token, AMPMESH_TOKEN_FILE: tokenFile };
@@ -46,7 +76,7 @@ export async function runDev(paths: readonly string[], init: DevInit): Promise<v
       process.env.AMPMESH_NODE === undefined && listLocalNodes().length === 0
         ? await startOwnNode(signal, ownNodeFlags)
         : undefined;
-    findNodes(init, 'agent');
+    [access] = findNodes(init, 'agent');
     return stop;
   })();
   const watcher = watchFolders(
@@ -57,6 +87,7 @@ export async function runDev(paths: readonly string[], init: DevInit): Promise<v
     superviseAgents(language, paths, {
       ...init,
       nodeReady,
+      chooseEnvironment,
       watch: init.watch ? watcher.add : undefined,
       fail: () => failed.abort(),
     }),
@@ -84,6 +115,7 @@ interface GroupInit {
   readonly quiet?: boolean;
   readonly nodeReady: Promise<unknown>;
   readonly watch: ((files: readonly string[]) => void) | undefined;
+  readonly chooseEnvironment: (loaded: Loaded, isRunning: boolean) => Promise<string>;
   /** Called if the agents cannot run, and no edit is awaited. */
   readonly fail: () => void;
 }
@@ -92,7 +124,7 @@ interface GroupInit {
 function superviseAgents(
   language: Language,
   paths: readonly string[],
-  { quiet, nodeReady, watch, fail }: GroupInit,
+  { quiet, nodeReady, watch, chooseEnvironment, fail }: GroupInit,
 ) {
   const hosts = new Set<HostProcess>();
   const sources = new Set<string>();
@@ -100,6 +132,11 @@ function superviseAgents(
   let swapping = Promise.resolve();
   let timer: NodeJS.Timeout | undefined;
   let [isStopped, hasFailed] = [false, false];
+  let started: { readonly loaded: Loaded; readonly environment: string } | undefined;
+  const twinCheck = setInterval(
+    () => followEnvironment().catch((error: unknown) => reportProblem(reasonOf(error))),
+    twinCheckMs,
+  ).unref();
   const listOwn = () => listAgentFiles(paths).filter((file) => languageOf(file) === language);
 
   const output: HostOutput = {
@@ -134,10 +171,21 @@ function superviseAgents(
     else note(current === undefined ? 'Waiting for an edit.' : 'The previous version keeps running.');
   }
 
+  async function followEnvironment(): Promise<void> {
+    const checked = started;
+    if (checked === undefined || (await chooseEnvironment(checked.loaded, true)) === checked.environment)
+      return;
+    if (started !== checked || isStopped) return;
+
+    // The agents stop first, because their files may not load now.
+    await swap();
+    await reload();
+  }
+
   async function reload(): Promise<void> {
     const files = listOwn();
     loading?.kill();
-    if (files.length === 0) return swap(undefined, []);
+    if (files.length === 0) return swap();
     const next = spare ?? spawnHost();
     [spare, loading] = [undefined, next];
     const loaded = await next.load(files);
@@ -145,7 +193,7 @@ function superviseAgents(
     loading = undefined;
     for (const file of [...files, ...loaded.files]) sources.add(file);
     watch?.([...sources]);
-    if (loaded.problem === undefined) await swap(next, loaded.names);
+    if (loaded.problem === undefined) await swap(next, loaded);
     else {
       next.kill();
       reportProblem(loaded.problem);
@@ -154,15 +202,19 @@ function superviseAgents(
   }
 
   /** One version stops before the next joins, because both have the same identities. */
-  function swap(next: HostProcess | undefined, names: readonly string[]): Promise<void> {
+  function swap(next?: HostProcess, loaded?: Loaded): Promise<void> {
     swapping = swapping.then(async () => {
       await nodeReady;
+      const environment = loaded === undefined ? '' : await chooseEnvironment(loaded, current !== undefined);
+      started = loaded && { loaded, environment };
+
       const old = current;
       current = undefined;
       await old?.stop(drainMs.reload);
       if (isStopped || next === undefined) return;
       [current, hasFailed] = [next, false];
-      if (await next.start()) note(`${old === undefined ? 'Running' : 'Reloaded'} ${names.join(', ')}.`);
+      if (await next.start(undefined, environment))
+        note(`${old === undefined ? 'Running' : 'Reloaded'} ${loaded!.names.join(', ')}.`);
     });
     return swapping;
   }
@@ -187,6 +239,7 @@ function superviseAgents(
     kill: () => [...hosts].map((host) => host.kill()),
     async stop(): Promise<void> {
       isStopped = true;
+      clearInterval(twinCheck);
       clearTimeout(timer);
       for (const host of hosts) if (host !== current) host.kill();
       await current?.stop(drainMs.end);

@@ -10,6 +10,7 @@ export {
 } from './envelope-service.ts';
 export type { EventListener, EventLog, MeshEvent } from './events.ts';
 export { hasRows } from './has-rows.ts';
+export { type InstanceRow, readInstances } from './instance-table.ts';
 export type { MessageTrail } from './message-trail.ts';
 export {
   encodeAttachments,

@@ -6,6 +6,7 @@ import type { Clock, Keys, Rng, Store, Transport } from '../../../protocol/ports
 import { planTravelMs } from '../../../protocol/travel-time.ts';
 import { createDecoding, type Decoding } from './decoding.ts';
 import { EventLog, type MeshEventBody } from './events.ts';
+import { InstanceTable } from './instance-table.ts';
 import { MessageTrail } from './message-trail.ts';
 import { PrivateSpaces } from './private-spaces.ts';
 import { PublicationService } from './publication-service.ts';
@@ -58,6 +59,7 @@ export class PeerCore {
   readonly privateSpaces = new PrivateSpaces();
   /** Counts of ignored inputs, by state machine and reason. */
   readonly ignoredCounts = new CompactMap<string, number>();
+  #instances: InstanceTable | undefined;
 
   constructor(
     components: PeerCoreComponents,
@@ -83,6 +85,12 @@ export class PeerCore {
     );
     this.replay = new ReplayService(parts);
     this.publications = new PublicationService(parts);
+  }
+
+  /** Created at first use, because a simulation has thousands of nodes. */
+  get instances(): InstanceTable {
+    this.#instances ??= new InstanceTable(this);
+    return this.#instances;
   }
 
   get topics(): Topics {

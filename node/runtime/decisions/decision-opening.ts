@@ -112,7 +112,7 @@ export function writeOpening(core: PeerCore, asked: DecideMessage, facts: Openin
     return refuse('AMP-1857', 'An option is named twice.', 'options');
   const rule = asked.rule as RuleName;
   const known = new Set(members.members.map((member) => member.agent));
-  const named = asked.voters ?? [...known];
+  const named = chooseVoters(core, asked.voters ?? [...known], asker.did);
   const stranger = named.find((did) => !known.has(did));
   if (stranger !== undefined)
     return refuse('AMP-1857', `${stranger} is not a member of the space.`, 'voters');
@@ -148,6 +148,15 @@ export function writeOpening(core: PeerCore, asked: DecideMessage, facts: Openin
     }),
     openedAt: nowMs,
     ...(asked.escalate === undefined ? {} : { escalate: asked.escalate }),
+  });
+}
+
+/** An agent has one ballot. Of several instances, the requester casts it, or else the first. */
+function chooseVoters({ instances }: PeerCore, named: readonly string[], asker: Did): string[] {
+  const groups = Map.groupBy(named, (did) => instances.identityOf(did));
+  return named.filter((did) => {
+    const same = groups.get(instances.identityOf(did))!;
+    return did === (same.includes(asker) ? asker : same[0]);
   });
 }
 

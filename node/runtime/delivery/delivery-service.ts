@@ -143,7 +143,9 @@ export class DeliveryService implements TimerOwner {
   }
 
   #deliver(did: Did, mail: Mail, isRedelivered: boolean): void {
-    const facts = isRedelivered ? { ...mail.facts, redelivered: true } : mail.facts;
+    const identity = this.#core.instances.find(mail.from)?.identity;
+    const known = identity === undefined ? mail.facts : { ...mail.facts, identity };
+    const facts = isRedelivered ? { ...known, redelivered: true } : known;
     this.#parts.presence.local
       .get(did)
       ?.link?.send(facts === undefined ? mail.text : markDelivery(mail.text, facts), mail.id);

@@ -1,13 +1,16 @@
 /** Searches for capabilities: among the records held here, in the DHT, or both; by the built-in embedder or a model. */
 
-import type { CapabilityRecord } from '../../../discovery/capability-record.ts';
+import { type CapabilityRecord, resourceTagOf } from '../../../discovery/capability-record.ts';
 import { composeFound, type DhtFound } from '../../../discovery/dht/index.ts';
 import { sentenceSpace } from '../../../discovery/embed/index.ts';
 import type { GossipIndex } from '../../../discovery/gossip/gossip-index.ts';
 import { bucketOf } from '../../../discovery/gossip/record-table.ts';
 import { embedLayers } from '../../../discovery/layered-vector.ts';
+import { discoveryLimits } from '../../../discovery/limits.ts';
+import { mergeInstances } from '../../../discovery/merge-instances.ts';
 import {
   composeSearchAnswer,
+  type Hit,
   queryDefaults,
   type SearchAnswer,
   type SearchQuery,
@@ -18,8 +21,11 @@ import type { AgentStanding, SearchRequest } from '../../../discovery/search.ts'
 import type { VectorSource } from '../../../discovery/vector-source.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { CompactMap } from '../../../protocol/compact-map.ts';
+import { environmentOf } from '../../../protocol/environment.ts';
 import { accept, type Checked, refuse } from '../../../protocol/errors.ts';
+import { toolsTag } from '../../../protocol/own-marks.ts';
 import type { PeerCore } from '../core/index.ts';
+import type { PresenceModule } from '../presence/index.ts';
 import type { SpaceService } from '../spaces/index.ts';
 import type { DenseService, QueryVectors } from './dense-service.ts';
 import type { DhtService } from './dht-service.ts';
@@ -31,6 +37,7 @@ export type IndexChoice = IndexMode | 'auto';
 
 export interface CapabilitySearchComponents {
   readonly core: PeerCore;
+  readonly presence: PresenceModule;
   readonly vectors: VectorSource;
   readonly spaces: Pick<SpaceService, 'membershipOf'>;
   readonly standings: {
@@ -69,8 +76,63 @@ export class CapabilitySearch {
     return this.#indexes.index.search(this.#requestFor(query, viewer));
   }
 
-  /** Search here or in the DHT; `done` is called once, at once or within the model's and the DHT's deadlines. */
+  /**
+   * Search here or in the DHT; `done` is called once, at once or within the model's and the DHT's deadlines. An agent's
+   * instances share one hit, unless the query looks up a skill's name or a resource, whose callers choose among them.
+   */
   find(
+    query: SearchQuery,
+    viewer: Did,
+    via: 'gossip' | 'dht' | undefined,
+    done: (answer: SearchAnswer) => void,
+  ): Checked<void> {
+    const { limit = queryDefaults.limit, filter = {} } = query;
+    const { instances } = this.#parts.core;
+    const isLookup =
+      resourceTagOf(filter) !== undefined || filter.tags?.some((tag) => tag.startsWith('skill:'));
+    const isAffected = (hit: Hit) => instances.find(hit.agent) !== undefined || !this.#isVisible(hit, viewer);
+
+    const identify = (hit: Hit): Hit => {
+      const identity = instances.find(hit.agent)?.identity;
+      return identity === undefined ? hit : { ...hit, identity };
+    };
+
+    const finish = ({ skills, provenance }: SearchAnswer) => {
+      const all = skills.map((part) => ({
+        ...part,
+        hits: part.hits.filter((hit) => this.#isVisible(hit, viewer)).map(identify),
+      }));
+      const merged = isLookup ? all : mergeInstances(all, viewer, this.#trafficDraw(viewer));
+      const parts = merged.map(({ skill, hits }) => ({
+        skill,
+        isCovered: hits.length > 0,
+        hits: hits.slice(0, limit),
+      }));
+      done(composeSearchAnswer(parts, provenance));
+    };
+
+    return this.#findRecords(query, viewer, via, (answer) => {
+      const affected = answer.skills.filter(({ hits }) => hits.some(isAffected));
+      if (affected.length === 0) return done(answer);
+      if (affected.every(({ hits }) => hits.length < limit)) return finish(answer);
+
+      // These hits may have taken the places of other agents.
+      this.#findRecords({ ...query, limit: discoveryLimits.hitsMax }, viewer, via, finish);
+    });
+  }
+
+  /** An agent finds those of its own environment, and the documents, models and tools of the default one. */
+  #isVisible({ agent, record }: Hit, viewer: Did): boolean {
+    const { registry } = this.#parts.presence;
+    const environment = environmentOf((record.attachment ?? registry.locate(agent))?.name);
+    if (environment === environmentOf(registry.locate(viewer)?.name)) return true;
+
+    // A tool's id names its server's environment, so anybody may look that server up.
+    const isToolServer = resourceTagOf(record) === toolsTag && record.tags!.includes('server');
+    return isToolServer || (environment === '' && resourceTagOf(record) !== undefined);
+  }
+
+  #findRecords(
     query: SearchQuery,
     viewer: Did,
     via: 'gossip' | 'dht' | undefined,

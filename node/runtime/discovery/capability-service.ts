@@ -36,12 +36,14 @@ import type { VectorSource } from '../../../discovery/vector-source.ts';
 import type { Did, NodeId } from '../../../protocol/brand.ts';
 import { toBase64Url } from '../../../protocol/bytes.ts';
 import type { Checked } from '../../../protocol/errors.ts';
+import { isProofCapability } from '../../../protocol/instance-proof.ts';
 import type { JsonObject } from '../../../protocol/json.ts';
 import type { Directory, DirectoryEvent, GossipVerdict, Keys } from '../../../protocol/ports.ts';
 import type { Verified } from '../../../protocol/signing.ts';
 import { encodePacket, type PeerCore, type TimerOwner } from '../core/index.ts';
 import type { LocalAgent } from '../presence/index.ts';
 import type { SpaceService } from '../spaces/index.ts';
+import { admitProofs } from './admit-proofs.ts';
 import { AutoIndex } from './auto-index.ts';
 import {
   CapabilitySearch,
@@ -165,6 +167,7 @@ export class CapabilityService implements SearchedIndexes, DhtHost, GossipIndexC
     const beacon = input.type === 'presence-received' && this.#watchers ? input.beacon.body : undefined;
     const hasReturned =
       beacon && this.index.awayAt(beacon.node as NodeId).some((did) => !beacon.away?.includes(did));
+    admitProofs(this.#core, input);
     const effects = this.index.step(input);
     for (const effect of effects) this.#perform(effect);
     if (!hasReturned && !effects.some(({ type }) => type === 'capability-changed' || type === 'node-up'))
@@ -193,7 +196,8 @@ export class CapabilityService implements SearchedIndexes, DhtHost, GossipIndexC
       case 'publish-record': {
         this.dht?.announce(effect.entry);
         // With the DHT index only the nodes nearest to its keys keep a record: it is not gossiped.
-        if (this.mode === 'dht') return;
+        // But every node needs the proofs of instances.
+        if (this.mode === 'dht' && !isProofCapability(effect.entry.capability.body.capability)) return;
         const body = packEntry(effect.entry.capability, effect.entry.annex);
         this.#core.publications.publish(this.#core.topics.presence, {
           packet: 'machine',

@@ -21,6 +21,7 @@ import type { VectorSource } from '../../../discovery/vector-source.ts';
 import type { Did } from '../../../protocol/brand.ts';
 import { matchSchema } from '../../../protocol/decode.ts';
 import { accept, type Checked, refuse } from '../../../protocol/errors.ts';
+import { isProofCapability } from '../../../protocol/instance-proof.ts';
 import type { JsonObject } from '../../../protocol/json.ts';
 import type { PeerCore, TimerOwner } from '../core/index.ts';
 import type { LocalAgent, LocalAgents, PresenceModule } from '../presence/index.ts';
@@ -211,8 +212,10 @@ export class OwnRecords {
       }
       const agent = this.#local.get(body.agent as Did);
       if (agent?.link === undefined || body.withdrawn === true) continue;
-      if (body.expiresAt - atMs > discoveryLimits.recordLifetimeMs / 2) continue;
-      if (this.#endOfRecord(agent, atMs) - body.expiresAt < renewalGainMs) continue;
+      // Without the gossip index, only a repetition brings a proof to the nodes that have missed it.
+      const isRepeated = this.#host.mode === 'dht' && isProofCapability(body.capability);
+      if (!isRepeated && body.expiresAt - atMs > discoveryLimits.recordLifetimeMs / 2) continue;
+      if (!isRepeated && this.#endOfRecord(agent, atMs) - body.expiresAt < renewalGainMs) continue;
       const embedding = annex && { embedding: { space: annex.body.space, vector: annex.body.vector } };
       const done = this.announce(agent, { ...claimOf(body), ...embedding });
       if (!done.ok) this.#core.countIgnored('index', `renewal ${done.refusal.code}`);

@@ -113,6 +113,7 @@ export function createMemoryService(
     isMember,
     speaker: components.speaker,
   });
+  core.instances.onChange = updateOwner;
 
   // Spaces.
 
@@ -122,7 +123,7 @@ export function createMemoryService(
 
   /** Passes an author's owner to every graph, which needs it to judge whether supporters are independent. */
   function updateOwner(author: Did): void {
-    const owners = readOwners(vouchers.list(author), ownerOf);
+    const owners = readOwners(vouchers.list(author), ownerOf, core.instances.all);
     for (const space of spaces.values()) space.tellGraph({ type: 'owners-known', owners });
   }
 
@@ -133,7 +134,7 @@ export function createMemoryService(
       space.id === 'commons'
         ? vouchers.list()
         : [...members, ...removed].flatMap(({ agent }) => vouchers.list(agent as Did));
-    space.tellGraph({ type: 'owners-known', owners: readOwners(attachments, ownerOf) });
+    space.tellGraph({ type: 'owners-known', owners: readOwners(attachments, ownerOf, core.instances.all) });
   }
 
   function open(id: SpaceId): MemorySpace {

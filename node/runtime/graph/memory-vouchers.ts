@@ -8,7 +8,7 @@ import type { Did, NodeId } from '../../../protocol/brand.ts';
 import type { Store } from '../../../protocol/ports.ts';
 import { type Attachment, attachmentSignature } from '../../../protocol/records.ts';
 import { checkSignature } from '../../../protocol/signing.ts';
-import type { PeerCore } from '../core/index.ts';
+import type { InstanceRow, PeerCore } from '../core/index.ts';
 
 /** Attachment records stay here after they expire, because old frames still need them for verification. */
 export const voucherBucket = 'memory-voucher';
@@ -19,10 +19,15 @@ const vouchersPerAuthorMax = 1_024;
 export function readOwners(
   attachments: Iterable<Attachment>,
   ownerOf: (node: NodeId) => string,
+  instances?: ReadonlyMap<string, InstanceRow>,
 ): readonly AgentOwner[] {
   const latest = new Map<string, Attachment>();
   for (const one of attachments) if ((latest.get(one.agent)?.seq ?? -1) < one.seq) latest.set(one.agent, one);
-  return [...latest].map(([agent, { node }]) => ({ agent: agent as Did, owner: ownerOf(node as NodeId) }));
+  return [...latest].map(([agent, { node }]) => ({
+    agent: agent as Did,
+    owner: ownerOf(node as NodeId),
+    instance: instances?.get(agent),
+  }));
 }
 
 export function readVouchers(store: Pick<Store, 'scan'>): readonly Attachment[] {

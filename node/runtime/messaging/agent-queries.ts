@@ -111,7 +111,11 @@ function selectAgents(
     if (node === core.self) return local.get(agent as Did)?.link === undefined;
     return nowMs - at > remoteRequesterMs || capabilities.index.loadOf(agent, node, nowMs) === undefined;
   }
-  const dids = Array.isArray(named) ? new Set<Did>(named) : registry.agents();
+  const dids = new Set<Did>(Array.isArray(named) ? named : registry.agents());
+  // A DID without an attachment may be a lasting identity, which stands for its instances.
+  if (Array.isArray(named) && [...dids].some((did) => registry.locate(did) === undefined))
+    for (const did of core.instances.all.keys())
+      if (dids.has(core.instances.identityOf(did))) dids.add(did as Did);
   return [...dids]
     .flatMap((did) => registry.locate(did) ?? [])
     .filter((one) => Array.isArray(named) || !hasLeft(one))
@@ -178,9 +182,15 @@ export function listAgents(
     const offered = isRemoved ? [] : (records.get(agent) ?? []);
     const versions = offered.flatMap(({ version }) => version?.name ?? []);
     const bidding = offered.find(({ guarantees }) => guarantees?.some(isBidLabel));
+    const instance = core.instances.find(agent);
     return {
       did: agent,
       name,
+      ...(instance && {
+        identity: instance.identity,
+        identityName: instance.name,
+        skills: offered.flatMap(skillOf),
+      }),
       node,
       isHere: node === core.self,
       isOnline: mine === undefined ? load !== undefined : mine.link !== undefined,
@@ -194,6 +204,9 @@ export function listAgents(
     };
   });
 }
+
+const skillOf = ({ capability, tags }: CapabilityRecord) =>
+  tags?.some((tag) => tag.startsWith('skill:')) ? capability : [];
 
 /** Callers of the web UI, `/v1` and A2A are named after their integration. Other short-lived clients are transient. */
 function isRequester(name = '', lifetimeMs: number): boolean {

@@ -3,6 +3,7 @@
 import { passesFilter } from '../../../discovery/query.ts';
 import { listSubrequests } from '../../../protocol/attention/index.ts';
 import type { Did } from '../../../protocol/brand.ts';
+import { isSameEnvironment } from '../../../protocol/environment.ts';
 import type { EnvelopeOf } from '../../../protocol/messages.ts';
 import { agentAccess, maySeeRequests } from '../../permissions/index.ts';
 import type { PeerCore, SealedEnvelope } from '../core/index.ts';
@@ -66,6 +67,7 @@ export class CommonsService {
     const others = this.#parts.presence.local
       .list()
       .filter((agent) => agent.did !== envelope.from && agent.link !== undefined)
+      .filter((agent) => isSameEnvironment(agent, envelope))
       .filter((agent) => maySeeRequests(agent.link?.access ?? agentAccess))
       .filter((agent) => this.#hasWhatItNeeds(agent.did, message));
     const dids = others.map((agent) => agent.did);

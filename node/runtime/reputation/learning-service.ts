@@ -24,14 +24,12 @@ import {
   type TrackRecord,
 } from '../../../discovery/learning/index.ts';
 import { findSigner } from '../../../discovery/record-authority.ts';
-import { cosine } from '../../../discovery/vector-index.ts';
 import type { Did, SpaceId } from '../../../protocol/brand.ts';
 import { fromBase64Url, toBase64Url } from '../../../protocol/bytes.ts';
 import { teamOutcomeSchema, type UnsignedOutcome } from '../../../protocol/coalition/index.ts';
 import type { Checked } from '../../../protocol/errors.ts';
 import { viewJob } from '../../../protocol/job/job-view.ts';
 import type { JsonObject } from '../../../protocol/json.ts';
-import { limits } from '../../../protocol/limits.ts';
 import type { Envelope, EnvelopeOf } from '../../../protocol/messages.ts';
 import type { GossipVerdict } from '../../../protocol/ports.ts';
 import { isPrivateJob } from '../../../protocol/privacy/index.ts';
@@ -47,10 +45,12 @@ import {
 import { hashObject } from '../../../protocol/signing.ts';
 import { encodePacket } from '../core/index.ts';
 import type { LocalAgent } from '../presence/index.ts';
+import { scoresByIdentity, teamsByIdentity } from './by-identity.ts';
 import { type Grading, gradeJob, type Judgement, regrade } from './grade-job.ts';
 import type { AppliedRules } from './learning-rules.ts';
 import { proveVotes } from './prove-votes.ts';
 import { openStoredTeamRecords, type TeamManifest } from './stored-team-records.ts';
+import { kindsMax, openTaskKinds } from './task-kinds.ts';
 import {
   contentText,
   type ObservedTeamRecord,
@@ -131,10 +131,6 @@ export interface Experience {
   readonly form: ReturnType<TeamHistory['bestForm']>;
 }
 
-/** Minimum cosine similarity for two tasks to be of the same kind. Heuristic: typical of paraphrases. */
-export const sameKindMin = 0.6;
-/** Requests are embedded up to this length. */
-const topicCharsMax = 1_000;
 /** With more candidates, their pairs would cost more than the rest of the reply. */
 const pairedMax = 100;
 /** The quality that is assumed for an agent without a record. */
@@ -145,7 +141,8 @@ const checkSampleMs = 60_000;
 
 export function createLearningService(components: LearningServiceComponents): LearningService {
   const { core, agents, vectors } = components;
-  const book = createTeamHistory({
+  const { embed, kindOf, nearestKind, vectorOf } = openTaskKinds(vectors, () => book.kinds());
+  const book: TeamHistory = createTeamHistory({
     isOwn: (asker) => agents.get(asker) !== undefined,
     self: core.self,
     evidenceWeights: { ...evidenceWeights, ...components.rules?.evidence },
@@ -166,7 +163,7 @@ export function createLearningService(components: LearningServiceComponents): Le
   const { answered, rankFactorOf } = watchDrift(components);
   const roleWatch = watchRoles();
   const checkSharedAtMs = new Map<string, number>();
-  const kindVectors = new Map<string, Int8Array>();
+  const identityOf = (agent: string) => core.instances.identityOf(agent);
 
   function context(): TeamRecordContext {
     const { mesh, keys } = core;
@@ -185,7 +182,7 @@ export function createLearningService(components: LearningServiceComponents): Le
 
   function step(input: TeamHistoryInput, isShared = true): boolean {
     let isNew = false;
-    for (const effect of book.step(input)) {
+    for (const effect of book.step(teamsByIdentity(core, input))) {
       if (effect.type === 'persist') {
         core.turn.persist(effect.bucket, effect.key, effect.value);
         components.onHeld(effect.key, effect.value !== null && isShared);
@@ -264,7 +261,8 @@ export function createLearningService(components: LearningServiceComponents): Le
     if (play === undefined) return;
     const { score, subject = play.subject } = judgement;
     const { kind, talk, proposals, topic, task, at } = play;
-    const { source, members } = regrade(play.members, judgement);
+    const scores = judgement.scores && { scores: scoresByIdentity(core, judgement.scores) };
+    const { source, members } = regrade(play.members, { ...judgement, ...scores });
     const isSame = members.every((member, place) => member.score === play.members[place]!.score);
     if (isSame && source === play.source) return;
     const seen = {
@@ -347,28 +345,6 @@ export function createLearningService(components: LearningServiceComponents): Le
     return play;
   }
 
-  /** Returns the most similar known kind of task, or creates a new kind from the goal's text. */
-  function kindOf(goal: string): string {
-    return nearestKind(goal) ?? goal.trim().slice(0, limits.nameLengthMax);
-  }
-
-  function nearestKind(goal: string): string | undefined {
-    const wanted = embed(goal);
-    let best: { kind: string; near: number } | undefined;
-    for (const kind of book.kinds()) {
-      const near = cosine(wanted, vectorOf(kind));
-      if (near >= sameKindMin && near > (best?.near ?? 0)) best = { kind, near };
-    }
-    return best?.kind;
-  }
-
-  function vectorOf(kind: string): Int8Array {
-    const known = kindVectors.get(kind) ?? vectors.quantize(vectors.embed(kind));
-    kindVectors.set(kind, known);
-    if (kindVectors.size > kindsMax) kindVectors.delete(kindVectors.keys().next().value!);
-    return known;
-  }
-
   // Queries.
 
   function experience(
@@ -381,15 +357,17 @@ export function createLearningService(components: LearningServiceComponents): Le
     const roles = roleWatch.listRoles();
     const assessed = asked.map((agent, at) => {
       const { sharedModel: model, edition, price } = bids?.[at] ?? {};
-      const id = model === undefined ? agent : modelId(model);
+      const id = model === undefined ? identityOf(agent) : modelId(model);
       if (edition !== undefined && book.grades.has(id)) editions.set(id, edition);
       if (price !== undefined && book.grades.has(id)) prices.set(id, price);
-      return assess(id);
+      return assess(model === undefined ? agent : id);
     });
     const { qualities, listJudged } = book.grades.assess(assessed, embed(task), nowMs, wanted);
     const pairs = (kind === undefined ? [] : asked.slice(0, pairedMax))
       .flatMap((a, at, all) =>
-        all.slice(at + 1).map((b) => ({ a, b, synergy: book.synergy(kind!, a, b, nowMs) })),
+        all
+          .slice(at + 1)
+          .map((b) => ({ a, b, synergy: book.synergy(kind!, identityOf(a), identityOf(b), nowMs) })),
       )
       .filter(({ synergy }) => synergy !== 0);
     return {
@@ -405,7 +383,7 @@ export function createLearningService(components: LearningServiceComponents): Le
           quality: qualities[at]!,
           promise: mean + deviation,
           // Coalitions weigh this against a bid, so work of other kinds must not count as evidence.
-          expectation: book.expect(kind ?? '', agent, unknownClaim, nowMs),
+          expectation: book.expect(kind ?? '', identityOf(agent), unknownClaim, nowMs),
           rankFactor: rankFactorOf(agent),
           roles: roles.filter((one) => one.agent === agent).map(({ role, strength }) => ({ role, strength })),
         };
@@ -424,16 +402,13 @@ export function createLearningService(components: LearningServiceComponents): Le
     }
   }
 
-  function assess(id: string) {
-    return { id, edition: editions.get(id), version: versionOf(id) };
-  }
-
-  function embed(request: string): Int8Array {
-    return vectors.quantize(vectors.embed(request.slice(0, topicCharsMax)));
+  function assess(given: string) {
+    const id = identityOf(given);
+    return { id, edition: editions.get(id), version: versionOf(given) };
   }
 
   function judgedQualityOf(agent: string): number | undefined {
-    if (!book.grades.has(agent)) return undefined;
+    if (!book.grades.has(identityOf(agent))) return undefined;
     const [quality] = book.grades.assess([assess(agent)], undefined, core.clock.nowMs()).qualities;
     return quality!.proof > 0 ? quality!.overall : undefined;
   }
@@ -444,7 +419,11 @@ export function createLearningService(components: LearningServiceComponents): Le
 
   function listTrackRecords() {
     const prefix = modelId('');
-    return book.grades.listIds().flatMap((id) => {
+    // Lists show agents by their own DIDs, so each instance that offers something has the record of its identity.
+    const instances = [...core.instances.all.keys()].filter(
+      (did) => components.capabilitiesOf(did as Did).length > 1,
+    );
+    return [...new Set([...book.grades.listIds(), ...instances])].flatMap((id) => {
       const record = trackRecordOf(id);
       return record
         ? [{ ...(id.startsWith(prefix) ? { model: id.slice(prefix.length) } : { agent: id }), ...record }]
@@ -495,6 +474,5 @@ export function createLearningService(components: LearningServiceComponents): Le
 type Observed = Omit<ObservedTeamRecord, 'goal'> &
   Pick<TeamRecord, 'kind' | 'source' | 'topic' | 'subject' | 'task'>;
 
-const kindsMax = 2_000;
 const unlistedGoal = 'An unlisted request';
 const provablyBad = new Set<string>(['AMP-1001', 'AMP-1101', 'AMP-1601', 'AMP-1603']);

@@ -36,6 +36,7 @@ import { encodePacket } from '../core/index.ts';
 import type { LocalAgent, LocalAgents } from '../presence/index.ts';
 import { sendError } from '../presence/index.ts';
 import { type AwardedTask, createAwardedTasks, type TaskVerdict } from './awarded-tasks.ts';
+import { outcomesByIdentity } from './by-identity.ts';
 import { createCallTally, type RatedCall } from './call-tally.ts';
 import { loadRecords } from './load-records.ts';
 import { checkContent } from './schema-check.ts';
@@ -65,6 +66,8 @@ export interface OutcomeServiceComponents {
 
 export interface OutcomeService {
   readonly book: ReputationTable;
+  /** The DID under which the book has an agent. */
+  identityOf(agent: Did): Did;
   isBreakerOpen(asker: Did, agent: Did): boolean;
   /** Observes a message that a local agent sent. */
   sent(envelope: Envelope): void;
@@ -104,6 +107,7 @@ export interface OutcomeEvidence {
 export function createOutcomeService(components: OutcomeServiceComponents): OutcomeService {
   const { core, agents, vectors, capabilitiesOf } = components;
   const book = new ReputationTable({ trusted: [] });
+  const identityOf = (agent: Did) => core.instances.identityOf(agent);
   const trusted = new Set<Did>();
   const tasks = createAwardedTasks({
     core,
@@ -143,7 +147,7 @@ export function createOutcomeService(components: OutcomeServiceComponents): Outc
 
   function step(input: ReputationInput): boolean {
     let isNew = false;
-    for (const effect of book.step(input)) {
+    for (const effect of book.step(outcomesByIdentity(core, input))) {
       if (effect.type === 'persist') {
         core.turn.persist(effect.bucket, effect.key, effect.value);
         components.onHeld(effect.key, effect.value !== null);
@@ -179,7 +183,8 @@ export function createOutcomeService(components: OutcomeServiceComponents): Outc
     return verdict === 'broken';
   }
 
-  function claim(agent: Did, confidence: number): void {
+  function claim(instance: Did, confidence: number): void {
+    const agent = identityOf(instance);
     claims.delete(agent);
     claims.set(agent, confidence);
     if (claims.size > claimsMax) claims.delete(claims.keys().next().value!);
@@ -217,7 +222,7 @@ export function createOutcomeService(components: OutcomeServiceComponents): Outc
         score: isGood ? 1 : 0,
         text: view.goal,
         capability: undefined,
-        confidence: claims.get(agent),
+        confidence: claims.get(identityOf(agent)),
       });
     }
   }
@@ -336,7 +341,7 @@ export function createOutcomeService(components: OutcomeServiceComponents): Outc
 
   function bookOutcome(outcome: Verified<SealedOutcome>): void {
     const { rater, agent, capability, task, score, confidence } = outcome.body;
-    if (confidence !== undefined && !claims.has(agent)) claim(agent as Did, confidence);
+    if (confidence !== undefined && !claims.has(identityOf(agent as Did))) claim(agent as Did, confidence);
     const isNew = step({ type: 'outcome-received', outcome, atMs: core.clock.nowMs() });
     // Log ratings of local agents as events, so that they can learn from them.
     if (isNew && agents.get(agent as Did) !== undefined)
@@ -362,8 +367,8 @@ export function createOutcomeService(components: OutcomeServiceComponents): Outc
         .map((hit) => [`${hit.agent} ${hit.capability}`, hit] as const),
     );
     return [...seen.values()].map(({ agent, capability }) => {
-      const { mean, weight, raterCount } = book.reputationOf(agent, capability, nowMs);
-      const brier = book.brierOf(agent, capability, nowMs);
+      const { mean, weight, raterCount } = book.reputationOf(identityOf(agent), capability, nowMs);
+      const brier = book.brierOf(identityOf(agent), capability, nowMs);
       return {
         agent,
         capability,
@@ -377,6 +382,7 @@ export function createOutcomeService(components: OutcomeServiceComponents): Outc
 
   return {
     book,
+    identityOf,
     isBreakerOpen: (asker, agent) => tasks.breakers.isOpen(asker, agent, core.clock.nowMs()),
     sent: tasks.sent,
     received,
@@ -387,7 +393,14 @@ export function createOutcomeService(components: OutcomeServiceComponents): Outc
     judge,
     judgePublished,
     admitRecord,
-    standingFor: (asker) => book.standingFor(asker, core.clock.nowMs(), claims),
+    standingFor(asker) {
+      const standing = book.standingFor(identityOf(asker), core.clock.nowMs(), claims);
+      return {
+        reputationOf: (agent, capability) => standing.reputationOf(identityOf(agent), capability),
+        affinityOf: (agent) => standing.affinityOf(identityOf(agent)),
+        confidenceOf: (agent, capability) => standing.confidenceOf(identityOf(agent), capability),
+      };
+    },
     evidenceFor,
     start,
     stop() {

@@ -54,7 +54,7 @@ export function driveRequester(agent: Agent, machine: RequesterMachine, init: Dr
       ? readFields(offerMarksSchema, message.ext).spent
       : readJobMessage(message).judging?.spent;
     if (spent !== undefined) onSpent(from, spent);
-    if (isOffer) step({ type: 'offer', offer: readOffer(message) });
+    if (isOffer) step({ type: 'offer', offer: readOffer(message, message.delivery?.identity) });
     else if (message.type === 'progress') step({ type: 'message', from, message: readJobMessage(message) });
   }
 

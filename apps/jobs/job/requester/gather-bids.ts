@@ -2,8 +2,10 @@
  * Gets the bids for a request without a broadcast. Standing bids are in the directory, and only agents whose bid depends
  * on the request are called.
  */
+
 import type { Agent, AttachedAgent } from '../../../../client/connection/index.ts';
-import { plainConfidence, readMissingReason } from '../../../../client/internal.ts';
+import { onePerAgent, plainConfidence, readMissingReason } from '../../../../client/internal.ts';
+import { isSameEnvironment } from '../../../../protocol/environment.ts';
 import { AmpError } from '../../../../protocol/errors.ts';
 import { directSkills, readUnsigned } from '../../../../protocol/job/direct.ts';
 import { type JobOffer, readOffer } from '../../../../protocol/job/offer.ts';
@@ -45,6 +47,7 @@ export async function gatherBids(
     if (standing[at] === undefined || (await isPrivate))
       return callForBid(agent, init, { id, missing }, bidder);
     return {
+      ...(bidder.identity && { identity: bidder.identity }),
       ...{ agent: did, name, offer: bidder.bid!.offer, confidence: 0, similarity: 0, isDirect: true },
       ...{
         provides: [],
@@ -67,22 +70,25 @@ export async function gatherBids(
 async function listBidders(agent: Agent, { only }: AskInit): Promise<readonly AttachedAgent[] | undefined> {
   const { items, explain } = await agent.directory.read('agents', (query) => query('agents'), listAgeMsMax);
   const others = (items as readonly AttachedAgent[]).filter(
-    ({ did, isOnline }) => isOnline && did !== agent.did,
+    ({ did, name, isOnline }) =>
+      isOnline && did !== agent.did && (only !== undefined || isSameEnvironment(agent, { name })),
   );
   const bidders = others.filter(({ did, bid }) => bid !== undefined && (only?.includes(did) ?? true));
-  if (only !== undefined) return bidders.length === new Set(only).size ? bidders : undefined;
+  if (only !== undefined) return bidders.length === new Set(only).size ? onePerAgent(bidders) : undefined;
   // The bare passages that an owner offers are of no use once an LLM agent bids.
   const mayOffer = ({ name, capabilities, bid }: AttachedAgent) =>
     bid === undefined &&
     (isAutoscalerName(name) || capabilities.some((text) => text !== documentsCapability.text));
-  return explain?.knowsAll === true && items.length < 1_000 && !others.some(mayOffer) ? bidders : undefined;
+  return explain?.knowsAll === true && items.length < 1_000 && !others.some(mayOffer)
+    ? onePerAgent(bidders)
+    : undefined;
 }
 
 async function callForBid(
   agent: Agent,
   init: AskInit,
   { id, missing }: Pick<Run, 'id' | 'missing'>,
-  { did, name, travelMs = 0 }: AttachedAgent,
+  { did, name, identity, travelMs = 0 }: AttachedAgent,
 ) {
   const silenceMsMax = limits.silenceMsMax + travelMs;
   const value = { query: init.query, files: init.files ?? [], context: contextOf(init) ?? {} };
@@ -94,7 +100,7 @@ async function callForBid(
     if (reply === 'by-mail') return reply;
     const match = { ...Object(reply), type: 'capability_match', id, at: Date.now() };
     const message = readUnsigned(match, { from: did, name });
-    return message && readOffer(message as EnvelopeOf<'capability_match'>);
+    return message && readOffer(message as EnvelopeOf<'capability_match'>, identity);
   } catch (error) {
     const reason = readMissingReason(error);
     if (reason !== undefined) missing.set(did, { agent: did, name, reason });

@@ -37,7 +37,7 @@ export async function findFits(agent: Agent, init: AskInit): Promise<ReadonlyMap
   const whole = searchText(init);
   const texts = [...new Set([whole, ...listSubrequests(whole)])].slice(0, searchedMax);
   const found = await agent
-    .discover(texts, { limit: hitsMax, similarityMin: 0 })
+    .discover(texts, { limit: hitsMax, similarityMin: 0, eachInstance: true })
     .catch((problem: unknown) => {
       init.onProblem?.(problem);
       return [];

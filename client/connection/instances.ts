@@ -1,0 +1,31 @@
+/** Treats the instances of a deployed or autoscaled agent as one agent. The node has verified each `identity`. */
+import type { Did } from '../../protocol/brand.ts';
+import type { AttachedAgent } from './queries.ts';
+
+/** The DID under which an agent counts: its lasting identity, or else its own. */
+export const identityOf = ({ did, identity }: { readonly did: Did; readonly identity?: Did | undefined }) =>
+  identity ?? did;
+
+/** Whether `wanted` is the DID or the name of this agent, or of its identity. */
+export function isAddressed(
+  { did, name, identity, identityName }: Pick<AttachedAgent, 'did' | 'name' | 'identity' | 'identityName'>,
+  wanted: unknown,
+): boolean {
+  return wanted !== undefined && [did, name, identity, identityName].some((one) => one === wanted);
+}
+
+/** The instances that can best take work. One that is stopping has withdrawn its capabilities. */
+export function listServing(instances: readonly AttachedAgent[]): AttachedAgent[] {
+  const rank = ({ isOnline, capabilities }: AttachedAgent) =>
+    2 * Number(isOnline) + Number(capabilities.length > 0);
+  const best = Math.max(...instances.map(rank));
+  return instances.filter((one) => rank(one) === best);
+}
+
+/** Keeps one instance of each agent. It is drawn at random, which balances their work. */
+export function onePerAgent(agents: readonly AttachedAgent[]): AttachedAgent[] {
+  return [...Map.groupBy(agents, identityOf).values()].map((instances) => {
+    const serving = listServing(instances);
+    return serving[serving.length === 1 ? 0 : Math.floor(Math.random() * serving.length)]!;
+  });
+}

@@ -1,0 +1,19 @@
+import type { GossipIndexInput } from '../../../discovery/gossip/gossip-index-io.ts';
+import type { Did } from '../../../protocol/brand.ts';
+import { isProofCapability } from '../../../protocol/instance-proof.ts';
+import type { PeerCore } from '../core/index.ts';
+
+/** Passes the proofs of instances among verified records to their table, whether or not the index keeps the records. */
+export function admitProofs(core: PeerCore, input: GossipIndexInput): void {
+  for (const { body } of listRecords(input)) {
+    if (!isProofCapability(body.capability) || body.withdrawn === true) continue;
+    if (!core.instances.admit(body.agent as Did, body.input)) core.countIgnored('instances', 'bad-proof');
+  }
+}
+
+function listRecords(input: GossipIndexInput) {
+  if (input.type === 'announce' || input.type === 'record-received') return [input.entry.capability];
+  if (input.type === 'records-received') return input.entries.map(({ capability }) => capability);
+  // An earlier release has stored such records without reading them.
+  return input.type === 'load' ? input.records : [];
+}

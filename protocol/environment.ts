@@ -1,0 +1,45 @@
+/**
+ * An environment, such as staging, has its own agent names, skills, states and topics. It is the end of an agent's name, as
+ * in `mailer~staging`, so it travels with every record and message. The default environment is the empty text.
+ */
+import { AmpError } from './errors.ts';
+
+export const environmentPattern = /^[a-z][a-z0-9-]{0,15}$/;
+
+/** Reads a flag or a variable. @throws AmpError AMP-1502 */
+export function parseEnvironment(given = ''): string {
+  if (given === '' || given === 'default') return '';
+  if (environmentPattern.test(given)) return given;
+  throw new AmpError(
+    'AMP-1502',
+    `"${given}" cannot be an environment. Use up to 16 lower-case letters, digits and "-", and begin with a letter.`,
+  );
+}
+
+export function environmentOf(agentName = ''): string {
+  const at = agentName.lastIndexOf('~');
+  return at > 0 && environmentPattern.test(agentName.slice(at + 1)) ? agentName.slice(at + 1) : '';
+}
+
+export const isSameEnvironment = (a: { name?: string | undefined }, b: { name?: string | undefined }) =>
+  environmentOf(a.name) === environmentOf(b.name);
+
+/** The separator and the length that nodes of every release accept in each kind of name. */
+const forms = { agent: ['~', 64], skill: ['~', 58], state: ['--', 48], queue: ['--', 64] } as const;
+
+/** The name within an environment. @throws AmpError AMP-1502 if it gets too long */
+export function qualify(kind: keyof typeof forms, name: string, environment: string): string {
+  if (environment === '') return name;
+
+  const [separator, lengthMax] = forms[kind];
+  const qualified = `${name}${separator}${environment}`;
+  if (qualified.length <= lengthMax) return qualified;
+  throw new AmpError(
+    'AMP-1502',
+    `The ${kind} ${qualified} has more than ${lengthMax} characters. Shorten its name.`,
+  );
+}
+
+/** The environment comes first, because a subscription may end with a wildcard. */
+export const qualifyTopic = (topic: string, environment: string) =>
+  environment === '' ? topic : `env:${environment}/${topic}`;

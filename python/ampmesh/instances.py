@@ -1,0 +1,51 @@
+"""Treats the instances of a deployed or autoscaled agent as one agent. The node has verified each `identity`."""
+
+import hashlib
+import random
+
+from .connection import Connection
+from .wire import Message
+
+PROOF_CAPABILITY = "amp:instance"
+
+
+def identity_of(agent: Message) -> str:
+    return str(agent.get("identity", agent["did"]))
+
+
+def is_addressed(agent: Message, wanted: object) -> bool:
+    """Whether `wanted` is the DID or the name of this agent, or of its identity."""
+    return any(agent[field] == wanted for field in ("did", "name", "identity", "identityName") if field in agent)
+
+
+def list_serving(instances: list[Message]) -> list[Message]:
+    """The instances that can best take work. One that is stopping has withdrawn its capabilities."""
+
+    def rank(one: Message) -> tuple[bool, bool]:
+        return one["isOnline"], bool(one["capabilities"])
+
+    best = max(map(rank, instances), default=None)
+    return [one for one in instances if rank(one) == best]
+
+
+def one_per_agent(agents: list[Message]) -> list[Message]:
+    """Keeps one instance of each agent. It is drawn at random, which balances their work."""
+    groups: dict[str, list[Message]] = {}
+    for one in agents:
+        groups.setdefault(identity_of(one), []).append(one)
+    return [random.SystemRandom().choice(list_serving(same)) for same in groups.values()]
+
+
+async def is_own_turn(connection: Connection, event: str) -> bool:
+    """Whether this instance handles an event that all instances see. They agree by rendezvous hashing."""
+
+    async def list_named(did: str) -> list[Message]:
+        found = await connection.request(type="query", what="agents", limit=1000, filter={"agents": [did]})
+        return list(found["items"])
+
+    [own] = await list_named(connection.did)
+    if "identity" not in own:
+        return True
+
+    dids: list[str] = [one["did"] for one in list_serving(await list_named(own["identity"]))]
+    return connection.did == min(dids, key=lambda did: hashlib.sha256(f"{event} {did}".encode()).digest())
